@@ -11,8 +11,9 @@ for argument; do
 done
 if [[ " $* " == *" -o $output "* && -n $output ]]; then
   "$@" || exit
-  { tr -s ' \\' '\n' <"$output.d" | grep '^/' | grep -v "^$PWD/" | xargs cat "${output%.pch}"; "$1" --version; } |
-    sha256sum >"$output.sum"
+  # libstdc++ reads a header of the sanitizers where their package is installed; the code is the same without it.
+  { tr -s ' \\' '\n' <"$output.d" | grep '^/' | grep -v -e "^$PWD/" -e /include/sanitizer/ | xargs cat "${output%.pch}"
+    "$1" --version; } | sha256sum >"$output.sum"
   exit
 fi
 export CCACHE_BASEDIR=$source_dir CCACHE_NOHASHDIR=1 CCACHE_PCH_EXTSUM=1 CCACHE_SLOPPINESS=pch_defines,time_macros
