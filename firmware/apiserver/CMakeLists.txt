@@ -38,6 +38,7 @@ tripod_library(apiserver
     resources/rewrite resources/subresources usage/ version
   SOURCES
     admission/admission.cpp admission/known.cpp admission/options.cpp admission/service_addresses.cpp
+    admission/service_families.cpp
     auth/access.cpp auth/authorizer.cpp request/identity.cpp auth/node_authorizer.cpp
     auth/rbac/default_policy.cpp auth/rbac/escalation.cpp auth/rbac/grants.cpp auth/rbac/lost_roles.cpp
     auth/rbac/observers.cpp auth/rbac/reconcile.cpp auth/rbac/rules.cpp auth/sources.cpp

@@ -3,10 +3,11 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/apiserver/admission/service_families.h"
 #include "firmware/apiserver/registry/lifecycle.h"
 #include "firmware/kube/object.h"
-#include "firmware/kube/values/cidr.h"
 #include "platform/base/text.h"
+#include "platform/json/items.h"
 
 namespace tripod::apiserver {
 
@@ -51,11 +52,9 @@ bool lacks_health_port(const json::Value& service) {
          json::get_int(service, "spec", "healthCheckNodePort").value_or(0) == 0;
 }
 
-/// An address or a port of it is to be any that is free.
+/// A port of it is to be any that is free.
 bool needs_choice(const json::Value& service) {
   if (lacks_health_port(service)) return true;
-  if (type_of(service) != "ExternalName" && json::get_string(service, "spec", "clusterIP").empty())
-    return true;
   const json::Array* ports = json::get_array(service, "spec", "ports");
   return wants_node_ports(service) && ports != nullptr &&
          std::ranges::any_of(*ports, [](const json::Value& port) {
@@ -63,18 +62,40 @@ bool needs_choice(const json::Value& service) {
          });
 }
 
-void set_address(json::Value& service, std::string_view address) {
-  json::set(service, {"spec", "clusterIP"}, json::Value(json::String(address)));
-  json::set(service, {"spec", "clusterIPs"},
-            json::Value(json::Array{json::Value(json::String(address))}));
+/// How many addresses of the range are chosen from: its first million at most.
+std::uint32_t size_of(const kube::Cidr& range) {
+  return 1U << std::min((range.family == 4 ? 32 : 128) - range.bits, 20U);
 }
 
-void default_families(json::Value& service) {
-  if (!json::find(service, "spec", "ipFamilies")) {
-    json::set(service, {"spec", "ipFamilies"}, json::Value(json::Array{"IPv4"}));
-  }
-  if (!json::find(service, "spec", "ipFamilyPolicy"))
-    json::set(service, {"spec", "ipFamilyPolicy"}, "SingleStack");
+std::string address_at(kube::Cidr range, std::uint32_t number) {
+  for (std::size_t at = range.family == 4 ? 3 : 15; number != 0; --at, number >>= 8U)
+    range.address[at] |= static_cast<std::uint8_t>(number);
+  return kube::address_text(range);
+}
+
+/// Neither the range's own address nor, of IPv4, its last one.
+bool is_in(const kube::Cidr& range, const kube::Cidr& ip) {
+  const std::string text = kube::address_text(ip);
+  return range.contains(ip) && text != address_at(range, 0) &&
+         (range.family != 4 || text != address_at(range, ~0U >> range.bits));
+}
+
+/// An address that the client names. Returns why it cannot have it, or nothing.
+std::string objection_to(std::string_view wanted, std::span<const kube::Cidr> ranges,
+                         const Claims& claims) {
+  const auto ip = kube::parse_ip(wanted);
+  // Another spelling would be another key.
+  if (ip && kube::address_text(*ip) != wanted)
+    return std::format("expected it as {}", kube::address_text(*ip));
+  if (ip &&
+      std::ranges::any_of(ranges, [&ip](const kube::Cidr& range) { return is_in(range, *ip); }))
+    return claims.known_taken.contains(address_key(wanted)) ? "provided IP is already allocated"
+                                                            : "";
+  std::vector<std::string> valid;
+  for (const kube::Cidr& range : ranges)
+    valid.push_back(std::format("{}/{}", kube::address_text(range), range.bits));
+  return std::format("the provided IP ({}) is not in the valid range. The range of valid IPs is {}",
+                     wanted, join(valid, ", "));
 }
 
 }  // namespace
@@ -109,32 +130,23 @@ Result<AddressRange> AddressRange::parse(std::string_view cidr) {
   const auto address = parse_ipv4(cidr.substr(0, slash));
   const auto bits = to_number<unsigned>(cidr.substr(slash + 1));
   if (!address || !bits || *bits < 12 || *bits > 28) return wrong();
-  return of(*address, *bits);
-}
-
-AddressRange AddressRange::of(std::uint32_t address, unsigned bits) {
   AddressRange range;
-  range.size = 1U << (32 - bits);
-  range.base = address & ~(range.size - 1);
-  range.text = std::format("{}/{}", ipv4_text(range.base), bits);
+  range.size = 1U << (32 - *bits);
+  range.base = *address & ~(range.size - 1);
+  range.text = std::format("{}/{}", ipv4_text(range.base), *bits);
   return range;
 }
 
-std::vector<AddressRange> ServiceAddresses::ranges() const {
-  std::vector<AddressRange> found{options_.cluster_ips};
+std::vector<kube::Cidr> ServiceAddresses::ranges() const {
+  std::vector<kube::Cidr> found{*kube::parse_cidr(options_.cluster_ips.text)};
   for (const auto& [name, object] : ranges_.objects()) {
     const auto range = json::parse(object->json);
     if (!range || kube::is_deleting(*range) || kube::condition_status(*range, "Ready") != "True")
       continue;
-    const json::Array* cidrs = json::get_array(*range, "spec", "cidrs");
-    for (std::size_t i = 0; cidrs && i < cidrs->size(); ++i) {
-      const auto cidr = kube::parse_cidr(json::as_string((*cidrs)[i]));
-      if (!cidr || cidr->family != 4 || cidr->bits < 1 || cidr->bits > 30) continue;
-      std::uint32_t address = 0;
-      for (std::size_t byte = 0; byte < 4; ++byte) address = address << 8 | cidr->address[byte];
-      AddressRange more = AddressRange::of(address, cidr->bits);
-      if (!std::ranges::contains(found, more.text, &AddressRange::text))
-        found.push_back(std::move(more));
+    for (const json::Value& text : json::items_of(*range, "spec", "cidrs")) {
+      const auto more = kube::parse_cidr(json::as_string(text));
+      if (more && more->bits > 0 && size_of(*more) >= 4 && !std::ranges::contains(found, *more))
+        found.push_back(*more);
     }
   }
   return found;
@@ -143,8 +155,12 @@ std::vector<AddressRange> ServiceAddresses::ranges() const {
 ServiceAddresses::Holding ServiceAddresses::holding_of(const json::Value* service) {
   Holding holding;
   if (!service || !service->is_object()) return holding;
-  const std::string_view address = json::get_string(*service, "spec", "clusterIP");
-  if (type_of(*service) != "ExternalName" && address != "None") holding.address = address;
+  const std::string_view first = json::get_string(*service, "spec", "clusterIP");
+  if (type_of(*service) != "ExternalName" && !first.empty() && first != "None") {
+    holding.addresses.emplace(first);
+    for (const json::Value& address : json::items_of(*service, "spec", "clusterIPs"))
+      holding.addresses.emplace(json::as_string(address));
+  }
   if (const auto port = json::get_int(*service, "spec", "healthCheckNodePort").value_or(0))
     holding.ports.insert(port);
   if (const json::Array* ports = json::get_array(*service, "spec", "ports")) {
@@ -168,14 +184,12 @@ ServiceAddresses::Taken ServiceAddresses::taken(const Claims& claims) {
       const auto service = json::parse(object->json);
       read = {object->revision, holding_of(service ? &*service : nullptr)};
     }
-    if (const auto address = parse_ipv4(read.holding.address)) taken.addresses.insert(*address);
+    taken.addresses.insert(read.holding.addresses.begin(), read.holding.addresses.end());
     taken.ports.insert(read.holding.ports.begin(), read.holding.ports.end());
   }
   for (const Bytes& key : claims.known_taken) {
     if (key.starts_with(address_prefix)) {
-      if (const auto address = parse_ipv4(std::string_view(key).substr(address_prefix.size()))) {
-        taken.addresses.insert(*address);
-      }
+      taken.addresses.insert(key.substr(address_prefix.size()));
     } else {
       const std::string_view port = std::string_view(key).substr(port_prefix.size());
       taken.ports.insert(to_number<std::int64_t>(port).value_or(0));
@@ -184,58 +198,55 @@ ServiceAddresses::Taken ServiceAddresses::taken(const Claims& claims) {
   return taken;
 }
 
-std::optional<std::uint32_t> ServiceAddresses::choose(const AddressRange& range,
-                                                      const Taken& taken) {
+std::optional<std::string> ServiceAddresses::choose(const kube::Cidr& range, const Taken& taken) {
   // As upstream, the lower part of the range is left to those who ask for an address by name.
+  const std::uint32_t size = size_of(range);
   const std::uint32_t reserved =
-      range.size <= 16 ? 0 : std::clamp(range.size / 16, std::uint32_t{16}, std::uint32_t{256});
-  const std::uint32_t usable = range.size - 2;
+      size <= 16 ? 0 : std::clamp(size / 16, std::uint32_t{16}, std::uint32_t{256});
+  const std::uint32_t usable = size - 2;
   const std::uint32_t count = usable - reserved;
   const auto start = static_cast<std::uint32_t>(random() % count);
   for (std::uint32_t i = 0; i < usable; ++i) {
     // The upper part first, from a random place on; then the lower one.
     const std::uint32_t offset = 1 + (i < count ? reserved + (start + i) % count : i - count);
-    if (!taken.addresses.contains(range.base + offset)) return range.base + offset;
+    if (std::string address = address_at(range, offset); !taken.addresses.contains(address))
+      return address;
   }
   return std::nullopt;
 }
 
-kube::Outcome<> ServiceAddresses::settle_address(json::Value& service, const Holding& old,
-                                                 const Claims& claims, const Taken& taken) {
-  const std::string wanted(json::get_string(service, "spec", "clusterIP"));
-  if (wanted == "None") {
-    set_address(service, wanted);
-    return {};
-  }
-  if (!wanted.empty()) set_address(service, wanted);
-  if (!wanted.empty() && wanted == old.address) return {};
-  const std::vector<AddressRange> ranges = this->ranges();
-  if (!wanted.empty()) {
-    const auto address = parse_ipv4(wanted);
-    const auto has = [&address](const AddressRange& range) { return range.contains(*address); };
-    if (!address || std::ranges::none_of(ranges, has)) {
-      std::string valid;
-      for (const AddressRange& range : ranges)
-        valid += std::format("{}{}", valid.empty() ? "" : ", ", range.text);
-      return std::unexpected(refuse_address(
-          service, wanted,
-          std::format(
-              "the provided IP ({}) is not in the valid range. The range of valid IPs is {}",
-              wanted, valid)));
+kube::Outcome<> ServiceAddresses::settle_addresses(json::Value& service, const json::Value* old,
+                                                   const Claims& claims) {
+  const std::vector<kube::Cidr> ranges = this->ranges();
+  if (auto error =
+          settle_families(service, old, std::ranges::contains(ranges, 6, &kube::Cidr::family)))
+    return std::unexpected(refuse(service, std::move(*error)));
+  const Holding before = holding_of(old);
+  const auto given = json::items_of(service, "spec", "clusterIPs");
+  json::Array addresses;
+  for (const json::Value& family : json::items_of(service, "spec", "ipFamilies")) {
+    std::string address(addresses.empty() ? json::get_string(service, "spec", "clusterIP") : "");
+    if (!addresses.empty() && addresses.size() < given.size())
+      address = json::as_string(given[addresses.size()]);
+    if (address.empty()) {
+      const Taken in_use = taken(claims);
+      for (const kube::Cidr& range : ranges) {
+        if (address.empty() && (range.family == 4) == (json::as_string(family) == "IPv4"))
+          address = choose(range, in_use).value_or("");
+      }
+      if (address.empty())
+        return std::unexpected(
+            kube::errors::internal_error("failed to allocate a serviceIP: range is full"));
+    } else if (address != "None" && !before.addresses.contains(address)) {
+      if (const std::string why = objection_to(address, ranges, claims); !why.empty())
+        return std::unexpected(refuse_address(service, address, why));
     }
-    if (claims.known_taken.contains(address_key(wanted))) {
-      return std::unexpected(refuse_address(service, wanted, "provided IP is already allocated"));
-    }
-    return {};
+    addresses.emplace_back(address);
+    if (address == "None") break;
   }
-  for (const AddressRange& range : ranges) {
-    if (const auto address = choose(range, taken)) {
-      set_address(service, ipv4_text(*address));
-      return {};
-    }
-  }
-  return std::unexpected(
-      kube::errors::internal_error("failed to allocate a serviceIP: range is full"));
+  json::set(service, {"spec", "clusterIP"}, addresses.front());
+  json::set(service, {"spec", "clusterIPs"}, std::move(addresses));
+  return {};
 }
 
 kube::Outcome<std::int64_t> ServiceAddresses::choose_port(Taken& taken) {
@@ -284,27 +295,29 @@ kube::Outcome<> ServiceAddresses::settle_ports(json::Value& service, const Holdi
 
 void ServiceAddresses::diff(const json::Value& service, const Holding& before, const Holding& after,
                             Claims& claims) {
-  if (before.address != after.address) {
-    if (!before.address.empty()) claims.releases.push_back(address_key(before.address));
-    if (!after.address.empty()) {
+  for (const std::string& address : before.addresses) {
+    if (!after.addresses.contains(address)) claims.releases.push_back(address_key(address));
+  }
+  for (const std::string& address : after.addresses) {
+    if (!before.addresses.contains(address)) {
       std::array<std::byte, 16> bytes{};
       world_.entropy.fill(bytes);
       const json::Value record = {
           {"apiVersion", "networking.k8s.io/v1"},
           {"kind", "IPAddress"},
           {"metadata",
-           {{"name", after.address},
+           {{"name", address},
             {"uid", make_uuid(bytes)},
             {"creationTimestamp", to_rfc3339(world_.clock.wall_now())},
             {"labels",
-             {{"ipaddress.kubernetes.io/ip-family", "IPv4"},
+             {{"ipaddress.kubernetes.io/ip-family", address.contains(':') ? "IPv6" : "IPv4"},
               {"ipaddress.kubernetes.io/managed-by", "ipallocator.k8s.io"}}}}},
           {"spec",
            {{"parentRef",
              {{"resource", "services"},
               {"namespace", json::String(kube::namespace_of(service))},
               {"name", json::String(kube::name_of(service))}}}}}};
-      claims.claims.push_back({address_key(after.address), json::serialize(record)});
+      claims.claims.push_back({address_key(address), json::serialize(record)});
     }
   }
   for (std::int64_t port : before.ports) {
@@ -329,8 +342,7 @@ kube::Outcome<> ServiceAddresses::allocate(json::Value& object, const json::Valu
       json::erase(object, {"spec", key});
     }
   } else {
-    default_families(object);
-    TRY(settle_address(object, before, claims, in_use));
+    TRY(settle_addresses(object, old, claims));
   }
   if (wants_node_ports(object)) {
     TRY(settle_ports(object, before, claims, in_use));

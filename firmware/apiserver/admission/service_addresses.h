@@ -12,6 +12,7 @@
 
 #include "firmware/apiserver/catalog/resource.h"
 #include "firmware/apiserver/watch_cache/cache.h"
+#include "firmware/kube/values/cidr.h"
 #include "platform/os/board.h"
 
 namespace tripod::apiserver {
@@ -23,8 +24,6 @@ struct AddressRange {
   std::string text;
 
   static Result<AddressRange> parse(std::string_view cidr);
-  /// `bits` is 1 to 30.
-  static AddressRange of(std::uint32_t address, unsigned bits);
   bool contains(std::uint32_t address) const { return address > base && address < base + size - 1; }
 };
 
@@ -50,24 +49,25 @@ class ServiceAddresses final : public ClusterView {
 
  private:
   struct Taken {
-    std::set<std::uint32_t> addresses;
+    std::set<std::string> addresses;
     std::set<std::int64_t> ports;
   };
   /// What one Service holds.
   struct Holding {
-    std::string address;  // empty: none
+    std::set<std::string> addresses;
     std::set<std::int64_t> ports;
   };
 
   /// The one of the settings, then those of ServiceCIDRs that are ready.
-  std::vector<AddressRange> ranges() const;
+  std::vector<kube::Cidr> ranges() const;
   /// A free address of the range, or nothing.
-  std::optional<std::uint32_t> choose(const AddressRange& range, const Taken& taken);
+  std::optional<std::string> choose(const kube::Cidr& range, const Taken& taken);
   /// Reads each Service once, however often that is asked.
   Taken taken(const Claims& claims);
   static Holding holding_of(const json::Value* service);
-  kube::Outcome<> settle_address(json::Value& service, const Holding& old, const Claims& claims,
-                                 const Taken& taken);
+  /// Gives the Service an address of each of its families.
+  kube::Outcome<> settle_addresses(json::Value& service, const json::Value* old,
+                                   const Claims& claims);
   kube::Outcome<std::int64_t> choose_port(Taken& taken);
   kube::Outcome<> settle_ports(json::Value& service, const Holding& old, const Claims& claims,
                                Taken& taken);

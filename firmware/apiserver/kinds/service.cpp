@@ -90,6 +90,17 @@ void drop_node_ports(json::Value& service, const json::Value& old) {
   each_port(service, [](json::Value& port) { json::erase(port, {"nodePort"}); });
 }
 
+/// A client that only changes the policy to SingleStack leaves the second family in the service.
+void drop_second_family(json::Value& service, const json::Value& old) {
+  if (json::get_string(service, "spec", "ipFamilyPolicy") != "SingleStack") return;
+  for (const std::string_view key : {"clusterIPs", "ipFamilies"}) {
+    json::Value* list = json::find(service, "spec", key);
+    if (list && list->is_array() && list->get_array().size() > 1 &&
+        json::equal_semantic(list, json::find(old, "spec", key)))
+      list->get_array().resize(1);
+  }
+}
+
 /// A client that only changes the type leaves in the service what the old type used.
 void drop_unused(json::Value& service, const json::Value& old) {
   for (const TypeField& field : type_fields) {
@@ -119,6 +130,7 @@ void update_service(json::Value& service, const json::Value& old, const WriteCon
     if ((!addresses || addresses->empty()) && known && same)
       json::set(service, {"spec", "clusterIPs"}, *known);
     for (std::string_view key : {"ipFamilies", "ipFamilyPolicy"}) keep(service, old, key);
+    drop_second_family(service, old);
   }
   if (has_node_ports(service) && has_node_ports(old)) keep_node_ports(service, old);
   if (has_health_port(service) && has_health_port(old)) keep(service, old, "healthCheckNodePort");

@@ -2,6 +2,7 @@
 
 #include "firmware/controllers/ownership/adoption.h"
 #include "firmware/controllers/ownership/names.h"
+#include "platform/json/items.h"
 
 namespace tripod::controllers {
 namespace {
@@ -120,7 +121,28 @@ std::string_view host_name(const json::Value& service, const json::Value& pod) {
   return is_here ? json::get_string(pod, "spec", "hostname") : std::string_view();
 }
 
-json::Value slice_endpoint(const json::Value& service, const json::Value& pod,
+/// "IPv4", "IPv6", or both.
+std::vector<std::string_view> families_of(const json::Value& service) {
+  std::vector<std::string_view> families;
+  for (const json::Value& family : json::items_of(service, "spec", "ipFamilies"))
+    families.push_back(json::as_string(family));
+  if (families.empty()) families.emplace_back("IPv4");
+  return families;
+}
+
+/// Empty: the pod has none of that family.
+std::string_view ip_of(const json::Value& pod, std::string_view family) {
+  const auto fits = [family](std::string_view ip) {
+    return ip.contains(':') == (family == "IPv6");
+  };
+  if (const std::string_view first = json::get_string(pod, "status", "podIP"); fits(first))
+    return first;
+  for (const json::Value& one : json::items_of(pod, "status", "podIPs"))
+    if (const std::string_view ip = json::get_string(one, "ip"); fits(ip)) return ip;
+  return {};
+}
+
+json::Value slice_endpoint(const json::Value& service, const json::Value& pod, std::string_view ip,
                            const ZoneOf& zone_of) {
   const bool terminating = kube::is_deleting(pod);
   const bool serving = kube::is_pod_ready(pod);
@@ -130,7 +152,7 @@ json::Value slice_endpoint(const json::Value& service, const json::Value& pod,
   conditions["serving"] = serving;
   conditions["terminating"] = terminating;
   json::Object endpoint;
-  endpoint["addresses"] = json::Array{json::Value(json::get_string(pod, "status", "podIP"))};
+  endpoint["addresses"] = json::Array{json::Value(ip)};
   endpoint["conditions"] = std::move(conditions);
   if (const std::string_view host = host_name(service, pod); !host.empty())
     endpoint["hostname"] = host;
@@ -194,7 +216,7 @@ json::Value make_endpoints(const json::Value& service, const std::vector<kube::O
   std::map<std::string, Subset> subsets;  // by their ports
   std::size_t count = 0;
   for (const kube::ObjectPtr& pod : pods) {
-    std::string_view ip = json::get_string(*pod, "status", "podIP");
+    const std::string_view ip = ip_of(*pod, families_of(service).front());
     const bool terminating = kube::is_deleting(*pod) && !publishes_not_ready(service);
     if (ip.empty() || terminating || kube::is_pod_finished(*pod) || ++count > addresses_max)
       continue;
@@ -240,15 +262,19 @@ std::vector<json::Value> make_endpoint_slices(const json::Value& service,
     std::map<std::string, json::Value> endpoints;  // by ip
   };
   std::map<std::pair<std::string, std::string>, Group> groups;  // by family and ports
-  for (const kube::ObjectPtr& pod : pods) {
-    std::string_view ip = json::get_string(*pod, "status", "podIP");
-    if (ip.empty() || kube::is_pod_finished(*pod)) continue;
-    json::Array ports = ports_for(service, *pod);
-    Group& group = groups[{ip.contains(':') ? "IPv6" : "IPv4", json::serialize(ports)}];
-    group.ports = std::move(ports);
-    group.endpoints[std::string(ip)] = slice_endpoint(service, *pod, zone_of);
+  for (const std::string_view family : families_of(service)) {
+    const std::size_t before = groups.size();
+    for (const kube::ObjectPtr& pod : pods) {
+      const std::string_view ip = ip_of(*pod, family);
+      if (ip.empty() || kube::is_pod_finished(*pod)) continue;
+      json::Array ports = ports_for(service, *pod);
+      Group& group = groups[{std::string(family), json::serialize(ports)}];
+      group.ports = std::move(ports);
+      group.endpoints[std::string(ip)] = slice_endpoint(service, *pod, ip, zone_of);
+    }
+    // One empty slice says that there is nothing.
+    if (groups.size() == before) groups[{std::string(family), "[]"}] = {};
   }
-  if (groups.empty()) groups[{"IPv4", "[]"}] = {};  // one empty slice says that there is nothing
   std::vector<json::Value> slices;
   for (auto& [key, group] : groups) {
     json::Array endpoints;
