@@ -6,5 +6,5 @@ tripod_library(cli COLD
     commands/pki.cpp commands/reset.cpp commands/session.cpp commands/snapshot.cpp commands/update.cpp
   DEPS
     tripod_appliance tripod_etcd_backup tripod_kube_client tripod_kubelet_images tripod_node tripod_update
-    tripod_linux tripod_pki tripod_ini tripod_async)
+    tripod_boards_pod_network tripod_linux tripod_pki tripod_ini tripod_async)
 target_include_directories(tripod_cli PRIVATE ${CMAKE_BINARY_DIR}/generated)

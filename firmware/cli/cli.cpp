@@ -34,6 +34,8 @@
 #include "platform/boards/containers/keeper.h"
 #include "platform/boards/containers/pod_ground.h"
 #include "platform/boards/net/address/held_addresses.h"
+#include "platform/boards/pod_network/nftables.h"
+#include "platform/boards/pod_network/pod_links.h"
 #include "platform/boards/supervise/heartbeat.h"
 #include "platform/ini/problems.h"
 #include "platform/linux/files/directory_trees.h"
@@ -175,7 +177,10 @@ struct Pods {
         image_lane(machine.loop(), background_nice),
         containers(machine.loop(), Logger(machine.log(), "containers"),
                    node::pod_run_folder(config) + "/containers",
-                   {"/proc/self/exe", std::string(keeper_command)}) {}
+                   {"/proc/self/exe", std::string(keeper_command)}),
+        network_lane(machine.loop()),
+        links(machine.loop(), node::pod_network_tag(config)),
+        filter("tripod-" + node::pod_network_tag(config)) {}
 
   static constexpr int background_nice = 5;
   linux_os::WorkerLane lane;
@@ -183,7 +188,11 @@ struct Pods {
   linux_os::DirectoryTrees trees;
   boards::PodGround ground;
   boards::Crun containers;
-  node::PodMachine machine{containers, ground, lane, trees, image_lane};
+  linux_os::WorkerLane network_lane;  // of its own: a Service does not wait for a pod's files
+  boards::PodLinks links;
+  boards::Nftables filter;
+  node::PodMachine machine{containers, ground,     lane,
+                           trees,      image_lane, {links, filter, network_lane}};
 };
 
 /// A board on its way: what it waits for, then the node.

@@ -12,7 +12,7 @@ tripod_library(kubelet COLD
     making/bundle.cpp making/environment.cpp making/names.cpp making/references.cpp making/resources.cpp
     making/seccomp.cpp making/signals.cpp making/user.cpp
     node/eviction.cpp node/node_object.cpp
-    pod_worker.cpp pods/addresses.cpp pods/admission.cpp pods/records.cpp pods/status.cpp pods/steps.cpp
+    pod_worker.cpp pods/admission.cpp pods/records.cpp pods/status.cpp pods/steps.cpp
     probing/checker.cpp starter.cpp status_writer.cpp volumes/files.cpp volumes/volumes.cpp
   DEPS tripod_kubelet_images tripod_kubelet_node tripod_kubelet_streams tripod_kube_client tripod_kube tripod_async
        tripod_http tripod_json tripod_base)

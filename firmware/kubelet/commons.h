@@ -8,7 +8,7 @@
 #include "firmware/kubelet/images/images.h"
 #include "firmware/kubelet/making/references.h"
 #include "firmware/kubelet/options.h"
-#include "firmware/kubelet/pods/addresses.h"
+#include "firmware/network/pod_network.h"
 #include "platform/os/containers.h"
 #include "platform/os/pod_ground.h"
 
@@ -23,9 +23,9 @@ struct Commons {
   os::Containers& containers;
   os::PodGround& ground;
   os::Lane& lane;  // where the ground is walked on
+  network::PodNetwork& network;
   Logger log;
   os::MachineFacts machine = {};
-  PodAddresses addresses = {};
   json::Value allocatable = {};  // of the node
   /// Those that the variables of a pod in this namespace name; `all`: not `kubernetes` alone.
   std::function<std::vector<kube::ObjectPtr>(std::string_view name_space, bool all)> services = {};
@@ -42,6 +42,7 @@ struct Commons {
 
   /// Where a pod's things are: in memory, and on the disk.
   std::string run_folder(std::string_view uid) const;
+  std::string network_namespace(std::string_view uid) const { return run_folder(uid) + "/net"; }
   std::string disk_folder(std::string_view uid) const;
   std::string container_folder(std::string_view id) const;
   std::string log_folder(const json::Value& pod) const;

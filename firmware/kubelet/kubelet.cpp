@@ -14,8 +14,6 @@ namespace {
 constexpr std::size_t record_bytes_max = 2 * 1024 * 1024;
 constexpr std::size_t path_bytes_max = 4096;
 constexpr Duration look_period = std::chrono::seconds(10);
-constexpr Duration range_pause = std::chrono::milliseconds(500);
-constexpr int range_tries_max = 60;
 constexpr int image_rounds = 30;  // of looking around, until images are looked at again
 constexpr Duration eviction_patience = std::chrono::seconds(30);  // until another pod has to go
 constexpr Duration pressure_lasts = std::chrono::minutes(5);      // at least, for the scheduler
@@ -61,6 +59,7 @@ Kubelet::Kubelet(http::Transport& api, os::World world, PodMachine machine, Imag
                .containers = machine.containers,
                .ground = machine.ground,
                .lane = machine.lane,
+               .network = machine.network,
                .log = log_,
                .services = [this](std::string_view name_space,
                                   bool all) { return services_for(name_space, all); }},
@@ -69,19 +68,8 @@ Kubelet::Kubelet(http::Transport& api, os::World world, PodMachine machine, Imag
         return make_node(options_, facts_, before, world_.clock.wall_now());
       }) {
   reporter_.observe([this](const json::Value& node) {
-    const bool had_range = commons_.addresses.has_range();
-    commons_.addresses.set_range(json::get_string(node, "spec", "podCIDR"));
     if (const json::Value* amounts = json::find(node, "status", "allocatable"))
       commons_.allocatable = *amounts;
-    if (had_range) return;
-    if (!commons_.addresses.has_range()) {
-      // A new node gets it any moment.
-      if (range_tries_++ < range_tries_max)
-        soon_ =
-            world_.clock.call_at(world_.clock.now() + range_pause, [this] { reporter_.hurry(); });
-      return;
-    }
-    for (const auto& [uid, entry] : workers_) entry->worker.look();
   });
 }
 
@@ -150,8 +138,6 @@ Task<void> Kubelet::restore() {
     const json::Array* ips = json::get_array(record, "ips");
     for (std::size_t i = 0; ips != nullptr && i < ips->size(); ++i)
       view.ips.emplace_back(json::as_string((*ips)[i]));
-    if (!view.ips.empty() && !json::get_bool(*pod, "spec", "hostNetwork"))
-      commons_.addresses.keep(uid, view.ips.front());
     restored_[uid] = {std::make_shared<const json::Value>(*pod), std::move(view)};
   }
   for (const json::Value& record : found.runs) co_await restore_run(record);
@@ -206,13 +192,24 @@ void Kubelet::on_change(const kube::Change& change) {
     return known->second->worker.update(change.now);
   PodView view = view_of_status(*change.now);
   const bool is_new = view.containers.empty() && !kube::is_pod_finished(*change.now);
-  if (auto refusal =
-          is_new ? refusal_of(*change.now, requested(), &commons_.allocatable) : std::nullopt) {
+  auto refusal =
+      is_new ? refusal_of(*change.now, requested(), &commons_.allocatable) : std::nullopt;
+  if (is_new && !refusal && has_port_of(*change.now)) refusal = port_refusal();
+  if (refusal) {
     commons_.note(*change.now, kube::EventType::warning, refusal->reason, refusal->message);
     refusal->message.insert(0, "Pod was rejected: ");
     view.failed = std::move(refusal);
   }
   begin(change.now, std::move(view));
+}
+
+bool Kubelet::has_port_of(const json::Value& pod) const {
+  return std::ranges::any_of(workers_, [&pod](const auto& entry) {
+    const PodWorker& other = entry.second->worker;
+    const bool over =
+        other.view().failed || kube::is_pod_finished(other.pod()) || kube::is_deleting(other.pod());
+    return !over && share_host_port(pod, other.pod());
+  });
 }
 
 kube::Amounts Kubelet::requested() const {
@@ -233,9 +230,12 @@ Task<void> Kubelet::watch() {
     const auto now = pods_.store().get(kube::key_of(*before.pod));
     const bool wanted = now && kube::uid_of(*now) == uid;
     take_health(before.view, wanted ? *now : *before.pod);
+    if (before.view.placed && !json::get_bool(*before.pod, "spec", "hostNetwork"))
+      machine_.network.restore(wanted ? now : before.pod, before.view.ips);
     begin(wanted ? now : before.pod, std::move(before.view));
     if (!wanted) workers_.at(uid)->worker.remove();
   }
+  machine_.network.resume();
   pods_.store().add_handler([this](const kube::Change& change) { on_change(change); });
   co_await sweep_pods();
 }
@@ -370,7 +370,6 @@ Task<void> Kubelet::run() {
   scope.spawn(look_around());
   scope.spawn(watch());
   co_await scope.join();
-  soon_.reset();
   living_ = nullptr;
 }
 

@@ -23,6 +23,7 @@ struct PodMachine {
   os::Containers& containers;
   os::PodGround& ground;
   os::Lane& lane;  // of the ground
+  network::PodNetwork& network;
 };
 
 class Kubelet {
@@ -60,6 +61,8 @@ class Kubelet {
   void on_change(const kube::Change& change);
   /// By the pods that are here.
   kube::Amounts requested() const;
+  /// A pod here has one of its host ports.
+  bool has_port_of(const json::Value& pod) const;
   std::vector<kube::ObjectPtr> services_for(std::string_view name_space, bool all) const;
 
   Options options_;
@@ -79,8 +82,6 @@ class Kubelet {
   Scope* living_ = nullptr;
   MonotonicTime pressed_at_{};
   MonotonicTime evicted_at_{};
-  std::unique_ptr<os::Operation> soon_;
-  int range_tries_ = 0;  // that found no addresses for pods
 };
 
 }  // namespace tripod::kubelet

@@ -14,7 +14,6 @@ struct Options {
   std::string folder;      // on the disk: "/var/lib/tripod/kubelet"
   std::string run_folder;  // in memory, and gone with the power: "/run/tripod/..."
   std::string log_folder = "/var/log/pods";
-  std::string bridge = "pods0";
   std::vector<std::string> cluster_dns;
   std::string cluster_domain = "cluster.local";
   std::int64_t max_pods = 110;

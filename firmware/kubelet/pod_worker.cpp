@@ -96,6 +96,8 @@ void PodWorker::update(kube::ObjectPtr pod) {
       json::get_array(*pod, "spec", "readinessGates") == nullptr;
   const bool ended = must_end();
   const Duration patience = grace();
+  if (!json::equal_semantic(kube::labels_of(*pod_), kube::labels_of(*pod)))
+    commons_.network.update(pod);
   pod_ = std::move(pod);
   const bool hurries = grace() < patience;  // it was deleted once more, with less time
   if (same && !hurries) return;
@@ -391,24 +393,8 @@ Task<Result<>> PodWorker::make_place() {
   }
   os::PodPlace place{.folder = commons_.run_folder(uid),
                      .hostname = name,
-                     .address = {},
-                     .bridge = commons_.options.bridge,
-                     .gateway = {},
+                     .own_network = !json::get_bool(pod, "spec", "hostNetwork"),
                      .own_ipc = !json::get_bool(pod, "spec", "hostIPC")};
-  std::vector<std::string> ips = commons_.options.node_ips;
-  if (!json::get_bool(pod, "spec", "hostNetwork")) {
-    const auto address = commons_.addresses.take(uid);
-    if (!address) {
-      co_return fail(ErrorCode::unavailable, commons_.addresses.has_range()
-                                                 ? "all addresses for pods are taken"
-                                                 : "the node has no range of addresses for pods "
-                                                   "(spec.podCIDR) yet");
-    }
-    place.address = *address;
-    place.gateway = commons_.addresses.gateway();
-    ips = {address->substr(0, address->find('/'))};
-  }
-  CO_TRY(co_await write_names(ips));
   CO_TRY(co_await commons_.on_lane([&]() -> Result<> {
     os::PodGround& ground = commons_.ground;
     const std::string disk = commons_.disk_folder(uid);
@@ -418,6 +404,12 @@ Task<Result<>> PodWorker::make_place() {
     TRY(ground.bound_group(group_of(pod), pod_limits(pod, commons_.machine)));
     return ground.make_place(place);
   }));
+  std::vector<std::string> ips = commons_.options.node_ips;
+  if (place.own_network) {
+    ips = CO_TRY(co_await commons_.network.attach(pod_, commons_.network_namespace(uid)));
+    commons_.network.update(pod_);  // its labels may have changed meanwhile
+  }
+  CO_TRY(co_await write_names(ips));
   view_.ips = std::move(ips);
   view_.placed = true;
   const auto kept = co_await keep_record();
@@ -688,19 +680,20 @@ Task<void> PodWorker::finish() {
   const std::string place = commons_.run_folder(uid);
   const std::string disk = commons_.disk_folder(uid);
   const std::string group = group_of(*pod_);
-  auto done = co_await commons_.on_lane([&]() -> Result<> {
-    os::PodGround& ground = commons_.ground;
-    TRY(ground.remove_place(place));
-    for (const char* part : {"/parts", "/volumes"}) TRY(ground.remove_tree(place + part));
-    for (const char* part : {"/containers", "/volumes"}) TRY(ground.remove_tree(disk + part));
-    return ground.remove_group(group);
-  });
+  auto done = co_await commons_.network.detach(uid, commons_.network_namespace(uid));
+  if (done)
+    done = co_await commons_.on_lane([&]() -> Result<> {
+      os::PodGround& ground = commons_.ground;
+      TRY(ground.remove_place(place));
+      for (const char* part : {"/parts", "/volumes"}) TRY(ground.remove_tree(place + part));
+      for (const char* part : {"/containers", "/volumes"}) TRY(ground.remove_tree(disk + part));
+      return ground.remove_group(group);
+    });
   if (!done) {
     commons_.log.warn("something of a pod is left", LogField("pod", kube::key_of(*pod_)),
                       LogField("error", done.error().message));
     co_return try_again(std::chrono::seconds(1));
   }
-  commons_.addresses.release(uid);
   finished_ = true;
   // What had ended before this program knew of it is told already.
   if (!std::exchange(view_.placed, false) && kube::is_pod_finished(*pod_)) co_return;

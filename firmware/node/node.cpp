@@ -459,14 +459,17 @@ void Node::share(std::vector<std::string> addresses) {
 Task<Result<>> Node::start_kubelet() {
   Parts& p = *parts_;
   CHECK(p.pod_machine.has_value());
-  http::Transport* api = nullptr;
+  PodRole::Api api{.texts = p.texts};
   if (p.api) {
-    api = &p.transports.emplace_back(
+    api.kubelet = &p.transports.emplace_back(
         p.world.executor, *p.api, "system:node:" + p.config.name,
         std::vector<std::string>{"system:nodes", "system:authenticated"});
+    api.network = &p.transports.emplace_back(
+        p.world.executor, *p.api, "system:tripod:network:" + p.config.name,
+        std::vector<std::string>{"tripod:node-network", "system:authenticated"});
   }
-  p.pods =
-      CO_TRY(PodRole::create(p.config, *p.pod_machine, p.world, api, p.texts, p.prefer_chacha20));
+  p.pods = CO_TRY(PodRole::create(p.config, *p.pod_machine, p.world, std::move(api), p.metrics,
+                                  p.prefer_chacha20));
   auto context = std::make_shared<Credentials::Current>(p.pods->context());
   p.pods_http = p.serve(p.pods->door(), "kubelet",
                         accept_with(p.world, std::move(context), &p.door), api_caller);

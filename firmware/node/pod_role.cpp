@@ -4,6 +4,8 @@
 
 #include "firmware/apiserver/version.h"
 #include "firmware/kube/client/kubeconfig.h"
+#include "platform/async/child_scope.h"
+#include "platform/base/text.h"
 #include "platform/pki/authority.h"
 #include "platform/tls/stream.h"
 
@@ -62,10 +64,34 @@ Result<std::shared_ptr<const tls::Context>> door_context(const kubelet::Options&
                             world.entropy);
 }
 
+network::Options network_options(const Config& config, const kubelet::Options& node) {
+  network::Options options = config.network;
+  options.node_name = node.node_name;
+  options.node_ips = node.node_ips;
+  options.folder = node.folder + "/cni";
+  options.reserved_ports = {node.port};
+  if (config.has(Role::apiserver))
+    options.reserved_ports.push_back(config.apiserver.options.secure_port);
+  if (config.has(Role::balancer))
+    options.reserved_ports.push_back(config.balancer.options.listen.port);
+  for (const auto* urls :
+       {&config.etcd.listen_client_urls, &config.etcd.options.listen_peer_urls}) {
+    for (const std::string& url : *urls) {
+      const auto port = to_number<std::uint16_t>(std::string_view(url).substr(url.rfind(':') + 1));
+      if (port && config.has(Role::etcd)) options.reserved_ports.push_back(*port);
+    }
+  }
+  return options;
+}
+
 }  // namespace
 
 std::string pod_run_folder(const Config& config) {
   return std::format("/run/tripod/{}-{:08x}", config.name, fnv1a(config.data_dir) & 0xffffffff);
+}
+
+std::string pod_network_tag(const Config& config) {
+  return std::format("{:08x}", fnv1a(pod_run_folder(config)) & 0xffffffff);
 }
 
 kubelet::Options kubelet_options(const Config& config) {
@@ -74,19 +100,17 @@ kubelet::Options kubelet_options(const Config& config) {
   if (options.node_ips.empty()) options.node_ips = {config.apiserver.options.advertise_address};
   options.folder = config.data_dir + "/kubelet";
   options.run_folder = pod_run_folder(config);
-  // Interfaces have short names, and several nodes may be on one machine.
-  options.bridge = std::format("pods-{:08x}", fnv1a(options.run_folder) & 0xffffffff);
   options.version = apiserver::git_version;
   return options;
 }
 
 Result<std::unique_ptr<PodRole>> PodRole::create(const Config& config, PodMachine machine,
-                                                 os::World world, http::Transport* api,
-                                                 kube::SharedTexts texts, bool prefer_chacha20) {
+                                                 os::World world, Api api,
+                                                 metrics::Registry& metrics, bool prefer_chacha20) {
   std::unique_ptr<PodRole> role(new PodRole);
   const kubelet::Options options = kubelet_options(config);
   std::string authority;
-  if (api != nullptr) {
+  if (api.kubelet != nullptr) {
     authority = TRY(world.storage.read_file(config.apiserver.files.authority, file_bytes_max));
   } else {
     const std::string& file = config.kubelet.kubeconfig;
@@ -94,17 +118,27 @@ Result<std::unique_ptr<PodRole>> PodRole::create(const Config& config, PodMachin
     if (!elsewhere) return wrap(config.where(&file), elsewhere.error());
     role->transport_ = std::move(elsewhere->transport);
     authority = std::move(elsewhere->authority_pem);
-    api = role->transport_.get();
+    api.kubelet = api.network = role->transport_.get();
   }
   role->context_ = TRY(door_context(options, world, std::move(authority), prefer_chacha20));
   role->images_ = std::make_unique<kubelet::Images>(
       world, machine.trees, machine.image_lane,
       kubelet::ImageOptions{.folder = config.data_dir + "/images"});
+  role->network_ = std::make_unique<network::NodeNetwork>(
+      *api.network, world, machine.network, network_options(config, options), api.texts, metrics);
   role->kubelet_ = std::make_unique<kubelet::Kubelet>(
-      *api, world, kubelet::PodMachine{machine.containers, machine.ground, machine.lane},
-      *role->images_, options, std::move(texts));
+      *api.kubelet, world,
+      kubelet::PodMachine{machine.containers, machine.ground, machine.lane, *role->network_},
+      *role->images_, options, std::move(api.texts));
   role->door_ = std::make_unique<kubelet::Door>(*role->kubelet_, world);
   return role;
+}
+
+Task<void> PodRole::run() {
+  async::ChildScope scope(co_await async::current_scope());
+  scope.spawn(network_->run());
+  scope.spawn(kubelet_->run());
+  co_await scope.join();
 }
 
 Task<void> PodRole::stop() {

@@ -1,9 +1,11 @@
 #pragma once
-// The role that runs pods, composed: images, the kubelet, its door and its way to the API server.
+// The role that runs pods, composed: images, the network, the kubelet, its door and its way to the
+// API server.
 
 #include <memory>
 
 #include "firmware/kubelet/doors/door.h"
+#include "firmware/network/node_network.h"
 #include "firmware/node/config/config.h"
 #include "platform/http/network_transport.h"
 #include "platform/os/file_trees.h"
@@ -17,24 +19,33 @@ struct PodMachine {
   os::Lane& lane;  // of the ground
   os::FileTrees& trees;
   os::Lane& image_lane;
+  network::NetworkMachine network;
 };
 
 /// Where this board keeps what containers need while it runs.
 std::string pod_run_folder(const Config& config);
+/// Part of the names of its interfaces and tables: several nodes may be on one machine.
+std::string pod_network_tag(const Config& config);
 kubelet::Options kubelet_options(const Config& config);
 
 class PodRole {
  public:
-  /// `api`: the server of this board; null: the one that [kubelet] kubeconfig names.
+  /// The API server of this board, as the kubelet and as the network call it. Null: the one that
+  /// [kubelet] kubeconfig names.
+  struct Api {
+    http::Transport* kubelet = nullptr;
+    http::Transport* network = nullptr;
+    kube::SharedTexts texts = {};
+  };
   static Result<std::unique_ptr<PodRole>> create(const Config& config, PodMachine machine,
-                                                 os::World world, http::Transport* api,
-                                                 kube::SharedTexts texts, bool prefer_chacha20);
+                                                 os::World world, Api api,
+                                                 metrics::Registry& metrics, bool prefer_chacha20);
 
   http::Handler& door() { return *door_; }
   /// What the door shows, and whom it lets in.
   const std::shared_ptr<const tls::Context>& context() const { return context_; }
   /// Until its scope is cancelled; containers run on.
-  Task<void> run() { return kubelet_->run(); }
+  Task<void> run();
   Task<void> stop();
 
  private:
@@ -42,6 +53,7 @@ class PodRole {
 
   std::unique_ptr<http::NetworkTransport> transport_;
   std::unique_ptr<kubelet::Images> images_;
+  std::unique_ptr<network::NodeNetwork> network_;
   std::unique_ptr<kubelet::Kubelet> kubelet_;
   std::unique_ptr<kubelet::Door> door_;
   std::shared_ptr<const tls::Context> context_;

@@ -6,7 +6,7 @@ tripod_library(boards COLD
           net/dhcp/dhcp_client.cpp net/dhcp/dhcp_message.cpp net/dhcp/dhcp_session.cpp net/ip.cpp
           net/mdns/mdns_answers.cpp net/mdns/mdns_message.cpp net/mdns/mdns_responder.cpp
           net/network_plan.cpp net/network_setup.cpp net/packet_socket.cpp net/packet_watch.cpp
-          net/route/route_message.cpp net/route/route_socket.cpp
+          net/route/own_addresses.cpp net/route/route_message.cpp net/route/route_socket.cpp
           supervise/backoff.cpp supervise/child.cpp supervise/heartbeat.cpp supervise/watchdog.cpp
           system/files.cpp system/machine_state.cpp system/mounts.cpp system/power_button.cpp
           system/signals_of_life.cpp
@@ -14,3 +14,8 @@ tripod_library(boards COLD
           update/boot_choice.cpp update/slot_device.cpp update/trial.cpp update/update_file.cpp
           update/update_record.cpp
   DEPS tripod_base tripod_os tripod_async tripod_linux)
+
+tripod_library(boards_pod_network COLD
+  SOURCES pod_network/echo.cpp pod_network/nft_batch.cpp pod_network/nft_rules.cpp pod_network/nftables.cpp
+          pod_network/pod_links.cpp
+  DEPS tripod_boards dep_nftnl)

@@ -48,7 +48,7 @@ std::unique_ptr<os::Stream> adopt(Loop& loop, Descriptor& descriptor) {
 
 /// In the child: never returns.
 [[noreturn]] void become(const ChildProcess::Options& options, std::array<int, 3> streams,
-                         char* const* arguments) {
+                         char* const* arguments, char* const* environment) {
   setsid();
   if (options.terminal) ioctl(streams[0], TIOCSCTTY, 0);
   for (int i = 0; i < 3; ++i) dup2(streams[static_cast<std::size_t>(i)], i);
@@ -57,11 +57,20 @@ std::unique_ptr<os::Stream> adopt(Loop& loop, Descriptor& descriptor) {
   sigemptyset(&none);
   sigprocmask(SIG_SETMASK, &none, nullptr);
   if (!options.hidden_mount.empty()) hide_mount(options.hidden_mount.c_str());
-  if (options.folder.empty() || chdir(options.folder.c_str()) == 0) execvp(arguments[0], arguments);
+  if (options.folder.empty() || chdir(options.folder.c_str()) == 0)
+    execvpe(arguments[0], arguments, environment);
   constexpr std::string_view text = ": cannot be run\n";
   std::ignore = write(2, arguments[0], std::string_view(arguments[0]).size());
   std::ignore = write(2, text.data(), text.size());
   _exit(127);
+}
+
+/// As exec wants them.
+std::vector<char*> pointers_to(std::vector<std::string>& words) {
+  std::vector<char*> pointers;
+  for (std::string& word : words) pointers.push_back(word.data());
+  pointers.push_back(nullptr);
+  return pointers;
 }
 
 /// 0: there is none.
@@ -98,12 +107,13 @@ Result<std::unique_ptr<ChildProcess>> ChildProcess::start(Loop& loop, const Opti
     streams[0] = nothing.get();
   }
   std::vector<std::string> words = options.arguments;
-  std::vector<char*> arguments;
-  for (std::string& word : words) arguments.push_back(word.data());
-  arguments.push_back(nullptr);
+  std::vector<std::string> variables = options.environment;
+  const std::vector<char*> arguments = pointers_to(words);
+  const std::vector<char*> environment = pointers_to(variables);
   const pid_t id = fork();
   if (id < 0) return std::unexpected(uv_error(-errno, "starting " + options.arguments.front()));
-  if (id == 0) become(options, streams, arguments.data());
+  if (id == 0)
+    become(options, streams, arguments.data(), variables.empty() ? environ : environment.data());
   std::unique_ptr<ChildProcess> child(new ChildProcess);
   child->id_ = id;
   child->ended_ = std::move(ended);

@@ -28,6 +28,8 @@ class ChildProcess {
     std::string hidden_mount = {};
     /// Where it writes the number of a process that is to end with it.
     std::string companion_file = {};
+    /// "NAME=value". With any, it has these alone; else those of this program.
+    std::vector<std::string> environment = {};
   };
 
   /// `ended` is called once with its exit code (128 and more: a signal), not from within this call.

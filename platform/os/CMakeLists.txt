@@ -1,3 +1,3 @@
 tripod_library(os
-  SOURCES network.cpp
+  SOURCES network.cpp packet_filter.cpp
   DEPS tripod_base)

@@ -16,10 +16,8 @@ namespace tripod::os {
 struct PodPlace {
   std::string folder;
   std::string hostname;
-  std::string address;  // "10.244.1.5/24"; empty: the machine's own network
-  std::string bridge;   // the interface that all pods of this machine hang on
-  std::string gateway;  // its address, "10.244.1.1/24"
-  bool own_ipc = true;  // else the machine's
+  bool own_network = true;  // with nothing but loopback yet; else the machine's, and its name
+  bool own_ipc = true;      // else the machine's
 };
 
 struct FileOwner {

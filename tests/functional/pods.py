@@ -1,172 +1,22 @@
-"""The boards themselves run pods: an image from a registry, its logs and programs, exit codes, restarts, probes, volumes and users. Needs root and
-Debian's crun and busybox-static; says so where they are missing."""
+"""The boards themselves run pods: an image from a registry, its logs and programs, exit codes, restarts, probes, volumes and users."""
 
-import hashlib
-import http.server
-import io
-import json
-import os
-import platform
-import shutil
 import subprocess
-import tarfile
-import threading
 import time
 from pathlib import Path
 
 from harness import run
+from pod_lab import IMAGE, Boards, apply, fresh_namespace, pod, status, wait_phase
 
-BOARDS = 1
-# Not the usual addresses for pods: another cluster may be on this machine.
-NETWORK = f"10.{130 + os.getpid() % 100}"
-OVERRIDES = {("node", "roles"): "etcd, apiserver, controller-manager, scheduler, balancer, kubelet",
-             ("controller-manager", "cluster-cidr"): f"{NETWORK}.0.0/16"}
-BUSYBOX = Path("/bin/busybox")
-ARCHITECTURE = {"x86_64": "amd64", "aarch64": "arm64"}.get(platform.machine(), "arm")
-MANIFEST = "application/vnd.oci.image.manifest.v1+json"
-
-
-def missing():
-    """What this machine lacks; empty: nothing."""
-    if os.geteuid() != 0:
-        return "root"
-    if not shutil.which("crun") or not BUSYBOX.exists():
-        return "Debian's packages crun and busybox-static"
-    return "" if may_contain() else "a machine that allows overlays and control groups"
-
-
-def may_contain():
-    """Whether this machine, which may be a container itself, lets its root make containers."""
-    overlay = ("mount -t tmpfs none /mnt && mkdir /mnt/a /mnt/b /mnt/c /mnt/d && "
-               "mount -t overlay -o lowerdir=/mnt/a,upperdir=/mnt/b,workdir=/mnt/c none /mnt/d")
-    groups = Path("/sys/fs/cgroup")
-    group = (groups if (groups / "cgroup.controllers").exists() else groups / "memory") / f"tripod-{os.getpid()}"
-    try:
-        group.mkdir()
-        group.rmdir()
-    except OSError:
-        return False
-    return subprocess.run(["unshare", "--mount", "sh", "-c", overlay], capture_output=True).returncode == 0
-
-
-def busybox_layer():
-    names = subprocess.run([BUSYBOX, "--list"], check=True, capture_output=True, text=True).stdout.split()
-    out = io.BytesIO()
-    with tarfile.open(fileobj=out, mode="w") as archive:
-        def add(name, content=b"", **facts):
-            info = tarfile.TarInfo(name)
-            info.size = len(content)
-            for key, value in {"mode": 0o755, **facts}.items():
-                setattr(info, key, value)
-            archive.addfile(info, io.BytesIO(content))
-        for name in ("bin", "etc", "home", "proc", "sys", "dev", "root"):
-            add(name, type=tarfile.DIRTYPE)
-        add("tmp", type=tarfile.DIRTYPE, mode=0o1777)
-        add("bin/busybox", BUSYBOX.read_bytes())
-        for name in set(names) - {"busybox"}:
-            add(f"bin/{name}", type=tarfile.SYMTYPE, linkname="busybox")
-        add("etc/passwd", b"root:x:0:0:root:/root:/bin/sh\nweb:x:101:102::/home:/bin/sh\n", mode=0o644)
-        add("etc/group", b"root:x:0:\nweb:x:102:\nmore:x:103:web\n", mode=0o644)
-    return out.getvalue()
-
-
-def digest_of(content):
-    return f"sha256:{hashlib.sha256(content).hexdigest()}"
-
-
-class Registry(http.server.ThreadingHTTPServer):
-    """Has one image, whatever it is called."""
-
-    def __init__(self):
-        super().__init__(("127.0.0.1", 0), Answers)
-        layer = busybox_layer()
-        config = json.dumps({"architecture": ARCHITECTURE, "os": "linux", "config": {"Cmd": ["sh"], "Env": ["FROM_IMAGE=yes"]},
-                             "rootfs": {"type": "layers", "diff_ids": [digest_of(layer)]}}).encode()
-        described = [{"mediaType": f"application/vnd.oci.image.{kind}", "digest": digest_of(blob), "size": len(blob)}
-                     for kind, blob in (("config.v1+json", config), ("layer.v1.tar", layer))]
-        self.manifest = json.dumps({"schemaVersion": 2, "mediaType": MANIFEST, "config": described[0],
-                                    "layers": described[1:]}).encode()
-        self.blobs = {digest_of(blob): blob for blob in (config, layer)}
-        threading.Thread(target=self.serve_forever, daemon=True).start()
-
-
-class Answers(http.server.BaseHTTPRequestHandler):
-    protocol_version = "HTTP/1.1"
-
-    def do_GET(self):
-        content = self.server.blobs.get(self.path.rpartition("/")[2])
-        kind = "application/octet-stream"
-        if "/manifests/" in self.path:
-            content, kind = self.server.manifest, MANIFEST
-        self.send_response(404 if content is None else 200)
-        self.send_header("Content-Type", kind)
-        self.send_header("Content-Length", len(content or b""))
-        self.end_headers()
-        if self.command == "GET":
-            self.wfile.write(content or b"")
-
-    do_HEAD = do_GET
-
-    def log_message(self, *_):
-        pass
-
-
-REGISTRY = None if missing() else Registry()
-IMAGE = f"127.0.0.1:{REGISTRY.server_port if REGISTRY else 0}/busybox:1"
-
-
-def prepare(t):
-    """The node is ready. False: nothing can be shown here."""
-    if lacks := missing():
-        print(f"skipped: pods on boards need {lacks}")
-        return False
-    board = t.cluster.board(1)
-    t.eventually("the board is a node", lambda: "True" in t.kubectl(
-        "get", "node", board.name, "-o", 'jsonpath={.status.conditions[?(@.type=="Ready")].status}').out)
-    t.eventually("it has addresses for pods", lambda: t.kubectl(
-        "get", "node", board.name, "-o", "jsonpath={.spec.podCIDR}").out)
-    return True
-
-
-def fresh_namespace(t):
-    name = t.namespace()
-    # A new leader of the controllers takes its time after a board was killed.
-    t.eventually("it has a service account", lambda: t.kubectl("get", "serviceaccount", "default", "-n", name), 40)
-    return name
-
-
-def pod(name, command, containers=None, **spec):
-    container = {"name": "main", "image": IMAGE, "command": ["sh", "-c", command]}
-    container |= spec.pop("container", {})
-    return {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name, "labels": {"app": name}},
-            "spec": {"terminationGracePeriodSeconds": 3, "containers": containers or [container], **spec}}
-
-
-def apply(t, name_space, *objects):
-    text = json.dumps({"apiVersion": "v1", "kind": "List", "items": list(objects)})
-    t.kubectl("apply", "-n", name_space, "-f", "-", stdin=text)
-
-
-def status(t, name_space, name):
-    return json.loads(t.kubectl("get", "pod", name, "-n", name_space, "-o", "json").out)["status"]
-
-
-def wait_phase(t, name_space, name, phase):
-    def there():
-        now = status(t, name_space, name)
-        return now if now.get("phase") == phase else None
-    return t.eventually(f"{name} is {phase}", there, 40)
+PLACE = Boards(1)
 
 
 def test_a_pod_runs_speaks_and_goes(t):
-    if not prepare(t):
-        return
     name_space = fresh_namespace(t)
     t.kubectl("run", "web", "-n", name_space, f"--image={IMAGE}", "--command", "--", "sh", "-c",
               "echo hello; mkdir /w; echo served > /w/index.html; exec httpd -f -p 8080 -h /w")
     t.kubectl("wait", "--for=condition=Ready", "pod/web", "-n", name_space, "--timeout=40s")
     now = status(t, name_space, "web")
-    assert now["podIP"].startswith(NETWORK), now
+    assert now["podIP"].startswith("10.244."), now
     assert t.kubectl("logs", "web", "-n", name_space).out == "hello\n"
     assert t.kubectl("exec", "web", "-n", name_space, "--", "cat", "/w/index.html").out == "served\n"
     failed = t.kubectl("exec", "web", "-n", name_space, "--", "sh", "-c", "exit 7", check=False)
@@ -179,8 +29,6 @@ def test_a_pod_runs_speaks_and_goes(t):
 
 
 def test_exit_codes_and_restart_policies(t):
-    if not prepare(t):
-        return
     name_space = fresh_namespace(t)
     apply(t, name_space, pod("good", "echo bye > /dev/termination-log", restartPolicy="Never"),
           pod("bad", "exit 3", restartPolicy="Never"), pod("again", "exit 4"))
@@ -198,8 +46,6 @@ def test_exit_codes_and_restart_policies(t):
 
 
 def test_containers_outlive_the_server(t):
-    if not prepare(t):
-        return
     name_space = fresh_namespace(t)
     apply(t, name_space, pod("clock", "i=0; while sleep 0.2; do i=$((i+1)); echo $i; done"),
           pod("short", "sleep 2; echo done; exit 5", restartPolicy="Never"))
@@ -222,8 +68,6 @@ def test_containers_outlive_the_server(t):
 
 def test_what_a_pod_asks_for_is_there(t):
     """Volumes of all kinds, variables, users and limits, as the programs inside see them."""
-    if not prepare(t):
-        return
     name_space = fresh_namespace(t)
     t.kubectl("create", "configmap", "settings", "-n", name_space, "--from-literal=colour=blue", "--from-literal=size=9")
     t.kubectl("create", "secret", "generic", "hidden", "-n", name_space, "--from-literal=word=sesame")
@@ -257,8 +101,6 @@ def test_what_a_pod_asks_for_is_there(t):
 
 
 def test_init_containers_sidecars_and_probes(t):
-    if not prepare(t):
-        return
     name_space = fresh_namespace(t)
     shared = {"volumeMounts": [{"name": "shared", "mountPath": "/shared"}]}
     probe = {"exec": {"command": ["test", "-e", "/shared/ready"]}, "periodSeconds": 1}
@@ -286,8 +128,6 @@ def test_init_containers_sidecars_and_probes(t):
 
 
 def test_too_much_memory_and_missing_things_are_said(t):
-    if not prepare(t):
-        return
     name_space = fresh_namespace(t)
     eats = "x=xxxxxxxxxxxxxxxx; while true; do x=$x$x; done"
     apply(t, name_space, pod("eats", eats, restartPolicy="Never", container={"resources": {"limits": {"memory": "16Mi"}}}),
@@ -313,8 +153,6 @@ def test_too_much_memory_and_missing_things_are_said(t):
 
 def test_pods_and_their_machine_keep_to_themselves(t):
     """Nobody else on the machine reads the secrets of a pod, and a pod does not fill the machine's memory by its files."""
-    if not prepare(t):
-        return
     name_space = fresh_namespace(t)
     t.kubectl("create", "secret", "generic", "hidden", "-n", name_space, "--from-literal=word=sesame")
     fill = "for f in /etc/hosts /dev/termination-log; do dd if=/dev/zero of=$f bs=1M count=100 2>/dev/null || echo full; done"

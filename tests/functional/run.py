@@ -24,8 +24,8 @@ sys.path.insert(0, str(HERE))
 
 from harness import Failure, Harness, diagnostics, tripod_cluster  # noqa: E402
 
-NOT_STORIES = {"attackers", "harness", "image_files", "login_services", "netlab", "pair", "run", "siege", "wall_clock", "webhook_server",
-               "workload"}
+NOT_STORIES = {"attackers", "harness", "image_files", "login_services", "netlab", "pair", "pod_lab", "run", "siege", "wall_clock",
+               "webhook_server", "workload"}
 TEST_SECONDS_MAX = 240
 JOBS = 4  # stories wait more than they compute
 
@@ -64,11 +64,23 @@ class Run:
         tests = [t for t in tests_of(module) if not self.options.only or self.options.only in t[0]]
         if not tests:
             return
-        folder = Path(tempfile.mkdtemp(prefix=f"tripod-{name}-"))
-        cluster = tripod_cluster.Cluster(folder / "cluster", self.addresses(getattr(module, "BOARDS", 3)),
-                                         self.options.preset, getattr(module, "OVERRIDES", None),
-                                         self.options.topology or topologies_of(module)[0])
         print(f"{name}", flush=True)
+        if reason := hasattr(module, "PLACE") and module.PLACE.why_not():
+            print(f"  left out: {reason}")
+            return
+        folder = Path(tempfile.mkdtemp(prefix=f"tripod-{name}-"))
+        with self.cluster_of(module, folder / "cluster") as cluster:
+            self.tests(name, module, tests, cluster, folder)
+
+    def cluster_of(self, module, folder):
+        overrides = getattr(module, "OVERRIDES", None)
+        if hasattr(module, "PLACE"):
+            return module.PLACE.cluster(folder, self.options.preset, overrides)
+        return contextlib.nullcontext(tripod_cluster.Cluster(
+            folder, self.addresses(getattr(module, "BOARDS", 3)), self.options.preset, overrides,
+            self.options.topology or topologies_of(module)[0]))
+
+    def tests(self, name, module, tests, cluster, folder):
         try:
             self.seconds_max = getattr(module, "SECONDS_MAX", TEST_SECONDS_MAX)
             if self.attempt(name, "cluster starts", lambda: self.bring_up(module, cluster), cluster):
@@ -90,6 +102,8 @@ class Run:
         cluster.start()
         cluster.wait_ready(30)
         cluster.wait_balancer()
+        if hasattr(module, "PLACE"):
+            module.PLACE.bring_up(cluster)
         if nodes := getattr(module, "NODES", 0):
             cluster.start_nodes(nodes, getattr(module, "NODE_FLAGS", []))
             tripod_cluster.wait_for(f"{nodes} nodes are Ready", lambda: ready_nodes(cluster) == nodes, 60)

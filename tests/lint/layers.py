@@ -1,6 +1,6 @@
 """The dependency diagram of the house: who may include and link whom.
 
-cli, main -> appliance -> node -> update, balancer, alerts, kubelet, scheduler, controllers -> election, apiserver -> kube, etcd -> platform
+cli, main -> appliance -> node -> update, balancer, alerts, kubelet, network, scheduler, controllers -> election, apiserver -> kube, etcd -> platform
 """
 
 import re
@@ -48,7 +48,8 @@ FIRMWARE = {
     "firmware/balancer": PLAIN,
     "firmware/alerts": PLAIN,
     "firmware/kubelet/images": PLAIN,
-    "firmware/kubelet": PLAIN | {"firmware/kube"},
+    "firmware/network": PLAIN | {"firmware/kube"},
+    "firmware/kubelet": PLAIN | {"firmware/kube", "firmware/network"},
 }
 FIRMWARE["firmware/update"] = PLAIN | {"platform/boards", "firmware/kube", "firmware/apiserver"}
 COMPOSED = set(PLATFORM) | set(FIRMWARE)
@@ -65,6 +66,7 @@ ALLOWED = PLATFORM | FIRMWARE | TOOLS
 
 # Through these names only: (user, used) -> allowed prefixes of included files.
 DOORS = {
+    ("firmware/kubelet", "firmware/network"): ("firmware/network/pod_network.h",),
     ("tools/etcd-load", "firmware/etcd"): ("firmware/etcd/api/",),
     ("firmware/update", "firmware/apiserver"): ("firmware/apiserver/request/identity.h",),
     ("firmware/apiserver", "firmware/etcd"): ("firmware/etcd/client.h", "firmware/etcd/api/"),
@@ -98,6 +100,7 @@ LIBRARIES = {
     "boost_json": (r"boost/", {"platform/json"}),
     "yaml": (r"yaml\.h", {"platform/yaml"}),
     "zstd": (r"zstd\.h", {"platform/archive"}),
+    "nftnl": (r"libnftnl/|libmnl/", {"platform/boards"}),
     "zlib": (r"zlib\.h", {"platform/http", "platform/spdy"}),
     "gtest": (r"gtest/|gmock/", set()),
 }

@@ -17,7 +17,7 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 from tripod_cluster import (API_PORT, BALANCER_PORT, OPERATORS_CLIENTS, ROOT, TOPOLOGIES, Cluster,  # noqa: E402
-                            ClusterError, peer, wait_for)
+                            ClusterError, end_rules, peer, wait_for)
 
 
 DATA, PREFIX = ROOT / "build/cluster", "127.0.0."
@@ -131,7 +131,7 @@ def up(options):
     if options.pods:
         if os.geteuid() != 0:
             raise ClusterError("--pods makes containers, which wants root")
-        subprocess.run([ROOT / "tools/install-deps", "crun"], check=True)
+        subprocess.run([ROOT / "tools/install-deps", "crun", "nftables"], check=True)
     subprocess.run([ROOT / "tools/build", "release", "tripod", "hollow-node"], check=True)
     stores = ["etcd"] if options.topology == "external" else []
     subprocess.run([ROOT / "tools/peers", *OPERATORS_CLIENTS, *stores], check=True)
@@ -327,10 +327,12 @@ def act(options):
         raise ClusterError(f"{process.name} is not running")
     if options.command == "kill":
         process.kill()
+        end_rules(process)
         print(f"{process.name} killed{lost_balancer(cluster, process)}{lost_majority(cluster)}")
     elif options.command == "stop":
         if not process.stop():
             raise ClusterError(f"{process.name} did not stop in time and was killed; see its log")
+        end_rules(process)
         print(f"{process.name} stopped{lost_balancer(cluster, process)}{lost_majority(cluster)}")
     elif options.command == "pause":
         process.send(signal.SIGSTOP)

@@ -264,6 +264,7 @@ PEERS = {peer.name: peer for peer in [
     Program("promtool", "bookworm", "prometheus", "2.", "usr/bin/promtool"),
     Program("registry", "trixie", "docker-registry", "2.8.", "usr/bin/docker-registry"),
     Program("umoci", "trixie", "umoci", "0.4.", "usr/bin/umoci"),
+    Program("busybox", "trixie", "busybox-static", "1:1.3", "usr/bin/busybox"),
     Program("prometheus", "bookworm", "prometheus", "2.", "usr/bin/prometheus"),
     # The Go types of Kubernetes' API, with upstream's vectors of every kind.
     *[Program(f"kubernetes-{name}", "sid", f"golang-k8s-{name}-dev", "0.36.", f"usr/share/gocode/src/k8s.io/{name}")
@@ -275,6 +276,9 @@ PEERS = {peer.name: peer for peer in [
     CondaProgram("helm-3", "kubernetes-helm", "3", "helm"),
     CondaProgram("helm-4", "kubernetes-helm", "4", "helm"),
     CondaProgram("kubeadm", "kubernetes-node", "1.34.3"),
+    HostPackage("crun", "crun", "/usr/bin/crun"),
+    HostPackage("nft", "nftables", "/usr/sbin/nft"),
+    HostPackage("cni-ptp", "containernetworking-plugins", "/usr/lib/cni/ptp"),
     HostPackage("haproxy", "haproxy", "/usr/sbin/haproxy"),
     GO,
     GoProgram("go-kubernetes", "tests/functional/kubernetes_clients/go"),

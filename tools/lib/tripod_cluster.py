@@ -361,6 +361,8 @@ class Cluster:
             changes |= self.balancing(board)
         elif board.number == 1:
             changes["balancer", "backends"] = ", ".join(f"{b.address}:{API_PORT}" for b in self.boards)
+        if self.pods:  # what this machine has for other containers is not for these
+            changes["network", "cni-conf-dir"] = board.data / "net.d"
         balances = self.virtual_ip or board.number == 1
         changes |= {k: v for k, v in self.overrides.items() if k[0] != "balancer" or balances}
         text = render_ini(text, changes | board.changes)
@@ -526,9 +528,25 @@ def fnv1a(text):
     return value % 2**32
 
 
+def run_folder_of(board):
+    return Path(f"/run/tripod/{board.name}-{fnv1a(str(board.data)):08x}")
+
+
+def table_of(board):
+    """The name of its tables in the packet filter."""
+    return f"tripod-{fnv1a(str(run_folder_of(board))):08x}"
+
+
+def end_rules(board):
+    """Removes its tables. On a machine that it shares with other boards, they would go on sending Services to pods that are gone."""
+    if isinstance(board, Board) and run_folder_of(board).exists():
+        for family in ("ip", "ip6"):
+            subprocess.run([*board.launcher, peer("nft"), "delete", "table", family, table_of(board)], capture_output=True)
+
+
 def end_pods(board):
     """What outlives a board, as if the power had gone: containers, who keeps them, what is mounted for them."""
-    folder = Path(f"/run/tripod/{board.name}-{fnv1a(str(board.data)):08x}")
+    folder = run_folder_of(board)
     if not folder.exists():
         return
     keepers = subprocess.run(["pgrep", "-f", f"keep-containers {folder}/"], capture_output=True, text=True).stdout.split()
@@ -541,7 +559,11 @@ def end_pods(board):
     for point in reversed([p for p in points if p.startswith((f"{folder}/", f"{board.data}/"))]):
         subprocess.run(["umount", "--lazy", point])
     shutil.rmtree(folder, ignore_errors=True)
-    subprocess.run(["ip", "link", "delete", f"pods-{fnv1a(str(folder)):08x}"], capture_output=True)
+    tag = f"{fnv1a(str(folder)):08x}"
+    for command in (["ip", "link", "delete", f"pods-{tag}"], ["ip", "link", "delete", f"vxlan-{tag}"],
+                    ["ip", "route", "flush", "proto", "84"], ["ip", "-6", "route", "flush", "proto", "84"]):
+        subprocess.run([*board.launcher, *command], capture_output=True)
+    end_rules(board)
     for uid in uids:
         for group in Path("/sys/fs/cgroup").glob(f"**/kubepods/**/pod{uid}"):
             subprocess.run(["find", group, "-depth", "-type", "d", "-exec", "rmdir", "{}", ";"], capture_output=True)

@@ -219,14 +219,6 @@ json::Object make_linux(const BundleFacts& facts) {
   return out;
 }
 
-bool wants_host_port(const BundleFacts& facts) {
-  if (json::get_bool(facts.pod, "spec", "hostNetwork")) return false;
-  const json::Array* ports = json::get_array(facts.container, "ports");
-  return ports != nullptr && std::ranges::any_of(*ports, [](const json::Value& port) {
-           return json::get_int(port, "hostPort").value_or(0) != 0;
-         });
-}
-
 /// What is not done here is refused, not passed over.
 Result<> check_supported(const BundleFacts& facts) {
   const auto refuse = [](std::string_view what) {
@@ -239,7 +231,6 @@ Result<> check_supported(const BundleFacts& facts) {
   if (const json::Value* profile = security(facts.pod, facts.container, "seccompProfile");
       profile != nullptr && json::get_string(*profile, "type") == "Localhost")
     return refuse("a seccomp profile of the node");
-  if (wants_host_port(facts)) return refuse("hostPort");
   if (const json::Value* profile = security(facts.pod, facts.container, "appArmorProfile");
       profile != nullptr && json::get_string(*profile, "type") == "RuntimeDefault")
     return refuse("the AppArmor profile RuntimeDefault");

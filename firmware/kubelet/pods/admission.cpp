@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <format>
 
+#include "platform/json/items.h"
+
 namespace tripod::kubelet {
 namespace {
 
@@ -37,7 +39,40 @@ std::optional<Reason> refuse_controls(const json::Value& pod) {
   return std::nullopt;
 }
 
+std::vector<const json::Value*> host_ports_of(const json::Value& pod) {
+  std::vector<const json::Value*> found;
+  for (const std::string_view list : {"initContainers", "containers"}) {
+    for (const json::Value& container : json::items_of(pod, "spec", list)) {
+      for (const json::Value& port : json::items_of(container, "ports"))
+        if (json::get_int(port, "hostPort").value_or(0) != 0) found.push_back(&port);
+    }
+  }
+  return found;
+}
+
+bool is_same_port(const json::Value& one, const json::Value& other) {
+  const std::string_view ips[] = {json::get_string(one, "hostIP"),
+                                  json::get_string(other, "hostIP")};
+  return json::get_int(one, "hostPort") == json::get_int(other, "hostPort") &&
+         json::get_string(one, "protocol") == json::get_string(other, "protocol") &&
+         (ips[0] == ips[1] || std::ranges::contains(ips, "") ||
+          std::ranges::contains(ips, "0.0.0.0"));
+}
+
 }  // namespace
+
+bool share_host_port(const json::Value& pod, const json::Value& other) {
+  for (const json::Value* own : host_ports_of(pod)) {
+    for (const json::Value* others : host_ports_of(other))
+      if (is_same_port(*own, *others)) return true;
+  }
+  return false;
+}
+
+Reason port_refusal() {
+  return {"NodePorts",
+          "Predicate NodePorts failed: node(s) didn't have free ports for the requested pod ports"};
+}
 
 std::optional<Reason> refusal_of(const json::Value& pod, const kube::Amounts& used,
                                  const json::Value* allocatable) {

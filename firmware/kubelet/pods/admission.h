@@ -13,4 +13,9 @@ namespace tripod::kubelet {
 std::optional<Reason> refusal_of(const json::Value& pod, const kube::Amounts& used,
                                  const json::Value* allocatable);
 
+/// Both want the same port of the node, at the same address.
+bool share_host_port(const json::Value& pod, const json::Value& other);
+/// What the later one of two such pods is told.
+Reason port_refusal();
+
 }  // namespace tripod::kubelet

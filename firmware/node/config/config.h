@@ -14,6 +14,7 @@
 #include "firmware/controllers/config.h"
 #include "firmware/etcd/options.h"
 #include "firmware/kubelet/options.h"
+#include "firmware/network/options.h"
 #include "firmware/scheduler/config.h"
 #include "platform/base/log.h"
 #include "platform/ini/schema.h"
@@ -123,6 +124,7 @@ struct Config {
   std::string scheduler_file;  // a KubeSchedulerConfiguration
   BalancerSection balancer;
   KubeletSection kubelet;
+  network::Options network;
   MetricsSection metrics;
   alerts::Options alerts;
   BoardSection board;

@@ -247,6 +247,12 @@ constexpr ini::Setting keys[] = {
     {"kubelet", "cluster-domain", AT(kubelet.options.cluster_domain), Kind::name, "cluster.local"},
     {"kubelet", "max-pods", AT(kubelet.options.max_pods), Kind::integer, "110", 1, 1'000},
 
+    {"network", "services", AT(network.services), Kind::boolean, "true"},
+    {"network", "policies", AT(network.policies), Kind::boolean, "true"},
+    {"network", "tunnel", AT(network.tunnel), Kind::text, "auto", 0, 0, "auto|always"},
+    {"network", "cni-conf-dir", AT(network.cni_conf_dir), Kind::path, "/etc/cni/net.d"},
+    {"network", "cni-bin-dir", AT(network.cni_bin_dir), Kind::list, "/opt/cni/bin, /usr/lib/cni"},
+
     {"metrics", "listen", AT(metrics.listen), Kind::address, "127.0.0.1:10249"},
 
     {"alerts", "webhook", AT(alerts.webhook), Kind::text, ""},

@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <linux/openat2.h>
-#include <net/if.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -14,6 +13,7 @@
 #include "platform/base/text.h"
 #include "platform/boards/containers/groups.h"
 #include "platform/boards/containers/namespaces.h"
+#include "platform/boards/net/route/own_addresses.h"
 #include "platform/boards/net/route/route_socket.h"
 #include "platform/boards/system/machine_state.h"
 #include "platform/linux/files/tree_folder.h"
@@ -26,24 +26,11 @@ constexpr std::uint64_t shared_memory_bytes = 64 * 1024 * 1024;
 constexpr std::string_view not_shared[] = {"console", "fd",   "full",    "mqueue",
                                            "null",    "ptmx", "pts",     "random",
                                            "shm",     "tty",  "urandom", "zero"};
-constexpr const char* interface = "eth0";  // as pods know it
 
 Result<> own(const std::string& path, unsigned mode, os::FileOwner owner) {
   if (::chown(path.c_str(), owner.user, owner.group) != 0 || ::chmod(path.c_str(), mode) != 0)
     return os_failure("giving away " + path);
   return {};
-}
-
-Result<int> link_of(const std::string& name) {
-  const unsigned found = ::if_nametoindex(name.c_str());
-  if (found == 0) return os_failure("finding interface " + name);
-  return static_cast<int>(found);
-}
-
-Result<IpPrefix> prefix_of(const std::string& text) {
-  const auto prefix = parse_prefix(text);
-  if (!prefix) return fail(ErrorCode::invalid, text + ": no address with a prefix");
-  return *prefix;
 }
 
 void add_devices(const std::string& folder, std::vector<os::DeviceFile>& all) {
@@ -63,27 +50,6 @@ void add_devices(const std::string& folder, std::vector<os::DeviceFile>& all) {
   }
 }
 
-/// The wire between the pod and the machine's bridge.
-Result<> wire(const os::PodPlace& place) {
-  auto kernel = TRY(RouteSocket::open());
-  TRY(kernel->add_bridge(place.bridge));
-  const int bridge = TRY(link_of(place.bridge));
-  const IpPrefix gateway = TRY(prefix_of(place.gateway));
-  TRY(kernel->add_address(bridge, gateway));
-  std::ignore = write_text("/proc/sys/net/ipv4/ip_forward", "1");
-  const std::string pod = place.folder + "/net";
-  Descriptor there = TRY(open_file(pod, O_RDONLY));
-  const auto name = std::format("veth{:08x}", fnv1a(place.folder) & 0xffffffff);
-  TRY(kernel->add_wire(name, bridge, interface, there.get()));
-  Inside inside = TRY(Inside::enter("net", pod));
-  auto pods_kernel = TRY(RouteSocket::open());
-  const int link = TRY(link_of(interface));
-  const IpPrefix address = TRY(prefix_of(place.address));
-  TRY(pods_kernel->set_up(link));
-  TRY(pods_kernel->add_address(link, address));
-  return pods_kernel->set_default_route(link, gateway.ip);
-}
-
 Result<> name_host(const os::PodPlace& place) {
   Inside inside = TRY(Inside::enter("uts", place.folder + "/uts"));
   if (::sethostname(place.hostname.data(), place.hostname.size()) != 0)
@@ -94,7 +60,7 @@ Result<> name_host(const os::PodPlace& place) {
 Result<> switch_loopback_on(const os::PodPlace& place) {
   Inside inside = TRY(Inside::enter("net", place.folder + "/net"));
   auto kernel = TRY(RouteSocket::open());
-  const int link = TRY(link_of("lo"));
+  const int link = TRY(link_index("lo"));
   return kernel->set_up(link);
 }
 
@@ -132,12 +98,11 @@ Result<> PodGround::make_place(const os::PodPlace& place) {
   const std::string memory = place.folder + "/shm";
   TRY(make_folders(memory, 0711));
   TRY(mount_memory(memory, shared_memory_bytes));
-  if (place.address.empty()) return {};
+  if (!place.own_network) return {};
   TRY(make_namespace("uts", place.folder + "/uts"));
   TRY(name_host(place));
   TRY(make_namespace("net", place.folder + "/net"));
-  TRY(switch_loopback_on(place));
-  return wire(place);
+  return switch_loopback_on(place);
 }
 
 Result<> PodGround::remove_place(const std::string& folder) {

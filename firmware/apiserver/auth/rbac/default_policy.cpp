@@ -452,6 +452,11 @@ create; resource.k8s.io; resourceclaims
 create; storage.k8s.io; storageclasses volumeattachments
 approve sign; certificates.k8s.io; signers
 bind tripod:controllers tripod:controllers user:system:kube-controller-manager
+role tripod:node-network
+list watch; core; namespaces nodes pods services
+list watch; discovery.k8s.io; endpointslices
+list watch; networking.k8s.io; networkpolicies servicecidrs
+bind tripod:node-network tripod:node-network group:tripod:node-network
 role tripod:metrics-reader to:view
 read; metrics.k8s.io; nodes pods
 role kube-system/tripod:leader-locking

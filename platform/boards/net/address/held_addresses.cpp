@@ -1,6 +1,5 @@
 #include "platform/boards/net/address/held_addresses.h"
 
-#include <ifaddrs.h>
 #include <linux/filter.h>
 #include <linux/if_ether.h>
 #include <linux/if_packet.h>
@@ -9,77 +8,25 @@
 #include <netinet/in.h>
 #include <sys/socket.h>
 
-#include <bit>
 #include <cstring>
 
 #include "platform/boards/net/address/address_claim.h"
 #include "platform/boards/net/network_plan.h"
 #include "platform/boards/net/packet_socket.h"
+#include "platform/boards/net/route/own_addresses.h"
 
 namespace tripod::boards {
 namespace {
 
-/// What the system lists as a sockaddr, as the kind that its family says it is.
-template <typename Kind>
-std::optional<Kind> as(const sockaddr* address, int family) {
-  if (address == nullptr || address->sa_family != family) return std::nullopt;
-  Kind kind{};
-  std::memcpy(&kind, address, sizeof(kind));
-  return kind;
-}
-
-std::optional<Ip> ip_of(const sockaddr* address) {
-  Ip ip;
-  if (const auto v4 = as<sockaddr_in>(address, AF_INET)) {
-    std::memcpy(ip.octets.data(), &v4->sin_addr, sizeof(v4->sin_addr));
-  } else if (const auto v6 = as<sockaddr_in6>(address, AF_INET6)) {
-    ip.v6 = true;
-    std::memcpy(ip.octets.data(), &v6->sin6_addr, sizeof(v6->sin6_addr));
-  } else {
-    return std::nullopt;
-  }
-  return ip;
-}
-
-using Listed = std::unique_ptr<ifaddrs, decltype(&::freeifaddrs)>;
-
-Result<Listed> list_addresses() {
-  ifaddrs* listed = nullptr;
-  if (::getifaddrs(&listed) != 0) return os_failure("listing the addresses of this machine");
-  return Listed(listed, &::freeifaddrs);
-}
-
-int bits_of(const Ip& mask) {
-  int bits = 0;
-  for (const std::uint8_t octet : mask.octets) bits += std::popcount(octet);
-  return bits;
-}
-
 /// The interface that has another address of that network.
 Result<Link> find_link(const IpPrefix& address) {
-  const Listed listed = TRY(list_addresses());
-  Link link;
-  for (const ifaddrs* each = listed.get(); each != nullptr; each = each->ifa_next) {
-    const auto ip = ip_of(each->ifa_addr);
-    if (!ip || *ip == address.ip || !holds(address, *ip)) continue;
-    link.name = each->ifa_name;
-    link.loopback = (each->ifa_flags & IFF_LOOPBACK) != 0;
-    link.index = static_cast<int>(::if_nametoindex(each->ifa_name));
-    break;
+  for (const OwnAddress& own : TRY(own_addresses())) {
+    if (own.address.ip != address.ip && holds(address, own.address.ip)) return own.link;
   }
-  if (link.index == 0) {
-    return fail(ErrorCode::not_found,
-                std::format("no interface has an address in the network of {}: expected one, for "
-                            "it says where the address belongs",
-                            address.to_string()));
-  }
-  for (const ifaddrs* each = listed.get(); each != nullptr; each = each->ifa_next) {
-    // By number: an IPv4 address may be listed with a label of its own, as "eth0:1".
-    const auto hardware = as<sockaddr_ll>(each->ifa_addr, AF_PACKET);
-    if (!hardware || hardware->sll_ifindex != link.index) continue;
-    std::memcpy(link.hardware_address.data(), hardware->sll_addr, link.hardware_address.size());
-  }
-  return link;
+  return fail(ErrorCode::not_found,
+              std::format("no interface has an address in the network of {}: expected one, for "
+                          "it says where the address belongs",
+                          address.to_string()));
 }
 
 void announce_by_arp(const Ip& ip, const Link& link) {
@@ -171,16 +118,12 @@ Result<std::string> HeldAddresses::complete(const std::string& address) {
     return fail(ErrorCode::invalid,
                 std::format("\"{}\": expected an address, as 192.168.1.10", address));
   }
-  const Listed listed = TRY(list_addresses());
   std::string networks;
-  for (const ifaddrs* each = listed.get(); each != nullptr; each = each->ifa_next) {
-    const auto own = ip_of(each->ifa_addr);
-    const auto mask = ip_of(each->ifa_netmask);
-    if (!own || !mask || own->is_link_local()) continue;
-    const IpPrefix network{*own, bits_of(*mask)};
+  for (const auto& [network, link] : TRY(own_addresses())) {
+    if (network.ip.is_link_local()) continue;
     // One that is alone is held for a while, here or by somebody else.
-    if (network.bits == (own->v6 ? 128 : 32)) continue;
-    if (*own == *ip) {
+    if (network.bits == (network.ip.v6 ? 128 : 32)) continue;
+    if (network.ip == *ip) {
       return fail(ErrorCode::invalid, std::format("{} is this board's own: expected one that no "
                                                   "board has",
                                                   ip->to_string()));

@@ -1,5 +1,6 @@
 #include "platform/boards/net/route/route_message.h"
 
+#include <arpa/inet.h>
 #include <linux/if_addr.h>
 #include <linux/rtnetlink.h>
 #include <linux/veth.h>
@@ -63,18 +64,38 @@ bool take(BytesView& bytes, T& out) {
   return true;
 }
 
-void decode_link_attributes(BytesView attributes, Link& link) {
+/// Calls `each` with type and value.
+template <typename Each>
+void decode_attributes(BytesView attributes, const Each& each) {
   while (attributes.size() >= sizeof(rtattr)) {
     rtattr header{};
     std::memcpy(&header, attributes.data(), sizeof(header));
     if (header.rta_len < sizeof(header) || header.rta_len > attributes.size()) return;
-    BytesView value = attributes.substr(sizeof(header), header.rta_len - sizeof(header));
-    if (header.rta_type == IFLA_IFNAME) link.name = value.substr(0, value.find('\0'));
-    if (header.rta_type == IFLA_ADDRESS && value.size() == link.hardware_address.size()) {
-      std::memcpy(link.hardware_address.data(), value.data(), value.size());
-    }
+    each(header.rta_type, attributes.substr(sizeof(header), header.rta_len - sizeof(header)));
     attributes.remove_prefix(std::min(aligned(header.rta_len), attributes.size()));
   }
+}
+
+void decode_link_attributes(BytesView attributes, Link& link) {
+  decode_attributes(attributes, [&link](unsigned type, BytesView value) {
+    if (type == IFLA_IFNAME) link.name = value.substr(0, value.find('\0'));
+    if (type == IFLA_ADDRESS && value.size() == link.hardware_address.size()) {
+      std::memcpy(link.hardware_address.data(), value.data(), value.size());
+    }
+  });
+}
+
+void decode_route(BytesView body, std::vector<Route>& routes) {
+  rtmsg info{};
+  if (!take(body, info) || info.rtm_table != RT_TABLE_MAIN) return;
+  if (info.rtm_family != AF_INET && info.rtm_family != AF_INET6) return;
+  Route route{.destination = {{.v6 = info.rtm_family == AF_INET6}, info.rtm_dst_len},
+              .protocol = info.rtm_protocol};
+  decode_attributes(body, [&ip = route.destination.ip](unsigned type, BytesView value) {
+    if (type == RTA_DST && value.size() == ip.bytes().size())
+      std::memcpy(ip.octets.data(), value.data(), value.size());
+  });
+  routes.push_back(route);
 }
 
 void decode_link(BytesView body, bool removed, std::vector<LinkEvent>& links) {
@@ -117,10 +138,51 @@ void append_kind(Bytes& out, BytesView kind, BytesView data = {}) {
 }
 
 constexpr std::uint16_t make_new = NLM_F_ACK | NLM_F_CREATE | NLM_F_EXCL;
+constexpr std::uint16_t make_or_replace = NLM_F_ACK | NLM_F_CREATE | NLM_F_REPLACE;
+
+Bytes route_message(std::uint16_t type, std::uint16_t flags, std::uint32_t sequence,
+                    const Route& route) {
+  rtmsg body{};
+  body.rtm_family = route.destination.ip.v6 ? AF_INET6 : AF_INET;
+  body.rtm_dst_len = static_cast<std::uint8_t>(route.destination.bits);
+  body.rtm_table = RT_TABLE_MAIN;
+  body.rtm_protocol = route.protocol;
+  body.rtm_scope = route.gateway ? RT_SCOPE_UNIVERSE : RT_SCOPE_LINK;
+  if (type == RTM_DELROUTE) body.rtm_scope = RT_SCOPE_NOWHERE;  // whichever it has
+  body.rtm_type = RTN_UNICAST;
+  if (route.gateway_on_link) body.rtm_flags = RTNH_F_ONLINK;
+  Bytes attributes;
+  if (route.destination.bits != 0)
+    append_attribute(attributes, RTA_DST, route.destination.ip.bytes());
+  if (route.gateway) append_attribute(attributes, RTA_GATEWAY, route.gateway->bytes());
+  if (route.link != 0) append_attribute(attributes, RTA_OIF, bytes_of(route.link));
+  return message(type, flags, sequence, body, attributes);
+}
+
+Bytes neighbour_message(std::uint32_t sequence, std::uint8_t family, int link, const Ip& ip,
+                        BytesView hardware_address) {
+  ndmsg body{};
+  body.ndm_family = family;
+  body.ndm_ifindex = link;
+  body.ndm_state = NUD_PERMANENT;
+  if (family == AF_BRIDGE) body.ndm_flags = NTF_SELF;
+  Bytes attributes;
+  append_attribute(attributes, NDA_DST, ip.bytes());
+  append_attribute(attributes, NDA_LLADDR, hardware_address);
+  return message(RTM_NEWNEIGH, make_or_replace, sequence, body, attributes);
+}
 
 /// With the zero behind it.
 BytesView terminated(const std::string& name) {
   return {name.c_str(), name.size() + 1};
+}
+
+/// Switched on. `attributes`: all but its name.
+Bytes new_link_message(std::uint32_t sequence, const std::string& name, Bytes attributes) {
+  ifinfomsg body{};
+  body.ifi_flags = body.ifi_change = IFF_UP;
+  append_attribute(attributes, IFLA_IFNAME, terminated(name));
+  return message(RTM_NEWLINK, make_new, sequence, body, attributes);
 }
 
 }  // namespace
@@ -134,6 +196,8 @@ RouteDatagram decode_route_datagram(BytesView datagram) {
     BytesView body = datagram.substr(sizeof(header), header.nlmsg_len - sizeof(header));
     if (header.nlmsg_type == RTM_NEWLINK || header.nlmsg_type == RTM_DELLINK) {
       decode_link(body, header.nlmsg_type == RTM_DELLINK, out.links);
+    } else if (header.nlmsg_type == RTM_NEWROUTE) {
+      decode_route(body, out.routes);
     } else if (header.nlmsg_type == NLMSG_ERROR || header.nlmsg_type == NLMSG_DONE) {
       std::int32_t error = 0;
       take(body, error);
@@ -158,8 +222,7 @@ Bytes link_up_message(std::uint32_t sequence, int link) {
 
 Bytes add_address_message(std::uint32_t sequence, int link, const IpPrefix& address,
                           std::optional<std::chrono::seconds> lifetime) {
-  return address_message(RTM_NEWADDR, NLM_F_ACK | NLM_F_CREATE | NLM_F_REPLACE, sequence, link,
-                         address, lifetime);
+  return address_message(RTM_NEWADDR, make_or_replace, sequence, link, address, lifetime);
 }
 
 Bytes remove_address_message(std::uint32_t sequence, int link, const IpPrefix& address) {
@@ -167,43 +230,73 @@ Bytes remove_address_message(std::uint32_t sequence, int link, const IpPrefix& a
 }
 
 Bytes default_route_message(std::uint32_t sequence, int link, const Ip& gateway) {
-  rtmsg body{};
-  body.rtm_family = gateway.v6 ? AF_INET6 : AF_INET;
-  body.rtm_table = RT_TABLE_MAIN;
-  body.rtm_protocol = RTPROT_STATIC;
-  body.rtm_scope = RT_SCOPE_UNIVERSE;
-  body.rtm_type = RTN_UNICAST;
-  Bytes attributes;
-  append_attribute(attributes, RTA_GATEWAY, gateway.bytes());
-  append_attribute(attributes, RTA_OIF, bytes_of(link));
-  return message(RTM_NEWROUTE, NLM_F_ACK | NLM_F_CREATE | NLM_F_REPLACE, sequence, body,
-                 attributes);
+  return add_route_message(sequence, {.destination = {{.v6 = gateway.v6}, 0},
+                                      .gateway = gateway,
+                                      .link = link,
+                                      .protocol = RTPROT_STATIC});
+}
+
+Bytes list_routes_message(std::uint32_t sequence) {
+  return message(RTM_GETROUTE, NLM_F_DUMP, sequence, rtmsg{}, {});
+}
+
+Bytes add_route_message(std::uint32_t sequence, const Route& route) {
+  return route_message(RTM_NEWROUTE, make_or_replace, sequence, route);
+}
+
+Bytes remove_route_message(std::uint32_t sequence, const Route& route) {
+  return route_message(RTM_DELROUTE, NLM_F_ACK, sequence, route);
 }
 
 Bytes add_bridge_message(std::uint32_t sequence, const std::string& name) {
-  ifinfomsg body{};
-  body.ifi_flags = body.ifi_change = IFF_UP;
   Bytes attributes;
-  append_attribute(attributes, IFLA_IFNAME, terminated(name));
   append_kind(attributes, "bridge");
-  return message(RTM_NEWLINK, make_new, sequence, body, attributes);
+  return new_link_message(sequence, name, std::move(attributes));
 }
 
-Bytes add_wire_message(std::uint32_t sequence, const std::string& name, int bridge,
-                       const std::string& other, int other_namespace) {
+Bytes add_wire_message(std::uint32_t sequence, const std::string& name, const std::string& other,
+                       int other_namespace, unsigned mtu) {
   Bytes peer;
   append(peer, ifinfomsg{});
   append_attribute(peer, IFLA_IFNAME, terminated(other));
   append_attribute(peer, IFLA_NET_NS_FD, bytes_of(other_namespace));
+  append_attribute(peer, IFLA_MTU, bytes_of(mtu));
   Bytes data;
   append_attribute(data, VETH_INFO_PEER, peer);
-  ifinfomsg body{};
-  body.ifi_flags = body.ifi_change = IFF_UP;
+  Bytes attributes;
+  append_attribute(attributes, IFLA_MTU, bytes_of(mtu));
+  append_kind(attributes, "veth", data);
+  return new_link_message(sequence, name, std::move(attributes));
+}
+
+Bytes remove_link_message(std::uint32_t sequence, const std::string& name) {
   Bytes attributes;
   append_attribute(attributes, IFLA_IFNAME, terminated(name));
-  append_attribute(attributes, IFLA_MASTER, bytes_of(bridge));
-  append_kind(attributes, "veth", data);
-  return message(RTM_NEWLINK, make_new, sequence, body, attributes);
+  return message(RTM_DELLINK, NLM_F_ACK, sequence, ifinfomsg{}, attributes);
+}
+
+Bytes add_tunnel_message(std::uint32_t sequence, const Tunnel& tunnel) {
+  Bytes data;
+  append_attribute(data, IFLA_VXLAN_ID, bytes_of(tunnel.network_id));
+  append_attribute(data, tunnel.local.v6 ? IFLA_VXLAN_LOCAL6 : IFLA_VXLAN_LOCAL,
+                   tunnel.local.bytes());
+  append_attribute(data, IFLA_VXLAN_PORT, bytes_of(htons(tunnel.port)));
+  append_attribute(data, IFLA_VXLAN_LEARNING, bytes_of(std::uint8_t{0}));
+  Bytes attributes;
+  append_attribute(attributes, IFLA_ADDRESS, tunnel.hardware_address);
+  append_attribute(attributes, IFLA_MTU, bytes_of(tunnel.mtu));
+  append_kind(attributes, "vxlan", data);
+  return new_link_message(sequence, tunnel.name, std::move(attributes));
+}
+
+Bytes add_neighbour_message(std::uint32_t sequence, int link, const Ip& ip,
+                            BytesView hardware_address) {
+  return neighbour_message(sequence, ip.v6 ? AF_INET6 : AF_INET, link, ip, hardware_address);
+}
+
+Bytes add_tunnel_end_message(std::uint32_t sequence, int link, const Ip& remote,
+                             BytesView hardware_address) {
+  return neighbour_message(sequence, AF_BRIDGE, link, remote, hardware_address);
 }
 
 }  // namespace tripod::boards

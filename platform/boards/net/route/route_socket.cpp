@@ -42,12 +42,13 @@ Result<std::unique_ptr<RouteSocket>> RouteSocket::open() {
   return std::unique_ptr<RouteSocket>(new RouteSocket(std::move(requests)));
 }
 
-Result<> RouteSocket::request(const Bytes& message, std::uint32_t sequence,
-                              std::string_view doing) {
+Result<> RouteSocket::request(const Bytes& message, std::uint32_t sequence, std::string_view doing,
+                              std::vector<Route>* routes) {
   if (::send(requests_.get(), message.data(), message.size(), 0) < 0) return os_failure(doing);
   while (true) {
-    auto datagram = TRY(receive(requests_.get()));
-    for (const auto& outcome : decode_route_datagram(datagram).outcomes) {
+    const RouteDatagram said = decode_route_datagram(TRY(receive(requests_.get())));
+    if (routes != nullptr) routes->insert(routes->end(), said.routes.begin(), said.routes.end());
+    for (const auto& outcome : said.outcomes) {
       if (outcome.sequence != sequence) continue;
       if (outcome.error != 0) return std::unexpected(os_error(outcome.error, doing));
       return {};
@@ -79,18 +80,15 @@ Result<> RouteSocket::set_default_route(int link, const Ip& gateway) {
                  std::format("routing over {}", gateway.to_string()));
 }
 
-Result<> RouteSocket::add_bridge(const std::string& name) {
-  std::uint32_t sequence = ++sequence_;
-  auto made = request(add_bridge_message(sequence, name), sequence, "making bridge " + name);
-  if (!made && made.error() == ErrorCode::exists) return {};
-  return made;
+Result<> RouteSocket::ask(const Bytes& message, std::string_view doing) {
+  return request(message, sequence_, doing);
 }
 
-Result<> RouteSocket::add_wire(const std::string& name, int bridge, const std::string& other,
-                               int other_namespace) {
-  std::uint32_t sequence = ++sequence_;
-  return request(add_wire_message(sequence, name, bridge, other, other_namespace), sequence,
-                 "making interface " + name);
+Result<std::vector<Route>> RouteSocket::routes() {
+  std::vector<Route> all;
+  const std::uint32_t sequence = ++sequence_;
+  TRY(request(list_routes_message(sequence), sequence, "listing routes", &all));
+  return all;
 }
 
 Result<> RouteSocket::listen(linux_os::Loop& loop, LinkChanged changed) {

@@ -1,6 +1,6 @@
 #pragma once
 // The kernel's network tables, asked through one rtnetlink socket: requests wait for the kernel's
-// answer, link changes arrive as events. Loop thread only.
+// answer, link changes arrive as events. One thread at a time.
 
 #include <functional>
 #include <map>
@@ -27,17 +27,18 @@ class RouteSocket {
   Result<> remove_address(int link, const IpPrefix& address);
   Result<> set_default_route(int link, const Ip& gateway);
 
-  /// As add_bridge_message() and add_wire_message(). No error when the bridge is there.
-  Result<> add_bridge(const std::string& name);
-  Result<> add_wire(const std::string& name, int bridge, const std::string& other,
-                    int other_namespace);
+  /// Any request of route_message.h, made with the sequence number that next() gave last.
+  Result<> ask(const Bytes& message, std::string_view doing);
+  std::uint32_t next() { return ++sequence_; }
+  Result<std::vector<Route>> routes();
 
   /// Calls back for each link there is, now and whenever one changes.
   Result<> listen(linux_os::Loop& loop, LinkChanged changed);
 
  private:
   explicit RouteSocket(Descriptor requests) : requests_(std::move(requests)) {}
-  Result<> request(const Bytes& message, std::uint32_t sequence, std::string_view doing);
+  Result<> request(const Bytes& message, std::uint32_t sequence, std::string_view doing,
+                   std::vector<Route>* routes = nullptr);
   void read_events();
 
   Descriptor requests_;

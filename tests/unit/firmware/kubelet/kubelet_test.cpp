@@ -50,14 +50,35 @@ Bytes image_archive() {
   return archive.bytes();
 }
 
+/// Gives each pod the next address. `attached` is the machine's, and outlives the server.
+class CountingNetwork final : public network::PodNetwork {
+ public:
+  explicit CountingNetwork(std::set<std::string>& attached) : attached_(attached) {}
+  Task<Result<std::vector<std::string>>> attach(kube::ObjectPtr pod, std::string) override {
+    attached_.emplace(kube::uid_of(*pod));
+    co_return std::vector{std::format("10.244.1.{}", 1 + attached_.size())};
+  }
+  Task<Result<>> detach(std::string uid, std::string) override {
+    attached_.erase(uid);
+    co_return Result<>();
+  }
+  void update(const kube::ObjectPtr&) override {}
+  void restore(kube::ObjectPtr, const std::vector<std::string>&) override {}
+  void resume() override {}
+
+ private:
+  std::set<std::string>& attached_;
+};
+
 struct KubeletTest : testing::Test {
   /// One server on the machine, until it is stopped or killed.
   struct Life {
     explicit Life(KubeletTest& test)
         : containers(test.machine, test.loop, test.loop),
           ground(test.machine, containers),
+          network(test.attached),
           images(test.world, test.trees, test.lane, {.folder = "/data/images"}),
-          kubelet(test.api, test.world, {containers, ground, test.lane}, images,
+          kubelet(test.api, test.world, {containers, ground, test.lane, network}, images,
                   {.node_name = "board",
                    .node_ips = {"192.168.1.11"},
                    .folder = "/data/kubelet",
@@ -66,6 +87,7 @@ struct KubeletTest : testing::Test {
           scope(test.loop) {}
     sim::SimContainers containers;
     sim::SimPodGround ground;
+    CountingNetwork network;
     Images images;
     Kubelet kubelet;
     Scope scope;
@@ -117,6 +139,7 @@ struct KubeletTest : testing::Test {
     end();
     machine.containers.clear();
     machine.places.clear();
+    attached.clear();
     machine.groups.clear();
     std::erase_if(machine.files, [](const auto& file) { return file.first.starts_with("/run/"); });
     meanwhile();
@@ -150,6 +173,7 @@ struct KubeletTest : testing::Test {
   /// What is left of pods, when there should be nothing.
   std::vector<std::string> traces() const {
     std::vector<std::string> left(machine.places.begin(), machine.places.end());
+    left.insert(left.end(), attached.begin(), attached.end());
     std::ranges::copy_if(machine.groups, std::back_inserter(left),
                          [](const std::string& group) { return group.contains("/pod"); });
     for (const auto& [path, content] : machine.files) {
@@ -171,6 +195,7 @@ struct KubeletTest : testing::Test {
                   plain.lane, plain.lane, plain.entropy, plain.board, plain.log};
   test::MemoryApi api{loop, loop};
   sim::PodMachine machine{loop};
+  std::set<std::string> attached;
   std::unique_ptr<Life> life;
 };
 

@@ -2,7 +2,6 @@
 
 #include "firmware/kubelet/doors/logs.h"
 #include "firmware/kubelet/node/eviction.h"
-#include "firmware/kubelet/pods/addresses.h"
 #include "firmware/kubelet/pods/admission.h"
 #include "firmware/kubelet/probing/count.h"
 
@@ -23,20 +22,19 @@ TEST(Pressure, begins_later_on_small_boards) {
   EXPECT_FALSE(is_short(256, 60));
 }
 
-TEST(Addresses, each_has_its_turn) {
-  PodAddresses addresses;
-  EXPECT_EQ(addresses.take("a"), std::nullopt);
-  addresses.set_range("10.244.1.0/29");
-  addresses.keep("old", "10.244.1.2");
-  EXPECT_EQ(addresses.gateway(), "10.244.1.1/29");
-  EXPECT_EQ(addresses.take("a"), "10.244.1.3/29");
-  EXPECT_EQ(addresses.take("a"), "10.244.1.3/29");
-  addresses.release("a");
-  EXPECT_EQ(addresses.take("b"), "10.244.1.4/29");
-  EXPECT_EQ(addresses.take("c"), "10.244.1.5/29");
-  EXPECT_EQ(addresses.take("d"), "10.244.1.6/29");
-  EXPECT_EQ(addresses.take("e"), "10.244.1.3/29") << "the broadcast is nobody's";
-  EXPECT_EQ(addresses.take("f"), std::nullopt);
+TEST(Admission, two_pods_do_not_get_one_host_port) {
+  const auto pod = [](std::string_view port) {
+    return json::parse(std::format(R"({{"spec":{{"containers":[{{"ports":[{}]}}]}}}})", port))
+        .value();
+  };
+  const json::Value here = pod(R"({"hostPort":80,"protocol":"TCP","hostIP":"10.0.0.1"})");
+  EXPECT_TRUE(share_host_port(here, here));
+  EXPECT_TRUE(share_host_port(here, pod(R"({"hostPort":80,"protocol":"TCP"})")));
+  EXPECT_FALSE(share_host_port(here, pod(R"({"hostPort":80,"protocol":"UDP"})")));
+  EXPECT_FALSE(
+      share_host_port(here, pod(R"({"hostPort":80,"protocol":"TCP","hostIP":"10.0.0.2"})")));
+  const json::Value without = pod(R"({"containerPort":80,"protocol":"TCP"})");
+  EXPECT_FALSE(share_host_port(without, without));
 }
 
 TEST(Eviction, takes_who_took_more_than_it_asked_for) {

@@ -1,0 +1,112 @@
+#pragma once
+// The network of one node: addresses and wires of its pods, routes to other nodes, Services and
+// NetworkPolicies. It watches the API, and keeps the kernel up to date. The kernel carries all
+// packets, and goes on with that while this program does not run.
+//
+//   NodeNetwork network(transport, world, machine, options, texts, metrics);
+//   scope.spawn(network.run());   // until the scope is cancelled
+//
+// Loop thread only. What is given outlives it.
+
+#include "firmware/network/peers.h"
+#include "firmware/network/pod_network.h"
+#include "firmware/network/pods/addresses.h"
+#include "firmware/network/pods/cni.h"
+#include "firmware/network/policies/policy_sources.h"
+#include "firmware/network/services/health_checks.h"
+#include "firmware/network/tables.h"
+
+namespace tripod::network {
+
+struct NetworkMachine {
+  os::PodLinks& links;
+  os::PacketFilter& filter;
+  os::Lane& lane;  // of both
+};
+
+/// Of the store of EndpointSlices: by "namespace/name" of their Service.
+inline constexpr std::string_view by_service = "service";
+
+class NodeNetwork final : public PodNetwork {
+ public:
+  NodeNetwork(http::Transport& api, os::World world, NetworkMachine machine, Options options,
+              kube::SharedTexts texts, metrics::Registry& metrics);
+
+  Task<void> run();
+
+  Task<Result<std::vector<std::string>>> attach(kube::ObjectPtr pod,
+                                                std::string namespace_file) override;
+  Task<Result<>> detach(std::string uid, std::string namespace_file) override;
+  void update(const kube::ObjectPtr& pod) override;
+  void restore(kube::ObjectPtr pod, const std::vector<std::string>& ips) override;
+  void resume() override { resumed_.notify(); }
+
+ private:
+  /// What the kernel does not know yet.
+  struct Pending {
+    std::set<std::string> services;                           // keys
+    std::map<std::string, std::vector<Frontend>> host_ports;  // by owner
+    std::set<std::string> peers;                              // that have become silent or alive
+    bool routes = false;
+    bool node_rules = false;
+    bool policies = false;
+    bool check = false;
+    std::vector<async::Oneshot<void>> waiting;
+  };
+
+  void watch();
+  void on_node(const kube::Change& change);
+  void on_peer(const std::string& node);
+  void touch(bool Pending::* what);
+  void touch_service(std::string key);
+  void place(const json::Value& pod, const std::vector<kube::Cidr>& ips);
+  Task<Result<>> wire(kube::ObjectPtr pod, std::string namespace_file);
+
+  Task<void> keep_kernel();
+  Task<Result<>> begin();
+  Task<void> sweep_plugins();
+  /// Until the kernel has all that is known now.
+  Task<Result<>> settle();
+  Task<Result<>> sync(Pending* work);
+  Task<void> sync_routes();
+  Task<void> add_services(Pending* work, Tables::Update* update);
+  NodeRulesInput node_rules_input() const;
+  std::vector<kube::Cidr> own_ranges() const;
+  std::vector<kube::Cidr> service_ranges() const;
+  /// Logs a failure when it begins, changes and ends.
+  void report(std::string_view what, const Result<>& outcome, std::string& last);
+
+  Options options_;
+  os::World world_;
+  NetworkMachine machine_;
+  Logger log_;
+  kube::Client api_;
+  kube::Informer nodes_;
+  kube::Informer services_;
+  kube::Informer slices_;
+  kube::Informer service_ranges_;
+  PolicySources policies_;
+  Peers peers_;
+  HealthChecks health_checks_;
+  Cni cni_;
+  Tables tables_;  // only the lane touches it
+  metrics::Histogram& sync_seconds_;
+  metrics::Counter& sync_failures_;
+  metrics::Gauge& silent_nodes_;
+
+  NodeRecords node_records_;
+  PodAddresses addresses_;
+  std::map<std::string, PolicyPodPtr> pods_;  // that are attached, by uid
+  std::vector<os::LocalNetwork> networks_;
+  os::PodRouting routing_;
+  bool by_plugins_ = false;  // CNI has taken over
+  bool is_synced_ = false;
+  Pending pending_;
+  async::Signal resumed_;
+  async::Signal changed_;
+  std::string routes_failure_;
+  std::string rules_failure_;
+  std::string flows_failure_;
+};
+
+}  // namespace tripod::network

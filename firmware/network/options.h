@@ -1,0 +1,28 @@
+#pragma once
+// What a node is told about its network: section [network], and what follows from the others.
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace tripod::network {
+
+enum class Tunnel : std::uint8_t {
+  automatic,  // to nodes that are in none of this node's networks
+  always,
+};
+
+struct Options {
+  std::string node_name;
+  std::vector<std::string> node_ips;
+  bool services = true;  // false: something else carries them, as kube-proxy does
+  bool policies = true;  // likewise
+  Tunnel tunnel = Tunnel::automatic;
+  std::string cni_conf_dir = "/etc/cni/net.d";
+  std::vector<std::string> cni_bin_dir = {"/opt/cni/bin", "/usr/lib/cni"};
+  std::string folder;  // on the disk, for what CNI plugins have said
+  /// TCP ports of the control plane. No hostPort and no external IP may take them.
+  std::vector<std::uint16_t> reserved_ports = {};
+};
+
+}  // namespace tripod::network

@@ -1,0 +1,43 @@
+#pragma once
+// NetworkPolicies as rules of the packet filter, for the pods of one node. Pure. Follows "Network
+// Policies" of Kubernetes' documentation.
+//
+// The first packet of a forwarded connection is judged twice: as egress of its source, and as
+// ingress of its destination. Each is judged on the node of that pod, after a Service's address was
+// translated. What a pod and its own node send each other is not forwarded, and so always allowed.
+
+#include "firmware/kube/client/objects.h"
+#include "firmware/kube/match/labels.h"
+#include "firmware/network/filter/ruleset.h"
+
+namespace tripod::network {
+
+/// A pod, as far as policies care.
+struct PolicyPod {
+  struct NamedPort {
+    std::string name;
+    std::uint8_t protocol = tcp;
+    std::uint16_t number = 0;
+  };
+  std::string name_space;
+  kube::Labels labels;
+  std::vector<kube::Cidr> ips;
+  std::vector<NamedPort> ports;
+};
+using PolicyPodPtr = std::shared_ptr<const PolicyPod>;
+
+PolicyPodPtr policy_pod(const json::Value& pod, std::vector<kube::Cidr> ips);
+/// With the addresses of its status. Null for a pod that has none of its own, or has finished.
+PolicyPodPtr policy_pod(const json::Value& pod);
+
+struct PolicyInput {
+  std::vector<kube::ObjectPtr> policies = {};
+  std::vector<PolicyPodPtr> local_pods = {};
+  std::vector<PolicyPodPtr> other_pods = {};
+  std::map<std::string, kube::Labels> namespaces = {};
+};
+
+/// Empty when no policy selects a local pod.
+Ruleset policy_rules(filter::Family family, const PolicyInput& input);
+
+}  // namespace tripod::network
