@@ -2,4 +2,4 @@ tripod_library(base
   SOURCES
     bytes.cpp check.cpp log.cpp metrics.cpp result.cpp text.cpp time.cpp
     encoding/base64.cpp encoding/utf8.cpp
-    hash/crc32c.cpp hash/sha1.cpp hash/sha256.cpp)
+    hash/crc32c.cpp hash/sha1.cpp hash/sha256.cpp format.cpp)

@@ -52,7 +52,7 @@ EVERYWHERE = [
 ]
 NOT_A_VARIABLE = re.compile(
     r"^(?:\[\[[^\]]*\]\]\s*)*(?:using|namespace|class|struct|enum|union|template|typedef|static_assert|friend|concept|extern\s*\"|"
-    r"asm|TEST\w*|BENCHMARK\w*|INSTANTIATE\w*|explicit|operator)\b")
+    r"extern\s+template|asm|TEST\w*|BENCHMARK\w*|INSTANTIATE\w*|explicit|operator)\b")
 
 
 def globals_of(path, text):
