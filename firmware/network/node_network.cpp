@@ -31,6 +31,18 @@ std::string host_port_owner(std::string_view uid) {
   return std::format("pod {}", uid);
 }
 
+/// A hostIP that is not this machine's would take what the node and its pods send there.
+void keep_own_host_ports(std::map<std::string, std::vector<Frontend>>& host_ports,
+                         std::span<const Bytes> own) {
+  for (auto& [owner, frontends] : host_ports) {
+    std::erase_if(frontends, [own](const Frontend& one) {
+      const Bytes& address = one.key.address;
+      const bool loopback = address.size() == 4 && address.front() == 127;
+      return !address.empty() && !loopback && !std::ranges::contains(own, address);
+    });
+  }
+}
+
 Task<Result<>> wait_for(async::Oneshot<void> done) {
   co_return co_await done;
 }
@@ -175,9 +187,10 @@ Task<Result<>> NodeNetwork::wire(kube::ObjectPtr pod, std::string namespace_file
                    "the node has no range of addresses for pods (spec.podCIDR) yet");
   const std::vector<kube::Cidr> ips =
       CO_TRY(addresses_.choose(ranges, [this](const kube::Cidr& ip) {
-        return std::ranges::any_of(pods_, [&ip](const auto& other) {
-          return std::ranges::contains(other.second->ips, ip);
-        });
+        return policies_.belongs_to_a_peer(ip) ||
+               std::ranges::any_of(pods_, [&ip](const auto& other) {
+                 return std::ranges::contains(other.second->ips, ip);
+               });
       }));
   place(*pod, ips);
   os::PodWire wanted{.namespace_file = std::move(namespace_file),
@@ -207,6 +220,7 @@ Task<Result<std::vector<std::string>>> NodeNetwork::attach(kube::ObjectPtr pod,
     place(*pod, ips);
   }
   if (options_.policies) CO_TRY(co_await policies_.catch_up(std::string(kube::namespace_of(*pod))));
+  for (const kube::Cidr& ip : pods_.at(uid)->ips) pending_.new_addresses.insert(bytes_of(ip));
   CO_TRY(co_await settle());
   std::vector<std::string> ips;
   for (const kube::Cidr& ip : pods_.at(uid)->ips) ips.push_back(kube::address_text(ip));
@@ -311,7 +325,9 @@ Task<Result<>> NodeNetwork::sync(Pending* work) {
   // Half of the policies' peers would cut connections that the kernel's rules allow now.
   if (options_.policies) CO_TRY(co_await policies_.wait_for_sync());
   const MonotonicTime began = world_.clock.now();
-  Tables::Update update{.frontends = std::move(work->host_ports), .check = work->check};
+  Tables::Update update{.frontends = std::move(work->host_ports),
+                        .check = work->check,
+                        .new_addresses = std::move(work->new_addresses)};
   if (work->policies && options_.policies) update.policies = policies_.input(pods_);
   if (work->routes || work->check || work->node_rules) {
     update.node = node_rules_input();
@@ -319,17 +335,18 @@ Task<Result<>> NodeNetwork::sync(Pending* work) {
          {&update.node->own_ranges, &update.node->pod_ips, &update.node->service_ranges})
       for (const kube::Cidr& address : *addresses) update.families.insert(family_of(address));
   }
-  co_await add_services(work, &update);
   std::vector<Bytes> own;
   for (const os::LocalNetwork& network : networks_)
     if (const auto address = kube::parse_cidr(network.address)) own.push_back(bytes_of(*address));
+  keep_own_host_ports(update.frontends, own);
+  co_await add_services(work, &update);
   const Result<> applied =
       co_await async::run_on(machine_.lane, [&] { return tables_.apply(update); });
   if (!work->check)
     sync_seconds_.observe(std::chrono::duration<double>(world_.clock.now() - began).count());
   report("rules of the packet filter", applied, rules_failure_);
   report("flows of UDP",
-         co_await async::run_on(machine_.lane, [&] { return tables_.move_flows(own); }),
+         co_await async::run_on(machine_.lane, [&] { return tables_.move_flows(update, own); }),
          flows_failure_);
   co_return applied;
 }

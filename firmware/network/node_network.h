@@ -47,6 +47,7 @@ class NodeNetwork final : public PodNetwork {
     std::set<std::string> services;                           // keys
     std::map<std::string, std::vector<Frontend>> host_ports;  // by owner
     std::set<std::string> peers;                              // that have become silent or alive
+    std::set<Bytes> new_addresses;
     bool routes = false;
     bool node_rules = false;
     bool policies = false;

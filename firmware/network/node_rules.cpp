@@ -64,11 +64,14 @@ class Builder {
         Hook::arrival, {{filter::FromInterface{std::string(os::wire_prefix)}, Jump{"from-wire"}}}};
     out_.chains["from-wire"].rules = {
         {Is::spoofed, Do::drop}, {in_range(Field::destination, loopback_of(family_)), Do::drop}};
+    for (const kube::Cidr& range : input_.own_ranges) {
+      if (is_own(range))
+        out_.chains["arrival"].rules.push_back(
+            {in_range(Field::source, range), Is::spoofed, Do::drop});
+    }
+    // Whoever may send into the tunnel can send as any pod.
     if (!input_.tunnel) return;
-    // Whoever may send into the tunnel can send as any pod. A pod's packets to another node get
-    // this node's address, so they are held back here.
     const filter::InRange port = has_port(os::tunnel_port, os::tunnel_port);
-    out_.chains["from-wire"].rules.push_back({has_protocol(udp), port, Do::drop});
     out_.chains["input"] = {
         Hook::input,
         {{has_protocol(udp), port, filter::InSet{{Field::source}, "nodes", true}, Do::drop}}};
@@ -99,8 +102,12 @@ class Builder {
   }
 
   void add_masquerade() {
-    // A packet that goes into the tunnel passes here again, and must not have the mark then.
     std::vector<filter::Rule> leaving{
+        // With this node's address as their source, others' packets would get into a node's tunnel.
+        {has_protocol(udp), has_port(os::tunnel_port, os::tunnel_port),
+         filter::InSet{{Field::destination}, "nodes"},
+         filter::InSet{{Field::source}, "nodes", true}, Do::drop},
+        // A packet that goes into the tunnel passes here again, and must not have the mark then.
         {Is::marked, Do::unmark, Do::masquerade},
         {filter::InSet{{Field::source, Field::destination}, "hairpins"}, Do::masquerade}};
     for (const kube::Cidr& range : input_.own_ranges)

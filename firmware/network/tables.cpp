@@ -38,19 +38,20 @@ Result<> Tables::apply(const Update& update) {
     for (filter::Change* change : {&services, &node, &policies})
       if (!change->empty()) changes.push_back(std::move(*change));
   }
-  retry_unanswered_ = update.retry_unanswered;
   const Result<> applied = changes.empty() ? Result<>() : kernel_.apply(changes);
   for (Table& table : tables_) table.in_place = table.used && applied;
   return applied;
 }
 
-Result<> Tables::move_flows(std::span<const Bytes> own) {
+Result<> Tables::move_flows(const Update& update, std::span<const Bytes> own) {
+  const bool others = update.retry_unanswered || !update.new_addresses.empty();
   for (Table& table : tables_) {
-    if (!table.in_place || (table.moved.empty() && !retry_unanswered_)) continue;
+    if (!table.in_place || (table.moved.empty() && !others)) continue;
     const MovedFlows moved = std::exchange(table.moved, {});
     TRY(kernel_.forget_flows(table.family, [&](const filter::Flow& flow) {
       const bool waits = !flow.answered && flow.destination != flow.real_destination;
-      return (waits && retry_unanswered_) || moved.is_stale(flow, own);
+      return (waits && update.retry_unanswered) || update.new_addresses.contains(flow.source) ||
+             update.new_addresses.contains(flow.real_destination) || moved.is_stale(flow, own);
     }));
   }
   return {};

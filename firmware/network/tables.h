@@ -20,14 +20,16 @@ class Tables {
     bool check = false;
     /// Connections that nobody has answered choose their endpoint again.
     bool retry_unanswered = false;
+    /// Of pods that are new. The connections of those who had them before are not theirs.
+    std::set<Bytes> new_addresses = {};
   };
 
   explicit Tables(os::PacketFilter& kernel) : kernel_(kernel) {}
 
   /// After a failure the old rules are in effect, and the next call makes the tables anew.
   Result<> apply(const Update& update);
-  /// Lets flows follow what apply() has changed. `own`: the addresses of this machine.
-  Result<> move_flows(std::span<const Bytes> own);
+  /// After apply(): lets flows follow what has changed. `own`: the addresses of this machine.
+  Result<> move_flows(const Update& update, std::span<const Bytes> own);
 
  private:
   struct Table {
@@ -43,7 +45,6 @@ class Tables {
 
   os::PacketFilter& kernel_;
   Table tables_[2] = {Table(filter::Family::ipv4), Table(filter::Family::ipv6)};
-  bool retry_unanswered_ = false;
 };
 
 }  // namespace tripod::network

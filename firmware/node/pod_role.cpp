@@ -69,7 +69,8 @@ network::Options network_options(const Config& config, const kubelet::Options& n
   options.node_name = node.node_name;
   options.node_ips = node.node_ips;
   options.folder = node.folder + "/cni";
-  options.reserved_ports = {node.port};
+  // The usual ones also on a node without these roles: it must reach them on others.
+  options.reserved_ports = {2379, 2380, 6443, 6444, node.port};
   if (config.has(Role::apiserver))
     options.reserved_ports.push_back(config.apiserver.options.secure_port);
   if (config.has(Role::balancer))

@@ -175,6 +175,7 @@ struct Flow {
   Bytes real_destination;
   std::uint16_t real_port = 0;
   bool answered = false;
+  Bytes source = {};
 };
 
 }  // namespace tripod::os::filter

@@ -235,8 +235,8 @@ Fate SimPacketFilter::send(const Packet& packet) {
     if (!walk.is_for_this_machine()) walk.pass(Hook::translate_leaving);
   }
   if (walk.fate.end == Fate::End::delivered)
-    flows.push_back(
-        {packet.protocol, packet.destination, packet.port, walk.fate.destination, walk.fate.port});
+    flows.push_back({packet.protocol, packet.destination, packet.port, walk.fate.destination,
+                     walk.fate.port, false, packet.source});
   return walk.fate;
 }
 

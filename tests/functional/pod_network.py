@@ -244,10 +244,15 @@ def test_policies_hold_from_the_first_packet_and_over_a_restart(t):
         assert t.eventually(f"{name} has tried", lambda: pods.kubectl("logs", name).out, 40) == expected
     foe, board = pods.network_of("foe"), t.cluster.board(1)
     board.kill()
-    board.start()
-    while not board.ready():
+
+    def stays_out():
         with inside(foe):
-            assert outcome(*targets[0]) == "silent"
+            if outcome(*targets[0]) != "silent":
+                raise RuntimeError("the policy does not hold while the server starts")
+        return True
+    stays_out()
+    board.start()
+    t.eventually("the board is ready", lambda: stays_out() and board.ready(), 60)
     t.cluster.wait_balancer()
     finds("friend", "open")
     finds("foe", "silent")

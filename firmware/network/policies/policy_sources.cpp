@@ -80,6 +80,11 @@ Task<Result<>> PolicySources::catch_up(std::string name_space) {
   co_return Result<>();
 }
 
+bool PolicySources::belongs_to_a_peer(const kube::Cidr& ip) const {
+  return std::ranges::any_of(
+      peers_, [&ip](const auto& peer) { return std::ranges::contains(peer.second->ips, ip); });
+}
+
 PolicyInput PolicySources::input(const std::map<std::string, PolicyPodPtr>& local) const {
   PolicyInput input;
   std::set<std::string_view> namespaces;

@@ -22,6 +22,10 @@ class PolicySources {
   /// that was made just before a pod.
   Task<Result<>> catch_up(std::string name_space);
 
+  /// The API still shows the address for some pod, as after a power cut. Other nodes would allow a
+  /// new pod with it what they allow that one.
+  bool belongs_to_a_peer(const kube::Cidr& ip) const;
+
   /// `local`: the pods of this node, by uid. They count in place of what the API says of them.
   PolicyInput input(const std::map<std::string, PolicyPodPtr>& local) const;
 

@@ -126,19 +126,19 @@ class PortFrontends {
     const std::uint16_t number = port_number(port_, "port");
     add(Clients::all, bytes_of(cluster_ip_), number, is_local("internalTrafficPolicy"));
     if (const std::uint16_t node_port = port_number(port_, "nodePort")) add_external({}, node_port);
-    const std::size_t allocated = out_.size();
+    origin_ = Origin::load_balancer;
     for (const json::Value& ingress : items_of(service_, "status", "loadBalancer", "ingress")) {
       const auto ip = in_family(json::get_string(ingress, "ip"));
       if (!ip || json::get_string(ingress, "ipMode") == "Proxy") continue;
       add_external(*ip, number);
       out_.back().backends.source_ranges = source_ranges_of(service_, cluster_ip_.family);
     }
+    origin_ = Origin::user;
     const bool reserved =
         protocol_of(port_) == tcp && std::ranges::contains(node.reserved_ports, number);
     for (const json::Value& text : items_of(service_, "spec", "externalIPs"))
       if (const auto ip = in_family(json::as_string(text)); ip && !reserved)
         add_external(*ip, number);
-    for (std::size_t i = allocated; i < out_.size(); ++i) out_[i].chosen = true;
   }
 
  private:
@@ -168,13 +168,15 @@ class PortFrontends {
     }
     out_.push_back(
         {{family_of(cluster_ip_), clients, std::move(address), protocol_of(port_), number},
-         std::move(backends)});
+         std::move(backends),
+         origin_});
   }
 
   const json::Value& service_;
   const json::Value& port_;
   kube::Cidr cluster_ip_;
   Candidates candidates_;
+  Origin origin_ = Origin::api_server;  // of those that are added now
   std::vector<Frontend>& out_;
 };
 
@@ -194,7 +196,7 @@ void add_host_port(const json::Value& port, const kube::Cidr& pod_ip, std::vecto
     out.push_back({{family_of(pod_ip), clients, std::move(address), protocol_of(port),
                     port_number(port, "hostPort")},
                    {.endpoints = {{bytes_of(pod_ip), port_number(port, "containerPort")}}},
-                   true});
+                   Origin::user});
   };
   const bool everywhere = !host_ip || kube::is_unspecified(*host_ip);
   for (const Clients clients : {Clients::outside, Clients::all})

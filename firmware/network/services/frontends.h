@@ -14,7 +14,8 @@ namespace tripod::network {
 enum class Clients : std::uint8_t {
   /// Everybody's. Those that do not come from a pod get the node's address as their source.
   all,
-  /// Those from other machines; they keep their source. Goes before `all`.
+  /// Those from other machines; they keep their source. Goes before `all`, and counts
+  /// only while its owner has the frontend for `all`, too.
   outside,
 };
 
@@ -44,11 +45,17 @@ struct Backends {
   bool operator==(const Backends&) const = default;
 };
 
+/// Who has decided on a frontend's address. Of two frontends with one key, the earlier kind has it.
+enum class Origin : std::uint8_t {
+  api_server,     // cluster IPs and node ports
+  load_balancer,  // status.loadBalancer
+  user,           // external IPs and host ports
+};
+
 struct Frontend {
   FrontendKey key;
   Backends backends;
-  /// Users choose this address freely, so it yields to a frontend whose address was allocated.
-  bool chosen = false;
+  Origin origin = Origin::api_server;
 };
 
 /// The node, as far as Services care.

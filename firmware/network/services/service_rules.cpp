@@ -100,13 +100,22 @@ bool MovedFlows::is_stale(const filter::Flow& flow, std::span<const Bytes> own) 
 }
 
 const Backends* ServiceRules::winner(const FrontendKey& key) const {
-  const auto first = claims_.lower_bound({key});
-  return first != claims_.end() && first->first.key == key ? &first->second : nullptr;
+  Claim wanted{key};
+  wanted.key.clients = Clients::all;
+  const auto first = claims_.lower_bound(wanted);
+  if (first == claims_.end() || first->first.key != wanted.key) return nullptr;
+  const auto found = key.clients == Clients::all
+                         ? first
+                         : claims_.find({key, first->first.origin, first->first.owner});
+  return found == claims_.end() ? nullptr : &found->second;
 }
 
-void ServiceRules::remember(const FrontendKey& key) {
-  const auto [entry, is_new] = taken_.try_emplace(key);
-  if (const Backends* now = is_new ? winner(key) : nullptr) entry->second = *now;
+void ServiceRules::remember(FrontendKey key) {
+  for (const Clients clients : {Clients::all, Clients::outside}) {
+    key.clients = clients;
+    const auto [entry, is_new] = taken_.try_emplace(key);
+    if (const Backends* now = is_new ? winner(key) : nullptr) entry->second = *now;
+  }
 }
 
 void ServiceRules::set(const std::string& owner, std::span<const Frontend> frontends) {
@@ -119,7 +128,7 @@ void ServiceRules::set(const std::string& owner, std::span<const Frontend> front
     if (frontend.key.family != family_) continue;
     remember(frontend.key);
     const auto [claim, is_new] =
-        claims_.try_emplace({frontend.key, frontend.chosen, owner}, frontend.backends);
+        claims_.try_emplace({frontend.key, frontend.origin, owner}, frontend.backends);
     if (is_new) own.push_back(claim);
   }
   if (own.empty()) owners_.erase(owner);

@@ -43,7 +43,7 @@ class ServiceRules {
   explicit ServiceRules(filter::Family family) : family_(family) {}
 
   /// All frontends of one owner, in place of those it had. Others than of this family are passed
-  /// over. Where two owners want the same key, the first by name has it.
+  /// over. Where two owners want the same key, Origin decides, and then the name.
   void set(const std::string& owner, std::span<const Frontend> frontends);
 
   struct Taken {
@@ -56,7 +56,7 @@ class ServiceRules {
  private:
   struct Claim {
     FrontendKey key;
-    bool chosen = false;
+    Origin origin = Origin::api_server;
     std::string owner = {};
     auto operator<=>(const Claim&) const = default;
   };
@@ -65,7 +65,7 @@ class ServiceRules {
   using Group = std::pair<std::string_view, int>;
 
   const Backends* winner(const FrontendKey& key) const;
-  void remember(const FrontendKey& key);
+  void remember(FrontendKey key);
   /// Adds the frontend's elements and chains to `out`, and `step` to the size of its group.
   void add(const FrontendKey& key, const Backends& backends, int step, Ruleset& out);
   /// Adds what all frontends share, by the sizes of the groups.

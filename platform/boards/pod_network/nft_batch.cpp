@@ -22,7 +22,6 @@ using filter::Hook;
 constexpr std::size_t message_bytes_max = 128 * 1024;
 /// A list of elements is one netlink attribute, which holds 64 KiB. A chain's name has 255 bytes.
 constexpr std::size_t elements_per_message_max = 128;
-constexpr std::uint32_t remembered_max = 65'535;  // addresses in a set that packets fill
 
 template <typename T>
 using Owned = std::unique_ptr<T, void (*)(const T*)>;
@@ -73,7 +72,7 @@ void describe(nftnl_set* out, const filter::Set& set, filter::Family family) {
   nftnl_set_set_u32(out, NFTNL_SET_KEY_LEN, size32(filter::size_bytes(set.key, family)));
   if (set.timeout.count() != 0) {
     nftnl_set_set_u32(out, NFTNL_SET_FLAGS, NFT_SET_TIMEOUT | NFT_SET_EVAL);
-    nftnl_set_set_u32(out, NFTNL_SET_DESC_SIZE, remembered_max);
+    // No size: the kernel would allocate for it at once. Its own limit is 65,535 addresses.
     nftnl_set_set_u64(out, NFTNL_SET_TIMEOUT,
                       static_cast<std::uint64_t>(set.timeout.count()) * 1000);
   }

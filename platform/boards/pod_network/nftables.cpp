@@ -74,7 +74,8 @@ filter::Flow flow_of(const Attributes& entry, filter::Family family) {
           .real_destination =
               Bytes(reply.below(CTA_TUPLE_IP).bytes(v4 ? CTA_IP_V4_SRC : CTA_IP_V6_SRC)),
           .real_port = reply.below(CTA_TUPLE_PROTO).port(CTA_PROTO_SRC_PORT),
-          .answered = status.size() == 4 && (status.back() & IPS_SEEN_REPLY) != 0};
+          .answered = status.size() == 4 && (status.back() & IPS_SEEN_REPLY) != 0,
+          .source = Bytes(sent.below(CTA_TUPLE_IP).bytes(v4 ? CTA_IP_V4_SRC : CTA_IP_V6_SRC))};
 }
 
 nlmsghdr* conntrack_message(char* buffer, std::uint16_t verb, std::uint16_t flags,

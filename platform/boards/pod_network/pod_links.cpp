@@ -74,12 +74,45 @@ Result<> let_forward(bool v6) {
   return switch_on("ipv6/conf/all/forwarding");
 }
 
+/// The kernel's default follows the memory: 8,192 on a small board, and then new connections of the
+/// board itself are dropped. This is what kube-proxy asks for at least.
+void make_room_for_connections() {
+  constexpr unsigned connections_min = 131'072;
+  const std::string file = "/proc/sys/net/netfilter/nf_conntrack_max";
+  const auto now = to_number<unsigned>(trim(read_text(file).value_or("")));
+  // Only the first network namespace may set it.
+  if (now && *now != 0 && *now < connections_min)
+    std::ignore = write_text(file, std::to_string(connections_min));
+}
+
+/// These and no others: a Node that registers anew may get another range.
+Result<> set_addresses(RouteSocket& kernel, int link, const std::vector<IpPrefix>& wanted) {
+  for (const OwnAddress& own : TRY(own_addresses())) {
+    if (own.link.index == link && !own.address.ip.is_link_local() &&
+        !std::ranges::contains(wanted, own.address))
+      TRY(kernel.remove_address(link, own.address));
+  }
+  for (const IpPrefix& address : wanted) TRY(kernel.add_address(link, address));
+  return {};
+}
+
 unsigned mtu_of(const std::string& interface) {
   const Descriptor socket(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
   ifreq request{};
   interface.copy(request.ifr_name, IFNAMSIZ - 1);
   return ::ioctl(socket.get(), SIOCGIFMTU, &request) == 0 ? static_cast<unsigned>(request.ifr_mtu)
                                                           : 0;
+}
+
+/// Its hardware address tells which address it was made with.
+bool is_there(const Tunnel& tunnel) {
+  const auto fits = [&tunnel](const OwnAddress& own) {
+    const auto& hardware = own.link.hardware_address;
+    return own.link.name == tunnel.name &&
+           Bytes(hardware.begin(), hardware.end()) == tunnel.hardware_address;
+  };
+  return mtu_of(tunnel.name) == tunnel.mtu &&
+         std::ranges::any_of(own_addresses().value_or(std::vector<OwnAddress>()), fits);
 }
 
 Result<> add_pod_route(RouteSocket& kernel, const os::PodRoute& wanted, int tunnel) {
@@ -176,42 +209,41 @@ Result<int> PodLinks::set_gateways(RouteSocket& kernel, const os::PodRouting& ro
   if (!link_index(bridge_))
     TRY(kernel.ask(add_bridge_message(kernel.next(), bridge_), "making bridge " + bridge_));
   const int bridge = TRY(link_index(bridge_));
-  for (const std::string& text : routing.gateways) {
-    const IpPrefix gateway = TRY(prefix_of(text));
-    TRY(kernel.add_address(bridge, gateway));
-    TRY(let_forward(gateway.ip.v6));
-  }
+  std::vector<IpPrefix> gateways;
+  for (const std::string& text : routing.gateways) gateways.push_back(TRY(prefix_of(text)));
+  TRY(set_addresses(kernel, bridge, gateways));
+  for (const IpPrefix& gateway : gateways) TRY(let_forward(gateway.ip.v6));
   return bridge;
 }
 
 Result<int> PodLinks::set_tunnel(RouteSocket& kernel, const os::PodRouting& routing) {
-  const bool needed = std::ranges::any_of(routing.routes, &os::PodRoute::tunneled);
-  const std::string settings = std::format("{} {}", routing.tunnel_address, routing.tunnel_mtu);
-  if (!needed || settings != tunnel_settings_) TRY(remove_link(kernel, tunnel_));
-  if (!needed) return 0;
-  if (!link_index(tunnel_)) {
-    const Ip local = TRY(prefix_of(routing.tunnel_address)).ip;
-    TRY(kernel.ask(
-        add_tunnel_message(kernel.next(), {.name = tunnel_,
-                                           .network_id = tunnel_network_id,
-                                           .port = os::tunnel_port,
-                                           .local = local,
-                                           .hardware_address = tunnel_hardware_address(local),
-                                           .mtu = routing.tunnel_mtu}),
-        "making tunnel " + tunnel_));
-    tunnel_settings_ = settings;
+  if (std::ranges::none_of(routing.routes, &os::PodRoute::tunneled)) {
+    TRY(remove_link(kernel, tunnel_));
+    return 0;
+  }
+  const Ip local = TRY(prefix_of(routing.tunnel_address)).ip;
+  const Tunnel wanted{.name = tunnel_,
+                      .network_id = tunnel_network_id,
+                      .port = os::tunnel_port,
+                      .local = local,
+                      .hardware_address = tunnel_hardware_address(local),
+                      .mtu = routing.tunnel_mtu};
+  // One that an earlier process has made stays, and the connections through it.
+  if (!is_there(wanted)) {
+    TRY(remove_link(kernel, tunnel_));
+    TRY(kernel.ask(add_tunnel_message(kernel.next(), wanted), "making tunnel " + tunnel_));
   }
   const int tunnel = TRY(link_index(tunnel_));
   // What the machine itself sends there has this source, so that answers take the tunnel, too.
-  for (const std::string& text : routing.gateways) {
-    const IpPrefix gateway = TRY(alone(text));
-    TRY(kernel.add_address(tunnel, gateway));
-  }
+  std::vector<IpPrefix> gateways;
+  for (const std::string& text : routing.gateways) gateways.push_back(TRY(alone(text)));
+  TRY(set_addresses(kernel, tunnel, gateways));
   return tunnel;
 }
 
 Result<> PodLinks::set_routing(const os::PodRouting& routing) {
   const auto kernel = TRY(RouteSocket::open());
+  make_room_for_connections();
   const int bridge = TRY(set_gateways(*kernel, routing));
   const Result<int> tunnel = set_tunnel(*kernel, routing);
   Result<> first = tunnel.transform([](int) {});

@@ -34,7 +34,6 @@ class PodLinks final : public os::PodLinks {
   linux_os::Loop& loop_;
   std::string bridge_;
   std::string tunnel_;
-  std::string tunnel_settings_;  // that this process has made it with
   Echo echo_;
 };
 

@@ -183,6 +183,19 @@ TEST_F(NodeNetworkTest, a_pod_neither_spoofs_nor_reaches_the_loopback_of_its_nod
       sim::Fate::End::dropped);
 }
 
+TEST_F(NodeNetworkTest, no_other_machine_sends_as_a_pod_of_this_one) {
+  const sim::Packet forged{address("10.244.1.9"), address("10.244.1.5"), udp, 53, "eth0", true};
+  EXPECT_EQ(kernel.send(forged).end, sim::Fate::End::dropped);
+}
+
+TEST_F(NodeNetworkTest, a_host_port_takes_neither_a_foreign_address_nor_a_node_port) {
+  service({there});
+  attach("bold", R"({"spec":{"containers":[{"ports":[{"containerPort":80,"hostPort":30080},
+      {"containerPort":80,"hostPort":80,"hostIP":"192.168.1.50"}]}]}})");
+  EXPECT_EQ(send(pod_here, laptop, 80), "192.168.1.50:80 masqueraded");
+  EXPECT_EQ(send(laptop, board, 30080), "10.244.2.5:8080 masqueraded");
+}
+
 TEST_F(NodeNetworkTest, a_pod_that_reaches_itself_through_a_service_is_masqueraded) {
   const std::string ip = attach("web");
   service({endpoint(ip, "a")});
@@ -361,6 +374,16 @@ TEST_F(NodeNetworkTest, a_policy_holds_when_its_pod_is_attached_though_the_watch
   network->update(pod("web", R"({"metadata":{"labels":{"app":"open"}}})"));
   settle();
   EXPECT_EQ(send("10.244.2.9", ip, 80), ip + ":80");
+}
+
+TEST_F(NodeNetworkTest, a_new_pod_inherits_nothing_with_its_address) {
+  api.put("networkpolicies", document(only_friends));
+  api.put("pods", *pod("friend", R"({"status":{"podIPs":[{"ip":"10.244.1.2"}]}})"));
+  settle();
+  send("10.244.2.9", "10.244.1.3", 80);
+  ASSERT_EQ(kernel.flows.size(), 1U);
+  EXPECT_EQ(attach("foe"), "10.244.1.3");
+  EXPECT_TRUE(kernel.flows.empty());
 }
 
 TEST_F(NodeNetworkTest, no_pod_is_attached_while_the_kernel_refuses_its_rules) {

@@ -326,7 +326,7 @@ Frontend random_frontend(Dice& dice) {
   Frontend one{
       .key = {v4 ? filter::Family::ipv4 : filter::Family::ipv6, Clients::outside,
               address(v4 ? "10.96.0." : "fd96::"), dice.random.chance(0.5) ? tcp : udp, 80},
-      .chosen = dice.random.chance(0.3)};
+      .origin = static_cast<Origin>(dice.random.below(3))};
   std::set<Endpoint> endpoints;
   for (std::uint64_t left = dice.random.below(4); left > 0; --left)
     endpoints.insert({address(v4 ? "10.244.1." : "fd00:1::"), dice.port()});
@@ -337,13 +337,13 @@ Frontend random_frontend(Dice& dice) {
   return one;
 }
 
-/// Of all that want the key: one whose address was not chosen, and then the first by name.
+/// Of all that want the key: the first by its origin, and then by name.
 const Frontend* first_for(const FrontendKey& key,
                           const std::map<std::string, std::vector<Frontend>>& owners) {
-  for (const bool chosen : {false, true}) {
+  for (const Origin origin : {Origin::api_server, Origin::load_balancer, Origin::user}) {
     for (const auto& [owner, frontends] : owners) {
       for (const Frontend& one : frontends)
-        if (one.key == key && one.chosen == chosen) return &one;
+        if (one.key == key && one.origin == origin) return &one;
     }
   }
   return nullptr;
@@ -359,7 +359,11 @@ TEST_P(RandomRules, frontends_lead_to_their_endpoints_after_any_changes) {
       owners[owner].clear();
       for (std::uint64_t left = dice.random.below(4); left > 0; --left)
         owners[owner].push_back(random_frontend(dice));
-      update.frontends[owner] = owners[owner];
+      std::vector<Frontend>& both = update.frontends[owner] = owners[owner];
+      for (Frontend one : owners[owner]) {
+        one.key.clients = Clients::all;
+        both.push_back(std::move(one));
+      }
     }
     ASSERT_NO_FATAL_FAILURE(apply(update)) << "seed " << seed;
     for (int i = 0; i < packets_per_set; ++i) {
