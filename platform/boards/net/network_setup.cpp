@@ -89,6 +89,7 @@ std::vector<std::string> NetworkSetup::ntp_servers() const {
 }
 
 void NetworkSetup::on_link(const LinkEvent& event) {
+  if (event.link.is_virtual) return;  // of pods: never a place for the board's own address
   auto known = std::ranges::find(links_, event.link.index, &Link::index);
   if (event.removed) {
     if (known == links_.end()) return;

@@ -79,6 +79,7 @@ void decode_attributes(BytesView attributes, const Each& each) {
 void decode_link_attributes(BytesView attributes, Link& link) {
   decode_attributes(attributes, [&link](unsigned type, BytesView value) {
     if (type == IFLA_IFNAME) link.name = value.substr(0, value.find('\0'));
+    if (type == IFLA_LINKINFO) link.is_virtual = true;
     if (type == IFLA_ADDRESS && value.size() == link.hardware_address.size()) {
       std::memcpy(link.hardware_address.data(), value.data(), value.size());
     }
@@ -104,6 +105,7 @@ void decode_link(BytesView body, bool removed, std::vector<LinkEvent>& links) {
   LinkEvent event{.link = {}, .removed = removed};
   event.link.index = info.ifi_index;
   event.link.ethernet = info.ifi_type == ARPHRD_ETHER;
+  event.link.is_virtual = info.ifi_family == AF_BRIDGE;  // news of a bridge's port
   event.link.loopback = (info.ifi_flags & IFF_LOOPBACK) != 0;
   event.link.up = (info.ifi_flags & IFF_UP) != 0;
   event.link.carrier = (info.ifi_flags & lower_up) != 0;

@@ -20,6 +20,7 @@ struct Link {
   bool up = false;       // somebody switched it on
   bool carrier = false;  // and a cable is in
   std::array<std::uint8_t, 6> hardware_address{};
+  bool is_virtual = false;  // made by software: a bridge, a veth, a tunnel
 
   friend bool operator==(const Link&, const Link&) = default;
 };

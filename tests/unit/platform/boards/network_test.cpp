@@ -208,6 +208,16 @@ TEST(RouteMessage, reads_links) {
   EXPECT_FALSE(decoded.links[1].link.carrier);
 }
 
+TEST(RouteMessage, tells_links_of_pods_from_those_of_hardware) {
+  Bytes link = link_datagram(RTM_NEWLINK, 2, 0, "eth0");
+  EXPECT_FALSE(decode_route_datagram(link).links.at(0).link.is_virtual);
+  const rtattr kind{.rta_len = sizeof(rtattr), .rta_type = IFLA_LINKINFO};
+  link.append(reinterpret_cast<const char*>(&kind), sizeof(kind));
+  const auto size = static_cast<std::uint32_t>(link.size());
+  std::memcpy(link.data(), &size, sizeof(size));
+  EXPECT_TRUE(decode_route_datagram(link).links.at(0).link.is_virtual);
+}
+
 TEST(RouteMessage, passes_over_what_is_malformed) {
   Bytes whole = link_datagram(RTM_NEWLINK, 2, 1, "eth0");
   for (std::size_t size = 0; size < whole.size(); ++size) {
