@@ -39,6 +39,7 @@
 #include "platform/boards/supervise/heartbeat.h"
 #include "platform/ini/problems.h"
 #include "platform/linux/files/directory_trees.h"
+#include "platform/linux/files/file_reader.h"
 #include "platform/linux/machine.h"
 
 namespace tripod::cli {
@@ -57,11 +58,12 @@ constexpr std::string_view usage =
     "  init --dir DIR --address IP/PREFIX[,IP/PREFIX...] [--boards N] [--gateway IP]\n"
     "       [--nameservers IP,...] [--ntp-servers NAME,...] [--names NAME,...]\n"
     "       [--service-cidr 10.96.0.0/16] [--token tripod] [--signers N]\n"
-    "       [--virtual-ip IP] [--encrypt-secrets]\n"
+    "       [--virtual-ip IP] [--encrypt-secrets] [--pods]\n"
     "                                                  make what the cards of a new cluster need;\n"
     "                                                  the first N boards (all) hold the keys of\n"
     "                                                  the authorities, and sign; IP is the\n"
-    "                                                  address of whichever board balances\n"
+    "                                                  address of whichever board balances;\n"
+    "                                                  --pods: the boards run pods themselves\n"
     "  pki init --dir DIR --board NAME=IP[,NAME=IP...] [--service-cidr 10.96.0.0/16]\n"
     "           [--names NAME,...] [--lifetime 8760h]  make authorities and certificates\n"
     "  pki update-key --dir DIR                        make the key that signs updates\n";
@@ -191,8 +193,9 @@ struct Pods {
   linux_os::WorkerLane network_lane;  // of its own: a Service does not wait for a pod's files
   boards::PodLinks links;
   boards::Nftables filter;
-  node::PodMachine machine{containers, ground,     lane,
-                           trees,      image_lane, {links, filter, network_lane}};
+  node::PodMachine machine{
+      containers,         ground, lane, trees, image_lane, {links, filter, network_lane},
+      linux_os::open_file};
 };
 
 /// A board on its way: what it waits for, then the node.

@@ -131,7 +131,7 @@ Result<std::unique_ptr<PodRole>> PodRole::create(const Config& config, PodMachin
       *api.kubelet, world,
       kubelet::PodMachine{machine.containers, machine.ground, machine.lane, *role->network_},
       *role->images_, options, std::move(api.texts));
-  role->door_ = std::make_unique<kubelet::Door>(*role->kubelet_, world);
+  role->door_ = std::make_unique<kubelet::Door>(*role->kubelet_, world, machine.open_file);
   return role;
 }
 

@@ -20,6 +20,7 @@ struct PodMachine {
   os::FileTrees& trees;
   os::Lane& image_lane;
   network::NetworkMachine network;
+  os::OpenFile open_file;  // for archives of images
 };
 
 /// Where this board keeps what containers need while it runs.

@@ -89,7 +89,7 @@ Result<std::optional<ClusterPlan>> board_of(os::World world, const Flags& flags)
   const std::string text = flags.get("board");
   if (text.empty()) {
     for (std::string_view name : {"virtual-ip", "gateway", "nameservers", "ntp-servers",
-                                  "service-cidr", "encrypt-secrets"}) {
+                                  "service-cidr", "encrypt-secrets", "pods"}) {
       if (flags.has(name)) return wrong(std::format("--{}: expected beside --board only", name));
     }
     return std::nullopt;
@@ -112,6 +112,7 @@ Result<std::optional<ClusterPlan>> board_of(os::World world, const Flags& flags)
                    .token = {},
                    .signers = 0,
                    .encrypts = flags.on("encrypt-secrets"),
+                   .runs_pods = flags.on("pods"),
                    .join = JoinLines{.url = "https://127.0.0.1:6443",
                                      .token = kube::make_token(world.entropy).text(),
                                      .ca_hash = "sha256:" + std::string(64, '0')}};
@@ -271,7 +272,7 @@ Result<std::string> api_command(linux_os::Machine& machine, std::string_view com
       creates ? parse_arguments(rest,
                                 {"kubeconfig", "ttl", "description", "token", "board", "virtual-ip",
                                  "gateway", "nameservers", "ntp-servers", "service-cidr"},
-                                {"nodes", "encrypt-secrets"})
+                                {"nodes", "encrypt-secrets", "pods"})
               : parse_arguments(rest, {"kubeconfig"}, {}));
   if (flags.plain().size() != (names_one ? 1U : 0U)) {
     return wrong(names_one ? std::format("{}: expected one name", verb)

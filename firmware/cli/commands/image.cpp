@@ -4,6 +4,7 @@
 #include <format>
 
 #include "firmware/cli/arguments.h"
+#include "firmware/cli/commands/image_send.h"
 #include "firmware/cli/human_size.h"
 #include "firmware/cli/loop_task.h"
 #include "firmware/kubelet/images/images.h"
@@ -74,6 +75,13 @@ Task<Result<std::string>> remove(kubelet::Images* images, std::string name) {
   co_return std::format("removed: {}\n", name);
 }
 
+Result<Flags> flags_of(std::string_view verb, std::span<const std::string> arguments) {
+  if (verb == "pull")
+    return parse_arguments(arguments, {"dir", "registry", "pull-secret", "cacert"}, {});
+  if (verb == "import") return parse_arguments(arguments, {"dir", "kubeconfig", "nodes"}, {});
+  return parse_arguments(arguments, {"dir"}, {});
+}
+
 }  // namespace
 
 Result<std::string> image_command(linux_os::Machine& machine,
@@ -82,16 +90,14 @@ Result<std::string> image_command(linux_os::Machine& machine,
   if (!std::ranges::contains(std::array{"import", "pull", "list", "remove"}, verb)) {
     return wrong("expected import, pull, list or remove");
   }
-  const Flags flags = verb == "pull"
-                          ? TRY(parse_arguments(arguments.subspan(1),
-                                                {"dir", "registry", "pull-secret", "cacert"}, {}))
-                          : TRY(parse_arguments(arguments.subspan(1), {"dir"}, {}));
+  const Flags flags = TRY(flags_of(verb, arguments.subspan(1)));
   if (flags.plain().size() != (verb == "list" ? 0 : 1)) {
     return wrong(verb == "import" ? "expected one FILE"
                  : verb == "list" ? "expected flags only"
                                   : "expected one NAME");
   }
   const std::string what = verb == "list" ? "" : flags.plain()[0];
+  if (flags.has("kubeconfig") || flags.has("nodes")) return send_images(machine, flags, what);
   const os::World world = machine.world();
   kubelet::ImageOptions options;
   options.folder = flags.get("dir", options.folder);

@@ -12,6 +12,8 @@ namespace tripod::cli {
 inline constexpr std::string_view image_usage =
     "  image import FILE [--dir DIR]                   take the images of an archive, as\n"
     "                                                  `docker save` or `podman save` write it\n"
+    "  image import FILE --kubeconfig admin.conf [--nodes NAME,...]\n"
+    "                                                  the same on the nodes of a cluster (all)\n"
     "  image pull NAME [--registry NAME=URL[,...]] [--pull-secret FILE] [--cacert FILE] [--dir "
     "DIR]\n"
     "                                                  fetch an image; --registry: the place of a\n"

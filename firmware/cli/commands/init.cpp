@@ -242,6 +242,7 @@ Result<ClusterPlan> plan_of(const Flags& flags) {
                      .token = flags.get("token", "tripod"),
                      .signers = *signers,
                      .encrypts = flags.on("encrypt-secrets"),
+                     .runs_pods = flags.on("pods"),
                      .join = {}};
 }
 
@@ -320,11 +321,11 @@ std::string board_ini(const ClusterPlan& plan, std::size_t index) {
   text += section_board(plan, board);
   text += std::format(
       "\n[node]\nname = {}\ndata-dir = /var/lib/tripod\n"
-      "roles = etcd, apiserver, controller-manager, scheduler{}\n"
+      "roles = etcd, apiserver, controller-manager, scheduler{}{}\n"
       "client-cert-file = /var/lib/tripod/pki/{}/board.crt\n"
       "client-key-file = /var/lib/tripod/pki/{}/board.key\n{}\n",
-      board.name, balances ? ", balancer" : "", board.name, board.name,
-      section_node_end(plan, index));
+      board.name, balances ? ", balancer" : "", plan.runs_pods ? ", kubelet" : "", board.name,
+      board.name, section_node_end(plan, index));
   text += section_etcd(plan, board);
   text += std::format(
       "\n[apiserver]\nbind-address = {0}\n"
@@ -355,7 +356,7 @@ Result<std::string> init_cluster(os::World world, std::span<const std::string> a
       TRY(parse_arguments(arguments,
                           {"dir", "boards", "address", "virtual-ip", "gateway", "nameservers",
                            "ntp-servers", "names", "service-cidr", "token", "signers"},
-                          {"encrypt-secrets"}));
+                          {"encrypt-secrets", "pods"}));
   if (!flags.plain().empty()) {
     return fail(ErrorCode::invalid,
                 std::format("\"{}\": expected flags only", flags.plain().front()));
@@ -399,6 +400,11 @@ Result<std::string> init_cluster(os::World world, std::span<const std::string> a
   text += std::format(
       "  {} of the boards hold the authorities' keys and sign: renewals, and boards that join\n",
       plan.signers);
+  if (plan.runs_pods && plan.nameservers.empty()) {
+    text +=
+        "  no name server is named, so boards find no registry: name one by --nameservers, as the "
+        "router's address\n";
+  }
   if (plan.ntp_servers.empty()) {
     text +=
         "  no time server is named, and a board's clock stops without power: name one by "

@@ -43,6 +43,7 @@ struct ClusterPlan {
   std::string token;
   std::size_t signers = 0;        // the first so many hold the authorities' keys
   bool encrypts = false;          // etcd keeps Secrets encrypted
+  bool runs_pods = false;         // boards have the role kubelet
   std::optional<JoinLines> join;  // instead of being there from the beginning
 };
 

@@ -2,20 +2,17 @@
 
 #include <cstdio>
 #include <format>
-#include <list>
 
-#include "firmware/cli/admin.h"
 #include "firmware/cli/arguments.h"
+#include "firmware/cli/connections.h"
 #include "firmware/cli/version.h"
 #include "firmware/update/rollout.h"
 #include "platform/async/sync.h"
 #include "platform/base/hash/sha256.h"
 #include "platform/base/text.h"
-#include "platform/http/network_transport.h"
 #include "platform/ini/schema.h"
 #include "platform/json/json.h"
 #include "platform/pki/signature.h"
-#include "platform/tls/stream.h"
 
 namespace tripod::cli {
 namespace {
@@ -24,7 +21,6 @@ constexpr std::size_t pem_bytes_max = 64 * 1024;
 constexpr std::size_t answer_bytes_max = 1 << 20;
 constexpr std::uint16_t board_port = 6444;
 constexpr std::size_t sector_bytes = 512;
-constexpr std::chrono::seconds ask_timeout{30};
 constexpr std::size_t file_bytes_max =
     boards::update_image_bytes_max + boards::update_head_bytes_max;
 constexpr std::string_view endpoints_path = "/api/v1/namespaces/default/endpoints/kubernetes";
@@ -34,55 +30,6 @@ std::unexpected<Error> wrong(std::string message) {
 }
 
 // --- the cluster ---
-
-struct Access {
-  kube::Kubeconfig config;
-  std::shared_ptr<const tls::Context> context;
-};
-
-Result<Access> open_access(os::World world, const Flags& flags) {
-  auto admin = TRY(read_admin(world, flags));
-  tls::Options options{.alpn = {"h2", "http/1.1"},
-                       .prefer_chacha20 = !linux_os::Machine::has_aes_instructions()};
-  options.authority_pem = std::move(admin.authority_pem);
-  options.certificate_pem = std::move(admin.certificate_pem);
-  options.key_pem = std::move(admin.key_pem);
-  auto context = tls::Context::open(tls::Context::Side::client, std::move(options), world.entropy);
-  if (!context) return wrap(admin.file, context.error());
-  return Access{std::move(admin.config), std::move(*context)};
-}
-
-/// Connections to whoever is asked; to be drained before it dies.
-class Connections {
- public:
-  Connections(linux_os::Machine& machine, Access access)
-      : machine_(machine), access_(std::move(access)) {}
-
-  http::Transport& to(const std::string& host, std::uint16_t port, const std::string& name) {
-    http::NetworkOptions options{.host = host, .port = port};
-    options.connect_timeout = ask_timeout;
-    options.tls = [world = machine_.world(), context = access_.context,
-                   name](std::unique_ptr<os::Stream> lower) {
-      return tls::connect(world, context, std::move(lower), name);
-    };
-    return transports_.emplace_back(machine_.loop(), machine_.loop(), machine_.world().network,
-                                    std::move(options));
-  }
-  http::Transport& to_server() {
-    const kube::Kubeconfig& config = access_.config;
-    return to(config.host, config.port,
-              config.tls_server_name.empty() ? config.host : config.tls_server_name);
-  }
-  const std::string& server() const { return access_.config.server; }
-  Task<void> drain() {
-    for (http::NetworkTransport& each : transports_) co_await each.drain();
-  }
-
- private:
-  linux_os::Machine& machine_;
-  Access access_;
-  std::list<http::NetworkTransport> transports_;
-};
 
 /// "192.168.1.11", "192.168.1.11:6444", "[fd00::1]:6444".
 Result<os::Address> parse_board(const std::string& text) {

@@ -3,6 +3,7 @@
 // here, health and metrics.
 
 #include "firmware/kubelet/doors/access.h"
+#include "firmware/kubelet/doors/image_upload.h"
 #include "firmware/kubelet/doors/streams.h"
 #include "firmware/kubelet/kubelet.h"
 #include "platform/http/message.h"
@@ -12,8 +13,11 @@ namespace tripod::kubelet {
 class Door final : public http::Handler {
  public:
   /// Both outlive it.
-  Door(Kubelet& kubelet, os::World world)
-      : kubelet_(kubelet), world_(world), access_(kubelet.commons()) {}
+  Door(Kubelet& kubelet, os::World world, os::OpenFile open_file)
+      : kubelet_(kubelet),
+        world_(world),
+        access_(kubelet.commons()),
+        image_upload_(kubelet.commons(), std::move(open_file)) {}
 
   Task<void> handle(std::unique_ptr<http::Exchange> exchange) override;
 
@@ -31,6 +35,7 @@ class Door final : public http::Handler {
   Kubelet& kubelet_;
   os::World world_;
   DoorAccess access_;
+  ImageUpload image_upload_;
 };
 
 }  // namespace tripod::kubelet

@@ -75,6 +75,16 @@ TEST(InitIni, is_what_a_board_accepts) {
   }
 }
 
+TEST(InitIni, boards_run_pods_only_when_asked) {
+  ClusterPlan plan = plan_at("192.168.1.11/24", 3);
+  for (const bool runs_pods : {false, true}) {
+    plan.runs_pods = runs_pods;
+    const auto config = node::load_config(board_ini(plan, 1), "tripod.ini", {});
+    ASSERT_TRUE(config.has_value()) << config.error().message;
+    EXPECT_EQ(config->has(node::Role::kubelet), runs_pods);
+  }
+}
+
 TEST(InitIni, with_a_virtual_ip_every_board_balances) {
   ClusterPlan plan = plan_at("192.168.1.11/24", 3);
   plan.nameservers = "192.168.1.1";
