@@ -4,6 +4,7 @@
 
 #include "firmware/appliance/boot/boot.h"
 #include "firmware/appliance/boot/clock_floor.h"
+#include "firmware/appliance/boot/pods.h"
 #include "firmware/appliance/server.h"
 #include "firmware/appliance/slots/slot_trial.h"
 #include "firmware/appliance/status_screen.h"
@@ -321,7 +322,8 @@ void Appliance::start_server() {
         .program = "/proc/self/exe",
         .arguments = {"run", "--config", configuration_file, "--heartbeat-fd",
                       std::to_string(boards::heartbeat_descriptor), "--board", booted_.board},
-        .memory_bytes_max = booted_.settings.memory_bytes_max};
+        .memory_bytes_max = booted_.settings.memory_bytes_max,
+        .killed_last = booted_.runs_pods};
     // The old slot may have to go on with what this server writes.
     if (trial_->on_trial()) spec.arguments.emplace_back("--on-trial");
     return spec;
@@ -409,12 +411,15 @@ void Appliance::end(boards::Ending ending, std::string_view why) {
 
 Task<void> Appliance::shut_down(boards::Ending ending) {
   if (server_) co_await server_->stop(patience_to_stop);
+  if (booted_.runs_pods) co_await end_pods(&loop_, log_);
   if (time_ && time_->synchronized() && booted_.data == DataState::writable) {
     std::ignore = save_time(machine_.world().storage, saved_time_file, loop_.wall_now());
   }
   for (const char* point : {data_folder, boot_folder}) {
     auto unmounted = boards::unmount(point);
-    if (!unmounted) std::ignore = boards::make_read_only(point);
+    if (unmounted) continue;
+    log_.warn("still mounted", LogField("error", unmounted.error().message));
+    std::ignore = boards::make_read_only(point);
   }
   log_.info("bye");
   if (watchdog_ && ending == boards::Ending::power_off) watchdog_->disarm();

@@ -110,6 +110,27 @@ def test_the_initramfs_holds_nothing_but_init_and_modules_in_order(t):
         raise Failure(f"lines in board.ini that the board does not read: {bad}")
 
 
+def test_the_role_kubelet_brings_crun_and_modules_for_pods(t):
+    ini = t.write("pods.ini", re.sub(r"(?m)^roles = .*", r"\g<0>, kubelet", INI.read_text()))
+    image(t.folder / "pods/card.img", "--config", ini, "--no-xz")
+    packed = boot_file(t.folder / "pods/card.img", "slot-a/initramfs.gz")
+    root = t.folder / "pods/root"
+    files = {name: data for name, (mode, data) in cpio_names(gzip.decompress(packed)).items() if mode & 0o170000 == 0o100000}
+    for name, data in files.items():
+        (root / name).parent.mkdir(parents=True, exist_ok=True)
+        (root / name).write_bytes(data)
+        (root / name).chmod(0o755)
+    if not run(["qemu-aarch64-static", "-L", root, root / "usr/bin/crun", "--version"]).out.startswith("crun version "):
+        raise Failure("crun does not run with the libraries of the image")
+    order = [re.fullmatch(r".*/\d{3}-(\w+)\.ko", name)[1] for name in sorted(files) if name.endswith(".ko")]
+    if len(order) != len(set(order)) or not order.index("nf_conntrack") < order.index("nf_nat") < order.index("nft_masq"):
+        raise Failure(f"modules twice, or before those that they need: {order}")
+    if files["etc/ssl/certs/ca-certificates.crt"].count(b"BEGIN CERTIFICATE") < 100:
+        raise Failure("the authorities that vouch for registries are missing")
+    without = boot_file(t.folder / "one/card.img", "slot-a/initramfs.gz")
+    print(f"         initramfs {len(packed) / (1 << 20):.1f} MiB; without pods {len(without) / (1 << 20):.1f} MiB")
+
+
 def test_file_systems_are_sound(t):
     img = t.folder / "one/card.img"
     table = img.read_bytes()[:512]

@@ -39,13 +39,13 @@ def key_of(t):
     return t.cluster.pki / "update.key"
 
 
-def packed(t, name, init=None, epoch=None, binary=None, version=None):
+def packed(t, name, init=None, epoch=None, binary=None, version=None, pods=False):
     """An update file: of what tools/build made or of another program (`binary`, `version`), with an /init of its own, or of
-    another time."""
+    another time; `pods`: with what they need."""
     before = os.environ.get("SOURCE_DATE_EPOCH")
     os.environ["SOURCE_DATE_EPOCH"] = str(epoch or image_command.epoch_of_build() - 120)
     try:
-        row, parts = image_command.collect("qemu-virt", binary=binary)
+        row, parts = image_command.collect("qemu-virt", binary=binary, pods=pods)
         if init is not None:
             kernel, _ = image_command.packages_of(row, False)
             image_command.add_kernel(parts, row, kernel, init, image_command.epoch_of_build())

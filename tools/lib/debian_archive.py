@@ -4,6 +4,7 @@ firmware of boards come this way."""
 
 import contextlib
 import fcntl
+import hashlib
 import json
 import os
 import re
@@ -201,11 +202,17 @@ def apt_of(arch, suite, component="main"):
 def fetch(arch, suite, component, name, renew=False):
     """The unpacked package and its family, from the cache when they are there. What a name stands for is asked once and kept, so
     that the next image is of the same parts; `renew` asks again."""
-    stamp = BOARDS / f"{suite}-{arch}-{name}.json"
-    with locked(f"{suite}-{arch}-{name}"):
+    return fetch_all(arch, suite, component, [name], renew)
+
+
+def fetch_all(arch, suite, component, names, renew=False):
+    """The same for several that have to fit together, as a program and its libraries."""
+    label = names[0] if len(names) == 1 else f"{names[0]}-{hashlib.sha256(' '.join(names).encode()).hexdigest()[:8]}"
+    stamp = BOARDS / f"{suite}-{arch}-{label}.json"
+    with locked(f"{suite}-{arch}-{label}"):
         known = json.loads(stamp.read_text()) if stamp.exists() and not renew else None
         if not known or not all(folder_of(arch, n, v).is_dir() for n, v in known.items()):
-            known = bring(arch, suite, component, name)
+            known = bring(arch, suite, component, names)
             stamp.write_text(json.dumps(known, indent=1) + "\n")
     return [Package(n, v, arch, folder_of(arch, n, v)) for n, v in sorted(known.items())]
 
@@ -214,10 +221,10 @@ def folder_of(arch, name, version):
     return BOARDS / f"{name}_{version.replace(':', '%3a')}_{arch}"
 
 
-def bring(arch, suite, component, name):
+def bring(arch, suite, component, names):
     BOARDS.mkdir(parents=True, exist_ok=True)
     with apt_of(arch, suite, component) as apt:
-        family = apt.family(name)
+        family = {one: version for name in names for one, version in apt.family(name).items()}
         for one, version in family.items():
             target = folder_of(arch, one, version)
             if target.is_dir():

@@ -31,6 +31,7 @@ SEGMENT = "10.77.0."
 SHARED_IP = f"{SEGMENT}10"  # of the board that balances
 FORWARDED = (CLIENT_PORT, API_PORT, BALANCER_PORT)
 DISK_MIB = 1024
+POD_MEMORY_MIB = 1024  # of a board that runs pods, as a Raspberry Pi 3 has
 PHASE = re.compile(r"tripod: phase (\S+) ([0-9.]+)")
 # Emulated processors that boards share take seconds for a handshake: etcd's advice is a longer heartbeat then.
 PATIENT = {("etcd", "heartbeat-interval"): "500", ("etcd", "election-timeout"): "5000",
@@ -44,6 +45,7 @@ class Options:
     syncs: float = None  # flushes a second of each card
     seed: int = 1
     memory_mib: int = None
+    pods: bool = False  # the boards have the role kubelet
     overrides: dict = None  # (section, key) -> value of every tripod.ini, above PATIENT; None leaves a key out
     own_overrides: dict = None  # board's number -> the same of its file alone
     devices: tuple = ()  # more of QEMU's arguments for each board
@@ -54,6 +56,7 @@ class Options:
     ips: dict = None  # board's number -> its address on the segment, where it is not SEGMENT11, SEGMENT12, ...
     names: tuple = ()  # in the certificates, beside those the host reaches the boards by
     ports: tuple = FORWARDED  # of each board, forwarded from the host
+    forwards: tuple = ()  # (N, port): the host reaches that port of SEGMENTN, which no board owns, at PREFIXN
     founders: int = None  # boards that `tripod init` makes; the others' cards are insert_new_card()
     binaries: dict = None  # arch preset -> program, or what returns it, instead of what tools/build makes
 
@@ -146,7 +149,7 @@ class EmulatedBoard(Member):
                  "-serial", "chardev:tty", "-qmp", f"unix:{self.monitor},server=on,wait=off",
                  *debugger, *options.devices, *self.devices]
         if (size := options.memory_mib) is None:
-            size = self.row.number("qemu", "memory-mib")
+            size = POD_MEMORY_MIB if options.pods else self.row.number("qemu", "memory-mib")
         self.plan_file.write_text(json.dumps({
             "disk": str(self.disk_file), "boot": str(self.boot), "console": str(self.console),
             "events": str(self.monitor.with_suffix(".events")), "kernel": self.row.text("kernel", "file"),
@@ -272,7 +275,7 @@ class EmulatedCluster:
         founders = self.boards[:self.options.founders]
         done = subprocess.run([str(program("tripod")), "init", "--dir", self.cards, "--boards", str(len(founders)),
                                "--address", ",".join(f"{b.ip}/24" for b in founders), "--virtual-ip", SHARED_IP,
-                               "--gateway", f"{SEGMENT}2", "--names", names],
+                               "--gateway", f"{SEGMENT}2", "--names", names, *(["--pods"] if self.options.pods else [])],
                               capture_output=True, text=True)
         if done.returncode != 0:
             raise ClusterError(f"tripod init: {done.stderr.strip()}")
@@ -287,7 +290,8 @@ class EmulatedCluster:
         ini.parent.mkdir(exist_ok=True)
         ini.write_text(render_ini(text, self.overrides_of(board, "[balancer]" in text)))
         if board.row.name not in self.made:
-            self.made[board.row.name] = image_command.collect(board.row.name, binary=self.binary_of(board.row))
+            self.made[board.row.name] = image_command.collect(board.row.name, binary=self.binary_of(board.row),
+                                                              pods=self.options.pods)
         image_command.write(self.made[board.row.name], board.image, ini, pki, compress=False)
         board.insert_card()
 
@@ -347,6 +351,7 @@ class EmulatedCluster:
         forwards = "".join(f",hostfwd=tcp:{b.address}:{port}-{b.ip}:{port}" for b in self.boards
                            for port in self.options.ports)
         forwards += f",hostfwd=tcp:{self.api_address}:{BALANCER_PORT}-{SHARED_IP}:{BALANCER_PORT}"
+        forwards += "".join(f",hostfwd=tcp:{self.prefix}{last}:{port}-{SEGMENT}{last}:{port}" for last, port in self.options.forwards)
         self.host.command = self.user_network(2, plugs[0], self.host.marker, forwards)
         self.host.start()
         wait_for(f"the host's plug\n{self.host.log_tail(5)}", self.forwards, 15, 0.05)

@@ -15,6 +15,7 @@ import board_rows  # noqa: E402
 import debian_archive  # noqa: E402
 import disk_image  # noqa: E402
 import initramfs  # noqa: E402
+import pod_parts  # noqa: E402
 from tripod_cluster import ROOT  # noqa: E402
 
 TEMPLATE = ROOT / "config/board-1.ini"
@@ -126,19 +127,29 @@ def compressed(data):
     return kept.read_bytes()
 
 
-def add_kernel(parts, row, packages, init, epoch):
+def add_initramfs(parts, row, packages, init, epoch, for_pods):
+    builtin, _ = one_file(packages, "usr/lib/modules/*/modules.builtin")
+    folder, package = one_file(packages, "usr/lib/modules/*/kernel")
+    tree = initramfs.ModuleTree(folder, builtin)
+    order = tree.load_order(row.words("kernel", "modules"))
+    modules = initramfs.module_files("modules", order)
+    files = [("board.ini", row.on_board({"build": {"epoch": str(epoch)}}).encode(), 0o644, "tripod"), ("init", init, 0o755, "tripod")]
+    if for_pods:
+        modules += initramfs.module_files("pod-modules", tree.load_order(pod_parts.modules(), before=order))
+        files.append(("etc/os-release", f'ID=tripod\nPRETTY_NAME="tripod on {row.name}"\n'.encode(), 0o644, "tripod"))
+        files += [(file.path, file.data, file.mode, file.origin) for file in for_pods]
+    files += [(*module, origin_of(package)) for module in modules]
+    archive = initramfs.build([file[:3] for file in files], epoch)
+    parts.add_to_slot("initramfs.gz", gzip.compress(archive, 9, mtime=0), "tripod and modules")
+    parts.inner += [(f"slot-a/initramfs.gz:/{path}", data, origin) for path, data, _, origin in files]
+
+
+def add_kernel(parts, row, packages, init, epoch, for_pods=()):
+    """`for_pods`: pod_parts.files(), for a board that runs any."""
     image, package = one_file(packages, "boot/vmlinuz-*", "usr/lib/modules/*/vmlinuz")
     data, squeeze = image.read_bytes(), row.text("kernel", "compress") == "gzip"
     parts.add_to_slot(row.text("kernel", "file"), compressed(data) if squeeze else data, origin_of(package))
-    builtin, _ = one_file(packages, "usr/lib/modules/*/modules.builtin")
-    folder, package = one_file(packages, "usr/lib/modules/*/kernel")
-    modules = initramfs.ModuleTree(folder, builtin).load_order(row.words("kernel", "modules"))
-    row_text = row.on_board({"build": {"epoch": str(epoch)}}).encode()
-    archive, inner = initramfs.build(init, row_text, modules, epoch)
-    parts.add_to_slot("initramfs.gz", gzip.compress(archive.bytes(), 9, mtime=0), "tripod and modules")
-    for path, data in inner:
-        origin = origin_of(package) if path.startswith("modules/") else "tripod"
-        parts.inner.append((f"slot-a/initramfs.gz:/{path}", data, origin))
+    add_initramfs(parts, row, packages, init, epoch, for_pods)
     for name in row.words("kernel", "device-trees"):
         tree, package = one_file(packages, f"usr/lib/linux-image-*/{name}", f"usr/lib/modules/*/dtb/{name}")
         parts.add_to_slot(Path(name).name, tree.read_bytes(), origin_of(package))
@@ -199,13 +210,13 @@ def packages_of(row, renew):
     return kernel, firmware
 
 
-def collect(board, binary=None, renew=False):
+def collect(board, binary=None, renew=False, pods=False):
     """(row, parts) of a board's image, all but what people configure."""
     row, parts, epoch = board_rows.board(board), Parts(), epoch_of_build()
     parts.built = binary is None
     init = init_of(row, binary)
     kernel, firmware = packages_of(row, renew)
-    add_kernel(parts, row, kernel, init, epoch)
+    add_kernel(parts, row, kernel, init, epoch, pod_parts.files(row.text("board", "arch"), renew) if pods else ())
     add_firmware(parts, row, firmware)
     parts.add_to_slot("cmdline.txt", f"{row.command_line}\n".encode(), "tripod")
     return row, parts
@@ -318,8 +329,10 @@ def arguments():
                         "and FILE.manifest are written beside it")
     parser.add_argument("--update-key", type=Path, metavar="FILE", help="update.key of `tripod init`: FILE.update is written, too, for "
                         "`tripod update`")
+    parser.add_argument("--pods", action="store_true", help="with crun and the kernel modules that pods need; so is every image "
+                        "whose --config has the role kubelet")
     parser.add_argument("--binary", type=Path, help="an init of your own; what tools/build makes otherwise")
-    parser.add_argument("--renew", action="store_true", help="ask Debian for the newest kernel and firmware again")
+    parser.add_argument("--renew", action="store_true", help="ask Debian for the newest kernel, firmware and crun again")
     parser.add_argument("--no-xz", action="store_true", help="leave the compressed image away")
     options = parser.parse_args()
     for file in (options.config, options.binary, options.update_key):
@@ -334,7 +347,8 @@ def main():
     options = arguments()
     try:
         check_output(options.output)
-        collected = collect(options.board, options.binary, options.renew)
+        pods = options.pods or options.config is not None and pod_parts.wanted_by(options.config)
+        collected = collect(options.board, options.binary, options.renew, pods)
         parts = write(collected, options.output, options.config, options.pki, not options.no_xz, options.update_key)
     except (CommandError, board_rows.RowError, debian_archive.ArchiveError, disk_image.ImageError,
             initramfs.InitramfsError, OSError) as error:

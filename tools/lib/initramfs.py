@@ -1,9 +1,11 @@
 """The initramfs of a board: a cpio archive (the kernel's "newc" format) with the binary as /init, the modules that the
-board's row names and those they need, in the order to load them, and nothing else. Same inputs, same bytes."""
+board's row names and those they need, in the order to load them, and what a board needs for pods if it is to run any.
+Same inputs, same bytes."""
 
 import lzma
 import re
 import stat
+from pathlib import PurePosixPath
 
 MOUNT_POINTS = ("boot", "boot-b", "dev", "etc", "proc", "run", "sys", "tmp", "var", "var/lib", "var/lib/tripod")
 MODULE_SUFFIXES = (".ko", ".ko.xz")
@@ -34,9 +36,10 @@ class ModuleTree:
         data = self.files[name].read_bytes()
         return lzma.decompress(data) if self.files[name].name.endswith(".xz") else data
 
-    def load_order(self, wanted):
-        """[(name, bytes)] of the wanted modules and what they need, each after what it needs."""
-        loaded, order = set(), []
+    def load_order(self, wanted, before=()):
+        """[(name, bytes)] of the wanted modules and what they need, each after what it needs. `before`: such a list that is
+        loaded already."""
+        loaded, order = {name for name, _ in before}, []
 
         def load(name, wanted_by):
             if name in loaded or name in self.builtin:
@@ -90,13 +93,17 @@ class Archive:
         return data + b"\0" * (-len(data) % 512)
 
 
-def build(init, row_text, modules, epoch):
-    """The archive's bytes, and [(path, bytes)] of its files for the manifest."""
+def module_files(folder, modules):
+    """[(path, bytes, mode)]; process 1 loads a folder's modules in the order of their names."""
+    return [(f"{folder}/{n:03}-{name}.ko", data, 0o644) for n, (name, data) in enumerate(modules, 1)]
+
+
+def build(files, epoch):
+    """The archive's bytes. `files`: [(path, bytes, mode)]."""
     archive = Archive(epoch)
-    for name in sorted([*MOUNT_POINTS, "modules"]):
+    above = {str(folder) for path, _, _ in files for folder in PurePosixPath(path).parents} - {"."}
+    for name in sorted({*MOUNT_POINTS, *above}):
         archive.directory(name)
-    files = [("board.ini", row_text), ("init", init)]
-    files += [(f"modules/{n:03}-{name}.ko", data) for n, (name, data) in enumerate(modules, 1)]
-    for name, data in files:
-        archive.file(name, data, 0o755 if name == "init" else 0o644)
-    return archive, files
+    for path, data, mode in files:
+        archive.file(path, data, mode)
+    return archive.bytes()

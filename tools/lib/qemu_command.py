@@ -35,7 +35,7 @@ def recorded(folder):
     names, _, rest = file.read_text().partition("\n")
     values = dict(line.split("=", 1) for line in rest.splitlines())
     return Options(boards=tuple(names.split()), firmware=True, syncs=float(values["syncs"]) if "syncs" in values else None,
-                   memory_mib=int(values["memory"]) if "memory" in values else None)
+                   memory_mib=int(values["memory"]) if "memory" in values else None, pods="pods" in values)
 
 
 def remember(folder, options):
@@ -43,6 +43,7 @@ def remember(folder, options):
     lines = [" ".join(options.boards)]
     lines += [f"syncs={options.syncs}"] if options.syncs else []
     lines += [f"memory={options.memory_mib}"] if options.memory_mib else []
+    lines += ["pods=yes"] if options.pods else []
     (folder / "boards").write_text("\n".join(lines) + "\n")
 
 
@@ -55,9 +56,12 @@ def up(options):
     subprocess.run([ROOT / "tools/peers", *OPERATORS_CLIENTS], check=True)
     if (options.data / "boards").exists():
         cluster = open_cluster(options)
+        if options.pods and not cluster.options.pods:
+            raise ClusterError("the boards that are here run no pods; `tools/qemu down --wipe` makes new ones possible")
         print("the boards' cards are there already; `tools/qemu down --wipe` makes new ones possible", flush=True)
     else:
-        chosen = Options(boards=tuple(options.boards.split(",")), firmware=True, syncs=options.syncs, memory_mib=options.memory)
+        chosen = Options(boards=tuple(options.boards.split(",")), firmware=True, syncs=options.syncs, memory_mib=options.memory,
+                         pods=options.pods)
         cluster = EmulatedCluster(options.data, options.prefix or PREFIX, chosen)
         cluster.prepare()
         remember(options.data, chosen)
@@ -65,7 +69,8 @@ def up(options):
     print("waiting for the boards", flush=True)
     cluster.wait_ready(READY_SECONDS)
     cluster.wait_balancer()
-    cluster.start_nodes(options.nodes)
+    if not cluster.options.pods:
+        cluster.start_nodes(options.nodes)
     show(cluster)
     print_next(cluster, options)
 
@@ -73,6 +78,12 @@ def up(options):
 def print_next(cluster, options):
     kubectl = Path(peer("kubectl-1.32")).parent
     cards = os.path.relpath(cluster.folder / "cards")
+    pods = " --pods" if cluster.options.pods else ""
+    images = """
+The boards run pods. They reach no registry; give them images for arm64 from an archive of `docker save`:
+
+  build/release/firmware/tripod image import web.tar --kubeconfig $KUBECONFIG
+""" if pods else ""
     print(f"""
 {len(cluster.boards)} emulated boards are up; the API is https://{cluster.api_address}:6443. Type next:
 
@@ -80,10 +91,10 @@ def print_next(cluster, options):
   . {shlex.quote(os.path.relpath(cluster.folder))}/etcdctl.env
   kubectl get nodes; etcdctl endpoint status -w table
   tools/qemu console 1 | kill 2 | start 2 | status | down
-
+{images}
 An update, once there is something to update to (another commit, or SOURCE_DATE_EPOCH=$(date +%s)):
 
-  tools/image --board {cluster.boards[0].row.name} --update-key {cards}/pki/update.key -o build/new.img --no-xz
+  tools/image --board {cluster.boards[0].row.name}{pods} --update-key {cards}/pki/update.key -o build/new.img --no-xz
   build/release/firmware/tripod update build/new.update --boards {','.join(b.address for b in cluster.boards)}
 """)
 
@@ -188,7 +199,9 @@ def arguments():
 
     command = add("up", "build images, start the boards, wait, and say what to type next", up)
     command.add_argument("--boards", default="qemu-virt,qemu-virt,qemu-virt", help="a list of qemu-virt and qemu-virt-armhf")
-    command.add_argument("--nodes", type=int, default=2, help="hollow nodes; %(default)s by default")
+    nodes = command.add_mutually_exclusive_group()
+    nodes.add_argument("--nodes", type=int, default=2, help="hollow nodes; %(default)s by default")
+    nodes.add_argument("--pods", action="store_true", help="the boards run pods themselves, and have 1 GiB each")
     command.add_argument("--prefix", help=f"the host reaches the boards at PREFIX11, ...; {PREFIX} by default")
     command.add_argument("--syncs", type=float, help="flushes a second that a card manages; no limit by default")
     command.add_argument("--memory", type=int, metavar="MIB", help="of each board; its row's by default")

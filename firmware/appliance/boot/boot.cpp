@@ -4,6 +4,7 @@
 
 #include "firmware/appliance/boot/clock_floor.h"
 #include "firmware/appliance/boot/drop_ins.h"
+#include "firmware/appliance/boot/pods.h"
 #include "platform/base/check.h"
 #include "platform/boards/disk/block_devices.h"
 #include "platform/boards/system/files.h"
@@ -140,6 +141,15 @@ void prepare_data(Booted& booted, os::Storage& storage, const Logger& log) {
   for (const std::string& name : *copied) log.info("dropped in", LogField("file", "pki/" + name));
 }
 
+void prepare_pods(Booted& booted, os::Storage& storage, const Logger& log) {
+  if (!booted.config || !booted.config->has(node::Role::kubelet)) return drop_pod_parts();
+  if (booted.data != DataState::writable) return;
+  const Result<> prepared = prepare_for_pods(storage, log);
+  if (!prepared) return add_problem(booted, prepared.error().message);
+  booted.runs_pods = true;
+  say_phase("pods");
+}
+
 void set_clock(Booted& booted, os::Storage& storage, const Logger& log) {
   const FloorSources sources{.board_file = "/board.ini",
                              .saved_file = saved_time_file,
@@ -168,9 +178,10 @@ void say(std::string_view text) {
 }
 
 Result<> open_console() {
-  Result<> mounted = boards::mount_kernel_file_systems();
+  const Result<> entered = boards::enter_mounted_root();
+  const Result<> mounted = boards::mount_kernel_file_systems();
   boards::use_console();
-  return mounted;
+  return entered ? mounted : entered;
 }
 
 Booted boot(os::Storage& storage, Result<> mounted, const Logger& log) {
@@ -189,6 +200,7 @@ Booted boot(os::Storage& storage, Result<> mounted, const Logger& log) {
   read_configuration(booted, storage);
   prepare_data(booted, storage, log);
   set_clock(booted, storage, log);
+  prepare_pods(booted, storage, log);
   if (!boards::wait_for_randomness(std::chrono::seconds(30))) {
     add_problem(booted, "the kernel has no random numbers, so no keys can be made");
   }

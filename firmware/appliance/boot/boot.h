@@ -28,8 +28,9 @@ struct Booted {
   DataState data = DataState::absent;
   std::optional<node::Config> config;  // none when it is wrong; then `problem` says how
   node::BoardSettings settings;
-  WallTime clock_floor;  // no time server may say an earlier time
-  std::string problem;   // empty: the server may be started
+  WallTime clock_floor;    // no time server may say an earlier time
+  std::string problem;     // empty: the server may be started
+  bool runs_pods = false;  // it has the role, and all that it takes
 };
 
 /// "tripod: phase data 1.234" on the console: how far the boot has come, in seconds since the

@@ -7,9 +7,11 @@
 #include "firmware/cli/arguments.h"
 #include "firmware/cli/loop_task.h"
 #include "firmware/node/config/config.h"
+#include "firmware/node/pod_role.h"
 #include "firmware/node/provisioning/certificates.h"
 #include "firmware/node/provisioning/requests.h"
 #include "platform/async/sync.h"
+#include "platform/boards/containers/ending.h"
 #include "platform/boards/system/mounts.h"
 
 namespace tripod::cli {
@@ -23,6 +25,10 @@ std::vector<std::string> folders_of(os::World world, const node::Config& config,
   std::vector<std::string> folders = {config.etcd.options.data_dir,
                                       config.etcd.options.snapshot_dir, config.data_dir + "/board"};
   if (!keep_pki) folders.push_back(config.data_dir + "/pki");
+  if (config.has(node::Role::kubelet)) {
+    folders.insert(folders.end(), {node::pod_run_folder(config), config.data_dir + "/kubelet",
+                                   config.data_dir + "/images"});
+  }
   std::erase_if(folders, [&](const std::string& each) { return !world.storage.exists(each); });
   return folders;
 }
@@ -134,6 +140,8 @@ Result<std::string> reset_command(linux_os::Machine& machine,
                     left.error().message, config.name));
   }
   std::string said = left ? *left : std::format("still in the cluster: {}\n", left.error().message);
+  // They have outlived the server.
+  TRY(boards::kill_containers(node::pod_run_folder(config) + "/containers"));
   for (const std::string& folder : folders) {
     if (auto removed = boards::remove_contents(folder); !removed)
       return wrap(folder, removed.error());

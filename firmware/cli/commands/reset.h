@@ -14,7 +14,8 @@ inline constexpr std::string_view reset_usage =
     "  reset --config FILE [--yes] [--force] [--keep-pki]\n"
     "                                                  takes this board, which does not run, out "
     "of\n"
-    "                                                  its cluster and removes its data; --force:\n"
+    "                                                  its cluster, ends its pods and removes its\n"
+    "                                                  data, but for volumes of claims; --force:\n"
     "                                                  even if the others cannot be told\n";
 
 /// What to print on success; prints what will go, and asks on standard input unless --yes.

@@ -16,9 +16,8 @@ namespace tripod::boards {
 namespace {
 
 constexpr const char* group_folder = "/sys/fs/cgroup/server";
-constexpr std::string_view out_of_memory_score =
-    "900";  // of 1000: first to go, so that the board stays
 constexpr rlim_t open_files_max = 16'384;
+constexpr rlim_t open_files_ceiling = 524'288;  // to which containers may raise it; systemd's
 constexpr int exit_failure = 1;
 constexpr int exit_not_started = 127;
 
@@ -56,6 +55,7 @@ struct Prepared {
   int output;
   int heartbeat;
   bool grouped;
+  bool killed_last;
   std::uint64_t address_space_bytes_max;  // 0: none
 };
 
@@ -63,7 +63,7 @@ struct Prepared {
 [[noreturn]] void become(const Prepared& prepared) {
   ::setsid();
   if (prepared.grouped) write_in_child("/sys/fs/cgroup/server/cgroup.procs", "0");
-  write_in_child("/proc/self/oom_score_adj", out_of_memory_score);
+  write_in_child("/proc/self/oom_score_adj", prepared.killed_last ? "-999" : "900");
   if (prepared.address_space_bytes_max != 0) {
     rlimit limit{};
     limit.rlim_cur = limit.rlim_max = static_cast<rlim_t>(prepared.address_space_bytes_max);
@@ -71,7 +71,8 @@ struct Prepared {
   }
   // A board serves more connections than the 1,024 files of a shell.
   rlimit files{};
-  files.rlim_cur = files.rlim_max = open_files_max;
+  files.rlim_cur = open_files_max;
+  files.rlim_max = open_files_ceiling;
   ::setrlimit(RLIMIT_NOFILE, &files);
   sigset_t none;
   sigemptyset(&none);
@@ -113,6 +114,7 @@ Result<Child> start_child(const ChildSpec& spec) {
       .output = output.writer.get(),
       .heartbeat = heartbeat.writer.get(),
       .grouped = grouped,
+      .killed_last = spec.killed_last,
       // Mapped files and stacks count here, so it is wider than what was asked for.
       .address_space_bytes_max = grouped ? 0 : 4 * spec.memory_bytes_max};
   int pid = ::fork();
@@ -141,6 +143,16 @@ std::vector<ChildEnd> reap_children() {
 
 void signal_child(int pid, int number) {
   if (pid > 0) ::kill(pid, number);
+}
+
+void kill_all_others() {
+  CHECK(::getpid() == 1);
+  ::kill(-1, SIGKILL);
+}
+
+bool has_children() {
+  siginfo_t info{};
+  return ::waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) == 0;
 }
 
 std::uint64_t out_of_memory_kills() {

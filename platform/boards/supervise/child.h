@@ -1,7 +1,6 @@
 #pragma once
 // A child process of process 1: started with its output and its heartbeats on pipes, bounded in
-// memory, first to go when memory runs out; and the reaping of all children, adopted orphans
-// included.
+// memory; and the reaping of all children, adopted orphans included.
 
 #include <string>
 #include <vector>
@@ -18,6 +17,9 @@ struct ChildSpec {
   std::string program;
   std::vector<std::string> arguments;  // without the program's name
   std::uint64_t memory_bytes_max = 0;  // 0: no limit
+  /// When memory runs out it is the first to be killed, so that the board stays up; or the last,
+  /// where there are pods to kill.
+  bool killed_last = false;
 };
 
 struct Child {
@@ -44,6 +46,10 @@ bool ended_with_reason(const ChildEnd& end);
 std::vector<ChildEnd> reap_children();
 
 void signal_child(int pid, int number);
+/// SIGKILL to every other process of the machine. For process 1 alone.
+void kill_all_others();
+/// Also those that have ended and are not reaped yet.
+bool has_children();
 /// How often the kernel has killed the child for want of memory, since boot.
 std::uint64_t out_of_memory_kills();
 

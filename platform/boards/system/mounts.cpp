@@ -2,14 +2,17 @@
 
 #include <fcntl.h>
 #include <sys/mount.h>
-#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <span>
 
+#include "platform/base/text.h"
 #include "platform/boards/system/files.h"
+#include "platform/linux/files/tree_folder.h"
 
 namespace tripod::boards {
 namespace {
@@ -34,10 +37,33 @@ constexpr KernelMount kernel_mounts[] = {
     {"pstore", "/sys/fs/pstore", guarded, "", false},
 };
 
-}  // namespace
+constexpr KernelMount container_mounts[] = {
+    {"devpts", "/dev/pts", MS_NOSUID | MS_NOEXEC, "mode=0620,ptmxmode=0666", true},
+    {"tmpfs", "/dev/shm", MS_NOSUID | MS_NODEV, "mode=1777,size=10%", true},
+    {"mqueue", "/dev/mqueue", guarded, "", true},
+    {"tmpfs", "/run", MS_REMOUNT | guarded, "size=10%", true},
+    {"", "/", MS_SHARED | MS_REC, "", true},
+};
 
-Result<> mount_kernel_file_systems() {
-  for (const KernelMount& each : kernel_mounts) {
+constexpr std::size_t table_bytes_max = 4 << 20;
+
+/// The kernel writes blanks and backslashes in a path as "\040".
+std::string unescape(std::string_view text) {
+  std::string out;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    if (text[at] != '\\') {
+      out += text[at];
+      continue;
+    }
+    std::string_view digits = text.substr(at + 1, 3);
+    out += static_cast<char>(take_number<unsigned>(digits, 8).value_or('?'));
+    at += 3;
+  }
+  return out;
+}
+
+Result<> mount_all(std::span<const KernelMount> mounts) {
+  for (const KernelMount& each : mounts) {
     if (std::string_view(each.point).starts_with("/sys/")) {
       if (::access(each.point, F_OK) != 0) continue;  // sysfs makes them when the kernel has them
     } else if (auto made = make_folders(each.point, 0755); !made) {
@@ -49,6 +75,25 @@ Result<> mount_kernel_file_systems() {
   return {};
 }
 
+}  // namespace
+
+Result<> enter_mounted_root() {
+  constexpr const char* point = "/tmp";  // any folder: the mount moves away at once
+  if (::mount("/", point, nullptr, MS_BIND, nullptr) != 0 || ::chdir(point) != 0 ||
+      ::mount(".", "/", nullptr, MS_MOVE, nullptr) != 0 || ::chroot(".") != 0) {
+    return os_failure("mounting the root");
+  }
+  return {};
+}
+
+Result<> mount_kernel_file_systems() {
+  return mount_all(kernel_mounts);
+}
+
+Result<> mount_for_containers() {
+  return mount_all(container_mounts);
+}
+
 Result<> mount(const Mount& mount) {
   TRY(make_folders(mount.point, 0755));
   unsigned long flags = guarded | MS_NOATIME | (mount.read_only ? MS_RDONLY : 0UL);
@@ -57,6 +102,42 @@ Result<> mount(const Mount& mount) {
     return os_failure(std::format("mounting {} on {}", mount.device, mount.point));
   }
   return {};
+}
+
+Result<> bind_folder(const std::string& folder, const std::string& point) {
+  TRY(make_folders(point, 0755));
+  if (::mount(folder.c_str(), point.c_str(), nullptr, MS_BIND, nullptr) != 0) {
+    return os_failure(std::format("mounting {} on {}", folder, point));
+  }
+  return {};
+}
+
+Result<> allow_programs(const std::string& point) {
+  constexpr unsigned long flags = MS_REMOUNT | MS_BIND | MS_NOSUID | MS_NODEV | MS_NOATIME;
+  if (::mount(nullptr, point.c_str(), nullptr, flags, nullptr) != 0) {
+    return os_failure(std::format("allowing programs in {}", point));
+  }
+  return {};
+}
+
+std::vector<std::string> mounts_below(std::string_view table, const std::string& folder,
+                                      const std::string& kept) {
+  std::vector<std::string> points;
+  for (const std::string_view line : split(table, '\n')) {
+    const auto fields = split(line, ' ');
+    if (fields.size() < 2) continue;
+    std::string point = unescape(fields[1]);
+    if (point.starts_with(folder + "/") && point != kept) points.push_back(std::move(point));
+  }
+  std::ranges::reverse(points);
+  return points;
+}
+
+void unmount_below(const std::string& folder, const std::string& kept) {
+  const Bytes table = read_text("/proc/self/mounts", table_bytes_max).value_or("");
+  for (const std::string& point : mounts_below(table, folder, kept)) {
+    ::umount2(point.c_str(), MNT_FORCE | MNT_DETACH | UMOUNT_NOFOLLOW);
+  }
 }
 
 Result<> unmount(const std::string& point) {
@@ -80,17 +161,7 @@ Result<> make_writable(const std::string& point) {
 
 Result<> remove_contents(const std::string& folder) {
   for (const std::string& name : names_in(folder)) {
-    const std::string path = std::format("{}/{}", folder, name);
-    struct stat facts{};
-    if (::lstat(path.c_str(), &facts) != 0) return os_failure(std::format("looking at {}", path));
-    const bool is_folder = S_ISDIR(facts.st_mode);
-    if (is_folder) {
-      TRY(remove_contents(path));
-    }
-    if (::unlinkat(AT_FDCWD, path.c_str(), is_folder ? AT_REMOVEDIR : 0) != 0) {
-      if (is_folder && errno == EBUSY) continue;  // a mount point
-      return os_failure(std::format("removing {}", path));
-    }
+    TRY(linux_os::remove_tree(AT_FDCWD, std::format("{}/{}", folder, name)));
   }
   ::sync();
   return {};

@@ -8,9 +8,17 @@
 
 namespace tripod::boards {
 
+/// The initramfs is the root of all mounts, and pivot_root(2) cannot leave that one, as container
+/// runtimes must. This mounts the same files over it and moves there. Call it first of all: what
+/// was mounted before is hidden afterwards.
+Result<> enter_mounted_root();
+
 /// /dev, /proc, /sys, /run, /tmp and, where the kernel has them, /sys/fs/cgroup and /sys/fs/pstore.
 /// Mounted ones are left alone. Fails when one of the first five cannot be.
 Result<> mount_kernel_file_systems();
+/// What containers need beside those: /dev/pts, /dev/shm, /dev/mqueue, more room in /run, and
+/// mounts that propagate, as they do under systemd.
+Result<> mount_for_containers();
 
 struct Mount {
   std::string device;
@@ -22,12 +30,23 @@ struct Mount {
 
 /// Makes the mount point, too.
 Result<> mount(const Mount& mount);
+/// `folder` is seen at `point`, too. Makes the mount point.
+Result<> bind_folder(const std::string& folder, const std::string& point);
+/// Takes noexec from what mount() has mounted.
+Result<> allow_programs(const std::string& point);
 Result<> unmount(const std::string& point);
+/// Unmounts what mounts_below() names. It does not wait for a file server that is gone.
+void unmount_below(const std::string& folder, const std::string& kept);
+/// The mount points below `folder` but for `kept`, the latest first. `table`: the text of
+/// /proc/self/mounts. Pure.
+std::vector<std::string> mounts_below(std::string_view table, const std::string& folder,
+                                      const std::string& kept);
 /// For what could not be unmounted: no more writes, and what was written is on the disk.
 Result<> make_read_only(const std::string& point);
 
 Result<> make_writable(const std::string& point);
-/// Everything in a folder, and in folders below on the same file system, but not the folder itself.
+/// Everything in a folder, but not the folder itself. What is mounted below is unmounted, not
+/// emptied.
 Result<> remove_contents(const std::string& folder);
 
 /// Loads /modules/NNN-name.ko, sorted by name, which is the order they need one another in. One

@@ -3,6 +3,7 @@
 
 #include "firmware/appliance/boot/clock_floor.h"
 #include "firmware/appliance/boot/drop_ins.h"
+#include "firmware/appliance/boot/pods.h"
 #include "firmware/appliance/log_tail.h"
 #include "firmware/appliance/server.h"
 #include "firmware/appliance/status_screen.h"
@@ -11,6 +12,12 @@
 
 namespace tripod::appliance {
 namespace {
+
+TEST(PodParts, controllers_that_the_kernel_lacks_are_named) {
+  EXPECT_EQ(missing_controllers("cpuset cpu io memory pids\n"), "");
+  EXPECT_EQ(missing_controllers("cpuset io pids\n"), "cpu, memory");
+  EXPECT_EQ(missing_controllers(""), "cpu, memory, pids");
+}
 
 /// A folder of its own on the real file system, gone afterwards.
 class ApplianceFiles : public ::testing::Test {

@@ -7,6 +7,7 @@
 #include "platform/boards/supervise/heartbeat.h"
 #include "platform/boards/supervise/watchdog.h"
 #include "platform/boards/system/machine_state.h"
+#include "platform/boards/system/mounts.h"
 #include "platform/linux/loop.h"
 
 namespace tripod::boards {
@@ -16,6 +17,18 @@ using namespace std::chrono_literals;
 
 MonotonicTime at(Duration time) {
   return MonotonicTime(time);
+}
+
+TEST(Mounts, below_a_folder_come_latest_first) {
+  constexpr std::string_view table =
+      "tmpfs /var tmpfs rw 0 0\n"
+      "/dev/vda4 /var/lib/tripod ext4 rw 0 0\n"
+      "overlay /var/lib/tripod/kubelet/rootfs overlay rw 0 0\n"
+      "tmpfs /variant tmpfs rw 0 0\n"
+      "nas:/my\\040films /var/lib/tripod/my\\040films nfs4 rw 0 0\n";
+  EXPECT_EQ(
+      mounts_below(table, "/var", "/var/lib/tripod"),
+      (std::vector<std::string>{"/var/lib/tripod/my films", "/var/lib/tripod/kubelet/rootfs"}));
 }
 
 TEST(Backoff, waits_longer_each_time_and_forgives) {

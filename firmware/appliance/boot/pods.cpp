@@ -1,0 +1,118 @@
+#include "firmware/appliance/boot/pods.h"
+
+#include <algorithm>
+#include <format>
+
+#include "firmware/appliance/boot/boot.h"
+#include "platform/async/sync.h"
+#include "platform/base/text.h"
+#include "platform/boards/containers/ending.h"
+#include "platform/boards/supervise/child.h"
+#include "platform/boards/system/files.h"
+#include "platform/boards/system/mounts.h"
+
+namespace tripod::appliance {
+namespace {
+
+constexpr int signal_terminate = 15;
+
+constexpr const char* runtime_program = "/usr/bin/crun";
+constexpr const char* modules_folder = "/pod-modules";
+constexpr const char* run_folder = "/run/tripod";
+constexpr Duration others_notice = std::chrono::seconds(3);
+constexpr Duration grace = std::chrono::seconds(15);
+constexpr Duration patience_after_kill = std::chrono::seconds(20);
+constexpr Duration poll_interval = std::chrono::milliseconds(100);
+
+/// /etc/machine-id, which nodes report and log collectors mount. It lasts until a factory reset.
+Result<> write_machine_id(os::Storage& storage) {
+  const std::string kept = std::string(state_folder) + "/machine-id";
+  if (!storage.exists(kept)) {
+    std::string id = TRY(boards::read_text("/proc/sys/kernel/random/uuid"));
+    std::erase(id, '-');
+    TRY(storage.replace_file(kept, id, 0644));
+  }
+  return storage.replace_file("/etc/machine-id", TRY(boards::read_text(kept)), 0644);
+}
+
+std::vector<int> containers() {
+  std::vector<int> all;
+  for (const std::string& node : boards::names_in(run_folder)) {
+    const auto own = boards::container_processes(std::format("{}/{}/containers", run_folder, node));
+    all.insert(all.end(), own.begin(), own.end());
+  }
+  return all;
+}
+
+/// False when it has not come true in that time.
+Task<bool> wait_until(os::Clock* clock, Duration limit, bool (*condition)()) {
+  const MonotonicTime deadline = clock->now() + limit;
+  while (!condition()) {
+    if (clock->now() >= deadline || !co_await async::sleep_for(*clock, poll_interval))
+      co_return false;
+  }
+  co_return true;
+}
+
+}  // namespace
+
+std::string missing_controllers(std::string_view offered) {
+  const auto names = split(trim(offered), ' ');
+  std::vector<std::string> missing;
+  for (std::string_view needed : {"cpu", "memory", "pids"}) {
+    if (!std::ranges::contains(names, needed)) missing.emplace_back(needed);
+  }
+  return join(missing, ", ");
+}
+
+Result<> prepare_for_pods(os::Storage& storage, const Logger& log) {
+  if (!storage.exists(runtime_program)) {
+    return fail(ErrorCode::not_found,
+                "[node] roles has kubelet, but this image was made without crun and the kernel "
+                "modules for pods; make the card or the update with `tools/image --pods`, or take "
+                "kubelet out of the roles");
+  }
+  const std::string missing =
+      missing_controllers(boards::read_text("/sys/fs/cgroup/cgroup.controllers").value_or(""));
+  if (!missing.empty()) {
+    return fail(ErrorCode::unsupported,
+                std::format("pods need these controllers of cgroup v2, which the kernel does not "
+                            "offer: {}; is cgroup_disable on its command line?",
+                            missing));
+  }
+  for (const std::string& problem : boards::load_modules(modules_folder)) log.warn(problem);
+  TRY(boards::remove_contents(modules_folder));  // the files are in memory
+  TRY(boards::mount_for_containers());
+  TRY(boards::allow_programs(data_folder));  // volumes lie there
+  const std::string logs = std::string(data_folder) + "/log";
+  TRY(storage.make_directories(logs, 0755));
+  TRY(boards::bind_folder(logs, "/var/log"));
+  // As kubelets set it: what pods may have is decided by their control groups.
+  std::ignore = boards::write_text("/proc/sys/vm/overcommit_memory", "1");
+  return write_machine_id(storage);
+}
+
+void drop_pod_parts() {
+  for (const char* folder : {modules_folder, "/usr", "/lib"}) {
+    if (!boards::names_in(folder).empty()) std::ignore = boards::remove_contents(folder);
+  }
+}
+
+Task<void> end_pods(os::Clock* clock, Logger log) {
+  const std::vector<int> running = containers();
+  // Other nodes send no new connections to the pods of a node that does not answer their pings
+  // (firmware/network/peers.h). They stop before the pods do.
+  for (const char* setting : {"ipv4/icmp_echo_ignore_all", "ipv6/icmp/echo_ignore_all"})
+    std::ignore = boards::write_text(std::format("/proc/sys/net/{}", setting), "1");
+  if (!running.empty()) std::ignore = co_await async::sleep_for(*clock, others_notice);
+  log.info("ending containers", LogField("containers", running.size()));
+  for (const int pid : running) boards::signal_child(pid, signal_terminate);
+  if (!co_await wait_until(clock, grace, [] { return containers().empty(); }))
+    log.warn("containers do not end; killing them", LogField("containers", containers().size()));
+  boards::kill_all_others();
+  if (!co_await wait_until(clock, patience_after_kill, [] { return !boards::has_children(); }))
+    log.error("processes are left that cannot be killed");
+  for (const char* folder : {"/var", "/run"}) boards::unmount_below(folder, data_folder);
+}
+
+}  // namespace tripod::appliance

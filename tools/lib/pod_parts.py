@@ -1,0 +1,86 @@
+"""What an image carries for pods, as platform/boards/pods.ini names it: crun with its libraries, the authorities that vouch for
+registries, and the names of more kernel modules."""
+
+import configparser
+import re
+from dataclasses import dataclass
+
+import board_rows
+import debian_archive
+
+FILE = board_rows.BOARDS / "pods.ini"
+AUTHORITIES = "etc/ssl/certs/ca-certificates.crt"  # where the kubelet looks
+
+
+@dataclass(frozen=True)
+class File:
+    path: str  # from the root, without the slash
+    data: bytes
+    mode: int
+    origin: str
+
+
+def row():
+    parser = configparser.ConfigParser(interpolation=None, comment_prefixes=("#",))
+    parser.read_string(FILE.read_text(), str(FILE))
+    return board_rows.Row(FILE, {section: dict(parser[section]) for section in parser.sections()})
+
+
+def modules():
+    return row().words("kernel", "modules")
+
+
+def wanted_by(config):
+    """Does this tripod.ini give its board the role kubelet?"""
+    return bool(re.search(r"(?m)^\s*roles\s*=[^#;\n]*\bkubelet\b", config.read_text(errors="replace")))
+
+
+def links_of(program):
+    """(the path of its loader or None, the names of the libraries that it needs)"""
+    text = debian_archive.run(["llvm-readelf-19", "--program-headers", "--dynamic-table", program])
+    loader = re.search(r"program interpreter: /(\S+)\]", text)
+    return loader and loader[1], re.findall(r"\(NEEDED\)\s+Shared library: \[(\S+)\]", text)
+
+
+def find(packages, pattern, wanted_by):
+    for package in packages:
+        if found := sorted(package.folder.glob(pattern)):
+            return found[0], package
+    raise debian_archive.ArchiveError(f"{wanted_by} needs {pattern}, which is in none of the packages "
+                                      f"{', '.join(p.name for p in packages)}")
+
+
+def with_libraries(packages, programs):
+    """[File] of these programs, their loader and every library that they need, at the places where the loader looks."""
+    files = {}
+
+    def add(pattern, wanted_by, path=None):
+        source, package = find(packages, pattern, wanted_by)
+        path = path or source.relative_to(package.folder).as_posix()
+        if path in files:
+            return
+        files[path] = File(path, source.read_bytes(), 0o755, f"{package.name} {package.version}")
+        loader, libraries = links_of(source)
+        if loader:
+            add(f"usr/{loader}", path, loader)
+        for name in libraries:
+            if not name.startswith("ld-linux"):  # the loader is there already
+                add(f"usr/lib/*-linux-*/{name}", path)
+
+    for program in programs:
+        add(program, "the image")
+    return [files[path] for path in sorted(files)]
+
+
+def files(arch, renew=False):
+    """[File] for the initramfs."""
+    parts = row()
+    authorities = parts.text("programs", "authorities")
+    packages = debian_archive.fetch_all(arch, parts.text("programs", "suite"), "main",
+                                        [*parts.words("programs", "packages"), authorities], renew)
+    package = next(p for p in packages if p.name == authorities)
+    bundle = b"".join(file.read_bytes().rstrip() + b"\n" for file in sorted(package.folder.glob("usr/share/ca-certificates/*/*.crt")))
+    if not bundle:
+        raise debian_archive.ArchiveError(f"{authorities} {package.version} has no certificates")
+    return [*with_libraries(packages, parts.words("programs", "programs")),
+            File(AUTHORITIES, bundle, 0o644, f"{package.name} {package.version}")]
