@@ -17,7 +17,7 @@ import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-from harness import DEBIAN_PYTHON, Background, Failure
+from harness import DEBIAN_PYTHON, Background, Failure, run
 from tripod_cluster import API_PORT
 
 NODES = 1
@@ -189,6 +189,37 @@ def web_server(t, namespace, data):
     # kubectl ends when its first connection is refused.
     t.eventually("the server listens", lambda: socket.create_connection(("127.0.0.1", port), timeout=1).close() is None)
     return port
+
+
+PYTHON_CLIENT = """
+import base64, sys
+from kubernetes import client, config, stream
+from kubernetes.stream import ws_client
+config.load_kube_config(sys.argv[1])
+api, name_space, port = client.CoreV1Api(), sys.argv[2], int(sys.argv[3])
+shell = stream.stream(api.connect_get_namespaced_pod_exec, "www", name_space, command=["sh", "-c", "read x; echo got $x; exit 3"],
+                      stdin=True, stdout=True, _preload_content=False)
+shell.write_stdin("this\\n")
+shell.run_forever(30)
+print(shell.read_stdout().strip(), shell.returncode)
+connection = stream.portforward(api.connect_get_namespaced_pod_portforward, "www", name_space, ports=str(port)).socket(port)
+connection.sendall(b"GET /file HTTP/1.0\\r\\n\\r\\n")
+print(connection.makefile().read().split()[-1])
+settings = api.api_client.configuration
+url = f"{settings.host.replace('https', 'wss')}/api/v1/namespaces/{name_space}/pods/www/exec?command=head&command=-n1&stdin=1&stdout=1"
+old = ws_client.create_websocket(settings, url, {"sec-websocket-protocol": "base64.channel.k8s.io"})
+old.send("0" + base64.b64encode(b"as text\\n").decode())
+print([(message[0], base64.b64decode(message[1:])) for message in iter(old.recv, "") if message[1:]])
+"""
+
+
+def test_libraries_that_speak_older_websocket_protocols(t):
+    """This node speaks SPDY alone, as tripod's own do."""
+    namespace = t.namespace()
+    port = web_server(t, namespace, b"forwarded")
+    t.client("python-kubernetes")
+    said = run([DEBIAN_PYTHON, "-c", PYTHON_CLIENT, t.cluster.admin_conf, namespace, port]).out
+    assert said.splitlines() == ["got this 3", "forwarded", "[('1', b'as text\\n')]"], said
 
 
 def test_pods_that_boards_have_no_way_to(t):

@@ -138,7 +138,7 @@ Task<std::optional<Reply>> Doors::pass(http::Exchange* exchange, const RequestIn
   }
   if (proxied->target.path.empty()) proxied->target.path = "/";
   if (is_stream(*info)) {
-    proxied->translation = translation_of(asked.headers);
+    proxied->translation = translation_of(asked.headers, info->subresource == "portforward");
     proxied->asked = &info->query;
   }
   if (proxied->manner == ProxyRequest::Manner::log) {

@@ -6,7 +6,9 @@
 #include "platform/async/child_scope.h"
 #include "platform/async/outbox.h"
 #include "platform/base/check.h"
+#include "platform/base/encoding/base64.h"
 #include "platform/base/text.h"
+#include "platform/json/json.h"
 #include "platform/spdy/session.h"
 #include "platform/websocket/frames.h"
 
@@ -19,12 +21,34 @@ using websocket::Opcode;
 constexpr std::size_t outbox_bytes_max = 256 * 1024;
 constexpr std::size_t status_bytes_max = 64 * 1024;
 
-constexpr std::string_view commands_by_websocket = "v5.channel.k8s.io";
 constexpr std::string_view commands_by_spdy = "v4.channel.k8s.io";
 constexpr std::string_view ports_by_websocket = "SPDY/3.1+portforward.k8s.io";
 constexpr std::string_view ports_by_spdy = "portforward.k8s.io";
 constexpr std::string_view binary_texts = "binary.k8s.io";
 constexpr std::string_view base64_texts = "base64.binary.k8s.io";
+
+constexpr std::size_t ports_max = 100;  // of one request: a channel's number is one byte
+
+/// A WebSocket protocol whose messages begin with the number of a channel.
+struct ChannelProtocol {
+  std::string_view name;
+  bool base64;      // messages are text: a digit, and the bytes in base64
+  bool has_status;  // a command ends with a Status; else only a failure is told, as plain text
+};
+constexpr ChannelProtocol channel_protocols[] = {
+    {"v5.channel.k8s.io", false, true},       {"v4.channel.k8s.io", false, true},
+    {"v4.base64.channel.k8s.io", true, true}, {"channel.k8s.io", false, false},
+    {"base64.channel.k8s.io", true, false},   {"", false, false}};
+
+/// The first that the client offers; null: none is known.
+const ChannelProtocol* channel_protocol_of(const http::Headers& asked) {
+  const std::string offered = without_token(asked.get("sec-websocket-protocol"));
+  for (const std::string_view one : split(offered, ',')) {
+    const auto* found = std::ranges::find(channel_protocols, trim(one), &ChannelProtocol::name);
+    if (found != std::end(channel_protocols)) return found;
+  }
+  return nullptr;
+}
 
 /// One conversation: what either side says becomes what the other one understands.
 class Translator : protected websocket::Sink {
@@ -102,9 +126,125 @@ class Texts final : public Translator {
 };
 
 /// Channels of messages, and streams of SPDY.
-class Commands final : public Translator, spdy::Sink {
+class Channels : public Translator, protected spdy::Sink {
  public:
-  explicit Commands(const Query& asked) {
+  explicit Channels(const ChannelProtocol& protocol) : protocol_(protocol) {}
+
+  Result<> from_node(BytesView data) override { return session_.receive(data); }
+  void end_of_node() override {
+    unaccepted_ = 0;
+    accepted_.notify();
+    finish();
+  }
+  Task<Result<>> node_ready() override {
+    while (unaccepted_ > 0) CO_TRY(co_await accepted_.wait());
+    co_return Result<>{};
+  }
+
+ protected:
+  /// A piece of a message of the client; never empty.
+  virtual void on_channel(std::size_t channel, BytesView data) = 0;
+  virtual void finish() { close(); }
+
+  void say(std::size_t channel, BytesView data) {
+    const std::string text = protocol_.base64 ? to_base64(data) : std::string();
+    if (protocol_.base64) data = text;
+    websocket::append_head(to_client.bytes(), protocol_.base64 ? Opcode::text : Opcode::binary,
+                           data.size() + 1);
+    to_client.bytes() += static_cast<char>(protocol_.base64 ? '0' + channel : channel);
+    to_client.bytes() += data;
+    to_client.notify();
+  }
+
+  const ChannelProtocol& protocol_;
+  spdy::Session session_{spdy::Session::Side::client, *this, to_node.bytes()};
+  int unaccepted_ = 0;  // streams
+
+ private:
+  void on_message(BytesView piece, bool begins) override {
+    if (begins) {
+      channel_.reset();
+      undecoded_.clear();
+    }
+    if (!channel_ && !piece.empty()) {
+      channel_ = static_cast<std::uint8_t>(piece.front() - (protocol_.base64 ? '0' : 0));
+      piece.remove_prefix(1);
+    }
+    Bytes decoded;
+    if (protocol_.base64) {
+      undecoded_ += piece;
+      const std::size_t whole = undecoded_.size() / 4 * 4;
+      decoded = from_base64(BytesView(undecoded_).substr(0, whole)).value_or("");
+      undecoded_.erase(0, whole);
+      piece = decoded;
+    }
+    if (!piece.empty()) on_channel(*channel_, piece);
+    to_node.notify();
+  }
+
+  void on_stream(spdy::StreamId, BytesView) override {}  // kubelets open none
+  void on_accepted(spdy::StreamId) override {
+    if (unaccepted_ > 0) --unaccepted_;
+    accepted_.notify();
+  }
+
+  std::optional<std::uint8_t> channel_;  // of the message that is coming
+  std::string undecoded_;
+  async::Signal accepted_;
+};
+
+/// One connection to each port. Channel 2n has the data of port n and 2n + 1 its errors; both begin
+/// with the port's number, low byte first.
+class PortChannels final : public Channels {
+ public:
+  PortChannels(const ChannelProtocol& protocol, const Query& asked) : Channels(protocol) {
+    for (const std::string_view list : asked.all("ports")) {
+      for (const std::string_view port : split(list, ','))
+        if (const auto number = to_number<std::uint16_t>(port); number && open_ < ports_max)
+          open(*number);
+    }
+    to_node.notify();
+    if (open_ == 0) close();
+  }
+
+ private:
+  void open(std::uint16_t port) {
+    const auto stream = [&](std::string type) {
+      ++unaccepted_;
+      return session_.open({{"streamtype", std::move(type)},
+                            {"port", std::to_string(port)},
+                            {"requestid", std::to_string(open_)}});
+    };
+    const spdy::StreamId errors = stream("error");
+    session_.end(errors);
+    for (const spdy::StreamId id : {stream("data"), errors}) {
+      say(streams_.size(), Bytes{static_cast<char>(port), static_cast<char>(port >> 8U)});
+      streams_.push_back(id);
+    }
+    ++open_;
+  }
+
+  void on_channel(std::size_t channel, BytesView data) override {
+    if (channel < streams_.size() && channel % 2 == 0 && streams_[channel] != 0)
+      session_.send(streams_[channel], data);
+  }
+  void on_data(spdy::StreamId id, BytesView data) override {
+    if (const auto found = std::ranges::find(streams_, id); found != streams_.end())
+      say(static_cast<std::size_t>(found - streams_.begin()), data);
+  }
+  void on_end(spdy::StreamId id) override {
+    std::ranges::replace(streams_, id, spdy::StreamId{0});
+    if (std::ranges::count(streams_, spdy::StreamId{0}) == std::ssize(streams_)) close();
+  }
+
+  std::vector<spdy::StreamId> streams_;  // by channel; 0: it has ended
+  std::size_t open_ = 0;                 // ports
+};
+
+/// Of exec and attach.
+class Commands final : public Channels {
+ public:
+  Commands(const ChannelProtocol& protocol, const Query& asked) : Channels(protocol) {
     // In the order of client-go; the first tells how it ended.
     open(Channel::status, "error", true);
     open(Channel::input, "stdin", asked.flag("stdin"));
@@ -119,17 +259,6 @@ class Commands final : public Translator, spdy::Sink {
         {});
   }
 
-  Result<> from_node(BytesView data) override { return session_.receive(data); }
-  void end_of_node() override {
-    unaccepted_ = 0;
-    accepted_.notify();
-    finish();
-  }
-  Task<Result<>> node_ready() override {
-    while (unaccepted_ > 0) CO_TRY(co_await accepted_.wait());
-    co_return Result<>{};
-  }
-
  private:
   enum class Channel : std::uint8_t { input, output, errors, status, resize, close = 255 };
   static std::size_t index(Channel channel) { return static_cast<std::size_t>(channel); }
@@ -141,41 +270,21 @@ class Commands final : public Translator, spdy::Sink {
     if (channel != Channel::input && channel != Channel::resize) ++unfinished_;
   }
 
-  void say(Channel channel, BytesView data) {
-    websocket::append_head(to_client.bytes(), Opcode::binary, data.size() + 1);
-    to_client.bytes() += static_cast<char>(channel);
-    to_client.bytes() += data;
-    to_client.notify();
-  }
+  void say(Channel channel, BytesView data) { Channels::say(index(channel), data); }
 
-  // --- the client ---
-
-  void on_message(BytesView piece, bool begins) override {
-    if (begins) channel_.reset();
-    if (!channel_ && !piece.empty()) {
-      channel_ = static_cast<Channel>(piece.front());
-      piece.remove_prefix(1);
-    }
-    if (!channel_ || piece.empty()) return;
-    const bool ends = channel_ == Channel::close && piece.front() == '\0';  // of its input
-    if (channel_ != Channel::input && channel_ != Channel::resize && !ends) return;
-    const spdy::StreamId stream = streams_[ends ? 0 : index(*channel_)];
+  void on_channel(std::size_t number, BytesView piece) override {
+    const auto channel = static_cast<Channel>(number);
+    const bool ends = channel == Channel::close && piece.front() == '\0';  // of its input
+    if (channel != Channel::input && channel != Channel::resize && !ends) return;
+    const spdy::StreamId stream = streams_[ends ? 0 : number];
     if (stream == 0) return;
     if (ends) {
       session_.end(stream);
     } else {
       session_.send(stream, piece);
     }
-    to_node.notify();
   }
 
-  // --- the node ---
-
-  void on_stream(spdy::StreamId, BytesView) override {}  // kubelets open none
-  void on_accepted(spdy::StreamId) override {
-    if (unaccepted_ > 0) --unaccepted_;
-    accepted_.notify();
-  }
   void on_data(spdy::StreamId id, BytesView data) override {
     if (id == streams_[index(Channel::output)]) say(Channel::output, data);
     if (id == streams_[index(Channel::errors)]) say(Channel::errors, data);
@@ -193,33 +302,36 @@ class Commands final : public Translator, spdy::Sink {
   }
 
   /// The status is the last word, for clients then stop to listen.
-  void finish() {
+  void finish() override {
     if (std::exchange(finished_, true)) return;
     if (status_.empty()) {
       status_ = told_ ? R"({"metadata":{},"status":"Success"})"
                       : R"({"metadata":{},"status":"Failure","reason":"InternalError","code":500,)"
                         R"("message":"Internal error occurred: the connection to the node broke"})";
     }
-    say(Channel::status, status_);
+    if (!protocol_.has_status)
+      status_ =
+          std::string(json::get_string(json::parse(status_).value_or(json::Value()), "message"));
+    if (!status_.empty()) say(Channel::status, status_);
     close();
   }
 
-  spdy::Session session_{spdy::Session::Side::client, *this, to_node.bytes()};
   std::array<spdy::StreamId, 5> streams_{};  // by channel; 0: none, or it has ended
-  std::optional<Channel> channel_;           // of the message that is coming
-  int unaccepted_ = 0;
   int unfinished_ = 0;
-  async::Signal accepted_;
   std::string status_;
   bool told_ = false;  // the node ended the stream of the status
   bool finished_ = false;
 };
 
-std::pair<std::unique_ptr<Translator>, std::string_view> translator_of(Translation translation,
-                                                                       const Query& asked) {
+std::pair<std::unique_ptr<Translator>, std::string_view> translator_of(
+    Translation translation, const Query& asked, const http::Headers& headers) {
+  const ChannelProtocol* channels = channel_protocol_of(headers);
   switch (translation) {
     case Translation::none: break;
-    case Translation::commands: return {std::make_unique<Commands>(asked), commands_by_websocket};
+    case Translation::commands:
+      return {std::make_unique<Commands>(*channels, asked), channels->name};
+    case Translation::port_channels:
+      return {std::make_unique<PortChannels>(*channels, asked), channels->name};
     case Translation::ports: return {std::make_unique<Ports>(), ports_by_websocket};
     case Translation::bytes: return {std::make_unique<Texts>(false), binary_texts};
     case Translation::base64: return {std::make_unique<Texts>(true), base64_texts};
@@ -256,10 +368,10 @@ Task<void> tell_node(Translator* translator, http::Call* node) {
 
 }  // namespace
 
-Translation translation_of(const http::Headers& asked) {
-  const std::string_view offered = asked.get("sec-websocket-protocol");
-  if (offered.contains(ports_by_websocket)) return Translation::ports;
-  return offered.contains(commands_by_websocket) ? Translation::commands : Translation::none;
+Translation translation_of(const http::Headers& asked, bool forwards_ports) {
+  if (asked.get("sec-websocket-protocol").contains(ports_by_websocket)) return Translation::ports;
+  if (!wants_websocket(asked) || channel_protocol_of(asked) == nullptr) return Translation::none;
+  return forwards_ports ? Translation::port_channels : Translation::commands;
 }
 
 kube::Outcome<Translation> log_translation_of(const http::Headers& asked) {
@@ -282,13 +394,13 @@ void ask_for_spdy(Translation translation, http::Headers& headers) {
   }
   kept.add("upgrade", "SPDY/3.1");
   kept.add("x-stream-protocol-version",
-           std::string(translation == Translation::ports ? ports_by_spdy : commands_by_spdy));
+           std::string(translation == Translation::commands ? commands_by_spdy : ports_by_spdy));
   headers = std::move(kept);
 }
 
 Task<void> translate(Translation translation, const Query* asked, http::Exchange* client,
                      http::Call* node) {
-  const auto [translator, protocol] = translator_of(translation, *asked);
+  const auto [translator, protocol] = translator_of(translation, *asked, client->request().headers);
   client->respond(go_on_as_websocket(client->request().headers, protocol));
   async::ChildScope others(co_await async::current_scope());
   others.spawn(hear_client(translator.get(), client));

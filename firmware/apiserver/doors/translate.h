@@ -1,7 +1,8 @@
 #pragma once
-// Translates between clients that speak WebSocket, as kubectl does since 1.31, and kubelets that
-// speak only SPDY/3.1. There are two protocols: commands (v5.channel.k8s.io, whose messages begin
-// with the number of a stream) and forwarded ports (SPDY inside WebSocket messages).
+// Translates between clients that speak WebSocket, as kubectl does since 1.31 and the libraries for
+// Python and JavaScript always did, and kubelets that speak only SPDY/3.1. In the protocols
+// *channel.k8s.io each message begins with the number of a stream; kubectl's port-forward puts SPDY
+// itself into messages.
 
 #include <memory>
 
@@ -15,12 +16,13 @@ enum class Translation : std::uint8_t {
   none,
   commands,
   ports,
-  bytes,   // a plain answer as binary messages, for browsers
-  base64,  // the same as messages of text
+  port_channels,  // two channels for each port of the query
+  bytes,          // a plain answer as binary messages, for browsers
+  base64,         // the same as messages of text
 };
 
 /// What is to be translated of a request: what the client offers and kubelets do not understand.
-Translation translation_of(const http::Headers& asked);
+Translation translation_of(const http::Headers& asked, bool forwards_ports);
 /// The same for a log, which a client may read as messages. Fails when it offers only unknown
 /// protocols.
 kube::Outcome<Translation> log_translation_of(const http::Headers& asked);
