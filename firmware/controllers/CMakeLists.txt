@@ -6,7 +6,7 @@ tripod_library(controllers COLD
     credentials/service_account.cpp devices/resource_claims.cpp endpoints/endpoints.cpp endpoints/mirroring.cpp
     garbage/garbage_collector.cpp garbage/namespace.cpp garbage/pod_gc.cpp
     limits/disruption_budget.cpp limits/resource_quota.cpp manager.cpp nodes/node_health.cpp
-    nodes/node_lifecycle.cpp nodes/pod_ranges.cpp
+    nodes/cache_ttl.cpp nodes/node_lifecycle.cpp nodes/pod_ranges.cpp nodes/zones.cpp
     ownership/adoption.cpp ownership/names.cpp shell/controller.cpp shell/decision.cpp
     shell/discovery.cpp shell/hub.cpp shell/numbers.cpp
     storage/attachments.cpp storage/binding.cpp storage/local_volumes.cpp storage/protection.cpp storage/volumes.cpp

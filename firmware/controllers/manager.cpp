@@ -14,6 +14,7 @@
 #include "firmware/controllers/garbage/pod_gc.h"
 #include "firmware/controllers/limits/disruption_budget.h"
 #include "firmware/controllers/limits/resource_quota.h"
+#include "firmware/controllers/nodes/cache_ttl.h"
 #include "firmware/controllers/nodes/node_lifecycle.h"
 #include "firmware/controllers/nodes/pod_ranges.h"
 #include "firmware/controllers/storage/attachments.h"
@@ -89,13 +90,14 @@ class ControllerManager::Session {
     add<NamespaceController>();
     add<ServiceAccountController>(config.root_ca_pem);
     add<BootstrapTokenController>();
-    add<NodeLifecycleController>(
-        NodeLifecycleConfig{.monitor_period = config.node_monitor_period,
-                            .grace_period = config.node_monitor_grace_period,
-                            .eviction_rate = config.node_eviction_rate,
-                            .secondary_eviction_rate = config.secondary_node_eviction_rate,
-                            .large_cluster_size = config.large_cluster_size_threshold,
-                            .unhealthy_threshold = config.unhealthy_zone_threshold});
+    add<NodeLifecycleController>(NodeLifecycleConfig{
+        .monitor_period = config.node_monitor_period,
+        .grace_period = config.node_monitor_grace_period,
+        .eviction_rates = {.normal = config.node_eviction_rate,
+                           .secondary = config.secondary_node_eviction_rate,
+                           .large_zone_size = config.large_cluster_size_threshold,
+                           .unhealthy_threshold = config.unhealthy_zone_threshold}});
+    add<CacheTtlController>();
     const auto pod_ranges = parse_pod_ranges(config.cluster_cidr, config.node_cidr_mask_size_ipv4,
                                              config.node_cidr_mask_size_ipv6);
     CHECK(pod_ranges.has_value(), pod_ranges.error().message);  // looked at before the start

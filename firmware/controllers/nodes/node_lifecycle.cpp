@@ -21,8 +21,7 @@ NodeLifecycleController::NodeLifecycleController(Hub& hub, NodeLifecycleConfig c
       config_(config),
       nodes_(hub.informer(kube::resources::nodes).store()),
       leases_(hub.informer(kube::resources::leases, {.ns = std::string(lease_namespace)}).store()),
-      pods_(hub.informer(kube::resources::pods).store()),
-      evictions_(config.eviction_rate, 1) {
+      pods_(hub.informer(kube::resources::pods).store()) {
   nodes_.add_handler([this](const kube::Change& change) {
     const std::string name(kube::name_of(change.latest()));
     if (!change.now) {
@@ -72,36 +71,32 @@ Task<void> NodeLifecycleController::monitor() {
     kube::ObjectPtr lease = leases_.get(kube::make_key(lease_namespace, kube::name_of(*node)));
     observe(health_[std::string(kube::name_of(*node))], *node, lease.get(), now);
   }
-  const Disruption before = std::exchange(disruption_, assess());
-  if (disruption_ != before) {
-    logger().info("node disruption", LogField("state", static_cast<int>(disruption_)));
-  }
+  take_census();
   for (const kube::ObjectPtr& node : all) {
     if (scope.cancelled()) co_return;
     co_await check_node(node);
   }
 }
 
-/// Full: no node answers. Partial: so many do not that something greater than nodes has failed.
-NodeLifecycleController::Disruption NodeLifecycleController::assess() {
+void NodeLifecycleController::take_census() {
   const MonotonicTime now = hub().clock().now();
-  int total = 0;
-  int unhealthy = 0;
+  const bool all_had_failed = std::exchange(census_, {}).all_failed();
   for (const kube::ObjectPtr& node : nodes_.list()) {
-    ++total;
     const NodeHealth& health = health_[std::string(kube::name_of(*node))];
-    unhealthy += ready_status(*node) != "True" || now > health.seen + config_.grace_period;
+    census_.add(*node, ready_status(*node) == "True" && now <= health.seen + config_.grace_period);
   }
-  Disruption state = Disruption::normal;
-  if (total > 0 && unhealthy == total) {
-    state = Disruption::full;
-  } else if (unhealthy > 2 && unhealthy >= config_.unhealthy_threshold * total) {
-    state = Disruption::partial;
-  }
-  const bool large = total > config_.large_cluster_size;
-  evictions_.set_rate(state == Disruption::partial ? (large ? config_.secondary_eviction_rate : 0.0)
-                                                   : config_.eviction_rate);
-  return state;
+  if (census_.all_failed() == all_had_failed) return;
+  logger().info(all_had_failed ? "a node is ready again: evictions go on"
+                               : "no node is ready: no pods are evicted");
+}
+
+bool NodeLifecycleController::take_eviction(const json::Value& node) {
+  const std::string zone = zone_of(node);
+  const double rate = census_.eviction_rate(zone, config_.eviction_rates);
+  if (rate <= 0) return false;
+  kube::TokenBucket& bucket = evictions_.try_emplace(zone, rate, 1).first->second;
+  bucket.set_rate(rate);
+  return bucket.try_take(hub().clock().now());
 }
 
 Task<void> NodeLifecycleController::check_node(kube::ObjectPtr node) {
@@ -129,10 +124,8 @@ Task<void> NodeLifecycleController::taint(std::string name) {
   kube::ObjectPtr node = nodes_.get(name);
   if (!node || kube::is_deleting(*node)) co_return;
   const WallTime now = hub().clock().wall_now();
-  bool evict = false;
-  const bool may_evict = disruption_ != Disruption::full && ready_status(*node) != "True" &&
-                         !has_no_execute_taint(*node);
-  if (may_evict) evict = evictions_.try_take(hub().clock().now());
+  const bool evict =
+      ready_status(*node) != "True" && !has_no_execute_taint(*node) && take_eviction(*node);
   auto tainted = with_taints(*node, evict, now);
   if (!tainted) co_return;
   Decision decision;

@@ -1,9 +1,10 @@
 #pragma once
 // Watches over nodes: silent ones become NotReady and tainted, their pods NotReady, and pods that
-// do not tolerate the taint are evicted when their time is up. Evictions are rate limited, and stop
-// when every node is silent: then it is we who are cut off.
+// do not tolerate the taint are evicted when their time is up. Evictions have a rate for each zone
+// (zones.h).
 
 #include "firmware/controllers/nodes/node_health.h"
+#include "firmware/controllers/nodes/zones.h"
 #include "firmware/controllers/shell/controller.h"
 #include "firmware/kube/client/rate_limiter.h"
 
@@ -12,10 +13,7 @@ namespace tripod::controllers {
 struct NodeLifecycleConfig {
   std::chrono::milliseconds monitor_period{5'000};
   std::chrono::milliseconds grace_period{50'000};
-  double eviction_rate = 0.1;
-  double secondary_eviction_rate = 0.01;
-  int large_cluster_size = 50;
-  double unhealthy_threshold = 0.55;
+  EvictionRates eviction_rates;
 };
 
 class NodeLifecycleController final : public Controller {
@@ -24,15 +22,15 @@ class NodeLifecycleController final : public Controller {
   Task<void> tick() override;
 
  private:
-  enum class Disruption : std::uint8_t { normal, partial, full };
-
   /// Keys are pods on tainted nodes: the taint eviction; and nodes whose readiness changed.
   Decision reconcile(const std::string& key, WallTime now) override;
   Task<void> monitor();
   Task<void> check_node(kube::ObjectPtr node);
   Task<void> taint(std::string name);
   Task<void> mark_pods_not_ready(std::string node);
-  Disruption assess();
+  void take_census();
+  /// Whether the zone of the node may lose the pods of one more node now.
+  bool take_eviction(const json::Value& node);
   void enqueue_pods(std::string_view node);
   void record(const json::Value& node, kube::EventType type, std::string reason,
               std::string message);
@@ -42,8 +40,8 @@ class NodeLifecycleController final : public Controller {
   kube::Store& leases_;
   kube::Store& pods_;
   std::map<std::string, NodeHealth> health_;
-  kube::TokenBucket evictions_;
-  Disruption disruption_ = Disruption::normal;
+  ZoneCensus census_;
+  std::map<std::string, kube::TokenBucket> evictions_;  // by zone
 };
 
 }  // namespace tripod::controllers

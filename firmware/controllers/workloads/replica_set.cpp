@@ -34,7 +34,8 @@ bool has_template_labels(const json::Value& pod, const json::Object* wanted) {
 }
 
 void decide_status(const ReplicaView& view, const std::vector<kube::ObjectPtr>& active,
-                   std::int64_t missing, WallTime now, Decision& decision) {
+                   std::int64_t terminating, std::int64_t missing, WallTime now,
+                   Decision& decision) {
   json::Value updated = *view.owner;
   const std::chrono::seconds min_ready(
       json::get_int(updated, "spec", "minReadySeconds").value_or(0));
@@ -53,6 +54,7 @@ void decide_status(const ReplicaView& view, const std::vector<kube::ObjectPtr>& 
   set_count(status, "fullyLabeledReplicas", labeled);
   set_count(status, "readyReplicas", ready);
   set_count(status, "availableReplicas", available);
+  if (view.resource == kube::resources::replica_sets) status["terminatingReplicas"] = terminating;
   set_count(status, "observedGeneration", kube::generation_of(updated));
   if (view.failure && missing != 0) {
     kube::set_condition(updated,
@@ -92,7 +94,10 @@ Decision reconcile_replicas(const ReplicaView& view, WallTime now) {
                        [](const kube::ObjectPtr& pod) { return kube::is_pod_active(*pod); });
   const std::int64_t wanted = json::get_int(owner, "spec", "replicas").value_or(1);
   const std::int64_t missing = wanted - std::ssize(active);
-  decide_status(view, active, missing, now, decision);
+  const auto terminating = std::ranges::count_if(claimed.owned, [](const kube::ObjectPtr& pod) {
+    return kube::is_deleting(*pod) && !kube::is_pod_finished(*pod);
+  });
+  decide_status(view, active, terminating, missing, now, decision);
   if (kube::is_deleting(owner)) return decision;
   if (missing > 0) {
     create_pods(view, std::min(missing, burst_max), decision);

@@ -22,6 +22,7 @@ json::Value calculate_counts(const Plan& plan) {
   set_count(fields, "updatedReplicas", newest ? newest->status("replicas") : 0);
   set_count(fields, "readyReplicas", plan.status_total("readyReplicas"));
   set_count(fields, "availableReplicas", available);
+  fields["terminatingReplicas"] = plan.status_total("terminatingReplicas");
   set_count(fields, "unavailableReplicas",
             std::max<std::int64_t>(0, plan.wanted_total() - available));
   return status;

@@ -1,4 +1,5 @@
 #include "firmware/controllers/garbage/pod_gc.h"
+#include "firmware/controllers/nodes/cache_ttl.h"
 #include "firmware/controllers/nodes/node_health.h"
 #include "tests/unit/firmware/controllers/cluster.h"
 
@@ -92,6 +93,38 @@ TEST_F(NodeTest, when_all_nodes_are_silent_nothing_is_evicted) {
   EXPECT_EQ(ready("b"), "Unknown");
   EXPECT_EQ(taints("a"), "node.kubernetes.io/unreachable:NoSchedule ");
   EXPECT_FALSE(kube::is_deleting(*api.find("pods", "default/p")));
+}
+
+TEST_F(NodeTest, a_zone_that_mostly_failed_waits_and_one_that_is_gone_is_emptied) {
+  for (const std::string name :
+       {"a1", "a2", "a3", "a4", "b1", "b2", "c1", "c2", "c3", "c4", "c5"}) {
+    node(name);
+    api.modify("nodes", name, [&](json::Value& object) {
+      json::set(object, {"metadata", "labels", "topology.kubernetes.io/zone"},
+                json::Value(name.substr(0, 1)));
+    });
+  }
+  start("a", Config{});
+  live(200s, {"a4", "c1", "c2", "c3", "c4", "c5"});
+  for (const std::string name : {"a1", "a2", "a3"})
+    EXPECT_EQ(taints(name), "node.kubernetes.io/unreachable:NoSchedule ") << name;
+  for (const std::string name : {"b1", "b2"})
+    EXPECT_TRUE(taints(name).contains("unreachable:NoExecute")) << name;
+}
+
+TEST_F(NodeTest, kubelets_are_told_how_long_they_may_cache) {
+  node("a");
+  start();
+  loop.run_for(5s);
+  EXPECT_EQ(json::get_string(*api.find("nodes", "a"), "metadata", "annotations",
+                             "node.alpha.kubernetes.io/ttl"),
+            "0");
+  EXPECT_EQ(cache_ttl_seconds(100, 0), 0);
+  EXPECT_EQ(cache_ttl_seconds(101, 0), 15);
+  EXPECT_EQ(cache_ttl_seconds(90, 15), 15);
+  EXPECT_EQ(cache_ttl_seconds(89, 15), 0);
+  EXPECT_EQ(cache_ttl_seconds(2001, 0), 300);
+  EXPECT_EQ(cache_ttl_seconds(950, 300), 60);
 }
 
 TEST_F(NodeTest, cordon_is_a_taint) {

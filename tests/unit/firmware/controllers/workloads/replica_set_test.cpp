@@ -59,6 +59,19 @@ TEST_F(ReplicaSetTest, replaces_deleted_pods_and_scales_both_ways) {
   EXPECT_EQ(api.most_pods[uid()], 5);
 }
 
+TEST_F(ReplicaSetTest, counts_the_pods_that_are_being_deleted) {
+  make(3);
+  start();
+  const auto terminating = [&] {
+    return status("replicasets", "default/web", "terminatingReplicas");
+  };
+  ASSERT_TRUE(settle([&] { return status("replicasets", "default/web", "readyReplicas") == 3; }));
+  scale(1);
+  loop.run_for(5s);  // no kubelet ends them
+  EXPECT_EQ(terminating(), 2);
+  EXPECT_TRUE(settle([&] { return terminating() == 0; }));
+}
+
 TEST_F(ReplicaSetTest, names_of_deleted_pods_do_not_come_back) {
   make(3);
   start();
