@@ -14,7 +14,7 @@ from bench_members import FIRST, run_generator  # noqa: E402
 from bench_table import SPEED, Table, in_turn, note  # noqa: E402
 from measure import cpu_seconds  # noqa: E402
 
-COLUMNS = [*SPEED, ("CPU ms / op, all boards", "cpu", "{:.3f}"), ("resident MiB, busiest", "resident", "{:.0f}")]
+COLUMNS = [*SPEED, ("CPU ms / op, all servers", "cpu", "{:.3f}"), ("resident MiB, busiest", "resident", "{:.0f}")]
 
 
 def loads(pods):
@@ -24,46 +24,90 @@ def loads(pods):
             ("delete one", ["delete", f"--operations={pods}"])]
 
 
-class Boards:
-    """Three, alive inside `with`."""
+class Servers:
+    """`processes` are measured, and alive inside `with`; `addresses` have API servers."""
 
-    def __init__(self, preset, folder, first):
-        self.folder, self.first = Path(folder) / f"api-{preset}", first
-        shutil.rmtree(self.folder, ignore_errors=True)
-        addresses = [f"{tripod_cluster.free_subnet()}{n}" for n in (11, 12, 13)]
-        self.cluster = tripod_cluster.Cluster(self.folder, addresses, preset)
+    def __init__(self, cluster, processes, addresses, first):
+        self.cluster, self.processes, self.addresses, self.first = cluster, processes, addresses, first
 
     def __enter__(self):
-        self.cluster.prepare()
-        self.cluster.leave_out_unknown_keys()
-        for board in self.cluster.boards:
-            board.launcher = FIRST if self.first else []
-            board.start()
-        self.cluster.wait_ready(60)
+        shutil.rmtree(self.cluster.folder, ignore_errors=True)
+        self.prepare()
+        try:
+            for process in self.processes:
+                process.launcher = FIRST if self.first else []
+                process.start()
+            for board in self.cluster.boards:
+                tripod_cluster.wait_for(f"{board.address} is ready", board.ready, 120)
+        except BaseException:
+            self.__exit__()
+            raise
         return self
 
     def __exit__(self, *_):
-        self.cluster.stop()
+        for process in self.processes:
+            process.kill()
         self.cluster.destroy()
 
     def used(self):
-        return sum(cpu_seconds(board.pid()) for board in self.cluster.boards)
+        return sum(cpu_seconds(process.pid()) for process in self.processes)
 
     def run(self, what, arguments, options):
         pki = self.cluster.pki
-        endpoints = ",".join(f"{board.address}:{tripod_cluster.API_PORT}" for board in self.cluster.boards)
+        endpoints = ",".join(f"{address}:{tripod_cluster.API_PORT}" for address in self.addresses)
         command = [*(FIRST if self.first else []), tripod_cluster.program("api-load"), *arguments,
                    f"--pods={options.pods}", f"--seconds={options.seconds}", f"--clients={options.clients}",
                    f"--watchers={options.watchers}", f"--endpoints={endpoints}", f"--cacert={pki}/ca.crt",
                    f"--cert={pki}/admin.crt", f"--key={pki}/admin.key"]
         result, before, after = run_generator(what, command, self.used)
-        resident = max(board.resident_bytes() for board in self.cluster.boards) / 2**20
+        resident = max(tripod_cluster.resident_bytes_of(process.pid()) for process in self.processes) / 2**20
         return result | {"cpu": (after - before) * 1000 / result["operations"], "resident": resident}
+
+
+class Boards(Servers):
+    """Three of that build, with their controllers and their scheduler."""
+
+    def __init__(self, preset, folder, first):
+        prefix = tripod_cluster.free_subnet()
+        cluster = tripod_cluster.Cluster(Path(folder) / f"api-{preset}", [f"{prefix}{n}" for n in (11, 12, 13)], preset)
+        super().__init__(cluster, cluster.boards, cluster.addresses, first)
+
+    def prepare(self):
+        self.cluster.prepare()
+        self.cluster.leave_out_unknown_keys()
+
+
+class Original(Servers):
+    """One kube-apiserver over three members of etcd, without controllers and scheduler."""
+
+    def __init__(self, program, folder, first):
+        address = f"{tripod_cluster.free_subnet()}11"
+        cluster = tripod_cluster.Cluster(Path(folder) / "api-original", [address], topology="external")
+        pki, own = cluster.pki, cluster.pki / cluster.boards[0].name
+        flags = {
+            "etcd-servers": ",".join(store.client_url for store in cluster.stores), "etcd-cafile": pki / "etcd-ca.crt",
+            "etcd-certfile": own / "apiserver-etcd-client.crt", "etcd-keyfile": own / "apiserver-etcd-client.key",
+            "bind-address": address, "advertise-address": address, "secure-port": tripod_cluster.API_PORT,
+            "tls-cert-file": own / "apiserver.crt", "tls-private-key-file": own / "apiserver.key", "client-ca-file": pki / "ca.crt",
+            "service-account-issuer": "https://kubernetes.default.svc.cluster.local",
+            "service-account-key-file": own / "apiserver.crt", "service-account-signing-key-file": own / "apiserver.key",
+            "service-cluster-ip-range": tripod_cluster.SERVICE_CIDR, "authorization-mode": "Node,RBAC",
+            "disable-admission-plugins": "ServiceAccount",  # no controller makes the account `default`
+            "endpoint-reconciler-type": "none"}  # the others take no loopback address
+        server = tripod_cluster.Process("original", cluster.folder, [program, *(f"--{k}={v}" for k, v in flags.items())],
+                                        f"--client-ca-file={pki / 'ca.crt'}")
+        super().__init__(cluster, [*cluster.stores, server], [address], first)
+
+    def prepare(self):
+        self.cluster.prepare()
 
 
 def arguments():
     parser = argparse.ArgumentParser(prog="tools/bench api", description=__doc__)
-    parser.add_argument("--against", metavar="PRESET", help="in turn with another build, build/PRESET/firmware/tripod")
+    other = parser.add_mutually_exclusive_group()
+    other.add_argument("--against", metavar="PRESET", help="in turn with another build, build/PRESET/firmware/tripod")
+    other.add_argument("--original", metavar="PROGRAM", type=lambda path: Path(path).resolve(),
+                       help="in turn with this kube-apiserver over three etcds; `tools/peers path kube-apiserver` brings one")
     parser.add_argument("--rounds", type=int, default=1)
     parser.add_argument("--seconds", type=int, default=3, help="of each load that is not counted in pods")
     parser.add_argument("--pods", type=int, default=2000)
@@ -75,6 +119,8 @@ def arguments():
     for name in ("rounds", "seconds", "clients"):
         if getattr(options, name) < 1:
             parser.error(f"--{name}: at least 1 is expected")
+    if options.original and not os.access(options.original, os.X_OK):
+        parser.error(f"--original: {options.original} is no program")
     if options.pods < 10:
         parser.error("--pods: at least 10 are expected")
     return options
@@ -82,13 +128,14 @@ def arguments():
 
 def main():
     options = arguments()
-    sides = ["release", *([options.against] if options.against else [])]
+    sides = ["release", *([options.against] if options.against else []), *(["original"] if options.original else [])]
     table = Table(sides, "Kubernetes API", "load", COLUMNS)
     begin, load_average = datetime.datetime.now(datetime.UTC), os.getloadavg()[0]
     for number, side in in_turn(sides, options.rounds):
-        with Boards(side, options.dir, options.first) as boards:
+        kind, which = (Original, options.original) if options.original and side == "original" else (Boards, side)
+        with kind(which, options.dir, options.first) as servers:
             for what, load in loads(options.pods):
-                run = boards.run(what, load, options)
+                run = servers.run(what, load, options)
                 table.add(what, side, run)
                 note(f"  round {number} {side:8} {what:28} {run['throughput']:9,.0f}/s  p99 {run['p99_ms']:7.1f} ms  "
                      f"{run['cpu']:.3f} ms of CPU")
