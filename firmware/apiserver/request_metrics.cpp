@@ -61,49 +61,57 @@ void RequestMetrics::observe(const RequestInfo& info, const Resource* row, int c
       row && std::ranges::contains(subresources_of(*row), std::string_view(info.subresource));
   const std::string_view subresource = known ? std::string_view(info.subresource) : "";
   const std::string_view scope = row ? info.scope() : std::string_view();
-  const std::string key =
-      row ? std::format("{} {}/{} {} {}", verb, row->plural, row->kind.group_version().to_string(),
-                        subresource, scope)
-          : std::string(verb);
-  metrics::Labels labels{{"component", "apiserver"},
-                         {"dry_run", ""},
-                         {"group", row ? std::string(row->kind.group) : ""},
-                         {"resource", row ? std::string(row->plural) : ""},
-                         {"scope", std::string(scope)},
-                         {"subresource", std::string(subresource)},
-                         {"verb", std::string(verb)},
-                         {"version", row ? std::string(row->kind.version) : ""}};
+  std::string key(verb);
+  if (row) {
+    for (const std::string_view part :
+         {row->plural, row->kind.group, row->kind.version, subresource, scope})
+      key.append(" ").append(part);
+  }
+  const auto labels = [&] {
+    return metrics::Labels{{"component", "apiserver"},
+                           {"dry_run", ""},
+                           {"group", row ? std::string(row->kind.group) : ""},
+                           {"resource", row ? std::string(row->plural) : ""},
+                           {"scope", std::string(scope)},
+                           {"subresource", std::string(subresource)},
+                           {"verb", std::string(verb)},
+                           {"version", row ? std::string(row->kind.version) : ""}};
+  };
   const auto histogram = [&](std::string_view name, std::string_view help, std::size_t from) {
     return &registry_.histogram(
-        name, help, {std::begin(duration_bounds) + from, std::end(duration_bounds)}, labels);
+        name, help, {std::begin(duration_bounds) + from, std::end(duration_bounds)}, labels());
   };
-  metrics::Histogram*& duration = durations_[key];
-  if (!duration) {
-    duration = histogram("apiserver_request_duration_seconds",
-                         "Response latency distribution in seconds for each verb, dry run value, "
-                         "group, version, resource, subresource, scope and component.",
-                         0);
-  }
-  if (verb != "WATCH") duration->observe(std::chrono::duration<double>(times.took).count());
-  if (verb != "WATCH" && !info.query.has("dryRun")) {
-    metrics::Histogram*& own = own_durations_[key];
-    if (!own) {
-      own = histogram("apiserver_request_sli_duration_seconds",
-                      "Response latency distribution (not counting priority & fairness queue wait "
-                      "times) in seconds for each verb, group, version, resource, subresource, "
-                      "scope and component.",
-                      own_bounds_from);
+  Series& series = series_[key];
+  if (verb != "WATCH") {
+    if (!series.duration) {
+      series.duration =
+          histogram("apiserver_request_duration_seconds",
+                    "Response latency distribution in seconds for each verb, dry run value, "
+                    "group, version, resource, subresource, scope and component.",
+                    0);
     }
-    own->observe(std::chrono::duration<double>(times.took - times.waited).count());
+    series.duration->observe(std::chrono::duration<double>(times.took).count());
   }
-  metrics::Counter*& total = totals_[std::format("{} {}", key, code)];
+  if (verb != "WATCH" && !info.query.has("dryRun")) {
+    if (!series.own_duration) {
+      series.own_duration =
+          histogram("apiserver_request_sli_duration_seconds",
+                    "Response latency distribution (not counting priority & fairness queue wait "
+                    "times) in seconds for each verb, group, version, resource, subresource, "
+                    "scope and component.",
+                    own_bounds_from);
+    }
+    series.own_duration->observe(std::chrono::duration<double>(times.took - times.waited).count());
+  }
+  metrics::Counter*& total = series.totals[code];
   if (!total) {
-    labels.insert(labels.begin(), {"code", std::to_string(code)});
+    metrics::Labels with_code = labels();
+    with_code.insert(with_code.begin(), {"code", std::to_string(code)});
     total = &registry_.counter(
         "apiserver_request_total",
         "Counter of apiserver requests broken out for each verb, dry run value, group, "
         "version, resource, scope, component, and HTTP response code.",
-        labels);
+        with_code);
   }
   total->add();
 }

@@ -2,6 +2,7 @@
 // The apiserver_* series of requests, named and labelled as upstream. Bounded: only resources of
 // the registry get labels.
 
+#include <map>
 #include <string>
 #include <unordered_map>
 
@@ -31,15 +32,20 @@ class RequestMetrics {
   void drop() { dropped_.add(); }
 
  private:
+  /// Of one verb on one resource.
+  struct Series {
+    metrics::Histogram* duration = nullptr;
+    metrics::Histogram* own_duration = nullptr;  // without what they waited
+    std::map<int, metrics::Counter*> totals;     // by status code
+  };
+
   metrics::Registry& registry_;
   metrics::Gauge& mutating_;
   metrics::Gauge& read_only_;
   metrics::Gauge& watches_;
   metrics::Counter& dropped_;
   metrics::Histogram& certificates_;
-  std::unordered_map<std::string, metrics::Counter*> totals_;
-  std::unordered_map<std::string, metrics::Histogram*> durations_;
-  std::unordered_map<std::string, metrics::Histogram*> own_durations_;  // without what they waited
+  std::unordered_map<std::string, Series> series_;
 };
 
 /// Shows a request while it is under way.

@@ -7,7 +7,8 @@ add_subdirectory(raft)
 add_subdirectory(remote)
 add_subdirectory(rpc)
 tripod_library(etcd
-  SELDOM join member_start server/membership server/origin/ server/passwords server/snapshots/ server/upkeep/
+  SELDOM join member_start server/authentication server/membership server/origin/ server/passwords server/snapshots/
+         server/upkeep/
   SOURCES join.cpp local_client.cpp member.cpp member_parts.cpp member_start.cpp
           server/authentication.cpp server/leases.cpp server/membership.cpp server/passwords.cpp
           server/consensus/consensus.cpp server/consensus/member_changes.cpp

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "firmware/kube/names.h"
+#include "platform/base/concat.h"
 
 namespace tripod::kube {
 
@@ -69,13 +70,13 @@ std::string FieldError::to_string() const {
 
 FieldPath FieldPath::child(std::string_view name) const {
   if (text_.empty()) return FieldPath(name);
-  return FieldPath(std::format("{}.{}", text_, name));
+  return FieldPath(concat({text_, ".", name}));
 }
 FieldPath FieldPath::index(std::size_t index) const {
-  return FieldPath(std::format("{}[{}]", text_, index));
+  return key(std::to_string(index));
 }
 FieldPath FieldPath::key(std::string_view key) const {
-  return FieldPath(std::format("{}[{}]", text_, key));
+  return FieldPath(concat({text_, "[", key, "]"}));
 }
 
 FieldError required(const FieldPath& path, std::string_view detail) {

@@ -2,6 +2,8 @@
 
 #include <format>
 
+#include "platform/base/concat.h"
+
 namespace tripod::kube {
 
 namespace {
@@ -40,7 +42,7 @@ json::Value make_object(const GroupVersionKind& kind, std::string_view name_spac
 std::string key_of(const json::Value& object) {
   const std::string_view name_space = namespace_of(object);
   if (name_space.empty()) return std::string(name_of(object));
-  return std::format("{}/{}", name_space, name_of(object));
+  return concat({name_space, "/", name_of(object)});
 }
 
 std::optional<WallTime> time_at(const json::Value& object, json::Path path) {

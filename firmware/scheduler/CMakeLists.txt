@@ -1,5 +1,5 @@
 tripod_library(scheduler
-  SELDOM configuration
+  SELDOM configuration devices/ plugins/volumes profile
   SOURCES company.cpp configuration.cpp devices/allocator.cpp devices/inventory.cpp devices/reserve.cpp
           devices/search.cpp model.cpp place.cpp plugins/neighbours.cpp plugins/node_rules.cpp
           plugins/scores.cpp plugins/volumes.cpp profile.cpp queue.cpp resources.cpp scheduler.cpp series.cpp

@@ -10,35 +10,25 @@
 namespace tripod::metrics {
 namespace {
 
-std::string escape(std::string_view value) {
-  std::string out;
-  for (char c : value) {
-    if (c == '\\' || c == '"') {
-      out += '\\';
-      out += c;
-    } else if (c == '\n') {
-      out += "\\n";
-    } else {
-      out += c;
-    }
-  }
-  return out;
-}
-
+/// As the exposition has them: {name="value",...}
 std::string render(const Labels& labels) {
   if (labels.empty()) return "";
   std::string out = "{";
   for (const auto& [name, value] : labels) {
     if (out.size() > 1) out += ',';
-    out += std::format("{}=\"{}\"", name, escape(value));
+    out.append(name).append("=\"");
+    for (const char c : value) {
+      if (c == '\\' || c == '"' || c == '\n') out += '\\';
+      out += c == '\n' ? 'n' : c;
+    }
+    out += '"';
   }
-  return out + "}";
+  return out += '}';
 }
 
 /// There are thousands of these lines: what they have in common is put together once.
-void expose_histogram(std::string& out, std::string_view name, const Labels& labels,
+void expose_histogram(std::string& out, std::string_view name, const std::string& rendered,
                       const Histogram& series) {
-  const std::string rendered = render(labels);
   const std::string bucket =
       std::format("{}_bucket{}le=\"", name,
                   rendered.empty() ? "{" : rendered.substr(0, rendered.size() - 1) + ",");
@@ -62,9 +52,10 @@ std::string_view type_name(char type) {
 struct Registry::Family {
   char type;
   std::string help;
-  std::map<Labels, std::unique_ptr<Counter>> counters;
-  std::map<Labels, std::unique_ptr<Gauge>> gauges;
-  std::map<Labels, std::unique_ptr<Histogram>> histograms;
+  // By their rendered labels, which take a quarter of the memory of a list of pairs.
+  std::map<std::string, Counter> counters;
+  std::map<std::string, Gauge> gauges;
+  std::map<std::string, Histogram> histograms;
 };
 
 Histogram::Histogram(std::vector<double> bounds)
@@ -93,22 +84,16 @@ Registry::Family& Registry::family(std::string_view name, std::string_view help,
 }
 
 Counter& Registry::counter(std::string_view name, std::string_view help, const Labels& labels) {
-  auto& slot = family(name, help, 'c').counters[labels];
-  if (!slot) slot = std::make_unique<Counter>();
-  return *slot;
+  return family(name, help, 'c').counters[render(labels)];
 }
 
 Gauge& Registry::gauge(std::string_view name, std::string_view help, const Labels& labels) {
-  auto& slot = family(name, help, 'g').gauges[labels];
-  if (!slot) slot = std::make_unique<Gauge>();
-  return *slot;
+  return family(name, help, 'g').gauges[render(labels)];
 }
 
 Histogram& Registry::histogram(std::string_view name, std::string_view help,
                                const std::vector<double>& bounds, const Labels& labels) {
-  auto& slot = family(name, help, 'h').histograms[labels];
-  if (!slot) slot = std::make_unique<Histogram>(bounds);
-  return *slot;
+  return family(name, help, 'h').histograms.try_emplace(render(labels), bounds).first->second;
 }
 
 void Registry::on_collect(std::function<void()> refresh) {
@@ -122,13 +107,13 @@ std::string Registry::expose() {
     out += std::format("# HELP {} {}\n# TYPE {} {}\n", name, family->help, name,
                        type_name(family->type));
     for (const auto& [labels, series] : family->counters) {
-      out += std::format("{}{} {}\n", name, render(labels), series->value());
+      out += std::format("{}{} {}\n", name, labels, series.value());
     }
     for (const auto& [labels, series] : family->gauges) {
-      out += std::format("{}{} {}\n", name, render(labels), series->value());
+      out += std::format("{}{} {}\n", name, labels, series.value());
     }
     for (const auto& [labels, series] : family->histograms)
-      expose_histogram(out, name, labels, *series);
+      expose_histogram(out, name, labels, series);
   }
   return out;
 }

@@ -51,14 +51,38 @@ bool take_offset(std::string_view& text, std::chrono::minutes& out) {
   return true;
 }
 
+/// With zeros in front where it has fewer `digits`.
+void append_number(std::string& out, std::int64_t number, std::size_t digits, char behind) {
+  if (number < 0) out += '-';
+  const std::string text = std::to_string(number < 0 ? -number : number);
+  out.append(digits - std::min(digits, text.size()), '0').append(text) += behind;
+}
+
+/// Down to the second. std::format can do this, with 60 kB of code and ten times the instructions.
+std::string date_and_time(WallTime time, char behind) {
+  const auto midnight = std::chrono::floor<std::chrono::days>(time);
+  const std::chrono::year_month_day date(midnight);
+  const std::int64_t second = std::chrono::floor<std::chrono::seconds>(time - midnight).count();
+  std::string text;
+  append_number(text, static_cast<int>(date.year()), 4, '-');
+  append_number(text, static_cast<unsigned>(date.month()), 2, '-');
+  append_number(text, static_cast<unsigned>(date.day()), 2, 'T');
+  append_number(text, second / 3600, 2, ':');
+  append_number(text, second / 60 % 60, 2, ':');
+  append_number(text, second % 60, 2, behind);
+  return text;
+}
+
 }  // namespace
 
 std::string to_rfc3339(WallTime time) {
-  return std::format("{:%FT%TZ}", std::chrono::floor<std::chrono::seconds>(time));
+  return date_and_time(time, 'Z');
 }
 
 std::string to_rfc3339_micro(WallTime time) {
-  return std::format("{:%FT%TZ}", time);
+  std::string text = date_and_time(time, '.');
+  append_number(text, (time - std::chrono::floor<std::chrono::seconds>(time)).count(), 6, 'Z');
+  return text;
 }
 
 Result<WallTime> parse_rfc3339(std::string_view text) {

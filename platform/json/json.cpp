@@ -73,13 +73,24 @@ Result<Value> parse(BytesView text, const Limits& limits, Storage storage) {
 
 namespace {
 
+/// Most objects are small, and most of their keys differ in length from the wanted one.
+template <typename O>
+auto* member_of(O& object, std::string_view key) {
+  constexpr std::size_t small_max = 18;  // Boost.JSON has no hash table for these either
+  if (object.size() > small_max) return object.if_contains(key);
+  for (auto& member : object) {
+    if (std::string_view(member.key().data(), member.key().size()) == key) return &member.value();
+  }
+  return decltype(object.if_contains(key)){};
+}
+
 template <typename V>
 V* walk(V& root, Path path) {
   V* at = &root;
   for (std::string_view key : path) {
     auto* object = at->if_object();
     if (!object) return nullptr;
-    at = object->if_contains(key);
+    at = member_of(*object, key);
     if (!at) return nullptr;
   }
   return at;

@@ -3,6 +3,7 @@
 #include <charconv>
 #include <cmath>
 #include <cstring>
+#include <utility>
 
 #include "platform/base/check.h"
 #include "platform/base/shrink.h"
@@ -12,17 +13,50 @@ namespace tripod::json {
 
 namespace {
 
-constexpr std::size_t usual_bytes = 4096;  // of an object of the API
+constexpr std::size_t usual_bytes = 8192;  // of an object of the API
+
+/// Appends to a string through a pointer; the string has its right size again when this dies.
+/// std::string would check its room and write its size and its last zero for each character.
+class Output {
+ public:
+  explicit Output(std::string& text) : text_(text) { open(text.size(), 0); }
+  ~Output() { text_.resize(written()); }
+  Output(const Output&) = delete;
+  Output& operator=(const Output&) = delete;
+
+  void put(char c) {
+    if (at_ == end_) open(written(), 1);
+    *at_++ = c;
+  }
+  void append(std::string_view part) {
+    if (static_cast<std::size_t>(end_ - at_) < part.size()) open(written(), part.size());
+    at_ += part.copy(at_, part.size());
+  }
+
+ private:
+  std::size_t written() const { return static_cast<std::size_t>(at_ - text_.data()); }
+  /// Makes all room of the string its own, with `more` bytes behind the first `size`.
+  [[gnu::noinline]] void open(std::size_t size, std::size_t more) {
+    if (size + more > text_.capacity()) text_.reserve(size + more);  // it doubles at least
+    text_.resize_and_overwrite(text_.capacity(), [](char*, std::size_t room) { return room; });
+    at_ = text_.data() + size;
+    end_ = text_.data() + text_.size();
+  }
+
+  std::string& text_;
+  char* at_ = nullptr;
+  char* end_ = nullptr;
+};
 
 template <typename Integer>
-void append_integer(std::string& out, Integer number) {
+void append_integer(Output& out, Integer number) {
   char text[24];
-  out.append(text, std::to_chars(text, text + sizeof text, number).ptr);
+  out.append({text, std::to_chars(text, text + sizeof text, number).ptr});
 }
 
 /// Shortest digits that read back the same; an exponent below 1e-6 and from 1e21 on, without
 /// leading zeros.
-void append_double(std::string& out, double number) {
+void append_double(Output& out, double number) {
   CHECK(std::isfinite(number));
   const double magnitude = std::fabs(number);
   const bool exponent = magnitude != 0 && (magnitude < 1e-6 || magnitude >= 1e21);
@@ -33,92 +67,115 @@ void append_double(std::string& out, double number) {
   if (exponent && size > 4 && digits[size - 4] == 'e' && digits[size - 3] == '-' &&
       digits[size - 2] == '0') {
     out.append(digits.substr(0, size - 2));
-    out += digits[size - 1];
+    out.append(digits.substr(size - 1));
     return;
   }
   out.append(digits);
 }
 
-/// How many bytes stand as they are, from the first on. Eight are looked at together.
-std::size_t plain_bytes(std::string_view text) {
+/// Whether all eight bytes stand as they are.
+bool is_plain_word(const char* bytes) {
   constexpr std::uint64_t ones = 0x0101010101010101;
-  constexpr std::uint64_t high = 0x8080808080808080;
-  const auto has_zero = [](std::uint64_t word) { return (word - ones) & ~word & high; };
+  std::uint64_t word = 0;
+  std::memcpy(&word, bytes, sizeof word);
+  const auto below = [](std::uint64_t of, std::uint64_t limit) {
+    return (of - ones * limit) & ~of;
+  };
+  return ((below(word, 0x20) | below(word ^ ones * '"', 1) | below(word ^ ones * '\\', 1)) &
+          ones * 0x80) == 0;
+}
+
+bool is_plain(char c) {
+  return static_cast<unsigned char>(c) >= 0x20 && c != '"' && c != '\\';
+}
+
+/// How many bytes stand as they are, from the first on.
+std::size_t plain_bytes(std::string_view text) {
+  constexpr std::size_t block = 64;
   std::size_t at = 0;
-  for (; text.size() - at >= 8; at += 8) {
-    std::uint64_t word = 0;
-    std::memcpy(&word, text.data() + at, 8);
-    const std::uint64_t below_blank = (word - ones * 0x20) & ~word & high;
-    if ((below_blank | has_zero(word ^ ones * '"') | has_zero(word ^ ones * '\\')) != 0) break;
+  for (; text.size() - at >= block; at += block) {
+    unsigned char special = 0;  // no branch in the loop, so that it becomes vector instructions
+    for (std::size_t i = 0; i < block; ++i) special |= !is_plain(text[at + i]);
+    if (special != 0) break;
   }
-  for (; at < text.size(); ++at) {
-    const auto c = static_cast<unsigned char>(text[at]);
-    if (c < 0x20 || c == '"' || c == '\\') break;
-  }
+  while (text.size() - at >= 8 && is_plain_word(text.data() + at)) at += 8;
+  if (at >= 8 && text.size() - at < 8 && is_plain_word(text.data() + text.size() - 8))
+    return text.size();
+  while (at < text.size() && is_plain(text[at])) ++at;
   return at;
+}
+
+void append_escaped(Output& out, unsigned char c) {
+  static constexpr char hex[] = "0123456789abcdef";
+  switch (c) {
+    case '"': return out.append("\\\"");
+    case '\\': return out.append("\\\\");
+    case '\n': return out.append("\\n");
+    case '\r': return out.append("\\r");
+    case '\t': return out.append("\\t");
+    case '\b': return out.append("\\b");
+    case '\f': return out.append("\\f");
+    default:
+      out.append("\\u00");
+      out.put(hex[c >> 4]);
+      out.put(hex[c & 15]);
+  }
+}
+
+void append_string(Output& out, std::string_view text) {
+  out.put('"');
+  while (true) {
+    const std::size_t clean = plain_bytes(text);
+    out.append(text.substr(0, clean));
+    if (clean == text.size()) break;
+    append_escaped(out, static_cast<unsigned char>(text[clean]));
+    text.remove_prefix(clean + 1);
+  }
+  out.put('"');
+}
+
+void append_value(Output& out, const Value& value) {
+  switch (value.kind()) {
+    case boost::json::kind::null: return out.append("null");
+    case boost::json::kind::bool_: return out.append(value.get_bool() ? "true" : "false");
+    case boost::json::kind::int64: return append_integer(out, value.get_int64());
+    case boost::json::kind::uint64: return append_integer(out, value.get_uint64());
+    case boost::json::kind::double_: return append_double(out, value.get_double());
+    case boost::json::kind::string:
+      return append_string(out, {value.get_string().data(), value.get_string().size()});
+    case boost::json::kind::array: {
+      char separator = '[';
+      for (const Value& element : value.get_array()) {
+        out.put(std::exchange(separator, ','));
+        append_value(out, element);
+      }
+      if (separator == '[') out.put('[');
+      return out.put(']');
+    }
+    case boost::json::kind::object: {
+      char separator = '{';
+      for (const auto& [key, member] : value.get_object()) {
+        out.put(std::exchange(separator, ','));
+        append_string(out, {key.data(), key.size()});
+        out.put(':');
+        append_value(out, member);
+      }
+      if (separator == '{') out.put('{');
+      return out.put('}');
+    }
+  }
 }
 
 }  // namespace
 
 void serialize_string_to(std::string& out, std::string_view text) {
-  static constexpr char hex[] = "0123456789abcdef";
-  out += '"';
-  while (true) {
-    const std::size_t clean = plain_bytes(text);
-    out.append(text.substr(0, clean));
-    if (clean == text.size()) break;
-    const auto c = static_cast<unsigned char>(text[clean]);
-    text.remove_prefix(clean + 1);
-    switch (c) {
-      case '"': out += "\\\""; break;
-      case '\\': out += "\\\\"; break;
-      case '\n': out += "\\n"; break;
-      case '\r': out += "\\r"; break;
-      case '\t': out += "\\t"; break;
-      case '\b': out += "\\b"; break;
-      case '\f': out += "\\f"; break;
-      default:
-        out += "\\u00";
-        out += hex[c >> 4];
-        out += hex[c & 15];
-    }
-  }
-  out += '"';
+  Output output(out);
+  append_string(output, text);
 }
 
 void serialize_to(std::string& out, const Value& value) {
-  switch (value.kind()) {
-    case boost::json::kind::null: out += "null"; return;
-    case boost::json::kind::bool_: out += value.get_bool() ? "true" : "false"; return;
-    case boost::json::kind::int64: append_integer(out, value.get_int64()); return;
-    case boost::json::kind::uint64: append_integer(out, value.get_uint64()); return;
-    case boost::json::kind::double_: append_double(out, value.get_double()); return;
-    case boost::json::kind::string: serialize_string_to(out, as_string(value)); return;
-    case boost::json::kind::array: {
-      char separator = '[';
-      for (const Value& element : value.get_array()) {
-        out += separator;
-        separator = ',';
-        serialize_to(out, element);
-      }
-      if (separator == '[') out += '[';
-      out += ']';
-      return;
-    }
-    case boost::json::kind::object: {
-      char separator = '{';
-      for (const auto& [key, member] : value.get_object()) {
-        out += separator;
-        separator = ',';
-        serialize_string_to(out, std::string_view(key.data(), key.size()));
-        out += ':';
-        serialize_to(out, member);
-      }
-      if (separator == '{') out += '{';
-      out += '}';
-      return;
-    }
-  }
+  Output output(out);
+  append_value(output, value);
 }
 
 std::string serialize(const Value& value) {

@@ -61,7 +61,9 @@ std::unexpected<Error> failed(std::string_view doing, int code) {
 
 /// "20261121090842", as the library wants it.
 std::string compact(WallTime time) {
-  return std::format("{:%Y%m%d%H%M%S}", std::chrono::floor<std::chrono::seconds>(time));
+  std::string text = to_rfc3339(time);
+  std::erase_if(text, [](char c) { return c < '0' || c > '9'; });
+  return text;
 }
 
 const unsigned char* pem_data(const std::string& pem) {

@@ -11,7 +11,7 @@ namespace tripod::apiserver {
 
 namespace {
 
-constexpr std::size_t usual_bytes = 4096;
+constexpr std::size_t usual_bytes = 8192;
 constexpr BytesView protobuf_magic("k8s\0", 4);
 constexpr kube::GroupResource secrets{"", "secrets"};
 

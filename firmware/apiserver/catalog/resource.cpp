@@ -1,7 +1,8 @@
 #include "firmware/apiserver/catalog/resource.h"
 
 #include <algorithm>
-#include <format>
+
+#include "platform/base/concat.h"
 
 namespace tripod::apiserver {
 
@@ -16,8 +17,8 @@ const json::Value* value_at(const json::Value& object, std::string_view dotted_p
 }
 
 Bytes Resource::key(std::string_view name_space, std::string_view name) const {
-  return namespaced ? std::format("{}{}/{}", storage_prefix, name_space, name)
-                    : std::format("{}{}", storage_prefix, name);
+  return namespaced ? concat({storage_prefix, name_space, "/", name})
+                    : concat({storage_prefix, name});
 }
 
 }  // namespace tripod::apiserver

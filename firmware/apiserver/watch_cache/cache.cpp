@@ -5,6 +5,7 @@
 #include <limits>
 
 #include "firmware/apiserver/catalog/etcd_errors.h"
+#include "platform/base/concat.h"
 
 namespace tripod::apiserver {
 
@@ -195,7 +196,7 @@ void Cache::apply(const etcd::Event& event) {
 ObjectRef Cache::find(std::string_view name_space, std::string_view name) const {
   if (!ready()) return nullptr;
   const auto at =
-      objects_.find(row_->namespaced ? std::format("{}/{}", name_space, name) : std::string(name));
+      objects_.find(row_->namespaced ? concat({name_space, "/", name}) : std::string(name));
   return at == objects_.end() ? nullptr : at->second;
 }
 

@@ -1,4 +1,5 @@
 tripod_library(kube_client
+  SELDOM api_error cluster_info event_recorder kubeconfig
   SOURCES
     api_error.cpp client.cpp cluster_info.cpp event_recorder.cpp informer.cpp kubeconfig.cpp objects.cpp
     rate_limiter.cpp resource.cpp store.cpp work_queue.cpp

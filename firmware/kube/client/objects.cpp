@@ -1,5 +1,6 @@
 #include "firmware/kube/client/objects.h"
 
+#include "platform/base/concat.h"
 #include "platform/base/text.h"
 
 namespace tripod::kube {
@@ -9,7 +10,7 @@ std::uint64_t revision_of(const json::Value& object) {
 }
 
 std::string make_key(std::string_view name_space, std::string_view name) {
-  return name_space.empty() ? std::string(name) : std::format("{}/{}", name_space, name);
+  return name_space.empty() ? std::string(name) : concat({name_space, "/", name});
 }
 
 std::pair<std::string_view, std::string_view> split_key(std::string_view key) {

@@ -101,9 +101,8 @@ void apply(const schema::Type& type, json::Object& object) {
     }
     if (has_default(field)) fill_constant(object, field.name, field.extra->default_json);
     fill_zero(field, object);
-    if (json::Value* present = object.if_contains(field.name); present && field.type) {
+    if (json::Value* present = field.type ? object.if_contains(field.name) : nullptr)
       apply_below(field, *present);
-    }
   }
 }
 

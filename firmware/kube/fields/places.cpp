@@ -171,16 +171,21 @@ struct Found {
   struct Kind {
     bool itself = false;
     std::vector<Node> below = {};
+
+    bool empty() const { return !itself && below.empty(); }
   };
   Kind added = {};
   Kind modified = {};
   Kind removed = {};
   Kind hidden = {};
 
+  bool empty() const {
+    return added.empty() && modified.empty() && removed.empty() && hidden.empty();
+  }
   void attach(const Step& step, Found child) {
     for (Kind Found::* kind : {&Found::added, &Found::modified, &Found::removed, &Found::hidden}) {
       Kind& one = child.*kind;
-      if (one.itself || !one.below.empty()) {
+      if (!one.empty()) {
         (this->*kind)
             .below.push_back(
                 {.step = step, .is_member = one.itself, .below = Set(std::move(one.below))});
@@ -285,6 +290,7 @@ class Comparison {
       if (!is && after && field && typed_ == Typed::both) is = zero_of(*field);
       if (!was && !is) return;
       Found child = places(member ? member->shape : Shape::anything(), was, is);
+      if (child.empty()) return;
       found.attach({.name = std::string(name)}, std::move(child));
     };
     if (before) {

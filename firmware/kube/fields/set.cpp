@@ -129,7 +129,7 @@ std::string go_text(const json::Value& value) {
 int compare(const Step& left, const Step& right) {
   if (left.kind != right.kind) return order(left.kind, right.kind);
   switch (left.kind) {
-    case Step::Kind::field: return order(left.name, right.name);
+    case Step::Kind::field: return order(left.name.compare(right.name), 0);
     case Step::Kind::key: return compare_keys(left.value.get_object(), right.value.get_object());
     case Step::Kind::value:
     case Step::Kind::index: return compare_values(left.value, right.value);

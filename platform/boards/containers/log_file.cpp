@@ -15,7 +15,9 @@ constexpr unsigned mode = 0640;
 
 /// "0.log.20261223-051041"
 std::string suffix_of(WallTime now) {
-  return std::format(".{:%Y%m%d-%H%M%S}", std::chrono::floor<std::chrono::seconds>(now));
+  std::string digits = to_rfc3339(now);
+  std::erase_if(digits, [](char c) { return c < '0' || c > '9'; });
+  return std::format(".{}-{}", digits.substr(0, 8), digits.substr(8));
 }
 
 }  // namespace

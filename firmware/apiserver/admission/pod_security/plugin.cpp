@@ -8,6 +8,7 @@
 #include "firmware/apiserver/admission/plugins/plugins.h"
 #include "firmware/apiserver/admission/pod_security/checks.h"
 #include "firmware/kube/object.h"
+#include "platform/base/concat.h"
 #include "platform/base/text.h"
 
 namespace tripod::apiserver::admission {
@@ -43,7 +44,7 @@ struct Policy {
 bool read(const json::Value& name_space, const json::Value& defaults, std::string_view mode,
           Level if_unknown, Standard& standard, kube::FieldErrors& errors) {
   const auto label = [&](std::string_view suffix) {
-    return std::format("pod-security.kubernetes.io/{}{}", mode, suffix);
+    return concat({"pod-security.kubernetes.io/", mode, suffix});
   };
   const auto refuse = [&](const std::string& key, std::string_view value, std::string_view why) {
     errors.push_back(kube::invalid(kube::FieldPath("metadata.labels").key(key), value, why));
@@ -53,7 +54,7 @@ bool read(const json::Value& name_space, const json::Value& defaults, std::strin
   };
   const auto value_of = [&](std::string_view suffix) {
     const json::Value* own = said(suffix);
-    return own ? own : json::find(defaults, std::format("{}{}", mode, suffix));
+    return own ? own : json::find(defaults, concat({mode, suffix}));
   };
   bool known = false;
   if (const json::Value* value = value_of("")) {

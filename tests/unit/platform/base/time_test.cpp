@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <format>
+
 namespace tripod {
 namespace {
 
@@ -10,6 +12,13 @@ TEST(Time, reads_back_what_it_writes) {
   ASSERT_TRUE(time.has_value());
   EXPECT_EQ(to_rfc3339(*time), "2026-11-21T09:08:42Z");
   EXPECT_EQ(to_rfc3339_micro(*time), "2026-11-21T09:08:42.123456Z");
+}
+
+TEST(Time, writes_as_the_standard_library_does) {
+  const WallTime last = *parse_rfc3339("9999-12-31T23:59:59Z");
+  constexpr std::chrono::microseconds step{31'234'567'890'123};  // almost a year
+  for (WallTime time = *parse_rfc3339("0001-01-01T00:00:00Z"); time < last; time += step)
+    ASSERT_EQ(to_rfc3339_micro(time), std::format("{:%FT%TZ}", time));
 }
 
 TEST(Time, applies_offsets) {

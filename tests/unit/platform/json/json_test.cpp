@@ -23,6 +23,21 @@ TEST(Json, prints_floating_numbers_as_go_does) {
             "[1,0.5,1e+21,100000000000000000000,1e-7,0.000001,-2.5]");
 }
 
+TEST(Json, escapes_at_every_place_of_a_text) {
+  const std::pair<char, std::string> escapes[] = {
+      {'"', "\\\""}, {'\\', "\\\\"}, {'\n', "\\n"}, {'\x1f', "\\u001f"}, {'\xc3', "\xc3"}};
+  for (std::size_t before = 0; before < 140; ++before) {
+    for (const std::size_t behind : {0U, 1U, 7U, 8U, 70U}) {
+      for (const auto& [c, escaped] : escapes) {
+        const std::string head(before, ' '), tail(behind, '#');
+        std::string out = "x";
+        serialize_string_to(out, head + c + tail);
+        ASSERT_EQ(out, "x\"" + head + escaped + tail + '"');
+      }
+    }
+  }
+}
+
 TEST(Json, refuses_with_offset) {
   auto value = parse(R"({"a":})");
   ASSERT_FALSE(value.has_value());
