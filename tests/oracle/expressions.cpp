@@ -10,6 +10,7 @@
 #include "firmware/kube/cel/functions/library.h"
 #include "firmware/kube/cel/program.h"
 #include "firmware/kube/values/semver.h"
+#include "platform/base/encoding/utf8.h"
 #include "tests/oracle/topics.h"
 
 namespace tripod::oracle {
@@ -489,8 +490,10 @@ json::Value ask_expression(Random& random) {
     Author author(random);
     text = author.write(random.chance(0.5) ? "b" : "?", static_cast<int>(random.between(1, 4)));
   } while (is_justified(text));
+  // This may break a character, and no server takes a document that is no UTF-8.
   if (random.chance(0.01)) text.erase(random.below(text.size()), 1);
-  return {{"schema", random_schema(random)}, {"self", random_self(random)}, {"text", text}};
+  return {
+      {"schema", random_schema(random)}, {"self", random_self(random)}, {"text", to_utf8(text)}};
 }
 
 std::string hex(std::string_view bytes) {
