@@ -29,13 +29,14 @@ const std::string_view git_commit = "@commit@";
 
 tripod_library(apiserver
   SELDOM
-    aggregation/ audit/policy auth/outside/ auth/rbac/default_policy auth/rbac/escalation auth/rbac/lost
+    admission/options admission/service_addresses aggregation/ audit/ auth/outside/
+    auth/rbac/default_policy auth/rbac/escalation auth/rbac/lost
     auth/rbac/observers auth/rbac/reconcile auth/tokens/bootstrap auth/tokens/issuer auth/tokens/key_ring
     auth/tokens/legacy auth/tokens/requests auth/tokens/static
     bootstrap cluster_documents custom/ default_roles discovery/ doors/ fairness/defaults health
     kinds/api_service kinds/autoscaler kinds/certificate kinds/definition kinds/namespace kinds/reviews kinds/secret
     kinds/service kinds/storage kinds/workloads printers/ resources/components resources/eviction resources/messages
-    resources/rewrite resources/subresources usage/ version
+    resources/rewrite resources/subresources usage/ version watch_cache/direct_watch
   SOURCES
     admission/admission.cpp admission/known.cpp admission/options.cpp admission/service_addresses.cpp
     admission/service_families.cpp
@@ -73,7 +74,8 @@ tripod_library(apiserver
     resources/subresources.cpp resources/watches.cpp resources/writes.cpp
     usage/meter.cpp usage/reading.cpp usage/usage.cpp
     server.cpp version.cpp ${CMAKE_CURRENT_BINARY_DIR}/commit.cpp
-    watch_cache/cache.cpp watch_cache/caches.cpp watch_cache/event.cpp watch_cache/feed.cpp
+    watch_cache/cache.cpp watch_cache/caches.cpp watch_cache/direct_watch.cpp watch_cache/event.cpp
+    watch_cache/feed.cpp
     watch_cache/object.cpp watch_cache/recent_events.cpp watch_cache/watcher.cpp watch_cache/watchers.cpp
   DEPS tripod_admission tripod_kube tripod_http tripod_https tripod_tls tripod_pki tripod_spdy tripod_websocket
        tripod_async tripod_os tripod_base tripod_json tripod_yaml)

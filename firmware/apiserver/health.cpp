@@ -3,9 +3,20 @@
 #include <algorithm>
 #include <format>
 
+#include "platform/async/sync.h"
+
 namespace tripod::apiserver {
 
 namespace {
+
+constexpr Duration read_patience = std::chrono::seconds(2);
+constexpr Duration read_counts_for = std::chrono::seconds(2);
+
+Task<Result<>> read_revision(etcd::Client* etcd) {
+  auto revision = co_await etcd->read_revision();
+  if (!revision) co_return fail(ErrorCode::unavailable, revision.error().message);
+  co_return Result<>{};
+}
 
 std::string_view root_of(std::string_view path) {
   for (std::string_view root : {"/healthz", "/livez", "/readyz"}) {
@@ -15,6 +26,15 @@ std::string_view root_of(std::string_view path) {
 }
 
 }  // namespace
+
+Task<Result<>> EtcdCheck::run() {
+  const MonotonicTime begun = clock_.now();
+  if (begun < good_until_ && etcd_.hears_leader()) co_return Result<>{};
+  good_until_ = MonotonicTime::min();
+  CO_TRY(co_await async::with_timeout(clock_, read_patience, read_revision(&etcd_)));
+  good_until_ = begun + read_counts_for;
+  co_return Result<>{};
+}
 
 bool Health::is_health_path(std::string_view path) {
   return !root_of(path).empty();

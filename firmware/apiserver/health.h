@@ -9,6 +9,8 @@
 
 #include "firmware/apiserver/answer/reply.h"
 #include "firmware/apiserver/request/request_info.h"
+#include "firmware/etcd/client.h"
+#include "platform/os/clock.h"
 
 namespace tripod::apiserver {
 
@@ -28,6 +30,19 @@ class Health {
 
  private:
   std::vector<HealthCheck> checks_;
+};
+
+/// Whether etcd answers a linearizable read. Such a read wakes every board, and balancers ask ten
+/// times a second. So one success counts for two seconds, as long as the member hears its leader.
+class EtcdCheck {
+ public:
+  EtcdCheck(etcd::Client& etcd, os::Clock& clock) : etcd_(etcd), clock_(clock) {}
+  Task<Result<>> run();
+
+ private:
+  etcd::Client& etcd_;
+  os::Clock& clock_;
+  MonotonicTime good_until_ = MonotonicTime::min();
 };
 
 }  // namespace tripod::apiserver

@@ -69,12 +69,6 @@ Task<Result<kube::Outcome<Reply>>> as_result(Task<kube::Outcome<Reply>> task) {
   co_return co_await std::move(task);
 }
 
-Task<Result<etcd::Revision>> read_revision(etcd::Client* etcd) {
-  auto revision = co_await etcd->read_revision();
-  if (!revision) co_return fail(ErrorCode::unavailable, revision.error().message);
-  co_return *revision;
-}
-
 }  // namespace
 
 class Server::Impl {
@@ -115,7 +109,6 @@ class Server::Impl {
 
  private:
   std::vector<HealthCheck> health_checks();
-  Task<Result<>> check_etcd();
   Task<Result<>> check_condition(bool holds);
   bool caches_ready() const;
   CacheRef begin_cache(std::string_view plural, std::string_view group = {});
@@ -124,16 +117,19 @@ class Server::Impl {
   std::unique_ptr<http::Exchange> audited(std::unique_ptr<http::Exchange> exchange,
                                           const RequestInfo& info, const Caller& caller,
                                           audit::Witness** witness);
+  // The frame of a coroutine that is inlined is part of its caller's, which lives as long as a
+  // watch does. Hence `noinline` on those that watches need shortly or never.
+
   /// Who has proven to be whom.
-  Task<kube::Outcome<Caller>> identify_caller(const http::Exchange* exchange);
+  [[gnu::noinline]] Task<kube::Outcome<Caller>> identify_caller(const http::Exchange* exchange);
   /// Nothing when the exchange was answered already (watches).
   /// Leaves `turn` where it waits for the client or somebody else.
   Task<std::optional<Reply>> answer(http::Exchange* exchange, const RequestInfo* info,
                                     const Identity* identity, Turns::Turn* turn,
                                     audit::Witness* witness);
   /// Once it is the request's turn.
-  Task<Reply> work(http::Exchange* exchange, const RequestInfo* info, const Identity* identity,
-                   std::optional<Call>* call);
+  [[gnu::noinline]] Task<Reply> work(http::Exchange* exchange, const RequestInfo* info,
+                                     const Identity* identity, std::optional<Call>* call);
   Task<kube::Outcome<Reply>> answer_path(http::Exchange* exchange, const RequestInfo* info,
                                          const Identity* identity);
   Task<kube::Outcome<Reply>> answer_extension(http::Exchange* exchange, const RequestInfo* info,
@@ -147,12 +143,14 @@ class Server::Impl {
   /// As the client names the request, or a new name.
   std::string audit_id_of(const http::Headers& headers);
   std::size_t body_bytes_max(const Call& call) const;
-  Task<Result<>> read_body(http::Exchange* exchange, Call* call);
+  [[gnu::noinline]] Task<Result<>> read_body(http::Exchange* exchange, Call* call);
   /// Makes JSON of the body. Takes `turn` when the write is a heavy one.
   Task<std::optional<kube::StatusError>> open_body(Call* call, quota::Owner owner,
                                                    HeavyWrites::Turn* turn);
-  Task<std::optional<Reply>> answer_door(http::Exchange* exchange, const RequestInfo* info,
-                                         const Identity* identity, audit::Witness* witness);
+  [[gnu::noinline]] Task<std::optional<Reply>> answer_door(http::Exchange* exchange,
+                                                           const RequestInfo* info,
+                                                           const Identity* identity,
+                                                           audit::Witness* witness);
   Task<kube::Outcome<bool>> answer_watch(http::Exchange* exchange, Call* call);
   kube::Outcome<Call> make_call(const http::Exchange& exchange, const RequestInfo& info,
                                 const Identity& identity);
@@ -168,6 +166,7 @@ class Server::Impl {
   Caches caches_;
   RequestMetrics requests_;
   Discovery discovery_;
+  EtcdCheck etcd_check_{etcd_, world_.clock};
   Health health_;
   https::Client outward_;  // to webhooks and issuers
   webhooks::Client hook_client_{outward_, world_, caches_, catalog_};
@@ -355,12 +354,6 @@ Task<void> Server::Impl::stop() {
   if (bootstrap_) co_await bootstrap_->withdraw();
 }
 
-Task<Result<>> Server::Impl::check_etcd() {
-  CO_TRY(
-      co_await async::with_timeout(world_.clock, std::chrono::seconds(2), read_revision(&etcd_)));
-  co_return Result<>{};
-}
-
 Task<Result<>> Server::Impl::check_condition(bool holds) {
   if (!holds) co_return fail(ErrorCode::unavailable, "not yet");
   co_return Result<>{};
@@ -370,7 +363,7 @@ std::vector<HealthCheck> Server::Impl::health_checks() {
   std::vector<HealthCheck> checks;
   checks.push_back({"ping", true, [this] { return check_condition(true); }});
   checks.push_back({"log", true, [this] { return check_condition(true); }});
-  checks.push_back({"etcd", true, [this] { return check_etcd(); }});
+  checks.push_back({"etcd", true, [this] { return etcd_check_.run(); }});
   checks.push_back(
       {"informer-sync", false, [this] { return check_condition(started_ && caches_ready()); }});
   checks.push_back({"poststarthook/start-system-namespaces-controller", true,
@@ -442,6 +435,7 @@ kube::Outcome<Call> Server::Impl::make_call(const http::Exchange& exchange, cons
   Call call;
   call.info = info;
   call.identity = identity;
+  call.in_process = exchange.peer().in_process;
   call.catalog = catalog_;
   call.row = catalog_->find(info.group, info.version, info.resource);
   call.closing = call.row && definitions_->is_closing(*call.row);

@@ -352,6 +352,11 @@ MemberId Member::leader() const {
 bool Member::is_leader() const {
   return implementation_->consensus.leads();
 }
+bool Member::hears_leader() const {
+  const raft::Raft& raft = implementation_->consensus.replica().raft();
+  return !is_leader() && leader() != 0 &&
+         world().clock.now() - raft.leader_contact() < options().heartbeat_interval * 3 / 2;
+}
 bool Member::is_learner() const {
   return implementation_->parts->membership.is_learner();
 }

@@ -127,6 +127,8 @@ class Member {
   /// 0: nobody leads, or nobody that this member hears.
   MemberId leader() const;
   bool is_leader() const;
+  /// It follows a leader whose last heartbeat came in time.
+  bool hears_leader() const;
   /// Does not vote yet; etcd's clients may then ask for little more than its status.
   bool is_learner() const;
   /// From the cluster, for ever: it can only be stopped.

@@ -45,7 +45,8 @@ void Definitions::on_change(const StoredObject* /*now*/, const StoredObject* /*b
 }
 
 bool Definitions::read(const ObjectRef& object, Known& known) const {
-  const auto definition = json::parse(object->json);
+  json::Arena arena;
+  const auto definition = json::parse(object->json, {}, &arena);
   CHECK(definition.has_value());
   known.revision = object->revision;
   const json::Value* accepted = json::find(*definition, "status", "acceptedNames");

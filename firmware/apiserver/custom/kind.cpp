@@ -1,8 +1,8 @@
 #include "firmware/apiserver/custom/kind.h"
 
 #include <algorithm>
-#include <deque>
 #include <format>
+#include <list>
 #include <tuple>
 
 #include "firmware/apiserver/kinds/columns.h"
@@ -84,7 +84,7 @@ class Kind {
  public:
   /// False when it lacks what validation demands.
   bool read(SharedBytes definition);
-  const std::deque<Version>& versions() const { return versions_; }
+  const std::list<Version>& versions() const { return versions_; }
 
  private:
   std::string_view keep(std::string text) { return texts_.emplace_back(std::move(text)); }
@@ -97,9 +97,9 @@ class Kind {
   void make_row(Version& version, const json::Value& source, const json::Array& versions);
   void make_selectable();
 
-  std::deque<std::string> texts_;
-  std::deque<std::vector<std::string_view>> lists_;
-  std::deque<Version> versions_;
+  std::list<std::string> texts_;
+  std::list<std::vector<std::string_view>> lists_;
+  std::list<Version> versions_;
   std::vector<std::string_view> selectable_;            // paths that any version offers
   std::vector<std::vector<std::string_view>> offered_;  // by each version
   Resource common_{};                                   // what all versions share
@@ -116,7 +116,8 @@ std::span<const std::string_view> Kind::list_at(const json::Value& value, std::s
 }
 
 bool Kind::read(SharedBytes definition) {
-  const auto object = json::parse(*definition);
+  json::Arena arena;
+  const auto object = json::parse(*definition, {}, &arena);
   const json::Value* spec = object ? json::find(*object, "spec") : nullptr;
   const json::Value* names = object ? json::find(*object, "status", "acceptedNames") : nullptr;
   const json::Array* versions = spec ? json::get_array(*spec, "versions") : nullptr;
@@ -289,13 +290,14 @@ void Kind::make_row(Version& version, const json::Value& source, const json::Arr
 /// All versions have the same fields, for a cache keeps the values of the stored one; each offers
 /// its own.
 void Kind::make_selectable() {
-  for (std::size_t i = 0; i < versions_.size(); ++i) {
-    Version& version = versions_[i];
+  auto offered = offered_.begin();
+  for (Version& version : versions_) {
     for (std::string_view path : selectable_) {
-      const bool offers = std::ranges::find(offered_[i], path) != offered_[i].end();
+      const bool offers = std::ranges::contains(*offered, path);
       version.selectable.push_back({.path = path, .hidden = !offers});
     }
     version.row.fields = version.selectable;
+    ++offered;
   }
 }
 

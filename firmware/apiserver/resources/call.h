@@ -24,6 +24,7 @@ struct Call {
   CatalogRef catalog;             // what was served when it came
   const Resource* row = nullptr;  // of it
   bool closing = false;           // the kind's definition is being deleted: no objects are added
+  bool in_process = false;        // a part of this board asks, such as a controller
   RenderOptions render;
   std::string content_type;
   Bytes body;                                 // as JSON

@@ -134,8 +134,25 @@ Task<kube::Outcome<std::vector<ObjectRef>>> select(os::Clock* clock, const Resou
   co_return selected;
 }
 
+bool needs_no_cache(const Backend& backend, const Call& call, const ListOptions& options) {
+  const Form form = call.render.accepted.form;
+  return call.in_process && (form == Form::partial || form == Form::partial_list) &&
+         options.selection.everything() && call.row->type().structure &&
+         !backend.caches.has_begun(*call.row);
+}
+
 Task<kube::Outcome<Page>> read_page(const Backend* backend, const Call* call, ListOptions options) {
   const Resource* row = call->row;
+  if (options.resource_version.empty() && needs_no_cache(*backend, *call, options)) {
+    ContinueToken from = options.continuation.value_or(ContinueToken{});
+    if (from.revision <= 0) {
+      const auto now = co_await call->wait(backend->etcd.read_revision());
+      if (!now) co_return std::unexpected(from_etcd(now.error(), row->group_resource(), "list"));
+      from.revision = *now;
+    }
+    co_return co_await page_from_etcd(backend, row, std::move(options), std::move(from.start),
+                                      from.revision);
+  }
   const CacheRef cache = backend->caches.use(*call->catalog, *row);
   std::string start;
   etcd::Revision at = 0;  // an exact revision, or 0

@@ -16,6 +16,9 @@ struct Page {
   std::optional<std::int64_t> remaining;
 };
 
+/// This board's controllers ask for the metadata of a custom kind that nobody else uses here. etcd
+/// answers that itself: a cache would keep all objects in memory for the garbage collector alone.
+bool needs_no_cache(const Backend& backend, const Call& call, const ListOptions& options);
 Task<kube::Outcome<Page>> read_page(const Backend* backend, const Call* call, ListOptions options);
 /// Brings what caches hold into the version that the client asked for, where only a webhook can do
 /// that. Others of its user work meanwhile.

@@ -5,12 +5,15 @@
 
 #include "firmware/apiserver/answer/encoding.h"
 #include "firmware/apiserver/resources/lists.h"
+#include "firmware/apiserver/watch_cache/direct_watch.h"
+#include "platform/base/concat.h"
 
 namespace tripod::apiserver {
 
 namespace {
 
 constexpr Duration bookmark_interval = std::chrono::seconds(60);
+constexpr Duration last_bookmark_ahead = std::chrono::seconds(2);  // of the end, as upstream
 
 /// Puts events into the form the client asked for.
 class Encoder {
@@ -41,9 +44,8 @@ class Encoder {
   void append(Bytes& out, EventType type, const StoredObject& object) {
     if (media() == Media::json && call_.render.accepted.form == Form::object &&
         !call_.row->is_view()) {
-      out += std::format("{{\"type\":\"{}\",\"object\":", name_of(type));
-      out += object.json;
-      out += "}\n";
+      Bytes event = concat({R"({"type":")", name_of(type), R"(","object":)", object.json, "}\n"});
+      out = out.empty() ? std::move(event) : std::move(out) + event;
       return;
     }
     auto document = json::parse(object.json);
@@ -107,17 +109,26 @@ class Encoder {
 
 /// How a watch begins: what is sent first, and what it follows.
 struct Start {
-  CacheRef cache;
+  CacheRef cache;  // or:
+  std::shared_ptr<DirectWatch> direct;
   std::shared_ptr<Watcher> watcher;
   std::vector<ObjectRef> initial;
   etcd::Revision revision = 0;
   bool sends_initial = false;
 };
 
-Task<kube::Outcome<Start>> start_watch(const Backend* backend, const Call* call,
-                                       const ListOptions* options) {
+// Not inlined, like others below: its frame would be part of one that lives as long as the watch.
+[[gnu::noinline]] Task<kube::Outcome<Start>> start_watch(const Backend* backend, const Call* call,
+                                                         const ListOptions* options) {
   const bool exact = !options->send_initial_events.value_or(false) && options->revision > 0;
   Start start;
+  if (exact && needs_no_cache(*backend, *call, *options)) {
+    start.revision = options->revision;
+    start.watcher = std::make_shared<Watcher>(RowRef(call->catalog, call->row), options->selection,
+                                              start.revision);
+    start.direct = backend->caches.watch_directly(*call->catalog, start.watcher, start.revision);
+    co_return start;
+  }
   start.cache = backend->caches.use(*call->catalog, *call->row,
                                     exact ? options->revision : backend->caches.earlier());
   if (options->resource_version.empty()) {
@@ -144,7 +155,8 @@ Task<kube::Outcome<Start>> start_watch(const Backend* backend, const Call* call,
 }
 
 /// Tells the client why the watch ends, and ends it.
-Task<Result<>> end_with(http::Exchange* exchange, Media media, kube::StatusError why) {
+[[gnu::noinline]] Task<Result<>> end_with(http::Exchange* exchange, Media media,
+                                          kube::StatusError why) {
   Bytes text;
   append_event(text, media, "ERROR", why.status);
   if (co_await exchange->write(share(std::move(text)))) exchange->finish();
@@ -164,8 +176,9 @@ Task<kube::Outcome<>> convert_some(const Backend* backend, const Call* call,
   co_return kube::Outcome<>{};
 }
 
-Task<Result<>> send_initial(const Backend* backend, const Call* call, Encoder* encoder,
-                            http::Exchange* exchange, std::vector<ObjectRef> objects) {
+[[gnu::noinline]] Task<Result<>> send_initial(const Backend* backend, const Call* call,
+                                              Encoder* encoder, http::Exchange* exchange,
+                                              std::vector<ObjectRef> objects) {
   Turns::Turn* turn = call->turn;
   const bool converts = needs_webhook(*call);
   Bytes piece;
@@ -193,7 +206,8 @@ Task<Result<>> send_initial(const Backend* backend, const Call* call, Encoder* e
 struct Stream {
   const Backend& backend;
   const Call& call;
-  CacheRef cache;
+  CacheRef cache;  // or:
+  std::shared_ptr<DirectWatch> direct;
   Encoder encoder;
   http::Exchange* exchange;
   std::shared_ptr<Watcher> watcher;
@@ -204,7 +218,7 @@ struct Stream {
 };
 
 /// Sends what the watcher holds.
-Task<Result<>> drain(Stream* stream) {
+[[gnu::noinline]] Task<Result<>> drain(Stream* stream) {
   const bool converts = needs_webhook(stream->call);
   Encoder& encoder = stream->encoder;
   std::size_t work = 0;
@@ -229,13 +243,26 @@ Task<Result<>> drain(Stream* stream) {
   co_return Result<>{};
 }
 
-Task<Result<>> send_bookmark(Stream* stream, bool initial_end) {
-  // Everything the cache has seen up to its revision was offered to the watcher, and is sent.
+Task<Result<>> send_bookmark(Stream* stream) {
+  // Everything up to this revision was offered to the watcher, and is sent.
+  const etcd::Revision seen =
+      stream->direct ? stream->direct->revision() : stream->cache->revision();
   Bytes text;
-  stream->encoder.append_bookmark(text, std::max(stream->last, stream->cache->revision()),
-                                  initial_end);
-  stream->next_bookmark = stream->backend.world.clock.now() + bookmark_interval;
+  stream->encoder.append_bookmark(text, std::max(stream->last, seen), false);
   co_return co_await stream->exchange->write(share(std::move(text)));
+}
+
+/// Whether a bookmark is to be sent now. A direct watch asks etcd first how far it is. It also does
+/// so just before it ends: for the next watch etcd reads all changes since the last bookmark.
+bool take_bookmark(Stream& stream, MonotonicTime now) {
+  if (!stream.bookmarks) return false;
+  if (now < stream.next_bookmark) return stream.direct && stream.direct->take_progress();
+  stream.next_bookmark = now + bookmark_interval;
+  if (!stream.direct) return true;
+  if (const MonotonicTime last = stream.deadline - last_bookmark_ahead; now < last)
+    stream.next_bookmark = std::min(stream.next_bookmark, last);
+  stream.direct->request_progress();
+  return false;
 }
 
 Task<Result<>> follow(Stream* stream) {
@@ -246,8 +273,8 @@ Task<Result<>> follow(Stream* stream) {
     if (stream->watcher->state() != WatcherState::open) co_return Result<>{};
     const MonotonicTime now = clock.now();
     if (now >= stream->deadline) co_return Result<>{};
-    if (stream->bookmarks && now >= stream->next_bookmark) {
-      CO_TRY(co_await send_bookmark(stream, false));
+    if (take_bookmark(*stream, now)) {
+      CO_TRY(co_await send_bookmark(stream));
       continue;
     }
     const MonotonicTime wake =
@@ -288,11 +315,17 @@ Task<kube::Outcome<>> watch(const Backend* backend, const Call* call, http::Exch
     std::ignore = co_await end_with(exchange, media, std::move(start.error()));
     co_return kube::Outcome<>{};
   }
-  Stream stream{*backend,        *call,
-                start->cache,    Encoder(*call, *backend),
-                exchange,        start->watcher,
-                begun + timeout, begun + bookmark_interval,
-                start->revision, options.bookmarks};
+  Stream stream{.backend = *backend,
+                .call = *call,
+                .cache = start->cache,
+                .direct = start->direct,
+                .encoder = Encoder(*call, *backend),
+                .exchange = exchange,
+                .watcher = start->watcher,
+                .deadline = begun + timeout,
+                .next_bookmark = begun + bookmark_interval,
+                .last = start->revision,
+                .bookmarks = options.bookmarks};
   quota::Holding held(exchange->peer().owner, quota::Resource::bytes);
   held.set(start->initial.size() * sizeof(ObjectRef));  // until the last of them is sent
   if (auto sent = co_await send_initial(backend, call, &stream.encoder, exchange,
@@ -307,7 +340,12 @@ Task<kube::Outcome<>> watch(const Backend* backend, const Call* call, http::Exch
     if (auto sent = co_await exchange->write(share(std::move(text))); !sent)
       co_return kube::Outcome<>{};
   }
-  if (co_await follow(&stream)) exchange->finish();
+  if (!co_await follow(&stream)) co_return kube::Outcome<>{};
+  if (stream.direct && stream.direct->failure()) {
+    std::ignore = co_await end_with(exchange, media, *stream.direct->failure());
+  } else {
+    exchange->finish();
+  }
   co_return kube::Outcome<>{};
 }
 

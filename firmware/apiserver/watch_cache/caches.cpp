@@ -3,6 +3,7 @@
 #include <format>
 
 #include "firmware/apiserver/catalog/etcd_errors.h"
+#include "firmware/apiserver/watch_cache/direct_watch.h"
 #include "firmware/kube/object.h"
 
 namespace tripod::apiserver {
@@ -40,14 +41,29 @@ void Caches::begin(const CacheRef& cache, etcd::Revision since) {
   if (!scope_.cancelled()) scope_.spawn(Cache::begin(cache, since));
 }
 
-CacheRef Caches::use(const Catalog& catalog, const Resource& row, etcd::Revision since) {
-  if (const auto found = caches_.find(row.storage_prefix); found != caches_.end())
-    return found->second;
+RowRef Caches::stored_row(const Catalog& catalog, const Resource& row) const {
   // A request that began before the last change must not bring back what was served then.
   RowRef stored = adopted_ ? adopted_->stored_at(row.storage_prefix) : nullptr;
   if (!stored) stored = catalog.stored_at(row.storage_prefix);
   CHECK(stored != nullptr, row.storage_prefix);
-  auto cache = std::make_shared<Cache>(std::move(stored), ground_);
+  return stored;
+}
+
+std::shared_ptr<DirectWatch> Caches::watch_directly(const Catalog& catalog,
+                                                    std::shared_ptr<Watcher> watcher,
+                                                    etcd::Revision from) {
+  std::erase_if(direct_watches_, [](const auto& watch) { return watch.expired(); });
+  RowRef stored = stored_row(catalog, watcher->row());
+  auto watch =
+      std::make_shared<DirectWatch>(etcd_, codec_, std::move(stored), std::move(watcher), from);
+  direct_watches_.push_back(watch);
+  return watch;
+}
+
+CacheRef Caches::use(const Catalog& catalog, const Resource& row, etcd::Revision since) {
+  if (const auto found = caches_.find(row.storage_prefix); found != caches_.end())
+    return found->second;
+  auto cache = std::make_shared<Cache>(stored_row(catalog, row), ground_);
   caches_.emplace(row.storage_prefix, cache);
   begin(cache, since);
   return cache;
@@ -106,10 +122,18 @@ void Caches::adopt(const Catalog& catalog) {
     cache->retire();
     return true;
   });
+  for (const auto& weak : direct_watches_) {
+    const auto watch = weak.lock();
+    if (watch && catalog.stored_at(watch->resource().storage_prefix).get() != &watch->resource())
+      watch->end();
+  }
 }
 
 void Caches::end_watchers() {
   for (const auto& [prefix, cache] : caches_) cache->end_watchers();
+  for (const auto& weak : direct_watches_) {
+    if (const auto watch = weak.lock()) watch->end();
+  }
 }
 
 Task<kube::Outcome<>> Caches::wait_for(CacheRef cache, etcd::Revision revision, Patience patience) {

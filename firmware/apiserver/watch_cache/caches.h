@@ -12,6 +12,8 @@
 
 namespace tripod::apiserver {
 
+class DirectWatch;
+
 class Caches final : private FeedSink {
  public:
   /// Background work belongs to `scope`. The rest outlives this, too.
@@ -26,7 +28,12 @@ class Caches final : private FeedSink {
   /// The cache of the objects that `row` is about, which `catalog` has. When it begins now, it
   /// knows what came after the revision `since`, if etcd still does.
   CacheRef use(const Catalog& catalog, const Resource& row, etcd::Revision since = 0);
-  /// The same, if it is in use and current. Null otherwise. Good until the next suspension.
+  bool has_begun(const Resource& row) const { return caches_.contains(row.storage_prefix); }
+  /// In place of a cache, for one watcher: it gets what comes after the revision `from`.
+  std::shared_ptr<DirectWatch> watch_directly(const Catalog& catalog,
+                                              std::shared_ptr<Watcher> watcher,
+                                              etcd::Revision from);
+  /// The cache of `row`, if it is in use and current, or null. Good until the next suspension.
   const Cache* find(const Resource& row) const;
   /// The revision of some seconds ago, for use(): a client may go on from an object that it is
   /// shown first, which is older than the cache.
@@ -56,6 +63,7 @@ class Caches final : private FeedSink {
   void on_event(const etcd::Event& event) override;
   void on_gap() override;
   void begin(const CacheRef& cache, etcd::Revision since);
+  RowRef stored_row(const Catalog& catalog, const Resource& row) const;
 
   Scope& scope_;
   os::World world_;
@@ -68,6 +76,7 @@ class Caches final : private FeedSink {
   std::deque<SharedBytes> held_;
   std::size_t held_bytes_ = 0;
   std::map<std::string, CacheRef, std::less<>> caches_;  // by storage prefix
+  std::vector<std::weak_ptr<DirectWatch>> direct_watches_;
 };
 
 }  // namespace tripod::apiserver

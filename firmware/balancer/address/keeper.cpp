@@ -69,6 +69,7 @@ Task<void> Keeper::run() {
     } else if (clock_.now() >= lapses_at_) {
       held_.set(0);  // no look succeeds, and the kernel has taken the address away
     }
+    moved_.notify();
     if (contest_.has_left()) break;
     const Duration pause = good ? contest_.pause(clock_.now()) : retry_pause;
     std::ignore = co_await async::with_timeout(clock_, pause, changed_.wait());
@@ -180,6 +181,9 @@ Task<void> Keeper::watch_over_holder() {
   bool silent = false;
   while (co_await async::sleep_for(clock_, std::exchange(pause, ask_interval))) {
     const bool was_silent = std::exchange(silent, false);
+    while (contest_.is_holder()) {  // no timer of its own wakes the board meanwhile
+      if (!co_await moved_.wait()) co_return;
+    }
     const Candidate holder = contest_.record().holder;
     if (holder.nobody() || holder.board == options_.self.board) continue;
     contest_.set_well(means_.is_well(), clock_.now());

@@ -87,6 +87,7 @@ class Keeper {
   Contest contest_;
   metrics::Gauge& held_;
   async::Signal changed_;
+  async::Signal moved_;  // run() has looked at the record, and has done what that asked for
   async::Oneshot<void> left_;
   bool answers_ = false;
   MonotonicTime lapses_at_{};  // when the kernel takes the address away, if nothing prolongs it

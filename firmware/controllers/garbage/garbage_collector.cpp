@@ -13,7 +13,6 @@ constexpr std::string_view foreground = "foregroundDeletion";
 constexpr std::string_view orphan = "orphan";
 constexpr std::chrono::seconds rediscovery{30};
 constexpr std::size_t gone_max = 5000;
-constexpr std::size_t documents_max = 100;  // of a kind; the others are looked at when they change
 
 std::string queue_key(std::string_view group_resource, const json::Value& object) {
   return std::format("{}|{}", group_resource, kube::key_of(object));
@@ -88,7 +87,7 @@ Task<void> GarbageCollector::tick() {
       if (!ready_ && co_await hub().wait_for_sync()) {
         ready_ = true;
         for (const auto& [uid, keys] : children_) {
-          if (!by_uid_.contains(uid)) enqueue_children(uid);
+          if (!is_present(uid)) enqueue_children(uid);
         }
       }
     }
@@ -108,7 +107,7 @@ void GarbageCollector::watch(const kube::Resource& resource) {
                                           .field_selector = {},
                                           .metadata_only = true,
                                           .prune = prune_to_ownership,
-                                          .documents_max = documents_max});
+                                          .documents_max = 0});
   }
   informer->store().add_handler(
       [this, name](const kube::Change& change) { on_change(name, change); });
@@ -124,8 +123,10 @@ void GarbageCollector::on_change(const std::string& group_resource, const kube::
       children->second.erase(key);
       if (children->second.empty()) children_.erase(children);
     }
+    if (waits_for_children(*change.before))
+      waiting_.erase(std::string(kube::uid_of(*change.before)));
     if (!change.now || kube::uid_of(*change.before) != kube::uid_of(*change.now)) {
-      by_uid_.erase(std::string(kube::uid_of(*change.before)));
+      present_.erase(fnv1a(kube::uid_of(*change.before)));
       if (gone_.size() >= gone_max) gone_before_ = std::exchange(gone_, {});
       gone_.emplace(kube::uid_of(*change.before));
       enqueue_children(kube::uid_of(*change.before));
@@ -133,15 +134,17 @@ void GarbageCollector::on_change(const std::string& group_resource, const kube::
     enqueue_owners(*change.before);
   }
   if (!change.now) return;
-  by_uid_[std::string(kube::uid_of(object))] = key;
+  present_.insert(fnv1a(kube::uid_of(object)));
   bool look = kube::is_deleting(object) &&
               (kube::has_finalizer(object, foreground) || kube::has_finalizer(object, orphan));
   for (const kube::OwnerReference& owner : kube::owners_of(object)) {
     children_[owner.uid].insert(key);
-    look = look || (ready_ && !by_uid_.contains(owner.uid));
+    look = look || (ready_ && !is_present(owner.uid));
   }
   if (look) queue().add(key);
-  if (waits_for_children(object)) enqueue_children(kube::uid_of(object));
+  if (!waits_for_children(object)) return;
+  waiting_[std::string(kube::uid_of(object))] = key;
+  enqueue_children(kube::uid_of(object));
 }
 
 void GarbageCollector::enqueue_children(std::string_view uid) {
@@ -153,10 +156,8 @@ void GarbageCollector::enqueue_children(std::string_view uid) {
 /// Owners that wait for their children may be done now.
 void GarbageCollector::enqueue_owners(const json::Value& object) {
   for (const kube::OwnerReference& reference : kube::owners_of(object)) {
-    auto key = by_uid_.find(reference.uid);
-    if (key == by_uid_.end()) continue;
-    const kube::ObjectPtr owner = cached(key->second);
-    if (owner && waits_for_children(*owner)) queue().add(key->second);
+    const auto owner = waiting_.find(reference.uid);
+    if (owner != waiting_.end()) queue().add(owner->second);
   }
 }
 

@@ -38,14 +38,16 @@ class GarbageCollector final : public Controller {
   /// Whether something that the object owns is being deleted in the foreground.
   bool has_waiting_child(std::string_view uid);
   void on_change(const std::string& group_resource, const kube::Change& change);
+  bool is_present(std::string_view uid) const { return present_.contains(fnv1a(uid)); }
   void enqueue_children(std::string_view uid);
   void enqueue_owners(const json::Value& object);
   const Discovery::Kind* kind_of(std::string_view api_version, std::string_view kind) const;
   const kube::Resource* resource_of(std::string_view group_resource) const;
 
-  std::unique_ptr<Discovery> discovery_;                                // the latest
-  std::set<std::string> watched_;                                       // group resources
-  std::map<std::string, std::string, std::less<>> by_uid_;              // uid -> queue key
+  std::unique_ptr<Discovery> discovery_;                     // the latest
+  std::set<std::string> watched_;                            // group resources
+  std::set<std::uint64_t> present_;                          // hashes of the uids of all objects
+  std::map<std::string, std::string, std::less<>> waiting_;  // for their children: uid -> queue key
   std::map<std::string, std::set<std::string>, std::less<>> children_;  // owner's uid -> queue keys
   // Uids of objects that were seen going, the last thousands: their kind may go right after them,
   // and then nobody can be asked.

@@ -64,6 +64,8 @@ class Raft {
 
   Status status() const;
   NodeId leader() const { return leader_; }
+  /// When a leader was last heard.
+  MonotonicTime leader_contact() const { return leader_contact_; }
   Role role() const { return role_; }
   Term term() const { return term_; }
   /// Whether elections can have led from this member's term to that one. Messages of another are

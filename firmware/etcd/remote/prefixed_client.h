@@ -24,6 +24,7 @@ class PrefixedClient final : public Client {
   Task<Reply<LeaseKeepAliveResponse>> lease_keep_alive(LeaseKeepAliveRequest request) override;
   Task<Reply<StatusResponse>> status() override;
   Task<Reply<Revision>> read_revision() override;
+  bool hears_leader() const override { return below_.hears_leader(); }
   std::unique_ptr<Watch> watch(WatchCreateRequest request, WatchObserver& observer) override;
 
  private:

@@ -86,13 +86,14 @@ Task<ApiResult<std::optional<WatchEvent>>> WatchStream::next() {
       co_return decode(line);
     }
     buffer_.erase(0, std::exchange(consumed_, 0));
+    if (buffer_.empty()) Bytes().swap(buffer_);  // most watches wait long for their next event
     if (buffer_.size() > watch_line_bytes_max) {
       co_return std::unexpected(from_transport({ErrorCode::too_large, "watch event too large"}));
     }
     auto piece = co_await async::with_timeout(clock_, silence_max_, call_->read());
     if (!piece) co_return std::unexpected(from_transport(piece.error()));
     if (!*piece) co_return std::optional<WatchEvent>();
-    buffer_ += **piece;
+    buffer_ = buffer_.empty() ? std::move(**piece) : std::move(buffer_) + **piece;
   }
 }
 

@@ -57,7 +57,8 @@ Task<void> Informer::run() {
   }
 }
 
-Task<ApiResult<>> Informer::list() {
+// Not inlined: its frame would be part of that of run(), which lives for ever.
+[[gnu::noinline]] Task<ApiResult<>> Informer::list() {
   std::set<std::string> keys;
   ListOptions options{.label_selector = options_.label_selector,
                       .field_selector = options_.field_selector,

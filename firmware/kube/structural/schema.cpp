@@ -50,6 +50,22 @@ schema::ListType list_type_of(const json::Value& source) {
   return schema::ListType::none;
 }
 
+/// A text that is the same for leaves that say the same; empty when it is no leaf. Objects never
+/// count: to expressions, the objects of two fields have two types.
+std::string meaning_of_leaf(const json::Value& source) {
+  const json::Object* members = source.if_object();
+  if (!members || json::get_string(source, "type") == "object") return {};
+  std::string meaning = "{";
+  for (const auto& [name, value] : *members) {
+    const std::string_view key = name;
+    if (key == "description" || key == "x-kubernetes-validations") continue;  // not in a Schema
+    if (key == "properties" || key == "additionalProperties" || key == "items") return {};
+    json::serialize_string_to(meaning, key);
+    json::serialize_to(meaning, value);
+  }
+  return meaning;
+}
+
 }  // namespace
 
 std::string_view name_of(Type type) {
@@ -63,7 +79,8 @@ const Schema* Schema::find(std::string_view name) const {
 }
 
 Tree::Tree(const json::Value& source) {
-  Schema* root = read(source);
+  Schema* root = read_anew(source);
+  leaves_.clear();
   root->is_resource = true;
   root_ = root;
 }
@@ -131,7 +148,15 @@ void Tree::read_members(const json::Value& source, Schema& into) {
   note(into.items);
 }
 
-Schema* Tree::read(const json::Value& source) {
+const Schema* Tree::read(const json::Value& source) {
+  const std::string meaning = meaning_of_leaf(source);
+  if (meaning.empty()) return read_anew(source);
+  const Schema*& known = leaves_[meaning];
+  if (!known) known = read_anew(source);
+  return known;
+}
+
+Schema* Tree::read_anew(const json::Value& source) {
   auto* schema = make<Schema>();
   const std::string_view type = json::get_string(source, "type");
   const auto known = std::ranges::find(type_names, type);
@@ -148,7 +173,7 @@ Schema* Tree::read(const json::Value& source) {
   read_members(source, *schema);
   if (const json::Value* fallback = json::find(source, "default");
       fallback && !fallback->is_null()) {
-    schema->fallback = &values_.emplace_back(*fallback);
+    schema->fallback = &values_.emplace_back(*fallback, json::Storage());
   }
   schema->rules = read_rules(source, schema->type);
   return schema;
@@ -183,7 +208,7 @@ const Rules* Tree::read_rules(const json::Value& source, Type type) {
   }
   rules->required = texts_of(source, "required");
   if (const json::Array* values = json::get_array(source, "enum"))
-    rules->values = &values_.emplace_back(*values).get_array();
+    rules->values = &values_.emplace_back(*values, json::Storage()).get_array();
   rules->all_of = schemas_of(source, "allOf");
   rules->any_of = schemas_of(source, "anyOf");
   rules->one_of = schemas_of(source, "oneOf");

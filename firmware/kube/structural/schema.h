@@ -3,10 +3,12 @@
 // (../schema) cannot say all that such a schema may: lists of lists, values that depend on each
 // other, parts that hold anything.
 //
-// Immutable. Everything that a Schema points at lives as long as its Tree.
+// Immutable. Everything that a Schema points at lives as long as its Tree. Equal leaves are one
+// Schema: most fields of a large definition are plain texts and numbers.
 
 #include <cstdint>
-#include <deque>
+#include <list>
+#include <map>
 #include <memory>
 #include <memory_resource>
 #include <optional>
@@ -124,13 +126,15 @@ class Tree {
   T* make();
   std::span<const std::string_view> texts_of(const json::Value& source, std::string_view key);
   std::span<const Schema* const> schemas_of(const json::Value& source, std::string_view key);
-  Schema* read(const json::Value& source);
+  const Schema* read(const json::Value& source);
+  Schema* read_anew(const json::Value& source);
   void read_members(const json::Value& source, Schema& into);
   const Rules* read_rules(const json::Value& source, Type type);
 
   std::pmr::monotonic_buffer_resource memory_;
-  std::deque<json::Value> values_;
-  std::deque<regex::Regex> patterns_;
+  std::list<json::Value> values_;
+  std::list<regex::Regex> patterns_;
+  std::map<std::string, const Schema*> leaves_;  // by what they say; empty once the tree is made
   const Schema* root_;
 };
 

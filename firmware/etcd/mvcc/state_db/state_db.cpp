@@ -126,6 +126,10 @@ void StateDb::begin() {
   writing_ = true;
 }
 
+void StateDb::release_memory() {
+  must(database_->execute("PRAGMA shrink_memory"), *this);
+}
+
 void StateDb::commit() {
   if (!writing_) return;
   read_.reset();  // a row still borrowed would hold an old snapshot and with it the WAL

@@ -88,6 +88,8 @@ class StateDb {
   const std::shared_ptr<sqlite::ScratchWal>& scratch() const { return scratch_; }
   /// Ends the open transaction, if any.
   void commit();
+  /// Frees the cached pages that nothing uses now. The kernel has them, too.
+  void release_memory();
   /// What was committed survives a power cut afterwards, and the WAL is empty. `unavailable` while
   /// another connection reads.
   Result<> make_durable();

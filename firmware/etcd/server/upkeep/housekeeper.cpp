@@ -81,6 +81,7 @@ void Housekeeper::after_apply() {
         world_.clock.call_at(world_.clock.now() + options_.state_commit_interval, [this] {
           commit_timer_.reset();
           commit();
+          if (!stopped_ && !paused_) store_.db().release_memory();
         });
   }
   if (store_.space().compacting() && !compact_timer_) compact();

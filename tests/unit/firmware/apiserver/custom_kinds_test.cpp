@@ -82,6 +82,70 @@ TEST_F(CustomKinds, live_like_others) {
   EXPECT_EQ(json::get_int(get(a).body, "spec", "size"), 2);
 }
 
+constexpr const char* metadata_list =
+    "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1";
+constexpr const char* metadata = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1";
+// Every cache has this series from its beginning.
+constexpr const char* cache_of_widgets =
+    R"(apiserver_watch_cache_events_received_total{group="example.com",resource="widgets"})";
+
+TEST_F(CustomKinds, need_no_cache_for_the_garbage_collector) {
+  define(version("v1", true));
+  for (const char* name : {"a", "b", "c"})
+    ASSERT_EQ(post(v1, std::format(R"({{"metadata":{{"name":"{}"}}}})", name)).code, 201);
+  const Answer first = send({.path = std::format("{}?limit=2", v1), .accept = metadata_list});
+  ASSERT_EQ(json::get_array(first.body, "items")->size(), 2U) << first.text;
+  ASSERT_EQ(remove(std::format("{}/c", v1)).code, 200);
+  const Answer second =
+      send({.path = std::format("{}?limit=2&continue={}", v1,
+                                json::get_string(first.body, "metadata", "continue")),
+            .accept = metadata_list});
+  ASSERT_EQ(json::get_array(second.body, "items")->size(), 1U) << "as of the first page";
+  Watching& watching =
+      watch(std::format("{}?watch=1&allowWatchBookmarks=true&timeoutSeconds=90&resourceVersion={}",
+                        v1, second.version()),
+            metadata);
+  ASSERT_EQ(post(v1, R"({"metadata":{"name":"d","finalizers":["example.com/x"]}})").code, 201);
+  ASSERT_EQ(remove(std::format("{}/d", v1)).code, 200);
+  loop_.run_for(std::chrono::seconds(70));
+  const Answer other =
+      post("/api/v1/namespaces/default/configmaps", R"({"metadata":{"name":"x"}})");
+  loop_.run_for(std::chrono::seconds(30));
+  ASSERT_EQ(watching.types(),
+            (std::vector<std::string>{"DELETED", "ADDED", "MODIFIED", "BOOKMARK", "BOOKMARK"}));
+  EXPECT_TRUE(watching.ended);
+  const auto said = [&](std::size_t event, std::string_view key) {
+    return std::string(json::get_string(watching.events[event], "object", "metadata", key));
+  };
+  EXPECT_EQ(said(0, "uid"), kube::uid_of(json::get_array(second.body, "items")->front()));
+  EXPECT_GT(std::stoll(said(0, "resourceVersion")), std::stoll(std::string(first.version())));
+  EXPECT_GE(std::stoll(said(4, "resourceVersion")), std::stoll(std::string(other.version())));
+  EXPECT_FALSE(metrics_.expose().contains(cache_of_widgets));
+  ASSERT_EQ(get(v1).code, 200);
+  EXPECT_TRUE(metrics_.expose().contains(cache_of_widgets));
+}
+
+TEST_F(CustomKinds, end_watches_without_a_cache) {
+  define(version("v1", true));
+  const auto follow = [&]() -> Watching& {
+    const Answer list = send({.path = v1, .accept = metadata_list});
+    return watch(std::format("{}?watch=1&resourceVersion={}", v1, list.version()), metadata);
+  };
+  Watching& changed = follow();
+  ASSERT_FALSE(changed.ended);
+  ASSERT_EQ(patch(std::format("{}/widgets.example.com", definitions), "merge-patch",
+                  R"({"spec":{"names":{"shortNames":["wg"]}}})")
+                .code,
+            200);
+  settle();
+  EXPECT_TRUE(changed.ended);
+  Watching& compacted = follow();
+  etcd_.cancel_watches(1);
+  settle();
+  ASSERT_EQ(compacted.types(), std::vector<std::string>{"ERROR"});
+  EXPECT_EQ(json::get_int(compacted.events[0], "object", "code"), 410);
+}
+
 TEST_F(CustomKinds, have_rules) {
   constexpr std::string_view rules =
       R"({"type":"object","x-kubernetes-validations":[{"rule":"self.metadata.name != 'bad'"}],)"

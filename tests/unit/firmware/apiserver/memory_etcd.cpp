@@ -71,6 +71,8 @@ class MemoryEtcd::MemoryWatch final : public etcd::Watch {
       if (event.kv.mod_revision >= next_ &&
           in_range(event.kv.key, request_.key, request_.range_end)) {
         events.push_back(event);
+        const auto* before = store_.at(store_.keys_.at(event.kv.key), event.kv.mod_revision - 1);
+        if (request_.prev_kv && before) events.back().prev_kv = *before;
       }
     }
     next_ = store_.revision_ + 1;

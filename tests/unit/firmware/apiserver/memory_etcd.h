@@ -30,6 +30,7 @@ class MemoryEtcd final : public etcd::Client {
       etcd::LeaseKeepAliveRequest request) override;
   Task<etcd::Reply<etcd::StatusResponse>> status() override;
   Task<etcd::Reply<etcd::Revision>> read_revision() override;
+  bool hears_leader() const override { return follows; }
   std::unique_ptr<etcd::Watch> watch(etcd::WatchCreateRequest request,
                                      etcd::WatchObserver& observer) override;
 
@@ -51,6 +52,7 @@ class MemoryEtcd final : public etcd::Client {
   std::size_t watch_count() const { return watches_.size(); }
   /// Every call fails with this, if set.
   std::optional<grpc::Status> failure;
+  bool follows = false;
   int txns = 0;
   int keep_alives = 0;
 

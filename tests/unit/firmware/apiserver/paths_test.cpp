@@ -81,6 +81,22 @@ TEST_F(ApiServerTest, tells_its_health) {
   EXPECT_EQ(get("/readyz?exclude=shutdown").code, 200);
 }
 
+TEST_F(ApiServerTest, asks_etcd_for_its_health_unless_it_just_answered_and_hears_its_leader) {
+  etcd_.follows = true;
+  const auto after_etcd_failed = [&](bool follows, Duration wait) {
+    etcd_.failure.reset();
+    EXPECT_EQ(get("/readyz").code, 200);
+    etcd_.failure = grpc::Status{grpc::StatusCode::unavailable, "gone"};
+    etcd_.follows = follows;
+    loop_.run_for(wait);
+    return get("/readyz").code;
+  };
+  EXPECT_EQ(after_etcd_failed(true, std::chrono::seconds(1)), 200);
+  EXPECT_EQ(after_etcd_failed(true, std::chrono::seconds(2)), 500);
+  EXPECT_EQ(after_etcd_failed(false, {}), 500);
+  etcd_.failure.reset();
+}
+
 TEST_F(ApiServerTest, answers_nobody_only_about_health_and_version) {
   http::InProcessTransport nobody(loop_, server_, "", {});
   EXPECT_EQ(send_as(nobody, {.path = "/readyz"}).code, 200);

@@ -52,6 +52,16 @@ std::string shaped(std::string_view schema, std::string_view object,
   return json::serialize(value);
 }
 
+TEST(Tree, keeps_equal_leaves_once) {
+  const Tree tree(parsed(R"({"type":"object","properties":{
+    "a":{"type":"string","description":"one"},"b":{"type":"string","description":"another"},
+    "c":{"type":"string","maxLength":3},"d":{"type":"object"},"e":{"type":"object"}}})"));
+  const Schema& root = tree.root();
+  EXPECT_EQ(root.find("a"), root.find("b"));
+  EXPECT_NE(root.find("a"), root.find("c"));
+  EXPECT_NE(root.find("d"), root.find("e"));
+}
+
 TEST(Definition, says_of_every_field_where_it_belongs) {
   EXPECT_EQ(refusal(around(R"({"type":"string"})")), "");
   EXPECT_EQ(refusal(R"({"properties":{}})"),
