@@ -32,6 +32,7 @@
 #include "platform/base/text.h"
 #include "platform/boards/containers/crun.h"
 #include "platform/boards/containers/keeper.h"
+#include "platform/boards/containers/namespaces.h"
 #include "platform/boards/containers/pod_ground.h"
 #include "platform/boards/net/address/held_addresses.h"
 #include "platform/boards/pod_network/nftables.h"
@@ -420,6 +421,7 @@ int run_command(std::string_view program, std::span<const std::string> arguments
     return help(command);
   }
   if (command == "run") return run(arguments.subspan(1));
+  if (command == "pause") boards::hold_process_namespace();  // in pods that share processes
   if (command == keeper_command) return keep_containers(arguments.subspan(1));
   if (command == "check-config") return check_config(arguments.subspan(1));
   if (command == "init") return init(arguments.subspan(1));

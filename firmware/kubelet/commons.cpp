@@ -2,6 +2,8 @@
 
 #include <format>
 
+#include "firmware/kubelet/making/resources.h"
+
 namespace tripod::kubelet {
 
 std::string Commons::run_folder(std::string_view uid) const {
@@ -19,6 +21,23 @@ std::string Commons::container_folder(std::string_view id) const {
 std::string Commons::log_folder(const json::Value& pod) const {
   return std::format("{}/{}_{}_{}", options.log_folder, kube::namespace_of(pod), kube::name_of(pod),
                      kube::uid_of(pod));
+}
+
+std::string Commons::log_link_folder() const {
+  return options.log_folder.substr(0, options.log_folder.rfind('/')) + "/containers";
+}
+
+std::string Commons::all_pods_group() const {
+  return std::format("{}{}kubepods", options.cgroup_root,
+                     options.cgroup_root.ends_with('/') ? "" : "/");
+}
+
+std::string Commons::group_of(const json::Value& pod) const {
+  return all_pods_group() + group_below_all_pods(pod);
+}
+
+Result<> Commons::bound_pod(const json::Value& pod) const {
+  return ground.bound_group(group_of(pod), pod_limits(pod, options, machine));
 }
 
 Task<Result<Objects>> read_objects(Commons* commons, std::string name_space, Objects wanted) {

@@ -14,6 +14,8 @@
 
 namespace tripod::kubelet {
 
+class Csi;
+
 struct Commons {
   const Options& options;
   os::World world;
@@ -25,6 +27,8 @@ struct Commons {
   os::Lane& lane;  // where the ground is walked on
   network::PodNetwork& network;
   Logger log;
+  WallTime started = world.clock.wall_now();
+  Csi* csi = nullptr;
   os::MachineFacts machine = {};
   json::Value allocatable = {};  // of the node
   /// Those that the variables of a pod in this namespace name; `all`: not `kubernetes` alone.
@@ -46,6 +50,13 @@ struct Commons {
   std::string disk_folder(std::string_view uid) const;
   std::string container_folder(std::string_view id) const;
   std::string log_folder(const json::Value& pod) const;
+  /// "/var/log/containers", where collectors of logs look.
+  std::string log_link_folder() const;
+  /// "/kubepods", and "/kubepods/burstable/pod1234".
+  std::string all_pods_group() const;
+  std::string group_of(const json::Value& pod) const;
+  /// On the lane: makes the pod's control group, with its limits.
+  Result<> bound_pod(const json::Value& pod) const;
 };
 
 /// Reads the objects whose keys are in `wanted`. What is not there stays null.

@@ -6,18 +6,19 @@
 #include "firmware/kubelet/making/resources.h"
 #include "firmware/kubelet/pods/admission.h"
 #include "firmware/kubelet/pods/records.h"
+#include "firmware/kubelet/remains.h"
+#include "firmware/kubelet/sandbox/pause.h"
+#include "firmware/kubelet/static/manifest.h"
 #include "platform/async/child_scope.h"
 
 namespace tripod::kubelet {
 namespace {
 
 constexpr std::size_t record_bytes_max = 2 * 1024 * 1024;
-constexpr std::size_t path_bytes_max = 4096;
-constexpr Duration look_period = std::chrono::seconds(10);
-constexpr int image_rounds = 30;  // of looking around, until images are looked at again
-constexpr Duration eviction_patience = std::chrono::seconds(30);  // until another pod has to go
-constexpr Duration pressure_lasts = std::chrono::minutes(5);      // at least, for the scheduler
-constexpr std::int64_t critical_priority = 2'000'000'000;
+constexpr Duration first_image_look = std::chrono::seconds(10);
+constexpr Duration static_period = std::chrono::seconds(2);
+constexpr Duration sweep_pause = std::chrono::seconds(5);
+constexpr Duration image_period = std::chrono::minutes(5);
 
 /// A file of JSON; null when it is none.
 json::Value read_json(os::PodGround& ground, const std::string& file) {
@@ -64,9 +65,12 @@ Kubelet::Kubelet(http::Transport& api, os::World world, PodMachine machine, Imag
                .services = [this](std::string_view name_space,
                                   bool all) { return services_for(name_space, all); }},
       statuses_(api_, pods_, log_),
-      reporter_(api_, world.entropy, log_, options_.node_name, [this](const json::Value* before) {
-        return make_node(options_, facts_, before, world_.clock.wall_now());
-      }) {
+      reporter_(api_, world.entropy, log_, options_.node_name,
+                [this](const json::Value* before) {
+                  return make_node(options_, facts_, before, world_.clock.wall_now());
+                }),
+      guard_(commons_, [this] { return workers(); }, [this] { note_pressure(); }) {
+  commons_.csi = &csi_;
   reporter_.observe([this](const json::Value& node) {
     if (const json::Value* amounts = json::find(node, "status", "allocatable"))
       commons_.allocatable = *amounts;
@@ -74,6 +78,17 @@ Kubelet::Kubelet(http::Transport& api, os::World world, PodMachine machine, Imag
 }
 
 Kubelet::~Kubelet() = default;
+
+std::vector<PodWorker*> Kubelet::workers() {
+  std::vector<PodWorker*> all;
+  for (const auto& [uid, entry] : workers_) all.push_back(&entry->worker);
+  return all;
+}
+
+void Kubelet::note_pressure() {
+  facts_.pressure = guard_.pressure();
+  reporter_.hurry();
+}
 
 std::vector<kube::ObjectPtr> Kubelet::services_for(std::string_view name_space, bool all) const {
   std::vector<kube::ObjectPtr> found;
@@ -98,9 +113,13 @@ Task<Result<>> Kubelet::prepare() {
     const std::string pods = options_.run_folder + "/pods";
     // Secrets are below: nobody else on this machine goes there.
     TRY(ground.make_folder(options_.folder, 0700, {}));
-    facts_.disk_bytes = ground.disk(options_.folder).total_bytes;
-    TRY(ground.bound_group("/kubepods", all_pods_limits(facts_.machine)));
-    TRY(ground.bound_group("/kubepods/besteffort", {.cpu_shares = 2}));
+    const os::DiskFacts disk = ground.disk(options_.folder);
+    facts_.disk_bytes = disk.total_bytes;
+    const std::string all_pods = commons_.all_pods_group();
+    TRY(ground.bound_group(all_pods, all_pods_limits(options_, facts_.machine)));
+    TRY(ground.bound_group(all_pods + "/besteffort", {.cpu_shares = 2}));
+    // Version 1 of control groups counts writes only to disks that have been named to it.
+    std::ignore = ground.limit_writes(all_pods, disk.device, 0);
     TRY(ground.make_folder(pods, 0700, {}));
     // /run is small, and forbids programs.
     TRY(ground.mount_memory(pods, 0));
@@ -114,64 +133,76 @@ Task<Result<>> Kubelet::prepare() {
 
 /// Finds the pods of an earlier process.
 Task<void> Kubelet::restore() {
-  struct Found {
-    std::vector<json::Value> pods;
-    std::vector<json::Value> runs;
-  };
+  using Records = std::vector<std::pair<std::string, json::Value>>;  // by the names of folders
   os::PodGround& ground = machine_.ground;
-  const Found found = co_await commons_.on_lane([&] {
-    Found out;
-    for (auto [folder, records] :
-         {std::pair("pods", &out.pods), std::pair("containers", &out.runs)}) {
-      const std::string path = std::format("{}/{}", options_.run_folder, folder);
-      for (const std::string& name : ground.names_in(path))
-        records->push_back(read_json(ground, std::format("{}/{}/record", path, name)));
+  const auto read = [&](std::string_view folder) {
+    Records records;
+    const std::string path = std::format("{}/{}", options_.run_folder, folder);
+    for (const std::string& name : ground.names_in(path)) {
+      if (ground.kind_of(std::format("{}/{}", path, name)) == "directory")
+        records.emplace_back(name, read_json(ground, std::format("{}/{}/record", path, name)));
     }
-    return out;
-  });
-  for (const json::Value& record : found.pods) {
+    return records;
+  };
+  const auto [pods, runs] =
+      co_await commons_.on_lane([&] { return std::pair(read("pods"), read("containers")); });
+  for (const auto& [folder, record] : pods) {
     const json::Value* pod = json::find(record, "pod");
     if (pod == nullptr) continue;
     const std::string uid(kube::uid_of(*pod));
     PodView view;
     view.placed = json::get_bool(record, "placed");
+    if (const json::Value* failed = json::find(record, "failed")) {
+      view.failed = {std::string(json::get_string(*failed, "reason")),
+                     std::string(json::get_string(*failed, "message"))};
+    }
     const json::Array* ips = json::get_array(record, "ips");
     for (std::size_t i = 0; ips != nullptr && i < ips->size(); ++i)
       view.ips.emplace_back(json::as_string((*ips)[i]));
     restored_[uid] = {std::make_shared<const json::Value>(*pod), std::move(view)};
   }
-  for (const json::Value& record : found.runs) co_await restore_run(record);
-  std::set<std::string> living;
-  for (const auto& [uid, one] : restored_) {
-    for (const auto& [name, own] : one.view.containers)
-      living.insert(Starter::root_folder(commons_, uid, own.latest->id));
-  }
-  co_await sweep_roots(std::move(living));
+  co_await restore_runs(runs);
   if (!restored_.empty()) log_.info("goes on with pods", LogField("pods", restored_.size()));
 }
 
-Task<void> Kubelet::restore_run(json::Value record) {
-  auto run = read_run(record);
-  if (!run) co_return;
-  const auto pod = restored_.find(std::string(json::get_string(record, "pod")));
-  if (pod != restored_.end()) {
+/// Gives the containers to their pods, and finishes what the earlier process left half done.
+Task<void> Kubelet::restore_runs(std::vector<std::pair<std::string, json::Value>> records) {
+  for (const auto& [id, record] : records) {
+    auto run = read_run(record);
+    const auto pod = restored_.find(std::string(json::get_string(record, "pod")));
+    if (!run || pod == restored_.end()) continue;
+    const auto end = machine_.containers.end_of(commons_.container_folder(id));
+    if (!run->end && end && !end->ran) continue;
     std::string name = run->container;
     add_run(pod->second.view.containers[std::move(name)], std::move(*run));
-    co_return;
   }
-  // Its pod was just being taken away.
-  const std::string folder = commons_.container_folder(run->id);
-  async::Oneshot<void> removed;
-  machine_.containers.remove(folder,
-                             [removed](Result<> done) mutable { removed.set(std::move(done)); });
-  std::ignore = co_await removed.uncancellable();
-  std::ignore = co_await commons_.on_lane([&] { return machine_.ground.remove_tree(folder); });
+  std::set<std::string> known;
+  std::set<std::string> running;
+  std::set<std::string> roots;
+  for (const auto& [uid, one] : restored_) {
+    known.insert(pause_id(uid));
+    running.insert(pause_id(uid));
+    for (const auto& [name, own] : one.view.containers) {
+      known.insert({own.latest->id, own.before_id});
+      if (!own.runs()) continue;
+      running.insert(own.latest->id);
+      roots.insert(Starter::root_folder(commons_, uid, own.latest->id));
+    }
+  }
+  for (const auto& [id, record] : records) {
+    if (!running.contains(id)) co_await remove_run(&commons_, "", id);
+    if (known.contains(id)) continue;
+    const std::string folder = commons_.container_folder(id);
+    std::ignore = co_await commons_.on_lane([&] { return machine_.ground.remove_tree(folder); });
+  }
+  co_await sweep_roots(&commons_, std::move(roots));
 }
 
 void Kubelet::begin(kube::ObjectPtr pod, PodView view) {
   const std::string uid(kube::uid_of(*pod));
   workers_[uid] = std::make_unique<Entry>(commons_, statuses_, std::move(pod), std::move(view));
   living_->spawn(live(uid));
+  guard_.wake();
 }
 
 Task<void> Kubelet::live(std::string uid) {
@@ -188,12 +219,13 @@ void Kubelet::on_change(const kube::Change& change) {
       gone->second->worker.remove();
   }
   if (!change.now) return;
+  if (!mirrored_uid(*change.now).empty()) return on_mirror(*change.now);
   if (const auto known = workers_.find(uid); known != workers_.end())
     return known->second->worker.update(change.now);
   PodView view = view_of_status(*change.now);
   const bool is_new = view.containers.empty() && !kube::is_pod_finished(*change.now);
-  auto refusal =
-      is_new ? refusal_of(*change.now, requested(), &commons_.allocatable) : std::nullopt;
+  auto refusal = is_new ? refusal_under(guard_.pressure(), *change.now) : std::nullopt;
+  if (is_new && !refusal) refusal = refusal_of(*change.now, requested(), &commons_.allocatable);
   if (is_new && !refusal && has_port_of(*change.now)) refusal = port_refusal();
   if (refusal) {
     commons_.note(*change.now, kube::EventType::warning, refusal->reason, refusal->message);
@@ -229,6 +261,8 @@ Task<void> Kubelet::watch() {
   for (auto& [uid, before] : std::exchange(restored_, {})) {
     const auto now = pods_.store().get(kube::key_of(*before.pod));
     const bool wanted = now && kube::uid_of(*now) == uid;
+    // What ended before a power cut has no record any more.
+    if (wanted) before.view.containers.merge(view_of_status(*now).containers);
     take_health(before.view, wanted ? *now : *before.pod);
     if (before.view.placed && !json::get_bool(*before.pod, "spec", "hostNetwork"))
       machine_.network.restore(wanted ? now : before.pod, before.view.ips);
@@ -237,113 +271,89 @@ Task<void> Kubelet::watch() {
   }
   machine_.network.resume();
   pods_.store().add_handler([this](const kube::Change& change) { on_change(change); });
-  co_await sweep_pods();
+  // Without the folder nobody else deletes the mirror pods that are left.
+  if (options_.pod_manifest_path.empty()) co_await static_pods_.mirror({});
+  co_await sweep();
 }
 
-/// What a power cut has left on the disk. Before any pod begins: the files of containers that are
-/// not `living`.
-Task<void> Kubelet::sweep_roots(std::set<std::string> living) {
-  const std::string pods = options_.folder + "/pods";
-  os::PodGround& ground = machine_.ground;
-  const std::vector<std::string> dead = co_await commons_.on_lane([&] {
-    std::vector<std::string> found;
-    for (const std::string& uid : ground.names_in(pods)) {
-      const std::string folder = std::format("{}/{}/containers", pods, uid);
-      for (const std::string& name : ground.names_in(folder)) {
-        std::string root = std::format("{}/{}", folder, name);
-        if (!living.contains(root)) found.push_back(std::move(root));
-      }
+Task<void> Kubelet::sweep() {
+  bool left = false;
+  do {
+    left = false;
+    for (const std::string& uid : co_await uids_with_folders(&commons_)) {
+      if (workers_.contains(uid)) continue;
+      const bool released = (co_await csi_.release(uid)).has_value();
+      left = left || !released;  // its driver has not come yet
+      if (!released || workers_.contains(uid)) continue;
+      std::ignore = co_await machine_.network.detach(uid, commons_.network_namespace(uid));
+      co_await sweep_pod(&commons_, uid);
     }
-    return found;
-  });
-  for (const std::string& root : dead) {
-    std::ignore = co_await commons_.images.remove_root(root);
-    std::ignore = co_await commons_.on_lane([&] { return ground.remove_tree(root); });
-  }
+  } while (left && co_await async::sleep_for(world_.clock, sweep_pause));
 }
 
-/// Once all pods are known: what is left of those that are gone, and their logs.
-Task<void> Kubelet::sweep_pods() {
-  os::PodGround& ground = machine_.ground;
-  const auto found =
-      co_await commons_.on_lane([&] { return ground.names_in(options_.folder + "/pods"); });
-  for (const std::string& uid : found) {
-    if (workers_.contains(uid)) continue;
-    std::ignore = co_await commons_.on_lane([&] {
-      const std::string folder = commons_.disk_folder(uid);
-      const auto logs = ground.read_piece(folder + "/logs", 0, path_bytes_max);
-      if (logs && logs->bytes.starts_with(options_.log_folder + "/"))
-        std::ignore = ground.remove_tree(logs->bytes);
-      return ground.remove_tree(folder);
-    });
-  }
+/// The worker learns what was said of its pod, as others do from the API server; but the mirror has
+/// no say in whether it has ended.
+void Kubelet::on_mirror(const json::Value& mirror) {
+  const std::string uid(mirrored_uid(mirror));
+  const auto found = workers_.find(uid);
+  const json::Value* status = json::find(mirror, "status");
+  if (found == workers_.end() || status == nullptr) return;
+  PodWorker& worker = found->second->worker;
+  if (!is_static(worker.pod()) || kube::key_of(worker.pod()) != kube::key_of(mirror)) return;
+  json::Value pod = worker.pod();
+  const json::Value quality(json::get_string(pod, "status", "qosClass"));
+  json::set(pod, {"status"}, *status);
+  json::set(pod, {"status", "qosClass"}, quality);
+  json::erase(pod, {"status", "phase"});
+  worker.update(std::make_shared<const json::Value>(std::move(pod)));
+  statuses_.repeat(uid);
 }
 
-/// Room is made by what nobody needs, then by one pod at a time.
-Task<void> Kubelet::relieve(Pressure pressure) {
-  if (pressure.disk) {
-    auto freed = co_await commons_.images.collect({.high_percent = 0, .low_percent = 0});
-    if (freed && *freed > 0) co_return;
+Task<void> Kubelet::update_static_pods() {
+  const std::vector<kube::ObjectPtr> wanted = co_await static_pods_.read();
+  for (auto at = restored_.begin(); at != restored_.end();) {
+    if (!is_static(*at->second.pod)) {
+      ++at;
+      continue;
+    }
+    take_health(at->second.view, *at->second.pod);
+    if (at->second.view.placed && !json::get_bool(*at->second.pod, "spec", "hostNetwork"))
+      machine_.network.restore(at->second.pod, at->second.view.ips);
+    begin(at->second.pod, std::move(at->second.view));
+    at = restored_.erase(at);
   }
-  const bool one_goes = std::ranges::any_of(workers_, [](const auto& entry) {
-    const PodView& view = entry.second->worker.view();
-    return view.placed && view.failed && view.failed->reason == evicted;
-  });
-  if (one_goes && world_.clock.now() - evicted_at_ < eviction_patience) co_return;
-  std::vector<Candidate> candidates;
-  std::vector<std::string> places;
   for (const auto& [uid, entry] : workers_) {
-    const json::Value& pod = entry->worker.pod();
-    if (!entry->worker.view().placed || entry->worker.view().failed) continue;
-    const kube::Amounts requests = kube::pod_amounts(*json::find(pod, "spec"), "requests");
-    const auto memory = requests.find("memory");
-    const std::int64_t priority = json::get_int(pod, "spec", "priority").value_or(0);
-    candidates.push_back(
-        {.uid = uid,
-         .priority = priority,
-         .requested_bytes = memory == requests.end() || !pressure.memory
-                                ? 0
-                                : static_cast<std::uint64_t>(memory->second.value()),
-         .critical = priority >= critical_priority});
-    places.push_back(pressure.memory ? group_of(pod) : commons_.disk_folder(uid));
+    const auto is_it = [&](const kube::ObjectPtr& pod) { return kube::uid_of(*pod) == uid; };
+    if (is_static(entry->worker.pod()) && std::ranges::none_of(wanted, is_it))
+      entry->worker.remove();
   }
-  candidates = co_await commons_.on_lane([&] {
-    for (std::size_t i = 0; i < candidates.size(); ++i) {
-      candidates[i].used_bytes =
-          pressure.memory
-              ? commons_.ground.group_use(places[i]).value_or(os::GroupUse()).memory_bytes
-              : commons_.ground.used_bytes(places[i]);
-    }
-    return candidates;
-  });
-  const auto victim = choose_victim(std::move(candidates));
-  if (!victim) co_return;
-  evicted_at_ = world_.clock.now();
-  if (const auto found = workers_.find(*victim); found != workers_.end())
-    found->second->worker.evict(pressure.message);
+  // A changed pod begins when the one before it is gone.
+  for (const kube::ObjectPtr& pod : wanted)
+    if (find(kube::namespace_of(*pod), kube::name_of(*pod)) == nullptr) begin(pod, {});
 }
 
-Task<void> Kubelet::look_around() {
-  int rounds = 0;
-  while (co_await async::sleep_for(world_.clock, look_period)) {
-    const auto [machine, disk] = co_await commons_.on_lane([&] {
-      return std::pair(commons_.ground.machine(), commons_.ground.disk(options_.folder));
-    });
-    const Pressure pressure = pressure_of(machine, disk);
-    const MonotonicTime now = world_.clock.now();
-    if (pressure.memory || pressure.disk) {
-      facts_.memory_pressure = pressure.memory;
-      facts_.disk_pressure = pressure.disk;
-      pressed_at_ = now;
-      reporter_.hurry();
-      co_await relieve(pressure);
-    } else if (now - pressed_at_ > pressure_lasts) {
-      facts_.memory_pressure = facts_.disk_pressure = false;
-    }
-    if (rounds++ % image_rounds != 0) continue;
+Task<void> Kubelet::follow_static_pods() {
+  while (co_await async::sleep_for(world_.clock, static_period)) {
+    co_await update_static_pods();
+    std::vector<kube::ObjectPtr> running;
+    for (const auto& [uid, entry] : workers_)
+      if (is_static(entry->worker.pod())) running.push_back(entry->worker.object());
+    co_await static_pods_.mirror(std::move(running));
+  }
+}
+
+Task<void> Kubelet::look_at_images() {
+  for (Duration pause = first_image_look; co_await async::sleep_for(world_.clock, pause);
+       pause = image_period) {
     std::ignore = co_await commons_.images.collect({});
     if (auto images = co_await commons_.images.list()) facts_.images = std::move(*images);
   }
+}
+
+std::uint64_t Kubelet::image_bytes() const {
+  std::uint64_t bytes = 0;
+  for (const Image& image : facts_.images) bytes += image.size_bytes;
+  return bytes;
 }
 
 Task<void> Kubelet::run() {
@@ -362,12 +372,17 @@ Task<void> Kubelet::run() {
   if (auto started = co_await commons_.images.start(); !started)
     log_.error("no images", LogField("why", started.error().message));
   co_await restore();
+  co_await csi_.restore();
+  co_await update_static_pods();
+  if (!options_.pod_manifest_path.empty()) scope.spawn(follow_static_pods());
+  scope.spawn(csi_.run());
   scope.spawn(events_.run());
   scope.spawn(pods_.run());
   scope.spawn(services_.run());
   scope.spawn(statuses_.run());
   scope.spawn(reporter_.run());
-  scope.spawn(look_around());
+  scope.spawn(guard_.run());
+  scope.spawn(look_at_images());
   scope.spawn(watch());
   co_await scope.join();
   living_ = nullptr;

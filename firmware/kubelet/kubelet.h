@@ -11,10 +11,12 @@
 
 #include "firmware/kube/client/informer.h"
 #include "firmware/kube/quota/amounts.h"
-#include "firmware/kubelet/node/eviction.h"
+#include "firmware/kubelet/guard/guard.h"
 #include "firmware/kubelet/node/node_object.h"
 #include "firmware/kubelet/node/reporter.h"
 #include "firmware/kubelet/pod_worker.h"
+#include "firmware/kubelet/static/static_pods.h"
+#include "firmware/kubelet/volumes/csi/csi.h"
 
 namespace tripod::kubelet {
 
@@ -37,6 +39,8 @@ class Kubelet {
   /// For its doors. Null: no such pod is here.
   const PodWorker* find(std::string_view name_space, std::string_view pod) const;
   Commons& commons() { return commons_; }
+  const Guard& guard() const { return guard_; }
+  std::uint64_t image_bytes() const;
   /// Of all pods here.
   std::vector<const PodWorker*> pods() const;
 
@@ -50,12 +54,17 @@ class Kubelet {
 
   Task<Result<>> prepare();
   Task<void> restore();
-  Task<void> restore_run(json::Value record);
+  Task<void> restore_runs(std::vector<std::pair<std::string, json::Value>> records);
   Task<void> watch();
-  Task<void> sweep_roots(std::set<std::string> living);
-  Task<void> sweep_pods();
-  Task<void> look_around();
-  Task<void> relieve(Pressure pressure);
+  /// What is left of pods that are gone, once all pods are known.
+  Task<void> sweep();
+  Task<void> look_at_images();
+  std::vector<PodWorker*> workers();
+  void note_pressure();
+  /// Reads the static pods once; then follows their files and mirror pods.
+  Task<void> update_static_pods();
+  Task<void> follow_static_pods();
+  void on_mirror(const json::Value& mirror);
   void begin(kube::ObjectPtr pod, PodView view);
   Task<void> live(std::string uid);
   void on_change(const kube::Change& change);
@@ -77,11 +86,12 @@ class Kubelet {
   StatusWriter statuses_;
   NodeFacts facts_;
   NodeReporter reporter_;
+  Guard guard_;
+  Csi csi_{commons_};
+  StaticPods static_pods_{commons_, pods_};
   std::map<std::string, std::unique_ptr<Entry>> workers_;  // by uid
   std::map<std::string, Restored> restored_;  // by uid, until it is known which are still wanted
   Scope* living_ = nullptr;
-  MonotonicTime pressed_at_{};
-  MonotonicTime evicted_at_{};
 };
 
 }  // namespace tripod::kubelet

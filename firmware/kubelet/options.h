@@ -17,7 +17,11 @@ struct Options {
   std::vector<std::string> cluster_dns;
   std::string cluster_domain = "cluster.local";
   std::int64_t max_pods = 110;
-  std::string version;  // of this program
+  std::int64_t pod_max_pids = 0;     // 0: by the size of the machine
+  std::string kube_reserved_memory;  // "512Mi"; empty: by the size of the machine
+  std::string cgroup_root = "/";     // the group of all pods is below it
+  std::string pod_manifest_path;     // the folder of static pods; empty: there are none
+  std::string version;               // of this program
 };
 
 }  // namespace tripod::kubelet

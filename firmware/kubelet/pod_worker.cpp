@@ -11,6 +11,10 @@
 #include "firmware/kubelet/pods/records.h"
 #include "firmware/kubelet/pods/status.h"
 #include "firmware/kubelet/probing/count.h"
+#include "firmware/kubelet/remains.h"
+#include "firmware/kubelet/sandbox/pause.h"
+#include "firmware/kubelet/sandbox/users.h"
+#include "firmware/kubelet/volumes/csi/csi.h"
 #include "platform/async/child_scope.h"
 #include "platform/base/encoding/utf8.h"
 #include "platform/base/text.h"
@@ -112,7 +116,11 @@ void PodWorker::remove() {
   woken_.notify();
 }
 
-void PodWorker::evict(std::string message) {
+void PodWorker::evict(std::string message, bool at_once) {
+  for (const auto& [name, own] : view_.containers) {
+    if (at_once && own.runs())
+      commons_.containers.signal(commons_.container_folder(own.latest->id), signal_kill);
+  }
   commons_.note(*pod_, kube::EventType::warning, "Evicted", message);
   view_.failed = {std::string(evicted), std::move(message)};
   if (working_ != nullptr) working_->cancel();
@@ -215,7 +223,7 @@ Task<void> PodWorker::resize() {
     const std::string folder = commons_.container_folder(id);
     const std::string file = folder + "/resources.json";
     auto done = co_await commons_.on_lane([&]() -> Result<> {
-      TRY(commons_.ground.bound_group(group_of(*pod), pod_limits(*pod, commons_.machine)));
+      TRY(commons_.bound_pod(*pod));
       return commons_.ground.write_file(file, wanted, 0600, {});
     });
     if (done) {
@@ -294,7 +302,7 @@ Task<void> PodWorker::settle_run(std::string container, os::ContainerEnd end) {
   const kube::ObjectPtr pod = pod_;
   const std::vector<Member> members = members_of(*pod);
   const Run run = *view_.containers[container].latest;
-  const std::string group = std::format("{}/{}", group_of(*pod), run.id);
+  const std::string group = std::format("{}/{}", commons_.group_of(*pod), run.id);
   const auto use = co_await commons_.on_lane([&] { return commons_.ground.group_use(group); });
   RunEnd ended{.code = end.known ? end.code : 137, .at = end.at};
   ended.message = co_await last_words(&run, find_member(members, container), ended.code);
@@ -311,7 +319,7 @@ Task<void> PodWorker::settle_run(std::string container, os::ContainerEnd end) {
   const std::string record = json::serialize(to_json(*own.latest, kube::uid_of(*pod)));
   std::ignore = co_await commons_.on_lane(
       [&] { return commons_.ground.write_file(folder + "/record", record, 0600, {}); });
-  co_await remove_run(run.id);
+  co_await remove_run(&commons_, std::string(kube::uid_of(*pod)), run.id);
 }
 
 /// What the container left in its termination log; of one that failed, perhaps the end of its log.
@@ -401,7 +409,8 @@ Task<Result<>> PodWorker::make_place() {
     TRY(ground.make_folder(disk, 0700, {}));
     // Logs outlast a power cut, and so does the word where they are.
     TRY(ground.write_file(disk + "/logs", commons_.log_folder(pod), 0600, {}));
-    TRY(ground.bound_group(group_of(pod), pod_limits(pod, commons_.machine)));
+    TRY(commons_.bound_pod(pod));
+    place.first_user = TRY(take_users(commons_, pod));
     return ground.make_place(place);
   }));
   std::vector<std::string> ips = commons_.options.node_ips;
@@ -423,6 +432,9 @@ Task<Result<>> PodWorker::keep_record() {
   json::Array ips;
   for (const std::string& ip : view_.ips) ips.emplace_back(ip);
   record["ips"] = std::move(ips);
+  if (view_.failed)
+    record["failed"] =
+        json::Object{{"reason", view_.failed->reason}, {"message", view_.failed->message}};
   const std::string text = json::serialize(record);
   const std::string file = commons_.run_folder(kube::uid_of(*pod_)) + "/record";
   co_return co_await commons_.on_lane(
@@ -446,7 +458,7 @@ Task<void> PodWorker::start(std::string container) {
     attempt = own.latest->attempt + 1;
   }
   auto run = co_await starter_.start(
-      {.pod = pod, .container = container, .attempt = attempt, .ips = view_.ips});
+      {.pod = pod, .container = container, .attempt = attempt, .ips = view_.ips, .view = &view_});
   ContainerView& own = view_.containers[container];
   if (!run) {
     own.waiting = run.error();
@@ -468,7 +480,7 @@ Task<void> PodWorker::start(std::string container) {
   own.ready = own.started && !has_probe(spec, "readinessProbe");
   report();
   if (own.latest->end) {
-    co_await remove_run(own.latest->id);
+    co_await remove_run(&commons_, std::string(kube::uid_of(*pod)), own.latest->id);
     woken_.notify();
   } else {
     begin_probes(container);
@@ -677,9 +689,16 @@ Task<void> PodWorker::finish() {
   if (scope.cancelled()) co_return;
   if (runs) co_return try_again(kill_patience);
   const std::string uid(kube::uid_of(*pod_));
+  if (!co_await remove_pause(&commons_, uid)) co_return try_again(failure_pause);
+  if (const auto released = co_await commons_.csi->release(uid); !released) {
+    commons_.note(*pod_, kube::EventType::warning, "FailedUnMount", released.error().message);
+    co_return try_again(image_pause);
+  }
   const std::string place = commons_.run_folder(uid);
   const std::string disk = commons_.disk_folder(uid);
-  const std::string group = group_of(*pod_);
+  const std::string group = commons_.group_of(*pod_);
+  // The next start of this program must not take it for one that still has its place.
+  if (view_.failed && view_.placed) std::ignore = co_await keep_record();
   auto done = co_await commons_.network.detach(uid, commons_.network_namespace(uid));
   if (done)
     done = co_await commons_.on_lane([&]() -> Result<> {
@@ -700,32 +719,19 @@ Task<void> PodWorker::finish() {
   report(true);
 }
 
-Task<void> PodWorker::remove_run(std::string id) {
-  async::Oneshot<void> removed;
-  commons_.containers.remove(commons_.container_folder(id),
-                             [removed](Result<> done) mutable { removed.set(std::move(done)); });
-  std::ignore = co_await removed.uncancellable();
-  const std::string root = Starter::root_folder(commons_, kube::uid_of(*pod_), id);
-  std::ignore = co_await commons_.images.remove_root(root);
-  std::ignore = co_await commons_.on_lane([&] { return commons_.ground.remove_tree(root); });
-}
-
 Task<void> PodWorker::clean() {
-  std::vector<std::string> folders{commons_.run_folder(kube::uid_of(*pod_)),
-                                   commons_.log_folder(*pod_),
-                                   commons_.disk_folder(kube::uid_of(*pod_))};
+  const std::string uid(kube::uid_of(*pod_));
+  co_await sweep_pod(&commons_, uid);
+  std::vector<std::string> folders{commons_.log_folder(*pod_)};
   for (const auto& [name, own] : view_.containers) {
-    for (const std::string& id : {own.latest ? own.latest->id : "", own.before_id}) {
-      if (id.empty()) continue;
-      folders.push_back(commons_.container_folder(id));
-      folders.push_back(Starter::log_link(commons_, *pod_, name, id));
-    }
+    for (const std::string& id : {own.latest ? own.latest->id : "", own.before_id})
+      if (!id.empty()) folders.push_back(commons_.container_folder(id));
   }
   std::ignore = co_await commons_.on_lane([&]() -> Result<> {
     for (const std::string& folder : folders) std::ignore = commons_.ground.remove_tree(folder);
     return {};
   });
-  statuses_.forget(std::string(kube::uid_of(*pod_)));
+  statuses_.forget(uid);
 }
 
 }  // namespace tripod::kubelet

@@ -22,12 +22,13 @@ class PodWorker {
   void update(kube::ObjectPtr pod);
   /// The API server does not have it any more.
   void remove();
-  /// The node cannot keep it: it ends for good.
-  void evict(std::string message);
+  /// The node cannot keep it: it ends for good. `at_once`: without hooks and grace.
+  void evict(std::string message, bool at_once);
   /// Something may have happened to its containers.
   void look();
 
   const json::Value& pod() const { return *pod_; }
+  const kube::ObjectPtr& object() const { return pod_; }
   const PodView& view() const { return view_; }
   bool gone() const { return gone_; }
 
@@ -59,7 +60,6 @@ class PodWorker {
   Task<void> stop_all();
   Task<void> finish();
   Task<void> clean();
-  Task<void> remove_run(std::string id);
   void report(bool ended = false);
   void try_again(Duration pause);
   Duration grace() const;

@@ -6,6 +6,8 @@
 #include "firmware/kubelet/making/names.h"
 #include "firmware/kubelet/making/signals.h"
 #include "firmware/kubelet/pods/records.h"
+#include "firmware/kubelet/sandbox/pause.h"
+#include "firmware/kubelet/sandbox/users.h"
 
 namespace tripod::kubelet {
 namespace {
@@ -15,8 +17,7 @@ constexpr std::string_view usual_path =
     "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 constexpr int code_not_started = 128;
 
-PullPolicy policy_of(const json::Value& container) {
-  const std::string_view policy = json::get_string(container, "imagePullPolicy");
+PullPolicy policy_of(std::string_view policy) {
   if (policy == "Always") return PullPolicy::always;
   return policy == "Never" ? PullPolicy::never : PullPolicy::if_not_present;
 }
@@ -51,9 +52,8 @@ std::string Starter::log_file(const Commons& commons, const json::Value& pod,
 
 std::string Starter::log_link(const Commons& commons, const json::Value& pod,
                               std::string_view container, std::string_view id) {
-  const std::string& logs = commons.options.log_folder;
-  return std::format("{}/containers/{}_{}_{}-{}.log", logs.substr(0, logs.rfind('/')),
-                     kube::name_of(pod), kube::namespace_of(pod), container, id);
+  return std::format("{}/{}_{}_{}-{}.log", commons.log_link_folder(), kube::name_of(pod),
+                     kube::namespace_of(pod), container, id);
 }
 
 std::string Starter::make_id() {
@@ -83,12 +83,11 @@ Task<PullSecrets> Starter::pull_secrets(kube::ObjectPtr pod) {
   co_return secrets;
 }
 
-Task<std::expected<EnsuredImage, Reason>> Starter::find_image(const Order* order,
-                                                              const Member* member) {
-  const std::string image(json::get_string(member->spec, "image"));
+Task<std::expected<EnsuredImage, Reason>> Starter::find_image(const Order* order, std::string image,
+                                                              std::string_view policy) {
   const kube::ObjectPtr pod = order->pod;
   ImageRequest request{.image = image,
-                       .policy = policy_of(member->spec),
+                       .policy = policy_of(policy),
                        .secrets = co_await pull_secrets(pod),
                        .pod_uid = std::string(kube::uid_of(*pod)),
                        .pulling = [this, pod, image] {
@@ -120,6 +119,69 @@ Task<std::expected<EnsuredImage, Reason>> Starter::find_image(const Order* order
                 ensured->image.size_bytes)
           : std::format("Container image \"{}\" already present on machine", image));
   co_return std::move(*ensured);
+}
+
+Task<std::expected<void, Reason>> Starter::find_volume_images(Order* order, const Member* member) {
+  const json::Array* volumes = json::get_array(*order->pod, "spec", "volumes");
+  const json::Array* mounts = json::get_array(member->spec, "volumeMounts");
+  for (std::size_t i = 0; volumes != nullptr && mounts != nullptr && i < volumes->size(); ++i) {
+    const std::string name(json::get_string((*volumes)[i], "name"));
+    const json::Value* source = json::find((*volumes)[i], "image");
+    const auto is_it = [&](const json::Value& one) {
+      return json::get_string(one, "name") == name;
+    };
+    if (source == nullptr || std::ranges::none_of(*mounts, is_it)) continue;
+    auto found = co_await find_image(order, std::string(json::get_string(*source, "reference")),
+                                     json::get_string(*source, "pullPolicy"));
+    if (!found) co_return std::unexpected(found.error());
+    order->volume_images[name] = found->image.id;
+  }
+  co_return std::expected<void, Reason>();
+}
+
+Task<Result<Mount>> Starter::volume(const Order* order, std::string name, std::string id,
+                                    std::size_t number) {
+  const auto image = order->volume_images.find(name);
+  if (image == order->volume_images.end())
+    co_return Mount{.source = volumes_.path_of(name), .read_only = volumes_.is_read_only(name)};
+  // It lies beside the container's own files, and goes with them.
+  const std::string folder =
+      std::format("{}/image-{}", root_folder(commons_, kube::uid_of(*order->pod), id), number);
+  CO_TRY(co_await commons_.on_lane([&] { return commons_.ground.make_folder(folder, 0700, {}); }));
+  CO_TRY(
+      co_await commons_.images.make_root(image->second, folder, users_file(commons_, *order->pod)));
+  co_return Mount{.source = folder + "/rootfs", .read_only = true, .mapped = true};
+}
+
+Task<Result<>> Starter::add_sandbox(const Order* order, std::string id, BundleFacts* facts) {
+  const std::string_view target = json::get_string(facts->container, "targetContainerName");
+  if (json::get_bool(facts->pod, "spec", "shareProcessNamespace")) {
+    CO_TRY(co_await start_pause(&commons_, order->pod));
+    facts->processes =
+        CO_TRY(co_await process_namespace_of(&commons_, pause_id(kube::uid_of(facts->pod))));
+  } else if (!target.empty()) {
+    const std::optional<Run>& run = order->view->of(target).latest;
+    facts->processes = CO_TRY(co_await process_namespace_of(&commons_, run ? run->id : "none"));
+  }
+  co_return co_await commons_.on_lane([&]() -> Result<> {
+    os::PodGround& ground = commons_.ground;
+    if (is_privileged(facts->container)) facts->devices = ground.devices();
+    if (const std::string name(seccomp_file(facts->pod, facts->container)); !name.empty()) {
+      const std::string folder = commons_.options.folder + "/seccomp";
+      const auto text = ground.read_inside(folder, name, user_file_bytes_max);
+      auto profile = text ? json::parse(*text) : std::unexpected(text.error());
+      if (profile && !profile->is_object())
+        profile = fail(ErrorCode::invalid, "expected an object");
+      if (!profile)
+        return wrap(std::format("cannot load seccomp profile \"{}/{}\"", folder, name),
+                    profile.error());
+      facts->seccomp = std::move(*profile);
+    }
+    for (const Mount& mount : facts->mounts)
+      if (mount.propagation == "rshared") TRY(ground.share_mounts(mount.source));
+    TRY(ground.write_file(message_file(commons_, kube::uid_of(facts->pod), id), "", 0666, {}));
+    return make_reachable(commons_, id, *facts);
+  });
 }
 
 Task<Result<Variables>> Starter::variables(const Order* order, const Member* member,
@@ -169,10 +231,10 @@ Task<Result<std::vector<Mount>>> Starter::mounts(const Order* order, const Membe
   for (std::size_t i = 0; wanted != nullptr && i < wanted->size(); ++i) {
     const json::Value& one = (*wanted)[i];
     const std::string_view name = json::get_string(one, "name");
-    Mount mount{.source = volumes_.path_of(name),
-                .point = std::string(json::get_string(one, "mountPath")),
-                .read_only = json::get_bool(one, "readOnly"),
-                .propagation = propagation_of(one)};
+    Mount mount = CO_TRY(co_await volume(order, std::string(name), *id, i));
+    mount.point = json::get_string(one, "mountPath");
+    mount.read_only = mount.read_only || json::get_bool(one, "readOnly");
+    mount.propagation = propagation_of(one);
     if (mount.source.empty())
       co_return fail(ErrorCode::not_found, std::format("volume \"{}\" is not there", name));
     std::string part(json::get_string(one, "subPath"));
@@ -214,6 +276,7 @@ Task<Result<Starter::Made>> Starter::make(const Order* order, const Member* memb
     std::ignore = co_await commons_.images.remove_root(root);
     std::ignore = co_await commons_.on_lane([&]() -> Result<> {
       TRY(commons_.ground.remove_tree(commons_.container_folder(id)));
+      TRY(commons_.ground.remove_tree(reachable_folder(commons_, kube::uid_of(*order->pod), id)));
       TRY(commons_.ground.remove_tree(message_file(commons_, kube::uid_of(*order->pod), id)));
       return commons_.ground.remove_tree(root);
     });
@@ -228,7 +291,7 @@ Task<Result<Starter::Made>> Starter::fill(const Order* order, const Member* memb
   const std::string root = root_folder(commons_, kube::uid_of(pod), id);
   const std::string folder = commons_.container_folder(id);
   CO_TRY(co_await commons_.on_lane([&] { return commons_.ground.make_folder(root, 0700, {}); }));
-  CO_TRY(co_await commons_.images.make_root(image->id, root));
+  CO_TRY(co_await commons_.images.make_root(image->id, root, users_file(commons_, pod)));
   const std::string files = root + "/rootfs";
   const User user = CO_TRY(co_await commons_.on_lane([&] {
     const auto read = [&](const char* path) {
@@ -247,10 +310,9 @@ Task<Result<Starter::Made>> Starter::fill(const Order* order, const Member* memb
                     .mounts = CO_TRY(co_await mounts(order, member, &variables, &id)),
                     .root = files,
                     .place = commons_.run_folder(kube::uid_of(pod)),
-                    .id = id,
+                    .group = std::format("{}/{}", commons_.group_of(pod), id),
                     .machine = commons_.machine};
-  if (is_privileged(member->spec))
-    facts.devices = co_await commons_.on_lane([&] { return commons_.ground.devices(); });
+  CO_TRY(co_await add_sandbox(order, id, &facts));
   Made made{.run = {.id = id,
                     .container = order->container,
                     .attempt = order->attempt,
@@ -267,7 +329,6 @@ Task<Result<Starter::Made>> Starter::fill(const Order* order, const Member* memb
   CO_TRY(co_await commons_.on_lane([&]() -> Result<> {
     os::PodGround& ground = commons_.ground;
     TRY(ground.make_folder(folder, 0711, {}));
-    TRY(ground.write_file(message_file(commons_, kube::uid_of(pod), id), "", 0666, {}));
     TRY(ground.write_file(folder + "/config.json", config, 0600, {}));
     TRY(ground.make_folder(link.substr(0, link.rfind('/')), 0755, {}));
     TRY(ground.link(log, link));
@@ -280,8 +341,11 @@ Task<std::expected<Run, Reason>> Starter::start(Order order) {
   const std::vector<Member> members = members_of(*order.pod);
   const auto member = std::ranges::find(members, order.container, &Member::name);
   CHECK(member != members.end());
-  auto image = co_await find_image(&order, &*member);
+  auto image = co_await find_image(&order, std::string(json::get_string(member->spec, "image")),
+                                   json::get_string(member->spec, "imagePullPolicy"));
   if (!image) co_return std::unexpected(image.error());
+  if (auto found = co_await find_volume_images(&order, &*member); !found)
+    co_return std::unexpected(found.error());
   const auto warn = [&](std::string_view what) {
     commons_.note(*order.pod, kube::EventType::warning, "Failed", std::format("Error: {}", what));
   };

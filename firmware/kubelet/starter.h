@@ -20,6 +20,8 @@ class Starter {
     std::string container;
     int attempt = 0;
     std::vector<std::string> ips;
+    const PodView* view = nullptr;
+    std::map<std::string, std::string, std::less<>> volume_images = {};  // ids; start() finds them
   };
   /// The run, which may have ended at once: with code 128 when its program could not be started.
   /// Else why it waits, as its status says it.
@@ -42,7 +44,14 @@ class Starter {
     Run run;
     json::Value bundle;
   };
-  Task<std::expected<EnsuredImage, Reason>> find_image(const Order* order, const Member* member);
+  Task<std::expected<EnsuredImage, Reason>> find_image(const Order* order, std::string image,
+                                                       std::string_view policy);
+  Task<std::expected<void, Reason>> find_volume_images(Order* order, const Member* member);
+  /// Where a volume is for the container `id`; `number`: of its mount.
+  Task<Result<Mount>> volume(const Order* order, std::string name, std::string id,
+                             std::size_t number);
+  /// What comes from the namespaces and files of the node.
+  Task<Result<>> add_sandbox(const Order* order, std::string id, BundleFacts* facts);
   Task<PullSecrets> pull_secrets(kube::ObjectPtr pod);
   Task<Result<Made>> make(const Order* order, const Member* member, const Image* image);
   Task<Result<Made>> fill(const Order* order, const Member* member, const Image* image,

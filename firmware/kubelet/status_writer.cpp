@@ -1,5 +1,7 @@
 #include "firmware/kubelet/status_writer.h"
 
+#include "firmware/kubelet/pods/steps.h"
+#include "firmware/kubelet/static/manifest.h"
 #include "platform/async/child_scope.h"
 
 namespace tripod::kubelet {
@@ -21,6 +23,7 @@ void StatusWriter::set(const json::Value& pod, json::Value status) {
   Entry& entry = entries_[uid];
   entry.name_space = kube::namespace_of(pod);
   entry.name = kube::name_of(pod);
+  entry.is_static = is_static(pod);
   if (entry.status == status) return;
   entry.status = std::move(status);
   queue_.add(uid);
@@ -64,10 +67,16 @@ Task<kube::ApiResult<>> StatusWriter::sync(std::string uid) {
   const auto found = entries_.find(uid);
   if (found == entries_.end() || found->second.name.empty()) co_return kube::ApiResult<>{};
   const Entry entry = found->second;
-  const std::string text = json::serialize(entry.status);
+  std::string target = uid;
+  if (entry.is_static) {
+    const auto mirror = pods_.store().get(kube::make_key(entry.name_space, entry.name));
+    if (!mirror || mirrored_uid(*mirror) != uid) co_return kube::ApiResult<>{};
+    target = kube::uid_of(*mirror);
+  }
+  const std::string text = target + json::serialize(entry.status);
   if (!entry.status.is_null() && text != entry.written) {
     json::Value body = json::Object();
-    json::set(body, {"metadata", "uid"}, json::Value(uid));
+    json::set(body, {"metadata", "uid"}, json::Value(target));
     body.as_object()["status"] = entry.status;
     auto written =
         CO_TRY(co_await api_.patch(kube::resources::pods, entry.name_space, entry.name,

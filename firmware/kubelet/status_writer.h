@@ -19,6 +19,8 @@ class StatusWriter {
   /// Nothing of the pod is left on this node: once its last status is written, a pod that is being
   /// deleted goes.
   void release(const json::Value& pod);
+  /// A static pod has a new mirror pod, which gets its status.
+  void repeat(const std::string& uid) { queue_.add(uid); }
   /// The API server has no such pod any more.
   void forget(const std::string& uid) { entries_.erase(uid); }
   /// What will be written, or was written last; null: nothing.
@@ -34,6 +36,7 @@ class StatusWriter {
     json::Value status;
     std::string written;  // as text
     bool released = false;
+    bool is_static = false;
   };
   Task<void> work();
   Task<kube::ApiResult<>> sync(std::string uid);

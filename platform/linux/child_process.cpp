@@ -86,7 +86,12 @@ int number_in(const std::string& file) {
 
 void hide_mount(const char* path) {
   if (unshare(CLONE_NEWNS) != 0) return;
-  mount(nullptr, "/", nullptr, MS_REC | MS_SLAVE, nullptr);
+  // Only the mount above it stops passing changes on: containers may share others with the machine.
+  std::array<char, 256> above{};
+  const std::string_view whole = path;
+  whole.copy(above.data(), std::min(whole.rfind('/'), above.size() - 1));
+  if (mount(nullptr, above.data(), nullptr, MS_REC | MS_SLAVE, nullptr) != 0)
+    mount(nullptr, "/", nullptr, MS_REC | MS_SLAVE, nullptr);
   umount2(path, MNT_DETACH);
 }
 

@@ -31,6 +31,7 @@ struct ContainerEnd {
   int code = 0;  // 128 and more: a signal
   WallTime at;
   bool known = true;  // false: it ended while nobody looked
+  bool ran = true;    // false: an earlier process made its folder, and ended before it called run()
 };
 
 class Containers {
@@ -43,7 +44,8 @@ class Containers {
   /// Who is told the folder of each container that ends. Perhaps more than once.
   virtual void observe(std::function<void(const std::string& folder)> ended) = 0;
 
-  /// Returns when its program runs. Fails with what the runtime says.
+  /// Returns when its program runs. Fails with what the runtime says. Once this was called, the
+  /// program is started exactly once, whichever of the helping processes are killed meanwhile.
   virtual void run(ContainerOrder order, Done done) = 0;
   /// Nothing while it runs.
   virtual std::optional<ContainerEnd> end_of(const std::string& folder) = 0;
@@ -66,6 +68,8 @@ class Containers {
   /// The network as it is inside the place of a pod that has one of its own (pod_ground.h), for
   /// connections to 127.0.0.1.
   virtual std::unique_ptr<Network> network_of(const std::string& place) = 0;
+  /// A network in which every name and address leads to this Unix socket, of a plugin.
+  virtual std::unique_ptr<Network> network_to(const std::string& socket) = 0;
 };
 
 }  // namespace tripod::os

@@ -14,10 +14,22 @@ namespace tripod::os {
 /// Namespaces that outlive their processes: `folder`/net, /ipc and /uts hold them, and `folder`/shm
 /// is memory that the containers share.
 struct PodPlace {
+  static constexpr std::uint32_t users = 65'536;
+
   std::string folder;
   std::string hostname;
   bool own_network = true;  // with nothing but loopback yet; else the machine's, and its name
   bool own_ipc = true;      // else the machine's
+  /// Not 0: `folder`/user is a user namespace that owns the others. Its users and groups are the
+  /// machine's from this one on.
+  std::uint32_t first_user = 0;
+};
+
+/// What is mounted.
+struct FileSystem {
+  std::string type;    // "nfs"
+  std::string source;  // "server:/path"
+  std::vector<std::string> options;
 };
 
 struct FileOwner {
@@ -31,6 +43,14 @@ struct GroupUse {
   std::uint64_t memory_bytes = 0;      // without files that may be dropped at once
   std::uint64_t memory_max_bytes = 0;  // 0: no limit
   std::uint64_t out_of_memory_kills = 0;
+  std::uint64_t memory_with_cache_bytes = 0;
+  std::uint64_t anonymous_bytes = 0;
+  std::uint64_t page_faults = 0;
+  std::uint64_t major_page_faults = 0;
+  std::uint64_t processes = 0;  // threads count, too
+  /// From and to disks. Version 1 of control groups counts only writes that a program waits for.
+  std::uint64_t read_bytes = 0;
+  std::uint64_t written_bytes = 0;
 };
 
 /// What a control group may take. 0: no limit of its own.
@@ -57,14 +77,36 @@ struct MachineFacts {
   std::string architecture;             // as Go calls it: "amd64", "arm64", "arm"
   std::string machine_id;
   std::string boot_id;
-  std::uint64_t threads_max = 0;
-  bool one_group_tree = false;          // control groups of the second version
-  int out_of_memory_score_min = -1000;  // that this program may give to others
+  std::string program;            // the file of this program
+  std::uint64_t threads_max = 0;  // the smaller of kernel.threads-max and kernel.pid_max
+  bool one_group_tree = false;    // control groups of the second version
+  std::uint64_t capabilities = ~std::uint64_t{0};  // that this program may give, by their numbers
+  int out_of_memory_score_min = -1000;             // that this program may give to others
 };
 
 struct DiskFacts {
   std::uint64_t total_bytes = 0;
   std::uint64_t free_bytes = 0;
+  std::uint64_t total_inodes = 0;  // 0: the file system has no fixed number
+  std::uint64_t free_inodes = 0;
+  std::string device = {};  // "179:0", the whole disk; empty: the file system is on none
+  /// Counters of that device.
+  std::uint64_t writes = 0;
+  std::uint64_t write_wait_ms = 0;  // of all writes together
+  std::uint64_t busy_ms = 0;
+};
+
+struct FolderUse {
+  std::uint64_t bytes = 0;
+  std::uint64_t inodes = 0;
+};
+
+/// Counters of a pod's network interface.
+struct PodTraffic {
+  std::uint64_t received_bytes = 0;
+  std::uint64_t receive_errors = 0;
+  std::uint64_t sent_bytes = 0;
+  std::uint64_t send_errors = 0;
 };
 
 /// A device file of the machine.
@@ -95,6 +137,16 @@ class PodGround {
   /// was at `point` goes.
   virtual Result<> bind_part(const std::string& folder, const std::string& part,
                              const std::string& point) = 0;
+  /// Makes the folder `point` if need be. Fails with `unsupported` where the kernel lacks the type.
+  virtual Result<> mount(const FileSystem& what, const std::string& point) = 0;
+  virtual bool is_mounted(const std::string& point) = 0;
+  /// Makes a file or a folder seen at `point`, which is made. `users`: a user namespace's file,
+  /// whose user 0 then owns what is user 0's, and so on; empty: owners are what they are.
+  virtual Result<> bind(const std::string& source, const std::string& point,
+                        const std::string& users) = 0;
+  /// What containers mount below `path` from now on may reach the machine, as on machines with
+  /// systemd.
+  virtual Result<> share_mounts(const std::string& path) = 0;
   /// Not synced: for what is made anew after a power cut. The old file or the new one, never half.
   virtual Result<> write_file(const std::string& path, BytesView content, unsigned mode,
                               FileOwner owner) = 0;
@@ -110,18 +162,28 @@ class PodGround {
                                        std::size_t bytes_max) = 0;
   /// "directory", "file", "socket", "character", "block", or empty when nothing is there.
   virtual std::string kind_of(const std::string& path) = 0;
+  /// A number that changes when the file is changed or replaced. 0: nothing is there.
+  virtual std::uint64_t stamp_of(const std::string& path) = 0;
 
   /// Makes the group, and those above it, if need be.
   virtual Result<> bound_group(const std::string& group, const GroupLimits& limits) = 0;
   /// `group`: "/kubepods/burstable/pod1", below the root of control groups.
   virtual Result<GroupUse> group_use(const std::string& group) = 0;
+  /// Limits what a group writes to `device` (of DiskFacts). 0 lifts the limit.
+  virtual Result<> limit_writes(const std::string& group, const std::string& device,
+                                std::uint64_t bytes_per_second) = 0;
+  /// With the groups below it. Kills the processes in it, and fails until they are gone.
   virtual Result<> remove_group(const std::string& group) = 0;
 
   virtual MachineFacts machine() = 0;
+  /// As in machine(), but cheap enough to be asked every second.
+  virtual std::uint64_t memory_free_bytes() = 0;
+  /// Of the interface eth0 in a pod's place.
+  virtual Result<PodTraffic> traffic(const std::string& place) = 0;
   /// All but terminals.
   virtual std::vector<DeviceFile> devices() = 0;
   /// By a folder and all below, on its file system.
-  virtual std::uint64_t used_bytes(const std::string& folder) = 0;
+  virtual FolderUse folder_use(const std::string& folder) = 0;
   /// Of the file system that holds the path. Zeros: unknown.
   virtual DiskFacts disk(const std::string& path) = 0;
 };

@@ -71,7 +71,7 @@ void SimContainers::run(os::ContainerOrder order, Done done) {
 std::optional<os::ContainerEnd> SimContainers::end_of(const std::string& folder) {
   const auto found = machine_.containers.find(folder);
   if (found != machine_.containers.end()) return found->second.end;
-  return os::ContainerEnd{.code = 255, .at = clock_.wall_now(), .known = false};
+  return os::ContainerEnd{.code = 255, .at = clock_.wall_now(), .known = false, .ran = false};
 }
 
 void SimContainers::signal(const std::string& folder, int number) {
@@ -128,9 +128,11 @@ std::vector<std::string> SimPodGround::names_in(const std::string& folder) {
 
 Result<> SimPodGround::remove_tree(const std::string& path) {
   if (server_.dead()) return {};
-  std::erase_if(machine_.files, [&](const auto& entry) {
+  const auto is_below = [&](const auto& entry) {
     return entry.first == path || entry.first.starts_with(path + "/");
-  });
+  };
+  std::erase_if(machine_.files, is_below);
+  std::erase_if(machine_.mounts, is_below);
   return {};
 }
 
@@ -152,6 +154,11 @@ std::string SimPodGround::kind_of(const std::string& path) {
   return names_in(path).empty() && !machine_.files.contains(path + "/") ? "" : "directory";
 }
 
+std::uint64_t SimPodGround::stamp_of(const std::string& path) {
+  const auto found = machine_.files.find(path);
+  return found == machine_.files.end() ? 0 : fnv1a(found->second);
+}
+
 Result<> SimPodGround::bound_group(const std::string& group, const os::GroupLimits&) {
   if (!server_.dead()) machine_.groups.insert(group);
   return {};
@@ -161,6 +168,17 @@ Result<> SimPodGround::remove_group(const std::string& group) {
   if (machine_.groups_busy) return fail(ErrorCode::conflict, group + " is in use");
   if (!server_.dead()) machine_.groups.erase(group);
   return {};
+}
+
+os::FolderUse SimPodGround::folder_use(const std::string& folder) {
+  os::FolderUse use;
+  const std::string prefix = folder + "/";
+  for (auto at = machine_.files.lower_bound(prefix);
+       at != machine_.files.end() && at->first.starts_with(prefix); ++at) {
+    use.bytes += at->second.size();
+    ++use.inodes;
+  }
+  return use;
 }
 
 os::MachineFacts SimPodGround::machine() {

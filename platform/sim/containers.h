@@ -38,8 +38,12 @@ class PodMachine {
   std::map<std::string, Bytes> files;           // folders end with "/"
   std::set<std::string> places;
   std::set<std::string> groups;
-  bool groups_busy = false;  // something is left in them that cannot be killed
+  std::map<std::string, os::FileSystem> mounts;  // by point
+  bool groups_busy = false;                      // something is left in them that cannot be killed
   std::uint64_t memory_free_bytes = 512 * 1024 * 1024;
+  os::DiskFacts disk;
+  std::map<std::string, os::GroupUse> group_uses;     // by group
+  std::map<std::string, std::uint64_t> write_limits;  // by group, in bytes per second
   int started = 0;
   Duration startup = std::chrono::milliseconds(40);
 
@@ -79,6 +83,7 @@ class SimContainers final : public os::Containers {
     return fail(ErrorCode::unsupported, "nobody speaks here");
   }
   std::unique_ptr<os::Network> network_of(const std::string&) override { return nullptr; }
+  std::unique_ptr<os::Network> network_to(const std::string&) override { return nullptr; }
 
  private:
   friend class PodMachine;
@@ -103,6 +108,16 @@ class SimPodGround final : public os::PodGround {
   Result<> bind_part(const std::string&, const std::string&, const std::string&) override {
     return {};
   }
+  Result<> mount(const os::FileSystem& what, const std::string& point) override {
+    if (!server_.dead()) machine_.mounts[point] = what;
+    return {};
+  }
+  bool is_mounted(const std::string& point) override { return machine_.mounts.contains(point); }
+  Result<> bind(const std::string& source, const std::string& point, const std::string&) override {
+    return mount({.type = "bind", .source = source}, point);
+  }
+  Result<> share_mounts(const std::string&) override { return {}; }
+  std::uint64_t stamp_of(const std::string& path) override;
   Result<> write_file(const std::string& path, BytesView content, unsigned mode,
                       os::FileOwner owner) override;
   Result<> link(const std::string& target, const std::string& path) override;
@@ -114,12 +129,21 @@ class SimPodGround final : public os::PodGround {
                                    std::size_t bytes_max) override;
   std::string kind_of(const std::string& path) override;
   Result<> bound_group(const std::string& group, const os::GroupLimits& limits) override;
-  Result<os::GroupUse> group_use(const std::string&) override { return os::GroupUse(); }
+  Result<os::GroupUse> group_use(const std::string& group) override {
+    return machine_.group_uses[group];
+  }
+  Result<> limit_writes(const std::string& group, const std::string&,
+                        std::uint64_t bytes_per_second) override {
+    machine_.write_limits[group] = bytes_per_second;
+    return {};
+  }
   Result<> remove_group(const std::string& group) override;
   os::MachineFacts machine() override;
   std::vector<os::DeviceFile> devices() override { return {}; }
-  std::uint64_t used_bytes(const std::string&) override { return 0; }
-  os::DiskFacts disk(const std::string&) override { return {}; }
+  std::uint64_t memory_free_bytes() override { return machine_.memory_free_bytes; }
+  Result<os::PodTraffic> traffic(const std::string&) override { return os::PodTraffic(); }
+  os::FolderUse folder_use(const std::string& folder) override;
+  os::DiskFacts disk(const std::string&) override { return machine_.disk; }
 
  private:
   PodMachine& machine_;

@@ -133,7 +133,7 @@ def test_too_much_memory_and_missing_things_are_said(t):
     apply(t, name_space, pod("eats", eats, restartPolicy="Never", container={"resources": {"limits": {"memory": "16Mi"}}}),
           pod("nowhere", "true", container={"image": "docker.io/library/nowhere:1", "imagePullPolicy": "Never"}),
           pod("lacks", "true", container={"envFrom": [{"configMapRef": {"name": "missing"}}]}),
-          pod("odd", "true", shareProcessNamespace=True),
+          pod("odd", "true", securityContext={"appArmorProfile": {"type": "RuntimeDefault"}}),
           pod("daring", "true", securityContext={"sysctls": [{"name": "kernel.msgmax", "value": "1"}]}),
           pod("talks", "printf 'it is over'; exit 1", restartPolicy="Never",
               container={"terminationMessagePolicy": "FallbackToLogsOnError"}))
@@ -143,7 +143,7 @@ def test_too_much_memory_and_missing_things_are_said(t):
     ended = wait_phase(t, name_space, "eats", "Failed")["containerStatuses"][0]["state"]["terminated"]
     assert (ended["reason"], ended["exitCode"]) == ("OOMKilled", 137), ended
     for name, reason, text in (("nowhere", "ErrImageNeverPull", ""), ("lacks", "CreateContainerConfigError", '"missing" not found'),
-                               ("odd", "CreateContainerConfigError", "shareProcessNamespace is not supported by this node")):
+                               ("odd", "CreateContainerConfigError", "RuntimeDefault is not supported by this node")):
         def says(name=name, reason=reason, text=text):
             waiting = status(t, name_space, name)["containerStatuses"][0]["state"]["waiting"]
             assert waiting["reason"] == reason and text in waiting.get("message", ""), waiting

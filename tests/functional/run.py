@@ -24,7 +24,7 @@ sys.path.insert(0, str(HERE))
 
 from harness import Failure, Harness, diagnostics, tripod_cluster  # noqa: E402
 
-NOT_STORIES = {"attackers", "harness", "image_files", "login_services", "netlab", "pair", "pod_lab", "run", "siege", "wall_clock",
+NOT_STORIES = {"attackers", "csi_driver", "harness", "image_files", "login_services", "netlab", "pair", "pod_lab", "run", "siege", "small_machine", "wall_clock",
                "webhook_server", "workload"}
 TEST_SECONDS_MAX = 240
 JOBS = 4  # stories wait more than they compute

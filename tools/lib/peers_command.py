@@ -272,6 +272,7 @@ PEERS = {peer.name: peer for peer in [
     NodeModules("node-etcd3", "tests/functional/etcd_clients"),
     NodeModules("node-kubernetes", "tests/functional/kubernetes_clients"),
     HostPackage("python-etcd3", "python3-etcd3", "/usr/lib/python3/dist-packages/etcd3"),
+    HostPackage("python-grpc", "python3-grpcio", "/usr/lib/python3/dist-packages/grpc"),
     HostPackage("python-kubernetes", "python3-kubernetes", "/usr/lib/python3/dist-packages/kubernetes"),
     CondaProgram("helm-3", "kubernetes-helm", "3", "helm"),
     CondaProgram("helm-4", "kubernetes-helm", "4", "helm"),
@@ -284,9 +285,13 @@ PEERS = {peer.name: peer for peer in [
     GoProgram("go-kubernetes", "tests/functional/kubernetes_clients/go"),
     GoProgram("oracle", "tests/oracle/answers"),
     CondaProgram("kube-apiserver", "kubernetes-server", "1.34.3"),
+    CondaProgram("kubelet", "kubernetes-node", "1.34.3"),
+    Program("containerd", "trixie", "containerd", "1.7.", "usr/bin/containerd"),
+    Program("runc", "bookworm", "runc", "1.1.", "usr/sbin/runc"),
+    Program("cni-plugins", "bookworm", "containernetworking-plugins", "1.1.", "usr/lib/cni"),
 ]}
 PLAIN_KUBECTL = "kubectl-1.32"  # is `kubectl`, too
-ONLY_BY_NAME = {"haproxy", "kube-apiserver"}
+ONLY_BY_NAME = {"cni-plugins", "containerd", "haproxy", "kube-apiserver", "kubelet", "runc"}
 
 
 def for_tests():

@@ -555,6 +555,8 @@ def end_pods(board):
         with contextlib.suppress(OSError, ValueError):
             os.kill(int(pid), signal.SIGKILL)
     uids = [path.name for path in folder.glob("pods/*")]
+    for container in folder.glob("containers/*/"):
+        shutil.rmtree(f"/run/crun/{container.name}", ignore_errors=True)
     points = [line.split()[1] for line in Path("/proc/mounts").read_text().splitlines()]
     for point in reversed([p for p in points if p.startswith((f"{folder}/", f"{board.data}/"))]):
         subprocess.run(["umount", "--lazy", point])

@@ -5,8 +5,7 @@
 
 #include "firmware/kubelet/doors/logs.h"
 #include "firmware/kubelet/doors/streams.h"
-#include "firmware/kubelet/doors/usage.h"
-#include "firmware/kubelet/making/resources.h"
+#include "firmware/kubelet/usage/meter.h"
 #include "platform/base/text.h"
 
 namespace tripod::kubelet {
@@ -46,55 +45,36 @@ Task<void> Door::serve(http::Exchange* exchange, const Path* path) {
   if (what == "healthz") co_return co_await say(exchange, 200, "ok");
   if (what == "pods" || what == "runningpods")
     co_return co_await say(exchange, 200, json::serialize(pods()), "application/json");
-  if (*path == Path{"metrics", "resource"}) co_return co_await serve_usage(exchange);
+  if (what == "metrics" || what == "stats") co_return co_await serve_usage(exchange, path);
   if (what == "portForward" && path->size() >= 3) co_return co_await serve_ports(exchange, path);
   const bool known = what == "containerLogs" || what == "exec" || what == "attach";
   if (!known || path->size() < 4) co_return co_await say(exchange, 404, "404 page not found\n");
   co_await serve_container(exchange, path);
 }
 
-Task<void> Door::serve_usage(http::Exchange* exchange) {
-  struct Wanted {
-    std::string group;
-    Use use;
-  };
-  std::vector<Wanted> pods;
-  std::vector<Wanted> containers;
-  for (const PodWorker* pod : kubelet_.pods()) {
-    if (!pod->view().placed) continue;
-    const std::string group = group_of(pod->pod());
-    const std::string labels = std::format(
-        "namespace=\"{}\",pod=\"{}\"", kube::namespace_of(pod->pod()), kube::name_of(pod->pod()));
-    pods.push_back({group, {.labels = labels}});
-    for (const auto& [name, own] : pod->view().containers) {
-      if (!own.runs()) continue;
-      containers.push_back({std::format("{}/{}", group, own.latest->id),
-                            {.labels = std::format("container=\"{}\",{}", name, labels),
-                             .started = own.latest->started}});
-    }
-  }
+Task<void> Door::serve_usage(http::Exchange* exchange, const Path* path) {
+  const std::string page = join(*path, "/");
+  const bool summary = page == "stats/summary";
+  const bool containers = page == "metrics/cadvisor";
+  if (!summary && !containers && page != "metrics" && page != "metrics/resource")
+    co_return co_await say(exchange, 404, "404 page not found\n");
+  const bool brief = exchange->request().query.contains("only_cpu_and_memory=true");
   Commons& commons = kubelet_.commons();
-  const Use node = co_await commons.on_lane([&] {
-    const auto fill = [&](Wanted& one) {
-      const auto use = commons.ground.group_use(one.group).value_or(os::GroupUse());
-      one.use.cpu_seconds = static_cast<double>(use.cpu_ns) / 1e9;
-      one.use.memory_bytes = static_cast<double>(use.memory_bytes);
-    };
-    std::ranges::for_each(pods, fill);
-    std::ranges::for_each(containers, fill);
-    Wanted all{.group = "", .use = {}};
-    fill(all);
-    const os::MachineFacts machine = commons.ground.machine();
-    all.use.memory_bytes = static_cast<double>(machine.memory_bytes - machine.memory_free_bytes);
-    return all.use;
-  });
-  const auto uses = [](std::vector<Wanted>& all) {
-    std::vector<Use> out;
-    for (Wanted& one : all) out.push_back(std::move(one.use));
-    return out;
-  };
-  co_await say(exchange, 200,
-               resource_page(uses(containers), uses(pods), node, world_.clock.wall_now()));
+  std::vector<PodSample> pods;
+  for (const PodWorker* pod : kubelet_.pods())
+    if (pod->view().placed) pods.push_back(empty_sample(commons, pod->object(), pod->view()));
+  const Measures measures{.groups = page != "metrics",
+                          .folders = summary && !brief,
+                          .traffic = containers || (summary && !brief)};
+  NodeSample node = co_await measure_node(&commons, std::move(pods), measures);
+  node.image_bytes = kubelet_.image_bytes();
+  if (summary)
+    co_return co_await say(exchange, 200, json::serialize(summary_.of(node, brief)),
+                           "application/json");
+  std::string text = containers          ? container_metrics(node)
+                     : page == "metrics" ? kubelet_metrics(node, kubelet_.guard().evictions())
+                                         : resource_metrics(node);
+  co_await say(exchange, 200, std::move(text), "text/plain; version=0.0.4");
 }
 
 json::Value Door::pods() const {

@@ -6,6 +6,7 @@
 #include "firmware/kubelet/doors/image_upload.h"
 #include "firmware/kubelet/doors/streams.h"
 #include "firmware/kubelet/kubelet.h"
+#include "firmware/kubelet/usage/pages.h"
 #include "platform/http/message.h"
 
 namespace tripod::kubelet {
@@ -29,13 +30,14 @@ class Door final : public http::Handler {
   Task<void> serve_log(http::Exchange* exchange, const Place* place, Query query);
   Task<void> serve_exec(http::Exchange* exchange, const Place* place, Query query);
   Task<void> serve_ports(http::Exchange* exchange, const Path* path);
-  Task<void> serve_usage(http::Exchange* exchange);
+  Task<void> serve_usage(http::Exchange* exchange, const Path* path);
   json::Value pods() const;
 
   Kubelet& kubelet_;
   os::World world_;
   DoorAccess access_;
   ImageUpload image_upload_;
+  Summary summary_;
 };
 
 }  // namespace tripod::kubelet

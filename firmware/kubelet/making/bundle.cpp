@@ -15,11 +15,15 @@ namespace {
 constexpr std::string_view usual_capabilities =
     "CHOWN DAC_OVERRIDE FSETID FOWNER MKNOD NET_RAW SETGID SETUID SETFCAP SETPCAP NET_BIND_SERVICE "
     "SYS_CHROOT KILL AUDIT_WRITE";
-constexpr std::string_view further_capabilities =
-    "DAC_READ_SEARCH LINUX_IMMUTABLE NET_BROADCAST NET_ADMIN IPC_LOCK IPC_OWNER SYS_MODULE "
-    "SYS_RAWIO SYS_PTRACE SYS_PACCT SYS_ADMIN SYS_BOOT SYS_NICE SYS_RESOURCE SYS_TIME "
-    "SYS_TTY_CONFIG LEASE AUDIT_CONTROL MAC_OVERRIDE MAC_ADMIN SYSLOG WAKE_ALARM BLOCK_SUSPEND "
-    "AUDIT_READ PERFMON BPF CHECKPOINT_RESTORE";
+/// In the order of their numbers (linux/capability.h).
+constexpr std::string_view all_capabilities =
+    "CHOWN DAC_OVERRIDE DAC_READ_SEARCH FOWNER FSETID KILL SETGID SETUID SETPCAP LINUX_IMMUTABLE "
+    "NET_BIND_SERVICE NET_BROADCAST NET_ADMIN NET_RAW IPC_LOCK IPC_OWNER SYS_MODULE SYS_RAWIO "
+    "SYS_CHROOT SYS_PTRACE SYS_PACCT SYS_ADMIN SYS_BOOT SYS_NICE SYS_RESOURCE SYS_TIME "
+    "SYS_TTY_CONFIG MKNOD LEASE AUDIT_WRITE AUDIT_CONTROL SETFCAP MAC_OVERRIDE MAC_ADMIN SYSLOG "
+    "WAKE_ALARM BLOCK_SUSPEND AUDIT_READ PERFMON BPF CHECKPOINT_RESTORE";
+
+constexpr int pause_score = -998;  // when it goes for lack of memory, all of its pod go
 
 struct KernelMount {
   std::string_view point;
@@ -85,10 +89,7 @@ std::string full_name(std::string_view capability) {
 
 std::vector<std::string> capabilities_of(const BundleFacts& facts) {
   std::set<std::string> allowed;
-  const auto add_all = [&](std::string_view names) {
-    for (std::string_view name : split(names, ' ')) allowed.insert(full_name(name));
-  };
-  add_all(usual_capabilities);
+  for (std::string_view name : split(usual_capabilities, ' ')) allowed.insert(full_name(name));
   const auto listed = [&](std::string_view list) {
     std::vector<std::string> names;
     const json::Array* given =
@@ -99,8 +100,12 @@ std::vector<std::string> capabilities_of(const BundleFacts& facts) {
   };
   const auto added = listed("add");
   const auto dropped = listed("drop");
-  if (is_privileged(facts.container) || std::ranges::contains(added, "CAP_ALL"))
-    add_all(further_capabilities);
+  if (is_privileged(facts.container) || std::ranges::contains(added, "CAP_ALL")) {
+    // All that the node has: it may be a container itself.
+    int number = 0;
+    for (std::string_view name : split(all_capabilities, ' '))
+      if ((facts.machine.capabilities >> number++ & 1) != 0) allowed.insert(full_name(name));
+  }
   if (std::ranges::contains(dropped, "CAP_ALL")) allowed.clear();
   for (const std::string& name : added)
     if (name != "CAP_ALL") allowed.insert(name);
@@ -167,10 +172,24 @@ json::Array make_mounts(const BundleFacts& facts) {
   return mounts;
 }
 
+void add_users(json::Object& linux_part, const std::string& place, std::uint32_t first_user) {
+  if (first_user == 0) return;
+  linux_part["namespaces"].as_array().push_back(
+      json::Object{{"type", "user"}, {"path", place + "/user"}});
+  for (const char* name : {"uidMappings", "gidMappings"}) {
+    linux_part[name].emplace_array().push_back(
+        json::Object{{"containerID", 0}, {"hostID", first_user}, {"size", os::PodPlace::users}});
+  }
+}
+
 json::Array make_namespaces(const BundleFacts& facts) {
   json::Array list{json::Object{{"type", "mount"}}};
   const auto field = [&](std::string_view name) { return json::get_bool(facts.pod, "spec", name); };
-  if (!field("hostPID")) list.push_back(json::Object{{"type", "pid"}});
+  if (!field("hostPID")) {
+    json::Object processes{{"type", "pid"}};
+    if (!facts.processes.empty()) processes["path"] = facts.processes;
+    list.push_back(std::move(processes));
+  }
   if (facts.machine.one_group_tree) list.push_back(json::Object{{"type", "cgroup"}});
   const auto join_place = [&](std::string_view type, std::string_view file) {
     list.push_back(json::Object{{"type", type}, {"path", std::format("{}/{}", facts.place, file)}});
@@ -186,7 +205,13 @@ json::Array make_namespaces(const BundleFacts& facts) {
 json::Object make_linux(const BundleFacts& facts) {
   json::Object out;
   out["namespaces"] = make_namespaces(facts);
-  out["cgroupsPath"] = std::format("{}/{}", group_of(facts.pod), facts.id);
+  add_users(out, facts.place, facts.first_user);
+  // Without it the runtime cuts all mounts off from the machine's.
+  for (const char* wanted : {"rslave", "rshared"}) {
+    if (std::ranges::contains(facts.mounts, std::string_view(wanted), &Mount::propagation))
+      out["rootfsPropagation"] = wanted;
+  }
+  out["cgroupsPath"] = facts.group;
   json::Object resources = make_resources(facts.container);
   resources["devices"] =
       json::Array{json::Object{{"allow", is_privileged(facts.container)}, {"access", "rwm"}}};
@@ -211,6 +236,7 @@ json::Object make_linux(const BundleFacts& facts) {
       profile != nullptr && json::get_string(*profile, "type") == "RuntimeDefault" &&
       !is_privileged(facts.container))
     out["seccomp"] = seccomp_profile(capabilities_of(facts), facts.machine.architecture);
+  if (facts.seccomp.is_object()) out["seccomp"] = facts.seccomp;
   json::Object controls;
   const json::Array* given = json::get_array(facts.pod, "spec", "securityContext", "sysctls");
   for (std::size_t i = 0; given != nullptr && i < given->size(); ++i)
@@ -224,13 +250,6 @@ Result<> check_supported(const BundleFacts& facts) {
   const auto refuse = [](std::string_view what) {
     return fail(ErrorCode::unsupported, std::format("{} is not supported by this node", what));
   };
-  if (json::get_bool(facts.pod, "spec", "shareProcessNamespace"))
-    return refuse("shareProcessNamespace");
-  const json::Value* users = json::find(facts.pod, "spec", "hostUsers");
-  if (users != nullptr && users->is_bool() && !users->get_bool()) return refuse("hostUsers: false");
-  if (const json::Value* profile = security(facts.pod, facts.container, "seccompProfile");
-      profile != nullptr && json::get_string(*profile, "type") == "Localhost")
-    return refuse("a seccomp profile of the node");
   if (const json::Value* profile = security(facts.pod, facts.container, "appArmorProfile");
       profile != nullptr && json::get_string(*profile, "type") == "RuntimeDefault")
     return refuse("the AppArmor profile RuntimeDefault");
@@ -244,6 +263,41 @@ Result<> check_supported(const BundleFacts& facts) {
 
 bool is_privileged(const json::Value& container) {
   return json::get_bool(container, "securityContext", "privileged");
+}
+
+bool has_own_users(const json::Value& pod) {
+  const json::Value* users = json::find(pod, "spec", "hostUsers");
+  return users != nullptr && users->is_bool() && !users->get_bool();
+}
+
+std::string_view seccomp_file(const json::Value& pod, const json::Value& container) {
+  const json::Value* profile = security(pod, container, "seccompProfile");
+  if (profile == nullptr || is_privileged(container)) return {};
+  return json::get_string(*profile, "localhostProfile");
+}
+
+json::Value make_pause_bundle(const PauseFacts& facts) {
+  // Other containers see this process, so it has nothing that they could take from it.
+  constexpr std::string_view fixed = R"({"ociVersion":"1.0.2",
+    "process":{"user":{"uid":65535,"gid":65535},"args":["/pause","pause"],"cwd":"/",
+               "capabilities":{},"noNewPrivileges":true},
+    "root":{"readonly":true},
+    "mounts":[{"destination":"/dev","type":"tmpfs","source":"tmpfs","options":["nosuid","size=64k"]},
+              {"destination":"/proc","type":"proc","source":"proc","options":["nosuid","noexec"]},
+              {"destination":"/pause","type":"bind","options":["bind","ro","nosuid"]}],
+    "linux":{"namespaces":[{"type":"mount"},{"type":"pid"},{"type":"network"},{"type":"ipc"}],
+             "resources":{"devices":[{"allow":false,"access":"rwm"}]}}})";
+  json::Value bundle = json::parse(fixed).value();
+  json::set(bundle, {"process", "oomScoreAdj"},
+            json::Value(std::max(pause_score, facts.machine.out_of_memory_score_min)));
+  json::set(bundle, {"root", "path"}, json::Value(facts.root));
+  json::ensure_array(bundle, {"mounts"}).back().as_object()["source"] = facts.program;
+  json::Object& out = json::ensure_object(bundle, {"linux"});
+  out["cgroupsPath"] = facts.group;
+  out["maskedPaths"] = texts(hidden_paths);
+  out["readonlyPaths"] = texts(read_only_paths);
+  add_users(out, facts.place, facts.first_user);
+  return bundle;
 }
 
 Result<json::Value> make_bundle(const BundleFacts& facts) {

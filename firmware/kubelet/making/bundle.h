@@ -14,6 +14,7 @@ struct Mount {
   std::string point;
   bool read_only = false;
   std::string_view propagation = "private";  // "rslave", "rshared"
+  bool mapped = false;                       // its owners are those of the pod's users already
 };
 
 struct BundleFacts {
@@ -25,11 +26,29 @@ struct BundleFacts {
   std::vector<Mount> mounts;
   std::string root;   // the folder of its files
   std::string place;  // the pod's namespaces
-  std::string id;
+  std::string group;  // its control group
   const os::MachineFacts& machine;
   std::vector<os::DeviceFile> devices = {};  // of the machine, for who is privileged
+  std::string processes = {};                // the file of a process namespace that it joins
+  std::uint32_t first_user = 0;              // as in os::PodPlace
+  json::Value seccomp = {};                  // the profile that seccomp_file() names
 };
 
+struct PauseFacts {
+  std::string root;     // an empty folder
+  std::string program;  // tripod
+  std::string place;
+  std::string group;
+  std::uint32_t first_user = 0;
+  const os::MachineFacts& machine;
+};
+/// Of the container that holds the process namespace of a pod.
+json::Value make_pause_bundle(const PauseFacts& facts);
+
+/// `hostUsers: false`
+bool has_own_users(const json::Value& pod);
+/// The seccomp profile of type Localhost that a container asks for; empty: none.
+std::string_view seccomp_file(const json::Value& pod, const json::Value& container);
 bool is_privileged(const json::Value& container);
 
 /// Fails with `unsupported` and a word why on what this node does not do.

@@ -15,6 +15,8 @@ constexpr std::int64_t shares_min = 2;
 constexpr std::int64_t shares_max = 262'144;
 constexpr std::uint64_t all_pods_shares = 256;  // a fourth of what the server has
 constexpr std::uint64_t reserved_bytes_max = 192 * 1024 * 1024;
+constexpr std::uint64_t pods_bytes_min = 16 * 1024 * 1024;
+constexpr std::uint64_t pod_processes_max = 4096;
 constexpr int guaranteed_score = -997;
 constexpr int critical_priority = 2'000'000'000;
 
@@ -43,24 +45,32 @@ json::Object make_resources(const json::Value& container) {
   return resources;
 }
 
-std::uint64_t reserved_bytes(const os::MachineFacts& machine) {
+std::uint64_t reserved_bytes(const Options& options, const os::MachineFacts& machine) {
+  if (const auto given = kube::Quantity::parse(options.kube_reserved_memory)) {
+    // A control group cannot be given nothing.
+    const std::uint64_t most =
+        machine.memory_bytes - std::min(machine.memory_bytes, pods_bytes_min);
+    return std::min(static_cast<std::uint64_t>(given->value()), most);
+  }
   return std::min(reserved_bytes_max, machine.memory_bytes / 4);
 }
 
-os::GroupLimits all_pods_limits(const os::MachineFacts& machine) {
+os::GroupLimits all_pods_limits(const Options& options, const os::MachineFacts& machine) {
   return {.cpu_shares = all_pods_shares,
-          .memory_bytes = machine.memory_bytes - reserved_bytes(machine),
+          .memory_bytes = machine.memory_bytes - reserved_bytes(options, machine),
           .processes = machine.threads_max / 2};
 }
 
-os::GroupLimits pod_limits(const json::Value& pod, const os::MachineFacts& machine) {
+os::GroupLimits pod_limits(const json::Value& pod, const Options& options,
+                           const os::MachineFacts& machine) {
   const json::Value& spec = *json::find(pod, "spec");
   const kube::Amounts requests = kube::pod_amounts(spec, "requests");
   const auto cpu = requests.find("cpu");
   const std::int64_t milli = cpu == requests.end() ? 0 : cpu->second.milli_value();
   os::GroupLimits limits{.cpu_shares = static_cast<std::uint64_t>(
                              std::clamp(milli * 1024 / 1000, shares_min, shares_max)),
-                         .processes = machine.threads_max / 4};
+                         .processes = std::min(machine.threads_max / 4, pod_processes_max)};
+  if (options.pod_max_pids > 0) limits.processes = static_cast<std::uint64_t>(options.pod_max_pids);
   // Only where all containers have a limit is there one of the pod.
   const json::Array* containers = json::get_array(spec, "containers");
   const bool all = containers != nullptr && std::ranges::all_of(*containers, [](const auto& one) {
@@ -86,12 +96,12 @@ int out_of_memory_score(const json::Value& pod, const json::Value& container,
   return std::clamp(score, 1000 + guaranteed_score, 999);
 }
 
-std::string group_of(const json::Value& pod) {
+std::string group_below_all_pods(const json::Value& pod) {
   const std::string_view quality = json::get_string(pod, "status", "qosClass");
   const std::string_view folder = quality == "Guaranteed"   ? ""
                                   : quality == "BestEffort" ? "besteffort/"
                                                             : "burstable/";
-  return std::format("/kubepods/{}pod{}", folder, kube::uid_of(pod));
+  return std::format("/{}pod{}", folder, kube::uid_of(pod));
 }
 
 }  // namespace tripod::kubelet

@@ -1,6 +1,7 @@
 #pragma once
 // A container's share of the machine, in the units of control groups. Pure.
 
+#include "firmware/kubelet/options.h"
 #include "platform/json/json.h"
 #include "platform/os/pod_ground.h"
 
@@ -9,16 +10,17 @@ namespace tripod::kubelet {
 /// `linux.resources` of the runtime's configuration, but for devices.
 json::Object make_resources(const json::Value& container);
 /// What a pod's containers may take together.
-os::GroupLimits pod_limits(const json::Value& pod, const os::MachineFacts& machine);
+os::GroupLimits pod_limits(const json::Value& pod, const Options& options,
+                           const os::MachineFacts& machine);
 /// All pods of the machine: what runs beside them comes first.
-os::GroupLimits all_pods_limits(const os::MachineFacts& machine);
+os::GroupLimits all_pods_limits(const Options& options, const os::MachineFacts& machine);
 /// Memory that no pod may count on.
-std::uint64_t reserved_bytes(const os::MachineFacts& machine);
+std::uint64_t reserved_bytes(const Options& options, const os::MachineFacts& machine);
 
 /// Who goes first when memory runs out: -1000 (last) to 1000.
 int out_of_memory_score(const json::Value& pod, const json::Value& container,
                         std::uint64_t machine_bytes);
-/// "/kubepods/burstable/pod1234": where the control groups of a pod's containers are.
-std::string group_of(const json::Value& pod);
+/// "/burstable/pod1234": where the control groups of a pod's containers are.
+std::string group_below_all_pods(const json::Value& pod);
 
 }  // namespace tripod::kubelet

@@ -37,14 +37,17 @@ json::Object to_json(const Condition& condition, const json::Value* before, Wall
 json::Array make_conditions(const NodeFacts& facts, const json::Value* before, WallTime now) {
   const bool ready = facts.trouble.empty();
   const Condition conditions[] = {
-      {"MemoryPressure", facts.memory_pressure,
-       facts.memory_pressure ? "KubeletHasInsufficientMemory" : "KubeletHasSufficientMemory",
-       facts.memory_pressure ? "kubelet has insufficient memory available"
+      {"MemoryPressure", facts.pressure.memory,
+       facts.pressure.memory ? "KubeletHasInsufficientMemory" : "KubeletHasSufficientMemory",
+       facts.pressure.memory ? "kubelet has insufficient memory available"
                              : "kubelet has sufficient memory available"},
-      {"DiskPressure", facts.disk_pressure,
-       facts.disk_pressure ? "KubeletHasDiskPressure" : "KubeletHasNoDiskPressure",
-       facts.disk_pressure ? "kubelet has disk pressure" : "kubelet has no disk pressure"},
-      {"PIDPressure", false, "KubeletHasSufficientPID", "kubelet has sufficient PID available"},
+      {"DiskPressure", facts.pressure.disk,
+       facts.pressure.disk ? "KubeletHasDiskPressure" : "KubeletHasNoDiskPressure",
+       facts.pressure.disk ? "kubelet has disk pressure" : "kubelet has no disk pressure"},
+      {"PIDPressure", facts.pressure.processes,
+       facts.pressure.processes ? "KubeletHasInsufficientPID" : "KubeletHasSufficientPID",
+       facts.pressure.processes ? "kubelet has insufficient PID available"
+                                : "kubelet has sufficient PID available"},
       {"Ready", ready, ready ? "KubeletReady" : "KubeletNotReady",
        ready ? std::string_view("kubelet is posting ready status") : facts.trouble}};
   json::Array out;
@@ -113,7 +116,7 @@ json::Value make_node(const Options& options, const NodeFacts& facts, const json
     kube::set_label(node, key, value);
   json::Object& status = json::ensure_object(node, {"status"});
   status["capacity"] = make_amounts(options, facts, 0);
-  status["allocatable"] = make_amounts(options, facts, reserved_bytes(facts.machine));
+  status["allocatable"] = make_amounts(options, facts, reserved_bytes(options, facts.machine));
   json::Array addresses;
   for (const std::string& ip : options.node_ips)
     addresses.push_back(json::Object{{"type", "InternalIP"}, {"address", ip}});

@@ -1,6 +1,7 @@
 #pragma once
 // The Node object of this machine. Pure.
 
+#include "firmware/kubelet/guard/eviction.h"
 #include "firmware/kubelet/images/image.h"
 #include "firmware/kubelet/options.h"
 #include "platform/json/json.h"
@@ -13,8 +14,7 @@ struct NodeFacts {
   std::string runtime;  // "crun 1.21"; empty: there is none
   std::uint64_t disk_bytes = 0;
   std::vector<Image> images = {};
-  bool memory_pressure = false;
-  bool disk_pressure = false;
+  Pressure pressure = {};
   std::string trouble = {};  // why the node is not ready; empty: it is
 };
 

@@ -51,6 +51,13 @@ void step_regular(const json::Value& pod, const Member& member, const ContainerV
 
 }  // namespace
 
+bool is_static(const json::Value& pod) {
+  // Anybody may write annotations; only the API server gives uids, and never such a one.
+  const std::string_view hash =
+      json::get_string(pod, "metadata", "annotations", "kubernetes.io/config.hash");
+  return !hash.empty() && hash == json::get_string(pod, "metadata", "uid") && !hash.contains('-');
+}
+
 std::vector<Member> members_of(const json::Value& pod) {
   std::vector<Member> members;
   for (auto [list, kind] :

@@ -23,6 +23,8 @@ struct Member {
   std::string_view name;
 };
 
+/// It comes from a file of the node, not from the API server.
+bool is_static(const json::Value& pod);
 /// In the order in which they start. They borrow from the pod.
 std::vector<Member> members_of(const json::Value& pod);
 /// Whether a run that ended with `code` is followed by another one.

@@ -3,6 +3,8 @@
 #include <format>
 
 #include "firmware/kube/values/quantity.h"
+#include "firmware/kubelet/volumes/csi/csi.h"
+#include "firmware/kubelet/volumes/nfs.h"
 
 namespace tripod::kubelet {
 namespace {
@@ -10,6 +12,8 @@ namespace {
 /// Where a pod's files are: the new ones beside the old ones, and one link that leads to those that
 /// count. The containers see all of them change at once.
 constexpr std::string_view current = "..data";
+
+constexpr Duration server_patience = std::chrono::seconds(5);
 
 os::FileOwner owner_of(const json::Value& pod) {
   const auto group = json::get_int(pod, "spec", "securityContext", "fsGroup");
@@ -118,6 +122,12 @@ Task<Result<>> PodVolumes::prepare_one(kube::ObjectPtr pod, const json::Value* v
   if (!path_of(name).empty()) co_return Result<>{};
   if (json::find(*volume, "emptyDir") != nullptr) co_return co_await make_empty(pod, volume);
   if (json::find(*volume, "hostPath") != nullptr) co_return co_await find_on_host(volume);
+  if (json::find(*volume, "image") != nullptr) co_return Result<>{};  // comes with each container
+  if (const json::Value* source = json::find(*volume, "nfs"))
+    co_return co_await mount_nfs(pod, std::move(name), source, nullptr);
+  if (const json::Value* source = json::find(*volume, "csi"))
+    co_return co_await mount_csi(pod, std::move(name), source, nullptr);
+  if (json::get_bool(*volume, "persistentVolumeClaim", "readOnly")) read_only_.insert(name);
   const std::string_view claim = json::get_string(*volume, "persistentVolumeClaim", "claimName");
   if (!claim.empty()) co_return co_await find_claimed(pod, std::move(name), std::string(claim));
   if (json::find(*volume, "ephemeral") != nullptr) {
@@ -196,7 +206,54 @@ Task<Result<>> PodVolumes::find_on_host(const json::Value* volume) {
   co_return Result<>{};
 }
 
-/// Of the kinds of persistent volumes, those that are folders of this machine.
+Task<Result<>> PodVolumes::mount_nfs(kube::ObjectPtr pod, std::string name,
+                                     const json::Value* source, const json::Value* persistent) {
+  const NfsShare share = read_nfs_share(
+      *source,
+      persistent == nullptr ? nullptr : json::get_array(*persistent, "spec", "mountOptions"));
+  const std::string point =
+      std::format("{}/volumes/{}", commons_.run_folder(kube::uid_of(*pod)), name);
+  os::PodGround& ground = commons_.ground;
+  if (!co_await commons_.on_lane([&] { return ground.is_mounted(point); })) {
+    const os::World world = commons_.world;
+    const auto ips = CO_TRY(co_await async::resolve(world.network, share.server));
+    if (ips.empty()) co_return fail(ErrorCode::not_found, share.server + " has no address");
+    // The kernel waits minutes for a server that is away, and all pods would wait with it.
+    const os::Address address{ips.front(), share.port()};
+    if (auto there = co_await async::with_timeout(world.clock, server_patience,
+                                                  async::connect(world.network, address));
+        !there)
+      co_return wrap("the NFS server at " + address.to_string() + " does not answer",
+                     there.error());
+    CO_TRY(co_await commons_.on_lane([&]() -> Result<> {
+      Result<> first;
+      for (const os::FileSystem& what : nfs_mounts(share, address.ip)) {
+        const Result<> mounted = ground.mount(what, point);
+        if (mounted || mounted.error() == ErrorCode::timeout) return mounted;
+        if (first) first = mounted;
+      }
+      return first;
+    }));
+  }
+  if (share.read_only) read_only_.insert(name);
+  paths_[std::move(name)] = point;
+  co_return Result<>{};
+}
+
+Task<Result<>> PodVolumes::mount_csi(kube::ObjectPtr pod, std::string name,
+                                     const json::Value* source, const json::Value* persistent) {
+  if (json::get_bool(*source, "readOnly")) read_only_.insert(name);
+  Csi::Order order{.pod = std::move(pod),
+                   .name = persistent == nullptr ? name : std::string(kube::name_of(*persistent)),
+                   .source = source,
+                   .persistent = persistent,
+                   .read_only = is_read_only(name)};
+  std::string path = CO_TRY(co_await commons_.csi->publish(std::move(order)));
+  paths_[std::move(name)] = std::move(path);
+  co_return Result<>{};
+}
+
+/// Of the kinds of persistent volumes: NFS, CSI, and those that are folders of this machine.
 Task<Result<>> PodVolumes::find_claimed(kube::ObjectPtr pod, std::string name, std::string claim) {
   auto found = co_await commons_.api.get(kube::resources::claims,
                                          std::string(kube::namespace_of(*pod)), claim);
@@ -206,6 +263,12 @@ Task<Result<>> PodVolumes::find_claimed(kube::ObjectPtr pod, std::string name, s
     co_return fail(ErrorCode::unavailable, std::format("claim \"{}\" is not bound", claim));
   auto bound = co_await commons_.api.get(kube::resources::volumes, {}, volume);
   if (!bound) co_return fail(ErrorCode::unavailable, bound.error().message);
+  if (json::get_string(*bound, "spec", "volumeMode") == "Block")
+    co_return fail(ErrorCode::unsupported, "block volumes are not supported by this node");
+  if (const json::Value* source = json::find(*bound, "spec", "nfs"))
+    co_return co_await mount_nfs(pod, std::move(name), source, &*bound);
+  if (const json::Value* source = json::find(*bound, "spec", "csi"))
+    co_return co_await mount_csi(pod, std::move(name), source, &*bound);
   std::string path(json::get_string(*bound, "spec", "local", "path"));
   if (path.empty()) path = json::get_string(*bound, "spec", "hostPath", "path");
   if (path.empty()) {

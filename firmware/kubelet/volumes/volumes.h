@@ -17,6 +17,8 @@ class PodVolumes {
   Task<Result<>> prepare(kube::ObjectPtr pod);
   /// Where the volume is on this machine; empty: it is not there.
   std::string path_of(std::string_view volume) const;
+  /// Its source says so, whatever its mounts say.
+  bool is_read_only(std::string_view volume) const { return read_only_.contains(volume); }
   /// It has volumes whose objects may change.
   bool may_change() const { return may_change_; }
 
@@ -33,10 +35,16 @@ class PodVolumes {
   Task<Result<>> make_empty(kube::ObjectPtr pod, const json::Value* volume);
   Task<Result<>> find_on_host(const json::Value* volume);
   Task<Result<>> find_claimed(kube::ObjectPtr pod, std::string name, std::string claim);
+  /// `source`: the field `nfs` or `csi`; `persistent`: its PersistentVolume, or null.
+  Task<Result<>> mount_nfs(kube::ObjectPtr pod, std::string name, const json::Value* source,
+                           const json::Value* persistent);
+  Task<Result<>> mount_csi(kube::ObjectPtr pod, std::string name, const json::Value* source,
+                           const json::Value* persistent);
 
   Commons& commons_;
   std::map<std::string, std::string, std::less<>> paths_;  // by volume
   std::map<std::string, std::uint64_t> written_;           // hash of the files, by volume
+  std::set<std::string, std::less<>> read_only_;
   std::map<TokenWish, Token> tokens_;
   bool may_change_ = false;
 };

@@ -6,6 +6,7 @@
 
 #include "firmware/controllers/nodes/pod_ranges.h"
 #include "firmware/kube/bootstrap/token.h"
+#include "firmware/kube/values/quantity.h"
 #include "firmware/node/config/board_settings.h"
 #include "platform/base/text.h"
 #include "platform/https/url.h"
@@ -355,7 +356,19 @@ class Checker {
     }
   }
 
+  void check_pod_limits() {
+    const kubelet::Options& options = config_.kubelet.options;
+    const auto reserved = kube::Quantity::parse(options.kube_reserved_memory);
+    if (!options.kube_reserved_memory.empty() && (!reserved || reserved->is_negative()))
+      wrong(&options.kube_reserved_memory, "expected an amount of memory, for example 256Mi");
+    if (!options.cgroup_root.starts_with('/') || options.cgroup_root.contains(".."))
+      wrong(&options.cgroup_root, "expected the path of a control group, for example /pods");
+    for (const std::string* folder : {&options.log_folder, &options.pod_manifest_path})
+      if (!folder->empty() && !folder->starts_with('/')) wrong(folder, "expected an absolute path");
+  }
+
   void check_kubelet() {
+    check_pod_limits();
     const std::string& kubeconfig = config_.kubelet.kubeconfig;
     const std::vector<std::string>& ips = config_.kubelet.options.node_ips;
     if (config_.has(Role::apiserver)) {

@@ -245,6 +245,11 @@ constexpr ini::Setting keys[] = {
     {"kubelet", "port", AT(kubelet.options.port), Kind::integer, "10250", 1, 65'535},
     {"kubelet", "cluster-dns", AT(kubelet.options.cluster_dns), Kind::list, ""},
     {"kubelet", "cluster-domain", AT(kubelet.options.cluster_domain), Kind::name, "cluster.local"},
+    {"kubelet", "pod-max-pids", AT(kubelet.options.pod_max_pids), Kind::integer, "0", 0, 4'194'304},
+    {"kubelet", "kube-reserved-memory", AT(kubelet.options.kube_reserved_memory), Kind::text, ""},
+    {"kubelet", "cgroup-root", AT(kubelet.options.cgroup_root), Kind::text, "/"},
+    {"kubelet", "pod-logs-dir", AT(kubelet.options.log_folder), Kind::path, "/var/log/pods"},
+    {"kubelet", "pod-manifest-path", AT(kubelet.options.pod_manifest_path), Kind::path, ""},
     {"kubelet", "max-pods", AT(kubelet.options.max_pods), Kind::integer, "110", 1, 1'000},
 
     {"network", "services", AT(network.services), Kind::boolean, "true"},

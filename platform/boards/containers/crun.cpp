@@ -22,7 +22,9 @@
 namespace tripod::boards {
 namespace {
 
-constexpr int tries_max = 500;
+constexpr int tries_max = 3'000;
+constexpr int tries_per_keeper = 50;  // a new one may have been killed before it listened
+constexpr int killed_code = 128 + SIGKILL;
 constexpr Duration try_again = std::chrono::milliseconds(10);
 constexpr std::size_t said_bytes_max = 16 * 1024;
 constexpr std::size_t queue_bytes_max = 256 * 1024;
@@ -54,6 +56,42 @@ class PlaceNetwork final : public os::Network {
   linux_os::Loop& loop_;
   linux_os::TcpNetwork network_;
   std::string namespace_;
+};
+
+Result<std::unique_ptr<os::Stream>> connect_to(linux_os::Loop& loop, const std::string& path) {
+  // By its descriptor: the path may be longer than the address of a socket.
+  const Descriptor file = TRY(open_file(path, O_PATH));
+  const std::string near = std::format("/proc/self/fd/{}", file.get());
+  sockaddr_un address{};
+  address.sun_family = AF_UNIX;
+  std::memcpy(address.sun_path, near.data(), near.size());
+  Descriptor socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+  const auto* generic = reinterpret_cast<const sockaddr*>(&address);
+  if (!socket || ::connect(socket.get(), generic, sizeof address) != 0)
+    return os_failure("connecting to " + path);
+  return linux_os::adopt_stream(loop, socket.release());
+}
+
+class SocketNetwork final : public os::Network {
+ public:
+  SocketNetwork(linux_os::Loop& loop, std::string path) : loop_(loop), path_(std::move(path)) {}
+
+  Result<std::unique_ptr<os::Listener>> listen(const os::Address&, Accept) override {
+    return fail(ErrorCode::unsupported, "only the plugin listens at " + path_);
+  }
+  std::unique_ptr<os::Operation> connect(const os::Address&, Connected done) override {
+    return loop_.call_at(
+        loop_.now(), [this, done = std::move(done)]() mutable { done(connect_to(loop_, path_)); });
+  }
+  std::unique_ptr<os::Operation> resolve(const std::string&, Resolved done) override {
+    return loop_.call_at(loop_.now(), [done = std::move(done)]() mutable {
+      done(std::vector<std::string>{"127.0.0.1"});
+    });
+  }
+
+ private:
+  linux_os::Loop& loop_;
+  std::string path_;
 };
 
 }  // namespace
@@ -192,7 +230,8 @@ void Crun::command(std::vector<std::string> words, Command::Ended done) {
 }
 
 void Crun::find_runtime(std::move_only_function<void(Result<std::string>)> done) {
-  command({"--version"}, [done = std::move(done)](int code, const std::string& said) mutable {
+  command({"--version"}, [this, done = std::move(done)](int code, const std::string& said) mutable {
+    if (code == killed_code) return find_runtime(std::move(done));
     const std::string_view first = std::string_view(said).substr(0, said.find('\n'));
     constexpr std::string_view before = "crun version ";
     if (code != 0 || !first.starts_with(before))
@@ -211,17 +250,21 @@ void Crun::run(os::ContainerOrder order, Done done) {
   if (order.input_once) flags += 'o';
   if (order.terminal) flags += 't';
   if (flags.empty()) flags = "-";
-  say(std::format("run\t{}\t{}\t{}\n", order.folder, order.log, flags));
-  starting_[std::move(order.folder)] = std::move(done);
+  if (auto written = write_order(order.folder, order.log, flags); !written) {
+    return loop_.post([written, done = std::move(done)]() mutable { done(written); });
+  }
+  std::string line = std::format("run\t{}\t{}\t{}\n", order.folder, order.log, flags);
+  starting_[std::move(order.folder)] = {line, std::move(done)};
+  say(std::move(line));
 }
 
 std::optional<os::ContainerEnd> Crun::end_of(const std::string& folder) {
   const auto text = read_text(folder + "/end", 256);
   if (!text) {
-    // The keeper may never have heard of it: this program ended just before.
-    const bool was_asked_for = ::access((folder + "/order").c_str(), F_OK) == 0;
-    if (was_asked_for || starting_.contains(folder)) return std::nullopt;
-    return os::ContainerEnd{.code = 255, .at = loop_.wall_now(), .known = false};
+    if (::access((folder + "/order").c_str(), F_OK) != 0)
+      return os::ContainerEnd{.code = 255, .at = loop_.wall_now(), .known = false, .ran = false};
+    want_keeper();  // to hear of its end
+    return std::nullopt;
   }
   const auto words = split(trim(*text), ' ');
   os::ContainerEnd end;
@@ -233,7 +276,7 @@ std::optional<os::ContainerEnd> Crun::end_of(const std::string& folder) {
 }
 
 void Crun::signal(const std::string& folder, int number) {
-  say(std::format("signal\t{}\t{}\n", folder, number));
+  say(signals_[folder] = std::format("signal\t{}\t{}\n", folder, number));
 }
 
 void Crun::update(const std::string& folder, const std::string& resources, Done done) {
@@ -245,8 +288,11 @@ void Crun::update(const std::string& folder, const std::string& resources, Done 
 }
 
 void Crun::remove(const std::string& folder, Done done) {
+  signals_.erase(folder);
+  ::unlink((folder + "/order").c_str());  // no keeper starts it from now on
   command({"delete", "--force", id_of(folder)},
-          [done = std::move(done)](int code, const std::string& said) mutable {
+          [this, folder, done = std::move(done)](int code, const std::string& said) mutable {
+            if (code == killed_code) return remove(folder, std::move(done));
             if (code == 0 || said.contains("does not exist") || said.contains("No such file"))
               return done({});
             done(fail(ErrorCode::io, said));
@@ -280,24 +326,21 @@ std::unique_ptr<os::Network> Crun::network_of(const std::string& place) {
   return std::make_unique<PlaceNetwork>(loop_, place);
 }
 
+std::unique_ptr<os::Network> Crun::network_to(const std::string& socket) {
+  return std::make_unique<SocketNetwork>(loop_, socket);
+}
+
 Result<std::unique_ptr<os::Stream>> Crun::connect() {
-  const std::string path = keeper_socket(folder_);
-  sockaddr_un address{};
-  address.sun_family = AF_UNIX;
-  if (path.size() >= sizeof address.sun_path)
-    return fail(ErrorCode::invalid, path + ": too long for a socket");
-  std::memcpy(address.sun_path, path.data(), path.size());
-  Descriptor socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-  const auto* generic = reinterpret_cast<const sockaddr*>(&address);
-  if (!socket || ::connect(socket.get(), generic, sizeof address) != 0)
-    return os_failure("reaching the keeper of containers");
-  return linux_os::adopt_stream(loop_, socket.release());
+  return connect_to(loop_, keeper_socket(folder_));
 }
 
 void Crun::say(std::string line) {
   if (control_) return control_->say(std::move(line));
-  unsaid_ += line;
-  if (!again_) reach_keeper();
+  want_keeper();
+}
+
+void Crun::want_keeper() {
+  if (!control_ && !again_) again_ = loop_.call_at(loop_.now(), [this] { reach_keeper(); });
 }
 
 void Crun::reach_keeper() {
@@ -306,19 +349,18 @@ void Crun::reach_keeper() {
   if (stream) {
     tries_ = 0;
     control_ = std::make_unique<Control>(*this, std::move(*stream));
-    if (!unsaid_.empty()) control_->say(std::exchange(unsaid_, {}));
+    control_->say("look\n");
+    for (const auto& [folder, starting] : starting_) control_->say(starting.line);
+    for (const auto& [folder, line] : signals_) control_->say(line);
     if (ended_) ended_("");  // nobody has told what ended meanwhile
     return;
   }
-  if (tries_++ == 0) {
+  if (tries_++ % tries_per_keeper == 0) {
     if (auto started = start_keeper(); !started)
       log_.error("no keeper of containers", LogField("error", started.error().message));
   }
-  if (tries_ > tries_max) {
-    tries_ = 0;
-    return lost_keeper();
-  }
   again_ = loop_.call_at(loop_.now() + try_again, [this] { reach_keeper(); });
+  if (tries_ > tries_max) give_up();
 }
 
 /// Not as a child: it is to be nobody's when this process ends.
@@ -353,20 +395,23 @@ void Crun::hear(std::string_view line) {
   auto done = starting_.extract(folder);
   if (!done) return;
   if (words[0] == "ran") {
-    done.mapped()({});
+    done.mapped().done({});
   } else {
-    done.mapped()(fail(ErrorCode::invalid, std::string(words.size() > 2 ? words[2] : "")));
+    done.mapped().done(fail(ErrorCode::invalid, std::string(words.size() > 2 ? words[2] : "")));
   }
 }
 
 void Crun::lost_keeper() {
   log_.warn("the keeper of containers is gone");
-  again_.reset();
   control_.reset();
-  unsaid_.clear();
-  for (auto& [folder, done] : std::exchange(starting_, {}))
-    done(fail(ErrorCode::unavailable, "the keeper of containers is gone"));
-  if (!again_) reach_keeper();
+  reach_keeper();
+}
+
+/// On those who wait for a start. The search for a keeper goes on.
+void Crun::give_up() {
+  tries_ = 0;
+  for (auto& [folder, starting] : std::exchange(starting_, {}))
+    starting.done(fail(ErrorCode::unavailable, "the keeper of containers does not start"));
 }
 
 }  // namespace tripod::boards

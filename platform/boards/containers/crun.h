@@ -33,6 +33,7 @@ class Crun final : public os::Containers {
   Result<std::unique_ptr<os::Program>> attach(const std::string& folder,
                                               os::ProgramObserver& observer) override;
   std::unique_ptr<os::Network> network_of(const std::string& place) override;
+  std::unique_ptr<os::Network> network_to(const std::string& socket) override;
 
  private:
   class Command;
@@ -42,12 +43,14 @@ class Crun final : public os::Containers {
   void command(std::vector<std::string> words,
                std::move_only_function<void(int code, std::string said)> done);
   Result<std::unique_ptr<os::Stream>> connect();
-  /// Tells the keeper, at once or when there is one.
+  /// Tells the keeper, if there is one; the next one is told all that is not settled yet.
   void say(std::string line);
+  void want_keeper();
   void reach_keeper();
   Result<> start_keeper();
   void hear(std::string_view line);
   void lost_keeper();
+  void give_up();
 
   linux_os::Loop& loop_;
   Logger log_;
@@ -55,9 +58,13 @@ class Crun final : public os::Containers {
   std::vector<std::string> keeper_;
   std::string hidden_groups_;
   std::function<void(const std::string&)> ended_;
-  std::map<std::string, Done, std::less<>> starting_;  // by folder
+  struct Starting {
+    std::string line;  // for the keeper
+    Done done;
+  };
+  std::map<std::string, Starting, std::less<>> starting_;    // by folder
+  std::map<std::string, std::string, std::less<>> signals_;  // the last line, by folder
   std::unique_ptr<Control> control_;
-  std::string unsaid_;
   std::unique_ptr<os::Operation> again_;
   int tries_ = 0;
   std::list<std::unique_ptr<Command>> commands_;

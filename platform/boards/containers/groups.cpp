@@ -1,5 +1,6 @@
 #include "platform/boards/containers/groups.h"
 
+#include <signal.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -24,16 +25,44 @@ std::vector<std::string> folders_of(const std::string& group) {
   return folders;
 }
 
-/// The number in a file; behind `key` in one of many lines.
-std::uint64_t number_in(const std::string& file, std::string_view key = {}) {
-  const auto text = read_text(file, 16 * 1024);
-  if (!text) return 0;
-  for (std::string_view line : split(*text, '\n')) {
+Bytes text_in(const std::string& file) {
+  return read_text(file, 16 * 1024).value_or("");
+}
+
+/// The number behind `key` at the beginning of a line.
+std::uint64_t number_behind(std::string_view text, std::string_view key) {
+  for (std::string_view line : split(text, '\n')) {
     if (!line.starts_with(key)) continue;
     line.remove_prefix(key.size());
     return to_number<std::uint64_t>(trim(line)).value_or(0);
   }
   return 0;
+}
+
+/// The number in a file; behind `key` in one of many lines.
+std::uint64_t number_in(const std::string& file, std::string_view key = {}) {
+  return number_behind(text_in(file), key);
+}
+
+/// The sum of the numbers behind each `key`: there is one for every disk.
+std::uint64_t sum_behind(std::string_view text, std::string_view key) {
+  std::uint64_t sum = 0;
+  for (std::size_t at; (at = text.find(key)) != text.npos;) {
+    text.remove_prefix(at + key.size());
+    sum += take_number<std::uint64_t>(text).value_or(0);
+  }
+  return sum;
+}
+
+std::vector<std::string> groups_below(const std::string& folder) {
+  std::vector<std::string> found;
+  for (const std::string& name : names_in(folder)) {
+    std::string path = std::format("{}/{}", folder, name);
+    struct stat facts{};
+    if (::lstat(path.c_str(), &facts) == 0 && S_ISDIR(facts.st_mode))
+      found.push_back(std::move(path));
+  }
+  return found;
 }
 
 std::uint64_t without(std::uint64_t whole, std::uint64_t part) {
@@ -72,6 +101,7 @@ Result<> bound_first(const std::string& group, const os::GroupLimits& limits) {
   };
   for (std::string_view controller : {"cpu", "memory", "pids"})
     TRY(make_folders(folder(controller), 0755));
+  std::ignore = make_folders(folder("blkio"), 0755);  // not every kernel has it
   if (limits.cpu_shares != 0)
     TRY(write_text(folder("cpu") + "/cpu.shares", std::to_string(limits.cpu_shares)));
   std::ignore = write_text(folder("memory") + "/memory.use_hierarchy", "1");
@@ -81,13 +111,53 @@ Result<> bound_first(const std::string& group, const os::GroupLimits& limits) {
 }
 
 Result<> remove_folder(const std::string& folder) {
-  for (const std::string& name : names_in(folder)) {
-    const std::string path = std::format("{}/{}", folder, name);
-    struct stat facts{};
-    if (::lstat(path.c_str(), &facts) == 0 && S_ISDIR(facts.st_mode)) TRY(remove_folder(path));
-  }
-  if (::rmdir(folder.c_str()) != 0 && errno != ENOENT) return os_failure("removing " + folder);
-  return {};
+  for (const std::string& below : groups_below(folder)) TRY(remove_folder(below));
+  if (::rmdir(folder.c_str()) == 0 || errno == ENOENT) return {};
+  const auto failure = os_failure("removing " + folder);
+  const Bytes processes = text_in(folder + "/cgroup.procs");
+  for (std::string_view line : split(processes, '\n'))
+    if (const int pid = to_number<int>(line).value_or(0); pid > 1) ::kill(pid, SIGKILL);
+  return failure;
+}
+
+Result<os::GroupUse> use_in_second(const std::string& group) {
+  const std::string folder = std::string(root) + group;
+  if (::access(folder.c_str(), F_OK) != 0) return os_failure("finding " + folder);
+  const Bytes memory = text_in(folder + "/memory.stat");
+  const Bytes disks = text_in(folder + "/io.stat");
+  const std::uint64_t all = number_in(folder + "/memory.current");
+  return os::GroupUse{.cpu_ns = 1000 * number_in(folder + "/cpu.stat", "usage_usec "),
+                      .memory_bytes = without(all, number_behind(memory, "inactive_file ")),
+                      .memory_max_bytes = number_in(folder + "/memory.max"),
+                      .out_of_memory_kills = number_in(folder + "/memory.events", "oom_kill "),
+                      .memory_with_cache_bytes = all,
+                      .anonymous_bytes = number_behind(memory, "anon "),
+                      .page_faults = number_behind(memory, "pgfault "),
+                      .major_page_faults = number_behind(memory, "pgmajfault "),
+                      .processes = number_in(folder + "/pids.current"),
+                      .read_bytes = sum_behind(disks, " rbytes="),
+                      .written_bytes = sum_behind(disks, " wbytes=")};
+}
+
+Result<os::GroupUse> use_in_first(const std::string& group) {
+  const auto file = [&](std::string_view controller, std::string_view name) {
+    return std::format("{0}/{1}{2}/{1}.{3}", root, controller, group, name);
+  };
+  const Bytes memory = TRY(read_text(file("memory", "stat")));
+  const Bytes disks = text_in(file("blkio", "throttle.io_service_bytes_recursive"));
+  const std::uint64_t all = number_in(file("memory", "usage_in_bytes"));
+  const std::uint64_t limit = number_in(file("memory", "limit_in_bytes"));
+  return os::GroupUse{.cpu_ns = number_in(file("cpuacct", "usage")),
+                      .memory_bytes = without(all, number_behind(memory, "total_inactive_file ")),
+                      .memory_max_bytes = limit < no_limit ? limit : 0,
+                      .out_of_memory_kills = number_in(file("memory", "oom_control"), "oom_kill "),
+                      .memory_with_cache_bytes = all,
+                      .anonymous_bytes = number_behind(memory, "total_rss "),
+                      .page_faults = number_behind(memory, "total_pgfault "),
+                      .major_page_faults = number_behind(memory, "total_pgmajfault "),
+                      .processes = number_in(file("pids", "current")),
+                      .read_bytes = sum_behind(disks, " Read "),
+                      .written_bytes = sum_behind(disks, " Write ")};
 }
 
 }  // namespace
@@ -106,26 +176,23 @@ Result<> bound_group(const std::string& group, const os::GroupLimits& limits) {
 }
 
 Result<os::GroupUse> use_of_group(const std::string& group) {
-  os::GroupUse use;
+  return is_second_version() ? use_in_second(group) : use_in_first(group);
+}
+
+Result<> limit_writes_of_group(const std::string& group, const std::string& device,
+                               std::uint64_t bytes_per_second) {
   if (is_second_version()) {
-    const std::string folder = std::string(root) + group;
-    if (::access(folder.c_str(), F_OK) != 0) return os_failure("finding " + folder);
-    use.cpu_ns = 1000 * number_in(folder + "/cpu.stat", "usage_usec ");
-    use.memory_bytes = without(number_in(folder + "/memory.current"),
-                               number_in(folder + "/memory.stat", "inactive_file "));
-    use.memory_max_bytes = number_in(folder + "/memory.max");
-    use.out_of_memory_kills = number_in(folder + "/memory.events", "oom_kill ");
-    return use;
+    return write_text(std::format("{}{}/io.max", root, group),
+                      std::format("{} wbps={}", device, limit_text(bytes_per_second, "max")));
   }
-  const std::string memory = std::format("{}/memory{}", root, group);
-  if (::access(memory.c_str(), F_OK) != 0) return os_failure("finding " + memory);
-  use.cpu_ns = number_in(std::format("{}/cpuacct{}/cpuacct.usage", root, group));
-  use.memory_bytes = without(number_in(memory + "/memory.usage_in_bytes"),
-                             number_in(memory + "/memory.stat", "total_inactive_file "));
-  const std::uint64_t limit = number_in(memory + "/memory.limit_in_bytes");
-  use.memory_max_bytes = limit < no_limit ? limit : 0;
-  use.out_of_memory_kills = number_in(memory + "/memory.oom_control", "oom_kill ");
-  return use;
+  // In version 1 a limit does not hold for the groups below, so each container gets it.
+  const std::string folder = std::format("{}/blkio{}", root, group);
+  const auto limit = [&](const std::string& one) {
+    return write_text(one + "/blkio.throttle.write_bps_device",
+                      std::format("{} {}", device, bytes_per_second));
+  };
+  for (const std::string& below : groups_below(folder)) std::ignore = limit(below);
+  return limit(folder);
 }
 
 Result<> remove_group(const std::string& group) {

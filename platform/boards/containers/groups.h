@@ -14,7 +14,10 @@ void join_root_group();
 
 Result<> bound_group(const std::string& group, const os::GroupLimits& limits);
 Result<os::GroupUse> use_of_group(const std::string& group);
-/// With those below it. No error when it is not there; fails with `conflict` while processes are.
+Result<> limit_writes_of_group(const std::string& group, const std::string& device,
+                               std::uint64_t bytes_per_second);
+/// With those below it. No error when it is not there. Kills the processes in it, and fails until
+/// they are gone.
 Result<> remove_group(const std::string& group);
 
 }  // namespace tripod::boards

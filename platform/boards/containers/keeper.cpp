@@ -36,6 +36,7 @@ constexpr Duration terminal_pause = std::chrono::milliseconds(10);
 constexpr std::string_view unknown = "unknown";
 constexpr std::string_view not_started = "128";
 constexpr int code_tries_max = 20;
+constexpr int beginnings_max = 20;  // of one container whose runtime is killed again and again
 constexpr Duration code_pause = std::chrono::milliseconds(20);
 
 int pid_in(const std::string& folder) {
@@ -47,6 +48,30 @@ int pid_in(const std::string& folder) {
 bool is_of(int pid, const std::string& folder) {
   const auto groups = read_text(std::format("/proc/{}/cgroup", pid), 16 * 1024);
   return pid > 0 && groups && groups->contains(id_of(folder));
+}
+
+bool exists(const std::string& path) {
+  return ::access(path.c_str(), F_OK) == 0;
+}
+
+/// The process is still the runtime's copy of itself: it has not called exec since it was forked.
+bool awaits_start(int pid) {
+  constexpr unsigned forked_without_exec = 0x40;  // PF_FORKNOEXEC
+  constexpr std::size_t flags_field = 7;          // behind the name; proc_pid_stat(5)
+  const Bytes text = read_text(std::format("/proc/{}/stat", pid), 1024).value_or("");
+  const auto fields = split(std::string_view(text).substr(text.rfind(')') + 1), ' ');
+  return fields.size() > flags_field &&
+         (to_number<unsigned>(fields[flags_field]).value_or(0) & forked_without_exec) != 0;
+}
+
+/// Kills a container whose program has not begun. False: it has begun, and goes on.
+bool call_off(int pid, const std::string& folder) {
+  if (!awaits_start(pid)) return false;
+  ::kill(pid, SIGSTOP);  // so that it does not begin between the look and the kill
+  const bool waits = awaits_start(pid);
+  if (waits) ::unlink((folder + "/pid").c_str());
+  ::kill(pid, waits ? SIGKILL : SIGCONT);
+  return waits;
 }
 
 void write_end(const std::string& folder, std::string_view code, WallTime now) {
@@ -78,9 +103,10 @@ std::optional<int> exit_code_of(int process) {
 }
 
 [[noreturn]] void become(char* const* arguments, const std::array<Descriptor, 3>& ends,
-                         bool terminal, const std::string& hidden) {
-  // A container that begins while nobody keeps it would be nobody's.
+                         bool terminal, const std::string& hidden, int keeper) {
+  // The next keeper must not find a runtime at work that it does not know of.
   ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+  if (::getppid() != keeper) ::_exit(1);
   ::setsid();
   if (terminal) ::ioctl(ends[0].get(), TIOCSCTTY, 0);
   for (int i = 0; i < 3; ++i) ::dup2(ends[static_cast<std::size_t>(i)].get(), i);
@@ -107,6 +133,13 @@ void stand_alone() {
 
 std::string keeper_socket(const std::string& folder) {
   return folder + "/keeper";
+}
+
+Result<> write_order(const std::string& folder, std::string_view log, std::string_view flags) {
+  const std::string path = folder + "/order";
+  TRY(write_text(path + ".new", std::format("{}\t{}\n", log, flags)));
+  if (::rename((path + ".new").c_str(), path.c_str()) != 0) return os_failure("writing " + path);
+  return {};
 }
 
 struct Keeper::Source {
@@ -136,7 +169,10 @@ struct Keeper::Kept final : os::StreamObserver {
   LogFile log;
   std::string flags;
   int runtime = 0;  // while it starts the container; for as long as that runs on a terminal
-  int process = 0;  // the container's first
+  int process = 0;  // the container's first, once its program runs
+  Stage stage = Stage::creating;
+  int beginnings = 0;
+  int early_signal = 0;  // came before the program ran
   Source output{false};
   Source errors{true};
   std::unique_ptr<os::Stream> input;
@@ -244,7 +280,7 @@ Result<std::unique_ptr<Keeper>> Keeper::open(linux_os::Loop& loop, std::string f
   TRY(keeper->listen());
   stand_alone();
   loop.on_signal(SIGCHLD, [self = keeper.get()] { self->reap(); });
-  keeper->adopt();
+  keeper->look();
   return keeper;
 }
 
@@ -287,24 +323,37 @@ void Keeper::remove(Connection& connection) {
   std::erase_if(connections_, [&](const auto& one) { return one.get() == &connection; });
 }
 
-/// What ran on after the keeper before this one.
-void Keeper::adopt() {
+/// What ran on after the keeper before this one, and what a server ordered just before it died.
+void Keeper::look() {
   for (const std::string& name : names_in(folder_)) {
     const std::string folder = std::format("{}/{}", folder_, name);
-    const auto order = read_text(folder + "/order", 4096);
-    if (!order || ::access((folder + "/end").c_str(), F_OK) == 0) continue;
-    const auto words = split(trim(*order), '\t');
-    const int pid = pid_in(folder);
-    auto log = LogFile::open(std::string(words[0]));
-    if (words.size() < 2 || !log || !is_of(pid, folder)) {
-      write_end(folder, unknown, loop_.wall_now());
-      continue;
-    }
-    auto kept = std::make_unique<Kept>(loop_, folder, std::move(*log), words[1]);
-    kept->process = pid;
-    watch_adopted(*kept);
-    kept_[folder] = std::move(kept);
+    if (!kept_.contains(folder) && exists(folder + "/order") && !exists(folder + "/end"))
+      take(folder, nullptr);
   }
+}
+
+/// Goes on with a container from where its folder says that it is.
+void Keeper::take(const std::string& folder, Connection* asker) {
+  const Bytes order = read_text(folder + "/order", 4096).value_or("");
+  const auto words = split(trim(order), '\t');
+  const int pid = pid_in(folder);
+  const bool lost = words.size() < 2 || (pid > 0 && !is_of(pid, folder));
+  auto log = lost ? fail(ErrorCode::not_found, "it is gone") : LogFile::open(std::string(words[0]));
+  if (!log) {
+    write_end(folder, lost ? unknown : not_started, loop_.wall_now());
+    if (asker != nullptr) asker->say(std::format("failed\t{}\t{}", folder, log.error().message));
+    return tell_end(folder);
+  }
+  Kept& kept = *(kept_[folder] = std::make_unique<Kept>(loop_, folder, std::move(*log), words[1]));
+  if (pid > 0 && !call_off(pid, folder)) {
+    kept.process = pid;
+    if (asker != nullptr) asker->say("ran\t" + folder);
+    return watch_adopted(kept);
+  }
+  kept.asker = asker;
+  const bool tried = exists(folder + "/tried");
+  std::ignore = write_text(folder + "/tried", "");
+  enter(kept, tried ? Stage::clearing : Stage::creating);
 }
 
 void Keeper::watch_adopted(Kept& kept) {
@@ -333,6 +382,7 @@ void Keeper::ask_for_code(Kept& kept, int tries) {
 
 void Keeper::obey(Connection& asker, const Words& words) {
   if (words[0] == "rest" && kept_.empty()) return loop_.stop();
+  if (words[0] == "look") return look();
   if (words.size() < 2) return;
   const std::string folder(words[1]);
   const auto found = kept_.find(folder);
@@ -341,16 +391,19 @@ void Keeper::obey(Connection& asker, const Words& words) {
     if (found == kept_.end()) return asker.send(FrameKind::ended, "");
     found->second->attached.insert(&asker);
   } else if (words[0] == "signal" && words.size() > 2 && found != kept_.end()) {
-    if (found->second->process > 0)
-      ::kill(found->second->process, to_number<int>(words[2]).value_or(SIGTERM));
+    const int number = to_number<int>(words[2]).value_or(SIGTERM);
+    if (found->second->process > 0) ::kill(found->second->process, number);
+    if (found->second->process == 0) found->second->early_signal = number;
   } else if (words[0] == "run" && words.size() > 3) {
-    if (found != kept_.end()) return asker.say("failed\t" + folder + "\truns already");
-    auto log = LogFile::open(std::string(words[2]));
-    if (!log) return asker.say(std::format("failed\t{}\t{}", folder, log.error().message));
-    Kept& kept =
-        *(kept_[folder] = std::make_unique<Kept>(loop_, folder, std::move(*log), words[3]));
-    kept.asker = &asker;
-    if (auto started = start(kept); !started) refuse(kept, started.error().message);
+    if (found != kept_.end() && found->second->process == 0) {
+      found->second->asker = &asker;
+    } else if (found != kept_.end() || exists(folder + "/end")) {
+      asker.say("ran\t" + folder);
+    } else {
+      // Servers of older releases leave that to the keeper.
+      if (!exists(folder + "/order")) std::ignore = write_order(folder, words[2], words[3]);
+      take(folder, &asker);
+    }
   }
 }
 
@@ -388,24 +441,45 @@ Result<> Keeper::open_streams(Kept& kept, std::array<Descriptor, 3>& ends) {
   return {};
 }
 
-Result<> Keeper::start(Kept& kept) {
+void Keeper::enter(Kept& kept, Stage stage) {
+  kept.stage = stage;
+  if (auto called = call_runtime(kept); !called) refuse(kept, called.error().message);
+}
+
+/// A container is created first and started then. Whoever is killed in between, the file `pid` and
+/// the process itself tell whether its program has begun.
+Result<> Keeper::call_runtime(Kept& kept) {
+  const bool terminal = kept.stage == Stage::creating && kept.has('t');
   std::array<Descriptor, 3> ends;
-  TRY(open_streams(kept, ends));
-  TRY(write_text(kept.folder + "/order", std::format("{}\t{}\n", kept.log.path(), kept.flags)));
-  std::vector<std::string> words =
-      runtime_command({"run", "--pid-file=" + kept.folder + "/pid", "--bundle=" + kept.folder});
-  // On a terminal the runtime stays, and passes everything on.
-  if (!kept.has('t')) words.emplace_back("--detach");
+  std::vector<std::string> words{"start"};
+  if (kept.stage == Stage::clearing) words = {"delete", "--force"};
+  if (kept.stage == Stage::creating) {
+    TRY(open_streams(kept, ends));
+    // On a terminal the runtime stays, and passes everything on.
+    words = {terminal ? "run" : "create", "--pid-file=" + kept.folder + "/pid",
+             "--bundle=" + kept.folder};
+  } else {
+    for (Descriptor& end : ends) end = TRY(open_file("/dev/null", O_RDWR));
+  }
   words.push_back(id_of(kept.folder));
+  words = runtime_command(std::move(words));
   std::vector<char*> arguments;
   for (std::string& word : words) arguments.push_back(word.data());
   arguments.push_back(nullptr);
+  const int keeper = ::getpid();
   const int pid = ::fork();
   if (pid < 0) return os_failure("starting crun");
-  if (pid == 0) become(arguments.data(), ends, kept.has('t'), hidden_groups_);
+  if (pid == 0) become(arguments.data(), ends, terminal, hidden_groups_, keeper);
   kept.runtime = pid;
-  if (kept.has('t')) await_terminal(kept.folder);
+  if (terminal) await_terminal(kept.folder);
   return {};
+}
+
+/// The runtime was killed before the container's program began.
+void Keeper::begin_again(Kept& kept) {
+  if (++kept.beginnings > beginnings_max) return refuse(kept, "crun was killed again and again");
+  kept.watch.reset();
+  enter(kept, Stage::clearing);
 }
 
 /// Whether it runs is seen by the file that the runtime writes.
@@ -427,7 +501,7 @@ void Keeper::reap() {
       if (strays_.size() >= strays_max) strays_.clear();
       strays_[end.pid] = code;
     } else if (found->second->runtime == end.pid) {
-      runtime_ended(*found->second, code);
+      runtime_ended(*found->second, code, end.signal == SIGKILL);
     } else if (!found->second->has('t')) {
       ended(*found->second, std::to_string(code));
     }
@@ -437,17 +511,23 @@ void Keeper::reap() {
     strays_.clear();
 }
 
-void Keeper::runtime_ended(Kept& kept, int code) {
+void Keeper::runtime_ended(Kept& kept, int code, bool killed) {
   kept.runtime = 0;
-  const bool has_run = pid_in(kept.folder) > 0;
-  if (has_run && kept.process == 0 && (code == 0 || kept.has('t'))) runs(kept);
-  if (kept.process == 0) {
+  if (kept.stage == Stage::clearing)
+    return killed ? begin_again(kept) : enter(kept, Stage::creating);
+  const int pid = pid_in(kept.folder);
+  const bool created = kept.stage == Stage::creating && !kept.has('t');
+  if (created && code == 0 && pid > 0) return enter(kept, Stage::starting);
+  if (pid == 0 || (code != 0 && !kept.has('t') && call_off(pid, kept.folder))) {
+    if (killed) return begin_again(kept);
     const Source& source = kept.has('t') ? kept.output : kept.errors;
     const auto said = read_available(source.file.get());
     return refuse(kept, said && !trim(*said).empty() ? trim(*said) : "crun failed");
   }
+  if (kept.process == 0) runs(kept);
   if (kept.has('t')) return ended(kept, std::to_string(code));
-  if (const auto stray = strays_.extract(kept.process)) ended(kept, std::to_string(stray.mapped()));
+  if (const auto stray = strays_.extract(pid)) return ended(kept, std::to_string(stray.mapped()));
+  if (::kill(pid, 0) != 0) ended(kept, unknown);  // the runtime has reaped it
 }
 
 void Keeper::refuse(Kept& kept, std::string_view why) {
@@ -464,6 +544,7 @@ void Keeper::refuse(Kept& kept, std::string_view why) {
 
 void Keeper::runs(Kept& kept) {
   kept.process = pid_in(kept.folder);
+  if (kept.early_signal != 0) ::kill(kept.process, kept.early_signal);
   for (Source* source : {&kept.output, &kept.errors})
     if (source->file) watch(kept, *source);
   if (kept.asker != nullptr) kept.asker->say("ran\t" + kept.folder);

@@ -5,6 +5,8 @@
 // It listens at `folder`/keeper. A connection carries lines whose words are separated by tabs:
 //   run FOLDER LOG FLAGS    answered by "ran FOLDER" or "failed FOLDER WHY"; FLAGS: i input, o only
 //                           once, t a terminal, - none of them
+//                           May be said again: a container is started once
+//   look                    starts what was ordered (a folder with a file `order`) and never said
 //   signal FOLDER NUMBER
 //   attach FOLDER           from then on both sides speak in frames (frames.h)
 //   rest                    ends the keeper if it keeps nothing
@@ -24,6 +26,8 @@
 namespace tripod::boards {
 
 std::string keeper_socket(const std::string& folder);
+/// Writes down in a container's folder that it is to run: whole or not at all.
+Result<> write_order(const std::string& folder, std::string_view log, std::string_view flags);
 
 class Keeper {
  public:
@@ -41,16 +45,21 @@ class Keeper {
   Keeper(linux_os::Loop& loop, std::string folder, Descriptor lock);
   Result<> listen();
   void accept();
-  void adopt();
+  void look();
+  void take(const std::string& folder, Connection* asker);
   void watch_adopted(Kept& kept);
   void ask_for_code(Kept& kept, int tries);
 
   void obey(Connection& asker, const Words& words);
-  Result<> start(Kept& kept);
+  /// Which command of the runtime is at work for a container.
+  enum class Stage : std::uint8_t { clearing, creating, starting };
+  void enter(Kept& kept, Stage stage);
+  Result<> call_runtime(Kept& kept);
+  void begin_again(Kept& kept);
   Result<> open_streams(Kept& kept, std::array<Descriptor, 3>& ends);
   void await_terminal(const std::string& folder);
   void reap();
-  void runtime_ended(Kept& kept, int code);
+  void runtime_ended(Kept& kept, int code, bool killed);
   void runs(Kept& kept);
   void ended(Kept& kept, std::string_view code);
   void refuse(Kept& kept, std::string_view why);

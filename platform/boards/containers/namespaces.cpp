@@ -2,7 +2,10 @@
 
 #include <fcntl.h>
 #include <sched.h>
+#include <signal.h>
 #include <sys/mount.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 namespace tripod::boards {
@@ -15,6 +18,21 @@ std::string own(const char* kind) {
 int flag_of(std::string_view kind) {
   if (kind == "net") return CLONE_NEWNET;
   return kind == "ipc" ? CLONE_NEWIPC : CLONE_NEWUTS;
+}
+
+/// Those of a process that has just made them.
+Result<> keep_namespaces(int pid, const std::string& folder, const std::string& map) {
+  for (const char* file : {"uid_map", "gid_map"})
+    TRY(write_text(std::format("/proc/{}/{}", pid, file), map));
+  for (const char* kind : {"user", "net", "ipc", "uts"}) {
+    const std::string path = std::format("{}/{}", folder, kind);
+    drop_namespace(path);
+    TRY(open_file(path, O_RDONLY | O_CREAT));
+    const std::string source = std::format("/proc/{}/ns/{}", pid, kind);
+    if (::mount(source.c_str(), path.c_str(), nullptr, MS_BIND, nullptr) != 0)
+      return os_failure("keeping " + path);
+  }
+  return {};
 }
 
 }  // namespace
@@ -40,6 +58,32 @@ Result<> make_namespace(const char* kind, const std::string& path) {
   if (::setns(before.get(), 0) != 0) ::_exit(70);
   if (kept != 0) return std::unexpected(why);
   return {};
+}
+
+/// By a child: a process with threads cannot change its user namespace.
+Result<> make_user_namespaces(const std::string& folder, std::uint32_t first, std::uint32_t count) {
+  const int parent = ::getpid();
+  const int pid = ::fork();
+  if (pid < 0) return os_failure("making a user namespace");
+  if (pid == 0) {
+    if (::unshare(CLONE_NEWUSER | CLONE_NEWNET | CLONE_NEWIPC | CLONE_NEWUTS) != 0) ::_exit(errno);
+    ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (::getppid() == parent) ::kill(::getpid(), SIGSTOP);
+    ::_exit(ESRCH);
+  }
+  int status = 0;
+  while (::waitpid(pid, &status, WUNTRACED) < 0 && errno == EINTR) continue;
+  if (!WIFSTOPPED(status))
+    return std::unexpected(os_error(WEXITSTATUS(status), "making a user namespace"));
+  const Result<> kept = keep_namespaces(pid, folder, std::format("0 {} {}\n", first, count));
+  ::kill(pid, SIGKILL);
+  while (::waitpid(pid, nullptr, 0) < 0 && errno == EINTR) continue;
+  return kept;
+}
+
+void hold_process_namespace() {
+  ::signal(SIGCHLD, SIG_IGN);  // the kernel reaps them
+  while (true) ::pause();
 }
 
 void drop_namespace(const std::string& path) {

@@ -4,7 +4,6 @@
 #include <linux/openat2.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <sys/sysmacros.h>
 #include <sys/utsname.h>
@@ -94,19 +93,27 @@ Result<> make_below(int folder, const std::string& path) {
 
 Result<> PodGround::make_place(const os::PodPlace& place) {
   TRY(make_folders(place.folder, 0711));
-  if (place.own_ipc) TRY(make_namespace("ipc", place.folder + "/ipc"));
+  // With users of its own, all namespaces of a pod are made together.
+  if (place.first_user != 0)
+    TRY(make_user_namespaces(place.folder, place.first_user, os::PodPlace::users));
+  const auto make = [&](const char* kind) {
+    if (place.first_user != 0) return Result<>();
+    return make_namespace(kind, std::format("{}/{}", place.folder, kind));
+  };
+  if (place.own_ipc) TRY(make("ipc"));
   const std::string memory = place.folder + "/shm";
   TRY(make_folders(memory, 0711));
   TRY(mount_memory(memory, shared_memory_bytes));
   if (!place.own_network) return {};
-  TRY(make_namespace("uts", place.folder + "/uts"));
+  TRY(make("uts"));
   TRY(name_host(place));
-  TRY(make_namespace("net", place.folder + "/net"));
+  TRY(make("net"));
   return switch_loopback_on(place);
 }
 
 Result<> PodGround::remove_place(const std::string& folder) {
-  for (const char* kind : {"net", "uts", "ipc"}) drop_namespace(std::format("{}/{}", folder, kind));
+  for (const char* kind : {"net", "uts", "ipc", "user"})
+    drop_namespace(std::format("{}/{}", folder, kind));
   return remove_tree(folder + "/shm");
 }
 
@@ -210,6 +217,13 @@ std::string PodGround::kind_of(const std::string& path) {
   }
 }
 
+std::uint64_t PodGround::stamp_of(const std::string& path) {
+  struct stat facts{};
+  if (::stat(path.c_str(), &facts) != 0) return 0;
+  return fnv1a(std::format("{} {} {} {}", facts.st_ino, facts.st_size, facts.st_ctim.tv_sec,
+                           facts.st_ctim.tv_nsec));
+}
+
 Result<> PodGround::bound_group(const std::string& group, const os::GroupLimits& limits) {
   return boards::bound_group(group, limits);
 }
@@ -218,30 +232,13 @@ Result<os::GroupUse> PodGround::group_use(const std::string& group) {
   return use_of_group(group);
 }
 
+Result<> PodGround::limit_writes(const std::string& group, const std::string& device,
+                                 std::uint64_t bytes_per_second) {
+  return limit_writes_of_group(group, device, bytes_per_second);
+}
+
 Result<> PodGround::remove_group(const std::string& group) {
   return boards::remove_group(group);
-}
-
-std::uint64_t PodGround::used_bytes(const std::string& folder) {
-  struct stat facts{};
-  if (::lstat(folder.c_str(), &facts) != 0) return 0;
-  constexpr std::uint64_t block_bytes = 512;
-  std::uint64_t bytes = static_cast<std::uint64_t>(facts.st_blocks) * block_bytes;
-  if (!S_ISDIR(facts.st_mode)) return bytes;
-  for (const std::string& name : boards::names_in(folder)) {
-    const std::string path = std::format("{}/{}", folder, name);
-    struct stat below{};
-    if (::lstat(path.c_str(), &below) == 0 && below.st_dev == facts.st_dev)
-      bytes += used_bytes(path);
-  }
-  return bytes;
-}
-
-os::DiskFacts PodGround::disk(const std::string& path) {
-  struct statvfs facts{};
-  if (::statvfs(path.c_str(), &facts) != 0) return {};
-  return {.total_bytes = std::uint64_t{facts.f_blocks} * facts.f_frsize,
-          .free_bytes = std::uint64_t{facts.f_bavail} * facts.f_frsize};
 }
 
 std::vector<os::DeviceFile> PodGround::devices() {
@@ -268,9 +265,11 @@ os::MachineFacts PodGround::machine() {
     if (line.starts_with(key) && line.ends_with('"'))
       facts.system = line.substr(key.size(), line.size() - key.size() - 1);
   }
+  const auto setting = [](const char* file) {
+    return to_number<std::uint64_t>(trim(read_text(file).value_or(""))).value_or(0);
+  };
   facts.threads_max =
-      to_number<std::uint64_t>(trim(read_text("/proc/sys/kernel/threads-max").value_or("")))
-          .value_or(0);
+      std::min(setting("/proc/sys/kernel/threads-max"), setting("/proc/sys/kernel/pid_max"));
   facts.one_group_tree = is_second_version();
   // Bit 24 is CAP_SYS_RESOURCE.
   const Bytes own_status = read_text("/proc/self/status").value_or("");
@@ -279,10 +278,14 @@ os::MachineFacts PodGround::machine() {
   std::string_view digits =
       std::string_view(own_status).substr(at == Bytes::npos ? 0 : at + capability_key.size());
   const auto capabilities = take_number<std::uint64_t>(digits, 16).value_or(0);
+  facts.capabilities = capabilities;
   if ((capabilities >> 24 & 1) == 0) {
     facts.out_of_memory_score_min =
         to_number<int>(trim(read_text("/proc/self/oom_score_adj").value_or("0"))).value_or(0);
   }
+  std::array<char, 4096> program{};
+  if (::readlink("/proc/self/exe", program.data(), program.size() - 1) > 0)
+    facts.program = program.data();
   facts.machine_id = trim(read_text("/etc/machine-id").value_or(""));
   facts.boot_id = trim(read_text("/proc/sys/kernel/random/boot_id").value_or(""));
   return facts;

@@ -13,6 +13,12 @@ class PodGround final : public os::PodGround {
   Result<> mount_memory(const std::string& path, std::uint64_t bytes_max) override;
   Result<> bind_part(const std::string& folder, const std::string& part,
                      const std::string& point) override;
+  Result<> mount(const os::FileSystem& what, const std::string& point) override;
+  bool is_mounted(const std::string& point) override;
+  Result<> bind(const std::string& source, const std::string& point,
+                const std::string& users) override;
+  Result<> share_mounts(const std::string& path) override;
+  std::uint64_t stamp_of(const std::string& path) override;
   Result<> write_file(const std::string& path, BytesView content, unsigned mode,
                       os::FileOwner owner) override;
   Result<> link(const std::string& target, const std::string& path) override;
@@ -25,10 +31,14 @@ class PodGround final : public os::PodGround {
   std::string kind_of(const std::string& path) override;
   Result<> bound_group(const std::string& group, const os::GroupLimits& limits) override;
   Result<os::GroupUse> group_use(const std::string& group) override;
+  Result<> limit_writes(const std::string& group, const std::string& device,
+                        std::uint64_t bytes_per_second) override;
   Result<> remove_group(const std::string& group) override;
   os::MachineFacts machine() override;
+  std::uint64_t memory_free_bytes() override;
+  Result<os::PodTraffic> traffic(const std::string& place) override;
   std::vector<os::DeviceFile> devices() override;
-  std::uint64_t used_bytes(const std::string& folder) override;
+  os::FolderUse folder_use(const std::string& folder) override;
   os::DiskFacts disk(const std::string& path) override;
 };
 

@@ -83,6 +83,7 @@ struct KubeletTest : testing::Test {
                    .node_ips = {"192.168.1.11"},
                    .folder = "/data/kubelet",
                    .run_folder = "/run/x",
+                   .pod_manifest_path = "/manifests",
                    .version = "v1"}),
           scope(test.loop) {}
     sim::SimContainers containers;
@@ -337,6 +338,87 @@ TEST_F(KubeletTest, evicts_one_pod_and_sees_whether_that_is_enough) {
   machine.memory_free_bytes = 512 * 1024 * 1024;
   loop.run_for(60s);
   EXPECT_EQ(machine.running().size(), 1U);
+}
+
+TEST_F(KubeletTest, evicts_a_pod_whose_volume_outgrows_its_limit_for_good) {
+  machine.fate = [](const auto&) { return sim::PodMachine::Fate{.stubborn = true}; };
+  pod("big", R"({"volumes":[{"name":"v","emptyDir":{"sizeLimit":"1Ki"}}]})");
+  ASSERT_TRUE(becomes("big", "Running"));
+  const std::string file = std::format("/data/kubelet/pods/{}/volumes/v/file",
+                                       kube::uid_of(*api.find("pods", "default/big")));
+  machine.files[file] = Bytes(1024, 'x');
+  loop.run_for(60s);
+  EXPECT_EQ(phase("big"), "Running");
+  machine.files[file] += 'x';
+  machine.groups_busy = true;  // the server dies while it takes the pod away
+  ASSERT_TRUE(loop.run_until([&] { return machine.places.empty(); }, 60s));
+  kill_and_begin();
+  machine.groups_busy = false;
+  ASSERT_TRUE(becomes("big", "Failed"));
+  loop.run_for(60s);
+  EXPECT_EQ(json::get_string(*api.find("pods", "default/big"), "status", "reason"), "Evicted");
+  EXPECT_EQ(machine.started, 1);
+}
+
+TEST_F(KubeletTest, slows_down_the_pod_that_overloads_the_disk) {
+  machine.disk.device = "179:0";
+  std::map<std::string, std::string> groups;
+  for (const char* name : {"quiet", "writer"}) {
+    pod(name);
+    ASSERT_TRUE(becomes(name, "Running"));
+    groups[name] =
+        life->kubelet.commons().group_of(*api.find("pods", std::string("default/") + name));
+  }
+  for (int second = 0; second < 5; ++second) {
+    machine.disk.writes += 10;
+    machine.disk.write_wait_ms += 5'000;
+    machine.disk.busy_ms += 1'000;
+    for (const std::string& group : {groups["writer"], std::string("/kubepods")})
+      machine.group_uses[group].written_bytes += 10'000'000;
+    loop.run_for(1s);
+  }
+  EXPECT_GT(machine.write_limits[groups["writer"]], 0U);
+  EXPECT_EQ(machine.write_limits[groups["quiet"]], 0U);
+  kill_and_begin();
+  loop.run_for(5s);
+  EXPECT_EQ(machine.write_limits[groups["writer"]], 0U) << "nobody would ever lift it";
+}
+
+/// A job must not fail because the server died between making its container and starting it.
+TEST_F(KubeletTest, starts_what_an_earlier_process_had_only_prepared) {
+  machine.fate = [](const auto&) { return sim::PodMachine::Fate{.lives = 1s}; };
+  pod("job", R"({"restartPolicy":"Never"})");
+  ASSERT_TRUE(loop.run_until([&] { return !machine.containers.empty(); }, 60s));
+  life->containers.kill();
+  machine.containers.clear();
+  end();
+  begin();
+  EXPECT_TRUE(becomes("job", "Succeeded")) << phase("job");
+}
+
+TEST_F(KubeletTest, runs_a_static_pod_and_mirrors_it) {
+  const auto write = [&](std::string_view more) {
+    machine.files["/manifests/web.yaml"] = std::format(
+        "kind: Pod\napiVersion: v1\nmetadata: {{name: web}}\n"
+        "spec: {{containers: [{{name: c, image: web, imagePullPolicy: Never{}}}]}}",
+        more);
+  };
+  write("");
+  ASSERT_TRUE(becomes("web-board", "Running")) << phase("web-board");
+  api.remove("pods", "default/web-board");
+  ASSERT_TRUE(becomes("web-board", "Running")) << "the mirror comes again";
+  kill_and_begin();
+  loop.run_for(10s);
+  write(", port: 80");
+  loop.run_for(10s);
+  EXPECT_EQ(machine.started, 1) << "neither the mirror nor a wrong file has a say";
+  write(", args: [other]");
+  ASSERT_TRUE(loop.run_until([&] { return machine.started == 2; }, 60s));
+  EXPECT_EQ(machine.running().size(), 1U);
+  machine.files.erase("/manifests/web.yaml");
+  loop.run_for(30s);
+  EXPECT_EQ(phase("web-board"), "gone");
+  EXPECT_EQ(traces(), std::vector<std::string>());
 }
 
 TEST_F(KubeletTest, hurries_when_a_pod_is_deleted_once_more) {

@@ -203,7 +203,7 @@ class BundleTest : public testing::Test {
                         .mounts = {},
                         .root = "/root-of-it",
                         .place = "/place",
-                        .id = "id",
+                        .group = "/kubepods/pod1/id",
                         .machine = machine});
   }
   std::string command(std::string_view container) {
@@ -218,9 +218,9 @@ TEST_F(BundleTest, joins_the_words_of_pod_and_image) {
 }
 
 TEST_F(BundleTest, refuses_what_this_node_does_not_do) {
-  auto refused = make(R"({"spec":{"hostUsers":false}})", "{}");
+  auto refused = make("{}", R"({"volumeDevices":[{"name":"disk"}]})");
   ASSERT_FALSE(refused);
-  EXPECT_EQ(refused.error().message, "hostUsers: false is not supported by this node");
+  EXPECT_EQ(refused.error().message, "volumeDevices is not supported by this node");
 }
 
 TEST_F(BundleTest, keeps_capabilities_as_asked) {

@@ -1,26 +1,11 @@
 #include <gtest/gtest.h>
 
 #include "firmware/kubelet/doors/logs.h"
-#include "firmware/kubelet/node/eviction.h"
 #include "firmware/kubelet/pods/admission.h"
 #include "firmware/kubelet/probing/count.h"
 
 namespace tripod::kubelet {
 namespace {
-
-TEST(Pressure, begins_later_on_small_boards) {
-  constexpr std::uint64_t mebibyte = 1024 * 1024;
-  const auto is_short = [](std::uint64_t memory, std::uint64_t free) {
-    os::MachineFacts machine;
-    machine.memory_bytes = memory * mebibyte;
-    machine.memory_free_bytes = free * mebibyte;
-    return pressure_of(machine, {}).memory;
-  };
-  EXPECT_TRUE(is_short(4096, 99));
-  EXPECT_FALSE(is_short(4096, 101));
-  EXPECT_TRUE(is_short(256, 25));
-  EXPECT_FALSE(is_short(256, 60));
-}
 
 TEST(Admission, two_pods_do_not_get_one_host_port) {
   const auto pod = [](std::string_view port) {
@@ -35,17 +20,6 @@ TEST(Admission, two_pods_do_not_get_one_host_port) {
       share_host_port(here, pod(R"({"hostPort":80,"protocol":"TCP","hostIP":"10.0.0.2"})")));
   const json::Value without = pod(R"({"containerPort":80,"protocol":"TCP"})");
   EXPECT_FALSE(share_host_port(without, without));
-}
-
-TEST(Eviction, takes_who_took_more_than_it_asked_for) {
-  std::vector<Candidate> all{{.uid = "modest", .requested_bytes = 100, .used_bytes = 90},
-                             {.uid = "greedy", .requested_bytes = 10, .used_bytes = 50},
-                             {.uid = "greedier", .requested_bytes = 10, .used_bytes = 80},
-                             {.uid = "dear", .priority = 9, .used_bytes = 500},
-                             {.uid = "critical", .used_bytes = 900, .critical = true}};
-  EXPECT_EQ(choose_victim(all), "greedier");
-  EXPECT_EQ(choose_victim({all[0], all[4]}), "modest");
-  EXPECT_EQ(choose_victim({all[4]}), std::nullopt);
 }
 
 std::string refusal(std::string_view spec) {

@@ -78,6 +78,23 @@ TEST_F(PodGroundTest, removes_folders_that_are_deeper_than_paths_are_long) {
 }
 
 /// Each run of a container binds its parts of volumes once more.
+TEST_F(PodGroundTest, measures_what_is_hidden_deep_down_and_nothing_behind_links) {
+  constexpr std::uint64_t mebibyte = 1024 * 1024;
+  put("precious/large", std::string(8 * mebibyte, 'x'));
+  fs::create_directory_symlink(path("precious"), path("data/pod/link"));
+  put("data/pod/file", std::string(mebibyte, 'x'));
+  fs::create_hard_link(path("data/pod/file"), path("data/pod/volumes/same"));
+  Descriptor here = open_file(path("data/pod"), O_RDONLY).value();
+  const std::string name(200, 'd');
+  for (int i = 0; i < 30; ++i) {
+    ASSERT_EQ(::mkdirat(here.get(), name.c_str(), 0700), 0);
+    here = Descriptor(::openat(here.get(), name.c_str(), O_RDONLY));
+  }
+  const Descriptor deep(::openat(here.get(), "file", O_WRONLY | O_CREAT, 0600));
+  ASSERT_TRUE(write_at(deep.get(), 0, std::string(2 * mebibyte, 'x')));
+  EXPECT_EQ(ground_.folder_use(path("data/pod")).bytes / mebibyte, 3U);
+}
+
 TEST_F(PodGroundTest, binds_a_part_in_place_of_the_one_before) {
   const std::string point = path("data/pod/part");
   for (const char* part : {"one", "two", "deep/three"})

@@ -1,0 +1,142 @@
+#include "firmware/kubelet/guard/guard.h"
+
+#include <algorithm>
+#include <format>
+
+#include "firmware/kubelet/making/resources.h"
+
+namespace tripod::kubelet {
+namespace {
+
+constexpr Duration look_period = std::chrono::seconds(1);
+constexpr Duration rest_period = std::chrono::seconds(10);  // without pods
+constexpr Duration storage_period = std::chrono::seconds(10);
+constexpr int storage_pause_factor = 20;  // visiting files takes at most a twentieth of the time
+constexpr Duration collect_period = std::chrono::seconds(10);
+constexpr Duration eviction_pause = std::chrono::seconds(3);      // until its effect is seen
+constexpr Duration eviction_patience = std::chrono::seconds(30);  // with a pod that does not go
+constexpr Duration pressure_lasts = std::chrono::minutes(5);
+
+}  // namespace
+
+std::vector<PodSample> Guard::samples(bool (*wanted)(const json::Value& pod)) const {
+  std::vector<PodSample> all;
+  for (const PodWorker* worker : workers_()) {
+    if (worker->view().placed && !worker->view().failed && wanted(worker->pod()))
+      all.push_back(empty_sample(commons_, worker->object(), worker->view()));
+  }
+  return all;
+}
+
+Task<void> Guard::run() {
+  os::Clock& clock = commons_.world.clock;
+  while (true) {
+    resting_ = workers_().empty();
+    const auto woken =
+        co_await async::with_timeout(clock, resting_ ? rest_period : look_period, woken_.wait());
+    if (!woken && woken.error() == ErrorCode::cancelled) co_return;
+    const Vitals vitals = co_await commons_.on_lane([&] {
+      os::PodGround& ground = commons_.ground;
+      return Vitals{
+          .memory_bytes = commons_.machine.memory_bytes,
+          .memory_free_bytes = ground.memory_free_bytes(),
+          .disk = ground.disk(commons_.options.folder),
+          .all_pods = ground.group_use(commons_.all_pods_group()).value_or(os::GroupUse()),
+          .all_pods_limits = all_pods_limits(commons_.options, commons_.machine)};
+    });
+    const std::vector<Shortage> shortages = shortages_of(vitals);
+    note_pressure(pressure_of(shortages));
+    if (!shortages.empty()) co_await relieve(shortages.front());
+    co_await hold_writes(vitals);
+    if (clock.now() >= measure_at_) co_await hold_storage_limits();
+  }
+}
+
+void Guard::note_pressure(Pressure now) {
+  const MonotonicTime time = commons_.world.clock.now();
+  const Pressure before = pressure_;
+  std::size_t i = 0;
+  for (bool Pressure::* field : {&Pressure::memory, &Pressure::disk, &Pressure::processes}) {
+    MonotonicTime& until = pressed_until_[i++];
+    if (now.*field) until = time + pressure_lasts;
+    pressure_.*field = time < until;
+  }
+  if (pressure_ != before) changed_();
+}
+
+/// Room is made by images that nobody needs, then by one pod at a time.
+Task<void> Guard::relieve(Shortage shortage) {
+  os::Clock& clock = commons_.world.clock;
+  const bool of_disk = pressure_of({shortage}).disk;
+  if (of_disk && clock.now() >= collect_at_) {
+    collect_at_ = clock.now() + collect_period;
+    const auto freed = co_await commons_.images.collect({.high_percent = 0, .low_percent = 0});
+    if (freed && *freed > 0) co_return;
+  }
+  const bool one_goes = std::ranges::any_of(workers_(), [](const PodWorker* worker) {
+    const PodView& view = worker->view();
+    return view.placed && view.failed && view.failed->reason == evicted;
+  });
+  if (evicted_at_ != MonotonicTime() &&
+      clock.now() - evicted_at_ < (one_goes ? eviction_patience : eviction_pause))
+    co_return;
+  const std::vector<PodSample> pods =
+      co_await measure(&commons_, samples([](const json::Value& pod) { return !is_critical(pod); }),
+                       {.groups = !of_disk, .folders = of_disk});
+  if (const PodSample* victim = choose_victim(pods, shortage.kind))
+    evict(*victim, std::move(shortage.eviction), true);
+}
+
+Task<void> Guard::hold_storage_limits() {
+  os::Clock& clock = commons_.world.clock;
+  const MonotonicTime began = clock.now();
+  const std::vector<PodSample> pods = co_await measure(
+      &commons_,
+      samples([](const json::Value& pod) { return has_storage_limits(pod) && !is_critical(pod); }),
+      {.folders = true});
+  for (const PodSample& pod : pods)
+    if (auto eviction = exceeded_storage_limit(pod)) evict(pod, std::move(*eviction), false);
+  measure_at_ = began + std::max(storage_period, storage_pause_factor * (clock.now() - began));
+}
+
+Task<void> Guard::hold_writes(Vitals vitals) {
+  const std::string& device = vitals.disk.device;
+  const bool first = !writes_begun_ && !device.empty() && !workers_().empty();
+  const bool wanted =
+      write_limits_.observe(commons_.world.clock.now(), vitals.disk, vitals.all_pods.written_bytes);
+  if (!wanted && !first) co_return;
+  writes_begun_ = true;
+  const std::vector<PodSample> pods = samples([](const json::Value&) { return true; });
+  os::PodGround& ground = commons_.ground;
+  WriteLimits::Written written;
+  std::ignore = co_await commons_.on_lane([&]() -> Result<> {
+    for (const PodSample& pod : pods) {
+      // What an earlier process has set.
+      if (first) std::ignore = ground.limit_writes(pod.group, device, 0);
+      written[pod.group] = ground.group_use(pod.group).value_or(os::GroupUse()).written_bytes;
+    }
+    return {};
+  });
+  for (const WriteLimits::Change& change : write_limits_.adjust(written)) {
+    const Result<> limited = co_await commons_.on_lane(
+        [&] { return ground.limit_writes(change.group, device, change.bytes_per_second); });
+    if (!change.first) continue;
+    commons_.note(
+        *std::ranges::find(pods, change.group, &PodSample::group)->pod, kube::EventType::warning,
+        "DiskWritesLimited",
+        limited ? "The node's disk is overloaded: the pod's writes are slowed down"
+                : "The node's disk is overloaded, and the pod's writes cannot be slowed down: " +
+                      limited.error().message);
+  }
+}
+
+void Guard::evict(const PodSample& pod, Eviction eviction, bool at_once) {
+  for (PodWorker* worker : workers_()) {
+    if (kube::uid_of(worker->pod()) != kube::uid_of(*pod.pod) || worker->view().failed) continue;
+    evicted_at_ = commons_.world.clock.now();
+    ++evictions_[std::string(eviction.signal)];
+    return worker->evict(std::move(eviction.message), at_once);
+  }
+}
+
+}  // namespace tripod::kubelet

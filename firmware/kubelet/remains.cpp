@@ -1,0 +1,93 @@
+#include "firmware/kubelet/remains.h"
+
+#include <format>
+
+#include "firmware/kubelet/sandbox/users.h"
+#include "firmware/kubelet/starter.h"
+#include "platform/base/text.h"
+
+namespace tripod::kubelet {
+namespace {
+
+constexpr std::size_t path_bytes_max = 4096;
+
+/// `logs`: ".../NAMESPACE_POD_UID". The links to them are called "POD_NAMESPACE_...".
+void remove_logs(const Commons& commons, const std::string& logs) {
+  os::PodGround& ground = commons.ground;
+  std::ignore = ground.remove_tree(logs);
+  const auto parts = split(std::string_view(logs).substr(logs.rfind('/') + 1), '_');
+  if (parts.size() != 3) return;
+  const std::string prefix = std::format("{}_{}_", parts[1], parts[0]);
+  const std::string folder = commons.log_link_folder();
+  for (const std::string& name : ground.names_in(folder)) {
+    const std::string link = std::format("{}/{}", folder, name);
+    if (name.starts_with(prefix) && ground.kind_of(link).empty())
+      std::ignore = ground.remove_tree(link);
+  }
+}
+
+}  // namespace
+
+Task<void> remove_run(Commons* commons, std::string pod_uid, std::string id) {
+  async::Oneshot<void> removed;
+  commons->containers.remove(commons->container_folder(id),
+                             [removed](Result<> done) mutable { removed.set(std::move(done)); });
+  std::ignore = co_await removed.uncancellable();
+  if (pod_uid.empty()) co_return;
+  const std::string root = Starter::root_folder(*commons, pod_uid, id);
+  std::ignore = co_await commons->images.remove_root(root);
+  std::ignore = co_await commons->on_lane([&] {
+    std::ignore = commons->ground.remove_tree(reachable_folder(*commons, pod_uid, id));
+    return commons->ground.remove_tree(root);
+  });
+}
+
+Task<void> sweep_roots(Commons* commons, std::set<std::string> living) {
+  const std::string pods = commons->options.folder + "/pods";
+  os::PodGround& ground = commons->ground;
+  const std::vector<std::string> dead = co_await commons->on_lane([&] {
+    std::vector<std::string> found;
+    for (const std::string& uid : ground.names_in(pods)) {
+      const std::string folder = std::format("{}/{}/containers", pods, uid);
+      for (const std::string& name : ground.names_in(folder)) {
+        std::string root = std::format("{}/{}", folder, name);
+        if (!living.contains(root)) found.push_back(std::move(root));
+      }
+    }
+    return found;
+  });
+  for (const std::string& root : dead) {
+    std::ignore = co_await commons->images.remove_root(root);
+    std::ignore = co_await commons->on_lane([&] { return ground.remove_tree(root); });
+  }
+}
+
+Task<std::set<std::string>> uids_with_folders(Commons* commons) {
+  co_return co_await commons->on_lane([&] {
+    std::set<std::string> uids;
+    for (const std::string* folder : {&commons->options.folder, &commons->options.run_folder})
+      for (std::string& uid : commons->ground.names_in(*folder + "/pods")) uids.insert(uid);
+    return uids;
+  });
+}
+
+/// The folder on the disk goes last: it leads to the rest.
+Task<void> sweep_pod(Commons* commons, std::string uid) {
+  std::ignore = co_await commons->on_lane([&]() -> Result<> {
+    os::PodGround& ground = commons->ground;
+    std::ignore = ground.remove_tree(reachable_folder(*commons, uid));
+    std::ignore = ground.remove_place(commons->run_folder(uid));
+    std::ignore = ground.remove_tree(commons->run_folder(uid));
+    for (const char* quality : {"", "burstable/", "besteffort/"}) {
+      std::ignore =
+          ground.remove_group(std::format("{}/{}pod{}", commons->all_pods_group(), quality, uid));
+    }
+    const std::string folder = commons->disk_folder(uid);
+    const auto logs = ground.read_piece(folder + "/logs", 0, path_bytes_max);
+    if (logs && logs->bytes.starts_with(commons->options.log_folder + "/"))
+      remove_logs(*commons, logs->bytes);
+    return ground.remove_tree(folder);
+  });
+}
+
+}  // namespace tripod::kubelet

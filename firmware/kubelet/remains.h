@@ -1,0 +1,20 @@
+#pragma once
+// Clears away what is left of containers and pods, after an orderly end or after a crash at any
+// moment. Each step may be repeated. Loop thread only.
+
+#include <set>
+
+#include "firmware/kubelet/commons.h"
+
+namespace tripod::kubelet {
+
+/// What the runtime knows of a container, and its files. Its folder stays, with its record.
+Task<void> remove_run(Commons* commons, std::string pod_uid, std::string id);
+/// The files of all containers but those of `living` (Starter::root_folder). Before any pod begins.
+Task<void> sweep_roots(Commons* commons, std::set<std::string> living);
+/// Of the pods that have a folder in memory or on the disk.
+Task<std::set<std::string>> uids_with_folders(Commons* commons);
+/// Everything of a pod that nothing runs of: mounts, control groups, folders and logs.
+Task<void> sweep_pod(Commons* commons, std::string uid);
+
+}  // namespace tripod::kubelet

@@ -1,0 +1,99 @@
+#include "firmware/kubelet/usage/meter.h"
+
+#include <format>
+
+#include "firmware/kubelet/starter.h"
+
+namespace tripod::kubelet {
+namespace {
+
+void measure_folders(const Commons& commons, PodSample& sample) {
+  os::PodGround& ground = commons.ground;
+  const std::string_view uid = kube::uid_of(*sample.pod);
+  for (ContainerSample& container : sample.containers) {
+    container.logs =
+        ground.folder_use(std::format("{}/{}", commons.log_folder(*sample.pod), container.name));
+    if (!container.id.empty()) {
+      container.root =
+          ground.folder_use(Starter::root_folder(commons, uid, container.id) + "/written");
+    }
+  }
+  for (VolumeSample& volume : sample.volumes) {
+    const std::string folder = std::format("{}/volumes/{}", commons.disk_folder(uid), volume.name);
+    volume.use = ground.folder_use(folder);
+    volume.disk = ground.disk(folder);
+  }
+}
+
+void measure_pod(const Commons& commons, PodSample& sample, Measures what) {
+  os::PodGround& ground = commons.ground;
+  if (what.groups) {
+    sample.use = ground.group_use(sample.group).value_or(os::GroupUse());
+    for (ContainerSample& container : sample.containers) {
+      if (!container.id.empty())
+        container.use = ground.group_use(container.group).value_or(os::GroupUse());
+    }
+  }
+  if (what.folders) measure_folders(commons, sample);
+  if (!what.traffic) return;
+  if (const auto traffic = ground.traffic(commons.run_folder(kube::uid_of(*sample.pod))))
+    sample.traffic = *traffic;
+}
+
+}  // namespace
+
+PodSample empty_sample(const Commons& commons, kube::ObjectPtr pod, const PodView& view) {
+  PodSample sample{.pod = pod, .group = commons.group_of(*pod)};
+  for (const auto& [name, own] : view.containers) {
+    if (!own.latest) continue;
+    sample.containers.push_back({.name = name,
+                                 .id = own.runs() ? own.latest->id : "",
+                                 .image = own.latest->image,
+                                 .started = own.latest->started,
+                                 .group = std::format("{}/{}", sample.group, own.latest->id)});
+  }
+  const json::Array* volumes = json::get_array(*pod, "spec", "volumes");
+  for (std::size_t i = 0; volumes != nullptr && i < volumes->size(); ++i) {
+    const json::Value& volume = (*volumes)[i];
+    if (json::find(volume, "emptyDir") == nullptr) continue;
+    sample.volumes.push_back(
+        {.name = std::string(json::get_string(volume, "name")),
+         .in_memory = json::get_string(volume, "emptyDir", "medium") == "Memory"});
+  }
+  return sample;
+}
+
+Task<std::vector<PodSample>> measure(Commons* commons, std::vector<PodSample> pods, Measures what) {
+  // One pod at a time: others that start meanwhile need the lane, too.
+  for (PodSample& sample : pods) {
+    std::ignore = co_await commons->on_lane([&]() -> Result<> {
+      measure_pod(*commons, sample, what);
+      return {};
+    });
+  }
+  co_return pods;
+}
+
+Task<NodeSample> measure_node(Commons* commons, std::vector<PodSample> pods, Measures what) {
+  NodeSample node{.name = commons->options.node_name,
+                  .started = commons->started,
+                  .machine = commons->machine,
+                  .pods = co_await measure(commons, std::move(pods), what)};
+  std::ignore = co_await commons->on_lane([&]() -> Result<> {
+    os::PodGround& ground = commons->ground;
+    node.machine.memory_free_bytes = ground.memory_free_bytes();
+    node.disk = ground.disk(commons->options.folder);
+    node.use = ground.group_use("").value_or(os::GroupUse());
+    node.all_pods = ground.group_use(commons->all_pods_group()).value_or(os::GroupUse());
+    return {};
+  });
+  // The root group does not count all memory.
+  node.use.memory_max_bytes = node.machine.memory_bytes;
+  node.use.memory_bytes = node.machine.memory_bytes - node.machine.memory_free_bytes;
+  node.use.memory_with_cache_bytes =
+      std::max(node.use.memory_with_cache_bytes, node.use.memory_bytes);
+  node.at = commons->world.clock.wall_now();
+  co_return node;
+}
+
+}  // namespace tripod::kubelet

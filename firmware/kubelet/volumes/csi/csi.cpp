@@ -1,0 +1,282 @@
+#include "firmware/kubelet/volumes/csi/csi.h"
+
+#include <algorithm>
+#include <format>
+
+#include "platform/base/hash/sha256.h"
+
+namespace tripod::kubelet {
+namespace {
+
+constexpr kube::Resource csi_drivers{"storage.k8s.io", "v1", "csidrivers", "CSIDriver", false};
+constexpr kube::Resource attachments{"storage.k8s.io", "v1", "volumeattachments",
+                                     "VolumeAttachment", false};
+constexpr Duration look_period = std::chrono::seconds(2);
+constexpr std::size_t record_bytes_max = 64 * 1024;
+
+std::string volumes_folder(const Commons& commons, std::string_view pod_uid) {
+  return commons.disk_folder(pod_uid) + "/volumes/kubernetes.io~csi";
+}
+
+std::string folder_above(const std::string& path) {
+  return path.substr(0, path.rfind('/'));
+}
+
+csi::Texts texts_of(const json::Object* object) {
+  csi::Texts texts;
+  if (object == nullptr) return texts;
+  for (const auto& entry : *object) texts[entry.key()] = json::as_string(entry.value());
+  return texts;
+}
+
+std::vector<std::string> list_of(const json::Array* array) {
+  std::vector<std::string> list;
+  for (std::size_t i = 0; array != nullptr && i < array->size(); ++i)
+    list.emplace_back(json::as_string((*array)[i]));
+  return list;
+}
+
+csi::Texts attributes_of(const json::Value& pod, bool ephemeral) {
+  csi::Texts texts;
+  for (const auto& [name, value] :
+       {std::pair("pod.name", kube::name_of(pod)),
+        std::pair("pod.namespace", kube::namespace_of(pod)),
+        std::pair("pod.uid", kube::uid_of(pod)),
+        std::pair("serviceAccount.name", json::get_string(pod, "spec", "serviceAccountName")),
+        std::pair("ephemeral", std::string_view(ephemeral ? "true" : "false"))})
+    texts[std::format("csi.storage.k8s.io/{}", name)] = value;
+  return texts;
+}
+
+/// Whether the node is to give the volume to the pod's fsGroup.
+bool wants_group(const csi::Driver& driver, const csi::Volume& volume, std::string_view policy) {
+  if (volume.mount_group.empty() || volume.read_only || driver.takes_mount_group) return false;
+  if (policy == "None" || policy == "File") return policy == "File";
+  return !volume.file_system.empty() && volume.access_mode.starts_with("ReadWriteOnce");
+}
+
+std::string record_of(const csi::Volume& volume) {
+  json::Object record;
+  record["driverName"] = volume.driver;
+  record["volumeHandle"] = volume.handle;
+  record["stagingPath"] = volume.staging;
+  record["attached"] = volume.attached;
+  return json::serialize(record);
+}
+
+std::string unique_name(const csi::Volume& volume) {
+  return std::format("kubernetes.io/csi/{}^{}", volume.driver, volume.handle);
+}
+
+std::unexpected<Error> pending(const csi::Volume& volume) {
+  return fail(ErrorCode::unavailable,
+              std::format("the driver is busy with volume {} for another pod", volume.handle));
+}
+
+}  // namespace
+
+Task<void> Csi::restore() {
+  volumes_ = co_await commons_.on_lane([&] {
+    os::PodGround& ground = commons_.ground;
+    const std::string& root = commons_.options.folder;
+    for (const char* name : {"/plugins", "/plugins_registry", "/pods"})
+      std::ignore = ground.make_folder(root + name, 0750, {});
+    std::map<std::string, csi::Volume> found;
+    for (const std::string& uid : ground.names_in(root + "/pods")) {
+      for (const std::string& name : ground.names_in(volumes_folder(commons_, uid))) {
+        const std::string folder = std::format("{}/{}", volumes_folder(commons_, uid), name);
+        const auto file = ground.read_piece(folder + "/vol_data.json", 0, record_bytes_max);
+        const auto record = json::parse(file ? file->bytes : "");
+        if (!record) continue;
+        found[folder + "/mount"] = {
+            .driver = std::string(json::get_string(*record, "driverName")),
+            .handle = std::string(json::get_string(*record, "volumeHandle")),
+            .target = folder + "/mount",
+            .staging = std::string(json::get_string(*record, "stagingPath")),
+            .attached = json::get_bool(*record, "attached")};
+      }
+    }
+    return found;
+  });
+}
+
+Task<void> Csi::run() {
+  do {
+    co_await drivers_.look();
+    if (!use_told_) std::ignore = co_await tell_use();
+  } while (co_await async::sleep_for(commons_.world.clock, look_period));
+}
+
+Task<Result<>> Csi::tell_use() {
+  const auto in_use = [&] {
+    std::set<std::string> names;
+    for (const auto& [target, volume] : volumes_)
+      if (volume.attached) names.insert(unique_name(volume));
+    json::Array list;
+    for (const std::string& name : names) list.emplace_back(name);
+    return json::Value(std::move(list));
+  };
+  use_told_ = false;
+  const std::string& name = commons_.options.node_name;
+  auto node = co_await commons_.api.get(kube::resources::nodes, {}, name);
+  const json::Value wanted = in_use();
+  if (node && !json::equal_semantic(json::find(*node, "status", "volumesInUse"), &wanted)) {
+    json::Value change = json::Object();
+    json::set(change, {"metadata", "resourceVersion"},
+              json::Value(kube::resource_version_of(*node)));
+    json::set(change, {"status", "volumesInUse"}, wanted);
+    node = co_await commons_.api.patch(kube::resources::nodes, {}, name, kube::PatchType::merge,
+                                       std::move(change), "status");
+  }
+  if (!node) co_return fail(ErrorCode::unavailable, node.error().message);
+  use_told_ = wanted == in_use();
+  co_return Result<>{};
+}
+
+Task<Result<csi::Volume>> Csi::describe(const Order* order, const csi::Driver* driver,
+                                        const json::Value* settings) {
+  const json::Value& pod = *order->pod;
+  const json::Value& source = *order->source;
+  const bool ephemeral = order->persistent == nullptr;
+  csi::Volume volume{.driver = driver->name,
+                     .handle = std::string(json::get_string(source, "volumeHandle")),
+                     .access_mode = "ReadWriteOnce",
+                     .file_system = std::string(json::get_string(source, "fsType")),
+                     .read_only = order->read_only,
+                     .attributes = texts_of(json::get_object(source, "volumeAttributes"))};
+  if (const auto group = json::get_int(pod, "spec", "securityContext", "fsGroup"))
+    volume.mount_group = std::to_string(*group);
+  if (json::get_bool(*settings, "spec", "podInfoOnMount"))
+    volume.pod_attributes = attributes_of(pod, ephemeral);
+  auto modes = list_of(json::get_array(*settings, "spec", "volumeLifecycleModes"));
+  if (modes.empty()) modes = {"Persistent"};
+  if (const char* mode = ephemeral ? "Ephemeral" : "Persistent";
+      !std::ranges::contains(modes, mode)) {
+    co_return fail(
+        ErrorCode::unsupported,
+        std::format("volume mode \"{}\" not supported by driver {}", mode, driver->name));
+  }
+  if (ephemeral) {
+    volume.handle = "csi-" + to_hex(sha256(std::string(kube::uid_of(pod)) + order->name));
+    co_return volume;
+  }
+  const auto access = list_of(json::get_array(*order->persistent, "spec", "accessModes"));
+  if (!access.empty()) volume.access_mode = access.front();
+  volume.mount_options = list_of(json::get_array(*order->persistent, "spec", "mountOptions"));
+  if (driver->stages) {
+    volume.staging =
+        std::format("{}/plugins/kubernetes.io/csi/{}/{}/globalmount", commons_.options.folder,
+                    driver->name, to_hex(sha256(volume.handle)));
+  }
+  volume.attached = settings->is_null() || json::get_bool(*settings, "spec", "attachRequired");
+  if (!volume.attached) co_return volume;
+  const auto attachment = co_await commons_.api.get(
+      attachments, {},
+      "csi-" + to_hex(sha256(volume.handle + driver->name + commons_.options.node_name)));
+  if (!attachment || !json::get_bool(*attachment, "status", "attached") ||
+      kube::is_deleting(*attachment))
+    co_return fail(ErrorCode::unavailable, "the volume is not attached to this node yet");
+  volume.publish_context = texts_of(json::get_object(*attachment, "status", "attachmentMetadata"));
+  co_return volume;
+}
+
+Task<Result<csi::Texts>> Csi::secrets(const Order* order, std::string_view field) {
+  csi::Texts texts;
+  const std::string name(json::get_string(*order->source, field, "name"));
+  if (name.empty()) co_return texts;
+  std::string_view name_space = json::get_string(*order->source, field, "namespace");
+  if (order->persistent == nullptr) name_space = kube::namespace_of(*order->pod);
+  const auto secret =
+      co_await commons_.api.get(kube::resources::secrets, std::string(name_space), name);
+  if (!secret) co_return fail(ErrorCode::unavailable, secret.error().message);
+  for (const auto& [key, value] : values_in(*secret, Holder::secret)) texts[key] = value;
+  co_return texts;
+}
+
+Task<Result<std::string>> Csi::publish(Order order) {
+  const std::string uid(kube::uid_of(*order.pod));
+  const std::string target = std::format("{}/{}/mount", volumes_folder(commons_, uid), order.name);
+  // It goes with the power, as the mount does. So a restart of this program needs no driver.
+  const std::string mark = std::format("{}/published-{}", commons_.run_folder(uid), order.name);
+  os::PodGround& ground = commons_.ground;
+  if (co_await commons_.on_lane([&] { return !ground.kind_of(mark).empty(); })) co_return target;
+  const csi::Driver driver = CO_TRY(drivers_.find(json::get_string(*order.source, "driver")));
+  auto settings = co_await commons_.api.get(csi_drivers, {}, driver.name);
+  if (!settings && !settings.error().is_not_found())
+    co_return fail(ErrorCode::unavailable, settings.error().message);
+  if (!settings) settings = json::Value();
+  csi::Volume volume = CO_TRY(co_await describe(&order, &driver, &*settings));
+  volume.target = target;
+  if (!busy_.insert(unique_name(volume)).second) co_return pending(volume);
+  const Result<> mounted = co_await mount(&order, &driver, &volume);
+  busy_.erase(unique_name(volume));
+  CO_TRY(mounted);
+  const bool regroup =
+      wants_group(driver, volume, json::get_string(*settings, "spec", "fsGroupPolicy"));
+  const auto group = json::get_int(*order.pod, "spec", "securityContext", "fsGroup").value_or(0);
+  CO_TRY(co_await commons_.on_lane([&]() -> Result<> {
+    if (regroup) TRY(ground.make_folder(target, 02775, {0, static_cast<std::uint32_t>(group)}));
+    return ground.write_file(mark, "", 0600, {});
+  }));
+  co_return target;
+}
+
+/// It is written down first: whatever becomes of a call, the driver is asked to undo it.
+Task<Result<>> Csi::mount(const Order* order, const csi::Driver* driver,
+                          const csi::Volume* volume) {
+  CO_TRY(co_await commons_.on_lane([&]() -> Result<> {
+    os::PodGround& ground = commons_.ground;
+    const std::string folder = folder_above(volume->target);
+    TRY(ground.make_folder(folder, 0750, {}));
+    TRY(ground.write_file(folder + "/vol_data.json", record_of(*volume), 0600, {}));
+    if (volume->staging.empty() || !ground.kind_of(volume->staging).empty()) return {};
+    return ground.make_folder(volume->staging, 0750, {});
+  }));
+  volumes_[volume->target] = *volume;
+  if (volume->attached) CO_TRY(co_await tell_use());
+  if (!volume->staging.empty()) {
+    const csi::Texts texts = CO_TRY(co_await secrets(order, "nodeStageSecretRef"));
+    CO_TRY(co_await drivers_.call(driver->endpoint, "NodeStageVolume",
+                                  csi::stage_request(*driver, *volume, texts)));
+  }
+  const csi::Texts texts = CO_TRY(co_await secrets(order, "nodePublishSecretRef"));
+  CO_TRY(co_await drivers_.call(driver->endpoint, "NodePublishVolume",
+                                csi::publish_request(*driver, *volume, texts)));
+  co_return Result<>{};
+}
+
+Task<Result<>> Csi::release(std::string pod_uid) {
+  const std::string prefix = volumes_folder(commons_, pod_uid) + "/";
+  while (true) {
+    const auto found = volumes_.lower_bound(prefix);
+    if (found == volumes_.end() || !found->first.starts_with(prefix)) co_return Result<>{};
+    const csi::Volume volume = found->second;
+    if (!busy_.insert(unique_name(volume)).second) co_return pending(volume);
+    const Result<> done = co_await unmount(volume);
+    busy_.erase(unique_name(volume));
+    CO_TRY(done);
+  }
+}
+
+Task<Result<>> Csi::unmount(csi::Volume volume) {
+  const csi::Driver driver = CO_TRY(drivers_.find(volume.driver));
+  CO_TRY(co_await drivers_.call(driver.endpoint, "NodeUnpublishVolume",
+                                csi::removal_request(volume.handle, volume.target)));
+  const bool last = std::ranges::none_of(volumes_, [&](const auto& entry) {
+    return entry.first != volume.target && entry.second.staging == volume.staging;
+  });
+  const bool unstage = last && !volume.staging.empty();
+  if (unstage) {
+    CO_TRY(co_await drivers_.call(driver.endpoint, "NodeUnstageVolume",
+                                  csi::removal_request(volume.handle, volume.staging)));
+  }
+  CO_TRY(co_await commons_.on_lane([&]() -> Result<> {
+    if (unstage) TRY(commons_.ground.remove_tree(folder_above(volume.staging)));
+    return commons_.ground.remove_tree(folder_above(volume.target));
+  }));
+  volumes_.erase(volume.target);
+  if (volume.attached) use_told_ = false;
+  co_return Result<>{};
+}
+
+}  // namespace tripod::kubelet

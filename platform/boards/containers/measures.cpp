@@ -1,0 +1,138 @@
+// The part of PodGround that measures: folders, disks, memory and traffic.
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <sys/sysmacros.h>
+
+#include <algorithm>
+#include <format>
+#include <memory>
+
+#include "platform/base/text.h"
+#include "platform/boards/containers/namespaces.h"
+#include "platform/boards/containers/pod_ground.h"
+#include "platform/boards/system/machine_state.h"
+
+namespace tripod::boards {
+namespace {
+
+constexpr std::uint64_t block_bytes = 512;  // stat(2)
+constexpr std::size_t depth_max = 100'000;
+
+/// A folder on the way from the top to the one that is being read.
+struct Level {
+  ino_t number = 0;
+  std::vector<std::string> unvisited;  // its folders
+};
+
+Descriptor open_folder(int parent, const char* name) {
+  return Descriptor(::openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
+}
+
+/// Counts the entries of one folder. A file with several names counts in part for each.
+Level read_level(int folder, dev_t device, os::FolderUse& use) {
+  Level level;
+  const std::unique_ptr<DIR, int (*)(DIR*)> listing(::fdopendir(open_folder(folder, ".").release()),
+                                                    [](DIR* each) { return ::closedir(each); });
+  while (const dirent* entry = listing ? ::readdir(listing.get()) : nullptr) {
+    const std::string_view name = entry->d_name;
+    struct stat facts{};
+    if (name == ".." || ::fstatat(folder, entry->d_name, &facts, AT_SYMLINK_NOFOLLOW) != 0)
+      continue;
+    const bool is_folder = S_ISDIR(facts.st_mode);
+    if (facts.st_dev != device) continue;
+    if (is_folder && name != ".") {
+      level.unvisited.emplace_back(name);
+      continue;
+    }
+    if (is_folder) level.number = facts.st_ino;
+    const std::uint64_t names = is_folder ? 1 : std::max<std::uint64_t>(facts.st_nlink, 1);
+    use.bytes += static_cast<std::uint64_t>(facts.st_blocks) * block_bytes / names;
+    ++use.inodes;
+  }
+  return level;
+}
+
+/// The numbers of a line that has blanks between them.
+std::vector<std::uint64_t> numbers_in(std::string_view line) {
+  std::vector<std::uint64_t> numbers;
+  for (std::string_view word : split(trim(line), ' '))
+    if (const auto number = to_number<std::uint64_t>(word)) numbers.push_back(*number);
+  return numbers;
+}
+
+/// Documentation/block/stat.rst of Linux has the columns.
+void add_device(dev_t device, os::DiskFacts& facts) {
+  std::string folder = std::format("/sys/dev/block/{}:{}", major(device), minor(device));
+  if (read_text(folder + "/partition", 16)) folder += "/..";
+  const auto columns = numbers_in(read_text(folder + "/stat", 512).value_or(""));
+  if (columns.size() < 10) return;
+  facts.device = trim(read_text(folder + "/dev", 32).value_or(""));
+  facts.writes = columns[4];
+  facts.write_wait_ms = columns[7];
+  facts.busy_ms = columns[9];
+}
+
+}  // namespace
+
+/// By descriptors, one at a time: a pod may make folders that are deeper than paths are long, and
+/// may put links in their places meanwhile.
+os::FolderUse PodGround::folder_use(const std::string& folder) {
+  os::FolderUse use;
+  Descriptor here = open_folder(AT_FDCWD, folder.c_str());
+  struct stat facts{};
+  if (!here || ::fstat(here.get(), &facts) != 0) return use;
+  const dev_t device = facts.st_dev;
+  std::vector<Level> way{read_level(here.get(), device, use)};
+  while (true) {
+    if (std::vector<std::string>& names = way.back().unvisited; !names.empty()) {
+      Descriptor below = open_folder(here.get(), names.back().c_str());
+      names.pop_back();
+      if (!below || way.size() >= depth_max) continue;
+      here = std::move(below);
+      way.push_back(read_level(here.get(), device, use));
+      continue;
+    }
+    way.pop_back();
+    if (way.empty()) return use;
+    here = open_folder(here.get(), "..");
+    // The folder was moved meanwhile. The next measurement finds it.
+    if (::fstat(here.get(), &facts) != 0 || facts.st_ino != way.back().number) return use;
+  }
+}
+
+os::DiskFacts PodGround::disk(const std::string& path) {
+  struct statvfs system{};
+  struct stat file{};
+  if (::statvfs(path.c_str(), &system) != 0 || ::stat(path.c_str(), &file) != 0) return {};
+  os::DiskFacts facts{.total_bytes = std::uint64_t{system.f_blocks} * system.f_frsize,
+                      .free_bytes = std::uint64_t{system.f_bavail} * system.f_frsize,
+                      .total_inodes = system.f_files,
+                      .free_inodes = system.f_favail};
+  add_device(file.st_dev, facts);
+  return facts;
+}
+
+std::uint64_t PodGround::memory_free_bytes() {
+  return kib_in(read_text("/proc/meminfo", 512).value_or(""), "MemAvailable:") * 1024;
+}
+
+Result<os::PodTraffic> PodGround::traffic(const std::string& place) {
+  const Inside inside = TRY(Inside::enter("net", place + "/net"));
+  const Bytes table = TRY(read_text("/proc/thread-self/net/dev", 16 * 1024));
+  constexpr std::string_view name = "eth0:";
+  for (std::string_view line : split(table, '\n')) {
+    if (!trim(line).starts_with(name)) continue;
+    const auto columns = numbers_in(trim(line).substr(name.size()));
+    if (columns.size() < 11) break;
+    return os::PodTraffic{.received_bytes = columns[0],
+                          .receive_errors = columns[2],
+                          .sent_bytes = columns[8],
+                          .send_errors = columns[10]};
+  }
+  return fail(ErrorCode::not_found, place + " has no interface eth0");
+}
+
+}  // namespace tripod::boards

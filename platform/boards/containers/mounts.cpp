@@ -1,0 +1,101 @@
+// The part of PodGround that mounts file systems for volumes.
+
+#include <fcntl.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <format>
+
+#include "platform/base/text.h"
+#include "platform/boards/containers/pod_ground.h"
+#include "platform/boards/system/files.h"
+
+namespace tripod::boards {
+namespace {
+
+/// Options that are flags of mount(2), and not the file system's business.
+struct MountFlag {
+  std::string_view option;
+  unsigned long flag;
+};
+constexpr MountFlag mount_flags[] = {{"ro", MS_RDONLY},
+                                     {"noatime", MS_NOATIME},
+                                     {"nodiratime", MS_NODIRATIME},
+                                     {"relatime", MS_RELATIME},
+                                     {"noexec", MS_NOEXEC},
+                                     {"strictatime", MS_STRICTATIME},
+                                     {"nosuid", MS_NOSUID},
+                                     {"nodev", MS_NODEV},
+                                     {"rw", 0},
+                                     {"atime", 0},
+                                     {"exec", 0},
+                                     {"suid", 0},
+                                     {"dev", 0}};
+
+/// Does not ask the file system, whose server may be away.
+bool is_mount_point(const std::string& path) {
+  struct statx facts{};
+  return ::statx(AT_FDCWD, path.c_str(), AT_STATX_DONT_SYNC, 0, &facts) == 0 &&
+         (facts.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+}
+
+}  // namespace
+
+bool PodGround::is_mounted(const std::string& point) {
+  return is_mount_point(point);
+}
+
+Result<> PodGround::mount(const os::FileSystem& what, const std::string& point) {
+  TRY(make_folders(point, 0755));
+  unsigned long flags = 0;
+  std::vector<std::string_view> own;
+  for (const std::string& option : what.options) {
+    const auto* found = std::ranges::find(mount_flags, option, &MountFlag::option);
+    if (found == std::end(mount_flags)) own.emplace_back(option);
+    if (found != std::end(mount_flags)) flags |= found->flag;
+  }
+  const std::string options = join(own, ",");
+  if (::mount(what.source.c_str(), point.c_str(), what.type.c_str(), flags, options.c_str()) == 0)
+    return {};
+  if (errno == ENODEV) {
+    return fail(ErrorCode::unsupported,
+                std::format("the kernel of this node has no file system \"{}\"", what.type));
+  }
+  return std::unexpected(os_error(errno, std::format("mounting {} ({})", what.source, options)));
+}
+
+Result<> PodGround::bind(const std::string& source, const std::string& point,
+                         const std::string& users) {
+  const Descriptor tree(
+      ::open_tree(AT_FDCWD, source.c_str(), OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_RECURSIVE));
+  if (!tree) return os_failure("opening " + source);
+  if (!users.empty()) {
+    const Descriptor space = TRY(open_file(users, O_RDONLY));
+    mount_attr mapped{};
+    mapped.attr_set = MOUNT_ATTR_IDMAP;
+    mapped.userns_fd = static_cast<std::uint64_t>(space.get());
+    if (::mount_setattr(tree.get(), "", AT_EMPTY_PATH | AT_RECURSIVE, &mapped, sizeof mapped) != 0)
+      return os_failure("mapping the owners of " + source + " (its file system must support that)");
+  }
+  TRY(make_folder(point.substr(0, point.rfind('/')), 0755, {}));
+  if (kind_of(source) == "directory") {
+    TRY(make_folders(point, 0755));
+  } else {
+    TRY(open_file(point, O_RDONLY | O_CREAT));
+  }
+  if (::move_mount(tree.get(), "", AT_FDCWD, point.c_str(), MOVE_MOUNT_F_EMPTY_PATH) != 0)
+    return os_failure("binding " + source);
+  return {};
+}
+
+Result<> PodGround::share_mounts(const std::string& path) {
+  constexpr int depth_max = 256;
+  std::string top = kind_of(path) == "directory" ? path : path.substr(0, path.rfind('/') + 1);
+  for (int depth = 0; depth < depth_max && !is_mount_point(top); ++depth) top += "/..";
+  if (::mount(nullptr, top.c_str(), nullptr, MS_SHARED, nullptr) != 0)
+    return os_failure("sharing the mounts of " + path);
+  return {};
+}
+
+}  // namespace tripod::boards
