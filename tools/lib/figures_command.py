@@ -140,13 +140,15 @@ class Figures:
         bare = self.after_start(cluster)
         many_kinds.create(cluster, 200, 20)
         full = self.after_start(cluster)
-        self.add("200 custom kinds with 20 objects each: memory of a board", f"+{mib(full[0] - bare[0])}", "8 MiB")
+        self.add("200 custom kinds with 20 objects each: memory of the board with the controllers",
+                 f"+{mib(full[0][-1] - bare[0][-1])}", "8 MiB")
+        self.add("the same: of the other boards", f"+{mib(full[0][-2] - bare[0][-2])}", "8 MiB")
         self.add("the same: start to `/readyz`", f"+{full[1] - bare[1]:.2f} s", "0.2 s")
         self.add("the same: discovery", f"{full[2] * 1000:.1f} ms, {full[3] / 1000:.0f} kB "
                                         f"(without them {bare[2] * 1000:.1f} ms, {bare[3] / 1000:.0f} kB)")
 
     def after_start(self, cluster):
-        """(memory of the largest board, seconds that one needed to be ready, seconds and bytes of a discovery)"""
+        """(memory of the boards from the least, seconds that one needed to be ready, seconds and bytes of a discovery)"""
         cluster.stop()
         cluster.start()
         cluster.wait_ready(60)
@@ -158,7 +160,7 @@ class Figures:
             board.start()
             wait_for("readyz", board.ready, 30, poll=0.005)
             seconds.append(time.monotonic() - begin)
-        time.sleep(20)  # controllers have begun, and have seen everything
+        time.sleep(70)  # controllers have seen everything, and the memory that the start took is given back
         api = Api(cluster.tls(), board.address, tripod_cluster.API_PORT)
         asked = []
         for _ in range(9):
@@ -166,7 +168,8 @@ class Figures:
             found = api.request("GET", "/apis", headers={"Accept": "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList"})
             asked.append(time.monotonic() - begin)
         api.close()
-        return resident(cluster), min(seconds), min(asked), len(json.dumps(found[1], separators=(",", ":")))
+        memory = sorted(b.resident_bytes() for b in cluster.boards)
+        return memory, min(seconds), min(asked), len(json.dumps(found[1], separators=(",", ":")))
 
 
 def main():

@@ -135,8 +135,7 @@ struct Parts {
 /// No digits are a zero.
 Result<Parts> parts_of(std::string_view text) {
   if (text.empty()) return wrong_format();
-  if (text.size() > text_bytes_max)
-    return fail(ErrorCode::invalid, "unable to parse numeric part of quantity");
+  const bool is_too_long = text.size() > text_bytes_max;
   Parts parts{.negative = text[0] == '-'};
   if (parts.negative || text[0] == '+') text.remove_prefix(1);
   const auto take_digits = [&text] {
@@ -154,6 +153,7 @@ Result<Parts> parts_of(std::string_view text) {
     ++suffix_end;
   suffix_end += count_of(text.substr(suffix_end), "0123456789");
   if (suffix_end != text.size()) return wrong_format();
+  if (is_too_long) return fail(ErrorCode::invalid, "unable to parse numeric part of quantity");
   const auto suffix = parse_suffix(text);
   if (!suffix) return fail(ErrorCode::invalid, "unable to parse quantity's suffix");
   parts.suffix = *suffix;

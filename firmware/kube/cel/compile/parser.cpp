@@ -247,7 +247,8 @@ class Parser {
   /// Up to the bracket that closes them.
   Nodes arguments(std::string_view end) {
     Nodes nodes;
-    while (mistakes_.empty() && !is(end)) {
+    // Lists and maps may end with a comma; the arguments of a call may not.
+    while (mistakes_.empty() && (!is(end) || (end == ")" && !nodes.empty()))) {
       const bool optional = end != ")" && skip("?");
       if (end == "}") {
         nodes.push_back(expression());

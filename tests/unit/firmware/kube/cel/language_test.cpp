@@ -47,6 +47,7 @@ TEST(Language, has_literals) {
                   {"[1, 2,]", "[1,2]"},
                   {"{'a': [1], 'b': []}", "{\"a\":[1],\"b\":[]}"},
                   {"1 // the rest\n + 1", "2"}});
+  EXPECT_TRUE(result_of("size([1],)").contains("Syntax error")) << "only literals end with a comma";
 }
 
 TEST(Language, knows_which_operator_comes_first) {
