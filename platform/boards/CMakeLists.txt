@@ -14,7 +14,7 @@ tripod_library(boards COLD
           time/clock_setting.cpp time/sntp.cpp time/time_keeper.cpp
           update/boot_choice.cpp update/slot_device.cpp update/trial.cpp update/update_file.cpp
           update/update_record.cpp
-  DEPS tripod_base tripod_os tripod_async tripod_linux)
+  DEPS tripod_base tripod_os tripod_async tripod_dns tripod_linux)
 
 tripod_library(boards_pod_network COLD
   SOURCES pod_network/echo.cpp pod_network/nft_batch.cpp pod_network/nft_rules.cpp pod_network/nftables.cpp

@@ -20,6 +20,7 @@ PLATFORM = {
     "platform/yaml": BASE | {"platform/json"},
     "platform/quota": FLOW,
     "platform/ini": OS,
+    "platform/dns": FLOW,
     "platform/sqlite": OS,
     "platform/pki": OS | {"platform/tls"},
     "platform/tls": FLOW | {"platform/pki", "platform/quota"},
@@ -32,7 +33,7 @@ PLATFORM = {
     "platform/spdy": BASE,
     "platform/linux": FLOW | {"platform/sqlite", "platform/tls"},
     "platform/sim": FLOW | {"platform/sqlite", "platform/tls"},
-    "platform/boards": FLOW | {"platform/linux"},
+    "platform/boards": FLOW | {"platform/linux", "platform/dns"},
 }
 PORTS = {"platform/linux", "platform/sim", "platform/boards"}  # only what composes a program picks one
 PLAIN = set(PLATFORM) - PORTS
@@ -48,7 +49,7 @@ FIRMWARE = {
     "firmware/balancer": PLAIN,
     "firmware/alerts": PLAIN,
     "firmware/kubelet/images": PLAIN,
-    "firmware/network": PLAIN | {"firmware/kube"},
+    "firmware/network": PLAIN | {"firmware/kube", "firmware/balancer"},
     "firmware/kubelet": PLAIN | {"firmware/kube", "firmware/network"},
 }
 FIRMWARE["firmware/update"] = PLAIN | {"platform/boards", "firmware/kube", "firmware/apiserver"}
@@ -66,6 +67,7 @@ ALLOWED = PLATFORM | FIRMWARE | TOOLS
 
 # Through these names only: (user, used) -> allowed prefixes of included files.
 DOORS = {
+    ("firmware/network", "firmware/balancer"): ("firmware/balancer/address/contest.h",),
     ("firmware/kubelet", "firmware/network"): ("firmware/network/pod_network.h",),
     ("tools/etcd-load", "firmware/etcd"): ("firmware/etcd/api/",),
     ("firmware/update", "firmware/apiserver"): ("firmware/apiserver/request/identity.h",),

@@ -6,10 +6,11 @@
 #include <vector>
 
 #include "platform/boards/net/ip.h"
+#include "platform/dns/message.h"
 
 namespace tripod::boards {
 
-enum class DnsType : std::uint16_t { a = 1, aaaa = 28, any = 255 };
+using DnsType = dns::Type;
 
 struct MdnsMessage {
   std::uint16_t id = 0;
