@@ -42,6 +42,7 @@
 #include "platform/linux/files/directory_trees.h"
 #include "platform/linux/files/file_reader.h"
 #include "platform/linux/machine.h"
+#include "platform/linux/net/udp.h"
 
 namespace tripod::cli {
 namespace {
@@ -59,7 +60,7 @@ constexpr std::string_view usage =
     "  init --dir DIR --address IP/PREFIX[,IP/PREFIX...] [--boards N] [--gateway IP]\n"
     "       [--nameservers IP,...] [--ntp-servers NAME,...] [--names NAME,...]\n"
     "       [--service-cidr 10.96.0.0/16] [--token tripod] [--signers N]\n"
-    "       [--virtual-ip IP] [--encrypt-secrets] [--pods]\n"
+    "       [--virtual-ip IP] [--load-balancer-pool FIRST-LAST,...] [--encrypt-secrets] [--pods]\n"
     "                                                  make what the cards of a new cluster need;\n"
     "                                                  the first N boards (all) hold the keys of\n"
     "                                                  the authorities, and sign; IP is the\n"
@@ -183,7 +184,8 @@ struct Pods {
                    {"/proc/self/exe", std::string(keeper_command)}),
         network_lane(machine.loop()),
         links(machine.loop(), node::pod_network_tag(config)),
-        filter("tripod-" + node::pod_network_tag(config)) {}
+        filter("tripod-" + node::pod_network_tag(config)),
+        udp(machine.loop()) {}
 
   static constexpr int background_nice = 5;
   linux_os::WorkerLane lane;
@@ -194,9 +196,15 @@ struct Pods {
   linux_os::WorkerLane network_lane;  // of its own: a Service does not wait for a pod's files
   boards::PodLinks links;
   boards::Nftables filter;
-  node::PodMachine machine{
-      containers,         ground, lane, trees, image_lane, {links, filter, network_lane},
-      linux_os::open_file};
+  linux_os::Udp udp;
+  boards::HeldAddresses addresses;  // of load balancers
+  node::PodMachine machine{containers,
+                           ground,
+                           lane,
+                           trees,
+                           image_lane,
+                           {links, filter, network_lane, udp, addresses},
+                           linux_os::open_file};
 };
 
 /// A board on its way: what it waits for, then the node.

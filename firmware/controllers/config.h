@@ -28,6 +28,8 @@ struct Config {
   std::vector<std::string> cluster_cidr{"10.244.0.0/16"};
   int node_cidr_mask_size_ipv4 = 24;
   int node_cidr_mask_size_ipv6 = 64;
+  /// For Services of type LoadBalancer (addresses/address_pool.h); none: they stay pending.
+  std::vector<std::string> load_balancer_pool;
   /// Where nodes keep the volumes of the StorageClass local-path; empty: there is no such class.
   std::string local_volume_dir = "/var/lib/tripod/volumes";
   const kube::SharedTexts* texts = nullptr;  // of an API server in this process; outlives its user

@@ -1,5 +1,7 @@
 #include "firmware/controllers/manager.h"
 
+#include "firmware/controllers/addresses/dns_service.h"
+#include "firmware/controllers/addresses/load_balancers.h"
 #include "firmware/controllers/addresses/service_ranges.h"
 #include "firmware/controllers/admission/policy_types.h"
 #include "firmware/controllers/autoscaling/autoscaler.h"
@@ -77,7 +79,7 @@ class ControllerManager::Session {
     add<CronJobController>();
     add<EndpointsController>(config.max_endpoints_per_slice);
     add<MirroringController>(config.max_endpoints_per_slice);
-    add<ServiceRangeController>();
+    add_service_controllers(config);
     add<ResourceClaimController>();
     add<DisruptionController>();
     add<ResourceQuotaController>();
@@ -116,6 +118,14 @@ class ControllerManager::Session {
   template <typename T, typename... Arguments>
   void add(Arguments&&... arguments) {
     controllers_.push_back(std::make_unique<T>(hub_, std::forward<Arguments>(arguments)...));
+  }
+
+  void add_service_controllers(const Config& config) {
+    add<ServiceRangeController>();
+    add<DnsServiceController>();
+    const auto pool = AddressPool::parse(config.load_balancer_pool);
+    CHECK(pool.has_value(), pool.error().message);  // looked at before the start
+    if (!config.load_balancer_pool.empty()) add<LoadBalancerController>(*pool);
   }
 
   Task<void> start(Scope* scope) {

@@ -17,4 +17,4 @@ tripod_library(kubelet COLD
     pod_worker.cpp pods/admission.cpp pods/records.cpp pods/status.cpp pods/steps.cpp
     probing/checker.cpp starter.cpp status_writer.cpp volumes/files.cpp volumes/volumes.cpp
   DEPS tripod_kubelet_images tripod_kubelet_node tripod_kubelet_streams tripod_kube_client tripod_kube tripod_async
-       tripod_grpc tripod_http tripod_json tripod_yaml tripod_base)
+       tripod_dns tripod_grpc tripod_http tripod_json tripod_yaml tripod_base)

@@ -16,6 +16,7 @@ struct Options {
   std::string log_folder = "/var/log/pods";
   std::vector<std::string> cluster_dns;
   std::string cluster_domain = "cluster.local";
+  std::string resolv_conf = "/etc/resolv.conf";
   std::int64_t max_pods = 110;
   std::int64_t pod_max_pids = 0;     // 0: by the size of the machine
   std::string kube_reserved_memory;  // "512Mi"; empty: by the size of the machine

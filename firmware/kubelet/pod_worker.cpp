@@ -343,6 +343,9 @@ Task<std::string> PodWorker::last_words(const Run* run, const Member* member, in
 }
 
 Task<Result<>> PodWorker::write_names(std::vector<std::string> ips) {
+  std::vector<std::string> name_servers = commons_.options.cluster_dns;
+  if (name_servers.empty() && uses_cluster_dns(*pod_))
+    name_servers = CO_TRY(co_await commons_.network.name_servers());
   const json::Value& pod = *pod_;
   const std::string folder = commons_.run_folder(kube::uid_of(pod));
   const bool on_host = json::get_bool(pod, "spec", "hostNetwork");
@@ -355,9 +358,8 @@ Task<Result<>> PodWorker::write_names(std::vector<std::string> ips) {
     const std::string hosts =
         hosts_text(pod, ips, commons_.options.cluster_domain, machines("etc/hosts"));
     TRY(ground.write_file(folder + "/hosts", hosts, 0644, {}));
-    const std::string resolver =
-        resolver_text(pod, commons_.options.cluster_dns, commons_.options.cluster_domain,
-                      machines("etc/resolv.conf"));
+    const std::string resolver = resolver_text(pod, name_servers, commons_.options.cluster_domain,
+                                               machines(commons_.options.resolv_conf.c_str() + 1));
     TRY(ground.write_file(folder + "/resolv.conf", resolver, 0644, {}));
     const std::string name = on_host ? commons_.world.board.hostname()
                                      : full_host_name_of(pod, commons_.options.cluster_domain);

@@ -6,4 +6,4 @@ tripod_library(network_rules COLD
 
 tripod_library(network COLD
   SOURCES node_network.cpp peers.cpp pods/cni.cpp policies/policy_sources.cpp services/health_checks.cpp
-  DEPS tripod_network_rules tripod_async tripod_http)
+  DEPS tripod_network_dns tripod_network_load_balancer tripod_network_rules tripod_async tripod_http)

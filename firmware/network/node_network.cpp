@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/network/services/slices.h"
 #include "platform/async/child_scope.h"
 
 namespace tripod::network {
@@ -21,11 +22,6 @@ constexpr std::size_t services_per_turn = 50;
 constexpr std::size_t documents_open_max = 64;
 /// A pod's start asks once; a node may start all its pods at a time.
 constexpr int requests_burst = 1000;
-
-std::string service_key_of(const json::Value& slice) {
-  return kube::make_key(kube::namespace_of(slice),
-                        kube::label(slice, "kubernetes.io/service-name"));
-}
 
 std::string host_port_owner(std::string_view uid) {
   return std::format("pod {}", uid);
@@ -49,8 +45,9 @@ Task<Result<>> wait_for(async::Oneshot<void> done) {
 
 }  // namespace
 
-NodeNetwork::NodeNetwork(http::Transport& api, os::World world, NetworkMachine machine,
-                         Options options, kube::SharedTexts texts, metrics::Registry& metrics)
+NodeNetwork::NodeNetwork(http::Transport& api, http::Transport& node_api, os::World world,
+                         NetworkMachine machine, Options options, kube::SharedTexts texts,
+                         metrics::Registry& metrics)
     : options_(std::move(options)),
       world_(world),
       machine_(machine),
@@ -66,6 +63,16 @@ NodeNetwork::NodeNetwork(http::Transport& api, os::World world, NetworkMachine m
       slices_(api_, world.entropy, log_, kube::resources::endpoint_slices,
               {.documents_max = documents_open_max}),
       service_ranges_(api_, world.entropy, log_, service_cidrs, {}),
+      namespaces_(api_, world.entropy, log_, kube::resources::namespaces, {.documents_max = 1}),
+      dns_({options_.cluster_domain, options_.resolv_conf, options_.dns_queries_per_second},
+           {services_.store(), slices_.store(), namespaces_.store(),
+            [this] { return is_synced_ && namespaces_.has_synced(); }},
+           world, machine.datagrams, metrics),
+      node_api_(node_api, world.clock, {.user_agent = "tripod/load-balancer", .may_write = {}}),
+      address_holder_({options_.node_name, {options_.node_ips.front(), options_.kubelet_port}},
+                      {node_api_, services_.store(), slices_.store(), nodes_.store(),
+                       [this] { return is_synced_; }},
+                      world, machine.addresses, machine.datagrams, metrics),
       policies_(api_, world.entropy, log_, [this] { touch(&Pending::policies); }),
       peers_(world.clock, machine.links, log_),
       health_checks_(world, options_.node_ips, log_),
@@ -85,10 +92,7 @@ NodeNetwork::NodeNetwork(http::Transport& api, os::World world, NetworkMachine m
 // What the API says
 
 void NodeNetwork::watch() {
-  slices_.store().add_index(std::string(by_service),
-                            [](const json::Value& slice, std::vector<std::string>& out) {
-                              out.push_back(service_key_of(slice));
-                            });
+  slices_.store().add_index(std::string(by_service), index_by_service);
   slices_.store().add_index(std::string(by_node),
                             [](const json::Value& slice, std::vector<std::string>& out) {
                               for (const json::Value& endpoint : items_of(slice, "endpoints"))
@@ -155,7 +159,29 @@ std::vector<kube::Cidr> NodeNetwork::service_ranges() const {
   return ranges;
 }
 
+std::vector<kube::Cidr> NodeNetwork::dns_addresses() const {
+  std::vector<kube::Cidr> addresses;
+  if (!options_.dns) return addresses;
+  for (const kube::Cidr& range : own_ranges()) addresses.push_back(gateway_of(range));
+  if (!addresses.empty()) return addresses;
+  for (const std::string& ip : options_.node_ips) addresses.push_back(*kube::parse_ip(ip));
+  return addresses;
+}
+
 // What the kubelet says
+
+Task<Result<std::vector<std::string>>> NodeNetwork::name_servers() {
+  if (!is_synced_) CO_TRY(co_await settle());
+  std::vector<std::string> servers;
+  if (const kube::ObjectPtr service = services_.store().get("kube-system/kube-dns");
+      service && (own_ranges().empty() || !options_.dns)) {
+    for (const json::Value& ip : items_of(*service, "spec", "clusterIPs"))
+      if (kube::parse_ip(json::as_string(ip))) servers.emplace_back(json::as_string(ip));
+    if (!servers.empty()) co_return servers;
+  }
+  for (const kube::Cidr& address : dns_addresses()) servers.push_back(kube::address_text(address));
+  co_return servers;
+}
 
 void NodeNetwork::place(const json::Value& pod, const std::vector<kube::Cidr>& ips) {
   const std::string uid(kube::uid_of(pod));
@@ -307,7 +333,7 @@ Task<void> NodeNetwork::add_services(Pending* work, Tables::Update* update) {
                 .reserved_ports = options_.reserved_ports};
   if (const auto self = node_records_.find(view.name); self != node_records_.end())
     view.zone = self->second.zone;
-  for (const kube::Cidr& range : own_ranges()) view.name_servers.push_back(gateway_of(range));
+  view.name_servers = dns_addresses();
   std::size_t count = 0;
   for (const std::string& key : work->services) {
     const kube::ObjectPtr service = services_.store().get(key);
@@ -318,6 +344,26 @@ Task<void> NodeNetwork::add_services(Pending* work, Tables::Update* update) {
     if (++count % services_per_turn == 0)
       std::ignore = co_await async::sleep_for(world_.clock, Duration(1));
   }
+}
+
+void NodeNetwork::sync_dns(const NodeRulesInput& node, Tables::Update& update) {
+  std::vector<kube::Cidr> clients = node.own_ranges;
+  // A CNI plugin may give pods addresses outside the node's ranges.
+  clients.insert(clients.end(), node.pod_ips.begin(), node.pod_ips.end());
+  for (const std::string& ip : options_.node_ips) clients.push_back(*kube::parse_ip(ip));
+  dns_.set_clients(std::move(clients));
+  std::vector<std::string> addresses;
+  // A pod's hostPort 53 takes that port on all addresses of the node, except for these.
+  std::vector<Frontend>& kept = update.frontends["dns"];
+  for (const kube::Cidr& address : dns_addresses()) {
+    addresses.push_back(kube::address_text(address));
+    if (node.own_ranges.empty()) continue;
+    for (const std::uint8_t protocol : {tcp, udp}) {
+      kept.push_back({{family_of(address), Clients::all, bytes_of(address), protocol, dns::port},
+                      {.endpoints = {{bytes_of(address), dns::port}}}});
+    }
+  }
+  dns_.listen_at(std::move(addresses));
 }
 
 Task<Result<>> NodeNetwork::sync(Pending* work) {
@@ -339,6 +385,7 @@ Task<Result<>> NodeNetwork::sync(Pending* work) {
   for (const os::LocalNetwork& network : networks_)
     if (const auto address = kube::parse_cidr(network.address)) own.push_back(bytes_of(*address));
   keep_own_host_ports(update.frontends, own);
+  if (update.node) sync_dns(*update.node, update);
   co_await add_services(work, &update);
   const Result<> applied =
       co_await async::run_on(machine_.lane, [&] { return tables_.apply(update); });
@@ -398,6 +445,9 @@ Task<void> NodeNetwork::run() {
   for (kube::Informer* informer : {&nodes_, &services_, &slices_}) scope.spawn(informer->run());
   if (options_.services) scope.spawn(service_ranges_.run());
   if (options_.policies) scope.spawn(policies_.run());
+  if (options_.dns) scope.spawn(namespaces_.run());
+  scope.spawn(dns_.run());
+  scope.spawn(address_holder_.run());
   scope.spawn(peers_.run());
   scope.spawn(health_checks_.run());
   scope.spawn(keep_kernel());

@@ -3,11 +3,13 @@
 // NetworkPolicies. It watches the API, and keeps the kernel up to date. The kernel carries all
 // packets, and goes on with that while this program does not run.
 //
-//   NodeNetwork network(transport, world, machine, options, texts, metrics);
+//   NodeNetwork network(api, node_api, world, machine, options, texts, metrics);
 //   scope.spawn(network.run());   // until the scope is cancelled
 //
 // Loop thread only. What is given outlives it.
 
+#include "firmware/network/dns/server.h"
+#include "firmware/network/load_balancer/address_holder.h"
 #include "firmware/network/peers.h"
 #include "firmware/network/pod_network.h"
 #include "firmware/network/pods/addresses.h"
@@ -22,15 +24,16 @@ struct NetworkMachine {
   os::PodLinks& links;
   os::PacketFilter& filter;
   os::Lane& lane;  // of both
+  os::Datagrams& datagrams;
+  os::Addresses& addresses;
 };
-
-/// Of the store of EndpointSlices: by "namespace/name" of their Service.
-inline constexpr std::string_view by_service = "service";
 
 class NodeNetwork final : public PodNetwork {
  public:
-  NodeNetwork(http::Transport& api, os::World world, NetworkMachine machine, Options options,
-              kube::SharedTexts texts, metrics::Registry& metrics);
+  /// `node_api`: as the kubelet calls it, for what only nodes may write.
+  NodeNetwork(http::Transport& api, http::Transport& node_api, os::World world,
+              NetworkMachine machine, Options options, kube::SharedTexts texts,
+              metrics::Registry& metrics);
 
   Task<void> run();
 
@@ -39,6 +42,7 @@ class NodeNetwork final : public PodNetwork {
   Task<Result<>> detach(std::string uid, std::string namespace_file) override;
   void update(const kube::ObjectPtr& pod) override;
   void restore(kube::ObjectPtr pod, const std::vector<std::string>& ips) override;
+  Task<Result<std::vector<std::string>>> name_servers() override;
   void resume() override { resumed_.notify(); }
 
  private:
@@ -74,6 +78,9 @@ class NodeNetwork final : public PodNetwork {
   NodeRulesInput node_rules_input() const;
   std::vector<kube::Cidr> own_ranges() const;
   std::vector<kube::Cidr> service_ranges() const;
+  /// Where this node answers DNS.
+  std::vector<kube::Cidr> dns_addresses() const;
+  void sync_dns(const NodeRulesInput& node, Tables::Update& update);
   /// Logs a failure when it begins, changes and ends.
   void report(std::string_view what, const Result<>& outcome, std::string& last);
 
@@ -86,6 +93,10 @@ class NodeNetwork final : public PodNetwork {
   kube::Informer services_;
   kube::Informer slices_;
   kube::Informer service_ranges_;
+  kube::Informer namespaces_;
+  DnsServer dns_;
+  kube::Client node_api_;
+  AddressHolder address_holder_;
   PolicySources policies_;
   Peers peers_;
   HealthChecks health_checks_;

@@ -24,6 +24,9 @@ class PodNetwork {
   /// The pod has changed. Ignored when it is not attached.
   virtual void update(const kube::ObjectPtr& pod) = 0;
 
+  /// The cluster's DNS, for a pod's resolv.conf; none when there is none.
+  virtual Task<Result<std::vector<std::string>>> name_servers() = 0;
+
   /// A pod that an earlier process has attached.
   virtual void restore(kube::ObjectPtr pod, const std::vector<std::string>& ips) = 0;
   /// All such pods were told. Until then, the rules of the earlier process stay as they are.

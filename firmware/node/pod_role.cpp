@@ -69,6 +69,9 @@ network::Options network_options(const Config& config, const kubelet::Options& n
   options.node_name = node.node_name;
   options.node_ips = node.node_ips;
   options.folder = node.folder + "/cni";
+  options.cluster_domain = node.cluster_domain;
+  options.resolv_conf = node.resolv_conf;
+  options.kubelet_port = node.port;
   // The usual ones also on a node without these roles: it must reach them on others.
   options.reserved_ports = {2379, 2380, 6443, 6444, node.port};
   if (config.has(Role::apiserver))
@@ -125,8 +128,9 @@ Result<std::unique_ptr<PodRole>> PodRole::create(const Config& config, PodMachin
   role->images_ = std::make_unique<kubelet::Images>(
       world, machine.trees, machine.image_lane,
       kubelet::ImageOptions{.folder = config.data_dir + "/images"});
-  role->network_ = std::make_unique<network::NodeNetwork>(
-      *api.network, world, machine.network, network_options(config, options), api.texts, metrics);
+  role->network_ =
+      std::make_unique<network::NodeNetwork>(*api.network, *api.kubelet, world, machine.network,
+                                             network_options(config, options), api.texts, metrics);
   role->kubelet_ = std::make_unique<kubelet::Kubelet>(
       *api.kubelet, world,
       kubelet::PodMachine{machine.containers, machine.ground, machine.lane, *role->network_},

@@ -19,6 +19,7 @@ class Addresses {
   /// Nothing when it is not held. Also what an earlier process holds yet.
   virtual void release(const std::string& address) = 0;
   /// Tells all machines on the link that the address is here. It may get lost: say it again.
+  /// Need not be held: this machine then gets its packets, but answers no question for it.
   virtual void announce(const std::string& address) = 0;
   /// The address with the length of its network, as the interfaces tell it; `address` may have one
   /// already. Fails when this machine has no such network, has the address for itself, or when the

@@ -4,6 +4,7 @@ A story file has functions `test_*(t)`. Optional names in it: BOARDS (3), NODES 
 OVERRIDES ({(section, key): value}), VARIANTS (client names each test runs with), CLUSTER = False (no cluster is started),
 TOPOLOGIES (where etcd may be, the default first; only "stacked" without it), LONG = True (begins before the others),
 ALONE = True (takes all cores, so that no other story runs beside it), SECONDS_MAX (of each test; run.py has the usual one),
+ON_REQUEST = True (runs only when it is named),
 PLACE (boards that run pods, in a network of their own: pod_lab.py; OVERRIDES may then be a function of their netlab.Lab).
 """
 

@@ -25,7 +25,7 @@ sys.path.insert(0, str(HERE))
 from harness import Failure, Harness, diagnostics, tripod_cluster  # noqa: E402
 
 NOT_STORIES = {"attackers", "csi_driver", "harness", "image_files", "login_services", "netlab", "pair", "pod_lab", "run", "siege", "small_machine", "wall_clock",
-               "webhook_server", "workload"}
+               "web_lab", "webhook_server", "workload"}
 TEST_SECONDS_MAX = 240
 JOBS = 4  # stories wait more than they compute
 
@@ -207,7 +207,8 @@ def main():
     parser.add_argument("--list", action="store_true")
     parser.add_argument("--summary", type=Path, help="write the outcome there as JSON, not as last lines")
     options = parser.parse_args()
-    names = [Path(s).stem for s in options.stories] or story_names()
+    names = [Path(s).stem for s in options.stories] or [
+        name for name in story_names() if not getattr(importlib.import_module(name), "ON_REQUEST", False)]
     unknown = set(names) - set(story_names())
     if unknown:
         sys.exit(f"no such story: {', '.join(sorted(unknown))}")

@@ -285,13 +285,18 @@ PEERS = {peer.name: peer for peer in [
     GoProgram("go-kubernetes", "tests/functional/kubernetes_clients/go"),
     GoProgram("oracle", "tests/oracle/answers"),
     CondaProgram("kube-apiserver", "kubernetes-server", "1.34.3"),
+    HostPackage("dig", "bind9-dnsutils", "/usr/bin/dig"),
+    HostPackage("dnsmasq", "dnsmasq-base", "/usr/sbin/dnsmasq"),
+    HostPackage("dnsperf", "dnsperf", "/usr/bin/dnsperf"),
+    CondaProgram("coredns", "coredns", "1.8.4"),
+    CondaProgram("traefik", "traefik", "3.7.1"),
     CondaProgram("kubelet", "kubernetes-node", "1.34.3"),
     Program("containerd", "trixie", "containerd", "1.7.", "usr/bin/containerd"),
     Program("runc", "bookworm", "runc", "1.1.", "usr/sbin/runc"),
     Program("cni-plugins", "bookworm", "containernetworking-plugins", "1.1.", "usr/lib/cni"),
 ]}
 PLAIN_KUBECTL = "kubectl-1.32"  # is `kubectl`, too
-ONLY_BY_NAME = {"cni-plugins", "containerd", "haproxy", "kube-apiserver", "kubelet", "runc"}
+ONLY_BY_NAME = {"cni-plugins", "containerd", "coredns", "dnsperf", "haproxy", "kube-apiserver", "kubelet", "runc", "traefik"}
 
 
 def for_tests():

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "firmware/apiserver/auth/rules.h"
+#include "firmware/kube/address_leases.h"
 #include "firmware/kube/bootstrap/token.h"
 #include "firmware/kube/match/selector.h"
 
@@ -77,6 +78,15 @@ Objection own_lease(const Asked& asked) {
                 "can only access node lease with the same name as the requesting node");
 }
 
+/// Which node holds the address of a LoadBalancer Service.
+Objection address_lease(const Asked& asked) {
+  const RequestInfo& info = asked.info;
+  if (info.verb == "update") return unless(kube::is_address_lease(info.name_space, info.name), {});
+  return unless(info.name_space == kube::address_lease_namespace &&
+                    info.query.get("labelSelector") == kube::address_lease_label,
+                {});
+}
+
 bool selects_own(const Asked& asked) {
   const auto selector = kube::FieldSelector::parse(asked.info.query.get("fieldSelector"));
   return selector && selector->exact("spec.nodeName") == asked.node;
@@ -115,6 +125,7 @@ constexpr NodeRule rules[] = {
     {{"create", "core", "nodes"}, any},
     {{read_verbs, "core", "nodes"}, own_node},
     {{"update patch", "core", "nodes nodes/status"}, own_changes},
+    {{"list watch update", "coordination.k8s.io", "leases"}, address_lease},
     {{"get create update patch delete", "coordination.k8s.io", "leases"}, own_lease},
     {{read_verbs, "core", "pods"}, own_pods},
     {{"create delete", "core", "pods"}, any},

@@ -88,8 +88,9 @@ Result<std::chrono::milliseconds> ttl_of(const Flags& flags) {
 Result<std::optional<ClusterPlan>> board_of(os::World world, const Flags& flags) {
   const std::string text = flags.get("board");
   if (text.empty()) {
-    for (std::string_view name : {"virtual-ip", "gateway", "nameservers", "ntp-servers",
-                                  "service-cidr", "encrypt-secrets", "pods"}) {
+    for (std::string_view name :
+         {"virtual-ip", "gateway", "nameservers", "ntp-servers", "service-cidr",
+          "load-balancer-pool", "encrypt-secrets", "pods"}) {
       if (flags.has(name)) return wrong(std::format("--{}: expected beside --board only", name));
     }
     return std::nullopt;
@@ -109,6 +110,7 @@ Result<std::optional<ClusterPlan>> board_of(os::World world, const Flags& flags)
                    .nameservers = flags.get("nameservers"),
                    .ntp_servers = flags.get("ntp-servers"),
                    .service_cidr = flags.get("service-cidr", default_service_cidr),
+                   .load_balancer_pool = flags.get("load-balancer-pool"),
                    .token = {},
                    .signers = 0,
                    .encrypts = flags.on("encrypt-secrets"),
@@ -268,12 +270,12 @@ Result<std::string> api_command(linux_os::Machine& machine, std::string_view com
                                       : "expected rewrite");
   }
   const auto rest = arguments.subspan(1);
-  auto flags = TRY(
-      creates ? parse_arguments(rest,
-                                {"kubeconfig", "ttl", "description", "token", "board", "virtual-ip",
-                                 "gateway", "nameservers", "ntp-servers", "service-cidr"},
-                                {"nodes", "encrypt-secrets", "pods"})
-              : parse_arguments(rest, {"kubeconfig"}, {}));
+  auto flags = TRY(creates ? parse_arguments(rest,
+                                             {"kubeconfig", "ttl", "description", "token", "board",
+                                              "virtual-ip", "gateway", "nameservers", "ntp-servers",
+                                              "service-cidr", "load-balancer-pool"},
+                                             {"nodes", "encrypt-secrets", "pods"})
+                           : parse_arguments(rest, {"kubeconfig"}, {}));
   if (flags.plain().size() != (names_one ? 1U : 0U)) {
     return wrong(names_one ? std::format("{}: expected one name", verb)
                            : std::format("{}: expected flags only", verb));

@@ -17,7 +17,7 @@ inline constexpr std::string_view api_usage =
     "  token create [--kubeconfig admin.conf] [--ttl 24h] [--description TEXT] [--token TOKEN]\n"
     "       [--nodes] [--board NAME=IP/PREFIX [--gateway IP] [--nameservers IP,...]\n"
     "       [--ntp-servers NAME,...] [--service-cidr 10.96.0.0/16] [--virtual-ip IP]\n"
-    "       [--encrypt-secrets] [--pods]]\n"
+    "       [--load-balancer-pool FIRST-LAST,...] [--encrypt-secrets] [--pods]]\n"
     "                                                  a token by which boards join, as lines for\n"
     "                                                  tripod.ini, or with --board as that "
     "board's\n"

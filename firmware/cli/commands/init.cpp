@@ -239,6 +239,7 @@ Result<ClusterPlan> plan_of(const Flags& flags) {
                      .nameservers = flags.get("nameservers"),
                      .ntp_servers = flags.get("ntp-servers"),
                      .service_cidr = flags.get("service-cidr", default_service_cidr),
+                     .load_balancer_pool = flags.get("load-balancer-pool"),
                      .token = flags.get("token", "tripod"),
                      .signers = *signers,
                      .encrypts = flags.on("encrypt-secrets"),
@@ -339,6 +340,8 @@ std::string board_ini(const ClusterPlan& plan, std::size_t index) {
   if (plan.encrypts)
     text += std::format("encryption-provider-config = /var/lib/tripod/pki/{}\n", encryption_name);
   if (balances) text += "\n" + section_balancer(plan, board);
+  if (!plan.load_balancer_pool.empty())
+    text += std::format("\n[services]\nload-balancer-pool = {}\n", plan.load_balancer_pool);
   return text;
 }
 
@@ -352,11 +355,11 @@ Result<> check_plan(const ClusterPlan& plan) {
 }
 
 Result<std::string> init_cluster(os::World world, std::span<const std::string> arguments) {
-  auto flags =
-      TRY(parse_arguments(arguments,
-                          {"dir", "boards", "address", "virtual-ip", "gateway", "nameservers",
-                           "ntp-servers", "names", "service-cidr", "token", "signers"},
-                          {"encrypt-secrets", "pods"}));
+  auto flags = TRY(parse_arguments(
+      arguments,
+      {"dir", "boards", "address", "virtual-ip", "gateway", "nameservers", "ntp-servers", "names",
+       "service-cidr", "load-balancer-pool", "token", "signers"},
+      {"encrypt-secrets", "pods"}));
   if (!flags.plain().empty()) {
     return fail(ErrorCode::invalid,
                 std::format("\"{}\": expected flags only", flags.plain().front()));

@@ -40,6 +40,7 @@ struct ClusterPlan {
   std::string nameservers;
   std::string ntp_servers;
   std::string service_cidr;
+  std::string load_balancer_pool;  // as in section [services]
   std::string token;
   std::size_t signers = 0;        // the first so many hold the authorities' keys
   bool encrypts = false;          // etcd keeps Secrets encrypted

@@ -5,6 +5,7 @@
 
 #include "firmware/kube/object.h"
 #include "platform/base/text.h"
+#include "platform/dns/resolv_conf.h"
 
 namespace tripod::kubelet {
 namespace {
@@ -18,35 +19,6 @@ std::vector<std::string> strings(const json::Value& object, std::string_view lis
   for (std::size_t i = 0; given != nullptr && i < given->size(); ++i)
     out.emplace_back(json::as_string((*given)[i]));
   return out;
-}
-
-struct Resolver {
-  std::vector<std::string> nameservers;
-  std::vector<std::string> searches;
-  std::vector<std::string> options;
-};
-
-void add_new(std::vector<std::string>& to, const std::vector<std::string>& more) {
-  for (const std::string& one : more)
-    if (!one.empty() && !std::ranges::contains(to, one)) to.push_back(one);
-}
-
-Resolver read_resolver(std::string_view text) {
-  Resolver resolver;
-  for (std::string_view line : split(text, '\n')) {
-    std::vector<std::string> words;
-    std::string plain(line.substr(0, line.find('#')));
-    std::ranges::replace(plain, '\t', ' ');
-    for (std::string_view word : split(plain, ' '))
-      if (!word.empty()) words.emplace_back(word);
-    if (words.size() < 2) continue;
-    const std::string key = words[0];
-    words.erase(words.begin());
-    if (key == "nameserver") add_new(resolver.nameservers, words);
-    if (key == "search" || key == "domain") resolver.searches = words;
-    if (key == "options") add_new(resolver.options, words);
-  }
-  return resolver;
 }
 
 /// An option of the pod replaces one of the same name.
@@ -104,37 +76,35 @@ std::string hosts_text(const json::Value& pod, const std::vector<std::string>& i
   return text;
 }
 
+bool uses_cluster_dns(const json::Value& pod) {
+  const std::string_view policy = json::get_string(pod, "spec", "dnsPolicy");
+  return policy == "ClusterFirstWithHostNet" ||
+         (policy == "ClusterFirst" && !json::get_bool(pod, "spec", "hostNetwork"));
+}
+
 std::string resolver_text(const json::Value& pod, const std::vector<std::string>& cluster_dns,
                           std::string_view cluster_domain, std::string_view machines) {
   const std::string_view policy = json::get_string(pod, "spec", "dnsPolicy");
-  const bool on_host = json::get_bool(pod, "spec", "hostNetwork");
-  const bool by_cluster =
-      policy == "ClusterFirstWithHostNet" || (policy == "ClusterFirst" && !on_host);
-  Resolver resolver = read_resolver(machines);
+  auto resolver = dns::ResolvConf::parse(machines);
   if (policy == "None") {
     resolver = {};
-  } else if (by_cluster && !cluster_dns.empty()) {
+  } else if (uses_cluster_dns(pod) && !cluster_dns.empty()) {
     const std::vector<std::string> outside = std::exchange(resolver.searches, {});
     resolver = {.nameservers = cluster_dns,
                 .searches = {std::format("{}.svc.{}", kube::namespace_of(pod), cluster_domain),
                              std::format("svc.{}", cluster_domain), std::string(cluster_domain)},
                 .options = {"ndots:5"}};
-    add_new(resolver.searches, outside);
+    dns::add_new(resolver.searches, outside);
   }
   if (const json::Value* own = json::find(pod, "spec", "dnsConfig")) {
-    add_new(resolver.nameservers, strings(*own, "nameservers"));
-    add_new(resolver.searches, strings(*own, "searches"));
+    dns::add_new(resolver.nameservers, strings(*own, "nameservers"));
+    dns::add_new(resolver.searches, strings(*own, "searches"));
     const json::Array* options = json::get_array(*own, "options");
     for (std::size_t i = 0; options != nullptr && i < options->size(); ++i)
       set_option(resolver.options, (*options)[i]);
   }
   resolver.searches.resize(std::min(resolver.searches.size(), searches_max));
-  std::string text;
-  if (!resolver.searches.empty()) text += std::format("search {}\n", join(resolver.searches, " "));
-  for (const std::string& server : resolver.nameservers)
-    text += std::format("nameserver {}\n", server);
-  if (!resolver.options.empty()) text += std::format("options {}\n", join(resolver.options, " "));
-  return text;
+  return resolver.to_text();
 }
 
 }  // namespace tripod::kubelet

@@ -20,6 +20,8 @@ inline constexpr std::size_t host_name_bytes_max = 64;
 std::string hosts_text(const json::Value& pod, const std::vector<std::string>& ips,
                        std::string_view cluster_domain, std::string_view machines);
 
+/// By its dnsPolicy.
+bool uses_cluster_dns(const json::Value& pod);
 /// `machines`: the node's own file. Without a DNS of the cluster, pods use what the node does.
 std::string resolver_text(const json::Value& pod, const std::vector<std::string>& cluster_dns,
                           std::string_view cluster_domain, std::string_view machines);

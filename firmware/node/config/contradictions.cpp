@@ -4,11 +4,13 @@
 #include <format>
 #include <initializer_list>
 
+#include "firmware/controllers/addresses/address_pool.h"
 #include "firmware/controllers/nodes/pod_ranges.h"
 #include "firmware/kube/bootstrap/token.h"
 #include "firmware/kube/values/quantity.h"
 #include "firmware/node/config/board_settings.h"
 #include "platform/base/text.h"
+#include "platform/dns/message.h"
 #include "platform/https/url.h"
 #include "platform/ini/problems.h"
 
@@ -247,6 +249,33 @@ class Checker {
     }
     if (!options.local_volume_dir.empty() && !options.local_volume_dir.starts_with('/'))
       wrong(&options.local_volume_dir, "expected an absolute path, as /var/lib/tripod/volumes");
+    check_load_balancer_pool();
+  }
+
+  void check_load_balancer_pool() {
+    const std::vector<std::string>& entries = config_.controller_manager.load_balancer_pool;
+    const auto pool = controllers::AddressPool::parse(entries);
+    if (!pool) return wrong(&entries, pool.error().message);
+    const auto keep_out = [&](const std::vector<std::string>& addresses, std::string_view whose) {
+      for (const std::string& text : addresses) {
+        const auto ip = kube::parse_ip(text.substr(0, text.find('/')));
+        if (!ip || !pool->contains(*ip)) continue;
+        wrong(&entries, std::format("holds {}, {}; expected addresses that nothing else uses",
+                                    kube::address_text(*ip), whose));
+      }
+    };
+    keep_out(config_.balancer.virtual_ip, "the address of the API");
+    keep_out(config_.board.address, "the address of this board");
+    keep_out(config_.board.gateway, "the gateway");
+    std::vector<std::string> ranges = config_.controller_manager.cluster_cidr;
+    ranges.push_back(config_.apiserver.options.service_cluster_ip_range);
+    for (const std::string& text : ranges) {
+      const auto range = kube::parse_cidr(text);
+      if (!range || !pool->overlaps(*range)) continue;
+      wrong(&entries, std::format("overlaps {}, the range of pods or of cluster IPs; expected "
+                                  "addresses of the boards' network",
+                                  text));
+    }
   }
 
   void check_apiserver() {
@@ -383,6 +412,12 @@ class Checker {
           wrong(list, std::format("\"{}\": expected an address, as 192.168.1.11", ip));
       }
     }
+    const kubelet::Options& options = config_.kubelet.options;
+    if (!dns::is_valid_name("hostmaster." + options.cluster_domain))
+      wrong(&options.cluster_domain,
+            "expected a domain without a dot at its end, as cluster.local");
+    if (!options.resolv_conf.starts_with('/'))
+      wrong(&options.resolv_conf, "expected an absolute path, as /etc/resolv.conf");
   }
 
   void check_balancer() {

@@ -245,6 +245,7 @@ constexpr ini::Setting keys[] = {
     {"kubelet", "port", AT(kubelet.options.port), Kind::integer, "10250", 1, 65'535},
     {"kubelet", "cluster-dns", AT(kubelet.options.cluster_dns), Kind::list, ""},
     {"kubelet", "cluster-domain", AT(kubelet.options.cluster_domain), Kind::name, "cluster.local"},
+    {"kubelet", "resolv-conf", AT(kubelet.options.resolv_conf), Kind::path, "/etc/resolv.conf"},
     {"kubelet", "pod-max-pids", AT(kubelet.options.pod_max_pids), Kind::integer, "0", 0, 4'194'304},
     {"kubelet", "kube-reserved-memory", AT(kubelet.options.kube_reserved_memory), Kind::text, ""},
     {"kubelet", "cgroup-root", AT(kubelet.options.cgroup_root), Kind::text, "/"},
@@ -254,9 +255,14 @@ constexpr ini::Setting keys[] = {
 
     {"network", "services", AT(network.services), Kind::boolean, "true"},
     {"network", "policies", AT(network.policies), Kind::boolean, "true"},
+    {"network", "dns", AT(network.dns), Kind::boolean, "true"},
+    {"network", "dns-queries-per-second", AT(network.dns_queries_per_second), Kind::integer, "2000",
+     100, 1'000'000},
     {"network", "tunnel", AT(network.tunnel), Kind::text, "auto", 0, 0, "auto|always"},
     {"network", "cni-conf-dir", AT(network.cni_conf_dir), Kind::path, "/etc/cni/net.d"},
     {"network", "cni-bin-dir", AT(network.cni_bin_dir), Kind::list, "/opt/cni/bin, /usr/lib/cni"},
+
+    {"services", "load-balancer-pool", AT(controller_manager.load_balancer_pool), Kind::list, ""},
 
     {"metrics", "listen", AT(metrics.listen), Kind::address, "127.0.0.1:10249"},
 

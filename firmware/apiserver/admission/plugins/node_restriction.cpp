@@ -9,6 +9,7 @@
 
 #include "firmware/apiserver/admission/plugins/plugins.h"
 #include "firmware/apiserver/auth/node_authorizer.h"
+#include "firmware/kube/address_leases.h"
 #include "firmware/kube/object.h"
 #include "platform/base/text.h"
 
@@ -115,6 +116,12 @@ kube::Outcome<> check_new_lease(const Attempt& attempt) {
   return {};
 }
 
+kube::Outcome<> check_lease(const Attempt& attempt) {
+  const bool is_of_address =
+      kube::is_address_lease(kube::namespace_of(attempt.object), kube::name_of(attempt.object));
+  return is_of_address ? kube::Outcome<>() : check_new_lease(attempt);
+}
+
 kube::Outcome<> check_csi_node(const Attempt& attempt) {
   if (kube::name_of(attempt.object) == attempt.node) return {};
   return attempt.refuse("can only access CSINode with the same name as the requesting node");
@@ -173,7 +180,7 @@ struct Check {
 constexpr Check checks[] = {
     {"Node", check_new_node, check_own_node},
     {"Pod", check_new_pod, check_own_pod},
-    {"Lease", check_new_lease, check_new_lease},
+    {"Lease", check_new_lease, check_lease},
     {"CSINode", check_csi_node, check_csi_node},
 };
 

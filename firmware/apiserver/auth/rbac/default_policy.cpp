@@ -440,7 +440,7 @@ role tripod:boards
 bind tripod:boards tripod:boards group:system:boards group:system:bootstrappers
 role tripod:controllers
 read patch update delete deletecollection; *; *
-create; core; configmaps endpoints endpoints/restricted events persistentvolumeclaims persistentvolumes pods pods/binding pods/eviction secrets serviceaccounts serviceaccounts/token
+create; core; configmaps endpoints endpoints/restricted events persistentvolumeclaims persistentvolumes pods pods/binding pods/eviction secrets serviceaccounts serviceaccounts/token services
 create; apps; controllerrevisions replicasets
 create; authentication.k8s.io authorization.k8s.io; subjectaccessreviews tokenreviews
 create; batch; jobs

@@ -47,10 +47,11 @@ void announce_by_advertisement(const Ip& ip, const Link& link) {
   if (!socket ||
       ::setsockopt(socket.get(), IPPROTO_IPV6, IPV6_MULTICAST_HOPS, &hops, sizeof(hops)) != 0 ||
       ::setsockopt(socket.get(), IPPROTO_IPV6, IPV6_MULTICAST_IF, &link.index,
-                   sizeof(link.index)) != 0 ||
-      ::bind(socket.get(), reinterpret_cast<const sockaddr*>(&own), sizeof(own)) != 0) {
+                   sizeof(link.index)) != 0) {
     return;
   }
+  // This fails for an address that is not held yet. Another one of the link is the sender then.
+  std::ignore = ::bind(socket.get(), reinterpret_cast<const sockaddr*>(&own), sizeof(own));
   struct {
     nd_neighbor_advert advertisement;
     nd_opt_hdr option;
@@ -103,12 +104,13 @@ void HeldAddresses::release(const std::string& address) {
 }
 
 void HeldAddresses::announce(const std::string& address) {
-  const auto held = held_.find(address);
-  if (held == held_.end() || held->second.link.loopback) return;
-  if (held->second.ip.v6) {
-    announce_by_advertisement(held->second.ip, held->second.link);
+  const auto found = find(address);
+  if (!found || (*found)->link.loopback) return;
+  const auto& [ip, link] = **found;
+  if (ip.v6) {
+    announce_by_advertisement(ip, link);
   } else {
-    announce_by_arp(held->second.ip, held->second.link);
+    announce_by_arp(ip, link);
   }
 }
 

@@ -242,6 +242,22 @@ TEST_F(KubeletTest, writes_its_own_lease_alone) {
   EXPECT_EQ(ask("POST", system, R"({"metadata":{"name":"n1"}})").code, 403);
 }
 
+TEST_F(KubeletTest, moves_addresses_of_load_balancers_but_makes_none) {
+  const std::string system = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases";
+  const auto take = [&](const std::string& name) {
+    json::Value lease = json::Object{{"metadata", json::Object{{"name", name}}}};
+    EXPECT_EQ(ask("POST", system, json::serialize(lease)).code, 403);
+    lease = post(system, json::serialize(lease)).body;
+    json::set(lease, {"spec", "holderIdentity"}, json::Value("n1"));
+    EXPECT_EQ(ask("DELETE", system + "/" + name).code, 403);
+    return ask("PUT", system + "/" + name, json::serialize(lease)).code;
+  };
+  EXPECT_EQ(take("load-balancer-192.168.1.200"), 200);
+  EXPECT_EQ(take("kube-scheduler"), 403);
+  EXPECT_EQ(ask("GET", system + "?labelSelector=tripod.dev%2Fload-balancer").code, 200);
+  EXPECT_EQ(ask("GET", system).code, 403);
+}
+
 TEST_F(KubeletTest, registers_its_own_csi_node_alone) {
   const std::string nodes = "/apis/storage.k8s.io/v1/csinodes";
   EXPECT_EQ(ask("GET", nodes + "/n1").code, 404);

@@ -1,5 +1,5 @@
 tripod_test(controllers_test LABEL unit
-  SOURCES addresses/service_ranges_test.cpp admission/policy_types_test.cpp
+  SOURCES addresses/load_balancers_test.cpp addresses/service_ranges_test.cpp admission/policy_types_test.cpp
           autoscaling/autoscaler_test.cpp credentials/bootstrap_tokens_test.cpp
           credentials/certificates_test.cpp devices/resource_claims_test.cpp
           endpoints/endpoints_test.cpp

@@ -64,6 +64,9 @@ class CountingNetwork final : public network::PodNetwork {
   }
   void update(const kube::ObjectPtr&) override {}
   void restore(kube::ObjectPtr, const std::vector<std::string>&) override {}
+  Task<Result<std::vector<std::string>>> name_servers() override {
+    co_return std::vector<std::string>{"10.244.0.1"};
+  }
   void resume() override {}
 
  private:

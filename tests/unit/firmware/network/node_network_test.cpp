@@ -7,7 +7,9 @@
 #include <gtest/gtest.h>
 
 #include "platform/base/text.h"
+#include "platform/sim/addresses.h"
 #include "platform/sim/board.h"
+#include "platform/sim/datagrams.h"
 #include "platform/sim/packet_filter.h"
 #include "platform/sim/pod_links.h"
 #include "tests/unit/firmware/support/memory_api.h"
@@ -54,12 +56,13 @@ struct NodeNetworkTest : testing::Test {
 
   void begin() {
     scope = std::make_unique<Scope>(loop);
-    network = std::make_unique<NodeNetwork>(api, world, NetworkMachine{links, kernel, plain.lane},
-                                            Options{.node_name = "a",
-                                                    .node_ips = {std::string(board)},
-                                                    .folder = "/data/cni",
-                                                    .reserved_ports = {6443}},
-                                            kube::SharedTexts(), metrics);
+    network = std::make_unique<NodeNetwork>(
+        api, api, world, NetworkMachine{links, kernel, plain.lane, datagrams, addresses},
+        Options{.node_name = "a",
+                .node_ips = {std::string(board)},
+                .folder = "/data/cni",
+                .reserved_ports = {6443}},
+        kube::SharedTexts(), metrics);
     scope->spawn(network->run());
   }
   void end() {
@@ -150,6 +153,14 @@ struct NodeNetworkTest : testing::Test {
   test::MemoryApi api{loop, loop};
   sim::SimPodLinks links{loop};
   sim::SimPacketFilter kernel{loop};
+  sim::Simulation simulation{1};  // for datagrams and addresses, which have tests of their own
+  sim::Links lan{simulation};
+  sim::DatagramFabric fabric{simulation, lan};
+  sim::SimDatagrams datagrams{fabric, loop, std::string(board)};
+  sim::SimSegment segment{simulation};
+  sim::BoardQueue queue{simulation};
+  sim::DriftingClock clock{queue};
+  sim::SimAddresses addresses{segment, clock, "a"};
   metrics::Registry metrics;
   std::uint8_t protocol = tcp;
   std::unique_ptr<Scope> scope;
@@ -415,6 +426,26 @@ TEST_F(NodeNetworkTest, what_somebody_flushes_comes_back) {
   loop.run_for(11s);
   EXPECT_THAT(ends_of_pod(), ElementsAre("10.244.2.5:8080"));
   EXPECT_EQ(links.routing.routes.size(), 1U);
+}
+
+TEST_F(NodeNetworkTest, a_host_port_does_not_take_the_gateways_name_server) {
+  protocol = udp;
+  const std::string ip = attach("pi-hole", R"({"spec":{"containers":[{"ports":[
+      {"containerPort":53,"hostPort":53,"protocol":"UDP"}]}]}})");
+  EXPECT_THAT(send(laptop, board, 53), HasSubstr(ip + ":53"));
+  EXPECT_EQ(send(pod_here, "10.244.1.1", 53), "10.244.1.1:53");
+}
+
+TEST_F(NodeNetworkTest, beside_cni_plugins_pods_ask_kube_dns_and_reach_the_nodes_address) {
+  EXPECT_THAT(finish(network->name_servers()).value(), ElementsAre("10.244.1.1"));
+  ASSERT_TRUE(storage.make_directories("/etc/cni/net.d", 0755));
+  ASSERT_TRUE(storage.replace_file("/etc/cni/net.d/10-x.conf", R"({"name":"x","type":"x"})", 0644));
+  loop.run_for(15s);
+  EXPECT_THAT(finish(network->name_servers()).value(), ElementsAre(board));
+  service({}, R"({"metadata":{"name":"kube-dns","namespace":"kube-system"},
+      "spec":{"ports":[{"port":53,"protocol":"UDP"}]}})");
+  EXPECT_THAT(finish(network->name_servers()).value(), ElementsAre("10.96.0.5"));
+  EXPECT_EQ(send(pod_here, "10.96.0.5", 53), "192.168.1.11:53");
 }
 
 TEST_F(NodeNetworkTest, cni_plugins_take_over_and_hear_of_pods_that_a_power_cut_took) {

@@ -85,6 +85,26 @@ TEST(InitIni, boards_run_pods_only_when_asked) {
   }
 }
 
+TEST(InitIni, the_pool_of_load_balancers_holds_no_address_that_is_in_use) {
+  ClusterPlan plan = plan_at("192.168.1.11/24", 3);
+  plan.virtual_ip = "192.168.1.10/24";
+  plan.nameservers = "192.168.1.1";
+  plan.load_balancer_pool = "192.168.1.200-192.168.1.220,fd00::/120";
+  auto config = node::load_config(board_ini(plan, 2), "tripod.ini", {});
+  ASSERT_TRUE(config.has_value()) << config.error().message;
+  EXPECT_EQ(config->controller_manager.load_balancer_pool.size(), 2U);
+  for (const auto& [pool, why] : {std::pair{"192.168.1.13-192.168.1.20", "address of this board"},
+                                  {"192.168.1.10", "address of the API"},
+                                  {"192.168.1.0/30", "the gateway"},
+                                  {"10.244.7.0/24", "overlaps 10.244.0.0/16"},
+                                  {"192.168.1.200-220", "expected addresses as"}}) {
+    plan.load_balancer_pool = pool;
+    const auto checked = check_plan(plan);
+    ASSERT_FALSE(checked) << pool;
+    EXPECT_TRUE(checked.error().message.contains(why)) << checked.error().message;
+  }
+}
+
 TEST(InitIni, with_a_virtual_ip_every_board_balances) {
   ClusterPlan plan = plan_at("192.168.1.11/24", 3);
   plan.nameservers = "192.168.1.1";

@@ -1,0 +1,39 @@
+#pragma once
+// Gives Services of type LoadBalancer their addresses from the pool, one of each of their families,
+// and keeps a Lease for each address (firmware/kube/address_leases.h). A Service's status is the
+// only record of what it has, so addresses stay over restarts. Pure but for the controller.
+
+#include "firmware/controllers/addresses/address_pool.h"
+#include "firmware/controllers/shell/controller.h"
+#include "firmware/kube/client/store.h"
+
+namespace tripod::controllers {
+
+/// Who else has an address, for people: "Service default/web". Empty: nobody.
+using AddressUser = std::function<std::string(const kube::Cidr&)>;
+
+/// The Service keeps what it has, unless that has left the pool, somebody else uses it, or
+/// spec.loadBalancerIP asks for another address.
+Decision assign_addresses(const json::Value& service, const AddressPool& pool,
+                          const AddressUser& user_of);
+
+class LoadBalancerController final : public Controller {
+ public:
+  LoadBalancerController(Hub& hub, AddressPool pool);
+  int workers() const override { return 1; }  // two Services must not get the same address
+
+ private:
+  /// Keys are those of Services, and the names of Leases.
+  Decision reconcile(const std::string& key, WallTime now) override;
+  Decision keep_lease(const std::string& name) const;
+  void on_service(const kube::Change& change);
+  std::string user_of(const kube::Cidr& ip, const json::Value& asker) const;
+  bool is_ours(std::string_view ip) const;
+
+  AddressPool pool_;
+  kube::Store& services_;
+  kube::Store& nodes_;
+  kube::Store& leases_;
+};
+
+}  // namespace tripod::controllers

@@ -1,0 +1,60 @@
+#pragma once
+// Asks the board's name servers (/etc/resolv.conf) and caches what they say.
+//
+// Against forged answers (RFC 5452): each attempt has a socket with a random port and a random id,
+// the answer must repeat the question, and equal questions share one exchange. The sharing also
+// ends a loop of servers that forward to each other. A truncated answer is asked for again by TCP.
+//
+// Loop thread only; outlives its calls, which must all be in one scope.
+
+#include <map>
+#include <memory>
+
+#include "firmware/network/dns/cache.h"
+#include "platform/async/sync.h"
+#include "platform/base/metrics.h"
+#include "platform/os/board.h"
+#include "platform/os/datagrams.h"
+
+namespace tripod::network {
+
+class Forwarder {
+ public:
+  static constexpr std::size_t exchanges_max = 128;  // each holds a descriptor
+  /// Three attempts end before a client's resolver gives up, which is after 5 s.
+  static constexpr Duration attempt_timeout = Milliseconds(1500);
+  static constexpr std::size_t attempts_max = 3;
+
+  Forwarder(std::string resolv_conf, os::World world, os::Datagrams& datagrams,
+            metrics::Registry& metrics);
+
+  /// Name servers at these addresses are this server itself, and are never asked.
+  void set_own_addresses(std::vector<std::string> ips);
+
+  /// Of `query` its one question counts, and its bits for DNSSEC.
+  std::optional<dns::Message> cached(const dns::Message& query);
+  /// Fails when no server answers, and with `exhausted` when too many exchanges are under way.
+  Task<Result<dns::Message>> ask(dns::Message query);
+
+ private:
+  void refresh_servers();
+  Task<Result<dns::Message>> ask_in_turn(dns::Message query);
+  Task<Result<dns::Message>> ask_server(os::Address server, dns::Message query);
+  Task<Result<dns::Message>> ask_by_udp(os::Address server, dns::Message query);
+  Task<Result<dns::Message>> ask_by_tcp(os::Address server, dns::Message query);
+
+  std::string resolv_conf_;  // the path
+  os::World world_;
+  os::Datagrams& datagrams_;
+  Logger logger_;
+  std::vector<std::string> own_addresses_;
+  std::optional<std::vector<std::string>> servers_;
+  std::size_t first_server_ = 0;  // the one that answered last
+  MonotonicTime refresh_at_;
+  AnswerCache cache_;
+  std::map<std::string, std::vector<async::Oneshot<dns::Message>>> exchanges_;  // who else waits
+  metrics::Gauge& cache_bytes_;
+  metrics::Histogram& seconds_;
+};
+
+}  // namespace tripod::network

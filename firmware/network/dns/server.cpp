@@ -1,0 +1,283 @@
+#include "firmware/network/dns/server.h"
+
+#include <algorithm>
+
+#include "platform/async/child_scope.h"
+#include "platform/dns/framed_stream.h"
+
+namespace tripod::network {
+namespace {
+
+using dns::Message;
+using dns::Rcode;
+using dns::Type;
+
+constexpr Duration idle_timeout = std::chrono::seconds(10);  // of a TCP connection
+constexpr Duration listen_again_interval = std::chrono::seconds(1);
+// What costs about as much processor time as a plain query does.
+constexpr std::size_t endpoints_per_query = 8;
+constexpr std::size_t records_per_query = 8;
+constexpr std::size_t queries_per_forward = 4;
+
+metrics::Counter& dropped(metrics::Registry& metrics, const char* reason) {
+  return metrics.counter("tripod_dns_dropped_total",
+                         "DNS queries and connections that were not answered.",
+                         {{"reason", reason}});
+}
+
+std::string_view name_of(Rcode rcode) {
+  constexpr std::string_view names[] = {"NOERROR",  "FORMERR", "SERVFAIL",
+                                        "NXDOMAIN", "NOTIMP",  "REFUSED"};
+  const std::size_t index = std::to_underlying(rcode);
+  return index < std::size(names) ? names[index] : "BADVERS";
+}
+
+/// What is wrong with a query, whatever its name.
+Rcode check_query(const Message& query) {
+  if (query.opcode != 0) return Rcode::not_implemented;
+  if (query.questions.size() != 1) return Rcode::format_error;
+  if (query.edns && query.edns->version != 0) return Rcode::bad_version;
+  const dns::Question& question = query.questions.front();
+  const bool is_transfer = question.type == Type::axfr || question.type == Type::ixfr;
+  return is_transfer || question.klass != dns::class_internet ? Rcode::refused : Rcode::no_error;
+}
+
+Message empty_reply_to(const Message& query) {
+  Message reply;
+  reply.id = query.id;
+  reply.response = true;
+  reply.opcode = query.opcode;
+  reply.recursion_desired = query.recursion_desired;
+  reply.recursion_available = true;
+  reply.checking_disabled = query.checking_disabled;
+  reply.rcode = check_query(query);
+  if (query.questions.size() == 1) reply.questions = query.questions;
+  if (query.edns) reply.edns = dns::Edns{.dnssec_ok = query.edns->dnssec_ok};
+  return reply;
+}
+
+/// Many clients use the first address only, so each query begins with another one.
+void rotate_addresses(std::vector<dns::Record>& records, std::size_t by) {
+  const auto first = std::ranges::find_if(
+      records, [](const dns::Record& record) { return record.type != Type::cname; });
+  if (first == records.end()) return;
+  by %= static_cast<std::size_t>(records.end() - first);
+  std::rotate(first, first + static_cast<std::ptrdiff_t>(by), records.end());
+}
+
+}  // namespace
+
+struct DnsServer::Reply {
+  Message message;
+  Source source = Source::cluster;
+  std::size_t udp_bytes_max = dns::plain_udp_bytes_max;
+  bool wants_authentic_data = false;
+  std::optional<Message> to_forward = {};  // the query whose answer is still missing
+
+  /// Adds the answer of another server.
+  void complete(Message answer, Source from) {
+    message.rcode = answer.rcode == Rcode::name_error ? answer.rcode : Rcode::no_error;
+    message.authentic_data =
+        answer.authentic_data && wants_authentic_data && !message.authoritative;
+    std::ranges::move(answer.answers, std::back_inserter(message.answers));
+    message.authorities = std::move(answer.authorities);
+    message.additionals = std::move(answer.additionals);
+    source = from;
+    to_forward.reset();
+  }
+};
+
+bool DnsServer::Slots::take(const std::string& client) {
+  if (all_ >= all_max_ || taken_[client] >= each_max_) return false;
+  ++taken_[client];
+  ++all_;
+  return true;
+}
+
+void DnsServer::Slots::give_back(const std::string& client) {
+  --all_;
+  if (--taken_[client] == 0) taken_.erase(client);
+}
+
+DnsServer::DnsServer(const Options& options, Cluster cluster, os::World world,
+                     os::Datagrams& datagrams, metrics::Registry& metrics)
+    : world_(world),
+      datagrams_(datagrams),
+      metrics_(metrics),
+      logger_(world.log, "network.dns"),
+      has_synced_(std::move(cluster.has_synced)),
+      zone_(options.cluster_domain, cluster.services, cluster.slices, cluster.namespaces),
+      limits_(options.queries_per_second),
+      forwarder_(options.resolv_conf, world, datagrams, metrics),
+      dropped_strangers_(dropped(metrics, "stranger")),
+      dropped_over_limit_(dropped(metrics, "limit")) {}
+
+void DnsServer::listen_at(std::vector<std::string> ips) {
+  if (ips == wanted_) return;
+  forwarder_.set_own_addresses(ips);
+  wanted_ = std::move(ips);
+  wanted_changed_.notify();
+}
+
+Task<void> DnsServer::run() {
+  async::ChildScope scope(co_await async::current_scope());
+  scope_ = &scope;
+  while (!scope.cancelled()) {
+    if (open_sockets()) {
+      std::ignore = co_await wanted_changed_.wait();
+    } else {
+      std::ignore =
+          co_await async::with_timeout(world_.clock, listen_again_interval, wanted_changed_.wait());
+    }
+  }
+  sockets_.clear();
+  co_await scope.join();
+  scope_ = nullptr;
+}
+
+bool DnsServer::is_client(const std::string& ip) const {
+  const auto address = kube::parse_ip(ip);
+  return address && std::ranges::any_of(clients_, [&](const kube::Cidr& range) {
+           return range.contains(*address);
+         });
+}
+
+/// False: not all of them are open.
+bool DnsServer::open_sockets() {
+  std::erase_if(sockets_,
+                [&](const auto& each) { return !std::ranges::contains(wanted_, each.first); });
+  bool all_open = true;
+  for (const std::string& ip : wanted_) {
+    Sockets& sockets = sockets_[ip];
+    const Result<> opened = open(ip, sockets);
+    if (opened) continue;
+    all_open = false;
+    if (std::exchange(sockets.trouble, opened.error().message) == opened.error().message) continue;
+    logger_.warn("the cluster's DNS cannot listen, and tries again",
+                 LogField("why", sockets.trouble));
+  }
+  return all_open;
+}
+
+Result<> DnsServer::open(const std::string& ip, Sockets& sockets) {
+  const os::Address address{ip, dns::port};
+  if (!sockets.udp) {
+    sockets.udp =
+        TRY(datagrams_.listen(address, [this, &sockets](const os::Address& from, BytesView bytes) {
+          on_datagram(sockets, from, bytes);
+        }));
+  }
+  if (!sockets.tcp) {
+    sockets.tcp = TRY(world_.network.listen(address, [this](std::unique_ptr<os::Stream> stream) {
+      scope_->spawn(serve(std::move(stream)));
+    }));
+  }
+  return {};
+}
+
+void DnsServer::on_datagram(const Sockets& sockets, const os::Address& from, BytesView bytes) {
+  auto reply = begin(from.ip, bytes);
+  if (!reply) return;
+  if (reply->to_forward) return scope_->spawn(answer_later(sockets.udp, from, std::move(*reply)));
+  sockets.udp->send(from, finish(from.ip, *reply, reply->udp_bytes_max));
+}
+
+Task<void> DnsServer::answer_later(std::weak_ptr<os::DatagramSocket> socket, os::Address to,
+                                   Reply reply) {
+  co_await forward(to.ip, &reply);
+  if (const auto open = socket.lock()) open->send(to, finish(to.ip, reply, reply.udp_bytes_max));
+}
+
+Task<void> DnsServer::serve(std::unique_ptr<os::Stream> stream) {
+  const std::string client = stream->remote().ip;
+  if (!is_client(client)) co_return dropped_strangers_.add();
+  if (!connections_.take(client)) co_return dropped_over_limit_.add();
+  dns::FramedStream framed(std::move(stream));
+  while (true) {
+    const auto bytes =
+        co_await async::with_timeout(world_.clock, idle_timeout, framed.receive(query_bytes_max));
+    auto reply = bytes ? begin(client, *bytes) : std::nullopt;
+    if (!reply) break;
+    if (reply->to_forward) co_await forward(client, &*reply);
+    framed.send(finish(client, *reply, dns::message_bytes_max));
+  }
+  connections_.give_back(client);
+}
+
+std::optional<DnsServer::Reply> DnsServer::begin(const std::string& client, BytesView bytes) {
+  if (!is_client(client)) {
+    dropped_strangers_.add();
+    return std::nullopt;
+  }
+  if (!limits_.admit(client, world_.clock.now())) {
+    dropped_over_limit_.add();
+    return std::nullopt;
+  }
+  auto query = bytes.size() <= query_bytes_max ? dns::decode(bytes) : std::nullopt;
+  if (!query) query = dns::decode_header(bytes);  // without a question: a format error
+  if (!query || query->response) return std::nullopt;
+  Reply reply{.message = empty_reply_to(*query)};
+  if (query->edns) {
+    reply.udp_bytes_max = std::clamp<std::size_t>(query->edns->udp_bytes, dns::plain_udp_bytes_max,
+                                                  dns::udp_bytes_max);
+  }
+  reply.wants_authentic_data = query->authentic_data || (query->edns && query->edns->dnssec_ok);
+  if (reply.message.rcode == Rcode::no_error) look_up(client, reply);
+  return reply;
+}
+
+void DnsServer::look_up(const std::string& client, Reply& reply) {
+  Message& message = reply.message;
+  const dns::Question& question = message.questions.front();
+  if (!has_synced_() && zone_.contains(question.name)) {
+    message.rcode = Rcode::server_failure;
+    return;
+  }
+  auto own = zone_.answer(question);
+  if (!own || !own->continues_at.empty()) {
+    reply.to_forward = message;
+    if (own) reply.to_forward->questions.front().name = std::move(own->continues_at);
+  }
+  if (own) {
+    limits_.charge(client, own->endpoints / endpoints_per_query, world_.clock.now());
+    message.authoritative = true;
+    message.rcode = own->rcode;
+    message.answers = std::move(own->answers);
+    message.authorities = std::move(own->authorities);
+    message.additionals = std::move(own->additionals);
+    rotate_addresses(message.answers, message.id);
+  }
+  if (!reply.to_forward) return;
+  if (auto cached = forwarder_.cached(*reply.to_forward)) {
+    reply.complete(std::move(*cached), Source::cache);
+  }
+}
+
+Task<void> DnsServer::forward(std::string client, Reply* reply) {
+  reply->source = Source::forwarded;
+  reply->message.rcode = Rcode::server_failure;
+  if (!forwarding_.take(client)) co_return;
+  limits_.charge(client, queries_per_forward, world_.clock.now());
+  auto answer = co_await forwarder_.ask(*reply->to_forward);
+  forwarding_.give_back(client);
+  if (answer) reply->complete(std::move(*answer), Source::forwarded);
+}
+
+Bytes DnsServer::finish(const std::string& client, const Reply& reply, std::size_t bytes_max) {
+  const Message& message = reply.message;
+  const std::size_t records =
+      message.answers.size() + message.authorities.size() + message.additionals.size();
+  limits_.charge(client, records / records_per_query, world_.clock.now());
+  metrics::Counter*& counter = responses_[{reply.source, message.rcode}];
+  if (counter == nullptr) {
+    constexpr const char* sources[] = {"cluster", "cache", "forwarded"};
+    counter = &metrics_.counter("tripod_dns_responses_total",
+                                "Answers of the cluster's DNS, by where they came from.",
+                                {{"source", sources[std::to_underlying(reply.source)]},
+                                 {"rcode", std::string(name_of(message.rcode))}});
+  }
+  counter->add();
+  return dns::encode(message, bytes_max);
+}
+
+}  // namespace tripod::network

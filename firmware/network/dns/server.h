@@ -1,0 +1,102 @@
+#pragma once
+// The DNS server of a node: UDP and TCP on port 53, for this node and its pods. Names of the
+// cluster come from the informers' stores, also while the API is away; all others from the board's
+// name servers. Strangers, and clients over their limit, get no answer at all.
+//
+// Loop thread only. Outlives the scope that run() runs in; what it is given outlives it.
+
+#include <functional>
+#include <map>
+#include <memory>
+
+#include "firmware/kube/values/cidr.h"
+#include "firmware/network/dns/forwarder.h"
+#include "firmware/network/dns/query_limits.h"
+#include "firmware/network/dns/zone.h"
+
+namespace tripod::network {
+
+class DnsServer {
+ public:
+  static constexpr std::size_t query_bytes_max = 1024;
+
+  struct Options {
+    std::string cluster_domain = "cluster.local";
+    std::string resolv_conf = "/etc/resolv.conf";
+    int queries_per_second = 2000;  // of one client
+  };
+  /// The stores must be empty: they get indexes.
+  struct Cluster {
+    kube::Store& services;
+    kube::Store& slices;
+    kube::Store& namespaces;
+    /// Until they are filled, the cluster's names fail rather than being denied.
+    std::function<bool()> has_synced;
+  };
+
+  DnsServer(const Options& options, Cluster cluster, os::World world, os::Datagrams& datagrams,
+            metrics::Registry& metrics);
+
+  /// Listens at these addresses from now on, and at no others. What fails is tried again.
+  void listen_at(std::vector<std::string> ips);
+  /// Only addresses in these ranges are answered. A machine on the LAN can route packets to any
+  /// address of the node, and must not find an open resolver there.
+  void set_clients(std::vector<kube::Cidr> ranges) { clients_ = std::move(ranges); }
+  /// Until its scope is cancelled.
+  Task<void> run();
+
+ private:
+  /// Counts what clients hold for a while.
+  class Slots {
+   public:
+    Slots(int each_max, int all_max) : each_max_(each_max), all_max_(all_max) {}
+    bool take(const std::string& client);
+    void give_back(const std::string& client);
+
+   private:
+    int each_max_;
+    int all_max_;
+    int all_ = 0;
+    std::map<std::string, int> taken_;
+  };
+  struct Sockets {
+    std::shared_ptr<os::DatagramSocket> udp;
+    std::unique_ptr<os::Listener> tcp;
+    std::string trouble;  // as last logged
+  };
+  enum class Source : std::uint8_t { cluster, cache, forwarded };
+  struct Reply;
+
+  bool is_client(const std::string& ip) const;
+  bool open_sockets();
+  Result<> open(const std::string& ip, Sockets& sockets);
+  void on_datagram(const Sockets& sockets, const os::Address& from, BytesView bytes);
+  Task<void> answer_later(std::weak_ptr<os::DatagramSocket> socket, os::Address to, Reply reply);
+  Task<void> serve(std::unique_ptr<os::Stream> stream);
+  /// All that can be done without waiting. Nullopt: the client gets no answer.
+  std::optional<Reply> begin(const std::string& client, BytesView bytes);
+  void look_up(const std::string& client, Reply& reply);
+  Task<void> forward(std::string client, Reply* reply);
+  Bytes finish(const std::string& client, const Reply& reply, std::size_t bytes_max);
+
+  os::World world_;
+  os::Datagrams& datagrams_;
+  metrics::Registry& metrics_;
+  Logger logger_;
+  std::function<bool()> has_synced_;
+  ClusterZone zone_;
+  std::vector<kube::Cidr> clients_;
+  QueryLimits limits_;
+  Forwarder forwarder_;
+  Slots connections_{16, 128};
+  Slots forwarding_{64, 256};
+  std::vector<std::string> wanted_;
+  async::Signal wanted_changed_;
+  std::map<std::string, Sockets> sockets_;
+  Scope* scope_ = nullptr;  // while it runs
+  std::map<std::pair<Source, dns::Rcode>, metrics::Counter*> responses_;
+  metrics::Counter& dropped_strangers_;
+  metrics::Counter& dropped_over_limit_;
+};
+
+}  // namespace tripod::network

@@ -1,0 +1,115 @@
+"""Services of type LoadBalancer on three boards that run pods. This process is a laptop on their network: it visits a web application
+with a database, and asks by ARP who has the address. Gaps are printed, not judged. `TRIPOD_FAILOVERS=10` cuts the power of so many
+holders in turn, of the IPv4 and of the IPv6 address."""
+
+import itertools
+import os
+import time
+
+from harness import run
+from netlab import ip
+from pod_lab import Boards, apply, fresh_namespace
+from virtual_address import LabLink, Witness
+from web_lab import (POOL_FIRST, POOL_LAST, Visitor, address_of, lose_board, page, pool_of, server, service, start_shop,
+                     wait_everywhere)
+
+PLACE = Boards(3)
+IPV6 = "fd00:5::"  # the link's second network
+LONG = True
+FAILOVERS = int(os.environ.get("TRIPOD_FAILOVERS", "2"))
+SECONDS_MAX = 240 + 60 * FAILOVERS
+
+
+def dual_stack(lab):
+    pool = {key: f"{ipv4}, {IPV6}100/120" for key, ipv4 in pool_of(lab).items()}
+    return pool | {("controller-manager", "cluster-cidr"): "10.244.0.0/16, fd00:244::/56"}
+
+
+OVERRIDES = dual_stack
+
+
+def add_ipv6(t, name_space):
+    lab = t.cluster.lab
+    ip("address", "add", f"{IPV6}1/64", "dev", lab.tag, "nodad")
+    for number, name in enumerate(lab.names, 21):
+        ip("-n", name, "address", "add", f"{IPV6}{number}/64", "dev", "eth0", "nodad")
+    apply(t, name_space, {"apiVersion": "networking.k8s.io/v1", "kind": "ServiceCIDR", "metadata": {"name": "ipv6"},
+                          "spec": {"cidrs": ["fd00:96::/112"]}})
+
+
+def watch_arp(t, address):
+    witness = Witness(LabLink(t.cluster.lab), address, t.cluster.lab.macs)
+    witness.start()
+    t.cleanups.callback(witness.finish)
+    return witness
+
+
+def holder(t, witness):
+    """The board that answers at the address."""
+    return t.cluster.boards[t.eventually("a board answers", lambda: (node := witness.holder()) is not None and [node], 60)[0]]
+
+
+def leases(t):
+    return t.kubectl("get", "leases", "-n", "kube-system", "-l", "tripod.dev/load-balancer", "-o", "json").json()["items"]
+
+
+def give_back(t, name_space):
+    t.kubectl("delete", "services", "--all", "-n", name_space)
+    t.eventually("no address has a lease", lambda: not leases(t), 60)
+
+
+def test_addresses_come_from_the_pool(t):
+    name_space, subnet = fresh_namespace(t), t.cluster.lab.subnet
+    apply(t, name_space, service("chosen", "none", type="LoadBalancer", loadBalancerIP=f"{subnet}.{POOL_LAST}"),
+          service("foreign", "none", type="LoadBalancer", loadBalancerClass="example.org/other"))
+    assert address_of(t, name_space, "chosen") == f"{subnet}.{POOL_LAST}"
+    for name, number in (("first", POOL_FIRST), ("second", POOL_FIRST + 1)):
+        apply(t, name_space, service(name, "none", type="LoadBalancer"))
+        assert address_of(t, name_space, name) == f"{subnet}.{number}"
+    apply(t, name_space, service("late", "none", type="LoadBalancer"))
+    t.eventually("it is told why it waits", lambda: "has no free IPv4 address" in t.kubectl("describe", "service", "late", "-n", name_space).out)
+    t.kubectl("patch", "service", "first", "-n", name_space, "-p", '{"spec":{"type":"ClusterIP"}}')
+    assert address_of(t, name_space, "late") == f"{subnet}.{POOL_FIRST}"
+    give_back(t, name_space)
+
+
+def test_a_local_service_is_held_where_its_pod_is(t):
+    name_space = fresh_namespace(t)
+    apply(t, name_space, service("who", "who", type="LoadBalancer", externalTrafficPolicy="Local"))
+    address = address_of(t, name_space, "who")
+    witness = watch_arp(t, address)
+    for board in t.cluster.boards[1:]:
+        apply(t, name_space, server("who", "echo $REMOTE_ADDR", nodeName=board.name))
+        t.eventually("the pod sees the laptop's own address", lambda: f"{t.cluster.lab.subnet}.1" in page(address), 60)
+        assert holder(t, witness) is board
+        t.kubectl("delete", "pod", "who", "-n", name_space)
+        t.eventually("nobody answers without a pod", lambda: witness.holder() is None)
+    assert not witness.conflicts(), witness.conflicts()
+    give_back(t, name_space)
+
+
+def test_the_address_outlives_its_board(t):
+    name_space = fresh_namespace(t)
+    add_ipv6(t, name_space)
+    start_shop(t, name_space)
+    t.eventually("the range of IPv6 is used", lambda: apply(
+        t, name_space, service("web", "web", type="LoadBalancer", ipFamilyPolicy="RequireDualStack")) or True)
+    addresses = [address_of(t, name_space, "web"), f"{IPV6}101"]
+    witness = watch_arp(t, addresses[0])
+    visitors = [t.cleanups.enter_context(Visitor(address, "shop")) for address in addresses]
+
+    def holders(address):
+        """By their interfaces."""
+        return [board for board, name in zip(t.cluster.boards, t.cluster.lab.names)
+                if f" {address}/" in run(["ip", "-n", name, "address"]).out]
+
+    for address in itertools.islice(itertools.cycle(addresses), FAILOVERS):
+        wait_everywhere(t, name_space, "web", "db")
+        now = time.monotonic()
+        t.eventually("the shop is served", lambda: all(visitor.count_since(now) >= 10 for visitor in visitors), 60)
+        board, = t.eventually("a board holds it", lambda: holders(address), 60)
+        led = t.leader() == board.number
+        gaps = lose_board(t, board, visitors, lambda: set(holders(address)) - {board})
+        print(f"         {board.name} held {address}{' and led etcd' if led else ''}: longest gap {gaps[0]:.1f} s by IPv4, {gaps[1]:.1f} s by IPv6")
+    assert not witness.conflicts(), witness.conflicts()
+    assert address_of(t, name_space, "web") == addresses[0]
