@@ -1,0 +1,130 @@
+# Traefik on every board, as the default IngressClass, at one address of [services] load-balancer-pool. README.md says why.
+apiVersion: v1
+kind: Namespace
+metadata:
+  name: ingress
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: traefik
+  namespace: ingress
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: traefik
+rules:
+- apiGroups: [""]
+  resources: [configmaps, namespaces, nodes, secrets, services]
+  verbs: [get, list, watch]
+- apiGroups: [discovery.k8s.io]
+  resources: [endpointslices]
+  verbs: [list, watch]
+- apiGroups: [networking.k8s.io]
+  resources: [ingressclasses, ingresses]
+  verbs: [get, list, watch]
+- apiGroups: [networking.k8s.io]
+  resources: [ingresses/status]
+  verbs: [update]
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [backendtlspolicies, gatewayclasses, gateways, grpcroutes, httproutes, referencegrants, tlsroutes]
+  verbs: [get, list, watch]
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [backendtlspolicies/status, gatewayclasses/status, gateways/status, grpcroutes/status, httproutes/status, tlsroutes/status]
+  verbs: [update]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: traefik
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: traefik
+subjects:
+- kind: ServiceAccount
+  name: traefik
+  namespace: ingress
+---
+apiVersion: networking.k8s.io/v1
+kind: IngressClass
+metadata:
+  name: traefik
+  annotations:
+    ingressclass.kubernetes.io/is-default-class: "true"
+spec:
+  controller: traefik.io/ingress-controller
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: traefik
+  namespace: ingress
+spec:
+  type: LoadBalancer
+  # loadBalancerIP: 192.168.1.200
+  # Applications see the client's own address.
+  externalTrafficPolicy: Local
+  ipFamilyPolicy: PreferDualStack
+  selector:
+    app.kubernetes.io/name: traefik
+  ports:
+  - {name: web, port: 80, targetPort: web}
+  - {name: websecure, port: 443, targetPort: websecure}
+---
+apiVersion: apps/v1
+kind: DaemonSet
+metadata:
+  name: traefik
+  namespace: ingress
+spec:
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: traefik
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: traefik
+    spec:
+      serviceAccountName: traefik
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        seccompProfile: {type: RuntimeDefault}
+        sysctls:
+        - {name: net.ipv4.ip_unprivileged_port_start, value: "80"}
+      containers:
+      - name: traefik
+        image: docker.io/library/traefik:v3.7.1
+        # Settings are variables, not arguments: gateway.yaml adds some by a ConfigMap, and Traefik reads only one of the two.
+        command: [traefik]
+        envFrom:
+        - configMapRef: {name: traefik-gateway, optional: true}
+        env:
+        - {name: TRAEFIK_ENTRYPOINTS_WEB_ADDRESS, value: ":80"}
+        - {name: TRAEFIK_ENTRYPOINTS_WEBSECURE_ADDRESS, value: ":443"}
+        - {name: TRAEFIK_ENTRYPOINTS_WEBSECURE_HTTP_TLS, value: "true"}
+        - {name: TRAEFIK_ENTRYPOINTS_PING_ADDRESS, value: ":8082"}
+        - {name: TRAEFIK_PING_ENTRYPOINT, value: ping}
+        - {name: TRAEFIK_GLOBAL_CHECKNEWVERSION, value: "false"}
+        - {name: TRAEFIK_PROVIDERS_KUBERNETESINGRESS_INGRESSENDPOINT_PUBLISHEDSERVICE, value: ingress/traefik}
+        # These two keep requests away from the pods of a dead board: see README.md.
+        - {name: TRAEFIK_PROVIDERS_KUBERNETESINGRESS_NATIVELBBYDEFAULT, value: "true"}
+        - {name: TRAEFIK_SERVERSTRANSPORT_MAXIDLECONNSPERHOST, value: "-1"}
+        ports:
+        - {name: web, containerPort: 80}
+        - {name: websecure, containerPort: 443}
+        - {name: ping, containerPort: 8082}
+        readinessProbe:
+          httpGet: {path: /ping, port: ping}
+          periodSeconds: 5
+          timeoutSeconds: 3
+        resources:
+          requests: {cpu: 20m, memory: 48Mi}
+          limits: {memory: 256Mi}
+        securityContext:
+          allowPrivilegeEscalation: false
+          readOnlyRootFilesystem: true
+          capabilities: {drop: [ALL]}
