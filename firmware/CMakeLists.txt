@@ -21,9 +21,3 @@ add_subdirectory(cli)
 tripod_program(tripod
   SOURCES main.cpp
   DEPS tripod_cli)
-if(NOT TRIPOD_SANITIZE)
-  # Debian's SQLite offers these to SQL, and none of our statements uses them: their tables stay out of the program.
-  foreach(function acos acosh asin asinh atan atan2 atanh cos cosh sin sinh tan tanh)
-    target_link_options(tripod PRIVATE -Wl,--wrap=${function},--defsym=__wrap_${function}=abort)
-  endforeach()
-endif()

@@ -9,10 +9,11 @@ void return_kept_blocks() {}
 
 #else
 
+#include <malloc.h>
+
 #include <array>
 #include <cstdio>
 #include <cstdlib>
-#include <cstring>
 #include <new>
 #include <utility>
 
@@ -50,20 +51,11 @@ constexpr std::size_t bytes_of(std::size_t size_class) {
   return least_bytes + size_class * unit_bytes;
 }
 
-/// What a block of malloc holds at least. Its distance stands before it, with three flags in the
-/// lowest bits. malloc_usable_size() also reads the next block, which is seldom in the cache.
-std::size_t capacity_of(const void* memory) {
-  std::size_t head = 0;
-  std::memcpy(&head, static_cast<const char*>(memory) - sizeof head, sizeof head);
-  return (head & ~std::size_t{7}) - sizeof head;
-}
-
 void* take(std::size_t bytes) {
   const std::size_t size_class = class_for(bytes);
   if (size_class < classes) {
     if (Block* block = kept.lists[size_class]; block != nullptr) {
       kept.lists[size_class] = block->next;
-      __builtin_prefetch(block->next, 1);  // a kept block has often left the processor's cache
       kept.bytes -= bytes_of(size_class);
       return block;
     }
@@ -107,8 +99,7 @@ void* operator new(std::size_t bytes) {
 
 void operator delete(void* memory) noexcept {
   if (memory != nullptr) {
-    tripod::linux_os::give_back(memory,
-                                tripod::linux_os::class_of(tripod::linux_os::capacity_of(memory)));
+    tripod::linux_os::give_back(memory, tripod::linux_os::class_of(malloc_usable_size(memory)));
   }
 }
 
