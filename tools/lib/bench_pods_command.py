@@ -104,8 +104,11 @@ kubeconfig = {self.kubeconfig}
 node-ip = {NODE_IP}
 cgroup-root = {self.group}
 pod-logs-dir = {self.folder}/log/pods
+[network]
+cni-conf-dir = {self.folder}/net.d
 """)
-        self.data, self.marks = self.folder, [str(config), f"/run/tripod/{self.name}-"]
+        self.data, self.launcher = self.folder, []  # as end_pods wants them of a board
+        self.marks = [str(config), f"/run/tripod/{self.name}-"]
         self.callback(end_pods, self)
         self.launch(self.name, [t.cluster.binary, "run", "--config", config], config)
 
@@ -235,11 +238,13 @@ def main():
             cluster.start()
             cluster.wait_ready()
             t.eventually("pods may be made", lambda: t.api(1).must("GET", "/api/v1/namespaces/default/serviceaccounts/default"), 60)
+            t.kubectl("create", "clusterrolebinding", "node-network", "--clusterrole=tripod:node-network", "--group=system:nodes")
             for kind in (Tripod, Original):
                 with kind(t, f"bench-{kind.__name__.lower()}") as node:
                     figures.append(measure(t, node, options))
         except Exception:
             print(*(f"--- {log.name}\n{log.read_text()[-3000:]}" for log in Path(folder).glob("*.log")), sep="\n", file=sys.stderr)
+            print(t.kubectl("get", "events", "--field-selector=type=Warning", check=False).out, file=sys.stderr)
             raise
         finally:
             cluster.destroy()
