@@ -5,6 +5,7 @@
 
 #include "firmware/kube/values/cidr.h"
 #include "firmware/network/services/slices.h"
+#include "platform/base/check.h"
 #include "platform/base/text.h"
 #include "platform/json/items.h"
 
