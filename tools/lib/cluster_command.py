@@ -147,6 +147,8 @@ def up(options):
     print("waiting for the boards", flush=True)
     cluster.wait_ready(60)
     cluster.wait_balancer()
+    if options.nodes is None:  # beside real nodes, their pods would be endpoints that nobody answers at
+        options.nodes = 0 if options.pods else 2
     if cluster.nodes.runs_old_build() or not options.nodes:
         cluster.nodes.stop()
     if options.nodes:
@@ -386,7 +388,7 @@ def arguments():
 
     command = add("up", "install, build, start, and say what to type next", up)
     command.add_argument("--boards", type=int, default=3, choices=range(1, 8), help="%(default)s by default")
-    command.add_argument("--nodes", type=int, default=2, help="hollow nodes, 0 for none; %(default)s by default")
+    command.add_argument("--nodes", type=int, help="hollow nodes, 0 for none; 2 by default, and none with --pods")
     command.add_argument("--topology", choices=TOPOLOGIES, default="stacked",
                          help="etcd inside the boards (the default), three real etcd, or three boards that are members "
                               "only")

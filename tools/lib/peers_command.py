@@ -290,13 +290,16 @@ PEERS = {peer.name: peer for peer in [
     HostPackage("dnsperf", "dnsperf", "/usr/bin/dnsperf"),
     CondaProgram("coredns", "coredns", "1.8.4"),
     CondaProgram("traefik", "traefik", "3.7.1"),
+    CondaProgram("kube-proxy", "kubernetes-node", "1.34.3"),
+    HostPackage("iperf3", "iperf3", "/usr/bin/iperf3"),
     CondaProgram("kubelet", "kubernetes-node", "1.34.3"),
     Program("containerd", "trixie", "containerd", "1.7.", "usr/bin/containerd"),
     Program("runc", "bookworm", "runc", "1.1.", "usr/sbin/runc"),
     Program("cni-plugins", "bookworm", "containernetworking-plugins", "1.1.", "usr/lib/cni"),
 ]}
 PLAIN_KUBECTL = "kubectl-1.32"  # is `kubectl`, too
-ONLY_BY_NAME = {"cni-plugins", "containerd", "coredns", "dnsperf", "haproxy", "kube-apiserver", "kubelet", "runc", "traefik"}
+ONLY_BY_NAME = {"cni-plugins", "containerd", "coredns", "dnsperf", "haproxy", "iperf3", "kube-apiserver", "kube-proxy", "kubelet", "runc",
+                "traefik"}
 
 
 def for_tests():

@@ -560,12 +560,12 @@ def end_pods(board):
     points = [line.split()[1] for line in Path("/proc/mounts").read_text().splitlines()]
     for point in reversed([p for p in points if p.startswith((f"{folder}/", f"{board.data}/"))]):
         subprocess.run(["umount", "--lazy", point])
+    end_rules(board)
     shutil.rmtree(folder, ignore_errors=True)
     tag = f"{fnv1a(str(folder)):08x}"
     for command in (["ip", "link", "delete", f"pods-{tag}"], ["ip", "link", "delete", f"vxlan-{tag}"],
                     ["ip", "route", "flush", "proto", "84"], ["ip", "-6", "route", "flush", "proto", "84"]):
         subprocess.run([*board.launcher, *command], capture_output=True)
-    end_rules(board)
     for uid in uids:
         for group in Path("/sys/fs/cgroup").glob(f"**/kubepods/**/pod{uid}"):
             subprocess.run(["find", group, "-depth", "-type", "d", "-exec", "rmdir", "{}", ";"], capture_output=True)
