@@ -48,11 +48,12 @@ def test_exit_codes_and_restart_policies(t):
 def test_containers_outlive_the_server(t):
     name_space = fresh_namespace(t)
     apply(t, name_space, pod("clock", "i=0; while sleep 0.2; do i=$((i+1)); echo $i; done"),
-          pod("short", "sleep 2; echo done; exit 5", restartPolicy="Never"))
+          pod("short", "until [ -e /tmp/go ]; do sleep 0.1; done; sleep 2; echo done; exit 5", restartPolicy="Never"))
     for name in ("clock", "short"):
         wait_phase(t, name_space, name, "Running")
     before = status(t, name_space, "clock")["containerStatuses"][0]["containerID"]
     board = t.cluster.board(1)
+    t.kubectl("exec", "short", "-n", name_space, "--", "touch", "/tmp/go")
     board.kill()
     time.sleep(3)  # the other one ends meanwhile
     board.start()
