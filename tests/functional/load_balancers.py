@@ -107,7 +107,7 @@ def test_the_address_outlives_its_board(t):
         wait_everywhere(t, name_space, "web", "db")
         now = time.monotonic()
         t.eventually("the shop is served", lambda: all(visitor.count_since(now) >= 10 for visitor in visitors), 60)
-        board, = t.eventually("a board holds it", lambda: holders(address), 60)
+        board, = t.eventually("a board holds it", lambda: len(found := holders(address)) == 1 and found, 60)
         led = t.leader() == board.number
         gaps = lose_board(t, board, visitors, lambda: set(holders(address)) - {board})
         print(f"         {board.name} held {address}{' and led etcd' if led else ''}: longest gap {gaps[0]:.1f} s by IPv4, {gaps[1]:.1f} s by IPv6")

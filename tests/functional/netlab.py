@@ -34,7 +34,7 @@ class Lab:
 
     def __init__(self, count):
         self.tag = f"tp{os.getpid() % 100000}"
-        self.subnet = f"10.{random.randrange(200, 250)}.{random.randrange(1, 250)}"
+        self.subnet = f"10.{random.randrange(200, 244)}.{random.randrange(1, 250)}"  # pods have 10.244
         self.addresses = [f"{self.subnet}.{20 + n}" for n in range(1, count + 1)]
         self.macs = [f"02:00:00:00:01:{n:02x}" for n in range(1, count + 1)]
         self.names = [f"{self.tag}-{n}" for n in range(1, count + 1)]

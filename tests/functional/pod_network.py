@@ -178,6 +178,10 @@ def test_services_of_both_families(t):
     with on_board(t, 3):
         t.eventually("both answer a board", lambda: answering(second, 80) == {"a", "b"})
     t.kubectl("get", "ipaddress", second)
+    pods.kubectl("patch", "service", "web", "-p", json.dumps({"spec": {"clusterIPs": [first]}}))
+    assert pods.spec("web")["clusterIPs"] == [first, second]
+    odd = service("odd", clusterIP="10.96.0.77", ipFamilies=["IPv6"])
+    assert "expected an IPv6 value" in t.kubectl("create", "-n", pods.name_space, "-f", "-", stdin=json.dumps(odd), check=False).err
     pods.kubectl("patch", "service", "web", "-p", '{"spec": {"ipFamilyPolicy": "SingleStack"}}')
     assert pods.spec("web")["clusterIPs"] == [first]
     pods.until("the second address is gone", "a", lambda: outcome(second, 80) == "refused")

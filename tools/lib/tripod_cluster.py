@@ -566,9 +566,10 @@ def end_pods(board):
     for command in (["ip", "link", "delete", f"pods-{tag}"], ["ip", "link", "delete", f"vxlan-{tag}"],
                     ["ip", "route", "flush", "proto", "84"], ["ip", "-6", "route", "flush", "proto", "84"]):
         subprocess.run([*board.launcher, *command], capture_output=True)
+    # os.walk, which does not mind the groups that other clusters remove meanwhile.
+    for group in [g for g, _, _ in os.walk("/sys/fs/cgroup") if os.path.basename(g).removeprefix("pod") in uids]:
+        subprocess.run(["find", group, "-depth", "-type", "d", "-exec", "rmdir", "{}", ";"], capture_output=True)
     for uid in uids:
-        for group in Path("/sys/fs/cgroup").glob(f"**/kubepods/**/pod{uid}"):
-            subprocess.run(["find", group, "-depth", "-type", "d", "-exec", "rmdir", "{}", ";"], capture_output=True)
         for logs in Path("/var/log/pods").glob(f"*_{uid}"):
             shutil.rmtree(logs, ignore_errors=True)
     for link in Path("/var/log/containers").glob("*.log"):

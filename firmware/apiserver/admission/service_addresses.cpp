@@ -237,6 +237,11 @@ kube::Outcome<> ServiceAddresses::settle_addresses(json::Value& service, const j
       if (address.empty())
         return std::unexpected(
             kube::errors::internal_error("failed to allocate a serviceIP: range is full"));
+    } else if (address != "None" && address.contains(':') != (json::as_string(family) == "IPv6")) {
+      return std::unexpected(
+          refuse_address(service, address,
+                         std::format("expected an {} value as indicated by `ipFamilies[{}]`",
+                                     json::as_string(family), addresses.size())));
     } else if (address != "None" && !before.addresses.contains(address)) {
       if (const std::string why = objection_to(address, ranges, claims); !why.empty())
         return std::unexpected(refuse_address(service, address, why));

@@ -127,8 +127,12 @@ void update_service(json::Value& service, const json::Value& old, const WriteCon
     const json::Value* known = json::find(old, "spec", "clusterIPs");
     const bool same = json::get_string(service, "spec", "clusterIP") ==
                       json::get_string(old, "spec", "clusterIP");
-    if ((!addresses || addresses->empty()) && known && same)
-      json::set(service, {"spec", "clusterIPs"}, *known);
+    // Also a second address that the client does not name.
+    const bool names_no_other =
+        !addresses || addresses->empty() ||
+        (addresses->size() == 1 &&
+         json::as_string(addresses->front()) == json::get_string(old, "spec", "clusterIP"));
+    if (names_no_other && known && same) json::set(service, {"spec", "clusterIPs"}, *known);
     for (std::string_view key : {"ipFamilies", "ipFamilyPolicy"}) keep(service, old, key);
     drop_second_family(service, old);
   }

@@ -68,15 +68,16 @@ void Guard::note_pressure(Pressure now) {
 Task<void> Guard::relieve(Shortage shortage) {
   os::Clock& clock = commons_.world.clock;
   const bool of_disk = pressure_of({shortage}).disk;
+  // As of the moment of the shortage: a pod that goes meanwhile ends it.
+  const bool one_goes = std::ranges::any_of(workers_(), [](const PodWorker* worker) {
+    const PodView& view = worker->view();
+    return view.placed && view.failed && view.failed->reason == evicted;
+  });
   if (of_disk && clock.now() >= collect_at_) {
     collect_at_ = clock.now() + collect_period;
     const auto freed = co_await commons_.images.collect({.high_percent = 0, .low_percent = 0});
     if (freed && *freed > 0) co_return;
   }
-  const bool one_goes = std::ranges::any_of(workers_(), [](const PodWorker* worker) {
-    const PodView& view = worker->view();
-    return view.placed && view.failed && view.failed->reason == evicted;
-  });
   if (evicted_at_ != MonotonicTime() &&
       clock.now() - evicted_at_ < (one_goes ? eviction_patience : eviction_pause))
     co_return;

@@ -20,6 +20,9 @@ namespace {
 
 constexpr std::uint64_t block_bytes = 512;  // stat(2)
 constexpr std::size_t depth_max = 100'000;
+/// Folders that wait for their turn. Of more, the content is not counted: their names would fill
+/// this program's memory.
+constexpr std::size_t unvisited_max = 30'000;
 
 /// A folder on the way from the top to the one that is being read.
 struct Level {
@@ -32,7 +35,7 @@ Descriptor open_folder(int parent, const char* name) {
 }
 
 /// Counts the entries of one folder. A file with several names counts in part for each.
-Level read_level(int folder, dev_t device, os::FolderUse& use) {
+Level read_level(int folder, dev_t device, os::FolderUse& use, std::size_t& unvisited) {
   Level level;
   const std::unique_ptr<DIR, int (*)(DIR*)> listing(::fdopendir(open_folder(folder, ".").release()),
                                                     [](DIR* each) { return ::closedir(each); });
@@ -43,11 +46,12 @@ Level read_level(int folder, dev_t device, os::FolderUse& use) {
       continue;
     const bool is_folder = S_ISDIR(facts.st_mode);
     if (facts.st_dev != device) continue;
-    if (is_folder && name != ".") {
+    if (is_folder && name != "." && unvisited < unvisited_max) {
+      ++unvisited;
       level.unvisited.emplace_back(name);
       continue;
     }
-    if (is_folder) level.number = facts.st_ino;
+    if (name == ".") level.number = facts.st_ino;
     const std::uint64_t names = is_folder ? 1 : std::max<std::uint64_t>(facts.st_nlink, 1);
     use.bytes += static_cast<std::uint64_t>(facts.st_blocks) * block_bytes / names;
     ++use.inodes;
@@ -85,14 +89,16 @@ os::FolderUse PodGround::folder_use(const std::string& folder) {
   struct stat facts{};
   if (!here || ::fstat(here.get(), &facts) != 0) return use;
   const dev_t device = facts.st_dev;
-  std::vector<Level> way{read_level(here.get(), device, use)};
+  std::size_t unvisited = 0;
+  std::vector<Level> way{read_level(here.get(), device, use, unvisited)};
   while (true) {
     if (std::vector<std::string>& names = way.back().unvisited; !names.empty()) {
       Descriptor below = open_folder(here.get(), names.back().c_str());
       names.pop_back();
+      --unvisited;
       if (!below || way.size() >= depth_max) continue;
       here = std::move(below);
-      way.push_back(read_level(here.get(), device, use));
+      way.push_back(read_level(here.get(), device, use, unvisited));
       continue;
     }
     way.pop_back();
