@@ -31,7 +31,11 @@ void StatusWriter::set(const json::Value& pod, json::Value status) {
 
 void StatusWriter::release(const json::Value& pod) {
   const std::string uid(kube::uid_of(pod));
-  entries_[uid].released = true;
+  Entry& entry = entries_[uid];
+  // Its last status may have been written by an earlier process.
+  entry.name_space = kube::namespace_of(pod);
+  entry.name = kube::name_of(pod);
+  entry.released = true;
   queue_.add(uid);
 }
 

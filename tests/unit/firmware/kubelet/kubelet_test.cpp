@@ -424,6 +424,19 @@ TEST_F(KubeletTest, runs_a_static_pod_and_mirrors_it) {
   EXPECT_EQ(traces(), std::vector<std::string>());
 }
 
+/// The power went between the last status of a pod and its deletion.
+TEST_F(KubeletTest, deletes_a_pod_that_had_ended_before_a_power_cut) {
+  pod("web");
+  ASSERT_TRUE(becomes("web", "Running"));
+  cut_power([&] {
+    remove("default/web");
+    api.modify("pods", "default/web", [](json::Value& object) {
+      json::set(object, {"status", "phase"}, json::Value("Succeeded"));
+    });
+  });
+  EXPECT_TRUE(becomes("web", "gone")) << phase("web");
+}
+
 TEST_F(KubeletTest, hurries_when_a_pod_is_deleted_once_more) {
   machine.fate = [](const auto&) { return sim::PodMachine::Fate{.stubborn = true}; };
   pod("deaf");
