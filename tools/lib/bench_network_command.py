@@ -9,6 +9,7 @@ import json
 import os
 import platform
 import re
+import signal
 import socket
 import statistics
 import subprocess
@@ -30,7 +31,7 @@ RESULTS = ROOT / "tests/bench/network/RESULTS.md"
 SIDES = ("tripod", "original")
 PORT, PROXY_METRICS_PORT = 7000, 10259
 SERVICES, SLICES = "/api/v1/namespaces/default/services", "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices"
-UPDATES = 7
+UPDATES = 5
 THROUGHPUT = [("Gbit/s", "gigabits", "{:.1f}")]
 SERVICE = [("connections/s", "connections", "{:,.0f}"), ("one change in the kernel, ms", "sync", "{:.1f}"),
            ("from the write to the new endpoint, ms", "latency", "{:.0f}"), ("resident MiB of a node", "resident", "{:.0f}")]
@@ -157,6 +158,7 @@ def main():
     parser.add_argument("--seconds", type=int, default=3, help="of each load")
     parser.add_argument("--write", action="store_true", help=f"into {RESULTS.relative_to(ROOT)}")
     options = parser.parse_args()
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit("tools/bench: ended"))  # so that the boards end, too
     if reason := pod_lab.Boards(2).why_not():
         sys.exit(f"tools/bench: {reason}")
     begin, load_average = datetime.datetime.now(datetime.UTC), os.getloadavg()[0]
