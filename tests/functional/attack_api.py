@@ -186,7 +186,7 @@ def test_values_that_are_no_objects_end_nobody(t):
     deploy(t, "beside", namespace)
     status, body = t.api().get(f"/apis/apps/v1/namespaces/{namespace}/deployments/empty")
     assert status == 500 and "corrupt object" in body["message"], (status, body)
-    listed = t.kubectl("get", "deployments", "-n", namespace, "-o", "name").out.split()
+    listed = t.kubectl("get", "deployments", "-n", namespace, "-o", "name", board=1).out.split()  # which has a cache of them then
     assert listed == ["deployment.apps/beside"], listed
     metrics = t.cluster.board(1).metrics()
     counted = re.search(r'^apiserver_storage_decode_errors_total{.*resource="deployments".*} (\d+)$', metrics, re.M)

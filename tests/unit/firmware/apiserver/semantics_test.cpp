@@ -60,10 +60,10 @@ TEST_F(ApiServerTest, a_put_that_makes_an_object_needs_the_right_to_make_it) {
   http::InProcessTransport manager(loop_, server_, "system:kube-controller-manager", {});
   const Answer refused =
       send_as(manager, {.method = "PUT",
-                        .path = std::string(services) + "/made",
-                        .body = R"({"metadata":{"name":"made"},"spec":{"ports":[{"port":80}]}})"});
+                        .path = "/api/v1/namespaces/default/limitranges/made",
+                        .body = R"({"metadata":{"name":"made"},"spec":{"limits":[]}})"});
   EXPECT_EQ(refused.code, 403);
-  EXPECT_TRUE(refused.message().contains("cannot create resource \"services\"")) << refused.text;
+  EXPECT_TRUE(refused.message().contains("cannot create resource \"limitranges\"")) << refused.text;
   run(manager.drain());
 }
 
