@@ -152,6 +152,13 @@ def test_too_much_memory_and_missing_things_are_said(t):
         t.eventually(f"{name} says {reason}", says)
 
 
+def test_what_an_operator_adds_to_a_node_is_there_for_pods(t):
+    name_space = fresh_namespace(t)
+    t.kubectl("patch", "node", "board-1", "--subresource=status", "-p", '{"status": {"capacity": {"example.com/dongle": "1"}}}')
+    apply(t, name_space, pod("needs", "true", restartPolicy="Never", container={"resources": {"limits": {"example.com/dongle": "1"}}}))
+    wait_phase(t, name_space, "needs", "Succeeded")
+
+
 def test_pods_and_their_machine_keep_to_themselves(t):
     """Nobody else on the machine reads the secrets of a pod, and a pod does not fill the machine's memory by its files."""
     name_space = fresh_namespace(t)

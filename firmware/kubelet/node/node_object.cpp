@@ -65,6 +65,15 @@ json::Object make_amounts(const Options& options, const NodeFacts& facts, std::u
   return amounts;
 }
 
+/// What an operator has written into the capacity, as example.com/dongle, is all for pods.
+void add_extended_resources(const json::Value* before, json::Object& allocatable) {
+  const json::Object* capacity =
+      before == nullptr ? nullptr : json::get_object(*before, "status", "capacity");
+  if (capacity == nullptr) return;
+  for (const auto& [name, amount] : *capacity)
+    if (!allocatable.contains(name)) allocatable[name] = amount;
+}
+
 json::Array make_images(const std::vector<Image>& images) {
   std::vector<const Image*> largest;
   for (const Image& image : images) largest.push_back(&image);
@@ -117,6 +126,7 @@ json::Value make_node(const Options& options, const NodeFacts& facts, const json
   json::Object& status = json::ensure_object(node, {"status"});
   status["capacity"] = make_amounts(options, facts, 0);
   status["allocatable"] = make_amounts(options, facts, reserved_bytes(options, facts.machine));
+  add_extended_resources(before, status["allocatable"].as_object());
   json::Array addresses;
   for (const std::string& ip : options.node_ips)
     addresses.push_back(json::Object{{"type", "InternalIP"}, {"address", ip}});
