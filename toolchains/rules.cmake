@@ -61,13 +61,10 @@ function(tripod_precompiled name options)
   target_compile_options(${name} PRIVATE -Xclang -fno-pch-timestamp ${options})
   target_precompile_headers(${name} PRIVATE ${ARGN})
 endfunction()
-set(tripod_headers
+set(tripod_headers <platform/base/format.h>
   <algorithm> <array> <charconv> <chrono> <coroutine> <cstdint> <deque> <expected> <format> <functional> <map>
   <memory> <optional> <set> <span> <string> <string_view> <unordered_map> <utility> <variant> <vector>
   <platform/async/sync.h> <platform/base/metrics.h> <platform/os/board.h>)
-if(TRIPOD_SANITIZE OR NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
-  list(PREPEND tripod_headers <platform/base/format.h>)
-endif()
 set(tripod_json_headers ${tripod_headers} <platform/http/message.h> <platform/json/json.h>)
 tripod_precompiled(tripod_pch "" ${tripod_headers})
 tripod_precompiled(tripod_pch_json "" ${tripod_json_headers})
