@@ -8,8 +8,8 @@
 //   ip daddr . meta l4proto . th dport @all-addresses-3
 //     dnat to ip daddr . meta l4proto . th dport . numgen random mod 3 map @all-addresses-endpoints
 //
-// So neither a packet nor a change costs more when there are more Services. Only session affinity
-// and source ranges take a chain of their own.
+// So a packet passes no more rules, and a change writes no more elements, when there are more
+// Services. Only session affinity and source ranges take a chain of their own.
 
 #include "firmware/network/services/frontends.h"
 
