@@ -274,6 +274,8 @@ void Scheduler::Session::on_pod(const kube::Change& change) {
     return;
   }
   if (!is_ours(pod)) {
+    if (placed_.contains(key)) queue_.move_all(now());  // it waited for its volumes
+    unplace(key);
     queue_.remove(key);
     return;
   }
@@ -316,8 +318,12 @@ void Scheduler::Session::attempt(Scope& scope, const std::string& key) {
   const MonotonicTime begun = now();
   const Profile& profile = *profile_of(*pod);
   PodInfo info = PodInfo::parse(*pod);
+  const auto kept = placed_.find(key);  // while it waited for its volumes
+  const std::string kept_node = kept == placed_.end() ? "" : kept->second.node;
+  unplace(key);
   DeviceSearch devices(device_sources(info), info);
   Placement placement = find_place(info, profile, devices);
+  if (!kept_node.empty() && kept_node != placement.node) queue_.move_all(now());
   parts_.series.searched(now() - begun);
   if (placement.node.empty()) {
     parts_.series.attempted(profile.name, "unschedulable", now() - begun);
@@ -331,8 +337,10 @@ void Scheduler::Session::attempt(Scope& scope, const std::string& key) {
   }
   if (auto claims = waiting_claims(volumes(profile), info); !claims.empty()) {
     queue_.report_unschedulable(key, now());  // until they are bound
-    // Its room is kept meanwhile: once the volume is on the node, the pod can go nowhere else.
-    nominated_[key] = {std::make_shared<const PodInfo>(info), placement.node};
+    // Meanwhile it counts as being there, for room, affinity and spread alike: once the volume is
+    // on the node, the pod can go nowhere else.
+    put(std::move(info), placement.node, true);
+    if (kept_node != placement.node) queue_.on_placed(now());
     scope.spawn(choose_node(pod, std::move(claims), placement.node));
     return;
   }

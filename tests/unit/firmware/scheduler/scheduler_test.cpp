@@ -335,6 +335,37 @@ TEST_F(SchedulerTest, nobody_takes_the_room_of_a_pod_that_waits_for_its_volume) 
   ASSERT_TRUE(loop.run_until([&] { return where("db") == "node-1"; }, 20s));
 }
 
+TEST_F(SchedulerTest, pods_that_shun_each_other_get_their_volumes_on_different_nodes) {
+  constexpr int count = 6;
+  api.put("storageclasses", parse(R"({"metadata":{"name":"local"},"provisioner":"example.com/local",
+    "volumeBindingMode":"WaitForFirstConsumer"})"));
+  for (int i = 0; i < count; ++i) {
+    const std::string name = std::format("node-{}", i);
+    node(name, 8);
+    api.modify("nodes", name, [&](json::Value& object) {
+      json::set(object, {"metadata", "labels", "kubernetes.io/hostname"}, json::Value(name));
+    });
+  }
+  for (int i = 0; i < count; ++i) {
+    api.put("persistentvolumeclaims", parse(std::format(R"({{"metadata":{{"name":"data-{}",
+      "namespace":"default"}},"spec":{{"storageClassName":"local"}}}})",
+                                                        i)));
+    api.put("pods", parse(std::format(R"({{"metadata":{{"name":"db-{0}","namespace":"default",
+      "labels":{{"app":"db"}}}},"spec":{{"containers":[{{}}],
+      "volumes":[{{"name":"v","persistentVolumeClaim":{{"claimName":"data-{0}"}}}}],
+      "affinity":{{"podAntiAffinity":{{"requiredDuringSchedulingIgnoredDuringExecution":[{{
+      "labelSelector":{{"matchLabels":{{"app":"db"}}}},
+      "topologyKey":"kubernetes.io/hostname"}}]}}}}}}}})",
+                                      i)));
+  }
+  loop.run_for(20s);
+  std::set<std::string> chosen;
+  for (const json::Value& claim : api.list("persistentvolumeclaims"))
+    chosen.emplace(kube::annotation(claim, "volume.kubernetes.io/selected-node"));
+  EXPECT_FALSE(chosen.contains(""));
+  EXPECT_EQ(chosen.size(), count);
+}
+
 TEST_F(SchedulerTest, a_node_takes_no_more_volumes_than_its_driver_allows) {
   node("node-1", 8);
   api.put("csinodes", parse(R"({"metadata":{"name":"node-1"},"spec":{"drivers":[
