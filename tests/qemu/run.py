@@ -34,7 +34,7 @@ class Run(functional.Run):
         tests = [t for t in functional.tests_of(module) if not self.options.only or self.options.only in t[0]]
         if not tests:
             return
-        functional.TEST_SECONDS_MAX = getattr(module, "TEST_SECONDS_MAX", TEST_SECONDS_MAX)
+        self.seconds_max = getattr(module, "TEST_SECONDS_MAX", TEST_SECONDS_MAX)
         folder = Path(tempfile.mkdtemp(prefix=f"tripod-{name}-"))
         cluster = emulated_boards.EmulatedCluster(folder / "cluster", options=getattr(module, "OPTIONS", None))
         print(name, flush=True)
