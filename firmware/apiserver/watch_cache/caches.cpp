@@ -125,7 +125,7 @@ void Caches::adopt(const Catalog& catalog) {
   for (const auto& weak : direct_watches_) {
     const auto watch = weak.lock();
     if (watch && catalog.stored_at(watch->resource().storage_prefix).get() != &watch->resource())
-      watch->end();
+      watch->end_when_current();
   }
 }
 

@@ -21,6 +21,7 @@ void DirectWatch::on_events(etcd::Revision revision, const std::vector<etcd::Eve
   for (const etcd::Event& event : events) offer(event);
   revision_ = std::max(revision_, events.empty() ? revision : events.back().kv.mod_revision);
   if (!events.empty()) return;
+  if (ending_) return end();
   progressed_ = true;
   watcher_->changed().notify();
 }

@@ -28,6 +28,12 @@ class DirectWatch final : private etcd::WatchObserver {
   void request_progress() { watch_->request_progress(); }
   bool take_progress() { return std::exchange(progressed_, false); }
   void end() { watcher_->end(WatcherState::ended); }
+  /// Ends the watcher once it was offered all that etcd has now. This watch may be behind the one
+  /// that told of its kind's deletion, and its client cannot watch a deleted kind again.
+  void end_when_current() {
+    ending_ = true;
+    request_progress();
+  }
   /// Why the watcher was ended, if its client must be told.
   const std::optional<kube::StatusError>& failure() const { return failure_; }
 
@@ -43,6 +49,7 @@ class DirectWatch final : private etcd::WatchObserver {
   std::shared_ptr<Watcher> watcher_;
   etcd::Revision revision_;
   bool progressed_ = false;
+  bool ending_ = false;
   std::optional<kube::StatusError> failure_;
   std::unique_ptr<etcd::Watch> watch_;
 };

@@ -146,6 +146,24 @@ TEST_F(CustomKinds, end_watches_without_a_cache) {
   EXPECT_EQ(json::get_int(compacted.events[0], "object", "code"), 410);
 }
 
+// The client cannot watch again, because the kind is gone. So this watch must bring everything.
+TEST_F(CustomKinds, tell_a_lagging_watch_of_their_last_deletions) {
+  define(version("v1", true));
+  for (const char* name : {"a", "b"})
+    ASSERT_EQ(post(v1, std::format(R"({{"metadata":{{"name":"{}"}}}})", name)).code, 201);
+  const Answer list = send({.path = v1, .accept = metadata_list});
+  etcd_.hold_watches(true, "/registry/example.com/");
+  Watching& watching =
+      watch(std::format("{}?watch=1&resourceVersion={}", v1, list.version()), metadata);
+  ASSERT_EQ(remove(std::format("{}/widgets.example.com", definitions)).code, 200);
+  loop_.run_for(std::chrono::seconds(5));
+  ASSERT_EQ(get(v1).code, 404);
+  etcd_.hold_watches(false);
+  settle();
+  EXPECT_EQ(watching.types(), (std::vector<std::string>{"DELETED", "DELETED"}));
+  EXPECT_TRUE(watching.ended);
+}
+
 TEST_F(CustomKinds, have_rules) {
   constexpr std::string_view rules =
       R"({"type":"object","x-kubernetes-validations":[{"rule":"self.metadata.name != 'bad'"}],)"

@@ -60,7 +60,7 @@ class MemoryEtcd::MemoryWatch final : public etcd::Watch {
 
  private:
   void run() {
-    if (cancelled_ || store_.held_) return;
+    if (cancelled_ || (store_.held_ && request_.key.starts_with(*store_.held_))) return;
     if (next_ <= store_.compacted_) {
       cancelled_ = true;
       observer_.on_cancelled(store_.compacted_, {});
@@ -77,6 +77,7 @@ class MemoryEtcd::MemoryWatch final : public etcd::Watch {
     }
     next_ = store_.revision_ + 1;
     if (events.empty() && !std::exchange(progress_, false)) return;
+    if (progress_) schedule();  // it is answered after the events, as by etcd
     observer_.on_events(store_.revision_, events);
   }
 
@@ -285,8 +286,8 @@ void MemoryEtcd::cancel_watches(etcd::Revision compact_revision) {
   for (MemoryWatch* watch : watches_) watch->cancel(compact_revision);
 }
 
-void MemoryEtcd::hold_watches(bool hold) {
-  held_ = hold;
+void MemoryEtcd::hold_watches(bool hold, Bytes prefix) {
+  held_ = hold ? std::optional(std::move(prefix)) : std::nullopt;
   if (!hold) deliver();
 }
 

@@ -39,8 +39,8 @@ class MemoryEtcd final : public etcd::Client {
   void compact_now(etcd::Revision revision) { compacted_ = revision; }
   /// Ends every watch as compaction does to one that fell behind.
   void cancel_watches(etcd::Revision compact_revision);
-  /// Watches see nothing new until it is false again.
-  void hold_watches(bool hold);
+  /// Watches of keys below `prefix` see nothing new until it is false again.
+  void hold_watches(bool hold, Bytes prefix = {});
   /// As if every lease had run out, keys and all.
   void lose_leases() {
     leases_.clear();
@@ -76,7 +76,7 @@ class MemoryEtcd final : public etcd::Client {
   etcd::Revision compacted_ = 0;
   std::map<etcd::LeaseId, std::int64_t> leases_;  // their TTLs
   etcd::LeaseId next_lease_ = 1;
-  bool held_ = false;
+  std::optional<Bytes> held_;  // the prefix
 };
 
 }  // namespace tripod::test
