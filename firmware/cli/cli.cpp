@@ -34,6 +34,7 @@
 #include "platform/boards/containers/keeper.h"
 #include "platform/boards/containers/namespaces.h"
 #include "platform/boards/containers/pod_ground.h"
+#include "platform/boards/containers/volume_processes.h"
 #include "platform/boards/net/address/held_addresses.h"
 #include "platform/boards/pod_network/nftables.h"
 #include "platform/boards/pod_network/pod_links.h"
@@ -50,6 +51,7 @@ namespace {
 constexpr int exit_failure = 1;
 constexpr int exit_usage = 2;
 constexpr std::string_view keeper_command = "keep-containers";
+constexpr std::string_view volume_command = "volume-job";
 
 constexpr std::string_view usage =
     "usage: tripod COMMAND\n"
@@ -179,6 +181,7 @@ struct Pods {
   Pods(linux_os::Machine& machine, const node::Config& config)
       : lane(machine.loop(), background_nice),
         image_lane(machine.loop(), background_nice),
+        volume_helper(machine.loop(), {"/proc/self/exe", std::string(volume_command)}),
         containers(machine.loop(), Logger(machine.log(), "containers"),
                    node::pod_run_folder(config) + "/containers",
                    {"/proc/self/exe", std::string(keeper_command)}),
@@ -192,6 +195,7 @@ struct Pods {
   linux_os::WorkerLane image_lane;
   linux_os::DirectoryTrees trees;
   boards::PodGround ground;
+  boards::VolumeProcesses volume_helper;
   boards::Crun containers;
   linux_os::WorkerLane network_lane;  // of its own: a Service does not wait for a pod's files
   boards::PodLinks links;
@@ -200,6 +204,7 @@ struct Pods {
   boards::HeldAddresses addresses;  // of load balancers
   node::PodMachine machine{containers,
                            ground,
+                           volume_helper,
                            lane,
                            trees,
                            image_lane,
@@ -424,6 +429,8 @@ int run_command(std::string_view program, std::span<const std::string> arguments
   if (appliance::is_board(program)) appliance::run_board(std::string(version));
   if (arguments.empty()) return wrong_usage("expected a command");
   const std::string& command = arguments[0];
+  // Before --help is looked for: its arguments come from pods.
+  if (command == volume_command) return boards::run_volume_job(arguments.subspan(1));
   if (std::ranges::any_of(arguments.subspan(1),
                           [](const std::string& a) { return a == "--help" || a == "-h"; })) {
     return help(command);

@@ -15,6 +15,6 @@ tripod_library(kubelet COLD
     remains.cpp sandbox/pause.cpp sandbox/users.cpp static/manifest.cpp static/static_pods.cpp
     usage/meter.cpp usage/pages.cpp volumes/csi/csi.cpp volumes/csi/drivers.cpp volumes/csi/messages.cpp volumes/nfs.cpp
     pod_worker.cpp pods/admission.cpp pods/records.cpp pods/status.cpp pods/steps.cpp
-    probing/checker.cpp starter.cpp status_writer.cpp volumes/files.cpp volumes/volumes.cpp
+    probing/checker.cpp starter.cpp status_writer.cpp volumes/files.cpp volumes/jobs.cpp volumes/volumes.cpp
   DEPS tripod_kubelet_images tripod_kubelet_node tripod_kubelet_streams tripod_kube_client tripod_kube tripod_async
        tripod_dns tripod_grpc tripod_http tripod_json tripod_yaml tripod_base)

@@ -10,7 +10,7 @@
 #include "firmware/kubelet/options.h"
 #include "firmware/network/pod_network.h"
 #include "platform/os/containers.h"
-#include "platform/os/pod_ground.h"
+#include "platform/os/volume_helper.h"
 
 namespace tripod::kubelet {
 
@@ -24,7 +24,8 @@ struct Commons {
   Images& images;
   os::Containers& containers;
   os::PodGround& ground;
-  os::Lane& lane;  // where the ground is walked on
+  os::VolumeHelper& volume_helper;  // see volumes/jobs.h
+  os::Lane& lane;                   // where the ground is walked on
   network::PodNetwork& network;
   Logger log;
   WallTime started = world.clock.wall_now();

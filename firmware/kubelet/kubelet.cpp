@@ -59,6 +59,7 @@ Kubelet::Kubelet(http::Transport& api, os::World world, PodMachine machine, Imag
                .images = images,
                .containers = machine.containers,
                .ground = machine.ground,
+               .volume_helper = machine.volume_helper,
                .lane = machine.lane,
                .network = machine.network,
                .log = log_,

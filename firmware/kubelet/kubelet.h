@@ -24,6 +24,7 @@ namespace tripod::kubelet {
 struct PodMachine {
   os::Containers& containers;
   os::PodGround& ground;
+  os::VolumeHelper& volume_helper;
   os::Lane& lane;  // of the ground
   network::PodNetwork& network;
 };

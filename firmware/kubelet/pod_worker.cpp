@@ -15,6 +15,7 @@
 #include "firmware/kubelet/sandbox/pause.h"
 #include "firmware/kubelet/sandbox/users.h"
 #include "firmware/kubelet/volumes/csi/csi.h"
+#include "firmware/kubelet/volumes/jobs.h"
 #include "platform/async/child_scope.h"
 #include "platform/base/encoding/utf8.h"
 #include "platform/base/text.h"
@@ -279,7 +280,9 @@ Task<void> PodWorker::sync() {
     view_.containers[std::string(stop.container)].again = !never;
     co_await this->stop(std::string(stop.container), stop.why, grace_after_probe(stop.container));
   }
-  for (std::string_view name : steps.start) co_await start(std::string(name));
+  const async::ScopeCore& scope = co_await async::current_scope();
+  for (std::string_view name : steps.start)
+    if (!scope.cancelled()) co_await start(std::string(name));
   co_await resize();
   if (!steps.stop.empty()) woken_.notify();
   report();
@@ -692,7 +695,10 @@ Task<void> PodWorker::finish() {
   if (runs) co_return try_again(kill_patience);
   const std::string uid(kube::uid_of(*pod_));
   if (!co_await remove_pause(&commons_, uid)) co_return try_again(failure_pause);
-  if (const auto released = co_await commons_.csi->release(uid); !released) {
+  auto released = co_await unmount_volumes(&commons_, uid);
+  if (released) released = co_await commons_.csi->release(uid);
+  if (scope.cancelled()) co_return;
+  if (!released) {
     commons_.note(*pod_, kube::EventType::warning, "FailedUnMount", released.error().message);
     co_return try_again(image_pause);
   }

@@ -4,6 +4,7 @@
 
 #include "firmware/kubelet/sandbox/users.h"
 #include "firmware/kubelet/starter.h"
+#include "firmware/kubelet/volumes/jobs.h"
 #include "platform/base/text.h"
 
 namespace tripod::kubelet {
@@ -73,6 +74,9 @@ Task<std::set<std::string>> uids_with_folders(Commons* commons) {
 
 /// The folder on the disk goes last: it leads to the rest.
 Task<void> sweep_pod(Commons* commons, std::string uid) {
+  const Result<> unmounted = co_await unmount_volumes(commons, uid);
+  if (!unmounted && unmounted.error() == ErrorCode::cancelled)
+    co_return;  // the next server goes on
   std::ignore = co_await commons->on_lane([&]() -> Result<> {
     os::PodGround& ground = commons->ground;
     std::ignore = ground.remove_tree(reachable_folder(*commons, uid));

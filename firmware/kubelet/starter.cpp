@@ -8,6 +8,7 @@
 #include "firmware/kubelet/pods/records.h"
 #include "firmware/kubelet/sandbox/pause.h"
 #include "firmware/kubelet/sandbox/users.h"
+#include "firmware/kubelet/volumes/jobs.h"
 
 namespace tripod::kubelet {
 namespace {
@@ -16,6 +17,7 @@ constexpr std::size_t user_file_bytes_max = 1024 * 1024;
 constexpr std::string_view usual_path =
     "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 constexpr int code_not_started = 128;
+constexpr Duration runtime_patience = std::chrono::seconds(2);  // after a cancellation
 
 PullPolicy policy_of(std::string_view policy) {
   if (policy == "Always") return PullPolicy::always;
@@ -31,6 +33,22 @@ std::string_view propagation_of(const json::Value& mount) {
 int stop_signal_of(const json::Value& container, const ImageConfig& image) {
   const std::string_view own = json::get_string(container, "lifecycle", "stopSignal");
   return signal_number(own.empty() ? std::string_view(image.stop_signal) : own);
+}
+
+/// The runtime hangs while it mounts a volume whose server does not answer. So when the scope is
+/// cancelled, this waits only a moment more, and then fails with `cancelled`; the start goes on.
+Task<Result<>> run_container(Commons* commons, os::ContainerOrder order) {
+  async::Oneshot<void> begun;
+  async::Oneshot<void> heard;
+  commons->containers.run(std::move(order), [begun, heard](Result<> result) mutable {
+    begun.set(std::move(result));
+    heard.set();
+  });
+  std::ignore = co_await heard;
+  os::Clock& clock = commons->world.clock;
+  const auto timer = clock.call_at(clock.now() + runtime_patience,
+                                   [&] { begun.fail({ErrorCode::cancelled, "cancelled"}); });
+  co_return co_await begun.uncancellable();
 }
 
 }  // namespace
@@ -163,7 +181,7 @@ Task<Result<>> Starter::add_sandbox(const Order* order, std::string id, BundleFa
     const std::optional<Run>& run = order->view->of(target).latest;
     facts->processes = CO_TRY(co_await process_namespace_of(&commons_, run ? run->id : "none"));
   }
-  co_return co_await commons_.on_lane([&]() -> Result<> {
+  CO_TRY(co_await commons_.on_lane([&]() -> Result<> {
     os::PodGround& ground = commons_.ground;
     if (is_privileged(facts->container)) facts->devices = ground.devices();
     if (const std::string name(seccomp_file(facts->pod, facts->container)); !name.empty()) {
@@ -177,11 +195,13 @@ Task<Result<>> Starter::add_sandbox(const Order* order, std::string id, BundleFa
                     profile.error());
       facts->seccomp = std::move(*profile);
     }
-    for (const Mount& mount : facts->mounts)
-      if (mount.propagation == "rshared") TRY(ground.share_mounts(mount.source));
-    TRY(ground.write_file(message_file(commons_, kube::uid_of(facts->pod), id), "", 0666, {}));
-    return make_reachable(commons_, id, *facts);
-  });
+    return ground.write_file(message_file(commons_, kube::uid_of(facts->pod), id), "", 0666, {});
+  }));
+  for (const Mount& mount : facts->mounts) {
+    if (mount.propagation == "rshared")
+      CO_TRY(co_await run_job(&commons_, {JobVerb::share_mounts, mount.source}));
+  }
+  co_return co_await make_reachable(&commons_, std::move(id), facts);
 }
 
 Task<Result<Variables>> Starter::variables(const Order* order, const Member* member,
@@ -249,8 +269,9 @@ Task<Result<std::vector<Mount>>> Starter::mounts(const Order* order, const Membe
     if (!part.empty()) {
       const std::string point =
           std::format("{}/parts/{}-{}", place, i, member->name);  // a later run has it again
-      auto bound = co_await commons_.on_lane(
-          [&] { return commons_.ground.bind_part(mount.source, part, point); });
+      auto bound = co_await run_job(
+          &commons_,
+          {.verb = JobVerb::bind_part, .path = point, .source = mount.source, .detail = part});
       if (!bound) {
         co_return fail(bound.error().code,
                        std::format("failed to prepare subPath for volumeMount \"{}\" of container "
@@ -356,19 +377,17 @@ Task<std::expected<Run, Reason>> Starter::start(Order order) {
   }
   commons_.note(*order.pod, kube::EventType::normal, "Created",
                 std::format("Created container: {}", order.container));
-  async::Oneshot<void> begun;
-  commons_.containers.run({.folder = commons_.container_folder(made->run.id),
-                           .log = log_file(commons_, *order.pod, order.container, order.attempt),
-                           .input = json::get_bool(member->spec, "stdin"),
-                           .input_once = json::get_bool(member->spec, "stdinOnce"),
-                           .terminal = json::get_bool(member->spec, "tty")},
-                          [begun](Result<> result) mutable { begun.set(std::move(result)); });
-  auto runs = co_await begun.uncancellable();
+  const auto runs = co_await run_container(
+      &commons_, {.folder = commons_.container_folder(made->run.id),
+                  .log = log_file(commons_, *order.pod, order.container, order.attempt),
+                  .input = json::get_bool(member->spec, "stdin"),
+                  .input_once = json::get_bool(member->spec, "stdinOnce"),
+                  .terminal = json::get_bool(member->spec, "tty")});
   made->run.started = commons_.world.clock.wall_now();
   if (runs) {
     commons_.note(*order.pod, kube::EventType::normal, "Started",
                   std::format("Started container {}", order.container));
-  } else {
+  } else if (runs.error() != ErrorCode::cancelled) {  // else it counts as running, to be stopped
     warn(runs.error().message);
     made->run.end = RunEnd{.code = code_not_started,
                            .at = made->run.started,

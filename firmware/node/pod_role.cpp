@@ -133,7 +133,8 @@ Result<std::unique_ptr<PodRole>> PodRole::create(const Config& config, PodMachin
                                              network_options(config, options), api.texts, metrics);
   role->kubelet_ = std::make_unique<kubelet::Kubelet>(
       *api.kubelet, world,
-      kubelet::PodMachine{machine.containers, machine.ground, machine.lane, *role->network_},
+      kubelet::PodMachine{machine.containers, machine.ground, machine.volume_helper, machine.lane,
+                          *role->network_},
       *role->images_, options, std::move(api.texts));
   role->door_ = std::make_unique<kubelet::Door>(*role->kubelet_, world, machine.open_file);
   return role;

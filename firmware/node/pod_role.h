@@ -16,6 +16,7 @@ namespace tripod::node {
 struct PodMachine {
   os::Containers& containers;
   os::PodGround& ground;
+  os::VolumeHelper& volume_helper;
   os::Lane& lane;  // of the ground
   os::FileTrees& trees;
   os::Lane& image_lane;

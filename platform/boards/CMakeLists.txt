@@ -1,7 +1,7 @@
 tripod_library(boards COLD
   SOURCES containers/crun.cpp containers/groups.cpp containers/keeper.cpp containers/log_file.cpp
           containers/log_lines.cpp containers/namespaces.cpp containers/pod_ground.cpp containers/runtime.cpp
-          containers/ending.cpp containers/measures.cpp containers/mounts.cpp
+          containers/ending.cpp containers/measures.cpp containers/mounts.cpp containers/volume_processes.cpp
           disk/block_devices.cpp disk/partition_table.cpp disk/superblock.cpp
           net/address/address_claim.cpp net/address/address_guard.cpp net/address/held_addresses.cpp
           net/dhcp/dhcp_client.cpp net/dhcp/dhcp_message.cpp net/dhcp/dhcp_session.cpp net/ip.cpp

@@ -142,13 +142,22 @@ Result<std::unique_ptr<ChildProcess>> ChildProcess::start(Loop& loop, const Opti
 ChildProcess::~ChildProcess() {
   watch_.reset();
   if (id_ > 0) {
-    kill(-id_, SIGKILL);
-    kill(id_, SIGKILL);  // it may not be the leader of its group yet
-    waitpid(id_, nullptr, 0);
+    kill_all();
+    waitpid(id_, nullptr, abandoned_ ? WNOHANG : 0);
     if (const int companion = number_in(companion_file_); companion > 0) kill(companion, SIGKILL);
   }
   if (!companion_file_.empty()) unlink(companion_file_.c_str());
   if (exit_descriptor_ >= 0) close(exit_descriptor_);
+}
+
+void ChildProcess::kill_all() {
+  kill(-id_, SIGKILL);
+  kill(id_, SIGKILL);  // it may not be the leader of its group yet
+}
+
+void ChildProcess::abandon() {
+  abandoned_ = true;
+  if (id_ > 0) kill_all();
 }
 
 void ChildProcess::reap() {

@@ -46,15 +46,20 @@ class ChildProcess {
   os::Stream* errors() { return errors_.get(); }
   void resize(unsigned short columns, unsigned short rows);
   void send_signal(int number);
+  /// Kills it, and the destructor will not wait for its end: for a program that the kernel may hold
+  /// beyond SIGKILL. Keep this object until `ended` is called, or a zombie stays.
+  void abandon();
 
  private:
   ChildProcess() = default;
   void reap();
+  void kill_all();
 
   int id_ = -1;
   int exit_descriptor_ = -1;  // readable once it has ended
   int terminal_descriptor_ = -1;
   bool terminal_ = false;
+  bool abandoned_ = false;
   std::string companion_file_;
   std::function<void(int)> ended_;
   std::unique_ptr<os::Operation> watch_;

@@ -24,6 +24,7 @@ class LocalProgram final : public os::Program {
     child_->resize(columns, rows);
   }
   void send_signal(int number) { child_->send_signal(number); }
+  void abandon() { child_->abandon(); }
 
  private:
   struct Pipe final : os::StreamObserver {

@@ -1,6 +1,7 @@
 #pragma once
 // What the machine gives to the containers of one pod together: a place in the network, memory as a
-// disk, files, a share of the machine. Calls block; they are for a lane.
+// disk, files, a share of the machine. Calls block; they are for a lane. Calls that enter a
+// volume may block for ever: they are for volume_helper.h.
 
 #include <cstdint>
 #include <string>
@@ -139,7 +140,8 @@ class PodGround {
                              const std::string& point) = 0;
   /// Makes the folder `point` if need be. Fails with `unsupported` where the kernel lacks the type.
   virtual Result<> mount(const FileSystem& what, const std::string& point) = 0;
-  virtual bool is_mounted(const std::string& point) = 0;
+  /// Their points, from the kernel's table: no file system is asked.
+  virtual std::vector<std::string> mounts_below(const std::string& folder) = 0;
   /// Makes a file or a folder seen at `point`, which is made. `users`: a user namespace's file,
   /// whose user 0 then owns what is user 0's, and so on; empty: owners are what they are.
   virtual Result<> bind(const std::string& source, const std::string& point,

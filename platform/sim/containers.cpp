@@ -6,6 +6,8 @@ namespace tripod::sim {
 namespace {
 
 constexpr int signal_kill = 9;
+constexpr Duration job_time = std::chrono::milliseconds(5);
+constexpr Duration silence_pause = std::chrono::seconds(1);
 
 }  // namespace
 
@@ -24,6 +26,13 @@ void PodMachine::end(const std::string& folder, int code) {
   found->second.end = os::ContainerEnd{.code = code, .at = clock_.wall_now()};
   for (SimContainers* server : servers_)
     if (!server->dead_ && server->ended_) server->ended_(folder);
+}
+
+bool PodMachine::is_silent(const std::string& path) const {
+  if (silent_servers.contains(path.substr(0, path.find(':')))) return true;
+  return std::ranges::any_of(mounts, [&](const auto& mount) {
+    return (path + "/").starts_with(mount.first + "/") && is_silent(mount.second.source);
+  });
 }
 
 SimContainers::SimContainers(PodMachine& machine, os::Executor& executor, os::Clock& clock)
@@ -90,6 +99,28 @@ void SimContainers::remove(const std::string& folder, Done done) {
   executor_.post([done = std::move(done)]() mutable { done({}); });
 }
 
+void SimPodGround::enter(const std::string& path) {
+  if (machine_.is_silent(path)) machine_.blocking_calls.push_back(path);
+}
+
+Result<> SimPodGround::mount(const os::FileSystem& what, const std::string& point) {
+  enter(what.source);
+  if (!server_.dead()) machine_.mounts[point] = what;
+  return {};
+}
+
+std::vector<std::string> SimPodGround::mounts_below(const std::string& folder) {
+  std::vector<std::string> points;
+  for (const auto& [point, what] : machine_.mounts)
+    if (!server_.dead() && point.starts_with(folder + "/")) points.push_back(point);
+  return points;
+}
+
+Result<> SimPodGround::share_mounts(const std::string& path) {
+  enter(path);
+  return {};
+}
+
 Result<> SimPodGround::make_place(const os::PodPlace& place) {
   if (!server_.dead()) machine_.places.insert(place.folder);
   return {};
@@ -101,6 +132,7 @@ Result<> SimPodGround::remove_place(const std::string& folder) {
 }
 
 Result<> SimPodGround::make_folder(const std::string& path, unsigned, os::FileOwner) {
+  enter(path);
   if (!server_.dead()) machine_.files.try_emplace(path + "/");
   return {};
 }
@@ -131,6 +163,8 @@ Result<> SimPodGround::remove_tree(const std::string& path) {
   const auto is_below = [&](const auto& entry) {
     return entry.first == path || entry.first.starts_with(path + "/");
   };
+  for (const auto& mount : machine_.mounts)
+    if (is_below(mount)) enter(mount.second.source);
   std::erase_if(machine_.files, is_below);
   std::erase_if(machine_.mounts, is_below);
   return {};
@@ -150,6 +184,7 @@ Result<os::FilePiece> SimPodGround::read_piece(const std::string& path, std::uin
 }
 
 std::string SimPodGround::kind_of(const std::string& path) {
+  enter(path);
   if (machine_.files.contains(path)) return "file";
   return names_in(path).empty() && !machine_.files.contains(path + "/") ? "" : "directory";
 }
@@ -171,6 +206,7 @@ Result<> SimPodGround::remove_group(const std::string& group) {
 }
 
 os::FolderUse SimPodGround::folder_use(const std::string& folder) {
+  enter(folder);
   os::FolderUse use;
   const std::string prefix = folder + "/";
   for (auto at = machine_.files.lower_bound(prefix);
@@ -191,6 +227,39 @@ os::MachineFacts SimPodGround::machine() {
           .architecture = "arm64",
           .threads_max = 8000,
           .one_group_tree = true};
+}
+
+struct SimVolumeHelper::Running final : os::Operation {
+  os::VolumeJob job;
+  Done done;
+  std::vector<std::string> needs;  // paths that must answer before it goes on
+  std::optional<Result<std::string>> result;
+  std::unique_ptr<os::Operation> timer;
+};
+
+std::unique_ptr<os::Operation> SimVolumeHelper::run(os::VolumeJob job, Done done) {
+  auto running = std::make_unique<Running>();
+  if (job.verb != os::VolumeJob::Verb::remove_tree)
+    running->needs = {job.source.empty() ? job.path : job.source};
+  running->job = std::move(job);
+  running->done = std::move(done);
+  running->timer =
+      clock_.call_at(clock_.now() + job_time, [this, own = running.get()] { advance(*own); });
+  return running;
+}
+
+void SimVolumeHelper::advance(Running& running) {
+  const auto waits = [&] {
+    return std::ranges::any_of(running.needs, [&](auto& path) { return machine_.is_silent(path); });
+  };
+  if (!running.result && !waits()) {
+    auto of_lanes = std::exchange(machine_.blocking_calls, {});
+    running.result = os::perform(ground_, running.job);
+    running.needs = std::exchange(machine_.blocking_calls, std::move(of_lanes));
+  }
+  if (!waits()) return running.done(std::move(*running.result));
+  running.timer =
+      clock_.call_at(clock_.now() + silence_pause, [this, &running] { advance(running); });
 }
 
 }  // namespace tripod::sim

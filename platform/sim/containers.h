@@ -1,7 +1,7 @@
 #pragma once
-// A machine that runs containers, without any: os::Containers and os::PodGround in memory. The
-// machine outlives the servers on it; each has a SimContainers and a SimPodGround of its own, which
-// do nothing any more once it was killed.
+// A machine that runs containers, without any: os::Containers, os::PodGround and os::VolumeHelper
+// in memory. The machine outlives the servers on it; each has a SimContainers and a SimPodGround of
+// its own, which do nothing any more once it was killed.
 //
 // One thread.
 
@@ -11,7 +11,7 @@
 
 #include "platform/os/clock.h"
 #include "platform/os/containers.h"
-#include "platform/os/pod_ground.h"
+#include "platform/os/volume_helper.h"
 
 namespace tripod::sim {
 
@@ -44,12 +44,17 @@ class PodMachine {
   os::DiskFacts disk;
   std::map<std::string, os::GroupUse> group_uses;     // by group
   std::map<std::string, std::uint64_t> write_limits;  // by group, in bytes per second
+  std::set<std::string> silent_servers;               // of NFS: "nas", for mounts of "nas:/path"
+  /// The paths of calls that would have blocked a lane, because they met a silent server.
+  std::vector<std::string> blocking_calls;
   int started = 0;
   Duration startup = std::chrono::milliseconds(40);
 
   /// Those that run, by the folders of their logs: one of a pod's containers has one.
   std::map<std::string, int> running() const;
   void end(const std::string& folder, int code);
+  /// It is a share of a silent server, or lies in a mount of one.
+  bool is_silent(const std::string& path) const;
 
  private:
   friend class SimContainers;
@@ -105,18 +110,16 @@ class SimPodGround final : public os::PodGround {
   Result<> remove_place(const std::string& folder) override;
   Result<> make_folder(const std::string& path, unsigned mode, os::FileOwner owner) override;
   Result<> mount_memory(const std::string&, std::uint64_t) override { return {}; }
-  Result<> bind_part(const std::string&, const std::string&, const std::string&) override {
-    return {};
+  Result<> bind_part(const std::string& folder, const std::string&,
+                     const std::string& point) override {
+    return bind(folder, point, {});
   }
-  Result<> mount(const os::FileSystem& what, const std::string& point) override {
-    if (!server_.dead()) machine_.mounts[point] = what;
-    return {};
-  }
-  bool is_mounted(const std::string& point) override { return machine_.mounts.contains(point); }
+  Result<> mount(const os::FileSystem& what, const std::string& point) override;
+  std::vector<std::string> mounts_below(const std::string& folder) override;
   Result<> bind(const std::string& source, const std::string& point, const std::string&) override {
     return mount({.type = "bind", .source = source}, point);
   }
-  Result<> share_mounts(const std::string&) override { return {}; }
+  Result<> share_mounts(const std::string& path) override;
   std::uint64_t stamp_of(const std::string& path) override;
   Result<> write_file(const std::string& path, BytesView content, unsigned mode,
                       os::FileOwner owner) override;
@@ -146,8 +149,28 @@ class SimPodGround final : public os::PodGround {
   os::DiskFacts disk(const std::string&) override { return machine_.disk; }
 
  private:
+  void enter(const std::string& path);
+
   PodMachine& machine_;
   const SimContainers& server_;
+};
+
+/// A job that meets a silent server waits until that answers. As with Linux, an unmount takes
+/// effect first and waits then.
+class SimVolumeHelper final : public os::VolumeHelper {
+ public:
+  /// All outlive it.
+  SimVolumeHelper(PodMachine& machine, SimPodGround& ground, os::Clock& clock)
+      : machine_(machine), ground_(ground), clock_(clock) {}
+  std::unique_ptr<os::Operation> run(os::VolumeJob job, Done done) override;
+
+ private:
+  struct Running;
+  void advance(Running& running);
+
+  PodMachine& machine_;
+  SimPodGround& ground_;
+  os::Clock& clock_;
 };
 
 }  // namespace tripod::sim

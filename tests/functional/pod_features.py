@@ -1,14 +1,16 @@
 """What only some pods ask of their node: static pods, shared processes, users of their own, seccomp profiles, volumes of images, mount
 propagation, NFS and CSI."""
 
+import contextlib
 import json
+import os
 import platform
 import re
 from pathlib import Path
 
 import image_files
 from harness import DEBIAN_PYTHON, Background, run, tripod_cluster
-from pod_lab import IMAGE, apply, fresh_namespace, pod, status, wait_phase
+from pod_lab import IMAGE, LIBC, apply, fresh_namespace, pod, status, wait_phase
 from small_machine import SmallBoards
 
 PLACE = SmallBoards(1, peers=("python-grpc",), disk_bytes=400 << 20)
@@ -145,6 +147,38 @@ def test_an_nfs_server_that_is_away_holds_up_no_other_pod(t):
           pod("other", "true", restartPolicy="Never"))
     t.eventually("it says why", lambda: "the NFS server at 127.0.0.99:2049 does not answer" in events(t, name_space, "nfs"), PATIENCE)
     wait_phase(t, name_space, "other", "Succeeded")
+
+
+def test_a_file_system_that_does_not_answer_holds_up_only_its_pods(t):
+    """A FUSE file system that nobody serves blocks its callers in the kernel, as a silent NFS server does."""
+    name_space, folder, board = fresh_namespace(t), t.folder / "silent", t.cluster.board(1)
+    folder.mkdir()
+    try:
+        device = os.open("/dev/fuse", os.O_RDWR)
+    except OSError as error:
+        return print(f"         left out: {error}")
+    t.cleanups.callback(os.close, device)  # which fails all calls that still wait
+    if LIBC.mount(b"silent", bytes(folder), b"fuse", 0, f"fd={device},rootmode=40000,user_id=0,group_id=0".encode()):
+        return print("         left out: this machine mounts no FUSE")
+    t.cleanups.callback(LIBC.umount2, bytes(folder), 2)  # MNT_DETACH
+
+    def waiting():
+        count = 0
+        for file in Path("/proc").glob("[0-9]*/cmdline"):
+            with contextlib.suppress(OSError):
+                count += bytes(folder) in file.read_bytes()
+        return count
+    apply(t, name_space, pod("stuck", "true", container={"volumeMounts": [{"name": "v", "mountPath": "/v"}]},
+                             volumes=[{"name": "v", "hostPath": {"path": f"{folder}/films"}}]))
+    t.eventually("a helper process waits for the file system", waiting, PATIENCE)
+    apply(t, name_space, pod("other", "true", restartPolicy="Never"))
+    wait_phase(t, name_space, "other", "Succeeded")
+    assert board.stop(PATIENCE), board.log_tail()
+    board.start()
+    t.cluster.wait_ready(PATIENCE)
+    t.eventually("the next server tries again", waiting, PATIENCE)
+    delete(t, name_space, "stuck")
+    t.eventually("the helper process is gone", lambda: not waiting(), PATIENCE)
 
 
 def start_driver(t):

@@ -3,6 +3,7 @@
 #include <format>
 #include <set>
 
+#include "firmware/kubelet/volumes/jobs.h"
 #include "platform/base/text.h"
 
 namespace tripod::kubelet {
@@ -46,20 +47,25 @@ Result<std::uint32_t> take_users(const Commons& commons, const json::Value& pod)
   return first;
 }
 
-Result<> make_reachable(const Commons& commons, std::string_view id, BundleFacts& facts) {
-  facts.first_user = TRY(take_users(commons, facts.pod));
-  if (facts.first_user == 0) return {};
-  const std::string folder = reachable_folder(commons, kube::uid_of(facts.pod), id);
-  TRY(commons.ground.bind(facts.root, folder + "/rootfs", ""));
-  facts.root = folder + "/rootfs";
+Task<Result<>> make_reachable(Commons* commons, std::string id, BundleFacts* facts) {
+  if (!has_own_users(facts->pod)) co_return Result<>{};
+  const std::string folder = reachable_folder(*commons, kube::uid_of(facts->pod), id);
+  CO_TRY(co_await commons->on_lane([&]() -> Result<> {
+    facts->first_user = TRY(take_users(*commons, facts->pod));
+    return commons->ground.bind(facts->root, folder + "/rootfs", "");
+  }));
+  facts->root = folder + "/rootfs";
   int number = 0;
-  for (Mount& mount : facts.mounts) {
+  for (Mount& mount : facts->mounts) {
     const std::string point = std::format("{}/{}", folder, number++);
-    TRY(commons.ground.bind(mount.source, point,
-                            mount.mapped ? "" : users_file(commons, facts.pod)));
+    CO_TRY(co_await run_job(commons,
+                            {.verb = JobVerb::bind,
+                             .path = point,
+                             .source = mount.source,
+                             .detail = mount.mapped ? "" : users_file(*commons, facts->pod)}));
     mount.source = point;
   }
-  return {};
+  co_return Result<>{};
 }
 
 }  // namespace tripod::kubelet

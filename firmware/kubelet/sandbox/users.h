@@ -20,6 +20,6 @@ std::string users_file(const Commons& commons, const json::Value& pod);
 /// first call, and is the pod's until its folder in memory is removed.
 Result<std::uint32_t> take_users(const Commons& commons, const json::Value& pod);
 /// Mounts a container's root and volumes below reachable_folder(), and names them there.
-Result<> make_reachable(const Commons& commons, std::string_view id, BundleFacts& facts);
+Task<Result<>> make_reachable(Commons* commons, std::string id, BundleFacts* facts);
 
 }  // namespace tripod::kubelet

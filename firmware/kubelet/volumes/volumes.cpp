@@ -1,9 +1,11 @@
 #include "firmware/kubelet/volumes/volumes.h"
 
+#include <algorithm>
 #include <format>
 
 #include "firmware/kube/values/quantity.h"
 #include "firmware/kubelet/volumes/csi/csi.h"
+#include "firmware/kubelet/volumes/jobs.h"
 #include "firmware/kubelet/volumes/nfs.h"
 
 namespace tripod::kubelet {
@@ -57,10 +59,16 @@ Result<> write_files(os::PodGround& ground, const std::string& folder, std::uint
 }
 
 /// What a hostPath asks to be there, and may ask to be made.
-Result<> check_host_path(os::PodGround& ground, const std::string& path, std::string_view type) {
-  const std::string kind = ground.kind_of(path);
-  if (kind.empty() && type == "DirectoryOrCreate") return ground.make_folder(path, 0755, {});
-  if (kind.empty() && type == "FileOrCreate") return ground.write_file(path, "", 0644, {});
+Task<Result<>> check_host_path(Commons* commons, std::string path, std::string type) {
+  const std::string kind = CO_TRY(co_await run_job(commons, {JobVerb::kind_of, path}));
+  // Without a type Docker's way is kept: a folder is made.
+  if (kind.empty() && (type.empty() || type.ends_with("OrCreate"))) {
+    const bool file = type == "FileOrCreate";
+    CO_TRY(co_await run_job(commons, {.verb = file ? JobVerb::make_file : JobVerb::make_folder,
+                                      .path = path,
+                                      .mode = file ? 0644U : 0755U}));
+    co_return Result<>{};
+  }
   constexpr std::pair<std::string_view, std::string_view> kinds[] = {
       {"DirectoryOrCreate", "directory"},
       {"Directory", "directory"},
@@ -71,12 +79,28 @@ Result<> check_host_path(os::PodGround& ground, const std::string& path, std::st
       {"BlockDevice", "block"}};
   for (const auto& [name, wanted] : kinds) {
     if (type == name && kind != wanted)
-      return fail(ErrorCode::invalid,
-                  std::format("hostPath type check failed: {} is not a {}", path, wanted));
+      co_return fail(ErrorCode::invalid,
+                     std::format("hostPath type check failed: {} is not a {}", path, wanted));
   }
-  // Without a type Docker's way is kept: a folder is made.
-  if (kind.empty()) return ground.make_folder(path, 0755, {});
-  return {};
+  co_return Result<>{};
+}
+
+/// Tries the versions in turn. Of several refusals the first is told.
+Task<Result<>> mount_first(Commons* commons, std::vector<os::FileSystem> versions,
+                           std::string point) {
+  Result<> first;
+  for (const os::FileSystem& what : versions) {
+    const auto mounted = co_await run_job(commons, {.verb = JobVerb::mount,
+                                                    .path = point,
+                                                    .source = what.source,
+                                                    .detail = what.type,
+                                                    .options = what.options});
+    if (mounted) co_return Result<>{};
+    if (mounted.error() == ErrorCode::timeout || mounted.error() == ErrorCode::cancelled)
+      co_return std::unexpected(mounted.error());
+    if (first) first = std::unexpected(mounted.error());
+  }
+  co_return first;
 }
 
 }  // namespace
@@ -201,7 +225,7 @@ Task<Result<>> PodVolumes::make_empty(kube::ObjectPtr pod, const json::Value* vo
 Task<Result<>> PodVolumes::find_on_host(const json::Value* volume) {
   const std::string path(json::get_string(*volume, "hostPath", "path"));
   const std::string type(json::get_string(*volume, "hostPath", "type"));
-  CO_TRY(co_await commons_.on_lane([&] { return check_host_path(commons_.ground, path, type); }));
+  CO_TRY(co_await check_host_path(&commons_, path, type));
   paths_[std::string(json::get_string(*volume, "name"))] = path;
   co_return Result<>{};
 }
@@ -211,29 +235,22 @@ Task<Result<>> PodVolumes::mount_nfs(kube::ObjectPtr pod, std::string name,
   const NfsShare share = read_nfs_share(
       *source,
       persistent == nullptr ? nullptr : json::get_array(*persistent, "spec", "mountOptions"));
-  const std::string point =
-      std::format("{}/volumes/{}", commons_.run_folder(kube::uid_of(*pod)), name);
-  os::PodGround& ground = commons_.ground;
-  if (!co_await commons_.on_lane([&] { return ground.is_mounted(point); })) {
+  const std::string place = commons_.run_folder(kube::uid_of(*pod));
+  const std::string point = std::format("{}/volumes/{}", place, name);
+  const auto mounted =
+      co_await commons_.on_lane([&] { return commons_.ground.mounts_below(place); });
+  if (!std::ranges::contains(mounted, point)) {
     const os::World world = commons_.world;
     const auto ips = CO_TRY(co_await async::resolve(world.network, share.server));
     if (ips.empty()) co_return fail(ErrorCode::not_found, share.server + " has no address");
-    // The kernel waits minutes for a server that is away, and all pods would wait with it.
+    // The kernel waits minutes for a server that is away. This tells the user in seconds.
     const os::Address address{ips.front(), share.port()};
     if (auto there = co_await async::with_timeout(world.clock, server_patience,
                                                   async::connect(world.network, address));
         !there)
       co_return wrap("the NFS server at " + address.to_string() + " does not answer",
                      there.error());
-    CO_TRY(co_await commons_.on_lane([&]() -> Result<> {
-      Result<> first;
-      for (const os::FileSystem& what : nfs_mounts(share, address.ip)) {
-        const Result<> mounted = ground.mount(what, point);
-        if (mounted || mounted.error() == ErrorCode::timeout) return mounted;
-        if (first) first = mounted;
-      }
-      return first;
-    }));
+    CO_TRY(co_await mount_first(&commons_, nfs_mounts(share, address.ip), point));
   }
   if (share.read_only) read_only_.insert(name);
   paths_[std::move(name)] = point;
@@ -278,12 +295,12 @@ Task<Result<>> PodVolumes::find_claimed(kube::ObjectPtr pod, std::string name, s
                                volume));
   }
   const os::FileOwner owner = owner_of(*pod);
-  CO_TRY(co_await commons_.on_lane([&]() -> Result<> {
-    const std::string kind = commons_.ground.kind_of(path);
-    if (kind.empty()) return fail(ErrorCode::not_found, path + " does not exist");
-    if (owner.group == 0 || kind != "directory") return {};
-    return commons_.ground.make_folder(path, 02775, owner);
-  }));
+  const std::string kind = CO_TRY(co_await run_job(&commons_, {JobVerb::kind_of, path}));
+  if (kind.empty()) co_return fail(ErrorCode::not_found, path + " does not exist");
+  if (owner.group != 0 && kind == "directory") {
+    CO_TRY(co_await run_job(
+        &commons_, {.verb = JobVerb::make_folder, .path = path, .mode = 02775, .owner = owner}));
+  }
   paths_[std::move(name)] = std::move(path);
   co_return Result<>{};
 }

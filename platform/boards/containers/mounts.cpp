@@ -1,5 +1,7 @@
 // The part of PodGround that mounts file systems for volumes.
 
+#include "platform/boards/system/mounts.h"
+
 #include <fcntl.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
@@ -42,8 +44,8 @@ bool is_mount_point(const std::string& path) {
 
 }  // namespace
 
-bool PodGround::is_mounted(const std::string& point) {
-  return is_mount_point(point);
+std::vector<std::string> PodGround::mounts_below(const std::string& folder) {
+  return boards::mounts_below(mount_table(), folder, {});
 }
 
 Result<> PodGround::mount(const os::FileSystem& what, const std::string& point) {

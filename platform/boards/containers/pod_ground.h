@@ -14,7 +14,7 @@ class PodGround final : public os::PodGround {
   Result<> bind_part(const std::string& folder, const std::string& part,
                      const std::string& point) override;
   Result<> mount(const os::FileSystem& what, const std::string& point) override;
-  bool is_mounted(const std::string& point) override;
+  std::vector<std::string> mounts_below(const std::string& folder) override;
   Result<> bind(const std::string& source, const std::string& point,
                 const std::string& users) override;
   Result<> share_mounts(const std::string& path) override;

@@ -59,10 +59,12 @@ Result<Descriptor> open_file(const std::string& path, int flags, unsigned mode) 
 
 Result<Bytes> read_text(const std::string& path, std::size_t bytes_max) {
   auto file = TRY(open_file(path, O_RDONLY));
-  Bytes text(bytes_max, '\0');
+  constexpr std::size_t first_bytes = 16 * 1024;
+  Bytes text;
   std::size_t size = 0;
   while (size < bytes_max) {
-    ssize_t got = ::read(file.get(), text.data() + size, bytes_max - size);
+    if (size == text.size()) text.resize(std::min(bytes_max, std::max(first_bytes, 2 * size)));
+    ssize_t got = ::read(file.get(), text.data() + size, text.size() - size);
     if (got < 0 && errno == EINTR) continue;
     if (got < 0) return os_failure(std::format("reading {}", path));
     if (got == 0) break;

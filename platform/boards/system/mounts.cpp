@@ -133,9 +133,12 @@ std::vector<std::string> mounts_below(std::string_view table, const std::string&
   return points;
 }
 
+std::string mount_table() {
+  return read_text("/proc/self/mounts", table_bytes_max).value_or("");
+}
+
 void unmount_below(const std::string& folder, const std::string& kept) {
-  const Bytes table = read_text("/proc/self/mounts", table_bytes_max).value_or("");
-  for (const std::string& point : mounts_below(table, folder, kept)) {
+  for (const std::string& point : mounts_below(mount_table(), folder, kept)) {
     ::umount2(point.c_str(), MNT_FORCE | MNT_DETACH | UMOUNT_NOFOLLOW);
   }
 }

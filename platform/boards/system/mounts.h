@@ -37,8 +37,9 @@ Result<> allow_programs(const std::string& point);
 Result<> unmount(const std::string& point);
 /// Unmounts what mounts_below() names. It does not wait for a file server that is gone.
 void unmount_below(const std::string& folder, const std::string& kept);
-/// The mount points below `folder` but for `kept`, the latest first. `table`: the text of
-/// /proc/self/mounts. Pure.
+/// The text of /proc/self/mounts.
+std::string mount_table();
+/// The mount points in `table` below `folder` but for `kept`, the latest first. Pure.
 std::vector<std::string> mounts_below(std::string_view table, const std::string& folder,
                                       const std::string& kept);
 /// For what could not be unmounted: no more writes, and what was written is on the disk.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/kubelet/volumes/jobs.h"
 #include "platform/base/hash/sha256.h"
 
 namespace tripod::kubelet {
@@ -214,10 +215,13 @@ Task<Result<std::string>> Csi::publish(Order order) {
   const bool regroup =
       wants_group(driver, volume, json::get_string(*settings, "spec", "fsGroupPolicy"));
   const auto group = json::get_int(*order.pod, "spec", "securityContext", "fsGroup").value_or(0);
-  CO_TRY(co_await commons_.on_lane([&]() -> Result<> {
-    if (regroup) TRY(ground.make_folder(target, 02775, {0, static_cast<std::uint32_t>(group)}));
-    return ground.write_file(mark, "", 0600, {});
-  }));
+  if (regroup) {
+    CO_TRY(co_await run_job(&commons_, {.verb = JobVerb::make_folder,
+                                        .path = target,
+                                        .mode = 02775,
+                                        .owner = {0, static_cast<std::uint32_t>(group)}}));
+  }
+  CO_TRY(co_await commons_.on_lane([&] { return ground.write_file(mark, "", 0600, {}); }));
   co_return target;
 }
 
@@ -229,7 +233,9 @@ Task<Result<>> Csi::mount(const Order* order, const csi::Driver* driver,
     const std::string folder = folder_above(volume->target);
     TRY(ground.make_folder(folder, 0750, {}));
     TRY(ground.write_file(folder + "/vol_data.json", record_of(*volume), 0600, {}));
-    if (volume->staging.empty() || !ground.kind_of(volume->staging).empty()) return {};
+    // The folder above is asked: the volume may be mounted there already.
+    if (volume->staging.empty() || !ground.names_in(folder_above(volume->staging)).empty())
+      return {};
     return ground.make_folder(volume->staging, 0750, {});
   }));
   volumes_[volume->target] = *volume;

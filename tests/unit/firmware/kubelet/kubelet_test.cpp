@@ -73,15 +73,41 @@ class CountingNetwork final : public network::PodNetwork {
   std::set<std::string>& attached_;
 };
 
+/// Every name has an address, and every address takes connections for NFS.
+class NfsNetwork final : public os::Network {
+ public:
+  explicit NfsNetwork(os::Clock& clock) : clock_(clock) {}
+  Result<std::unique_ptr<os::Listener>> listen(const os::Address&, Accept) override {
+    return fail(ErrorCode::unsupported, "nobody listens in this test");
+  }
+  std::unique_ptr<os::Operation> connect(const os::Address& address, Connected done) override {
+    return clock_.call_at(clock_.now(),
+                          [nfs = address.port == 2049, done = std::move(done)]() mutable {
+                            if (nfs) return done(std::unique_ptr<os::Stream>());
+                            done(fail(ErrorCode::refused, "only NFS is served"));
+                          });
+  }
+  std::unique_ptr<os::Operation> resolve(const std::string&, Resolved done) override {
+    return clock_.call_at(clock_.now(), [done = std::move(done)]() mutable {
+      done(std::vector<std::string>{"192.168.1.5"});
+    });
+  }
+
+ private:
+  os::Clock& clock_;
+};
+
 struct KubeletTest : testing::Test {
   /// One server on the machine, until it is stopped or killed.
   struct Life {
     explicit Life(KubeletTest& test)
         : containers(test.machine, test.loop, test.loop),
           ground(test.machine, containers),
+          volume_helper(test.machine, ground, test.loop),
           network(test.attached),
           images(test.world, test.trees, test.lane, {.folder = "/data/images"}),
-          kubelet(test.api, test.world, {containers, ground, test.lane, network}, images,
+          kubelet(test.api, test.world, {containers, ground, volume_helper, test.lane, network},
+                  images,
                   {.node_name = "board",
                    .node_ips = {"192.168.1.11"},
                    .folder = "/data/kubelet",
@@ -91,6 +117,7 @@ struct KubeletTest : testing::Test {
           scope(test.loop) {}
     sim::SimContainers containers;
     sim::SimPodGround ground;
+    sim::SimVolumeHelper volume_helper;
     CountingNetwork network;
     Images images;
     Kubelet kubelet;
@@ -143,6 +170,7 @@ struct KubeletTest : testing::Test {
     end();
     machine.containers.clear();
     machine.places.clear();
+    machine.mounts.clear();
     attached.clear();
     machine.groups.clear();
     std::erase_if(machine.files, [](const auto& file) { return file.first.starts_with("/run/"); });
@@ -195,7 +223,8 @@ struct KubeletTest : testing::Test {
   sim::SimStorage storage{disk};
   sim::SimFileTrees trees;
   test::InlineLane lane{loop};
-  os::World world{loop,       loop,       plain.network, storage,     plain.lane,
+  NfsNetwork nfs_network{loop};
+  os::World world{loop,       loop,       nfs_network,   storage,     plain.lane,
                   plain.lane, plain.lane, plain.entropy, plain.board, plain.log};
   test::MemoryApi api{loop, loop};
   sim::PodMachine machine{loop};
@@ -215,6 +244,108 @@ TEST_F(KubeletTest, runs_a_pod_and_takes_it_away) {
   loop.run_for(1s);
   EXPECT_TRUE(machine.running().empty());
   EXPECT_EQ(traces(), std::vector<std::string>());
+}
+
+/// Pods with volumes on the NFS server "nas", which takes connections even while it is silent.
+struct SilentServer : KubeletTest {
+  void TearDown() override {
+    KubeletTest::TearDown();
+    EXPECT_EQ(machine.blocking_calls, std::vector<std::string>()) << "the lane would have hung";
+  }
+  void with_volume(std::string_view name, std::string_view source, std::string_view mount = "") {
+    pod(name, std::format(R"({{"volumes":[{{"name":"v",{}}}],"containers":[{{"name":"c",
+        "image":"web","volumeMounts":[{{"name":"v","mountPath":"/v"{}}}]}}]}})",
+                          source, mount));
+  }
+  void expect_others_come_and_go() {
+    with_volume("other", R"("nfs":{"server":"second-nas","path":"/x"})");
+    EXPECT_TRUE(becomes("other", "Running", 5s));
+    remove("default/other");
+    EXPECT_TRUE(becomes("other", "gone", 5s));
+  }
+  void expect_quick_stop() {
+    life->scope.cancel();
+    EXPECT_TRUE(loop.run_until([&] { return life->scope.idle(); }, 3s));
+    end();
+  }
+  bool has_event(std::string_view text) {
+    return std::ranges::any_of(api.list("events"), [&](const json::Value& event) {
+      return json::get_string(event, "message").contains(text);
+    });
+  }
+
+  static constexpr std::string_view share = R"("nfs":{"server":"nas","path":"/films"})";
+  static constexpr std::string_view part = R"(,"subPath":"a")";
+};
+
+TEST_F(SilentServer, holds_up_only_the_pod_that_mounts_it) {
+  machine.silent_servers = {"nas"};
+  with_volume("player", share);
+  loop.run_for(10s);
+  expect_others_come_and_go();
+  EXPECT_TRUE(
+      loop.run_until([&] { return has_event("nas:/films did not answer within 120 s"); }, 130s));
+  EXPECT_NE(phase("player"), "Running");
+  loop.run_for(10s);
+  expect_quick_stop();
+  begin();
+  loop.run_for(10s);
+  machine.silent_servers = {};
+  EXPECT_TRUE(becomes("player", "Running"));
+}
+
+TEST_F(SilentServer, lets_a_pod_go_that_waits_for_its_mount) {
+  machine.silent_servers = {"nas"};
+  with_volume("player", share);
+  loop.run_for(10s);
+  remove("default/player");
+  EXPECT_TRUE(becomes("player", "gone", 5s));
+  machine.silent_servers = {};
+  loop.run_for(10s);
+  EXPECT_TRUE(machine.mounts.empty());
+  EXPECT_EQ(traces(), std::vector<std::string>());
+}
+
+TEST_F(SilentServer, is_unmounted_without_its_answer) {
+  for (const char* name : {"first", "second"}) {
+    with_volume(name, share, part);
+    ASSERT_TRUE(becomes(name, "Running"));
+  }
+  ASSERT_EQ(machine.mounts.size(), 4U);
+  machine.silent_servers = {"nas"};
+  remove("default/first");
+  loop.run_for(1s);
+  expect_others_come_and_go();
+  EXPECT_TRUE(becomes("first", "gone", 30s));
+  remove("default/second");
+  loop.run_for(1s);
+  expect_quick_stop();
+  begin();
+  EXPECT_TRUE(becomes("second", "gone", 30s));
+  loop.run_for(1s);
+  EXPECT_TRUE(machine.mounts.empty());
+  EXPECT_EQ(traces(), std::vector<std::string>());
+}
+
+TEST_F(SilentServer, may_be_behind_a_host_path) {
+  machine.mounts["/mnt/nas"] = {.type = "nfs", .source = "nas:/films"};
+  machine.silent_servers = {"nas"};
+  with_volume("player", R"("hostPath":{"path":"/mnt/nas/new"})", part);
+  loop.run_for(10s);
+  expect_others_come_and_go();
+  EXPECT_NE(phase("player"), "Running");
+  machine.silent_servers = {};
+  EXPECT_TRUE(becomes("player", "Running"));
+}
+
+TEST_F(SilentServer, may_hold_the_runtime_but_not_the_servers_stop) {
+  machine.startup = 1h;
+  with_volume("player", share);
+  ASSERT_TRUE(loop.run_until([&] { return machine.started == 1; }, 10s));
+  expect_quick_stop();
+  begin();
+  EXPECT_TRUE(becomes("player", "Running"));
+  EXPECT_EQ(machine.started, 1);
 }
 
 TEST_F(KubeletTest, kills_what_does_not_listen) {

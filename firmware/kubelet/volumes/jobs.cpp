@@ -1,0 +1,52 @@
+#include "firmware/kubelet/volumes/jobs.h"
+
+#include <algorithm>
+#include <format>
+
+#include "firmware/kubelet/sandbox/users.h"
+
+namespace tripod::kubelet {
+namespace {
+
+constexpr std::chrono::seconds job_patience{120};  // as long as the original waits for a mount
+// The kernel detaches a mount at once. Then it says goodbye to the server, which need not succeed.
+constexpr std::chrono::seconds unmount_patience{10};
+
+Task<Result<std::string>> run_within(Commons* commons, os::VolumeJob job,
+                                     std::chrono::seconds patience) {
+  Error late{ErrorCode::timeout,
+             std::format("the file system of {} did not answer within {} s",
+                         job.source.empty() ? job.path : job.source, patience.count())};
+  async::Oneshot<std::string> done;
+  os::Clock& clock = commons->world.clock;
+  const auto timer = clock.call_at(clock.now() + patience, [&] { done.fail(std::move(late)); });
+  const auto running = commons->volume_helper.run(
+      std::move(job), [&](Result<std::string> result) { done.set(std::move(result)); });
+  co_return co_await done;
+}
+
+}  // namespace
+
+Task<Result<std::string>> run_job(Commons* commons, os::VolumeJob job) {
+  return run_within(commons, std::move(job), job_patience);
+}
+
+Task<Result<>> unmount_volumes(Commons* commons, std::string pod_uid) {
+  const std::string place = commons->run_folder(pod_uid);
+  const std::string folders[] = {reachable_folder(*commons, pod_uid), place + "/parts",
+                                 place + "/volumes"};
+  while (true) {
+    const std::vector<std::string> points = co_await commons->on_lane(
+        [&] { return commons->ground.mounts_below(commons->options.run_folder); });
+    const auto* folder = std::ranges::find_if(folders, [&](const std::string& one) {
+      return std::ranges::any_of(points, [&](auto& point) { return point.starts_with(one + "/"); });
+    });
+    if (folder == std::end(folders)) co_return Result<>{};
+    // The whole folder, not each mount point: a point may lie inside of a share.
+    const auto done =
+        co_await run_within(commons, {JobVerb::remove_tree, *folder}, unmount_patience);
+    if (!done && done.error() != ErrorCode::timeout) co_return std::unexpected(done.error());
+  }
+}
+
+}  // namespace tripod::kubelet

@@ -1,0 +1,19 @@
+#pragma once
+// All work that enters a volume's file system goes through here, never through the lane: the file
+// system may be that of a server that does not answer (NFS, also behind a hostPath or a CSI
+// driver). Then only the pods that use it wait. Loop thread only.
+
+#include "firmware/kubelet/commons.h"
+
+namespace tripod::kubelet {
+
+using JobVerb = os::VolumeJob::Verb;
+
+/// Fails with `timeout` after two minutes, and with `cancelled` as soon as its scope is.
+Task<Result<std::string>> run_job(Commons* commons, os::VolumeJob job);
+
+/// Unmounts a pod's NFS shares, and the parts of volumes that its containers had. It succeeds also
+/// when their servers do not answer.
+Task<Result<>> unmount_volumes(Commons* commons, std::string pod_uid);
+
+}  // namespace tripod::kubelet

@@ -1,0 +1,100 @@
+#include "platform/boards/containers/volume_processes.h"
+
+#include <signal.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+
+#include <format>
+
+#include "platform/boards/containers/pod_ground.h"
+#include "platform/linux/local_program.h"
+
+namespace tripod::boards {
+namespace {
+
+// A job that fails prints the error's message, and exits with this plus the error's code.
+constexpr int first_error_code = 32;
+constexpr int last_error_code = first_error_code + std::to_underlying(ErrorCode::unsupported);
+constexpr std::size_t said_bytes_max = 16 * 1024;
+
+Result<std::string> result_of(int code, std::string said) {
+  if (code == 0) return said;
+  if (code >= first_error_code && code <= last_error_code)
+    return fail(static_cast<ErrorCode>(code - first_error_code), std::move(said));
+  return fail(ErrorCode::io, std::format("the volume helper ended with code {}: {}", code, said));
+}
+
+}  // namespace
+
+struct VolumeProcesses::Process final : os::ProgramObserver {
+  void on_output(bool, BytesView data) override {
+    said += data.substr(0, said_bytes_max - said.size());
+  }
+  void on_taken() override {}
+  void on_ended(int code) override {
+    ended = true;
+    if (done) std::exchange(done, {})(result_of(code, std::move(said)));
+    removal = owner->loop_.call_at(owner->loop_.now(), [this] {
+      owner->processes_.remove_if([this](const auto& one) { return one.get() == this; });
+    });
+  }
+
+  VolumeProcesses* owner = nullptr;
+  Done done;
+  std::string said;
+  bool ended = false;
+  std::unique_ptr<linux_os::LocalProgram> program;
+  std::unique_ptr<os::Operation> removal;  // the program must not die while it calls
+};
+
+class VolumeProcesses::Running final : public os::Operation {
+ public:
+  explicit Running(std::weak_ptr<Process> process) : process_(std::move(process)) {}
+  ~Running() override {
+    const auto process = process_.lock();
+    if (!process || process->ended) return;
+    process->done = {};
+    process->program->abandon();
+  }
+
+ private:
+  std::weak_ptr<Process> process_;
+};
+
+VolumeProcesses::VolumeProcesses(linux_os::Loop& loop, std::vector<std::string> command)
+    : loop_(loop), command_(std::move(command)) {}
+
+VolumeProcesses::~VolumeProcesses() = default;
+
+std::unique_ptr<os::Operation> VolumeProcesses::run(os::VolumeJob job, Done done) {
+  linux_os::ChildProcess::Options options;
+  options.arguments = command_;
+  for (std::string& word : os::to_arguments(job)) options.arguments.push_back(std::move(word));
+  const auto process = std::make_shared<Process>();
+  auto started = linux_os::LocalProgram::start(loop_, options, *process);
+  if (!started) {
+    return loop_.call_at(loop_.now(),
+                         [why = std::move(started.error()), done = std::move(done)]() mutable {
+                           done(std::unexpected(std::move(why)));
+                         });
+  }
+  process->owner = this;
+  process->done = std::move(done);
+  process->program = std::move(*started);
+  processes_.push_back(process);
+  return std::make_unique<Running>(process);
+}
+
+int run_volume_job(std::span<const std::string> arguments) {
+  ::prctl(PR_SET_PDEATHSIG, SIGKILL);  // the next server begins the job anew
+  PodGround ground;
+  const auto job = os::from_arguments(arguments);
+  const Result<std::string> result =
+      job ? os::perform(ground, *job)
+          : fail(ErrorCode::invalid, "this command is only for tripod's own use\n");
+  const std::string& text = result ? *result : result.error().message;
+  std::ignore = ::write(STDOUT_FILENO, text.data(), text.size());
+  return result ? 0 : first_error_code + std::to_underlying(result.error().code);
+}
+
+}  // namespace tripod::boards
