@@ -151,7 +151,8 @@ void Balancing::keep(const Sharing& sharing, std::vector<std::string> addresses)
 /// the next holder shall not send clients to one that stands still.
 Task<Result<>> Balancing::ask(os::Address server) {
   auto answered = co_await probes_.probe(server);
-  balancer_.heard(server, answered);
+  const bool late = !answered && answered.error() == ErrorCode::cancelled;
+  balancer_.heard(server, late ? fail(ErrorCode::timeout, "timed out") : answered);
   co_return answered;
 }
 
