@@ -6,24 +6,30 @@
 namespace tripod::scheduler {
 namespace {
 
-/// All plugins, in order.
 struct Answer {
   std::vector<std::string> reasons;
   bool resolvable = false;  // if pods left the node
+  Plugins plugins{};        // whose answer has to change
 };
 
+/// All plugins, in order, up to the first that says no.
 Answer ask(const NodeInfo& node, const PodInfo& pod, const Neighbours& neighbours,
            const Around& around) {
-  if (std::vector<std::string> reasons = filter(node, pod, *around.profile); !reasons.empty()) {
-    const bool full = reasons[0].starts_with("Insufficient") || reasons[0] == "Too many pods" ||
-                      reasons[0].contains("free ports");
-    return {std::move(reasons), full && is_large_enough(node, pod)};
+  for (const Plugin plugin : node_plugins) {
+    if (!around.profile->may_refuse(plugin)) continue;
+    std::vector<std::string> reasons = objections(plugin, node, pod, *around.profile);
+    if (reasons.empty()) continue;
+    Answer answer{.reasons = std::move(reasons), .plugins = Plugins(plugin)};
+    if (plugin != Plugin::node_ports && plugin != Plugin::node_resources_fit) return answer;
+    answer.resolvable = is_large_enough(node, pod);
+    if (!answer.resolvable) answer.plugins.add(Plugin::node_resources_fit);
+    return answer;
   }
   Refusal refusal = around.volumes ? around.volumes(node) : Refusal();
   if (refusal.reason.empty()) refusal = neighbours.refuse(node);
   if (refusal.reason.empty() && around.devices) refusal = around.devices(node);
   if (refusal.reason.empty()) return {};
-  return {{std::move(refusal.reason)}, refusal.resolvable};
+  return {{std::move(refusal.reason)}, refusal.resolvable, Plugins(refusal.plugin)};
 }
 
 /// As if those who are waiting for room there had it already, unless they are less important.
@@ -58,6 +64,7 @@ Placement place(const Nodes& nodes, const PodInfo& pod, std::uint64_t seed, cons
     ++result.nodes;
     Answer answer = ask_with_nominated(node, pod, neighbours, around);
     for (std::string& reason : answer.reasons) ++result.reasons[std::move(reason)];
+    result.rejected_by.add(answer.plugins);
     if (answer.resolvable) result.resolvable.push_back(name);
     if (answer.reasons.empty()) feasible.push_back(&node);
   }
@@ -74,6 +81,7 @@ Placement place(const Nodes& nodes, const PodInfo& pod, std::uint64_t seed, cons
   result.node = best[(draw ^ draw >> 29) % best.size()]->name;
   result.reasons.clear();
   result.resolvable.clear();
+  result.rejected_by = {};
   return result;
 }
 
@@ -107,12 +115,13 @@ std::vector<PodPtr> protected_of(std::vector<PodPtr>& pods, std::vector<Budget> 
 }
 
 /// Whom the node has to lose for the pod; nothing if even all less important ones are not enough.
+/// Then the plugin that still objects is added to `rejected_by`.
 std::optional<Candidate> try_node(Nodes& nodes, NodeInfo& node, const PodInfo& pod,
-                                  const std::vector<Budget>& budgets, const Around& around) {
-  const auto fits = [&] {
-    return ask_with_nominated(node, pod, Neighbours(nodes, pod, around.namespaces, *around.profile),
-                              around)
-        .reasons.empty();
+                                  const std::vector<Budget>& budgets, const Around& around,
+                                  Plugins& rejected_by) {
+  const auto objectors = [&] {
+    const Neighbours neighbours(nodes, pod, around.namespaces, *around.profile);
+    return ask_with_nominated(node, pod, neighbours, around).plugins;
   };
   std::vector<PodPtr> lesser;
   std::ranges::copy_if(node.residents, std::back_inserter(lesser),
@@ -121,14 +130,16 @@ std::optional<Candidate> try_node(Nodes& nodes, NodeInfo& node, const PodInfo& p
   std::ranges::stable_sort(lesser, is_more_important);
   const std::vector<PodPtr> all = lesser;
   for (const PodPtr& each : all) node.unplace(each);
-  const bool possible = fits();
+  const Plugins remaining = objectors();
+  const bool possible = remaining.empty();
+  rejected_by.add(remaining);
   Candidate candidate{.node = node.name, .victims = {}};
   // Some may stay after all: those that budgets protect first, and the more important first.
   const std::vector<PodPtr> sheltered = protected_of(lesser, budgets);
   for (const std::vector<PodPtr>* group : {&sheltered, &std::as_const(lesser)}) {
     for (const PodPtr& each : *group) {
       node.place(each);
-      if (!possible || fits()) continue;
+      if (!possible || objectors().empty()) continue;
       node.unplace(each);
       candidate.victims.push_back(each);
       candidate.violations += group == &sheltered;
@@ -158,18 +169,19 @@ auto cost_of(const Candidate& each) {
 Preemption preempt(Nodes& nodes, const PodInfo& pod, const Placement& placement,
                    const std::vector<Budget>& budgets, const Around& around) {
   std::optional<Candidate> best;
+  Plugins rejected_by;
   for (const std::string& name : placement.resolvable) {
-    auto candidate = try_node(nodes, nodes.find(name)->second, pod, budgets, around);
+    auto candidate = try_node(nodes, nodes.find(name)->second, pod, budgets, around, rejected_by);
     if (candidate && (!best || cost_of(*candidate) < cost_of(*best))) best = std::move(candidate);
   }
-  if (best) return {std::move(best->node), std::move(best->victims), {}};
+  if (best) return {std::move(best->node), std::move(best->victims), {}, {}};
   Placement why;
   why.nodes = placement.nodes;
   const int tried = static_cast<int>(placement.resolvable.size());
   if (tried > 0) why.reasons["No preemption victims found for incoming pod"] = tried;
   if (placement.nodes > tried)
     why.reasons["Preemption is not helpful for scheduling"] = placement.nodes - tried;
-  return {{}, {}, why.message()};
+  return {{}, {}, why.message(), rejected_by};
 }
 
 std::string Placement::message() const {

@@ -29,6 +29,7 @@ struct Placement {
   int nodes = 0;                        //
   std::string problem;                  // of the pod itself, whatever the node
   std::vector<std::string> resolvable;  // nodes that would do if some of their pods left
+  Plugins rejected_by;
 
   /// "0/2 nodes are available: 1 Insufficient cpu, 1 node(s) had untolerated taint(s)."
   std::string message() const;
@@ -43,6 +44,7 @@ struct Preemption {
   std::string node;  // empty: nowhere
   std::vector<PodPtr> victims;
   std::string message;  // why nowhere
+  Plugins rejected_by;  // when nowhere: those that object even without the less important pods
 };
 
 /// A PodDisruptionBudget, as far as it is left.

@@ -33,6 +33,21 @@ enum class Plugin : std::uint8_t {
 };
 inline constexpr std::size_t plugin_count = 16;
 
+/// A set of them.
+class Plugins {
+ public:
+  Plugins() = default;
+  explicit Plugins(Plugin plugin) : bits_(1U << static_cast<unsigned>(plugin)) {}
+
+  void add(Plugins others) { bits_ |= others.bits_; }
+  void add(Plugin plugin) { add(Plugins(plugin)); }
+  bool contains(Plugin plugin) const { return bits_ & Plugins(plugin).bits_; }
+  bool empty() const { return bits_ == 0; }
+
+ private:
+  std::uint32_t bits_ = 0;
+};
+
 struct ResourceWeight {
   std::string name;
   std::int64_t weight = 1;

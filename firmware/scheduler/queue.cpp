@@ -16,7 +16,7 @@ void Queue::leave(const std::string& key, const Entry& entry) {
   if (entry.place == Place::active) active_.erase({-entry.priority, entry.age, key});
   if (entry.place == Place::backoff || entry.place == Place::unschedulable)
     waiting_.erase({entry.until, key});
-  looking_at_others_.erase(key);
+  rejections_.erase(key);
 }
 
 void Queue::activate(const std::string& key, Entry& entry) {
@@ -89,7 +89,7 @@ Queue::Entry* Queue::in_flight(const std::string& key) {
   return found == pods_.end() || found->second.place != Place::in_flight ? nullptr : &found->second;
 }
 
-void Queue::report_unschedulable(const std::string& key, MonotonicTime now, bool looks_at_others) {
+void Queue::report_unschedulable(const std::string& key, MonotonicTime now, Rejection rejection) {
   Entry* flown = in_flight(key);
   if (!flown) return;
   Entry& entry = *flown;
@@ -97,7 +97,12 @@ void Queue::report_unschedulable(const std::string& key, MonotonicTime now, bool
   entry.failed_at = now;
   entry.until = now + limits_.unschedulable_max;
   waiting_.insert({entry.until, key});
-  if (looks_at_others) looking_at_others_.insert(key);
+  rejections_[key] = std::move(rejection);
+}
+
+Rejection* Queue::rejection(const std::string& key) {
+  const auto found = rejections_.find(key);
+  return found == rejections_.end() ? nullptr : &found->second;
 }
 
 void Queue::report_failure(const std::string& key, MonotonicTime now) {
@@ -110,7 +115,8 @@ void Queue::report_failure(const std::string& key, MonotonicTime now) {
   waiting_.insert({entry.until, key});
 }
 
-void Queue::move(const std::string& key, MonotonicTime now) {
+void Queue::retry(const std::string& key, MonotonicTime now) {
+  if (!rejections_.contains(key)) return;
   Entry& entry = pods_.at(key);
   const MonotonicTime until = entry.failed_at + backoff_of(entry);
   if (until <= now) {
@@ -123,28 +129,18 @@ void Queue::move(const std::string& key, MonotonicTime now) {
   waiting_.insert({until, key});
 }
 
-void Queue::move_all(MonotonicTime now) {
-  for (const auto& [key, entry] : pods_) {
-    if (entry.place == Place::unschedulable) move(key, now);
+bool Queue::on_event(const ClusterEvent& event, const HintSources& sources, MonotonicTime now) {
+  std::vector<std::string> helped;
+  for (const auto& [key, rejection] : rejections_) {
+    if (may_help(event, rejection, sources)) helped.push_back(key);
   }
-}
-
-void Queue::on_placed(MonotonicTime now) {
-  for (const std::string& key : std::exchange(looking_at_others_, {})) move(key, now);
+  for (const std::string& key : helped) retry(key, now);
+  return !helped.empty();
 }
 
 std::optional<MonotonicTime> Queue::next_change() const {
   if (waiting_.empty()) return std::nullopt;
   return waiting_.begin()->first;
-}
-
-std::size_t Queue::backing_off() const {
-  return static_cast<std::size_t>(std::ranges::count_if(
-      pods_, [](const auto& each) { return each.second.place == Place::backoff; }));
-}
-std::size_t Queue::unschedulable() const {
-  return static_cast<std::size_t>(std::ranges::count_if(
-      pods_, [](const auto& each) { return each.second.place == Place::unschedulable; }));
 }
 
 }  // namespace tripod::scheduler

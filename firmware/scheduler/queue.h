@@ -1,6 +1,7 @@
 #pragma once
 // Pods that wait for a node: active ones by priority and age, ones that back off after a failure,
-// and unschedulable ones that wait for the cluster to change. Pure; time is an argument.
+// and unschedulable ones that wait for a change that may help them (hints.h). Pure; time is an
+// argument.
 
 #include <map>
 #include <optional>
@@ -8,6 +9,7 @@
 #include <string>
 #include <tuple>
 
+#include "firmware/scheduler/hints.h"
 #include "platform/base/time.h"
 
 namespace tripod::scheduler {
@@ -38,22 +40,24 @@ class Queue {
     int attempts = 0;
   };
   History history(const std::string& key) const;
-  /// No node would take it. `looks_at_others`: which ones do depends on where other pods are.
-  void report_unschedulable(const std::string& key, MonotonicTime now,
-                            bool looks_at_others = false);
+  /// No node would take it.
+  void report_unschedulable(const std::string& key, MonotonicTime now, Rejection rejection);
+  /// Null unless the pod is unschedulable.
+  Rejection* rejection(const std::string& key);
   /// Something went wrong on the way to the node.
   void report_failure(const std::string& key, MonotonicTime now);
 
-  /// The cluster has changed: what was unschedulable may fit now.
-  void move_all(MonotonicTime now);
-  /// Another pod has got a node: the same for those that look at others.
-  void on_placed(MonotonicTime now);
+  /// Unschedulable pods that the event may help are tried again, after their backoff. True if there
+  /// were any.
+  bool on_event(const ClusterEvent& event, const HintSources& sources, MonotonicTime now);
+  /// The same for one pod, whatever has happened.
+  void retry(const std::string& key, MonotonicTime now);
   /// When pop() may give something that it would not give now.
   std::optional<MonotonicTime> next_change() const;
 
   std::size_t active() const { return active_.size(); }
-  std::size_t backing_off() const;
-  std::size_t unschedulable() const;
+  std::size_t backing_off() const { return waiting_.size() - rejections_.size(); }
+  std::size_t unschedulable() const { return rejections_.size(); }
 
  private:
   enum class Place : std::uint8_t { active, backoff, unschedulable, in_flight };
@@ -73,14 +77,13 @@ class Queue {
   void activate(const std::string& key, Entry& entry);
   void leave(const std::string& key, const Entry& entry);
   void wake(MonotonicTime now);
-  void move(const std::string& key, MonotonicTime now);
 
   Limits limits_;
   std::map<std::string, Entry> pods_;
   std::set<Order> active_;
   std::set<std::pair<MonotonicTime, std::string>>
-      waiting_;                              // backoff and unschedulable, by `until`
-  std::set<std::string> looking_at_others_;  // of the unschedulable ones
+      waiting_;                                  // backoff and unschedulable, by `until`
+  std::map<std::string, Rejection> rejections_;  // of the unschedulable ones
   std::uint64_t arrivals_ = 0;
 };
 

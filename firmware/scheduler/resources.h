@@ -16,6 +16,7 @@ struct Resources {
   std::int64_t ephemeral_bytes = 0;
   std::map<std::string, std::int64_t> extended;  // "example.com/gpu", "hugepages-2Mi"
 
+  bool operator==(const Resources&) const = default;
   Resources& operator+=(const Resources& other);
   Resources& operator-=(const Resources& other);
   /// The larger of both, resource by resource.

@@ -91,11 +91,17 @@ class Scheduler::Session {
         queue_({.backoff_initial = parts.config.backoff_initial,
                 .backoff_max = parts.config.backoff_max}) {
     slices_.store().add_handler([this](const kube::Change&) { slices_changed_ = true; });
-    for (kube::Informer* each : {&claims_, &volumes_, &classes_, &csi_nodes_, &device_claims_,
-                                 &device_classes_, &slices_}) {
-      each->store().add_handler([this](const kube::Change&) {
-        queue_.move_all(now());
-        changed_.notify();
+    const std::pair<kube::Informer*, Causes> others[] = {{&namespaces_, cause::name_space},
+                                                         {&claims_, cause::claim},
+                                                         {&volumes_, cause::volume},
+                                                         {&classes_, cause::storage_class},
+                                                         {&csi_nodes_, cause::csi_node},
+                                                         {&device_claims_, cause::device_claim},
+                                                         {&device_classes_, cause::device_class},
+                                                         {&slices_, cause::slice}};
+    for (const auto& [informer, kind] : others) {
+      informer->store().add_handler([this, kind](const kube::Change& change) {
+        tell(ClusterEvent::of_object(kind, change));
       });
     }
     nodes_informer_.store().add_handler([this](const kube::Change& change) { on_node(change); });
@@ -118,8 +124,17 @@ class Scheduler::Session {
 
   void on_node(const kube::Change& change);
   void on_pod(const kube::Change& change);
+  void on_bound_pod(const std::string& key, const kube::Change& change);
+  void on_waiting_pod(const std::string& key, const kube::Change& change);
+  /// Wakes the unschedulable pods that the event may help.
+  void tell(const ClusterEvent& event);
+  void tell_of_pod(const PodInfo* before, const PodInfo* now, const std::string& node);
+  /// What was to help an unschedulable pod has failed, so no event will tell of it.
+  void retry(const json::Value& pod);
   void unplace(const std::string& key);
   void put(PodInfo info, std::string node, bool assumed);
+  /// Keeps room for the pod there; with an empty `node`, nowhere any more.
+  void nominate(const std::string& key, PodPtr pod, const std::string& node);
   /// Null: another scheduler places the pod.
   const Profile* profile_of(const json::Value& pod) const;
   bool is_ours(const json::Value& pod) const;
@@ -128,7 +143,7 @@ class Scheduler::Session {
   Task<kube::ApiResult<>> take_devices(kube::ObjectPtr pod, std::vector<Reservation> devices);
   Task<void> bind(kube::ObjectPtr pod, std::string node, std::vector<Reservation> devices,
                   MonotonicTime begun);
-  Task<void> free_devices(kube::ObjectPtr claim);
+  Task<void> free_devices(kube::ObjectPtr pod, kube::ObjectPtr claim);
   Task<void> refuse(kube::ObjectPtr pod, std::string message, std::string nominated);
   Task<void> choose_node(kube::ObjectPtr pod, std::vector<kube::ObjectPtr> claims,
                          std::string node);
@@ -136,7 +151,7 @@ class Scheduler::Session {
   Around around(const PodInfo& pod, const Profile& profile, DeviceSearch& devices);
   Placement find_place(const PodInfo& pod, const Profile& profile, DeviceSearch& devices);
   std::vector<Budget> budgets();
-  std::string make_room(Scope& scope, const kube::ObjectPtr& pod, const PodInfo& info,
+  std::string make_room(Scope& scope, const kube::ObjectPtr& pod, const PodPtr& info,
                         const Placement& placement, DeviceSearch& devices);
   std::string why_not_eligible(const PodInfo& pod) const;
 
@@ -156,6 +171,12 @@ class Scheduler::Session {
       inventory_ = std::make_unique<Inventory>(slices_.store().list());
     }
     return {device_claims_.store(), device_classes_.store(), *inventory_, selectors_, allocating_};
+  }
+  NamespaceLabels namespace_labels() {
+    return [this, object = kube::ObjectPtr()](std::string_view ns) mutable {
+      object = namespaces_.store().get(ns);
+      return object ? kube::labels_of(*object) : nullptr;
+    };
   }
   Volumes volumes(const Profile& profile) const {
     return {claims_.store(),    volumes_.store(), classes_.store(),
@@ -184,6 +205,7 @@ class Scheduler::Session {
   std::map<std::string, std::pair<PodPtr, std::string>>
       nominated_;  // pods that wait for room, and where
   Queue queue_;
+  const HintSources hint_sources_{claims_.store(), namespace_labels()};
   async::Signal changed_;
   std::size_t binding_ = 0;
 };
@@ -193,22 +215,35 @@ Task<void> Scheduler::Parts::lead() {
   co_await session.run();
 }
 
+void Scheduler::Session::tell(const ClusterEvent& event) {
+  if (event.causes != 0 && queue_.on_event(event, hint_sources_, now())) changed_.notify();
+}
+
+void Scheduler::Session::tell_of_pod(const PodInfo* before, const PodInfo* now,
+                                     const std::string& node) {
+  const auto found = nodes_.find(node);
+  tell(ClusterEvent::of_pod(before, now, found == nodes_.end() ? nullptr : &found->second));
+}
+
+void Scheduler::Session::retry(const json::Value& pod) {
+  queue_.retry(kube::key_of(pod), now());
+  changed_.notify();
+}
+
 void Scheduler::Session::on_node(const kube::Change& change) {
   const std::string name(kube::name_of(change.latest()));
-  if (change.now) {
-    nodes_[name].read(*change.now);
-    if (change.before && equal_for_scheduling(*change.before, *change.now)) return;
-  } else {
-    NodeInfo& node = nodes_[name];
-    if (node.pods == 0) {
-      nodes_.erase(name);
-    } else {
-      node.name.clear();
-    }
+  NodeInfo& node = nodes_[name];
+  if (!change.now) {
+    tell(ClusterEvent::of_node(&node, nullptr));
+    node.name.clear();
+    if (node.pods == 0) nodes_.erase(name);
     return;
   }
-  queue_.move_all(now());
-  changed_.notify();
+  node.read(*change.now);
+  if (change.before && equal_for_scheduling(*change.before, *change.now)) return;
+  NodeInfo before;
+  if (change.before) before.read(*change.before);
+  tell(ClusterEvent::of_node(change.before ? &before : nullptr, &node));
 }
 
 const Profile* Scheduler::Session::profile_of(const json::Value& pod) const {
@@ -227,20 +262,36 @@ bool Scheduler::Session::is_ours(const json::Value& pod) const {
 void Scheduler::Session::unplace(const std::string& key) {
   auto found = placed_.find(key);
   if (found == placed_.end()) return;
-  NodeInfo& node = nodes_[found->second.node];
-  node.unplace(found->second.info);
-  if (node.pods == 0 && node.name.empty()) nodes_.erase(found->second.node);
+  const Placed gone = std::move(found->second);
   placed_.erase(found);
+  NodeInfo& node = nodes_[gone.node];
+  node.unplace(gone.info);
+  if (node.pods == 0 && node.name.empty()) nodes_.erase(gone.node);
+  tell_of_pod(gone.info.get(), nullptr, gone.node);
 }
 
 void Scheduler::Session::put(PodInfo info, std::string node, bool assumed) {
   info.settle();
-  unplace(info.key);
-  nominated_.erase(info.key);
-  const std::string key = info.key;
-  auto placed = std::make_shared<const PodInfo>(std::move(info));
-  nodes_[node].place(placed);
-  placed_[key] = Placed{std::move(placed), std::move(node), assumed};
+  const auto pod = std::make_shared<const PodInfo>(std::move(info));
+  PodPtr before;
+  if (const auto known = placed_.find(pod->key);
+      known != placed_.end() && known->second.node == node) {
+    before = known->second.info;
+    nodes_[node].unplace(before);
+  } else {
+    unplace(pod->key);
+  }
+  nodes_[node].place(pod);
+  placed_[pod->key] = Placed{pod, node, assumed};
+  nominate(pod->key, nullptr, {});
+  tell_of_pod(before.get(), pod.get(), node);
+}
+
+void Scheduler::Session::nominate(const std::string& key, PodPtr pod, const std::string& node) {
+  const auto before = nominated_.extract(key);
+  if (!node.empty()) nominated_[key] = {std::move(pod), node};
+  if (before && before.mapped().second != node)
+    tell_of_pod(before.mapped().first.get(), nullptr, before.mapped().second);
 }
 
 void Scheduler::Session::on_pod(const kube::Change& change) {
@@ -249,45 +300,53 @@ void Scheduler::Session::on_pod(const kube::Change& change) {
       change.before && change.now && kube::uid_of(*change.before) != kube::uid_of(*change.now);
   const bool gone = !change.now || kube::is_pod_finished(*change.now);
   if (gone || replaced) {
-    const bool freed = placed_.contains(key);
-    unplace(key);
-    nominated_.erase(key);
     queue_.remove(key);
-    if (freed) queue_.move_all(now());
+    unplace(key);
+    nominate(key, nullptr, {});
     changed_.notify();
     if (gone) return;
   }
-  const json::Value& pod = *change.now;
-  if (std::string_view node = json::get_string(pod, "spec", "nodeName"); !node.empty()) {
+  if (!json::get_string(*change.now, "spec", "nodeName").empty()) {
+    on_bound_pod(key, change);
+  } else if (is_ours(*change.now)) {
+    on_waiting_pod(key, change);
+  } else {
     queue_.remove(key);
-    auto known = placed_.find(key);
-    const bool same =
-        known != placed_.end() && known->second.node == node &&
-        known->second.info->deleting == kube::is_deleting(pod) &&
-        json::equal_semantic(change.before ? kube::labels_of(*change.before) : nullptr,
-                             kube::labels_of(pod));
-    if (same && !known->second.assumed) return;
-    put(PodInfo::parse(pod), std::string(node), false);
-    if (same) return;
-    queue_.on_placed(now());
+    unplace(key);  // it may have waited for its volumes
+    nominate(key, nullptr, {});
+  }
+}
+
+void Scheduler::Session::on_bound_pod(const std::string& key, const kube::Change& change) {
+  const json::Value& pod = *change.now;
+  const std::string_view node = json::get_string(pod, "spec", "nodeName");
+  const auto same = [&](json::Path path) {
+    return json::equal_semantic(json::find(*change.before, path), json::find(pod, path));
+  };
+  queue_.remove(key);
+  const auto known = placed_.find(key);
+  if (change.before && known != placed_.end() && !known->second.assumed &&
+      known->second.node == node && known->second.info->deleting == kube::is_deleting(pod) &&
+      known->second.info->controller_uid == kube::controller_uid(pod) &&
+      same({"metadata", "labels"}) && same({"metadata", "generation"}))
+    return;
+  put(PodInfo::parse(pod), std::string(node), false);
+  changed_.notify();
+}
+
+void Scheduler::Session::on_waiting_pod(const std::string& key, const kube::Change& change) {
+  const json::Value& pod = *change.now;
+  if (!change.before || !queue_.contains(key)) {
+    queue_.add(key, json::get_int(pod, "spec", "priority").value_or(0), now());
     changed_.notify();
     return;
   }
-  if (!is_ours(pod)) {
-    if (placed_.contains(key)) queue_.move_all(now());  // it waited for its volumes
-    unplace(key);
-    queue_.remove(key);
-    return;
-  }
-  // A new condition of ours is no reason to try again.
-  if (change.before && !replaced && queue_.contains(key) &&
-      json::equal_semantic(json::find(*change.before, "spec"), json::find(pod, "spec")) &&
-      json::equal_semantic(json::find(*change.before, "status", "resourceClaimStatuses"),
-                           json::find(pod, "status", "resourceClaimStatuses"))) {
-    return;
-  }
-  queue_.add(key, json::get_int(pod, "spec", "priority").value_or(0), now());
-  changed_.notify();
+  Rejection* rejection = queue_.rejection(key);
+  if (!rejection) return;  // it will be tried anyway, as it is then
+  const auto event = ClusterEvent::of_waiting_pod(*change.before, pod);
+  if (event.causes == 0) return;
+  rejection->pod = std::make_shared<const PodInfo>(PodInfo::parse(pod));
+  if (may_help(event, *rejection, hint_sources_)) retry(pod);
 }
 
 Task<void> Scheduler::Session::loop(Scope* scope) {
@@ -318,17 +377,15 @@ void Scheduler::Session::attempt(Scope& scope, const std::string& key) {
   const MonotonicTime begun = now();
   const Profile& profile = *profile_of(*pod);
   PodInfo info = PodInfo::parse(*pod);
-  const auto kept = placed_.find(key);  // while it waited for its volumes
-  const std::string kept_node = kept == placed_.end() ? "" : kept->second.node;
-  unplace(key);
+  unplace(key);  // it may have had a node while it waited for its volumes
   DeviceSearch devices(device_sources(info), info);
   Placement placement = find_place(info, profile, devices);
-  if (!kept_node.empty() && kept_node != placement.node) queue_.move_all(now());
   parts_.series.searched(now() - begun);
   if (placement.node.empty()) {
     parts_.series.attempted(profile.name, "unschedulable", now() - begun);
-    queue_.report_unschedulable(key, now(), info.company != nullptr);
-    std::string more = make_room(scope, pod, info, placement, devices);
+    const auto waiting = std::make_shared<const PodInfo>(info);
+    queue_.report_unschedulable(key, now(), {waiting, &profile, placement.rejected_by});
+    std::string more = make_room(scope, pod, waiting, placement, devices);
     std::string message = placement.message() + (more.empty() ? "" : " preemption: " + more);
     const auto nominated = nominated_.find(key);
     scope.spawn(refuse(pod, std::move(message),
@@ -336,11 +393,11 @@ void Scheduler::Session::attempt(Scope& scope, const std::string& key) {
     return;
   }
   if (auto claims = waiting_claims(volumes(profile), info); !claims.empty()) {
-    queue_.report_unschedulable(key, now());  // until they are bound
-    // Meanwhile it counts as being there, for room, affinity and spread alike: once the volume is
-    // on the node, the pod can go nowhere else.
+    const auto waiting = std::make_shared<const PodInfo>(info);
+    queue_.report_unschedulable(key, now(), {waiting, &profile, Plugins(Plugin::volume_binding)});
+    // Until they are bound it counts as being there, for room, affinity and spread alike: once the
+    // volume is on the node, the pod can go nowhere else.
     put(std::move(info), placement.node, true);
-    if (kept_node != placement.node) queue_.on_placed(now());
     scope.spawn(choose_node(pod, std::move(claims), placement.node));
     return;
   }
@@ -349,7 +406,6 @@ void Scheduler::Session::attempt(Scope& scope, const std::string& key) {
     if (!each.allocation.is_null()) allocating_[kube::key_of(*each.claim)] = each.allocation;
   }
   put(std::move(info), placement.node, true);
-  queue_.on_placed(now());
   ++binding_;
   scope.spawn(bind(pod, placement.node, std::move(reservations), begun));
 }
@@ -358,10 +414,7 @@ Around Scheduler::Session::around(const PodInfo& pod, const Profile& profile,
                                   DeviceSearch& devices) {
   Around around;
   around.profile = &profile;
-  around.namespaces = [this, object = kube::ObjectPtr()](std::string_view ns) mutable {
-    object = namespaces_.store().get(ns);
-    return object ? kube::labels_of(*object) : nullptr;
-  };
+  around.namespaces = namespace_labels();
   if (!pod.claims.empty()) {
     around.volumes = [this, &pod, &profile](const NodeInfo& node) {
       return refuse_volumes(volumes(profile), pod, node);
@@ -384,11 +437,13 @@ Around Scheduler::Session::around(const PodInfo& pod, const Profile& profile,
 Placement Scheduler::Session::find_place(const PodInfo& pod, const Profile& profile,
                                          DeviceSearch& devices) {
   std::string problem = missing_claims(volumes(profile), pod);
-  if (problem.empty() && profile.may_refuse(Plugin::dynamic_resources)) problem = devices.problem();
+  const Plugin plugin = problem.empty() ? Plugin::dynamic_resources : Plugin::volume_binding;
+  if (problem.empty() && profile.may_refuse(plugin)) problem = devices.problem();
   if (problem.empty())
     return place(nodes_, pod, parts_.world.entropy.next(), around(pod, profile, devices));
   Placement nowhere;
   nowhere.problem = std::move(problem);
+  nowhere.rejected_by.add(plugin);
   nowhere.nodes = static_cast<int>(
       std::ranges::count_if(nodes_, [](const auto& each) { return !each.second.name.empty(); }));
   return nowhere;
@@ -422,22 +477,29 @@ std::string Scheduler::Session::why_not_eligible(const PodInfo& pod) const {
 
 /// Sends less important pods away, if that helps. Otherwise says why not.
 std::string Scheduler::Session::make_room(Scope& scope, const kube::ObjectPtr& pod,
-                                          const PodInfo& info, const Placement& placement,
+                                          const PodPtr& info, const Placement& placement,
                                           DeviceSearch& devices) {
+  const auto also_wait_for = [&](Plugins plugins) {
+    if (Rejection* rejection = queue_.rejection(info->key)) rejection->plugins.add(plugins);
+  };
   const Profile& profile = *profile_of(*pod);
   // Better than a pod that works somewhere is a claim that nobody uses.
   if (kube::ObjectPtr claim = devices.idle_elsewhere()) {
-    scope.spawn(free_devices(std::move(claim)));
+    scope.spawn(free_devices(pod, std::move(claim)));
     return {};
   }
   if (placement.nodes == 0 || !profile.may_refuse(Plugin::default_preemption)) return {};
-  if (std::string why = why_not_eligible(info); !why.empty()) return why;
-  Preemption found = preempt(nodes_, info, placement, budgets(), around(info, profile, devices));
+  if (std::string why = why_not_eligible(*info); !why.empty()) {
+    if (info->preempts) also_wait_for(Plugins(Plugin::default_preemption));
+    return why;
+  }
+  Preemption found = preempt(nodes_, *info, placement, budgets(), around(*info, profile, devices));
+  nominate(info->key, info, found.node);
   if (found.node.empty()) {
-    nominated_.erase(info.key);
+    also_wait_for(found.rejected_by);
     return std::move(found.message);
   }
-  nominated_[info.key] = {std::make_shared<const PodInfo>(info), found.node};
+  also_wait_for(Plugins(Plugin::default_preemption));
   for (PodPtr& victim : found.victims) scope.spawn(evict(pod, std::move(victim), found.node));
   return {};
 }
@@ -458,7 +520,10 @@ Task<void> Scheduler::Session::evict(kube::ObjectPtr pod, PodPtr victim, std::st
   options.uid = victim->uid;
   auto removed = co_await client.remove(resources::pods, std::string(ns), std::string(name),
                                         std::move(options));
-  if (!removed) co_return;
+  if (!removed) {
+    retry(*pod);
+    co_return;
+  }
   pods_informer_.observe_removing(victim->key, victim->uid, parts_.world.clock.wall_now());
   const kube::ObjectPtr object = pods_informer_.store().get(victim->key);
   if (!object) co_return;
@@ -484,14 +549,16 @@ Task<void> Scheduler::Session::choose_node(kube::ObjectPtr pod, std::vector<kube
     if (!patched) {
       parts_.logger.debug("claim not told of its node", LogField("pod", kube::key_of(*pod)),
                           LogField("error", patched.error().to_string()));
+      retry(*pod);
       co_return;
     }
     claims_.observe_written(std::move(*patched));
   }
 }
 
-Task<void> Scheduler::Session::free_devices(kube::ObjectPtr claim) {
-  co_await deallocate(&parts_.component.client(), &device_claims_, std::move(claim));
+Task<void> Scheduler::Session::free_devices(kube::ObjectPtr pod, kube::ObjectPtr claim) {
+  if (!co_await deallocate(&parts_.component.client(), &device_claims_, std::move(claim)))
+    retry(*pod);
 }
 
 /// All claims of the pod, or none.
@@ -502,7 +569,14 @@ Task<kube::ApiResult<>> Scheduler::Session::take_devices(kube::ObjectPtr pod,
     if (done) {
       done = co_await reserve(&parts_.component.client(), &device_claims_, pod, each);
     }
-    if (!each.allocation.is_null()) allocating_.erase(kube::key_of(*each.claim));
+    if (each.allocation.is_null()) continue;
+    allocating_.erase(kube::key_of(*each.claim));
+    if (done) continue;
+    // The devices counted as taken, and no watch will tell that they are free.
+    json::Value allocated = *each.claim;
+    json::set(allocated, {"status", "allocation"}, each.allocation);
+    const kube::Change freed{std::make_shared<const json::Value>(std::move(allocated)), each.claim};
+    tell(ClusterEvent::of_object(cause::device_claim, freed));
   }
   co_return done;
 }

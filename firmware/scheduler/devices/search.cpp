@@ -96,7 +96,7 @@ DeviceSearch::Answer DeviceSearch::ask(const NodeInfo& node) {
 Refusal DeviceSearch::refuse(const NodeInfo& node) {
   auto known = answers_.find(node.name);
   if (known == answers_.end()) known = answers_.emplace(node.name, ask(node)).first;
-  return {known->second.reason, false};
+  return {Plugin::dynamic_resources, known->second.reason, false};
 }
 
 std::vector<Reservation> DeviceSearch::reservations(const std::string& node) const {

@@ -21,15 +21,20 @@ bool is_spread_over(const Spread& spread, const PodInfo& pod, const NodeInfo& no
          (!spread.by_taints || !has_untolerated_taint(node, pod));
 }
 
+bool is_counted(const Spread& spread, const PodInfo& pod, const PodInfo& other) {
+  if (other.deleting) return false;
+  if (spread.of_controller)
+    return !pod.controller_uid.empty() && other.controller_uid == pod.controller_uid;
+  return other.name_space() == pod.name_space() && selected(spread.pods, other);
+}
+
 std::int64_t count_for(const Spread& spread, const PodInfo& pod, const NodeInfo& node) {
   if (spread.of_controller) {
     const auto found = node.by_controller.find(pod.controller_uid);
     return found == node.by_controller.end() ? 0 : found->second;
   }
-  return std::ranges::count_if(node.residents, [&](const PodPtr& resident) {
-    return !resident->deleting && resident->name_space() == pod.name_space() &&
-           selected(spread.pods, *resident);
-  });
+  return std::ranges::count_if(
+      node.residents, [&](const PodPtr& resident) { return is_counted(spread, pod, *resident); });
 }
 
 Neighbours::Neighbours(const Nodes& nodes, const PodInfo& pod, const NamespaceLabels& namespaces,
@@ -49,11 +54,11 @@ Neighbours::Neighbours(const Nodes& nodes, const PodInfo& pod, const NamespaceLa
   }
 }
 
-bool Neighbours::matches(const PodTerm& term, const PodInfo& pod) const {
+bool matches(const PodTerm& term, const PodInfo& pod, const NamespaceLabels& namespaces) {
   const std::string_view ns = pod.name_space();
   bool within = term.namespaces.contains(ns);
   if (!within && term.namespaces_by_label) {
-    const json::Value* labels = namespaces_ ? namespaces_(ns) : nullptr;
+    const json::Value* labels = namespaces ? namespaces(ns) : nullptr;
     within = term.namespaces_by_label->matches(labels);
   }
   return within && selected(term.pods, pod);
@@ -133,9 +138,11 @@ Refusal Neighbours::refuse_spreading(const NodeInfo& node) const {
   constexpr std::string_view spreading = "node(s) didn't match pod topology spread constraints";
   for (const Domains& each : spreads_) {
     const auto value = node.label(each.spread->topology_key);
-    if (!value) return {std::format("{} (missing required label)", spreading), false};
+    if (!value)
+      return {Plugin::pod_topology_spread, std::format("{} (missing required label)", spreading),
+              false};
     if (count_at(each.pods, value) + each.counts_itself - each.fewest > each.spread->skew_max)
-      return {std::string(spreading), true};
+      return {Plugin::pod_topology_spread, std::string(spreading), true};
   }
   return {};
 }
@@ -154,15 +161,16 @@ Refusal Neighbours::refuse(const NodeInfo& node) const {
       together = together && count_at(near_[i], value) > 0;
     }
     if (!together && !(labelled && is_first_of_its_kind()))
-      return {"node(s) didn't match pod affinity rules", false};
+      return {Plugin::inter_pod_affinity, "node(s) didn't match pod affinity rules", false};
   }
   for (std::size_t i = 0; i < apart_.size(); ++i) {
     if (count_at(apart_[i], node.label(pod_.company->apart[i].topology_key)) > 0)
-      return {"node(s) didn't match pod anti-affinity rules", true};
+      return {Plugin::inter_pod_affinity, "node(s) didn't match pod anti-affinity rules", true};
   }
   for (const auto& [key, counts] : shunned_by_) {
     if (count_at(counts, node.label(key)) > 0)
-      return {"node(s) didn't satisfy existing pods anti-affinity rules", true};
+      return {Plugin::inter_pod_affinity,
+              "node(s) didn't satisfy existing pods anti-affinity rules", true};
   }
   return {};
 }

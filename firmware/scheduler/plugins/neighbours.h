@@ -17,10 +17,15 @@ using NamespaceLabels = std::function<const json::Value*(std::string_view ns)>;
 
 /// Whether the node's pods count for the constraint: policies about affinity and taints.
 bool is_spread_over(const Spread& spread, const PodInfo& pod, const NodeInfo& node);
+/// The constraint of `pod` counts `other`.
+bool is_counted(const Spread& spread, const PodInfo& pod, const PodInfo& other);
 /// Pods there that the constraint means.
 std::int64_t count_for(const Spread& spread, const PodInfo& pod, const NodeInfo& node);
+/// The term means the pod.
+bool matches(const PodTerm& term, const PodInfo& pod, const NamespaceLabels& namespaces);
 
 struct Refusal {
+  Plugin plugin{};
   std::string reason;      // empty: it may go there
   bool resolvable = true;  // if other pods left
 };
@@ -46,7 +51,9 @@ class Neighbours {
 
   void count_resident(const NodeInfo& node, const PodInfo& resident);
   void count_spread(const Nodes& nodes, const Spread& spread);
-  bool matches(const PodTerm& term, const PodInfo& pod) const;
+  bool matches(const PodTerm& term, const PodInfo& pod) const {
+    return scheduler::matches(term, pod, namespaces_);
+  }
   bool is_first_of_its_kind() const;
   Refusal refuse_spreading(const NodeInfo& node) const;
 

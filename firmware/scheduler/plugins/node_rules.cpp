@@ -61,14 +61,13 @@ bool has_untolerated_taint(const NodeInfo& node, const PodInfo& pod) {
   });
 }
 
-namespace {
-
-bool ports_conflict(const NodeInfo& node, const PodInfo& pod) {
-  return std::ranges::any_of(pod.host_ports, [&](const HostPort& wanted) {
-    return std::ranges::any_of(node.host_ports,
-                               [&](const HostPort& used) { return used.conflicts(wanted); });
+bool conflict(const std::vector<HostPort>& used, const std::vector<HostPort>& wanted) {
+  return std::ranges::any_of(wanted, [&](const HostPort& one) {
+    return std::ranges::any_of(used, [&](const HostPort& other) { return other.conflicts(one); });
   });
 }
+
+namespace {
 
 /// Somebody else counts it.
 bool is_ignored(const std::string& resource, const Profile& profile) {
@@ -121,25 +120,25 @@ bool is_large_enough(const NodeInfo& node, const PodInfo& pod) {
          });
 }
 
-std::vector<std::string> filter(const NodeInfo& node, const PodInfo& pod, const Profile& profile) {
-  const auto asks = [&profile](Plugin plugin) { return profile.may_refuse(plugin); };
-  if (asks(Plugin::node_unschedulable) && node.unschedulable &&
+std::vector<std::string> objections(Plugin plugin, const NodeInfo& node, const PodInfo& pod,
+                                    const Profile& profile) {
+  if (plugin == Plugin::node_unschedulable && node.unschedulable &&
       !pod.tolerates({std::string(unschedulable_taint), {}, "NoSchedule"})) {
     return {"node(s) were unschedulable"};
   }
-  if (asks(Plugin::node_name) && !pod.node_name.empty() && pod.node_name != node.name)
+  if (plugin == Plugin::node_name && !pod.node_name.empty() && pod.node_name != node.name)
     return {"node(s) didn't match the requested node name"};
-  if (asks(Plugin::taint_toleration) && has_untolerated_taint(node, pod))
+  if (plugin == Plugin::taint_toleration && has_untolerated_taint(node, pod))
     return {"node(s) had untolerated taint(s)"};
-  if (asks(Plugin::node_affinity)) {
+  if (plugin == Plugin::node_affinity) {
     if (!allows(profile.added_affinity, node))
       return {"node(s) didn't match scheduler-enforced node affinity"};
     if (!selects(pod, node)) return {"node(s) didn't match Pod's node affinity/selector"};
   }
-  if (asks(Plugin::node_ports) && ports_conflict(node, pod))
+  if (plugin == Plugin::node_ports && conflict(node.host_ports, pod.host_ports))
     return {"node(s) didn't have free ports for the requested pod ports"};
-  if (!asks(Plugin::node_resources_fit)) return {};
-  return filter_resources(node, pod, profile);
+  if (plugin == Plugin::node_resources_fit) return filter_resources(node, pod, profile);
+  return {};
 }
 
 }  // namespace tripod::scheduler

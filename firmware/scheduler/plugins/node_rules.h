@@ -20,9 +20,15 @@ bool selects(const PodInfo& pod, const NodeInfo& node);
 bool allows(const json::Value& node_selector, const NodeInfo& node);
 bool has_untolerated_taint(const NodeInfo& node, const PodInfo& pod);
 
-/// Why this node cannot take the pod; empty if it can. The reasons of the first plugin that says
-/// no.
-std::vector<std::string> filter(const NodeInfo& node, const PodInfo& pod, const Profile& profile);
+bool conflict(const std::vector<HostPort>& used, const std::vector<HostPort>& wanted);
+
+/// The plugins of this file, in the order in which they are asked.
+inline constexpr Plugin node_plugins[] = {Plugin::node_unschedulable, Plugin::node_name,
+                                          Plugin::taint_toleration,   Plugin::node_affinity,
+                                          Plugin::node_ports,         Plugin::node_resources_fit};
+/// Why one of node_plugins keeps the pod from the node; empty if it does not.
+std::vector<std::string> objections(Plugin plugin, const NodeInfo& node, const PodInfo& pod,
+                                    const Profile& profile);
 /// The node has as much in all as the pod asks for, whoever uses it now.
 bool is_large_enough(const NodeInfo& node, const PodInfo& pod);
 

@@ -90,9 +90,10 @@ Refusal refuse_claim(const Volumes& stores, const json::Value& claim, const Node
     const kube::ObjectPtr volume =
         stores.volumes.get(json::get_string(claim, "spec", "volumeName"));
     if (volume && asks(Plugin::volume_binding) && !reaches(*volume, node))
-      return {"node(s) didn't match PersistentVolume's node affinity", false};
+      return {Plugin::volume_binding, "node(s) didn't match PersistentVolume's node affinity",
+              false};
     if (volume && asks(Plugin::volume_zone) && !is_in_zone(*volume, node))
-      return {"node(s) had no available volume zone", false};
+      return {Plugin::volume_zone, "node(s) had no available volume zone", false};
     return {};
   }
   if (!asks(Plugin::volume_binding)) return {};
@@ -102,7 +103,8 @@ Refusal refuse_claim(const Volumes& stores, const json::Value& claim, const Node
                                              (storage_class && can_provision(*storage_class, node))
                                        : chosen == node.name;
   if (possible) return {};
-  return {"node(s) didn't find available persistent volumes to bind", false};
+  return {Plugin::volume_binding, "node(s) didn't find available persistent volumes to bind",
+          false};
 }
 
 bool is_exclusive(const json::Value& claim) {
@@ -194,14 +196,14 @@ Refusal refuse_volumes(const Volumes& stores, const PodInfo& pod, const NodeInfo
     const kube::ObjectPtr claim = find_claim(stores, pod, name);
     if (!claim || !stores.profile.may_refuse(Plugin::volume_restrictions)) continue;
     if (is_exclusive(*claim) && is_taken(stores, pod, name, node)) {
-      return {
-          "node has pod using PersistentVolumeClaim with the same name and ReadWriteOncePod "
-          "access mode",
-          true};
+      return {Plugin::volume_restrictions,
+              "node has pod using PersistentVolumeClaim with the same name and ReadWriteOncePod "
+              "access mode",
+              true};
     }
   }
   if (stores.profile.may_refuse(Plugin::node_volume_limits) && exceeds_limits(stores, pod, node))
-    return {"node(s) exceed max volume count", true};
+    return {Plugin::node_volume_limits, "node(s) exceed max volume count", true};
   for (const std::string& name : pod.claims) {
     const kube::ObjectPtr claim = find_claim(stores, pod, name);
     if (!claim) continue;

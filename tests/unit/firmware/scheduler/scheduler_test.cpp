@@ -44,15 +44,20 @@ TEST(Queue, backs_off_longer_after_each_failure) {
   }
 }
 
-TEST(Queue, unschedulable_waits_for_a_change_or_five_minutes) {
+TEST(Queue, unschedulable_waits_for_a_change_that_may_help_or_five_minutes) {
   Queue queue;
   queue.add("a", 0, start);
   ASSERT_EQ(queue.pop(start), "a");
-  queue.report_unschedulable("a", start);
+  const Rejection rejection{.pod = std::make_shared<const PodInfo>(),
+                            .plugins = Plugins(Plugin::dynamic_resources)};
+  const kube::Store claims;
+  queue.report_unschedulable("a", start, rejection);
+  EXPECT_FALSE(queue.on_event({.causes = cause::csi_node}, {claims, {}}, start + 30s));
+  EXPECT_EQ(queue.unschedulable(), 1U);
   EXPECT_EQ(queue.pop(start + 60s), std::nullopt);
-  queue.move_all(start + 60s);
+  EXPECT_TRUE(queue.on_event({.causes = cause::slice}, {claims, {}}, start + 60s));
   ASSERT_EQ(queue.pop(start + 60s), "a");
-  queue.report_unschedulable("a", start + 60s);
+  queue.report_unschedulable("a", start + 60s, rejection);
   EXPECT_EQ(queue.pop(start + 359s), std::nullopt);
   EXPECT_EQ(queue.pop(start + 360s), "a");
 }
@@ -247,6 +252,49 @@ TEST_F(SchedulerTest, freed_room_is_used) {
   EXPECT_EQ(where("second"), "");
   api.remove("pods", "default/first");
   ASSERT_TRUE(loop.run_until([&] { return where("second") == "node-1"; }, 15s));
+}
+
+TEST_F(SchedulerTest, a_pod_that_is_too_large_is_not_tried_again_while_small_ones_come_and_go) {
+  node("node-1", 2);
+  pod("big", "3");
+  for (int i = 0; i < 5; ++i) {
+    pod("small", "1");
+    ASSERT_TRUE(loop.run_until([&] { return where("small") == "node-1"; }, 10s));
+    api.remove("pods", "default/small");
+    loop.run_for(15s);
+  }
+  EXPECT_TRUE(metrics.expose().contains("result=\"unschedulable\"} 1\n"));
+}
+
+TEST_F(SchedulerTest, room_that_was_kept_for_a_pod_is_used_when_that_pod_is_deleted) {
+  node("node-1", 1);
+  api.put("storageclasses", parse(R"({"metadata":{"name":"local"},"provisioner":"example.com/local",
+    "volumeBindingMode":"WaitForFirstConsumer"})"));
+  api.put("persistentvolumeclaims", parse(R"({"metadata":{"name":"data","namespace":"default"},
+    "spec":{"storageClassName":"local"}})"));
+  pod("db", "1");
+  api.modify("pods", "default/db", [](json::Value& object) {
+    json::set(object, {"spec", "volumes"},
+              parse(R"([{"persistentVolumeClaim":{"claimName":"data"}}])"));
+  });
+  pod("web", "1");
+  loop.run_for(20s);
+  ASSERT_EQ(where("web"), "");
+  api.remove("pods", "default/db");
+  ASSERT_TRUE(loop.run_until([&] { return where("web") == "node-1"; }, 15s));
+}
+
+TEST_F(SchedulerTest, a_preemption_that_failed_is_tried_again) {
+  node("node-1", 1);
+  pod("low", "1");
+  ASSERT_TRUE(loop.run_until([&] { return where("low") == "node-1"; }, 10s));
+  int deletions = 0;
+  api.intercept = [&](const http::RequestHead& head) {
+    return head.method == "DELETE" && ++deletions == 1 ? 500 : 0;
+  };
+  api.put("pods", parse(R"({"metadata":{"name":"vip","namespace":"default"},"spec":{"priority":100,
+    "containers":[{"name":"c","resources":{"requests":{"cpu":"1"}}}]}})"));
+  ASSERT_TRUE(loop.run_until([&] { return !events("Preempted").empty(); }, 15s));
 }
 
 TEST_F(SchedulerTest, a_pod_follows_the_one_that_it_wants_to_be_with) {
