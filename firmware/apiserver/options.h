@@ -56,6 +56,16 @@ struct Options {
   int max_mutating_requests_inflight = 16;
   Encryption encryption;  // of what etcd keeps, by encryption-provider-config
   admission::Options admission;
+  std::vector<std::string> runtime_config;  // "GROUP/VERSION=true", "GROUP/VERSION=false"
+
+  /// Whether runtime-config turns on a version that is off by default. The last entry counts.
+  bool turns_on(std::string_view group_version) const {
+    bool on = false;
+    for (const std::string_view entry : runtime_config) {
+      if (entry.substr(0, entry.find('=')) == group_version) on = !entry.ends_with("=false");
+    }
+    return on;
+  }
 };
 
 }  // namespace tripod::apiserver

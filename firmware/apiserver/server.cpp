@@ -69,6 +69,15 @@ Task<Result<kube::Outcome<Reply>>> as_result(Task<kube::Outcome<Reply>> task) {
   co_return co_await std::move(task);
 }
 
+/// The built-in rows that runtime-config turns on, then `others`.
+std::vector<RowRef> with_optional_rows(const Options& options, std::vector<RowRef> others) {
+  for (const Resource& row : kinds::optional_rows()) {
+    if (options.turns_on(row.kind.group_version().to_string()))
+      others.emplace(others.begin(), RowRef(), &row);  // a constant, owned by nobody
+  }
+  return others;
+}
+
 }  // namespace
 
 class Server::Impl {
@@ -80,7 +89,7 @@ class Server::Impl {
         world_(network_.world()),
         metrics_(metrics),
         log_(world.log, "apiserver"),
-        catalog_(std::make_shared<Catalog>(kinds::all_rows())),
+        catalog_(std::make_shared<Catalog>(kinds::all_rows(), with_optional_rows(options_, {}))),
         scope_(world.executor),
         caches_(scope_, etcd, Codec(options_.encryption, world.entropy), world, metrics,
                 {.events_max = options_.watch_cache_events_max}),
@@ -257,7 +266,7 @@ void Server::Impl::open_aggregation() {
 
 void Server::Impl::serve_all() {
   publish(std::make_shared<Catalog>(measured_elsewhere_ ? kinds::lasting_rows() : kinds::all_rows(),
-                                    custom_));
+                                    with_optional_rows(options_, custom_)));
 }
 
 void Server::Impl::open_bootstrap(const AddressRange& range) {

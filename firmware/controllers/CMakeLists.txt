@@ -6,7 +6,8 @@ tripod_library(controllers COLD
     credentials/bootstrap_tokens.cpp credentials/certificates.cpp
     credentials/service_account.cpp devices/resource_claims.cpp endpoints/endpoints.cpp endpoints/mirroring.cpp
     garbage/garbage_collector.cpp garbage/namespace.cpp garbage/pod_gc.cpp
-    limits/disruption_budget.cpp limits/resource_quota.cpp manager.cpp nodes/node_health.cpp
+    limits/disruption_budget.cpp limits/resource_quota.cpp manager.cpp migration/decisions.cpp migration/migrator.cpp
+    nodes/node_health.cpp
     nodes/cache_ttl.cpp nodes/node_lifecycle.cpp nodes/pod_ranges.cpp nodes/zones.cpp
     ownership/adoption.cpp ownership/names.cpp shell/controller.cpp shell/decision.cpp
     shell/discovery.cpp shell/hub.cpp shell/numbers.cpp

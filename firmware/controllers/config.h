@@ -32,6 +32,7 @@ struct Config {
   std::vector<std::string> load_balancer_pool;
   /// Where nodes keep the volumes of the StorageClass local-path; empty: there is no such class.
   std::string local_volume_dir = "/var/lib/tripod/volumes";
+  bool migrates_storage = false;             // the API server serves StorageVersionMigrations
   const kube::SharedTexts* texts = nullptr;  // of an API server in this process; outlives its user
   double requests_per_second = 100;
   int burst = 200;

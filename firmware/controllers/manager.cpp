@@ -16,6 +16,7 @@
 #include "firmware/controllers/garbage/pod_gc.h"
 #include "firmware/controllers/limits/disruption_budget.h"
 #include "firmware/controllers/limits/resource_quota.h"
+#include "firmware/controllers/migration/migrator.h"
 #include "firmware/controllers/nodes/cache_ttl.h"
 #include "firmware/controllers/nodes/node_lifecycle.h"
 #include "firmware/controllers/nodes/pod_ranges.h"
@@ -87,6 +88,7 @@ class ControllerManager::Session {
     add<VolumeController>();
     add<AttachmentController>();
     if (!config.local_volume_dir.empty()) add<LocalVolumeController>(config.local_volume_dir);
+    if (config.migrates_storage) add<StorageVersionMigrator>();
     add<PolicyTypeController>();
     add<CertificateController>(config.signer, crypto_lane);
     add<NamespaceController>();

@@ -5,19 +5,20 @@ foreach(table
     meta.v1 core.v1 admission.v1 admissionregistration.v1 apiextensions.v1 apiregistration.v1 apps.v1 authentication.v1
     authorization.v1 autoscaling.v1 autoscaling.v2 batch.v1 certificates.v1 coordination.v1 discovery.v1 events.v1
     flowcontrol.v1 kubescheduler.v1 metrics.v1beta1 networking.v1 node.v1 policy.v1 rbac.v1 resource.v1 scheduling.v1
-    storage.v1)
+    storage.v1 storagemigration.v1beta1)
   list(APPEND tables ${CMAKE_CURRENT_SOURCE_DIR}/schema/types/${table}.txt)
 endforeach()
 foreach(table
     admissionregistration.v1 apiextensions.v1 apiregistration.v1 autoscaling.v1 autoscaling.v2 batch.v1 certificates.v1
     core.v1 flowcontrol.v1 kubescheduler.v1 networking.v1 node.v1 policy.v1 rbac.v1 resource.v1 scheduling.v1
-    storage.v1)
+    storage.v1 storagemigration.v1beta1)
   list(APPEND tables ${CMAKE_CURRENT_SOURCE_DIR}/schema/rules/${table}.rules)
 endforeach()
 foreach(table
     common admissionregistration.v1 apiextensions.v1 apiregistration.v1 apps.v1 authentication.v1 authorization.v1
     autoscaling.v1 autoscaling.v2 batch.v1 certificates.v1 coordination.v1 core.v1 discovery.v1 events.v1
-    flowcontrol.v1 meta.v1 metrics.v1beta1 networking.v1 node.v1 policy.v1 rbac.v1 resource.v1 scheduling.v1 storage.v1)
+    flowcontrol.v1 meta.v1 metrics.v1beta1 networking.v1 node.v1 policy.v1 rbac.v1 resource.v1 scheduling.v1 storage.v1
+    storagemigration.v1beta1)
   list(APPEND tables ${CMAKE_CURRENT_SOURCE_DIR}/schema/descriptions/${table}.text)
 endforeach()
 set_property(GLOBAL PROPERTY tripod_schema_tables ${tables})

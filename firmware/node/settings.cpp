@@ -117,6 +117,7 @@ controllers::Config controller_options(const Config& config, os::Entropy& entrop
   controllers::Config options = config.controller_manager;
   options.leader_election.identity = election::make_identity(config.name, entropy);
   options.root_ca_pem = std::move(root_ca_pem);
+  options.migrates_storage = config.apiserver.options.turns_on("storagemigration.k8s.io/v1beta1");
   return options;
 }
 

@@ -11,7 +11,7 @@ foreach(table
     events.v1beta1 extensions.v1beta1 flowcontrol.v1beta1 flowcontrol.v1beta2 flowcontrol.v1beta3
     imagepolicy.v1alpha1 networking.v1beta1 node.v1alpha1 node.v1beta1 policy.v1beta1 rbac.v1alpha1 rbac.v1beta1
     resource.v1alpha3 resource.v1beta1 resource.v1beta2 scheduling.v1alpha2 scheduling.v1beta1 storage.v1alpha1
-    storage.v1beta1 storagemigration.v1beta1)
+    storage.v1beta1)
   list(APPEND tables ${CMAKE_CURRENT_SOURCE_DIR}/schema/${table}.txt)
 endforeach()
 tripod_schema(${CMAKE_CURRENT_BINARY_DIR}/schema_tables.cpp ${tables})

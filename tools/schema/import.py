@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Imports the facts of Kubernetes API types into text tables: into firmware/kube/schema for the versions that a server
-serves unasked, into tests/vectors/schema for the others, which only upstream's vectors need.
+can serve, into tests/vectors/schema for the others, which only upstream's vectors need.
 
     tools/schema/import.py [--kube-aggregator DIR] [--metrics DIR]
 
@@ -26,7 +26,8 @@ AGGREGATOR = "kube-aggregator/pkg/apis/apiregistration"
 METRICS = "metrics/pkg/apis/metrics"
 # Where types with their own table may be, below k8s.io.
 PLACES = ("api/*/v*", EXTENSIONS + "/v*", AGGREGATOR + "/v*", METRICS + "/v1beta1")
-SERVED_BETA = {METRICS + "/v1beta1"}  # for which there is no stable version
+# For which there is no stable version. Migrations are served only when runtime-config says so.
+SERVED_BETA = {METRICS + "/v1beta1", "api/storagemigration/v1beta1"}
 # Stable versions of groups that no client asks for by name.
 NOT_SERVED = {"api/apidiscovery/v2"}
 

@@ -51,13 +51,15 @@ Result<Codec::Opened> Codec::open(const Resource& resource, BytesView key, Bytes
                             row.kind.group_kind().to_string(), kube::go_quote(found.kind),
                             kube::go_quote(json::get_string(object, "apiVersion"))));
   }
+  // Only custom kinds, which have a schema of their own, change their storage version.
+  const bool stale = plain.stale || (row.schema && found.version != row.kind.version);
   TRY(kube::conform(row.type(), object));
   if (key != row.key(kube::namespace_of(object), kube::name_of(object))) {
     return fail(ErrorCode::corrupt,
                 std::format("it is {} by its metadata", kube::go_quote(kube::key_of(object))));
   }
   if (kube::uid_of(object).empty()) return fail(ErrorCode::corrupt, "metadata.uid is missing");
-  return Opened{std::move(object), plain.stale};
+  return Opened{std::move(object), stale};
 }
 
 Bytes Codec::seal(const Resource& resource, const json::Value& original) const {

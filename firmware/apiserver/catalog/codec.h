@@ -15,7 +15,7 @@ class Codec {
 
   struct Opened {
     json::Value object;
-    bool stale = false;  // seal() would encrypt it otherwise
+    bool stale = false;  // in an older storage version, or seal() would encrypt it otherwise
   };
   /// The object as it is stored (a view's row: its storage's), without resourceVersion; JSON, or
   /// the protobuf of a real kube-apiserver. Fails on what is neither, cannot be decrypted, is of
@@ -26,7 +26,7 @@ class Codec {
   /// The storage version, without what only answers carry.
   Bytes seal(const Resource& resource, const json::Value& object) const;
 
-  /// Whether there are rules for these objects: only then a value may be stale.
+  /// Whether there are rules for these objects: only then a value may have an old key.
   bool encrypts(const Resource& resource) const {
     return encryption_.covers(resource.stored().group_resource());
   }

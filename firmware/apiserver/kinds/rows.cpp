@@ -311,5 +311,8 @@ std::span<const Resource> kinds::all_rows() {
 std::span<const Resource> kinds::lasting_rows() {
   return all_rows().first(rows_in_order.size() - rows::usage.size());
 }
+std::span<const Resource> kinds::optional_rows() {
+  return {&rows::migration, 1};
+}
 
 }  // namespace tripod::apiserver

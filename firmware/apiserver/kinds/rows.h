@@ -11,5 +11,7 @@ namespace tripod::apiserver::kinds {
 std::span<const Resource> all_rows();
 /// Without those that another server may take over.
 std::span<const Resource> lasting_rows();
+/// Those that are off unless runtime-config turns their version on.
+std::span<const Resource> optional_rows();
 
 }  // namespace tripod::apiserver::kinds

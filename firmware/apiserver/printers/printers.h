@@ -47,6 +47,7 @@ json::Value bound_users(const json::Value& object, WallTime now);
 json::Value bound_groups(const json::Value& object, WallTime now);
 json::Value bound_accounts(const json::Value& object, WallTime now);
 json::Value signing_condition(const json::Value& object, WallTime now);
+json::Value migrated_resource(const json::Value& migration, WallTime now);
 json::Value parameter_kind(const json::Value& object, WallTime now);
 json::Value parameters(const json::Value& object, WallTime now);
 json::Value missing_level(const json::Value& object, WallTime now);

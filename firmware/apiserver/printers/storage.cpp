@@ -67,4 +67,10 @@ json::Value token_audiences(const json::Value& object, WallTime) {
   return text_cell(text);
 }
 
+json::Value migrated_resource(const json::Value& migration, WallTime) {
+  const kube::GroupResource named{json::get_string(migration, "spec", "resource", "group"),
+                                  json::get_string(migration, "spec", "resource", "resource")};
+  return json::Value(named.to_string());
+}
+
 }  // namespace tripod::apiserver::printers

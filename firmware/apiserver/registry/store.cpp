@@ -95,9 +95,6 @@ void learn_from(const Codec& codec, const etcd::TxnResponse& response, Claims& c
 Task<kube::Outcome<Stored>> Store::open(const Resource* resource, etcd::KeyValue found) {
   auto stored = CO_TRY(decode_stored(caches_.codec(), *resource, found));
   if (!webhooks::Conversions::are_needed(*resource)) co_return stored;
-  // A write that changes nothing has what lies there in an old version converted for good.
-  const std::string wanted = resource->stored().kind.group_version().to_string();
-  stored.stale = stored.stale || json::get_string(stored.object, "apiVersion") != wanted;
   CO_TRY(co_await conversions_.bring(resource, {&stored.object}));
   co_return stored;
 }
@@ -287,7 +284,7 @@ Task<kube::Outcome<Changed>> Store::change(const Resource* resource, std::string
       json::Value& answer = decision->object.is_object() ? decision->object : at->stored.object;
       co_return Changed{std::move(answer), at->stored.revision, decision->action};
     }
-    // As upstream: a write that changes nothing encrypts anew what has an old key.
+    // As upstream: a write that changes nothing stores anew what has an old key or version.
     if (keeps) *decision = {Decision::Action::write, at->stored.object};
     if (dry_run) {
       if (resource->allocates && decision->action == Decision::Action::write)

@@ -311,7 +311,7 @@ FieldErrors validate(const ValidationRequest& request) {
     if (structure.rules) check_rules(*structure.rules, request, errors);
     return errors;
   }
-  if (is_status) validation::check_status(kind.kind, object);
+  if (is_status) validation::check_status(kind.kind, object, request.old);
   const validation::KindRules* rules = rules_of(kind.group, kind.kind);
   if (!rules) return errors;
   const bool done = request.old && kind == GroupKind{"", "Pod"} &&

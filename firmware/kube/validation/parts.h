@@ -6,7 +6,7 @@
 namespace tripod::kube::validation {
 
 /// What the numbers of a status have to do with each other.
-void check_status(std::string_view kind, const Scope& object);
+void check_status(std::string_view kind, const Scope& object, const json::Value* old);
 
 /// Changes of a pod's status, ephemeral containers or resources. True: nothing else need be said of
 /// the change.

@@ -4,6 +4,7 @@
 
 #include "firmware/kube/object.h"
 #include "firmware/kube/validation/parts.h"
+#include "platform/base/text.h"
 
 namespace tripod::kube::validation {
 
@@ -66,9 +67,29 @@ void check_claim_status(const Scope& object) {
   });
 }
 
+/// A migration begins once and ends once.
+void check_migration_status(const Scope& object, const json::Value& old) {
+  const std::string_view revision = json::get_string(object.value, "status", "resourceVersion");
+  const std::string_view before = json::get_string(old, "status", "resourceVersion");
+  if (!revision.empty() && !to_number<std::uint64_t>(revision))
+    object.add(invalid("status.resourceVersion", revision, "must be a non-negative integer"));
+  if (!before.empty() && revision != before)
+    object.add(invalid("status.resourceVersion", revision, "field is immutable"));
+  int ends = 0;
+  for (const std::string_view type : {"Succeeded", "Failed"}) {
+    const bool holds = condition_status(object.value, type) == "True";
+    ends += holds;
+    if (!holds && condition_status(old, type) == "True")
+      object.add(invalid("status.conditions", type, "must stay True once it is True"));
+  }
+  if (ends > 1)
+    object.add(forbidden("status.conditions", "Succeeded and Failed must not both be True"));
+}
+
 }  // namespace
 
-void check_status(std::string_view kind, const Scope& object) {
+void check_status(std::string_view kind, const Scope& object, const json::Value* old) {
+  if (kind == "StorageVersionMigration" && old) return check_migration_status(object, *old);
   if (kind == "Namespace") return check_phase(object);
   if (kind == "ResourceClaim") return check_claim_status(object);
   const auto* rule = std::ranges::find(counts, kind, &Counts::kind);

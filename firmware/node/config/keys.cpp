@@ -163,6 +163,9 @@ constexpr ini::Setting keys[] = {
     {"apiserver", "authorization-webhook-cache-unauthorized-ttl",
      AT(apiserver.options.access_webhook.cache_unauthorized_ttl), Kind::duration, "30s", 0,
      hour_ms},
+    {"apiserver", "runtime-config", AT(apiserver.options.runtime_config), Kind::list, "", 0, 0,
+     "storagemigration.k8s.io/v1beta1=true|storagemigration.k8s.io/v1beta1=false|"
+     "storagemigration.k8s.io/v1beta1"},
     {"apiserver", "etcd-servers", AT(apiserver.etcd_servers), Kind::list, ""},
     {"apiserver", "enable-admission-plugins",
      AT(apiserver.options.admission.enable_admission_plugins), Kind::list, ""},

@@ -189,4 +189,24 @@ inline constexpr std::array storage{
              .returns_deleted = true},
 };
 
+inline constexpr std::array migration_columns{
+    columns::name,
+    Column{.name = "Resource",
+           .type = "string",
+           .description = "The resource whose objects are rewritten.",
+           .make = printers::migrated_resource},
+};
+
+/// Served only when runtime-config asks for it.
+inline constexpr Resource migration{
+    .kind = {"storagemigration.k8s.io", "v1beta1", "StorageVersionMigration"},
+    .plural = "storageversionmigrations",
+    .singular = "storageversionmigration",
+    .namespaced = false,
+    .storage_prefix = "/registry/storageversionmigrations/",
+    .columns = migration_columns,
+    .has_status = true,
+    .has_generation = true,
+    .unconditional_update = false};
+
 }  // namespace tripod::apiserver::rows

@@ -1,5 +1,5 @@
-// Priority classes, runtime classes, certificate requests, flow schemas and priority levels: what
-// their tables of ../../schema cannot say.
+// Priority classes, runtime classes, certificate requests, flow schemas, priority levels and
+// storage version migrations: what their tables of ../../schema cannot say.
 
 #include <cmath>
 #include <format>
@@ -219,6 +219,11 @@ void check_priority_level(const Scope& level) {
   });
 }
 
+void check_migration(const Scope& object) {
+  if (json::get_string(object.value, "spec", "resource", "resource").empty())
+    object.add(required("spec.resource.resource", "resource is required"));
+}
+
 constexpr KindRules rules[] = {
     {"scheduling.k8s.io", "PriorityClass", check_dns1123_subdomain, check_priority_class,
      check_priority_class_update},
@@ -229,6 +234,8 @@ constexpr KindRules rules[] = {
      nullptr},
     {"flowcontrol.apiserver.k8s.io", "PriorityLevelConfiguration", check_dns1123_subdomain,
      check_priority_level, nullptr},
+    {"storagemigration.k8s.io", "StorageVersionMigration", check_dns1123_subdomain, check_migration,
+     nullptr},
 };
 
 }  // namespace

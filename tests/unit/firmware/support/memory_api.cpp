@@ -266,14 +266,21 @@ MemoryApi::Answer MemoryApi::handle(const http::RequestHead& head, const Bytes& 
 
 MemoryApi::Answer MemoryApi::list_of(const Target& target, const http::RequestHead& head) {
   json::Array items;
+  json::Object metadata{{"resourceVersion", std::to_string(revision_)}};
+  const std::string start = query_value(head, "continue");
+  const auto page_size = page_sizes.find(target.type);
   for (const auto& [key, object] : objects_[target.type]) {
-    if (!target.ns.empty() && kube::namespace_of(object) != target.ns) continue;
+    if (key < start || (!target.ns.empty() && kube::namespace_of(object) != target.ns)) continue;
+    if (page_size != page_sizes.end() && items.size() == page_size->second) {
+      metadata["continue"] = key;
+      break;
+    }
     if (selected(object, head)) items.push_back(object);
   }
   json::Object list;
   list["kind"] = "List";
   list["apiVersion"] = "v1";
-  list["metadata"] = json::Object{{"resourceVersion", std::to_string(revision_)}};
+  list["metadata"] = std::move(metadata);
   list["items"] = std::move(items);
   return {200, std::move(list)};
 }

@@ -46,7 +46,8 @@ class MemoryApi final : public http::Transport {
   void resume_watches();
   /// Ends all watches. `forgets`: nobody can go on where they stopped, so they list again.
   void break_watches(bool forgets);
-  std::set<std::string, std::less<>> unserved;  // types that are no longer known
+  std::set<std::string, std::less<>> unserved;    // types that are no longer known
+  std::map<std::string, std::size_t> page_sizes;  // of lists, by type; others come in one page
   /// "POST /api/v1/namespaces/default/pods" of all requests but GET.
   std::vector<std::string> writes;
   /// The most pods that were alive (not being deleted) at any moment, by controller uid.
