@@ -1,6 +1,7 @@
 #include "firmware/controllers/garbage/pod_gc.h"
 
 #include "platform/async/sync.h"
+#include "platform/json/items.h"
 
 namespace tripod::controllers {
 namespace {
@@ -23,6 +24,22 @@ Write end_orphan(const json::Value& pod, WallTime now) {
   return write;
 }
 
+Write set_failed(const json::Value& pod) {
+  json::Value body = json::Object();
+  json::set(body, {"status", "phase"}, "Failed");
+  Write write = patch(kube::resources::pods, pod, std::move(body));
+  write.subresource = "status";
+  return write;
+}
+
+/// The taint alone is not enough: a node that is Ready still runs its pods.
+bool is_out_of_service(const json::Value& node) {
+  return kube::condition_status(node, "Ready") != "True" &&
+         std::ranges::any_of(json::items_of(node, "spec", "taints"), [](const json::Value& taint) {
+           return json::get_string(taint, "key") == "node.kubernetes.io/out-of-service";
+         });
+}
+
 }  // namespace
 
 Decision collect_pods(const PodGcView& view, MonotonicTime now, WallTime wall_now) {
@@ -36,7 +53,9 @@ Decision collect_pods(const PodGcView& view, MonotonicTime now, WallTime wall_no
                           now >= missing->second + quarantine;
     if (orphaned && !kube::is_pod_finished(*pod))
       decision.writes.push_back(end_orphan(*pod, wall_now));
-    if (orphaned || (node.empty() && kube::is_deleting(*pod))) {
+    const bool stranded = kube::is_deleting(*pod) && view.out_of_service.contains(node);
+    if (stranded && !kube::is_pod_finished(*pod)) decision.writes.push_back(set_failed(*pod));
+    if (orphaned || stranded || (node.empty() && kube::is_deleting(*pod))) {
       decision.writes.push_back(force_remove(*pod));
     } else if (kube::is_pod_finished(*pod) && !kube::is_deleting(*pod)) {
       terminated.push_back(pod);
@@ -87,11 +106,15 @@ Task<void> PodGcController::tick() {
 }
 
 /// Only these are looked at: there may be many pods.
-std::vector<kube::ObjectPtr> PodGcController::candidates(
-    const std::map<std::string, MonotonicTime>& missing) const {
+std::vector<kube::ObjectPtr> PodGcController::candidates(const PodGcView& view) const {
+  const auto& missing = view.missing_since;
   std::vector<kube::ObjectPtr> pods = pods_.by_index(leftovers, unbound);
   for (const auto& [node, since] : missing)
     std::ranges::copy(pods_.by_index("node", node), std::back_inserter(pods));
+  for (const std::string& node : view.out_of_service) {
+    std::ranges::copy_if(pods_.by_index("node", node), std::back_inserter(pods),
+                         [](const kube::ObjectPtr& pod) { return kube::is_deleting(*pod); });
+  }
   const auto counts = pods_.count_index(leftovers);
   const auto count = counts.find(std::string(finished));
   if (count == counts.end() || std::cmp_less_equal(count->second, terminated_max_)) return pods;
@@ -106,7 +129,10 @@ std::vector<kube::ObjectPtr> PodGcController::candidates(
 Task<void> PodGcController::collect() {
   const MonotonicTime now = hub().clock().now();
   PodGcView view{.pods = {}, .nodes = {}, .missing_since = {}, .terminated_max = terminated_max_};
-  for (const kube::ObjectPtr& node : nodes_.list()) view.nodes.emplace(kube::name_of(*node));
+  for (const kube::ObjectPtr& node : nodes_.list()) {
+    view.nodes.emplace(kube::name_of(*node));
+    if (is_out_of_service(*node)) view.out_of_service.emplace(kube::name_of(*node));
+  }
   std::map<std::string, MonotonicTime> missing;
   for (const auto& [node, count] : pods_.count_index("node")) {
     if (view.nodes.contains(node)) continue;
@@ -119,7 +145,7 @@ Task<void> PodGcController::collect() {
     auto live = co_await hub().client().get(kube::resources::nodes, {}, node);
     if (!live && live.error().is_not_found()) view.missing_since[node] = since;
   }
-  view.pods = candidates(view.missing_since);
+  view.pods = candidates(view);
   Decision decision = collect_pods(view, now, hub().clock().wall_now());
   for (Write& write : decision.writes) {
     Decision one;

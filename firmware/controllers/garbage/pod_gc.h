@@ -1,6 +1,7 @@
 #pragma once
 // Removes pods that nobody will ever finish: bound to nodes that no longer exist, being deleted
-// without ever having been bound, and finished ones above a threshold, oldest first.
+// without ever having been bound or on a node that is out of service, and finished ones above a
+// threshold, oldest first.
 
 #include <map>
 #include <set>
@@ -15,6 +16,7 @@ struct PodGcView {
   std::map<std::string, MonotonicTime>
       missing_since;  // nodes that pods are bound to and that are not there
   int terminated_max = 12'500;
+  std::set<std::string> out_of_service{};  // nodes that an operator has declared shut down
 };
 
 Decision collect_pods(const PodGcView& view, MonotonicTime now, WallTime wall_now);
@@ -27,8 +29,7 @@ class PodGcController final : public Controller {
 
  private:
   Task<void> collect();
-  std::vector<kube::ObjectPtr> candidates(
-      const std::map<std::string, MonotonicTime>& missing) const;
+  std::vector<kube::ObjectPtr> candidates(const PodGcView& view) const;
 
   int terminated_max_;
   kube::Store& pods_;

@@ -165,6 +165,27 @@ TEST(NodeHealth, tolerations_bound_the_stay) {
   EXPECT_EQ(stay(R"([{"key":"k","operator":"Equal","value":"x"}])"), Duration::zero());
 }
 
+using OutOfServiceTest = ClusterTest;
+
+TEST_F(OutOfServiceTest, pods_of_a_node_that_is_down_go_without_their_kubelet) {
+  for (const auto& [name, ready] : {std::pair("down", "Unknown"), std::pair("up", "True")}) {
+    api.put("nodes", parse(std::format(R"({{"metadata":{{"name":"{}"}},"spec":{{"taints":[
+      {{"key":"node.kubernetes.io/out-of-service","effect":"NoExecute"}}]}},
+      "status":{{"conditions":[{{"type":"Ready","status":"{}"}}]}}}})",
+                                       name, ready)));
+    api.put("pods", parse(std::format(R"({{"metadata":{{"name":"{0}","namespace":"default"}},
+      "spec":{{"nodeName":"{0}"}},"status":{{"phase":"Running"}}}})",
+                                      name)));
+  }
+  api.put("pods", parse(R"({"metadata":{"name":"tolerant","namespace":"default"},
+    "spec":{"nodeName":"down","tolerations":[{"operator":"Exists"}]}})"));
+  start();
+  ASSERT_TRUE(loop.run_until([&] { return !api.find("pods", "default/down"); }, 60s));
+  loop.run_for(60s);
+  EXPECT_TRUE(api.find("pods", "default/up"));
+  EXPECT_TRUE(api.find("pods", "default/tolerant"));
+}
+
 TEST(PodGc, removes_the_oldest_finished_pods_above_the_threshold) {
   PodGcView view{.pods = {}, .nodes = {}, .missing_since = {}, .terminated_max = 2};
   for (int i = 0; i < 4; ++i) {
