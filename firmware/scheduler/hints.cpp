@@ -139,6 +139,12 @@ bool is_volume_to_bind(const Question& q) {
                         json::get_string(*volume, "spec", "storageClassName"));
 }
 
+bool is_capacity_of_own_class(const Question& q) {
+  const kube::ObjectPtr& capacity = q.event.object->now;
+  return capacity &&
+         has_claim_with(q, "storageClassName", json::get_string(*capacity, "storageClassName"));
+}
+
 bool shares_claim(const Question& q) {
   const PodInfo& other = q.event.pod ? *q.event.pod : *q.event.pod_before;
   return other.name_space() == q.pod.name_space() &&
@@ -171,48 +177,52 @@ struct Hint {
   bool (*helps)(const Question&) = nullptr;  // null: every such event may
 };
 
-using namespace cause;
-constexpr Causes any_pod = pod_placed | pod_left | pod_changed;
+constexpr Causes any_pod = cause::pod_placed | cause::pod_left | cause::pod_changed;
 
 constexpr Hint hints[] = {
-    {Plugin::node_unschedulable, node_added | node_taints, node_opened},
-    {Plugin::node_unschedulable, own_tolerations},
-    {Plugin::node_name, node_added, node_opened},
-    {Plugin::taint_toleration, node_added | node_taints, node_opened},
-    {Plugin::taint_toleration, own_tolerations},
-    {Plugin::node_affinity, node_added | node_labels, node_opened},
-    {Plugin::node_ports, node_added, is_node_open},
-    {Plugin::node_ports, pod_left, port_freed},
-    {Plugin::node_resources_fit, node_added | node_allocatable | pod_left, node_has_room},
-    {Plugin::node_resources_fit, pod_changed, pod_resized},
-    {Plugin::volume_restrictions, node_added, is_node_open},
-    {Plugin::volume_restrictions, pod_left, shares_claim},
-    {Plugin::volume_restrictions, claim, is_own_claim},
-    {Plugin::node_volume_limits, node_added, is_node_open},
+    {Plugin::node_unschedulable, cause::node_added | cause::node_taints, node_opened},
+    {Plugin::node_unschedulable, cause::own_tolerations},
+    {Plugin::node_name, cause::node_added, node_opened},
+    {Plugin::taint_toleration, cause::node_added | cause::node_taints, node_opened},
+    {Plugin::taint_toleration, cause::own_tolerations},
+    {Plugin::node_affinity, cause::node_added | cause::node_labels, node_opened},
+    {Plugin::node_ports, cause::node_added, is_node_open},
+    {Plugin::node_ports, cause::pod_left, port_freed},
+    {Plugin::node_resources_fit, cause::node_added | cause::node_allocatable | cause::pod_left,
+     node_has_room},
+    {Plugin::node_resources_fit, cause::pod_changed, pod_resized},
+    {Plugin::volume_restrictions, cause::node_added, is_node_open},
+    {Plugin::volume_restrictions, cause::pod_left, shares_claim},
+    {Plugin::volume_restrictions, cause::claim, is_own_claim},
+    {Plugin::node_volume_limits, cause::node_added, is_node_open},
     // A pod that is placed may bring a volume that this one needs, too.
-    {Plugin::node_volume_limits, pod_placed | pod_left, has_claims},
-    {Plugin::node_volume_limits, csi_node | claim | volume | storage_class},
-    {Plugin::volume_binding, node_added | node_labels, is_node_open},
-    {Plugin::volume_binding, claim, is_own_claim},
-    {Plugin::volume_binding, volume, is_own_volume},
-    {Plugin::volume_binding, volume, is_volume_to_bind},
-    {Plugin::volume_binding, storage_class, is_own_class},
-    {Plugin::volume_zone, node_added | node_labels, is_node_open},
-    {Plugin::volume_zone, claim, is_own_claim},
-    {Plugin::volume_zone, volume, is_own_volume},
-    {Plugin::pod_topology_spread, node_added | node_removed | node_labels | node_taints,
+    {Plugin::node_volume_limits, cause::pod_placed | cause::pod_left, has_claims},
+    {Plugin::node_volume_limits,
+     cause::csi_node | cause::claim | cause::volume | cause::storage_class},
+    {Plugin::volume_binding, cause::node_added | cause::node_labels, is_node_open},
+    {Plugin::volume_binding, cause::claim, is_own_claim},
+    {Plugin::volume_binding, cause::volume, is_own_volume},
+    {Plugin::volume_binding, cause::volume, is_volume_to_bind},
+    {Plugin::volume_binding, cause::storage_class, is_own_class},
+    {Plugin::volume_binding, cause::storage_capacity, is_capacity_of_own_class},
+    {Plugin::volume_binding, cause::csi_driver},
+    {Plugin::volume_zone, cause::node_added | cause::node_labels, is_node_open},
+    {Plugin::volume_zone, cause::claim, is_own_claim},
+    {Plugin::volume_zone, cause::volume, is_own_volume},
+    {Plugin::pod_topology_spread,
+     cause::node_added | cause::node_removed | cause::node_labels | cause::node_taints,
      domains_changed},
     {Plugin::pod_topology_spread, any_pod, spread_count_changed},
-    {Plugin::pod_topology_spread, own_labels | own_tolerations},
-    {Plugin::inter_pod_affinity, node_added | node_labels | own_labels},
+    {Plugin::pod_topology_spread, cause::own_labels | cause::own_tolerations},
+    {Plugin::inter_pod_affinity, cause::node_added | cause::node_labels | cause::own_labels},
     {Plugin::inter_pod_affinity, any_pod, neighbour_changed},
-    {Plugin::inter_pod_affinity, name_space, labels_changed},
-    {Plugin::dynamic_resources, node_added | node_labels, is_node_open},
-    {Plugin::dynamic_resources, device_claim, is_own_device_claim},
-    {Plugin::dynamic_resources, device_claim, devices_freed},
-    {Plugin::dynamic_resources, device_class | slice | own_device_claims},
+    {Plugin::inter_pod_affinity, cause::name_space, labels_changed},
+    {Plugin::dynamic_resources, cause::node_added | cause::node_labels, is_node_open},
+    {Plugin::dynamic_resources, cause::device_claim, is_own_device_claim},
+    {Plugin::dynamic_resources, cause::device_claim, devices_freed},
+    {Plugin::dynamic_resources, cause::device_class | cause::slice | cause::own_device_claims},
     // The pod waits for its victims, and drives out no others until they are gone.
-    {Plugin::default_preemption, pod_left | node_removed},
+    {Plugin::default_preemption, cause::pod_left | cause::node_removed},
 };
 
 /// The spec without what has a cause of its own.
@@ -228,20 +238,20 @@ json::Value rest_of_spec(const json::Value& pod) {
 ClusterEvent ClusterEvent::of_node(const NodeInfo* before, const NodeInfo* now) {
   ClusterEvent event{.node_before = before, .node = now};
   if (!before || !now) {
-    event.causes = now ? node_added : node_removed;
+    event.causes = now ? cause::node_added : cause::node_removed;
     return event;
   }
-  if (before->labels != now->labels) event.causes |= node_labels;
+  if (before->labels != now->labels) event.causes |= cause::node_labels;
   if (before->taints != now->taints || before->unschedulable != now->unschedulable)
-    event.causes |= node_taints;
+    event.causes |= cause::node_taints;
   if (before->allocatable != now->allocatable || before->pods_max != now->pods_max)
-    event.causes |= node_allocatable;
+    event.causes |= cause::node_allocatable;
   return event;
 }
 
 ClusterEvent ClusterEvent::of_pod(const PodInfo* before, const PodInfo* now, const NodeInfo* node) {
   CHECK(before || now);
-  const Causes what = !before ? pod_placed : !now ? pod_left : pod_changed;
+  const Causes what = !before ? cause::pod_placed : !now ? cause::pod_left : cause::pod_changed;
   return {.causes = what, .node = node, .pod_before = before, .pod = now};
 }
 
@@ -251,11 +261,11 @@ ClusterEvent ClusterEvent::of_waiting_pod(const json::Value& before, const json:
   };
   ClusterEvent event;
   if (differs({"metadata", "labels"}) || kube::controller_uid(before) != kube::controller_uid(now))
-    event.causes |= own_labels;
-  if (differs({"spec", "tolerations"})) event.causes |= own_tolerations;
-  if (differs({"status", "resourceClaimStatuses"})) event.causes |= own_device_claims;
+    event.causes |= cause::own_labels;
+  if (differs({"spec", "tolerations"})) event.causes |= cause::own_tolerations;
+  if (differs({"status", "resourceClaimStatuses"})) event.causes |= cause::own_device_claims;
   if (differs({"spec"}) && !json::equal(rest_of_spec(before), rest_of_spec(now)))
-    event.causes |= own_spec;
+    event.causes |= cause::own_spec;
   return event;
 }
 
@@ -264,8 +274,8 @@ ClusterEvent ClusterEvent::of_object(Causes kind, const kube::Change& change) {
 }
 
 bool may_help(const ClusterEvent& event, const Rejection& rejection, const HintSources& sources) {
-  if (event.causes & own_spec) return true;
-  if (rejection.plugins.empty()) return event.causes & node_added;
+  if (event.causes & cause::own_spec) return true;
+  if (rejection.plugins.empty()) return event.causes & cause::node_added;
   return std::ranges::any_of(hints, [&](const Hint& hint) {
     if (!(hint.causes & event.causes) || !rejection.plugins.contains(hint.plugin)) return false;
     return !hint.helps || hint.helps({hint.plugin, event, *rejection.pod, *rejection.profile,

@@ -37,6 +37,8 @@ inline constexpr Causes csi_node = 1U << 16;
 inline constexpr Causes device_claim = 1U << 17;
 inline constexpr Causes device_class = 1U << 18;
 inline constexpr Causes slice = 1U << 19;
+inline constexpr Causes csi_driver = 1U << 20;
+inline constexpr Causes storage_capacity = 1U << 21;
 }  // namespace cause
 
 /// Pointers are null where there was or is no such thing.

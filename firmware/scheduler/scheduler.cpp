@@ -83,6 +83,8 @@ class Scheduler::Session {
         volumes_(make_informer(resources::volumes)),
         classes_(make_informer(resources::storage_classes)),
         csi_nodes_(make_informer(csi_nodes)),
+        csi_drivers_(make_informer(csi_drivers)),
+        capacities_(make_informer(storage_capacities)),
         namespaces_(make_informer(resources::namespaces)),
         budgets_(make_informer(resources::disruption_budgets)),
         device_claims_(make_informer(resource_claims)),
@@ -98,7 +100,9 @@ class Scheduler::Session {
                                                          {&csi_nodes_, cause::csi_node},
                                                          {&device_claims_, cause::device_claim},
                                                          {&device_classes_, cause::device_class},
-                                                         {&slices_, cause::slice}};
+                                                         {&slices_, cause::slice},
+                                                         {&csi_drivers_, cause::csi_driver},
+                                                         {&capacities_, cause::storage_capacity}};
     for (const auto& [informer, kind] : others) {
       informer->store().add_handler([this, kind](const kube::Change& change) {
         tell(ClusterEvent::of_object(kind, change));
@@ -160,10 +164,10 @@ class Scheduler::Session {
     return kube::Informer(parts_.component.client(), parts_.world.entropy, parts_.logger, resource,
                           {});
   }
-  std::array<kube::Informer*, 11> informers() {
-    return {&nodes_informer_, &pods_informer_,  &claims_,     &volumes_,
-            &classes_,        &csi_nodes_,      &namespaces_, &budgets_,
-            &device_claims_,  &device_classes_, &slices_};
+  std::array<kube::Informer*, 13> informers() {
+    return {&nodes_informer_, &pods_informer_, &claims_,    &volumes_,       &classes_,
+            &csi_nodes_,      &namespaces_,    &budgets_,   &device_claims_, &device_classes_,
+            &slices_,         &csi_drivers_,   &capacities_};
   }
   DeviceSources device_sources(const PodInfo& pod) {
     if (!pod.device_claims.empty() && std::exchange(slices_changed_, false)) {
@@ -179,8 +183,8 @@ class Scheduler::Session {
     };
   }
   Volumes volumes(const Profile& profile) const {
-    return {claims_.store(),    volumes_.store(), classes_.store(),
-            csi_nodes_.store(), nodes_,           profile};
+    return {claims_.store(),      volumes_.store(),    classes_.store(), csi_nodes_.store(),
+            csi_drivers_.store(), capacities_.store(), nodes_,           profile};
   }
 
   Parts& parts_;
@@ -190,6 +194,8 @@ class Scheduler::Session {
   kube::Informer volumes_;
   kube::Informer classes_;
   kube::Informer csi_nodes_;
+  kube::Informer csi_drivers_;
+  kube::Informer capacities_;
   kube::Informer namespaces_;
   kube::Informer budgets_;
   kube::Informer device_claims_;
@@ -338,6 +344,9 @@ void Scheduler::Session::on_waiting_pod(const std::string& key, const kube::Chan
   const json::Value& pod = *change.now;
   if (!change.before || !queue_.contains(key)) {
     queue_.add(key, json::get_int(pod, "spec", "priority").value_or(0), now());
+    // An earlier leader may have made room for it already.
+    if (const auto node = json::get_string(pod, "status", "nominatedNodeName"); !node.empty())
+      nominate(key, std::make_shared<const PodInfo>(PodInfo::parse(pod)), std::string(node));
     changed_.notify();
     return;
   }

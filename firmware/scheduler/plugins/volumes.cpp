@@ -50,11 +50,12 @@ bool reaches(const json::Value& volume, const NodeInfo& node) {
   return !required || required->is_null() || allows(*required, node);
 }
 
+kube::Quantity size_of(const json::Value* text) {
+  return kube::Quantity::parse(text ? json::as_string(*text) : "").value_or(kube::Quantity());
+}
+
 /// A free volume of the claim's class that the node can reach.
 bool has_free_volume(const Volumes& stores, const json::Value& claim, const NodeInfo& node) {
-  const auto size_of = [](const json::Value* text) {
-    return kube::Quantity::parse(text ? json::as_string(*text) : "").value_or(kube::Quantity());
-  };
   const kube::Quantity wanted =
       size_of(json::find(claim, "spec", "resources", "requests", "storage"));
   const std::vector<kube::ObjectPtr> volumes = stores.volumes.list();
@@ -84,6 +85,22 @@ bool can_provision(const json::Value& storage_class, const NodeInfo& node) {
   });
 }
 
+/// A driver that tells of its room must have enough for the claim within the node's reach.
+bool has_capacity(const Volumes& stores, const json::Value& storage_class, const json::Value& claim,
+                  const NodeInfo& node) {
+  const kube::ObjectPtr driver =
+      stores.csi_drivers.get(json::get_string(storage_class, "provisioner"));
+  const json::Value* wanted = json::find(claim, "spec", "resources", "requests", "storage");
+  if (!wanted || !driver || !json::get_bool(*driver, "spec", "storageCapacity")) return true;
+  return std::ranges::any_of(stores.capacities.list(), [&](const kube::ObjectPtr& each) {
+    if (json::get_string(*each, "storageClassName") != kube::name_of(storage_class)) return false;
+    const json::Value* largest = json::find(*each, "maximumVolumeSize");
+    if (size_of(largest ? largest : json::find(*each, "capacity")) < size_of(wanted)) return false;
+    const auto nodes = kube::LabelSelector::from_object(json::find(*each, "nodeTopology"));
+    return nodes && nodes->matches_by([&node](std::string_view key) { return node.label(key); });
+  });
+}
+
 Refusal refuse_claim(const Volumes& stores, const json::Value& claim, const NodeInfo& node) {
   const auto asks = [&stores](Plugin plugin) { return stores.profile.may_refuse(plugin); };
   if (is_bound(claim)) {
@@ -99,10 +116,11 @@ Refusal refuse_claim(const Volumes& stores, const json::Value& claim, const Node
   if (!asks(Plugin::volume_binding)) return {};
   const std::string_view chosen = kube::annotation(claim, selected_node);
   const kube::ObjectPtr storage_class = class_of(stores, claim);
-  const bool possible = chosen.empty() ? has_free_volume(stores, claim, node) ||
-                                             (storage_class && can_provision(*storage_class, node))
-                                       : chosen == node.name;
-  if (possible) return {};
+  if (chosen.empty() ? has_free_volume(stores, claim, node) : chosen == node.name) return {};
+  if (chosen.empty() && storage_class && can_provision(*storage_class, node)) {
+    if (has_capacity(stores, *storage_class, claim, node)) return {};
+    return {Plugin::volume_binding, "node(s) did not have enough free storage", false};
+  }
   return {Plugin::volume_binding, "node(s) didn't find available persistent volumes to bind",
           false};
 }

@@ -11,12 +11,19 @@ namespace tripod::scheduler {
 
 /// Which drivers a node has, and how many volumes of each it can hold.
 inline constexpr kube::Resource csi_nodes{"storage.k8s.io", "v1", "csinodes", "CSINode", false};
+/// Whether a driver tells how much room it has for new volumes, and how much that is where.
+inline constexpr kube::Resource csi_drivers{"storage.k8s.io", "v1", "csidrivers", "CSIDriver",
+                                            false};
+inline constexpr kube::Resource storage_capacities{"storage.k8s.io", "v1", "csistoragecapacities",
+                                                   "CSIStorageCapacity"};
 
 struct Volumes {
   const kube::Store& claims;
   const kube::Store& volumes;
   const kube::Store& classes;
   const kube::Store& csi_nodes;
+  const kube::Store& csi_drivers;
+  const kube::Store& capacities;
   const Nodes& nodes;
   const Profile& profile;
 };

@@ -48,6 +48,8 @@ class Objects : public Generator {
         {"persistentvolumes", cause::volume, 3, 2, &Objects::volume},
         {"storageclasses", cause::storage_class, 1, 1, &Objects::storage_class},
         {"csinodes", cause::csi_node, 3, 1, &Objects::csi_node},
+        {"csidrivers", cause::csi_driver, 1, 1, &Objects::csi_driver},
+        {"csistoragecapacities", cause::storage_capacity, 1, 1, &Objects::capacity},
         {"resourceclaims", cause::device_claim, 3, 2, &Objects::device_claim},
         {"deviceclasses", cause::device_class, 1, 1, &Objects::device_class},
         {"resourceslices", cause::slice, 2, 1, &Objects::slice}};
@@ -141,7 +143,8 @@ class Objects : public Generator {
   }
   Value claim(std::size_t number) {
     Value made = parse(std::format(R"({{"metadata":{{"name":"c{}","namespace":"default"}},
-      "spec":{{"storageClassName":"disks","accessModes":["{}"]}}}})",
+      "spec":{{"storageClassName":"disks","accessModes":["{}"],
+      "resources":{{"requests":{{"storage":"1Gi"}}}}}}}})",
                                    number, once_in(4) ? "ReadWriteOncePod" : "ReadWriteMany"));
     if (once_in(3)) return made;
     json::set(made, {"spec", "volumeName"}, Value(std::format("v{}", below(3))));
@@ -155,7 +158,8 @@ class Objects : public Generator {
   }
   Value volume(std::size_t number) {
     Value made = parse(std::format(R"({{"metadata":{{"name":"v{0}"}},"status":{{"phase":"{1}"}},
-      "spec":{{"storageClassName":"disks","csi":{{"driver":"csi","volumeHandle":"{0}"}}}}}})",
+      "spec":{{"capacity":{{"storage":"1Gi"}},"storageClassName":"disks",
+      "csi":{{"driver":"csi","volumeHandle":"{0}"}}}}}})",
                                    number, any({"Available", "Bound", "Bound"})));
     if (once_in(3)) json::set(made, {"spec", "nodeAffinity", "required"}, parse(in_zone()));
     if (once_in(3))
@@ -173,6 +177,15 @@ class Objects : public Generator {
     return parse(std::format(R"({{"metadata":{{"name":"n{}"}},"spec":{{"drivers":[
       {{"name":"csi","allocatable":{{"count":{}}}}}]}}}})",
                              number, below(3)));
+  }
+  Value csi_driver(std::size_t) {
+    return parse(std::format(R"({{"metadata":{{"name":"csi"}},"spec":{{"storageCapacity":{}}}}})",
+                             once_in(2)));
+  }
+  Value capacity(std::size_t) {
+    return parse(std::format(R"({{"metadata":{{"name":"room","namespace":"default"}},
+      "storageClassName":"disks","nodeTopology":{{}},"capacity":"{}Gi"}})",
+                             below(2)));
   }
   Value device_claim(std::size_t number) {
     Value made = parse(std::format(R"({{"metadata":{{"name":"d{}","namespace":"default"}},"spec":{{
@@ -315,6 +328,8 @@ class Trial {
                           stores_["persistentvolumes"],
                           stores_["storageclasses"],
                           stores_["csinodes"],
+                          stores_["csidrivers"],
+                          stores_["csistoragecapacities"],
                           nodes_,
                           profile};
     if (!missing_claims(volumes, *pod).empty())

@@ -297,6 +297,25 @@ TEST_F(SchedulerTest, a_preemption_that_failed_is_tried_again) {
   ASSERT_TRUE(loop.run_until([&] { return !events("Preempted").empty(); }, 15s));
 }
 
+TEST_F(SchedulerTest, a_pod_whose_room_was_taken_preempts_elsewhere_once_its_victim_is_gone) {
+  const auto put = [&](std::string_view name, int priority, std::string_view node_name) {
+    api.put("pods",
+            parse(std::format(R"({{"metadata":{{"name":"{}","namespace":"default"}},"spec":{{
+      "priority":{},"nodeName":"{}","containers":[{{"resources":{{"requests":{{"cpu":"1"}}}}}}]}}}})",
+                              name, priority, node_name)));
+  };
+  node("node-1", 1);
+  node("node-2", 1);
+  put("lowest", 0, "node-1");
+  put("low", 1, "node-2");
+  put("vip", 100, "");
+  ASSERT_TRUE(loop.run_until([&] { return events("Preempted").size() == 1; }, 10s));
+  put("highest", 200, "node-1");
+  loop.run_for(20s);
+  api.remove("pods", "default/lowest");
+  ASSERT_TRUE(loop.run_until([&] { return events("Preempted").size() == 2; }, 15s));
+}
+
 TEST_F(SchedulerTest, a_pod_follows_the_one_that_it_wants_to_be_with) {
   node("node-1", 1);
   node("node-2", 1);
@@ -381,6 +400,51 @@ TEST_F(SchedulerTest, nobody_takes_the_room_of_a_pod_that_waits_for_its_volume) 
     kube::set_annotation(object, "pv.kubernetes.io/bind-completed", "yes");
   });
   ASSERT_TRUE(loop.run_until([&] { return where("db") == "node-1"; }, 20s));
+}
+
+TEST_F(SchedulerTest, a_new_volume_goes_where_its_driver_has_room) {
+  node("node-1", 8);
+  node("node-2", 1);
+  api.put("csidrivers", parse(R"({"metadata":{"name":"lvm"},"spec":{"storageCapacity":true}})"));
+  api.put("storageclasses", parse(R"({"metadata":{"name":"local"},"provisioner":"lvm",
+    "volumeBindingMode":"WaitForFirstConsumer"})"));
+  api.put("persistentvolumeclaims", parse(R"({"metadata":{"name":"data","namespace":"default"},
+    "spec":{"storageClassName":"local","resources":{"requests":{"storage":"5Gi"}}}})"));
+  const auto room = [&](std::string_view name, std::string_view largest) {
+    api.put("csistoragecapacities", parse(std::format(R"({{"metadata":{{"name":"{0}",
+      "namespace":"default"}},"storageClassName":"local","capacity":"1Ti","maximumVolumeSize":"{1}",
+      "nodeTopology":{{"matchLabels":{{"kubernetes.io/hostname":"{0}"}}}}}})",
+                                                      name, largest)));
+  };
+  room("node-1", "4Gi");
+  api.put("pods",
+          parse(R"({"metadata":{"name":"db","namespace":"default"},"spec":{"containers":[{}],
+    "volumes":[{"name":"v","persistentVolumeClaim":{"claimName":"data"}}]}})"));
+  ASSERT_TRUE(loop.run_until([&] { return !events("FailedScheduling").empty(); }, 10s));
+  EXPECT_TRUE(events("FailedScheduling")[0].contains("2 node(s) did not have enough free storage"));
+  room("node-2", "5Gi");
+  ASSERT_TRUE(loop.run_until(
+      [&] {
+        return kube::annotation(*api.find("persistentvolumeclaims", "default/data"),
+                                "volume.kubernetes.io/selected-node") == "node-2";
+      },
+      15s));
+}
+
+TEST_F(SchedulerTest, a_new_leader_keeps_the_room_that_was_made_for_a_pod) {
+  node("node-1", 2);
+  api.put("pods", parse(R"({"metadata":{"name":"victim","namespace":"default",
+    "deletionTimestamp":"2026-01-01T00:00:00Z"},
+    "spec":{"nodeName":"node-1","containers":[{"resources":{"requests":{"cpu":"1"}}}]}})"));
+  api.put("pods", parse(R"({"metadata":{"name":"vip","namespace":"default"},"spec":{"priority":100,
+    "containers":[{"resources":{"requests":{"cpu":"2"}}}]},
+    "status":{"nominatedNodeName":"node-1"}})"));
+  pod("small", "1");
+  loop.run_for(20s);
+  EXPECT_EQ(where("small"), "");
+  EXPECT_TRUE(events("Preempted").empty());
+  api.remove("pods", "default/victim");
+  ASSERT_TRUE(loop.run_until([&] { return where("vip") == "node-1"; }, 15s));
 }
 
 TEST_F(SchedulerTest, pods_that_shun_each_other_get_their_volumes_on_different_nodes) {
