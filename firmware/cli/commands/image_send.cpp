@@ -19,6 +19,7 @@ using Names = std::vector<std::string>;
 constexpr std::size_t piece_bytes = 256 * 1024;
 constexpr std::size_t answer_bytes_max = 16 << 20;
 constexpr std::chrono::hours send_timeout{1};  // for one node: a slow card unpacks gigabytes
+constexpr int attempts_max = 3;
 
 /// The API server refuses with a Status, a kubelet with a plain sentence.
 std::unexpected<Error> refusal(int status, BytesView body) {
@@ -70,6 +71,18 @@ Task<Result<Bytes>> send_to(http::Transport* server, std::string node, std::stri
   co_return body;
 }
 
+/// The connection ends when the cluster's address moves to another board. An image that is there
+/// already takes no harm.
+Task<Result<Bytes>> send_until_whole(os::Clock* clock, http::Transport* server, std::string node,
+                                     std::string file) {
+  for (int attempt = 1;; ++attempt) {
+    auto names = co_await async::with_timeout(*clock, send_timeout, send_to(server, node, file));
+    if (names || names.error() != ErrorCode::closed || attempt == attempts_max) co_return names;
+    std::fputs(std::format("{}: {}; sending again\n", node, names.error().message).c_str(), stderr);
+    CO_TRY(co_await async::sleep_for(*clock, std::chrono::seconds(attempt)));
+  }
+}
+
 Task<Result<std::string>> send_to_all(os::Clock* clock, http::Transport* server, Names nodes,
                                       std::string file) {
   if (nodes.empty()) {
@@ -79,8 +92,7 @@ Task<Result<std::string>> send_to_all(os::Clock* clock, http::Transport* server,
   }
   std::string failures;
   for (const std::string& node : nodes) {
-    const auto names =
-        co_await async::with_timeout(*clock, send_timeout, send_to(server, node, file));
+    const auto names = co_await send_until_whole(clock, server, node, file);
     if (!names) {
       failures += std::format("\n{}: {}", node, names.error().message);
       continue;
