@@ -118,8 +118,9 @@ std::string Renewal::fingerprint() {
   return hash.finish();
 }
 
-std::vector<Renewal::Wanted> Renewal::wanted() {
-  std::vector<Wanted> out;
+/// Checks a signature for each certificate: 65 million instructions, too many for every look.
+void Renewal::read_own() {
+  own_.clear();
   first_to_end_.reset();
   for (const CertificateFiles& files : certificate_files(config_)) {
     auto pem = world_.storage.read_file(files.certificate, pem_file_bytes_max);
@@ -138,18 +139,33 @@ std::vector<Renewal::Wanted> Renewal::wanted() {
                        .not_before = facts->not_before,
                        .not_after = facts->not_after};
     }
+    own_.push_back({files, std::move(*facts), std::move(*authority)});
+  }
+}
+
+void Renewal::notice_changes() {
+  std::string now = fingerprint();
+  if (now == fingerprint_) return;
+  fingerprint_ = std::move(now);
+  read_own();
+  changed_();
+}
+
+std::vector<Renewal::Wanted> Renewal::wanted() {
+  std::vector<Wanted> out;
+  for (auto [files, facts, authority] : own_) {
     const Due due =
-        is_due(*facts, *authority, config_.certificate_lifetime, jitter_, world_.clock.wall_now());
-    const bool lacks_names = files.use->name == "apiserver" && add_shared_names(config_, *facts);
+        is_due(facts, authority, config_.certificate_lifetime, jitter_, world_.clock.wall_now());
+    const bool lacks_names = files.use->name == "apiserver" && add_shared_names(config_, facts);
     switch (lacks_names && due == Due::no ? Due::yes : due) {
       case Due::no: break;
-      case Due::yes: out.push_back({files, std::move(*facts)}); break;
+      case Due::yes: out.push_back({files, std::move(facts)}); break;
       case Due::clock_is_wrong:
         say_once("the clock is before the certificates began; nothing is renewed until it is set");
         break;
       case Due::authority_ends:
         say_once(std::format("the authority \"{}\" ends on {}, and {} with it: make another one",
-                             authority->common_name, to_rfc3339(authority->not_after),
+                             authority.common_name, to_rfc3339(authority.not_after),
                              files.certificate));
         break;
     }
@@ -209,6 +225,7 @@ Task<Result<>> Renewal::renew_elsewhere(std::vector<Wanted> wanted) {
 }
 
 Task<void> Renewal::look() {
+  notice_changes();
   std::vector<Wanted> due = wanted();
   if (!due.empty()) {
     std::string uses;
@@ -231,16 +248,14 @@ Task<void> Renewal::look() {
     } else {
       say_once(std::format("not renewed yet, {}: {}", uses, renewed.error().message));
     }
+    notice_changes();
   }
-  std::string now = fingerprint();
-  if (now == fingerprint_) co_return;
-  fingerprint_ = std::move(now);
-  changed_();
 }
 
 Task<void> Renewal::run() {
   const seconds pause =
       std::clamp(config_.certificate_lifetime / looks_per_lifetime, seconds(1), interval_max);
+  read_own();
   Result<> woken;
   do {
     co_await look();

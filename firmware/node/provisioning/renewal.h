@@ -54,12 +54,21 @@ class Renewal {
     pki::CertificateFacts facts;
   };
 
+  /// A certificate that this cluster's authority has signed.
+  struct Own {
+    CertificateFiles files;
+    pki::CertificateFacts facts;
+    pki::CertificateFacts authority;
+  };
+
   Task<void> look();
+  void read_own();
   std::vector<Wanted> wanted();
   Task<Result<>> renew_elsewhere(std::vector<Wanted> wanted);
   Task<std::vector<EtcdServer>> others();
   Result<Caller> own_caller();
   std::string fingerprint();
+  void notice_changes();
   void say_once(std::string text);
 
   const Config& config_;
@@ -71,6 +80,7 @@ class Renewal {
   Logger log_;
   double jitter_;
   std::string fingerprint_;
+  std::vector<Own> own_;  // as the files were at `fingerprint_`
   std::string said_;
   async::Signal soon_;
   std::optional<alerts::Certificate> first_to_end_;
