@@ -31,6 +31,7 @@ struct Balancer::Series {
         sent(registry.counter("tripod_balancer_sent_bytes_total", "Bytes to clients.",
                               {{"backend", backend}})) {}
 
+  bool heard_well = false;  // by somebody else, since its last health check was due
   metrics::Gauge& up;
   metrics::Gauge& connections;
   metrics::Counter& sessions;
@@ -245,7 +246,7 @@ Task<void> Balancer::end_half_open() {
 
 Task<void> Balancer::watch_backend(Backends::Index index) {
   while (!probes_.cancelled()) {
-    if (backends_.gone(index)) {
+    if (backends_.gone(index) || std::exchange(series_[index]->heard_well, false)) {
       if (!co_await async::sleep_for(world_.clock, options_.health_check_interval)) co_return;
       continue;
     }
@@ -259,7 +260,9 @@ Task<void> Balancer::watch_backend(Backends::Index index) {
 
 void Balancer::heard(const os::Address& backend, const Result<>& ready) {
   for (Backends::Index i = 0; i < backends_.size(); ++i) {
-    if (backends_.address(i) == backend && !backends_.gone(i)) judge(i, ready);
+    if (backends_.address(i) != backend || backends_.gone(i)) continue;
+    series_[i]->heard_well = ready.has_value();
+    judge(i, ready);
   }
 }
 

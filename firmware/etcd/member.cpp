@@ -354,8 +354,9 @@ bool Member::is_leader() const {
 }
 bool Member::hears_leader() const {
   const raft::Raft& raft = implementation_->consensus.replica().raft();
-  return !is_leader() && leader() != 0 &&
-         world().clock.now() - raft.leader_contact() < options().heartbeat_interval * 3 / 2;
+  const MonotonicTime due = world().clock.now() - raft.quiet_interval() * 3 / 2;
+  if (raft.role() == raft::Role::leader) return raft.heard_quorum_after(due);
+  return leader() != 0 && raft.leader_contact() > due;
 }
 bool Member::is_learner() const {
   return implementation_->parts->membership.is_learner();

@@ -34,8 +34,9 @@
 namespace tripod::balancer {
 
 struct Times {
-  Duration look_interval = Milliseconds(400);  // of the holder
-  Duration look_max = Milliseconds(200);       // a look that took longer proves nothing
+  // Of the holder. Just under two heartbeats of a quiet store: a look does for the second one.
+  Duration look_interval = Milliseconds(380);
+  Duration look_max = Milliseconds(200);  // a look that took longer proves nothing
   std::chrono::seconds lifetime{1};
   Duration lateness_max = Milliseconds(300);
   Duration successor_patience = Milliseconds(300);  // of a board that stops

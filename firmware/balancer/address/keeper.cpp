@@ -8,6 +8,7 @@ namespace {
 constexpr Duration write_patience = std::chrono::seconds(1);
 constexpr Duration retry_pause = Milliseconds(100);
 constexpr Duration ask_interval = Milliseconds(250);
+constexpr Duration leader_ask_interval = Milliseconds(1500);  // it comes forward last
 constexpr Duration ask_patience = Milliseconds(200);
 constexpr Duration ask_again_pause = Milliseconds(50);
 constexpr Duration drain_patience = Milliseconds(400);
@@ -198,6 +199,7 @@ Task<void> Keeper::watch_over_holder() {
     // every few seconds, and each claim is written to the disks.
     silent = !answered && answered.error() != ErrorCode::unavailable;
     if (silent && !was_silent) pause = ask_again_pause;
+    if (answered && means_.leads()) pause = leader_ask_interval;
     if (contest_.next(clock_.now()).kind != Move::Kind::none) changed_.notify();
   }
 }

@@ -9,6 +9,10 @@
 namespace tripod::etcd::peer {
 namespace {
 
+/// For the handshake and the hellos. A board that has just started shakes hands with everybody at
+/// once; on a slow one, whoever gives up early and comes again keeps it from ever finishing.
+constexpr Duration greeting_limit = std::chrono::seconds(10);
+
 constexpr std::uint64_t protocol_version = 1;
 constexpr std::size_t first_frame_bytes_max = 4096;  // of one who has not said who it is
 
@@ -284,7 +288,7 @@ Task<void> Transport::dial(Outgoing* peer) {
   Duration backoff = backoff_min;
   for (std::size_t attempt = 0; !stopping_ && !peer->scope->cancelled(); ++attempt) {
     const os::Address address = peer->peer.addresses[attempt % peer->peer.addresses.size()];
-    auto link = co_await async::with_timeout(world_.clock, connect_limit, open(address, peer));
+    auto link = co_await async::with_timeout(world_.clock, greeting_limit, open(address, peer));
     if (link) {
       backoff = backoff_min;
       peer->last_trouble.clear();
@@ -309,7 +313,8 @@ Task<void> Transport::dial(Outgoing* peer) {
 
 /// Connects, secures, and exchanges hellos.
 Task<Result<std::shared_ptr<Link>>> Transport::open(os::Address address, Outgoing* peer) {
-  auto stream = co_await async::connect(world_.network, address);
+  auto stream = co_await async::with_timeout(world_.clock, connect_limit,
+                                             async::connect(world_.network, address));
   if (!stream) co_return std::unexpected(stream.error());
   if (setup_.tls.connect) {
     stream = co_await setup_.tls.connect(std::move(*stream), address.ip);
@@ -411,7 +416,7 @@ Task<void> Transport::watch_silence(std::shared_ptr<Link> link, Outgoing* peer) 
 Task<void> Transport::secure_and_serve(std::unique_ptr<os::Stream> stream) {
   const os::Address remote = stream->remote();
   if (setup_.tls.accept) {
-    auto secured = co_await async::with_timeout(world_.clock, connect_limit,
+    auto secured = co_await async::with_timeout(world_.clock, greeting_limit,
                                                 setup_.tls.accept(std::move(stream)));
     if (!secured) {
       if (!stopping_ && refusals_.next(remote.ip, world_.clock.now())) {

@@ -60,8 +60,8 @@ class Transport {
   static constexpr Duration connect_limit = std::chrono::seconds(3);
   static constexpr Duration backoff_min = Milliseconds(50);
   static constexpr Duration backoff_max = std::chrono::seconds(1);
-  static constexpr Duration ping_interval = std::chrono::seconds(1);
-  static constexpr Duration silence_max = std::chrono::seconds(4);
+  static constexpr Duration ping_interval = std::chrono::seconds(2);
+  static constexpr Duration silence_max = std::chrono::seconds(5);
   static constexpr Duration farewell = std::chrono::seconds(1);
   static constexpr std::size_t incoming_max = 128;
   static constexpr std::size_t calls_max = 4096;

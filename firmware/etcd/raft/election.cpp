@@ -183,16 +183,19 @@ void Raft::handle(NodeId from, Term, const TimeoutNow&) {
   campaign(true);
 }
 
-void Raft::check_quorum() {
+bool Raft::heard_quorum_after(MonotonicTime time) const {
   CHECK(role_ == Role::leader);
   std::size_t heard = 0;
   for (NodeId node : conf_.voters) {
     auto progress = progress_.find(node);
     if (progress == progress_.end()) continue;
-    if (node == id_ || moment_.now < progress->second.last_active + timing_.election_timeout)
-      ++heard;
+    if (node == id_ || time < progress->second.last_active) ++heard;
   }
-  if (heard < majority(conf_.voters.size())) become_follower(term_, nobody);
+  return heard >= majority(conf_.voters.size());
+}
+
+void Raft::check_quorum() {
+  if (!heard_quorum_after(moment_.now - timing_.election_timeout)) become_follower(term_, nobody);
 }
 
 void Raft::on(TransferLeadership event) {

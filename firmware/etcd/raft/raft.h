@@ -61,11 +61,16 @@ class Raft {
   Actions take_actions(const Moment& moment);
   /// When a Tick is due next. Moves with every event; a Tick too early does nothing.
   MonotonicTime deadline() const;
+  /// Between heartbeats while every follower has the whole log, so that nothing may need sending
+  /// again: up to two heartbeat intervals, if five still fit into an election timeout.
+  Duration quiet_interval() const;
 
   Status status() const;
   NodeId leader() const { return leader_; }
   /// When a leader was last heard.
   MonotonicTime leader_contact() const { return leader_contact_; }
+  /// Of a leader: a majority, itself included, has answered since then.
+  bool heard_quorum_after(MonotonicTime time) const;
   Role role() const { return role_; }
   Term term() const { return term_; }
   /// Whether elections can have led from this member's term to that one. Messages of another are

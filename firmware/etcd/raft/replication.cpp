@@ -143,13 +143,20 @@ void Raft::maybe_commit() {
   if (match > log_.committed() && log_.term_at(match) == term_) log_.commit_to(match);
 }
 
+Duration Raft::quiet_interval() const {
+  const Duration usual = timing_.heartbeat_interval;
+  return std::clamp(timing_.election_timeout / 5, usual, usual * 2);
+}
+
 void Raft::broadcast_heartbeat() {
   CHECK(role_ == Role::leader);
+  bool quiet = true;
   for (const auto& [node, progress] : progress_) {
     if (node == id_) continue;
+    quiet = quiet && progress.match == log_.last().index;
     send(node, Heartbeat{std::min(progress.match, log_.committed()), reads_.last_round()});
   }
-  heartbeat_deadline_ = moment_.now + timing_.heartbeat_interval;
+  heartbeat_deadline_ = moment_.now + (quiet ? quiet_interval() : timing_.heartbeat_interval);
 }
 
 void Raft::replicate() {

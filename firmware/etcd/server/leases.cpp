@@ -7,6 +7,8 @@ namespace {
 
 constexpr Duration retry_pause = Milliseconds(50);
 constexpr Duration look_interval = Milliseconds(500);
+/// While no lease ends sooner. One that is granted meanwhile has a second at least.
+constexpr Duration rest_interval = std::chrono::seconds(1) + look_interval;
 
 grpc::Reply<Bytes> unreadable() {
   return grpc::reject(grpc::StatusCode::unimplemented, "unknown request between members");
@@ -91,11 +93,12 @@ Task<grpc::Reply<Bytes>> Leases::tell_time(Bytes bytes) {
 
 void Leases::look() {
   const MonotonicTime now = ground_.world.clock.now();
-  const bool late = last_look_ && now - *last_look_ > look_interval + held_for_long;
-  last_look_ = now;
-  timer_ = ground_.world.clock.call_at(now + look_interval, [this] { look(); });
-  ground_.store->auth().tokens().expire(now);
+  const bool late = due_ && now - *due_ > held_for_long;
   LeaseBook& book = ground_.store->leases();
+  const bool rests = book.next_expiry().value_or(MonotonicTime::max()) > now + rest_interval;
+  due_ = now + (rests ? rest_interval : look_interval);
+  timer_ = ground_.world.clock.call_at(*due_, [this] { look(); });
+  ground_.store->auth().tokens().expire(now);
   if (!book.primary()) return;
   // Renewals that came while this process stood still are not read yet; a round later they are.
   spared_ = late && !spared_;

@@ -32,7 +32,7 @@ class Leases {
   Ground& ground_;
   Consensus& consensus_;
   std::unique_ptr<os::Operation> timer_;
-  std::optional<MonotonicTime> last_look_;
+  std::optional<MonotonicTime> due_;  // of the next look
   bool spared_ = false;  // in the last round
 };
 

@@ -66,7 +66,8 @@ TEST(EtcdSimulationDeathTest, reads_from_one_member_alone_are_noticed) {
 }
 
 TEST(EtcdSimulationDeathTest, an_event_dropped_at_reconnect_is_noticed) {
-  EXPECT_DEATH(run_until_caught(Fault::watch_resumes_too_late), "was never told|told of");
+  EXPECT_DEATH(run_until_caught(Fault::watch_resumes_too_late),
+               "was never told|told of|no watch has seen");
 }
 
 }  // namespace

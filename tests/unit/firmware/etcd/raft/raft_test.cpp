@@ -32,6 +32,7 @@ class Member {
     raft_.step(moment_, StoodStill{time});
     return step(Tick{});
   }
+  MonotonicTime now() const { return moment_.now; }
   Raft& operator*() { return raft_; }
   Raft* operator->() { return &raft_; }
 
@@ -67,6 +68,21 @@ std::vector<T> all_of_type(const Actions& actions) {
     if (const auto* body = std::get_if<T>(&message.body)) found.push_back(*body);
   }
   return found;
+}
+
+TEST(Raft, a_leader_leaves_out_every_other_heartbeat_while_all_have_the_whole_log) {
+  Member member({n1, n2, n3});
+  member.lead();
+  const auto pause_after_next_heartbeat = [&] {
+    const MonotonicTime due = member->deadline();
+    member.wait(std::chrono::duration_cast<Milliseconds>(due - member.now()));
+    return member->deadline() - due;
+  };
+  EXPECT_EQ(pause_after_next_heartbeat(), Milliseconds(100));  // 3 has nothing yet
+  member.receive(n3, 1, AppendResponse{false, {1}, {}});
+  EXPECT_EQ(pause_after_next_heartbeat(), Milliseconds(200));
+  member.step(Propose{1, share("a")});
+  EXPECT_EQ(pause_after_next_heartbeat(), Milliseconds(100));
 }
 
 TEST(Raft, a_lone_member_leads_and_commits_by_itself) {
