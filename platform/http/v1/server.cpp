@@ -113,7 +113,9 @@ bool ServerSession::wants_data() const {
 }
 
 Phase ServerSession::phase() const {
-  if (stream_) return request_ended_ || stream_->response ? Phase::busy : Phase::body;
+  // A body without haste, such as an image on its way to a slow card, takes as long as it takes.
+  const bool unhurried = stream_ && stream_->is_patient();
+  if (stream_) return request_ended_ || stream_->response || unhurried ? Phase::busy : Phase::body;
   return first_ || parser_.inside_head() ? Phase::head : Phase::idle;
 }
 

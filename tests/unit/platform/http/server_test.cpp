@@ -249,6 +249,17 @@ TEST_F(Http1ServerTest, a_body_that_does_not_come_is_timed_out) {
   EXPECT_TRUE(peer.closed);
 }
 
+TEST_F(Http1ServerTest, a_body_without_haste_may_take_minutes) {
+  RawPeer& peer = connect();
+  talk(peer, "POST /patient-echo HTTP/1.1\r\nHost: h\r\nContent-Length: 10\r\n\r\n");
+  for (int i = 0; i < 10; ++i) {
+    clock.advance(20s);
+    talk(peer, "x");
+  }
+  EXPECT_TRUE(peer.received.starts_with("HTTP/1.1 200 OK\r\n")) << peer.received;
+  EXPECT_FALSE(peer.closed);
+}
+
 TEST_F(Http1ServerTest, a_peer_that_takes_nothing_is_cut_off) {
   RawPeer& peer = connect();
   peer.stream->set_reading(false);

@@ -248,6 +248,10 @@ class TestHandler final : public Handler {
       exchange->set_body_limit(no_haste);
       path = "/big/500";
     }
+    if (path == "/patient-echo") {
+      exchange->set_body_limit(no_haste);
+      path = "/echo";
+    }
     if (path == "/echo") {
       co_await echo(std::move(exchange));
     } else if (path == "/slow") {
