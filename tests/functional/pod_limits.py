@@ -196,3 +196,4 @@ def test_a_pod_that_fills_the_disk(t):
         "get", "node", scene.board.name, "-o", 'jsonpath={.status.conditions[?(@.type=="DiskPressure")].status}').out == "True")
     scene.start("late", "true")
     assert re.search(r"The node had condition: \[.*DiskPressure", scene.failed("late")["message"])
+    assert " Evicted " in t.kubectl("get", "pod", "late", "-n", scene.name_space).out

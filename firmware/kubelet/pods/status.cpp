@@ -271,6 +271,12 @@ json::Value make_status(const json::Value& pod, const PodView& view, const Statu
     conditions.push_back(to_json(
         pod, {"DisruptionTarget", true, "TerminationByKubelet", view.failed->message}, facts.now));
   }
+  // Of a pod that the node has refused, `kubectl get` shall show why, not "ContainerCreating".
+  const bool refused = view.failed && !json::get_array(pod, "status", "containerStatuses") &&
+                       std::ranges::none_of(members, [&](const Member& member) {
+                         return view.of(member.name).latest.has_value();
+                       });
+  if (refused) return status;
   for (const Member& member : members) {
     const bool init = member.kind == Kind::init || member.kind == Kind::sidecar;
     const std::string_view list = init                             ? "initContainerStatuses"
