@@ -29,9 +29,12 @@ def traefik_image(folder):
         image_files.entry(f"lib64/{loader.name}", loader.read_bytes(), mode=0o755)])], {"Env": ["PATH=/bin"]})
 
 
+def image_name():
+    return re.search(r"image: (\S+)", (MANIFESTS / "traefik.yaml").read_text())[1]
+
+
 def install(t):
-    name = re.search(r"image: (\S+)", (MANIFESTS / "traefik.yaml").read_text())[1]
-    t.cluster.import_image(traefik_image(t.folder), name)
+    t.cluster.import_image(traefik_image(t.folder), image_name())
     t.kubectl("apply", "-f", MANIFESTS / "traefik.yaml")
     if DEFINITIONS:
         t.kubectl("apply", "--server-side", "-f", DEFINITIONS)

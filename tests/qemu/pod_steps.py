@@ -1,10 +1,11 @@
-"""What stories of emulated boards that run pods do alike: images of Debian's own programs for arm64, and waiting for pods."""
+"""What stories of emulated boards that run pods do alike: images of Debian's own programs, and waiting for pods."""
 
 import json
 import subprocess
 from pathlib import PurePosixPath
 
 import debian_archive
+import image_command
 import image_files
 import pod_parts
 from update_steps import KUBECTL, tripod
@@ -14,6 +15,7 @@ PACKAGES = ["busybox-static", "nginx", "valkey-tools", "libatomic1", "libc6", "l
 WEB, DATABASE = "story.test/web:1", "story.test/database:1"  # busybox and nginx; busybox and Valkey
 PROGRAMS = {WEB: ["usr/sbin/nginx"], DATABASE: ["usr/bin/valkey-check-rdb"]}
 READY_SECONDS = 300
+NAME_LABEL = "app.kubernetes.io/name"
 
 
 def layer(files, more=()):
@@ -22,9 +24,9 @@ def layer(files, more=()):
                             *(image_files.entry(file.path, file.data, mode=file.mode) for file in files), *more])
 
 
-def busybox_layer(packages):
+def busybox_layer(packages, arch):
     program, _ = pod_parts.find(packages, "usr/bin/busybox", "the image")
-    names = set(subprocess.run(["qemu-aarch64-static", program, "--list"], check=True, capture_output=True, text=True).stdout.split())
+    names = set(subprocess.run([image_command.EMULATORS[arch], program, "--list"], check=True, capture_output=True, text=True).stdout.split())
     links = [image_files.link(f"usr/bin/{name}", "busybox") for name in sorted(names - {"busybox"})]
     return layer(pod_parts.with_libraries(packages, ["usr/bin/busybox"]), [
         *links, image_files.link("bin", "usr/bin"), image_files.folder("tmp", mode=0o1777), image_files.folder("etc"),
@@ -32,24 +34,23 @@ def busybox_layer(packages):
         image_files.entry("etc/group", b"root:x:0:\nnogroup:x:65534:\n")])
 
 
-def archive_of(t, name):
-    """The image as a file, as `docker save` would write it."""
-    short = name.partition("/")[2].partition(":")[0]
-    file, layout = t.folder / f"{short}.tar", t.folder / f"{short}.layout"
-    if file.exists():
-        return file
-    packages = debian_archive.fetch_all("arm64", "trixie", "main", PACKAGES)
+def debian_image(t, name):
+    arch = t.cluster.board(1).row.text("board", "arch")
+    packages = debian_archive.fetch_all(arch, "trixie", "main", PACKAGES)
     # Valkey is one program with several names.
     more = [image_files.link("usr/bin/valkey-server", "valkey-check-rdb")] if name == DATABASE else []
-    layers = [busybox_layer(packages), layer(pod_parts.with_libraries(packages, PROGRAMS[name]), more)]
-    image_files.Image(layers, {"Cmd": ["sh"], "Env": ["PATH=/usr/sbin:/usr/bin"]}, "arm64").write_layout(layout, name)
-    subprocess.run(["tar", "-cf", file, "-C", layout, "."], check=True)
-    return file
+    layers = [busybox_layer(packages, arch), layer(pod_parts.with_libraries(packages, PROGRAMS[name]), more)]
+    return image_files.Image(layers, {"Cmd": ["sh"], "Env": ["PATH=/usr/sbin:/usr/bin"]}, arch)
 
 
-def import_image(t, name, *flags):
-    """What the command printed."""
-    return tripod("image", "import", archive_of(t, name), "--kubeconfig", t.cluster.admin_conf, *flags, timeout=600).out
+def import_image(t, name, *flags, image=None):
+    """WEB, DATABASE or the image that is given, as a file that `docker save` would write. Returns what the command printed."""
+    short = name.rpartition("/")[2].partition(":")[0]
+    file, layout = t.folder / f"{short}.tar", t.folder / f"{short}.layout"
+    if not file.exists():
+        (image or debian_image(t, name)).write_layout(layout, name)
+        subprocess.run(["tar", "-cf", file, "-C", layout, "."], check=True)
+    return tripod("image", "import", file, "--kubeconfig", t.cluster.admin_conf, *flags, timeout=1200).out
 
 
 def kubectl(t, *arguments, **how):
@@ -78,7 +79,8 @@ def wait_nodes(t):
 
 
 def container(image, script, **more):
-    return {"name": "main", "image": image, "command": ["sh", "-c", script], **more}
+    """It asks for memory: for five minutes after a shortage a node takes no pod that asks for none."""
+    return {"name": "main", "image": image, "command": ["sh", "-c", script], "resources": {"requests": {"memory": "8Mi"}}, **more}
 
 
 def pod(name, one, **spec):
@@ -86,7 +88,7 @@ def pod(name, one, **spec):
 
 
 def one_on_each_board(t, name, one, kind="Deployment", **spec):
-    labels = {"app": name}
+    labels = {NAME_LABEL: name}
     apart = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [
         {"labelSelector": {"matchLabels": labels}, "topologyKey": "kubernetes.io/hostname"}]}}
     return {"apiVersion": "apps/v1", "kind": kind, "metadata": {"name": name}, "spec": {
@@ -101,7 +103,7 @@ def run_of(one):
 
 def ready_pods(t, app):
     """The board's name -> its pod."""
-    return {p["spec"]["nodeName"]: p for p in get(t, "pods", "-l", f"app={app}")["items"]
+    return {p["spec"]["nodeName"]: p for p in get(t, "pods", "-A", "-l", f"{NAME_LABEL}={app}")["items"]
             if is_ready(p) and "deletionTimestamp" not in p["metadata"]}
 
 

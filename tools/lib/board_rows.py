@@ -16,10 +16,10 @@ KEYS = {
     "firmware": {"suite": True, "component": True, "package": True, "folder": True, "files": True},
     "image": {"slot-partition-mib": True, "data-partition-mib": True},
     "qemu": {"program": True, "machine": True, "memory-mib": True, "cpu": False, "processors": False,
-             "disk-device": False, "network-device": False, "device-tree": False},
+             "disk-device": False, "network-device": False, "random-device": False, "device-tree": False},
 }
 OPTIONAL_SECTIONS = {"firmware", "qemu"}
-CHOICES = {("board", "arch"): ("arm64", "armhf"), ("board", "preset"): ("aarch64", "armhf"),
+CHOICES = {("board", "arch"): ("arm64", "armhf", "amd64"), ("board", "preset"): ("aarch64", "armhf", "release"),
            ("kernel", "compress"): ("gzip", "none")}
 NUMBERS = {("image", "slot-partition-mib"), ("image", "data-partition-mib"), ("qemu", "memory-mib"),
            ("qemu", "processors")}

@@ -144,7 +144,7 @@ class EmulatedBoard(Member):
         options = self.cluster.options
         # With a multiplexer, Ctrl-A b on the console is a break, which the kernel listens to.
         debugger = ["-gdb", f"unix:{self.debugger_socket},server=on,wait=off"] if options.debugger else []
-        extra = ["-name", self.marker, "-device", "virtio-rng-device", "-chardev",
+        extra = ["-name", self.marker, "-device", self.row.text("qemu", "random-device", "virtio-rng-device"), "-chardev",
                  f"socket,id=tty,path={self.console_socket},server=on,wait=off,mux=on,logfile={self.console}",
                  "-serial", "chardev:tty", "-qmp", f"unix:{self.monitor},server=on,wait=off",
                  *debugger, *options.devices, *self.devices]

@@ -67,7 +67,7 @@ def init_of(row, binary):
 
 
 def check_program(row, file, data):
-    machine = {"arm64": (2, 183), "armhf": (1, 40)}[row.text("board", "arch")]  # ELF class, e_machine
+    machine = {"arm64": (2, 183), "armhf": (1, 40), "amd64": (2, 62)}[row.text("board", "arch")]  # ELF class, e_machine
     if data[:4] != b"\x7fELF" or (data[4], int.from_bytes(data[18:20], "little")) != machine:
         raise CommandError(f"{file}: not a program for {row.text('board', 'arch')}")
     wide = data[4] == 2
@@ -189,7 +189,7 @@ def read_bounded(file, bytes_max):
     return file.read_bytes()
 
 
-EMULATORS = {"arm64": "qemu-aarch64-static", "armhf": "qemu-arm-static"}
+EMULATORS = {"arm64": "qemu-aarch64-static", "armhf": "qemu-arm-static", "amd64": "qemu-x86_64-static"}
 
 
 def check_config(row, file):
