@@ -57,8 +57,8 @@ class Client {
   virtual Task<Reply<StatusResponse>> status() = 0;
   /// The revision that a linearizable read would see now: one ReadIndex round, no data.
   virtual Task<Reply<Revision>> read_revision() = 0;
-  /// The member behind this client follows a leader whose last heartbeat came in time. Asks nobody.
-  /// False where that is not known, and on the leader.
+  /// The member behind this client follows a leader whose last heartbeat came in time, or leads a
+  /// majority that answered it. Asks nobody. False where that is not known.
   virtual bool hears_leader() const { return false; }
   /// `observer` outlives the watch.
   [[nodiscard]] virtual std::unique_ptr<Watch> watch(WatchCreateRequest request,

@@ -127,7 +127,7 @@ class Member {
   /// 0: nobody leads, or nobody that this member hears.
   MemberId leader() const;
   bool is_leader() const;
-  /// It follows a leader whose last heartbeat came in time.
+  /// It follows a leader whose last heartbeat came in time, or leads a majority that answered it.
   bool hears_leader() const;
   /// Does not vote yet; etcd's clients may then ask for little more than its status.
   bool is_learner() const;

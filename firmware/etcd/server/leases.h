@@ -33,7 +33,7 @@ class Leases {
   Consensus& consensus_;
   std::unique_ptr<os::Operation> timer_;
   std::optional<MonotonicTime> due_;  // of the next look
-  bool spared_ = false;  // in the last round
+  bool spared_ = false;               // in the last round
 };
 
 }  // namespace tripod::etcd
