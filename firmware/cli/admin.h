@@ -4,7 +4,7 @@
 #include <string>
 
 #include "firmware/cli/arguments.h"
-#include "firmware/kube/client/kubeconfig.h"
+#include "firmware/kube/client/config/kubeconfig.h"
 #include "platform/os/board.h"
 
 namespace tripod::cli {

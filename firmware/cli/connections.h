@@ -7,7 +7,7 @@
 #include <string>
 
 #include "firmware/cli/arguments.h"
-#include "firmware/kube/client/kubeconfig.h"
+#include "firmware/kube/client/config/kubeconfig.h"
 #include "platform/http/network_transport.h"
 #include "platform/linux/machine.h"
 #include "platform/tls/context.h"

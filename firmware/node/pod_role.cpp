@@ -3,7 +3,7 @@
 #include <format>
 
 #include "firmware/apiserver/version.h"
-#include "firmware/kube/client/kubeconfig.h"
+#include "firmware/kube/client/config/kubeconfig.h"
 #include "platform/async/child_scope.h"
 #include "platform/base/text.h"
 #include "platform/pki/authority.h"

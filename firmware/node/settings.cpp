@@ -4,7 +4,7 @@
 #include <format>
 
 #include "firmware/election/elector.h"
-#include "firmware/kube/client/kubeconfig.h"
+#include "firmware/kube/client/config/kubeconfig.h"
 #include "firmware/scheduler/configuration.h"
 #include "platform/base/check.h"
 #include "platform/https/url.h"

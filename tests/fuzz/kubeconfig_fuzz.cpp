@@ -1,6 +1,6 @@
 // A kubeconfig, or what passes for one, becomes a Kubeconfig or an error with words.
 
-#include "firmware/kube/client/kubeconfig.h"
+#include "firmware/kube/client/config/kubeconfig.h"
 #include "platform/base/check.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -3,7 +3,7 @@
 #include <csignal>
 #include <cstdio>
 
-#include "firmware/kube/client/kubeconfig.h"
+#include "firmware/kube/client/config/kubeconfig.h"
 #include "platform/http/network_transport.h"
 #include "platform/http/server.h"
 #include "platform/linux/machine.h"

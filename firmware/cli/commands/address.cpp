@@ -7,7 +7,7 @@
 #include "firmware/cli/commands/session.h"
 #include "firmware/cli/loop_task.h"
 #include "firmware/kube/bootstrap/board_services.h"
-#include "firmware/kube/client/cluster_info.h"
+#include "firmware/kube/client/config/cluster_info.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
 #include "platform/ini/schema.h"

@@ -9,7 +9,7 @@
 #include "firmware/cli/commands/pki.h"
 #include "firmware/cli/commands/session.h"
 #include "firmware/cli/loop_task.h"
-#include "firmware/kube/client/cluster_info.h"
+#include "firmware/kube/client/config/cluster_info.h"
 #include "platform/base/text.h"
 #include "platform/ini/schema.h"
 #include "platform/pki/authority.h"

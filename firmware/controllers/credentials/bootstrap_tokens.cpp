@@ -2,7 +2,7 @@
 
 #include <format>
 
-#include "firmware/kube/client/cluster_info.h"
+#include "firmware/kube/client/config/cluster_info.h"
 
 namespace tripod::controllers {
 namespace {

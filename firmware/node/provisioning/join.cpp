@@ -4,7 +4,7 @@
 #include <format>
 
 #include "firmware/etcd/join.h"
-#include "firmware/kube/client/cluster_info.h"
+#include "firmware/kube/client/config/cluster_info.h"
 #include "firmware/node/provisioning/certificates.h"
 #include "firmware/node/provisioning/renewal.h"
 #include "firmware/node/provisioning/requests.h"

@@ -2,8 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "firmware/kube/client/config/kubeconfig.h"
 #include "firmware/kube/client/informer.h"
-#include "firmware/kube/client/kubeconfig.h"
 #include "firmware/kube/client/work_queue.h"
 #include "tests/unit/firmware/support/memory_api.h"
 #include "tests/unit/firmware/support/test_world.h"

@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "firmware/kube/client/cluster_info.h"
+#include "firmware/kube/client/config/cluster_info.h"
 
 namespace tripod::kube {
 namespace {

@@ -1,8 +1,8 @@
-#include "firmware/kube/client/cluster_info.h"
+#include "firmware/kube/client/config/cluster_info.h"
 
 #include <format>
 
-#include "firmware/kube/client/kubeconfig.h"
+#include "firmware/kube/client/config/kubeconfig.h"
 #include "platform/base/encoding/base64.h"
 #include "platform/base/hash/sha256.h"
 

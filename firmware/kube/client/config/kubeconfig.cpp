@@ -1,4 +1,4 @@
-#include "firmware/kube/client/kubeconfig.h"
+#include "firmware/kube/client/config/kubeconfig.h"
 
 #include "platform/base/encoding/base64.h"
 #include "platform/base/encoding/utf8.h"
