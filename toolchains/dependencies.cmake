@@ -11,6 +11,7 @@ endfunction()
 
 tripod_dependency(uv uv)
 tripod_dependency(mbedtls mbedtls mbedx509 mbedcrypto)
+tripod_dependency(nettle hogweed nettle gmp)
 tripod_dependency(sqlite sqlite3)
 tripod_dependency(inih inih)
 tripod_dependency(nghttp2 nghttp2)

@@ -101,6 +101,7 @@ LIBRARIES = {
     "llhttp": (r"llhttp\.h", {"platform/http"}),
     "boost_json": (r"boost/", {"platform/json"}),
     "yaml": (r"yaml\.h", {"platform/yaml"}),
+    "nettle": (r"nettle/", {"platform/tls"}),
     "zstd": (r"zstd\.h", {"platform/archive"}),
     "nftnl": (r"libnftnl/|libmnl/", {"platform/boards"}),
     "zlib": (r"zlib\.h", {"platform/http", "platform/spdy"}),
