@@ -106,6 +106,7 @@ class Requests:
 
     def run(self, begins_after, period):
         tls, begins = self.cluster.tls(), time.monotonic() + begins_after
+        tls.set_ecdh_curve("prime256v1")  # as cheap as kubectl's X25519; a machine's OpenSSL may prefer one that takes ten times as long
         while not self.over.wait(max(0.02, begins - time.monotonic())):
             begins += period
             connection = http.client.HTTPSConnection(self.cluster.api_address, tripod_cluster.BALANCER_PORT,

@@ -6,7 +6,8 @@ namespace tripod::balancer {
 namespace {
 
 constexpr int patience_min = 2;
-constexpr int patience_max = 64;  // for a holder that is well, though this board cannot reach it
+constexpr int patience_max = 64;     // for a holder that is well, though this board cannot reach it
+constexpr int trusting_answers = 8;  // in a row: it was only slow, and half of that is enough
 constexpr Duration knocking = Milliseconds(150);  // how long a claimant asks before its time comes
 constexpr Duration idle_pause = std::chrono::seconds(5);
 constexpr Duration short_pause = Milliseconds(20);
@@ -28,6 +29,7 @@ void Contest::saw(std::int64_t version, Record record, MonotonicTime began, Mono
   if (record.holder != record_.holder) {
     misses_ = 0;
     patience_ = patience_min;
+    held_since_ = now;
     if (!record_.holder.nobody()) former_holder_ = record_.holder.board;
   } else if (record_.claimant == self_ && record.claimant.nobody()) {
     misses_ = 0;
@@ -41,6 +43,8 @@ void Contest::saw(std::int64_t version, Record record, MonotonicTime began, Mono
 
 void Contest::heard(bool answered, MonotonicTime now) {
   misses_ = answered || !well_since_ ? 0 : std::min(misses_ + 1, patience_max);
+  answers_ = answered ? (answers_ + 1) % trusting_answers : 0;
+  if (answered && answers_ == 0) patience_ = std::max(patience_ / 2, patience_min);
   if (now >= refuted_ + times_.forgiving) patience_ = patience_min;
 }
 
@@ -91,7 +95,8 @@ Move Contest::next_of_holder(MonotonicTime now) const {
 
 bool Contest::wants(MonotonicTime now) const {
   const bool holder_is_preferred = record_.preferred && record_.claimant.nobody();
-  const bool settled = preferred_ && !holder_is_preferred && now >= *well_since_ + times_.settling;
+  const bool settled = preferred_ && !holder_is_preferred &&
+                       now >= std::max(*well_since_, held_since_) + times_.settling;
   const bool invited = record_.leaving && (!leads_ || now >= since_ + times_.courtesy);
   return invited || misses_ >= patience_ || settled;
 }

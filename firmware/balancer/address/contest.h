@@ -42,8 +42,8 @@ struct Times {
   Duration successor_patience = Milliseconds(300);  // of a board that stops
   Duration courtesy = Milliseconds(100);  // of the board that leads the store: others succeed first
   Duration head_start = std::chrono::seconds(1);  // of the designated board, when nobody is holder
-  Duration settling =
-      std::chrono::seconds(10);  // it is well for so long before it takes over again
+  // Before it takes over again, it is well for so long, and the address has not moved.
+  Duration settling = std::chrono::seconds(10);
   Duration forgiving = std::chrono::minutes(5);
 
   Duration tenure() const { return look_max + lifetime + lateness_max; }
@@ -113,11 +113,13 @@ class Contest {
   std::int64_t version_ = -1;  // nothing seen yet
   Record record_;
   std::string former_holder_;
-  MonotonicTime began_;    // of the last look
-  MonotonicTime since_;    // when this version was first seen
-  int misses_ = 0;         // answers of the holder that did not come, in a row
-  int patience_;           // how many are silence
-  MonotonicTime refuted_;  // when a holder last said that it is well
+  MonotonicTime began_;       // of the last look
+  MonotonicTime held_since_;  // when this holder was first seen
+  MonotonicTime since_;       // when this version was first seen
+  int misses_ = 0;            // answers of the holder that did not come, in a row
+  int answers_ = 0;           // that came, in a row, since patience last shrank
+  int patience_;              // how many are silence
+  MonotonicTime refuted_;     // when a holder last said that it is well
   std::optional<MonotonicTime> well_since_;
   std::optional<MonotonicTime> leaving_since_;
   MonotonicTime unable_until_;

@@ -72,6 +72,8 @@ Task<void> Keeper::run() {
     }
     moved_.notify();
     if (contest_.has_left()) break;
+    // A look that came too late to count is not made up for by the next one in its time.
+    if (contest_.is_holder() && !contest_.may_answer(clock_.now())) good = false;
     const Duration pause = good ? contest_.pause(clock_.now()) : retry_pause;
     std::ignore = co_await async::with_timeout(clock_, pause, changed_.wait());
   }

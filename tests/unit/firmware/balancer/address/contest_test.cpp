@@ -74,6 +74,27 @@ TEST_F(ContestTest, claim_that_was_refuted_makes_more_patient) {
   EXPECT_EQ(asked, 8);
 }
 
+TEST_F(ContestTest, holder_that_was_only_slow_is_missed_as_soon_as_ever_once_it_answers) {
+  see(1, {.holder = one});
+  for (int claims = 0; claims < 3; ++claims) {
+    while (next().kind == Kind::none) contest.heard(false, now);
+    see(contest.version() + 1, next().record);
+    see(contest.version() + 1, {.holder = one});
+  }
+  for (int i = 0; i < 24; ++i) contest.heard(true, now);
+  for (int i = 0; i < 2; ++i) contest.heard(false, now);
+  EXPECT_EQ(next().kind, Kind::write);
+}
+
+TEST_F(ContestTest, designated_board_leaves_an_address_that_has_just_moved_where_it_is) {
+  Contest designated(one, true, times);
+  designated.set_well(true, now);
+  now += 2 * times.settling;
+  designated.saw(1, {.holder = two}, now, now);
+  EXPECT_EQ(designated.next(now + times.settling / 2).kind, Kind::none);
+  EXPECT_EQ(designated.next(now + times.settling).kind, Kind::write);
+}
+
 TEST_F(ContestTest, of_two_designated_boards_the_holder_keeps_the_address) {
   Contest holder(two, true, times);
   holder.set_well(true, now);
@@ -84,8 +105,8 @@ TEST_F(ContestTest, of_two_designated_boards_the_holder_keeps_the_address) {
 
   Contest other(one, true, times);
   other.set_well(true, now);
-  now += times.settling;
   other.saw(1, {.holder = two}, now, now);
+  now += times.settling;
   ASSERT_EQ(other.next(now).kind, Kind::write);
   other.saw(2, other.next(now).record, now, now);
   other.saw(3, refused, now, now);
