@@ -22,7 +22,8 @@ using Page = std::uint32_t;
 
 constexpr sqlite3_int64 wal_header_bytes = 32;
 constexpr sqlite3_int64 frame_header_bytes = 24;
-constexpr sqlite3_int64 block_bytes = 4096;  // of the file system
+constexpr sqlite3_int64 block_bytes = 4096;        // of the file system
+constexpr std::size_t held_bytes_max = 60 * 1024;  // of frames that go out in one write
 /// An undo file larger than that is cut after use.
 constexpr sqlite3_int64 undo_kept_bytes = 1024 * 1024;
 
@@ -224,7 +225,10 @@ struct ScratchWal::State {
 
   /// Of the writer alone. Nothing behind this place belongs to the WAL's present generation.
   sqlite3_int64 wal_end = 0;
-  Bytes padded;
+  /// Behind the last frame, and the last bytes before that place if the file lacks them still.
+  sqlite3_int64 frames_end = 0;
+  Bytes held;
+  bool commits = false;  // the frame whose header was written last
 
   /// Of the checkpoint; one at a time.
   Mutex checkpoint_mutex;
@@ -464,9 +468,10 @@ struct ScratchWal::State {
 namespace {
 
 /// The VFS's own file: state and kind, then the file of the VFS below.
-struct Handle {
+struct alignas(8) Handle {
   sqlite3_file file;
   ScratchWal::State* state;
+  bool appends;  // to the WAL: it is the writer's, and State::held is its own
 };
 
 ScratchWal::State& state_of(sqlite3_file* file) {
@@ -476,33 +481,57 @@ sqlite3_file* below(sqlite3_file* file) {
   return reinterpret_cast<sqlite3_file*>(reinterpret_cast<Handle*>(file) + 1);
 }
 
-int file_close(sqlite3_file* file) {
-  return below(file)->pMethods->xClose(below(file));
-}
-int file_read(sqlite3_file* file, void* out, int size, sqlite3_int64 offset) {
-  return below(file)->pMethods->xRead(below(file), out, size, offset);
-}
 int main_write(sqlite3_file* file, const void* data, int size, sqlite3_int64 offset) {
   return below(file)->pMethods->xWrite(below(file), data, size, offset);
 }
 /// A write that enters a block fills it up. Else the kernel would first read what an earlier
 /// generation left there, if it has dropped that from memory, and the writer wait for the disk.
+int write_padded(sqlite3_file* file, Bytes data, sqlite3_int64 offset) {
+  ScratchWal::State& state = state_of(file);
+  if (const sqlite3_int64 end = offset + std::ssize(data); end > state.wal_end) {
+    state.wal_end = (end + block_bytes - 1) / block_bytes * block_bytes;
+    data.resize(static_cast<std::size_t>(state.wal_end - offset), '\0');
+  }
+  return main_write(file, data.data(), static_cast<int>(data.size()), offset);
+}
+int write_held(sqlite3_file* file) {
+  ScratchWal::State& state = state_of(file);
+  if (!reinterpret_cast<Handle*>(file)->appends || state.held.empty()) return SQLITE_OK;
+  const sqlite3_int64 offset = state.frames_end - std::ssize(state.held);
+  return write_padded(file, std::exchange(state.held, {}), offset);
+}
+/// SQLite writes each frame by two calls. Those at the end go out together, at the latest with the
+/// one that commits: no other connection reads them before.
 int wal_write(sqlite3_file* file, const void* data, int size, sqlite3_int64 offset) {
   ScratchWal::State& state = state_of(file);
-  const auto* bytes = static_cast<const char*>(data);
-  if (int result = state.wrote(bytes, size, offset)) return result;
-  if (offset == 0) state.wal_end = 0;
-  if (offset + size <= state.wal_end) return main_write(file, data, size, offset);
-  const sqlite3_int64 end = (offset + size + block_bytes - 1) / block_bytes * block_bytes;
-  state.padded.assign(bytes, static_cast<std::size_t>(size));
-  state.padded.resize(static_cast<std::size_t>(end - offset), '\0');
-  state.wal_end = end;
-  return main_write(file, state.padded.data(), static_cast<int>(end - offset), offset);
+  const BytesView bytes(static_cast<const char*>(data), static_cast<std::size_t>(size));
+  reinterpret_cast<Handle*>(file)->appends = true;
+  if (int result = state.wrote(bytes.data(), size, offset)) return result;
+  if (size == frame_header_bytes) state.commits = big_endian(bytes.data() + 4) != 0;
+  if (offset != state.frames_end || state.held.size() + bytes.size() > held_bytes_max) {
+    if (int result = write_held(file)) return result;
+  }
+  if (offset == 0) state.wal_end = state.frames_end = 0;
+  const bool is_appended = offset >= state.frames_end;
+  if (is_appended) state.frames_end = offset + size;
+  if (!is_appended || offset == 0) return write_padded(file, Bytes(bytes), offset);
+  state.held.reserve(held_bytes_max + block_bytes);
+  state.held += bytes;
+  return size != frame_header_bytes && state.commits ? write_held(file) : SQLITE_OK;
+}
+int file_close(sqlite3_file* file) {
+  if (reinterpret_cast<Handle*>(file)->appends) state_of(file).held.clear();  // never committed
+  return below(file)->pMethods->xClose(below(file));
+}
+int file_read(sqlite3_file* file, void* out, int size, sqlite3_int64 offset) {
+  if (int result = write_held(file)) return result;
+  return below(file)->pMethods->xRead(below(file), out, size, offset);
 }
 int main_truncate(sqlite3_file* file, sqlite3_int64 size) {
   return state_of(file).truncate_main(*below(file), size);
 }
 int wal_truncate(sqlite3_file* file, sqlite3_int64 size) {
+  if (int result = write_held(file)) return result;
   return below(file)->pMethods->xTruncate(below(file), size);
 }
 int main_sync(sqlite3_file* file, int flags) {
@@ -587,6 +616,7 @@ int vfs_open(sqlite3_vfs* vfs, const char* name, sqlite3_file* file, int flags, 
   }
   auto* handle = reinterpret_cast<Handle*>(file);
   handle->state = &state;
+  handle->appends = false;
   std::memset(below(file), 0, static_cast<std::size_t>(state.base->szOsFile));
   const char* real = wal ? state.scratch.c_str() : name;
   const int result = state.base->xOpen(state.base, real, below(file), flags, out_flags);

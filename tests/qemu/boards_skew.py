@@ -136,7 +136,7 @@ def test_the_older_release_refuses_moved_files_and_the_board_goes_back(t):
     if done.code == 0 or "board-3 went back to what it had" not in done.err:
         raise Failure(f"the older release was kept:\n{done}")
     said = board.console.with_suffix(".console.before").read_text(errors="replace") + board.console_text()
-    if "format 3 is unknown, this release writes format 1" not in said:
+    if "format 4 is unknown, this release writes format 1" not in said:
         raise Failure(f"it does not say why:\n{board.log_tail()}")
     t.cluster.wait_ready(BACK_SECONDS)
     expect_versions(t, [new_version()] * 3)

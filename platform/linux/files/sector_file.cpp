@@ -18,6 +18,8 @@ namespace tripod::linux_os {
 namespace {
 
 constexpr std::size_t memory_alignment = 4096;
+constexpr std::size_t near_bytes = 4096;  // after a read so near the one before, more will come
+constexpr std::size_t ahead_bytes = 24 * 1024;
 constexpr int mode_of_new = 0644;  // as SQLite's own
 
 std::unexpected<Error> failed(std::string_view doing, const std::string& path) {
@@ -167,6 +169,7 @@ Result<> SectorFile::complete_last_sector() {
 }
 
 Result<> SectorFile::write_sectors(std::size_t bytes) {
+  Bytes().swap(ahead_);
   std::size_t done = 0;
   while (done < bytes) {
     const ssize_t written =
@@ -206,6 +209,24 @@ Result<std::size_t> SectorFile::read(std::uint64_t offset, std::span<char> out) 
     return out.size();
   }
   TRY(flush());
+  const std::uint64_t last = std::exchange(read_last_, offset);
+  const auto is_ahead = [&] {
+    return offset >= ahead_start_ && offset + out.size() <= ahead_start_ + ahead_.size();
+  };
+  const bool is_near = std::max(last, offset) - std::min(last, offset) <= near_bytes;
+  if (is_near && out.size() <= near_bytes && !is_ahead()) {
+    Bytes around(ahead_bytes, '\0');
+    ahead_.clear();
+    ahead_start_ = offset - std::min<std::uint64_t>(
+                                offset, offset < last ? ahead_bytes - out.size() : near_bytes);
+    around.resize(TRY(read_file(ahead_start_, around)));
+    ahead_ = std::move(around);
+  }
+  if (!is_ahead()) return read_file(offset, out);
+  return ahead_.copy(out.data(), out.size(), static_cast<std::size_t>(offset - ahead_start_));
+}
+
+Result<std::size_t> SectorFile::read_file(std::uint64_t offset, std::span<char> out) {
   std::size_t done = 0;
   while (done < out.size()) {
     const ssize_t there =
@@ -229,6 +250,7 @@ Result<> SectorFile::sync() {
 Result<> SectorFile::truncate(std::uint64_t size) {
   TRY(flush());
   drop_window();
+  ahead_.clear();
   round_end_ = std::min(round_end_, size);
   const std::uint64_t kept = std::max(down(size + sector_ - 1, sector_), reserved_bytes_);
   struct stat status{};

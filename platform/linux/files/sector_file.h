@@ -58,6 +58,7 @@ class SectorFile {
   Result<> write_sectors(std::size_t bytes);
   Result<> flush();
   void drop_window();
+  Result<std::size_t> read_file(std::uint64_t offset, std::span<char> out);
   std::uint64_t window_end() const { return start_ + used_; }
 
   std::string path_;
@@ -73,8 +74,12 @@ class SectorFile {
   std::unique_ptr<char, Free> window_;
   std::uint64_t start_ = 0;
   std::size_t used_ = 0;
-  bool dirty_ = false;     // the window holds what the file does not
-  bool unsynced_ = false;  // the file holds what may not survive
+  // What the file holds from ahead_start_ on: SQLite reads neighbouring pages one by one.
+  Bytes ahead_;
+  std::uint64_t ahead_start_ = 0;
+  std::uint64_t read_last_ = 0;  // where
+  bool dirty_ = false;           // the window holds what the file does not
+  bool unsynced_ = false;        // the file holds what may not survive
 };
 
 }  // namespace tripod::linux_os

@@ -17,9 +17,9 @@ inline std::uint64_t loaded(std::int64_t value) {
   return static_cast<std::uint64_t>(value);
 }
 
-/// The low half of a 64-bit FNV-1a of `data`, mixed with the numbers.
-inline std::int64_t sum_of_row(std::initializer_list<std::uint64_t> numbers, BytesView data = {}) {
-  std::uint64_t hash = fnv1a(data);
+/// The low half of `hash`, which stands for the row's data, mixed with the numbers.
+inline std::int64_t sum_of_row(std::initializer_list<std::uint64_t> numbers,
+                               std::uint64_t hash = fnv1a({})) {
   for (std::uint64_t number : numbers) {
     hash = (hash ^ number) * 0x100000001b3ULL;
     hash ^= hash >> 32U;

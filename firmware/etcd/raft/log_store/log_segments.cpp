@@ -5,6 +5,7 @@
 
 #include "firmware/etcd/raft/log_store/log_rows.h"
 #include "platform/base/check.h"
+#include "platform/base/hash/crc32c.h"
 
 namespace tripod::etcd::raft {
 namespace {
@@ -14,9 +15,12 @@ std::string name_of(std::size_t table) {
   return table == 0 ? "entries" : std::format("entries_{}", table);
 }
 
-std::int64_t sum_of(const Entry& entry) {
+/// FNV-1a takes ten times as long as the CRC, but is all that formats up to 3 know.
+std::int64_t sum_of(const Entry& entry, bool by_crc) {
+  Crc32c crc;
+  if (by_crc) crc.add(entry.view());
   return sum_of_row({entry.index.value, entry.term.value, static_cast<std::uint64_t>(entry.type)},
-                    entry.view());
+                    by_crc ? crc.value() : fnv1a(entry.view()));
 }
 
 }  // namespace
@@ -88,7 +92,7 @@ Result<> LogSegments::append(const Entry& entry) {
   insert.bind(1, stored(entry.index.value));
   insert.bind(2, stored(entry.term.value));
   insert.bind(3, static_cast<std::int64_t>(entry.type));
-  insert.bind(4, sum_of(entry));
+  insert.bind(4, sum_of(entry, sums_by_crc_));
   insert.bind_blob(5, entry.view());
   TRY(insert.run());
   tail.last = entry.index;
@@ -153,7 +157,9 @@ Result<Entry> LogSegments::entry_of_row(const sqlite::Statement& row) const {
   entry.type = static_cast<EntryType>(type);
   const BytesView data = row.column_blob(4);
   if (!data.empty()) entry.data = share(Bytes(data));
-  if (row.column_int64(3) != sum_of(entry)) return corrupt(entry, " does not match its checksum");
+  const std::int64_t sum = row.column_int64(3);
+  if (sum != sum_of(entry, true) && sum != sum_of(entry, false))
+    return corrupt(entry, " does not match its checksum");
   return entry;
 }
 

@@ -25,6 +25,8 @@ class LogSegments {
 
   /// From now on as in format 1: one table, from which compacted entries are deleted one by one.
   void keep_to_one_table() { one_table_ = true; }
+  /// From now on as in formats up to 3: checksums by FNV-1a. Both kinds are always read.
+  void keep_to_old_sums() { sums_by_crc_ = false; }
 
   /// The first table, of a new file.
   Result<> create();
@@ -68,6 +70,7 @@ class LogSegments {
   sqlite::Database* database_;
   std::size_t segment_bytes_;
   bool one_table_ = false;
+  bool sums_by_crc_ = true;
   std::size_t tables_ = 0;
   std::vector<Segment> used_;  // in the order of their entries
   Prepared insert_;

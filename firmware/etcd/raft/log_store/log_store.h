@@ -37,7 +37,7 @@ struct LogStoreOptions {
 
 class LogStore {
  public:
-  static constexpr std::int64_t newest_format = 3;
+  static constexpr std::int64_t newest_format = 4;
 
   /// Opens or creates `path`. Fails with invalid when the file belongs to another member or cluster
   /// or has an unknown format, corrupt when it contradicts itself, else with what SQLite says.

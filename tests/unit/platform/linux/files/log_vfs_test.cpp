@@ -89,6 +89,23 @@ TEST_F(LogVfsTest, records_of_any_size_are_there_after_each_sync) {
   }
 }
 
+TEST_F(LogVfsTest, what_was_read_ahead_gives_way_to_what_is_written) {
+  auto file = open();
+  if (!file) GTEST_SKIP() << "no direct I/O here";
+  std::mt19937 random(8);
+  Bytes model = random_bytes(random, 200'000);
+  ASSERT_TRUE(file->write(0, model));
+  std::size_t at = 100'000;
+  for (int step = 0; step < 2000; ++step) {
+    at = std::clamp<std::size_t>(at + random() % 6001 - 3000, 5000, 190'000);
+    ASSERT_EQ(read_of(*file, at, 1024), model.substr(at, 1024)) << step;
+    if (random() % 10 != 0) continue;
+    const Bytes page = random_bytes(random, 1024);
+    ASSERT_TRUE(file->write(at + 500, page));
+    model.replace(at + 500, page.size(), page);
+  }
+}
+
 TEST_F(LogVfsTest, an_emptied_file_keeps_its_blocks_and_has_no_head) {
   auto file = open();
   if (!file) GTEST_SKIP() << "no direct I/O here";

@@ -6,6 +6,7 @@
 #include <fstream>
 #include <utility>
 
+#include "firmware/etcd/raft/log_store/log_rows.h"
 #include "platform/linux/files/log_vfs.h"
 #include "platform/linux/files/sector_file.h"
 #include "platform/sqlite/database.h"
@@ -257,13 +258,13 @@ TEST_F(LogStoreTest, a_file_of_format_1_is_taken_over) {
     auto store = open();
     ASSERT_TRUE(store) << store.error().to_string();
     EXPECT_EQ(store->format_found(), 1);
-    EXPECT_EQ(store->format(), 3);
+    EXPECT_EQ(store->format(), 4);
     expect_log(*store, 1, 500);
     ASSERT_TRUE(store->append(batch_of(501, 510, 1)));
     expect_log(*store, 1, 510);
   }
   EXPECT_EQ(tables_of_entries(), 2);
-  EXPECT_EQ(number_in_file("SELECT value FROM meta WHERE name = 'format'"), 3);
+  EXPECT_EQ(number_in_file("SELECT value FROM meta WHERE name = 'format'"), 4);
 }
 
 TEST_F(LogStoreTest, a_new_file_is_of_format_1_where_the_release_before_may_have_to_read_it) {
@@ -278,8 +279,28 @@ TEST_F(LogStoreTest, a_new_file_is_of_format_1_where_the_release_before_may_have
   EXPECT_EQ(tables_of_entries(), 1);
   auto store = open();
   ASSERT_TRUE(store) << store.error().to_string();
-  EXPECT_EQ(store->format(), 3);
+  EXPECT_EQ(store->format(), 4);
   expect_log(*store, 1, 200);
+}
+
+TEST_F(LogStoreTest, entries_have_the_checksum_that_their_format_knows) {
+  const auto sum_in_file = [&](int index) {
+    return number_in_file(std::format("SELECT sum FROM entries WHERE idx = {}", index).c_str());
+  };
+  const auto old_sum = [](std::uint64_t index) {
+    return sum_of_row({index, 1, 0}, fnv1a(batch_of(index, index, 1).entries[0].view()));
+  };
+  {
+    auto store = LogStore::open(path(), "", {0xc1, {0xa1}}, {.keep_format = true});
+    ASSERT_TRUE(store->found({{}, {{0xa1}}, {}}));
+    ASSERT_TRUE(store->append(batch_of(1, 1, 1)));
+  }
+  ASSERT_TRUE(open()->append(batch_of(2, 2, 1)));
+  EXPECT_EQ(sum_in_file(1), old_sum(1));
+  EXPECT_NE(sum_in_file(2), old_sum(2));
+  auto store = open();
+  ASSERT_TRUE(store) << store.error().to_string();
+  expect_log(*store, 1, 2);
 }
 
 TEST_F(LogStoreTest, a_file_of_format_1_stays_one_while_it_may_have_to) {
@@ -324,7 +345,7 @@ TEST_F(LogStoreTest, a_file_of_format_1_stays_one_while_it_may_have_to) {
   expect_format_1(701, 710);
   auto store = open();
   ASSERT_TRUE(store) << "kept";
-  EXPECT_EQ(store->format(), 3);
+  EXPECT_EQ(store->format(), 4);
   expect_log(*store, 701, 710);
 }
 
@@ -358,7 +379,7 @@ TEST_F(LogStoreTest, a_format_of_a_later_release_is_refused_and_stays_as_it_is) 
   };
   {
     auto database = sqlite::Database::open(path(), {});
-    ASSERT_TRUE(database->execute("UPDATE meta SET value = 4 WHERE name = 'format'"));
+    ASSERT_TRUE(database->execute("UPDATE meta SET value = 5 WHERE name = 'format'"));
     ASSERT_TRUE(database->checkpoint(sqlite::Checkpoint::truncate));
   }
   const std::string before = content();
@@ -366,7 +387,7 @@ TEST_F(LogStoreTest, a_format_of_a_later_release_is_refused_and_stays_as_it_is) 
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code, ErrorCode::invalid);
   EXPECT_EQ(refused.error().message,
-            path() + ": format 4 is unknown, this release writes format 3");
+            path() + ": format 5 is unknown, this release writes format 4");
   EXPECT_EQ(content(), before);
 }
 
@@ -396,7 +417,7 @@ TEST_F(LogStoreTest, a_file_of_format_2_is_taken_over_or_stays_one) {
   for (int time = 0; time < 2; ++time) {
     auto store = open();
     ASSERT_TRUE(store) << store.error().to_string();
-    EXPECT_EQ(store->format(), 3);
+    EXPECT_EQ(store->format(), 4);
     expect_log(*store, 101, 300);
   }
 }
