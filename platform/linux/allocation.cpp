@@ -9,11 +9,10 @@ void return_kept_blocks() {}
 
 #else
 
-#include <malloc.h>
-
 #include <array>
 #include <cstdio>
 #include <cstdlib>
+#include <cstring>
 #include <new>
 #include <utility>
 
@@ -51,11 +50,21 @@ constexpr std::size_t bytes_of(std::size_t size_class) {
   return least_bytes + size_class * unit_bytes;
 }
 
+/// As malloc_usable_size(), which also reads the next block's head: a miss of the cache each time.
+/// (Of a block with a mapping of its own it says a word too much; those are far beyond all classes.)
+std::size_t room_of(const void* memory) {
+  constexpr std::size_t flags = 7;
+  std::size_t head = 0;
+  std::memcpy(&head, static_cast<const char*>(memory) - sizeof head, sizeof head);
+  return (head & ~flags) - sizeof head;
+}
+
 void* take(std::size_t bytes) {
   const std::size_t size_class = class_for(bytes);
   if (size_class < classes) {
     if (Block* block = kept.lists[size_class]; block != nullptr) {
       kept.lists[size_class] = block->next;
+      __builtin_prefetch(block->next, 1);
       kept.bytes -= bytes_of(size_class);
       return block;
     }
@@ -99,7 +108,8 @@ void* operator new(std::size_t bytes) {
 
 void operator delete(void* memory) noexcept {
   if (memory != nullptr) {
-    tripod::linux_os::give_back(memory, tripod::linux_os::class_of(malloc_usable_size(memory)));
+    tripod::linux_os::give_back(memory,
+                                tripod::linux_os::class_of(tripod::linux_os::room_of(memory)));
   }
 }
 

@@ -29,7 +29,11 @@ constexpr const char* pool_threads = "2";
 // glibc gives each thread an arena of its own, which keeps what it once took; one is enough for
 // three lanes.
 constexpr int malloc_arenas_max = 1;
-constexpr int malloc_trim_bytes = 256 * 1024;
+// What a burst of answers frees, the next one takes again: less than this is not given back to the
+// kernel at once, but by release_memory().
+constexpr int malloc_trim_bytes = 4 * 1024 * 1024;
+constexpr int malloc_pad_bytes = 256 * 1024;
+constexpr int malloc_mapped_bytes = 256 * 1024;             // and more: a mapping of its own
 constexpr std::size_t kept_blocks_bytes = 2 * 1024 * 1024;  // of the loop's thread
 // The shortest there is. All work of a turn takes less.
 constexpr std::uint64_t slice_ns = 100'000;
@@ -132,6 +136,8 @@ std::unique_ptr<Machine> Machine::create(LogLevel level) {
   setenv("UV_THREADPOOL_SIZE", pool_threads, 1);
   mallopt(M_ARENA_MAX, malloc_arenas_max);
   mallopt(M_TRIM_THRESHOLD, malloc_trim_bytes);
+  mallopt(M_TOP_PAD, malloc_pad_bytes);
+  mallopt(M_MMAP_THRESHOLD, malloc_mapped_bytes);
   keep_freed_blocks(kept_blocks_bytes);
   signal(SIGPIPE, SIG_IGN);
   ask_for_short_slices();
