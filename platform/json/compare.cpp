@@ -33,8 +33,10 @@ bool equal(const Value& left, const Value& right) {
   if (const Object* object = left.if_object()) {
     const Object& other = right.get_object();
     if (object->size() != other.size()) return false;
+    const auto* beside = other.begin();  // mostly both have one order
     for (const auto& [key, value] : *object) {
-      const Value* counterpart = other.if_contains(key);
+      const Value* counterpart = beside->key() == key ? &beside->value() : other.if_contains(key);
+      ++beside;
       if (!counterpart || !equal(value, *counterpart)) return false;
     }
     return true;

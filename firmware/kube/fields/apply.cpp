@@ -59,19 +59,27 @@ class Writing {
     return writer_.convert(object, api_version);
   }
 
-  /// Takes from all managers but `writer` what is gone, and what has another value now; they may
-  /// object to that, so `conflicts` tells of it. `named` is what an apply names.
-  Changes settle(Managers& managers, const json::Value& old, const json::Value& now, Typed typed,
-                 const std::string& writer, const Set& named, Managers& conflicts) const {
-    std::map<std::string, std::optional<Changes>, std::less<>> changes;
+  /// In the writer's version. `named` is what an apply names.
+  Changes changes(const json::Value& old, const json::Value& now, Typed typed,
+                  const Set& named) const {
     Changes own = ours(compare(Shape::of(writer_.type), old, now, typed));
     own.modified = std::move(own.modified) | ours(own.hidden & named);
-    changes[api_version_] = std::move(own);
+    return own;
+  }
+
+  /// Takes from all managers but `writer` what is gone, and what has another value now; they may
+  /// object to that, so `conflicts` tells of it. `own`: as of changes().
+  void settle(Managers& managers, const json::Value& old, const json::Value& now,
+              const Changes& own, const std::string& writer, Managers& conflicts) const {
+    std::map<std::string, std::optional<Changes>, std::less<>> in_others;
     for (Manager& manager : managers) {
-      if (manager.identity() == writer) continue;
-      if (!changes.contains(manager.api_version))
-        changes[manager.api_version] = changes_in(manager.api_version, old, now);
-      const auto& changed = changes[manager.api_version];
+      if (!writer.empty() && manager.identity() == writer) continue;
+      const Changes* changed = &own;
+      if (manager.api_version != api_version_) {
+        const auto [other, is_new] = in_others.try_emplace(manager.api_version);
+        if (is_new) other->second = changes_in(manager.api_version, old, now);
+        changed = other->second ? &*other->second : nullptr;
+      }
       if (!changed) {
         manager.fields = {};
         continue;
@@ -83,10 +91,9 @@ class Writing {
       conflicts.back().fields = std::move(touched);
     }
     std::erase_if(managers, owns_nothing);
-    return std::move(*changes[api_version_]);
   }
 
-  Set ours(Set set) const { return set.without_branches(writer_.ignored); }
+  Set ours(Set set) const { return without_branches(std::move(set), writer_.ignored); }
 
  private:
   Changes ours(Changes changes) const {
@@ -219,8 +226,8 @@ Applied merge_in(const Writer& writer, const json::Value& live, const json::Valu
     applied.object =
         Pruning(writing, managers, last).prune({&writer.type, std::move(applied.object)});
   }
-  const Changes changes = writing.settle(managers, before, applied.object, Typed::old, identity,
-                                         named, applied.conflicts);
+  const Changes changes = writing.changes(before, applied.object, Typed::old, named);
+  writing.settle(managers, before, applied.object, changes, identity, applied.conflicts);
   const bool is_new = !json::equal(before, applied.object) || !(changes.hidden & named).empty();
   if (Manager* present = find_manager(managers, identity)) {
     present->fields = std::move(present->fields) - nobodys();
@@ -231,16 +238,20 @@ Applied merge_in(const Writer& writer, const json::Value& live, const json::Valu
   return applied;
 }
 
-void note(const Writer& writer, const json::Value& live, const json::Value& object,
+Changes changes_of(const Writer& writer, const json::Value& live, const json::Value& object) {
+  return Writing(writer).changes(live, object, Typed::both, {});
+}
+
+void note(const Writer& writer, const json::Value& live, const json::Value& object, Changes changes,
           Managers& managers) {
   const Writing writing(writer);
   Managers taken_from;
-  const Changes changes = writing.settle(managers, live, object, Typed::both, {}, {}, taken_from);
+  writing.settle(managers, live, object, changes, {}, taken_from);
   Manager self{.name = std::string(writer.manager),
                .api_version = writing.api_version(),
                .subresource = std::string(writer.subresource),
                .time = to_rfc3339(writer.now),
-               .fields = changes.set() - nobodys()};
+               .fields = (std::move(changes.added) | std::move(changes.modified)) - nobodys()};
   if (!self.fields.empty()) {
     if (Manager* present = find_manager(managers, self.identity())) {
       present->fields = std::move(present->fields) | std::move(self.fields);
@@ -288,12 +299,41 @@ void renew_last_applied(json::Value& object, json::Value wanted) {
   if (bytes > annotations_bytes_max) json::erase(object, {"metadata", "annotations", last_applied});
 }
 
-void put_managers(json::Value& object, Managers managers) {
-  if (managers.empty()) {
+void put_managers(json::Value& object, const Managers& managers, json::Array others = {}) {
+  if (managers.empty() && others.empty()) {
     json::erase(object, {"metadata", "managedFields"});
   } else {
-    json::set(object, {"metadata", "managedFields"}, write_managers(std::move(managers)));
+    json::set(object, {"metadata", "managedFields"}, write_managers(managers, std::move(others)));
   }
+}
+
+/// What else stands in etcd is cleared away when it is read.
+bool is_usual(const json::Value& entry) {
+  const std::string_view operation = json::get_string(entry, "operation");
+  const json::Object* fields = json::get_object(entry, "fieldsV1");
+  return (operation == "Apply" || operation == "Update") &&
+         json::get_string(entry, "fieldsType") == "FieldsV1" && fields && !fields->empty();
+}
+
+/// Takes out of `entries`, which a server wrote, those that the update leaves as they are: most of
+/// them, which need not be read and written then.
+json::Array take_bystanders(json::Value& entries, const Writer& writer, const Changes& changes) {
+  json::Array bystanders;
+  json::Array* all = entries.if_array();
+  if (!all || all->size() >= updates_max) return bystanders;
+  const std::string api_version = api_version_of(writer.type);
+  for (auto entry = all->begin(); entry != all->end();) {
+    const json::Value* fields = json::find(*entry, "fieldsV1");
+    const bool stands_by = is_usual(*entry) &&
+                           json::get_string(*entry, "apiVersion") == api_version &&
+                           (json::get_string(*entry, "manager") != writer.manager ||
+                            json::get_string(*entry, "subresource") != writer.subresource) &&
+                           !changes.added.meets(*fields) && !changes.modified.meets(*fields) &&
+                           !changes.removed.meets(*fields);
+    if (stands_by) bystanders.push_back(std::move(*entry));
+    entry = stands_by ? all->erase(entry) : entry + 1;
+  }
+  return bystanders;
 }
 
 /// managedFields: [{}] is how people ask that all is forgotten.
@@ -328,7 +368,7 @@ Outcome<json::Value> apply(const Writer& writer, const json::Value& live, const 
   if (managers->empty() && live.is_object()) {
     Writer before = writer;
     before.manager = "before-first-apply";
-    note(before, none, present, *managers);
+    note(before, none, present, changes_of(before, none, present), *managers);
   }
   Applied applied = merge_in(writer, present, wanted, std::move(*managers));
   const bool is_kubectl = writer.manager == "kubectl";
@@ -340,31 +380,35 @@ Outcome<json::Value> apply(const Writer& writer, const json::Value& live, const 
       return std::unexpected(conflict_error(std::move(applied.conflicts)));
   }
   if (is_kubectl) renew_last_applied(applied.object, wanted);
-  put_managers(applied.object, std::move(applied.managers));
+  put_managers(applied.object, applied.managers);
   return std::move(applied.object);
 }
 
 void note_update(const Writer& writer, const json::Value& live, json::Value& object) {
-  const json::Value* stated = json::find(object, "metadata", "managedFields");
-  const bool counts =
-      writer.subresource.empty() && stated && json::serialize(*stated).size() <= managers_bytes_max;
-  if (!counts) stated = nullptr;
-  Managers managers;
-  if (!forgets_all(stated)) {
-    managers = read_managers(stated).value_or(Managers());
-    if (managers.empty()) {
-      managers = read_managers(json::find(live, "metadata", "managedFields")).value_or(Managers());
-    }
-  }
+  const json::Value* stored = json::find(live, "metadata", "managedFields");
+  json::Value entries;
+  if (json::Value* stated = json::find(object, "metadata", "managedFields"))
+    entries = std::move(*stated);
   json::erase(object, {"metadata", "managedFields"});
-  // Who made an object that has no managers is not known, and stays so until somebody applies.
+  const bool is_stored = stored && json::equal(entries, *stored);
+  const bool counts = !is_stored && !entries.is_null() && writer.subresource.empty() &&
+                      json::serialize(entries).size() <= managers_bytes_max;
+  const bool forgets = counts && forgets_all(&entries);
+  Managers managers;
+  if (counts && !forgets) managers = read_managers(&entries).value_or(Managers());
   const json::Value none = json::Object();
-  if (!live.is_object()) {
-    note(writer, none, object, managers);
-  } else if (!managers.empty()) {
-    note(writer, live, object, managers);
+  const json::Value& old = live.is_object() ? live : none;
+  Changes changes = changes_of(writer, old, object);
+  json::Array bystanders;
+  if (managers.empty() && stored && !forgets) {
+    if (!is_stored) entries = *stored;
+    bystanders = take_bystanders(entries, writer, changes);
+    managers = read_managers(&entries).value_or(Managers());
   }
-  put_managers(object, std::move(managers));
+  // Who made an object that has no managers is not known, and stays so until somebody applies.
+  if (!live.is_object() || !managers.empty() || !bystanders.empty())
+    note(writer, old, object, std::move(changes), managers);
+  put_managers(object, managers, std::move(bystanders));
   const json::Value* written = json::find(object, "metadata", "managedFields");
   if (written && json::serialize(*written).size() > managers_bytes_max) put_managers(object, {});
 }

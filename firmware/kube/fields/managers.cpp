@@ -11,7 +11,6 @@ namespace tripod::kube::fields {
 
 namespace {
 
-constexpr std::size_t updates_max = 10;
 constexpr std::string_view old_updates = "ancient-changes";
 constexpr std::string_view fields_type = "FieldsV1";
 
@@ -40,7 +39,7 @@ Result<Manager> read_manager(const json::Value& entry, std::size_t index) {
 }
 
 json::Value write_manager(const Manager& manager) {
-  json::Object entry;
+  json::Object entry(7);
   if (!manager.name.empty()) entry["manager"] = manager.name;
   entry["operation"] = manager.applies ? "Apply" : "Update";
   entry["apiVersion"] = manager.api_version;
@@ -86,14 +85,14 @@ Result<Managers> read_managers(const json::Value* managed_fields) {
   return managers;
 }
 
-json::Value write_managers(Managers managers) {
-  std::ranges::sort(managers, {}, [](const Manager& manager) {
-    return std::tuple(!manager.applies, std::string_view(manager.time),
-                      std::string_view(manager.name), std::string_view(manager.api_version),
-                      std::string_view(manager.subresource));
-  });
-  json::Array entries;
+json::Array write_managers(const Managers& managers, json::Array others) {
+  json::Array entries = std::move(others);
   for (const Manager& manager : managers) entries.push_back(write_manager(manager));
+  std::ranges::sort(entries, {}, [](const json::Value& entry) {
+    const auto at = [&entry](std::string_view key) { return json::get_string(entry, key); };
+    return std::tuple(at("operation") != "Apply", at("time"), at("manager"), at("apiVersion"),
+                      at("subresource"));
+  });
   return entries;
 }
 

@@ -28,12 +28,15 @@ using Managers = std::vector<Manager>;
 
 /// Fails, in upstream's words, on what no server writes. Nothing is an empty list.
 Result<Managers> read_managers(const json::Value* managed_fields);
-json::Value write_managers(Managers managers);
+/// `others`: entries of other managers, as they were written before.
+json::Array write_managers(const Managers& managers, json::Array others = {});
 
 /// Null when there is none.
 Manager* find_manager(Managers& managers, const std::string& identity);
 
-/// The oldest updates become one, until there are no more than upstream keeps.
+inline constexpr std::size_t updates_max = 10;  // as upstream
+
+/// The oldest updates become one, until there are no more than that.
 void cap_updates(Managers& managers);
 
 }  // namespace tripod::kube::fields

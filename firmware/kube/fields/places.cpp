@@ -284,6 +284,7 @@ class Comparison {
     const json::Object* before = old ? old->if_object() : nullptr;
     const json::Object* after = now ? now->if_object() : nullptr;
     const auto visit = [&](std::string_view name, const json::Value* was, const json::Value* is) {
+      if (was && is && typed_ == Typed::both && json::equal(*was, *is)) return;
       const auto member = shape.member(name);
       const schema::Field* field = member ? member->field : nullptr;
       if (!was && before && field && typed_ != Typed::neither) was = zero_of(*field);

@@ -63,10 +63,6 @@ json::Value sorted_keys(const json::Object& keys) {
   return sorted;
 }
 
-bool is_before(const Node& left, const Node& right) {
-  return compare(left.step, right.step) < 0;
-}
-
 /// Both are the same place.
 void absorb(Node& node, Node& other) {
   node.is_member = node.is_member || other.is_member;
@@ -78,10 +74,13 @@ void add_to(json::Object& object, const Set& set, int steps_left) {
   for (const Node& node : set.nodes()) {
     json::Object below;
     if (steps_left > 1) {
-      if (node.is_member && !node.below.empty()) below["."] = json::Object();
+      if (node.is_member && !node.below.empty()) {
+        below.reserve(node.below.nodes().size() + 1);
+        below["."] = json::Object();
+      }
       add_to(below, node.below, steps_left - 1);
     }
-    object[node.step.to_string()] = std::move(below);
+    object.insert_or_assign(node.step.to_string(), std::move(below));
   }
 }
 
@@ -186,14 +185,20 @@ Set::Set(std::vector<Node> nodes) : nodes_(std::move(nodes)) {
     return compare(left.step, right.step) >= 0;
   };
   if (std::ranges::adjacent_find(nodes_, is_out_of_order) == nodes_.end()) return;
-  std::ranges::stable_sort(nodes_, is_before);
+  std::vector<Node*> sorted;  // nodes are large
+  sorted.reserve(nodes_.size());
+  for (Node& node : nodes_) sorted.push_back(&node);
+  std::ranges::sort(sorted, [](const Node* left, const Node* right) {
+    const int by_step = compare(left->step, right->step);
+    return by_step != 0 ? by_step < 0 : left < right;
+  });
   std::vector<Node> joined;
   joined.reserve(nodes_.size());
-  for (Node& node : nodes_) {
-    if (!joined.empty() && compare(joined.back().step, node.step) == 0) {
-      absorb(joined.back(), node);
+  for (Node* node : sorted) {
+    if (!joined.empty() && compare(joined.back().step, node->step) == 0) {
+      absorb(joined.back(), *node);
     } else {
-      joined.push_back(std::move(node));
+      joined.push_back(std::move(*node));
     }
   }
   nodes_ = std::move(joined);
@@ -242,15 +247,22 @@ json::Value Set::to_json() const {
   return object;
 }
 
-Set Set::without_branches(const Set& branches) const {
-  Set rest;
-  side_by_side(nodes(), branches.nodes(), [&rest](const Node* node, const Node* branch) {
-    if (!node || (branch && branch->is_member)) return;
-    Node kept = *node;
-    if (branch) kept.below = node->below.without_branches(branch->below);
-    if (!kept.empty()) rest.nodes_.push_back(std::move(kept));
+Set without_branches(Set set, const Set& branches) {
+  side_by_side(set.nodes(), branches.nodes(), [](Node* node, const Node* branch) {
+    if (!node || !branch) return;
+    node->is_member = node->is_member && !branch->is_member;
+    node->below =
+        branch->is_member ? Set() : without_branches(std::move(node->below), branch->below);
   });
-  return rest;
+  std::erase_if(set.nodes_, [](const Node& node) { return node.empty(); });
+  return set;
+}
+
+bool Set::meets(const json::Value& fields_v1) const {
+  return std::ranges::any_of(nodes_, [&](const Node& node) {
+    const json::Value* below = json::find(fields_v1, node.step.to_string());
+    return below != nullptr && (node.is_member || node.below.meets(*below));
+  });
 }
 
 std::vector<std::string> Set::paths() const {
@@ -285,16 +297,13 @@ Set operator&(const Set& left, const Set& right) {
 
 Set operator-(Set left, const Set& right) {
   if (left.empty() || right.empty()) return left;
-  Set rest;
-  side_by_side(left.nodes(), right.nodes(), [&rest](Node* one, const Node* other) {
-    if (!one) return;
-    if (other) {
-      one->is_member = one->is_member && !other->is_member;
-      one->below = std::move(one->below) - other->below;
-    }
-    if (!one->empty()) rest.nodes_.push_back(std::move(*one));
+  side_by_side(left.nodes(), right.nodes(), [](Node* one, const Node* other) {
+    if (!one || !other) return;
+    one->is_member = one->is_member && !other->is_member;
+    one->below = std::move(one->below) - other->below;
   });
-  return rest;
+  std::erase_if(left.nodes_, [](const Node& node) { return node.empty(); });
+  return left;
 }
 
 }  // namespace tripod::kube::fields

@@ -53,7 +53,9 @@ class Set {
   const Node* find(const Step& step) const;
 
   /// Without these places and all below them.
-  Set without_branches(const Set& branches) const;
+  friend Set without_branches(Set set, const Set& branches);
+  /// False when FieldsV1 as to_json() writes it has none of the members. May err towards true.
+  bool meets(const json::Value& fields_v1) const;
   /// The paths of all members as people read them, those of one level before what is below.
   std::vector<std::string> paths() const;
 

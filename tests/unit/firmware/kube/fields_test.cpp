@@ -93,7 +93,7 @@ TEST(FieldSet, joins_and_subtracts_places_not_branches) {
   const Set branch = Set::must_parse(R"({"f:a":{}})");
   EXPECT_EQ(json::serialize((whole - branch).to_json()), R"({"f:a":{"f:b":{}},"f:c":{}})");
   EXPECT_EQ(json::serialize((whole & branch).to_json()), R"({"f:a":{}})");
-  EXPECT_EQ(json::serialize(whole.without_branches(branch).to_json()), R"({"f:c":{}})");
+  EXPECT_EQ(json::serialize(without_branches(whole, branch).to_json()), R"({"f:c":{}})");
   EXPECT_EQ(json::serialize(((whole - branch) | branch).to_json()),
             json::serialize(whole.to_json()));
 }
