@@ -61,7 +61,7 @@ tripod_library(kube
   SOURCES
     ${CMAKE_CURRENT_BINARY_DIR}/schema_tables.cpp
     bootstrap/token.cpp
-    decode/conform.cpp decode/decode.cpp
+    decode/conform.cpp decode/decode.cpp decode/outline.cpp
     defaults/core.cpp defaults/defaults.cpp defaults/groups.cpp defaults/pod.cpp defaults/workloads.cpp
     validation/containers.cpp validation/core.cpp validation/fields.cpp validation/meta.cpp validation/network.cpp
     validation/pod.cpp validation/pod_parts.cpp validation/resources.cpp

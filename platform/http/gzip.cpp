@@ -22,6 +22,9 @@ constexpr int window_bits_max = 15;  // of what others pack
 using namespace std::string_view_literals;
 /// RFC 1952, 2.3.1: deflate, no name and time, packed quickly, on Unix.
 constexpr std::string_view beginning = "\x1f\x8b\x08\0\0\0\0\0\x04\x03"sv;
+constexpr std::string_view last_block = "\x03\0"sv;  // an empty one
+/// So little is not packed, unless it follows what is: an answer of packed texts needs no packer.
+constexpr std::size_t stored_bytes_max = 256;
 
 void append_number(Bytes& out, std::uint32_t number) {
   for (int shift = 0; shift < 32; shift += 8) out += static_cast<char>(number >> shift & 0xff);
@@ -60,14 +63,10 @@ Bytes unpack_gzip(BytesView packed) {
   return out;
 }
 
-GzipWriter::GzipWriter() : stream_(std::make_unique<z_stream>()) {
-  const int begun = deflateInit2(stream_.get(), level, Z_DEFLATED, -window_bits, memory_level,
-                                 Z_DEFAULT_STRATEGY);
-  CHECK(begun == Z_OK);
-}
+GzipWriter::GzipWriter() = default;
 
 GzipWriter::~GzipWriter() {
-  deflateEnd(stream_.get());
+  if (stream_) deflateEnd(stream_.get());
 }
 
 PackedText GzipWriter::pack(BytesView text) {
@@ -75,7 +74,7 @@ PackedText GzipWriter::pack(BytesView text) {
   writer.begun_ = true;
   Bytes blocks;
   writer.write(text, blocks);
-  writer.run({}, Z_FULL_FLUSH, blocks);
+  if (writer.pending_) writer.run({}, Z_FULL_FLUSH, blocks);
   shrink(blocks);
   return {.blocks = std::move(blocks), .checksum = writer.checksum_, .size = writer.size_};
 }
@@ -86,6 +85,13 @@ void GzipWriter::write(BytesView data, Bytes& out) {
   checksum_ = static_cast<std::uint32_t>(
       crc32_z(checksum_, reinterpret_cast<const Bytef*>(data.data()), data.size()));
   size_ += data.size();
+  if (!pending_ && data.size() <= stored_bytes_max) {  // RFC 1951, 3.2.4
+    const auto size = static_cast<std::uint32_t>(data.size());
+    out += '\0';
+    append_number(out, size | ~size << 16U);
+    out += data;
+    return;
+  }
   pending_ = true;
   run(data, Z_NO_FLUSH, out);
 }
@@ -101,12 +107,21 @@ void GzipWriter::add(const PackedText& text, Bytes& out) {
 
 void GzipWriter::finish(Bytes& out) {
   if (!std::exchange(begun_, true)) out += beginning;
-  run({}, Z_FINISH, out);
+  if (pending_) {
+    run({}, Z_FINISH, out);
+  } else {
+    out += last_block;
+  }
   append_number(out, checksum_);
   append_number(out, static_cast<std::uint32_t>(size_));  // modulo 2^32
 }
 
 void GzipWriter::run(BytesView data, int flush, Bytes& out) {
+  if (!stream_) {
+    stream_ = std::make_unique<z_stream>();
+    CHECK(deflateInit2(stream_.get(), level, Z_DEFLATED, -window_bits, memory_level,
+                       Z_DEFAULT_STRATEGY) == Z_OK);
+  }
   std::array<Bytef, 16 * 1024> ready;
   stream_->next_in = reinterpret_cast<const Bytef*>(data.data());
   stream_->avail_in = static_cast<uInt>(data.size());

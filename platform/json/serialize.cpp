@@ -2,12 +2,12 @@
 
 #include <charconv>
 #include <cmath>
-#include <cstring>
 #include <utility>
 
 #include "platform/base/check.h"
 #include "platform/base/shrink.h"
 #include "platform/json/json.h"
+#include "platform/json/plain.h"
 
 namespace tripod::json {
 
@@ -73,38 +73,6 @@ void append_double(Output& out, double number) {
   out.append(digits);
 }
 
-/// Whether all eight bytes stand as they are.
-bool is_plain_word(const char* bytes) {
-  constexpr std::uint64_t ones = 0x0101010101010101;
-  std::uint64_t word = 0;
-  std::memcpy(&word, bytes, sizeof word);
-  const auto below = [](std::uint64_t of, std::uint64_t limit) {
-    return (of - ones * limit) & ~of;
-  };
-  return ((below(word, 0x20) | below(word ^ ones * '"', 1) | below(word ^ ones * '\\', 1)) &
-          ones * 0x80) == 0;
-}
-
-bool is_plain(char c) {
-  return static_cast<unsigned char>(c) >= 0x20 && c != '"' && c != '\\';
-}
-
-/// How many bytes stand as they are, from the first on.
-std::size_t plain_bytes(std::string_view text) {
-  constexpr std::size_t block = 64;
-  std::size_t at = 0;
-  for (; text.size() - at >= block; at += block) {
-    unsigned char special = 0;  // no branch in the loop, so that it becomes vector instructions
-    for (std::size_t i = 0; i < block; ++i) special |= !is_plain(text[at + i]);
-    if (special != 0) break;
-  }
-  while (text.size() - at >= 8 && is_plain_word(text.data() + at)) at += 8;
-  if (at >= 8 && text.size() - at < 8 && is_plain_word(text.data() + text.size() - 8))
-    return text.size();
-  while (at < text.size() && is_plain(text[at])) ++at;
-  return at;
-}
-
 void append_escaped(Output& out, unsigned char c) {
   static constexpr char hex[] = "0123456789abcdef";
   switch (c) {
@@ -125,7 +93,7 @@ void append_escaped(Output& out, unsigned char c) {
 void append_string(Output& out, std::string_view text) {
   out.put('"');
   while (true) {
-    const std::size_t clean = plain_bytes(text);
+    const std::size_t clean = plain_bytes<Plain::any>(text);
     out.append(text.substr(0, clean));
     if (clean == text.size()) break;
     append_escaped(out, static_cast<unsigned char>(text[clean]));

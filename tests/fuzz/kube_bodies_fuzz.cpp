@@ -2,6 +2,7 @@
 // became one can be written as protobuf, and that reads back the same.
 
 #include "firmware/kube/decode/decode.h"
+#include "firmware/kube/decode/outline.h"
 #include "firmware/kube/protobuf/protobuf.h"
 #include "firmware/kube/schema/schema.h"
 #include "platform/base/check.h"
@@ -28,6 +29,13 @@ void same_as_protobuf(const schema::Type& type, const json::Value& value) {
   CHECK(again.has_value() && *again == *written, json::serialize(value));
 }
 
+/// What has an outline is what reading and writing it would give.
+void outline_holds(const schema::Type& type, BytesView text) {
+  if (!Outline::of(type, text)) return;
+  auto value = json::parse(text);
+  CHECK(value && conform(type, *value) && json::serialize(*value) == text, text);
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -39,10 +47,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       &schema::must_find_type("apiextensions.k8s.io", "v1", "CustomResourceDefinition")};
   for (const schema::Type* type : types) {
     if (auto value = protobuf::decode_message(*type, body, small)) well_formed(*value);
+    outline_holds(*type, body);
     for (const auto strictness : {FieldValidation::strict, FieldValidation::warn}) {
       auto decoded = decode(*type, body, strictness, {.depth_max = 20, .bytes_max = 16384});
       if (!decoded) continue;
       well_formed(decoded->object);
+      outline_holds(*type, json::serialize(decoded->object));
       same_as_protobuf(*type, decoded->object);
     }
   }

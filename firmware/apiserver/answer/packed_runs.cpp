@@ -60,7 +60,7 @@ std::shared_ptr<const PackedRuns::Run> PackedRuns::make(const std::vector<Object
   run->first = items[first].get();
   Bytes text;
   for (std::size_t i = first; i < items.size(); ++i) {
-    text += ',';
+    if (i > first) text += ',';
     text += items[i]->json;
     run->items.push_back(items[i]);
     if (ends_run(*items[i]) || text.size() >= bytes_most) break;

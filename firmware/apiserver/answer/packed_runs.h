@@ -24,7 +24,7 @@ class PackedRuns {
   struct Run {
     const StoredObject* first = nullptr;  // may be gone
     std::vector<std::weak_ptr<const StoredObject>> items;
-    http::PackedText text;  // a comma before each
+    http::PackedText text;  // commas between them
     std::uint64_t used = 0;
     std::size_t cost_bytes() const;
   };

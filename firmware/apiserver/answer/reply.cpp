@@ -78,8 +78,9 @@ class Body {
     if (compressed) gzip_.emplace();
   }
 
-  /// Of one that is compressed: what was packed before. Goes out with the next piece.
+  /// Of one that is compressed: what was packed before, or is short. Goes out with the next piece.
   void add(const http::PackedText& text) { gzip_->add(text, ready_); }
+  void add(BytesView few) { gzip_->write(few, ready_); }
   std::size_t ready_bytes() const { return ready_.size(); }
 
   Task<Result<>> send(Bytes piece) {
@@ -97,7 +98,8 @@ class Body {
   }
 
   Task<Result<>> finish() {
-    Bytes rest;
+    Bytes rest = std::move(ready_);
+    if (turn_) turn_->leave();
     if (gzip_) gzip_->finish(rest);
     if (!rest.empty()) CO_TRY(co_await exchange_.write(share(std::move(rest))));
     exchange_.finish();
@@ -140,23 +142,25 @@ Task<Result<>> send_items(Body* body, Reply* reply) {
   co_return co_await body->send(std::move(piece));
 }
 
-/// Each with its neighbours, packed once for all answers.
+/// The whole body: each item with its neighbours, packed once for all answers.
 Task<Result<>> send_runs(Body* body, Reply* reply) {
   PackedRuns& runs = *reply->packed;
   runs.begin_answer();
+  body->add(reply->body);
   std::vector<ObjectRef>& items = reply->items;
-  CO_TRY(co_await body->send(items.front()->json));
-  for (std::size_t next = 1; next < items.size();) {
+  for (std::size_t next = 0; next < items.size();) {
     auto run = runs.find(items, next);
     const bool is_new = !run;
     if (is_new) run = runs.make(items, next);
+    if (next > 0) body->add(",");
     body->add(run->text);
     const auto sent = items.begin() + static_cast<std::ptrdiff_t>(next);
     std::fill_n(sent, run->items.size(), nullptr);
     next += run->items.size();
     if (is_new || body->ready_bytes() >= turn_bytes) CO_TRY(co_await body->send({}));
   }
-  co_return co_await body->send({});
+  body->add(reply->tail);
+  co_return Result<>{};
 }
 
 }  // namespace
@@ -233,10 +237,13 @@ Task<Result<>> send_reply(os::Clock* clock, http::Exchange* exchange, Reply repl
   }
   exchange->respond(std::move(head));
   Body body(*clock, *exchange, reply.item_form != nullptr, compressed, turn);
-  CO_TRY(co_await send_text(&body, reply.body));
-  const bool in_runs = compressed && reply.packed && !reply.item_form && !reply.items.empty();
-  CO_TRY(co_await (in_runs ? send_runs(&body, &reply) : send_items(&body, &reply)));
-  CO_TRY(co_await send_text(&body, reply.tail));
+  if (compressed && reply.packed && !reply.item_form && !reply.items.empty()) {
+    CO_TRY(co_await send_runs(&body, &reply));
+  } else {
+    CO_TRY(co_await send_text(&body, reply.body));
+    CO_TRY(co_await send_items(&body, &reply));
+    CO_TRY(co_await send_text(&body, reply.tail));
+  }
   co_return co_await body.finish();
 }
 

@@ -62,6 +62,20 @@ Result<Codec::Opened> Codec::open(const Resource& resource, BytesView key, Bytes
   return Opened{std::move(object), stale};
 }
 
+std::optional<kube::Outline> Codec::outline(const Resource& resource, BytesView key,
+                                            BytesView value) const {
+  const Resource& row = resource.stored();
+  if (encrypts(row) || value.size() > json::Limits().bytes_max) return std::nullopt;
+  auto outline = kube::Outline::of(row.type(), value);
+  const bool is_its =
+      outline && outline->string_at("kind") == row.kind.kind &&
+      outline->string_at("apiVersion") == row.kind.group_version().to_string() &&
+      !outline->at("metadata.uid").empty() &&
+      key == row.key(outline->string_at("metadata.namespace"), outline->string_at("metadata.name"));
+  if (!is_its) outline.reset();
+  return outline;
+}
+
 Bytes Codec::seal(const Resource& resource, const json::Value& original) const {
   json::Arena arena;
   std::optional<json::Value> converted;

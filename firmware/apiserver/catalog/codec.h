@@ -5,6 +5,7 @@
 
 #include "firmware/apiserver/catalog/encryption.h"
 #include "firmware/apiserver/catalog/resource.h"
+#include "firmware/kube/decode/outline.h"
 
 namespace tripod::apiserver {
 
@@ -23,6 +24,9 @@ class Codec {
   /// Fields that this release does not know stay.
   Result<Opened> open(const Resource& resource, BytesView key, BytesView value,
                       json::Storage storage = {}) const;
+  /// Of a value that is the very text of what open() would give. Nothing: ask open().
+  std::optional<kube::Outline> outline(const Resource& resource, BytesView key,
+                                       BytesView value) const;
   /// The storage version, without what only answers carry.
   Bytes seal(const Resource& resource, const json::Value& object) const;
 

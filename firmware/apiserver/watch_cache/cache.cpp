@@ -64,6 +64,7 @@ Task<void> Cache::begin(std::shared_ptr<Cache> cache, etcd::Revision since) {
 
 Task<kube::Outcome<>> Cache::list(etcd::Revision at) {
   Objects objects;
+  LabelIndex by_label;
   std::size_t bytes = 0;
   etcd::RangeRequest request;
   request.key = Bytes(row_->storage_prefix);
@@ -77,14 +78,15 @@ Task<kube::Outcome<>> Cache::list(etcd::Revision at) {
     for (const etcd::KeyValue& kv : page->kvs) {
       if (ObjectRef object = read(kv)) {
         bytes += object->cost_bytes();
-        objects.insert_or_assign(std::string(suffix_of(kv.key)), std::move(object));
+        by_label.add(objects.emplace(suffix_of(kv.key), std::move(object)).first);
       }
     }
     if (!page->more || page->kvs.empty()) break;
     request.key = page->kvs.back().key + '\0';
     co_await async::sleep_for(ground_.world.clock, Duration::zero());
   }
-  objects_ = std::move(objects);
+  objects_.swap(objects);  // places in it stay good
+  by_label_ = std::move(by_label);
   bytes_ = bytes;
   if (observer_) observer_->on_load(objects_);
   reached_ = changed_ = past_.complete_after = request.revision;
@@ -181,8 +183,11 @@ void Cache::apply(const etcd::Event& event) {
   if (observer_) observer_->on_change(object.get(), previous.get());
   changed_ = event.kv.mod_revision;
   EventType type = previous ? EventType::modified : EventType::added;
+  const bool keeps_labels = object && previous && object->labels == previous->labels;
+  if (previous && !keeps_labels) by_label_.remove(known);
   if (object) {
-    objects_.insert_or_assign(suffix, object);
+    const auto place = objects_.insert_or_assign(known, suffix, object);
+    if (!keeps_labels) by_label_.add(place);
   } else {  // what cannot be read is not shown, as in list(): what was there before is gone
     objects_.erase(known);
     object = at_revision(*previous, event.kv.mod_revision);

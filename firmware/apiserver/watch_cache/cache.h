@@ -12,6 +12,7 @@
 #include <string>
 
 #include "firmware/apiserver/watch_cache/feed.h"
+#include "firmware/apiserver/watch_cache/label_index.h"
 #include "firmware/apiserver/watch_cache/recent_events.h"
 #include "firmware/apiserver/watch_cache/watchers.h"
 #include "platform/base/metrics.h"
@@ -32,8 +33,7 @@ struct CacheGround {
 
 class Cache final : private etcd::WatchObserver {
  public:
-  using Objects =
-      std::map<std::string, ObjectRef, std::less<>>;  // by key behind the prefix: "default/web"
+  using Objects = LabelIndex::Objects;  // by key behind the prefix: "default/web"
 
   /// `row` is the one whose form is stored.
   Cache(RowRef row, CacheGround ground);
@@ -66,7 +66,8 @@ class Cache final : private etcd::WatchObserver {
   ObjectRef find(std::string_view name_space, std::string_view name) const;
 
   /// Calls visit(const ObjectRef&) in key order for what may be in the selection: all of its
-  /// namespace, or the one object of its name; from the key `start` on. False from visit stops.
+  /// namespace, those with a label that it demands, or the one object of its name; from the key
+  /// `start` on. False from visit stops.
   template <typename Visit>
   void each(const Selection& selection, std::string_view start, const Visit& visit) const;
 
@@ -94,6 +95,7 @@ class Cache final : private etcd::WatchObserver {
   CacheGround ground_;
   Logger log_;
   Objects objects_;
+  LabelIndex by_label_;
   std::size_t bytes_ = 0;
   RecentEvents::Owner past_;
   Watchers watchers_;
@@ -128,11 +130,15 @@ void Cache::each(const Selection& selection, std::string_view start, const Visit
   if (row_->namespaced && !selection.name_space.empty()) prefix = selection.name_space + "/";
   const bool one = !selection.name.empty() && row_->namespaced != prefix.empty();
   if (one) prefix += selection.name;
-  for (auto at = objects_.lower_bound(std::max<std::string_view>(start, prefix));
-       at != objects_.end() && at->first.starts_with(prefix); ++at) {
-    if (one && at->first != prefix) break;
-    if (!visit(at->second)) break;
+  const auto goes_on = [&](LabelIndex::Place at) {
+    return (one ? at->first == prefix : at->first.starts_with(prefix)) && visit(at->second);
+  };
+  start = std::max<std::string_view>(start, prefix);
+  if (const auto places = by_label_.find(selection.labels, start)) {
+    std::ignore = std::ranges::all_of(*places, goes_on);
+    return;
   }
+  for (auto at = objects_.lower_bound(start); at != objects_.end() && goes_on(at);) ++at;
 }
 
 }  // namespace tripod::apiserver

@@ -3,21 +3,36 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/kube/decode/outline.h"
 #include "firmware/kube/object.h"
 #include "platform/base/check.h"
+#include "platform/base/concat.h"
+#include "platform/json/skim.h"
 
 namespace tripod::apiserver {
 
 namespace {
 
-std::string field_value(const json::Value& document, const SelectableField& field) {
+/// As a selector sees a value; empty: as if there were none.
+std::string text_at(const json::Value& document, std::string_view path) {
+  const json::Value* value = value_at(document, path);
+  if (!value) return {};
+  if (value->is_bool()) return value->get_bool() ? "true" : "false";
+  if (const auto number = json::as_int(*value)) return std::to_string(*number);
+  return std::string(json::as_string(*value));
+}
+
+std::string text_at(const kube::Outline& outline, std::string_view path) {
+  const BytesView value = outline.at(path);
+  if (value.empty() || std::string_view("{[n").contains(value.front())) return {};
+  return value.front() == '"' ? outline.string_at(path) : std::string(value);
+}
+
+template <typename Object>
+std::string field_value(const Object& object, const SelectableField& field) {
   for (std::string_view path : {field.path, field.else_path, field.last_path}) {
-    const json::Value* value = path.empty() ? nullptr : value_at(document, path);
-    if (!value) continue;
-    if (const std::string_view text = json::as_string(*value); !text.empty())
-      return std::string(text);
-    if (value->is_bool()) return value->get_bool() ? "true" : "false";
-    if (const auto number = json::as_int(*value)) return std::to_string(*number);
+    if (path.empty()) continue;
+    if (std::string text = text_at(object, path); !text.empty()) return text;
   }
   switch (field.type) {
     case SelectableField::Type::boolean: return "false";
@@ -25,6 +40,38 @@ std::string field_value(const json::Value& document, const SelectableField& fiel
     case SelectableField::Type::text: return {};
   }
   return {};
+}
+
+/// Further down than an outline goes.
+bool lies_deep(const SelectableField& field) {
+  const auto is_deep = [](std::string_view path) { return path.find('.') != path.rfind('.'); };
+  return is_deep(field.path) || is_deep(field.else_path) || is_deep(field.last_path);
+}
+
+/// What make_object() would make of the value, without a document. Null: that needs one.
+ObjectRef take_as_it_is(const Codec& codec, const Resource& resource,
+                        const etcd::KeyValue& stored) {
+  if (std::ranges::any_of(resource.fields, lies_deep)) return nullptr;
+  const auto outline = codec.outline(resource, stored.key, stored.value);
+  if (!outline || !outline->at("metadata.resourceVersion").empty()) return nullptr;
+  auto object = std::make_shared<StoredObject>();
+  object->name = outline->string_at("metadata.name");
+  object->name_space = outline->string_at("metadata.namespace");
+  object->revision = stored.mod_revision;
+  json::Skimmer labels(outline->at("metadata.labels"));
+  labels.object([&](std::string_view key) {
+    object->labels.emplace_back(json::unescaped(key), json::unescaped(*labels.string()));
+    return true;
+  });
+  std::ranges::sort(object->labels);
+  object->fields.reserve(resource.fields.size());
+  for (const SelectableField& field : resource.fields)
+    object->fields.push_back(field_value(*outline, field));
+  const BytesView text = stored.value;
+  const auto brace = static_cast<std::size_t>(&outline->at("metadata").back() - text.data());
+  object->json = concat({text.substr(0, brace), R"(,"resourceVersion":")",
+                         std::to_string(stored.mod_revision), "\"", text.substr(brace)});
+  return object;
 }
 
 }  // namespace
@@ -90,10 +137,13 @@ ObjectRef make_object(const Resource& resource, json::Value document, etcd::Revi
 
 Result<ObjectRef> decode_object(const Codec& codec, const Resource& resource,
                                 const etcd::KeyValue& stored) {
-  json::Arena arena;
-  ObjectRef object =
-      make_object(resource, TRY(codec.open(resource, stored.key, stored.value, &arena)).object,
-                  stored.mod_revision);
+  ObjectRef object = take_as_it_is(codec, resource, stored);
+  if (!object) {
+    json::Arena arena;
+    object =
+        make_object(resource, TRY(codec.open(resource, stored.key, stored.value, &arena)).object,
+                    stored.mod_revision);
+  }
   // What we write may be longer than what was read (1e20), and must be readable again.
   constexpr std::size_t revision_digits_max = 20;
   if (object->json.size() + revision_digits_max > json::Limits().bytes_max) {

@@ -2,6 +2,7 @@
 
 #include "platform/async/sync.h"
 #include "platform/base/check.h"
+#include "platform/json/skim.h"
 
 namespace tripod::kube {
 namespace {
@@ -98,7 +99,8 @@ Task<ApiResult<std::optional<WatchEvent>>> WatchStream::next() {
 }
 
 ApiResult<std::optional<WatchEvent>> WatchStream::decode(std::string_view line) {
-  auto document = json::parse(line, document_limits);
+  const auto shorter = json::without_member(line, {"object", "metadata", "managedFields"});
+  auto document = json::parse(shorter ? *shorter : line, document_limits);
   if (!document) return std::unexpected(from_transport(document.error()));
   json::Value* object = json::find(*document, "object");
   std::string_view name = json::get_string(*document, "type");

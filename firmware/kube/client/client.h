@@ -56,7 +56,7 @@ struct WatchEvent {
   json::Value object;
 };
 
-/// A running watch. Destroying it ends it.
+/// A running watch; its objects may lack metadata.managedFields. Destroying it ends it.
 class WatchStream {
  public:
   WatchStream(std::unique_ptr<http::Call> call, os::Clock& clock, Duration silence_max);

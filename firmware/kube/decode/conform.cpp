@@ -4,6 +4,7 @@
 #include <format>
 
 #include "firmware/kube/decode/decode.h"
+#include "firmware/kube/decode/forms.h"
 #include "firmware/kube/structural/shape.h"
 #include "firmware/kube/values/quantity.h"
 #include "platform/base/time.h"
@@ -78,42 +79,7 @@ bool is_zero(const json::Value& value) {
 /// Whether Go's encoder would leave the value out.
 bool is_omitted(const Field& field, const json::Value& value) {
   if (value.is_null()) return true;
-  if (!field.omit_empty || field.pointer) return false;
-  if (field.is_map()) return value.get_object().empty();
-  if (field.is_list()) return value.get_array().empty();
-  switch (field.kind) {
-    case Kind::string:
-    case Kind::int32:
-    case Kind::int64:
-    case Kind::boolean:
-    case Kind::number:
-    case Kind::bytes: return is_zero(value);
-    case Kind::time:
-    case Kind::micro_time:
-    case Kind::quantity:
-    case Kind::int_or_string:
-    case Kind::object:
-    case Kind::choice:
-    case Kind::any: return false;
-  }
-  return false;
-}
-
-/// The position of the first byte that is no base64, or npos.
-std::size_t illegal_base64(std::string_view text) {
-  std::size_t size = 0;
-  std::size_t padding = 0;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    const char c = text[i];
-    if (c == '\n' || c == '\r') continue;
-    const bool letter = (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z') ||
-                        (c >= '0' && c <= '9') || c == '+' || c == '/';
-    if (c == '=' ? size % 4 < 2 : !letter || padding > 0) return i;
-    padding += c == '=' ? 1 : 0;
-    ++size;
-  }
-  if (size % 4 == 0) return text.npos;
-  return padding > 0 ? text.size() : text.size() - size % 4;
+  return omits_zero(field) && (field.is_map() ? value.get_object().empty() : is_zero(value));
 }
 
 class Conformer {
@@ -275,6 +241,43 @@ class Conformer {
 };
 
 }  // namespace
+
+bool omits_zero(const Field& field) {
+  if (!field.omit_empty || field.pointer) return false;
+  if (field.container != Container::single) return true;
+  switch (field.kind) {
+    case Kind::string:
+    case Kind::int32:
+    case Kind::int64:
+    case Kind::boolean:
+    case Kind::number:
+    case Kind::bytes: return true;
+    case Kind::time:
+    case Kind::micro_time:
+    case Kind::quantity:
+    case Kind::int_or_string:
+    case Kind::object:
+    case Kind::choice:
+    case Kind::any: return false;
+  }
+  return false;
+}
+
+std::size_t illegal_base64(std::string_view text) {
+  std::size_t size = 0;
+  std::size_t padding = 0;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const char c = text[i];
+    if (c == '\n' || c == '\r') continue;
+    const bool letter = (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z') ||
+                        (c >= '0' && c <= '9') || c == '+' || c == '/';
+    if (c == '=' ? size % 4 < 2 : !letter || padding > 0) return i;
+    padding += c == '=' ? 1 : 0;
+    ++size;
+  }
+  if (size % 4 == 0) return text.npos;
+  return padding > 0 ? text.size() : text.size() - size % 4;
+}
 
 json::Value zero_of(Kind kind) {
   switch (kind) {

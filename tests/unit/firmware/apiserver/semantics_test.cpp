@@ -302,6 +302,33 @@ TEST_F(ApiServerTest, a_deleted_collection_is_answered_as_it_was_listed) {
       1U);
 }
 
+TEST_F(ApiServerTest, a_list_by_label_follows_changes_of_labels) {
+  const std::string path(config_maps);
+  const auto names = [&](std::string_view selector) {
+    std::string all;
+    const Answer list = get(std::format("{}?labelSelector={}", path, selector));
+    for (const json::Value& item : *json::get_array(list.body, "items"))
+      all += json::get_string(item, "metadata", "name");
+    return all;
+  };
+  const auto make = [&](std::string_view name) {
+    post(path, std::format(R"({{"metadata":{{"name":"{}","labels":{{"app":"web"}}}}}})", name));
+  };
+  make("c");
+  EXPECT_EQ(names("app%3Dweb"), "c");
+  for (const std::string_view name : {"a", "d", "b"}) make(name);
+  constexpr const char* merge = "application/merge-patch+json";
+  patch(path + "/a", merge, R"({"data":{"k":"v"}})");
+  patch(path + "/b", merge, R"({"metadata":{"labels":{"app":"db","tier":""}}})");
+  patch(path + "/c", merge, R"({"metadata":{"labels":{"tier":""}}})");
+  remove(path + "/d");
+  EXPECT_EQ(names("app%3Dweb"), "ac");
+  EXPECT_EQ(names("tier%3D"), "bc");
+  EXPECT_EQ(names("app%3Dweb,tier%3D"), "c");
+  EXPECT_EQ(names("app+in+(web,db)"), "abc");
+  EXPECT_EQ(names("app%3Dnone"), "");
+}
+
 TEST_F(ApiServerTest, selects_among_many_in_several_turns) {
   const auto fill = [](etcd::Client* etcd) -> Task<void> {
     for (int i = 0; i < 4500; ++i) {
@@ -315,7 +342,7 @@ TEST_F(ApiServerTest, selects_among_many_in_several_turns) {
   };
   run(fill(&etcd_));
   const std::string path = "/api/v1/namespaces/many/configmaps";
-  const Answer all = get(path + "?labelSelector=last%3D7");
+  const Answer all = get(path + "?labelSelector=last+in+(7,x)");
   EXPECT_EQ(json::get_array(all.body, "items")->size(), 450U);
   const Answer page = get(path + "?labelSelector=last%3D7&limit=300");
   EXPECT_EQ(json::get_array(page.body, "items")->size(), 300U);

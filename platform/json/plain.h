@@ -1,0 +1,37 @@
+#pragma once
+// Inside platform/json: the bytes of a string that need no escape, found many at a time.
+
+#include <array>
+#include <bit>
+#include <cstdint>
+#include <cstring>
+#include <string_view>
+
+namespace tripod::json {
+
+enum class Plain : std::uint8_t { ascii, any };  // whether bytes beyond ASCII count as plain
+
+/// How many bytes stand as they are, from the first on.
+template <Plain plain>
+std::size_t plain_bytes(std::string_view text) {
+  using Block = unsigned char __attribute__((vector_size(16)));
+  static_assert(std::endian::native == std::endian::little);
+  const auto is_special = [](auto bytes) {
+    const auto special = (bytes < 0x20) | (bytes == '"') | (bytes == '\\');
+    if constexpr (plain == Plain::ascii) return special | (bytes >= 0x80);
+    return special;
+  };
+  std::size_t at = 0;
+  for (; text.size() - at >= sizeof(Block); at += sizeof(Block)) {
+    Block block;
+    std::memcpy(&block, text.data() + at, sizeof block);
+    const auto found = std::bit_cast<std::array<std::uint64_t, 2>>(is_special(block));
+    if ((found[0] | found[1]) == 0) continue;
+    const int bit = found[0] != 0 ? std::countr_zero(found[0]) : 64 + std::countr_zero(found[1]);
+    return at + static_cast<std::size_t>(bit) / 8;
+  }
+  while (at < text.size() && !is_special(static_cast<unsigned char>(text[at]))) ++at;
+  return at;
+}
+
+}  // namespace tripod::json

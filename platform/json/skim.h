@@ -1,0 +1,90 @@
+#pragma once
+// Reads JSON text without making a document of it, in a tenth of the time. It takes only what is
+// exactly as serialize() writes it, and not all of that (no fractions, no \u): false means "parse
+// it", never "it is wrong". Any bytes may be given.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "platform/base/bytes.h"
+
+namespace tripod::json {
+
+/// Each call takes one value from the front. After a failure it is of no use any more.
+class Skimmer {
+ public:
+  explicit Skimmer(BytesView text) : at_(text.data()), end_(text.data() + text.size()) {}
+
+  bool at_end() const { return at_ == end_; }
+  /// The first byte of what comes; 0 at the end.
+  char next() const { return at_end() ? '\0' : *at_; }
+  /// Between two places: since(place()).
+  const char* place() const { return at_; }
+  BytesView since(const char* place) const { return {place, at_}; }
+
+  /// What stands between the quotes, escapes as they are.
+  std::optional<std::string_view> string();
+  std::optional<std::int64_t> integer();
+  bool boolean() { return take("true") || take("false"); }
+  bool any();
+  /// member(key) takes the value, or says false. No key may be there twice.
+  template <typename Member>
+  bool object(const Member& member);
+  /// element() takes one, or says false.
+  template <typename Element>
+  bool array(const Element& element);
+
+ private:
+  static constexpr int depth_max = 48;
+
+  bool take(char wanted) { return next() == wanted && ++at_; }
+  bool take(std::string_view word);
+  /// Whether the keys from `first` on differ; forgets them.
+  bool end_keys(std::size_t first);
+
+  const char* at_;
+  const char* end_;
+  int depth_ = 0;
+  std::vector<std::string_view> keys_;  // of the objects that are open
+};
+
+/// What a string says that Skimmer::string() gave.
+std::string unescaped(std::string_view between_quotes);
+
+/// `text` without the member at that path of keys; nothing when it is not found. What is left out
+/// is not looked at beyond its brackets and quotes.
+std::optional<Bytes> without_member(BytesView text, std::initializer_list<std::string_view> path);
+
+template <typename Member>
+bool Skimmer::object(const Member& member) {
+  if (!take('{') || depth_ == depth_max) return false;
+  if (take('}')) return true;
+  ++depth_;
+  const std::size_t first = keys_.size();
+  if (first == 0) keys_.reserve(64);
+  do {
+    const auto key = string();
+    if (!key || !take(':')) return false;
+    keys_.push_back(*key);
+    if (!member(*key)) return false;
+  } while (take(','));
+  --depth_;
+  return take('}') && end_keys(first);
+}
+
+template <typename Element>
+bool Skimmer::array(const Element& element) {
+  if (!take('[') || depth_ == depth_max) return false;
+  if (take(']')) return true;
+  ++depth_;
+  do {
+    if (!element()) return false;
+  } while (take(','));
+  --depth_;
+  return take(']');
+}
+
+}  // namespace tripod::json
