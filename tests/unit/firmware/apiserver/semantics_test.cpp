@@ -317,7 +317,7 @@ TEST_F(ApiServerTest, a_list_by_label_follows_changes_of_labels) {
   make("c");
   EXPECT_EQ(names("app%3Dweb"), "c");
   for (const std::string_view name : {"a", "d", "b"}) make(name);
-  constexpr const char* merge = "application/merge-patch+json";
+  constexpr const char* merge = "merge-patch";
   patch(path + "/a", merge, R"({"data":{"k":"v"}})");
   patch(path + "/b", merge, R"({"metadata":{"labels":{"app":"db","tier":""}}})");
   patch(path + "/c", merge, R"({"metadata":{"labels":{"tier":""}}})");

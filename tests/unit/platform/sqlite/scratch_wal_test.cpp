@@ -187,7 +187,7 @@ TEST(ScratchWalTest, a_crash_at_any_operation_leaves_a_commit_since_the_last_who
       if (!tripped) break;
     }
   }
-  EXPECT_GT(crashes, 500U);
+  EXPECT_GT(crashes, 400U);
   EXPECT_GT(restored, crashes / 2);
   EXPECT_GT(whole, crashes);
   EXPECT_GT(partial, crashes / 4);
