@@ -76,6 +76,7 @@ tripod_library(apiserver
     server.cpp version.cpp ${CMAKE_CURRENT_BINARY_DIR}/commit.cpp
     watch_cache/cache.cpp watch_cache/caches.cpp watch_cache/direct_watch.cpp watch_cache/event.cpp
     watch_cache/feed.cpp
-    watch_cache/label_index.cpp watch_cache/object.cpp watch_cache/recent_events.cpp watch_cache/watcher.cpp watch_cache/watchers.cpp
+    watch_cache/label_index.cpp watch_cache/object.cpp watch_cache/recent_events.cpp watch_cache/watcher.cpp
+    watch_cache/watchers.cpp
   DEPS tripod_admission tripod_kube tripod_http tripod_https tripod_tls tripod_pki tripod_spdy tripod_websocket
        tripod_async tripod_os tripod_base tripod_json tripod_yaml)

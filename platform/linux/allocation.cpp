@@ -51,7 +51,7 @@ constexpr std::size_t bytes_of(std::size_t size_class) {
 }
 
 /// As malloc_usable_size(), which also reads the next block's head: a miss of the cache each time.
-/// (Of a block with a mapping of its own it says a word too much; those are far beyond all classes.)
+/// (Of a block with a mapping of its own it says a word too much; those are beyond all classes.)
 std::size_t room_of(const void* memory) {
   constexpr std::size_t flags = 7;
   std::size_t head = 0;

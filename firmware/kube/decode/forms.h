@@ -1,5 +1,5 @@
 #pragma once
-// Inside firmware/kube/decode: the one form of values, as conform() makes it and Outline expects it.
+// Inside firmware/kube/decode: the one form of values, as conform() and Outline know it.
 
 #include <string_view>
 
