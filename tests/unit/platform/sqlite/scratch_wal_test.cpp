@@ -156,7 +156,7 @@ std::optional<std::string> found_after_crash(const std::string& vfs) {
 }
 
 TEST(ScratchWalTest, a_crash_at_any_operation_leaves_a_commit_since_the_last_whole_checkpoint) {
-  constexpr int steps = 40;
+  constexpr int steps = 60;
   std::size_t crashes = 0, whole = 0, partial = 0, restored = 0;
   for (std::uint64_t seed = 1; seed <= 2; ++seed) {
     for (std::uint64_t point = 0;; ++point) {
@@ -187,7 +187,7 @@ TEST(ScratchWalTest, a_crash_at_any_operation_leaves_a_commit_since_the_last_who
       if (!tripped) break;
     }
   }
-  EXPECT_GT(crashes, 400U);
+  EXPECT_GT(crashes, 500U);
   EXPECT_GT(restored, crashes / 2);
   EXPECT_GT(whole, crashes);
   EXPECT_GT(partial, crashes / 4);
