@@ -83,14 +83,19 @@ Result<Bytes> encode_document(Media media, const json::Value& document) {
   return yaml::serialize(document);
 }
 
+/// The document takes many times the room of its text, and is gone before the answer waits.
+Result<> add_item(ListEncoder& list, const Reply& reply, const StoredObject& object) {
+  if (reply.item_form) return list.add(reply.item_form(object));
+  json::Arena arena;
+  return list.add(TRY(json::parse(object.json, {}, &arena)));
+}
+
 Task<Result<Bytes>> encode_list(os::Clock* clock, const Reply* reply, Media media) {
   auto head = CO_TRY(json::parse(reply->body + reply->tail));
   auto list = CO_TRY(begin_list(media, std::move(head)));
   std::size_t slice = 0;
   for (const ObjectRef& object : reply->items) {
-    json::Value item =
-        reply->item_form ? reply->item_form(*object) : CO_TRY(json::parse(object->json));
-    CO_TRY(list->add(item));
+    CO_TRY(add_item(*list, *reply, *object));
     slice += object->json.size();
     if (slice < turn_bytes) continue;
     slice = 0;

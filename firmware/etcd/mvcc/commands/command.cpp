@@ -143,4 +143,11 @@ Result<std::vector<Command>> decode_commands(BytesView data) {
   return commands;
 }
 
+std::size_t count_commands(BytesView data) {
+  std::size_t count = 0;
+  for (std::uint64_t length = 0; take_varint(data, length) && length <= data.size(); ++count)
+    data.remove_prefix(static_cast<std::size_t>(length));
+  return count;
+}
+
 }  // namespace tripod::etcd

@@ -56,5 +56,7 @@ struct Command {
 void append_command(Bytes& out, CommandId id, const CommandRequest& request,
                     const OnBehalfOf& caller = {});
 Result<std::vector<Command>> decode_commands(BytesView data);
+/// Without reading them; of malformed data, those before the fault.
+std::size_t count_commands(BytesView data);
 
 }  // namespace tripod::etcd

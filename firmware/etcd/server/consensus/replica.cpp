@@ -22,6 +22,14 @@ bool is_bulk(const raft::MessageBody& body) {
          std::holds_alternative<raft::InstallSnapshot>(body);
 }
 
+/// What the event proposes; null: it is something else.
+const Bytes* commands_of(const raft::Event& event) {
+  if (const auto* own = std::get_if<raft::Propose>(&event)) return own->data.get();
+  const auto* received = std::get_if<raft::Receive>(&event);
+  const auto* forward = received ? std::get_if<raft::Forward>(&received->message.body) : nullptr;
+  return forward && forward->type == raft::EntryType::normal ? forward->data.get() : nullptr;
+}
+
 std::vector<double> doubling(double first, std::size_t count) {
   std::vector<double> bounds;
   for (double bound = first; bounds.size() < count; bound *= 2) bounds.push_back(bound);
@@ -57,8 +65,28 @@ raft::Moment Replica::moment() {
 
 void Replica::step(raft::Event event) {
   if (halted_) return;
-  raft_.step(moment(), std::move(event));
+  take_in(std::move(event));
   want_turn();
+}
+
+void Replica::take_in(raft::Event event) {
+  const Bytes* commands = raft_.role() == raft::Role::leader ? commands_of(event) : nullptr;
+  if (commands == nullptr) return raft_.step(moment(), std::move(event));
+  gathering_.add(std::move(event), count_commands(*commands), commands->size(), world_.clock.now());
+}
+
+void Replica::propose_gathered() {
+  const MonotonicTime now = world_.clock.now();
+  const bool leads = raft_.role() == raft::Role::leader;
+  gathering_timer_.reset();
+  gathering_.committed(raft_.committed(), now);
+  if (const auto due = gathering_.due(); due && *due > now && leads) {
+    gathering_timer_ = world_.clock.call_at(*due, [this] { want_turn(); });
+  } else if (due) {
+    for (raft::Event& event : gathering_.take()) raft_.step(moment(), std::move(event));
+    gathering_.sent(raft_.status().last.index, now);
+  }
+  if (!leads) gathering_ = {};
 }
 
 void Replica::want_turn() {
@@ -71,7 +99,8 @@ void Replica::want_turn() {
 void Replica::turn() {
   turn_wanted_ = false;
   if (halted_) return;
-  requests_.take([this](raft::Event event) { raft_.step(moment(), std::move(event)); });
+  requests_.take([this](raft::Event event) { take_in(std::move(event)); });
+  propose_gathered();
   const raft::Moment now = moment();
   const bool log_hangs = persisting_since_ && now.now - *persisting_since_ > log_patience;
   raft_.step(now, raft::ApplyAhead{log_waiters_.empty() && !log_hangs});
@@ -206,6 +235,7 @@ void Replica::lane_done() {
 Task<void> Replica::halt() {
   halted_ = true;
   timer_.reset();
+  gathering_timer_.reset();
   alive_.reset();
   if (lane_jobs_ > 0) co_await lane_idle_.uncancellable();
 }

@@ -13,6 +13,7 @@
 #include "firmware/etcd/peer/transport.h"
 #include "firmware/etcd/raft/log_store/log_store.h"
 #include "firmware/etcd/raft/raft.h"
+#include "firmware/etcd/server/consensus/gathering.h"
 #include "firmware/etcd/server/consensus/requests.h"
 #include "platform/base/metrics.h"
 #include "platform/os/board.h"
@@ -78,6 +79,8 @@ class Replica {
 
  private:
   raft::Moment moment();
+  void take_in(raft::Event event);
+  void propose_gathered();
   void turn();
   bool apply_waiting();
   void tell_logged();
@@ -93,6 +96,8 @@ class Replica {
   std::unique_ptr<raft::LogStore> store_;
   Requests& requests_;
   ReplicaHost& host_;
+  Gathering gathering_;
+  std::unique_ptr<os::Operation> gathering_timer_;
   peer::Transport* transport_ = nullptr;
   std::array<std::uint64_t, 64> chances_{};  // drawn together: a put is a dozen moments
   std::size_t chances_left_ = 0;
