@@ -36,7 +36,7 @@ elseif(TRIPOD_COVERAGE)
 else()
   # No exception ever unwinds the stack, so nobody reads unwind tables (one byte in ten of the binary with them).
   target_compile_options(tripod_flags INTERFACE -g0 -fno-unwind-tables -fno-asynchronous-unwind-tables)
-  target_link_options(tripod_flags INTERFACE -static
+  target_link_options(tripod_flags INTERFACE -static -Wl,-O2
     -Wl,--no-eh-frame-hdr,-T,${CMAKE_SOURCE_DIR}/toolchains/no_unwinding.ld)
   if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "armv7")  # lld 19 crashes when it folds identical 32-bit ARM functions
     # The folding says of llhttp that it leaves its functions alone, at each link: hence no warnings.

@@ -76,7 +76,11 @@ PackedText GzipWriter::pack(BytesView text) {
   writer.write(text, blocks);
   if (writer.pending_) writer.run({}, Z_FULL_FLUSH, blocks);
   shrink(blocks);
-  return {.blocks = std::move(blocks), .checksum = writer.checksum_, .size = writer.size_};
+  return {
+      .blocks = std::move(blocks),
+      .checksum = writer.checksum_,
+      .size = writer.size_,
+      .shift = static_cast<std::uint32_t>(crc32_combine_gen(static_cast<z_off_t>(writer.size_)))};
 }
 
 void GzipWriter::write(BytesView data, Bytes& out) {
@@ -100,8 +104,7 @@ void GzipWriter::add(const PackedText& text, Bytes& out) {
   if (!std::exchange(begun_, true)) out += beginning;
   if (std::exchange(pending_, false)) run({}, Z_FULL_FLUSH, out);
   out += text.blocks;
-  checksum_ = static_cast<std::uint32_t>(
-      crc32_combine(checksum_, text.checksum, static_cast<z_off_t>(text.size)));
+  checksum_ = static_cast<std::uint32_t>(crc32_combine_op(checksum_, text.checksum, text.shift));
   size_ += text.size;
 }
 

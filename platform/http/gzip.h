@@ -23,6 +23,7 @@ struct PackedText {
   Bytes blocks;                // RFC 1951; they refer to nothing before them
   std::uint32_t checksum = 0;  // of the text
   std::size_t size = 0;
+  std::uint32_t shift = 0;  // what so many bytes do to the checksum of those before them
 };
 
 class GzipWriter {

@@ -1,3 +1,3 @@
 tripod_library(json
-  SOURCES canonical.cpp compare.cpp duplicates.cpp edit.cpp json.cpp packed.cpp serialize.cpp skim.cpp
+  SOURCES canonical.cpp compare.cpp duplicates.cpp edit.cpp json.cpp library.cpp packed.cpp serialize.cpp skim.cpp
   DEPS tripod_base dep_boost_json)

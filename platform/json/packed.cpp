@@ -3,14 +3,28 @@
 #include <limits>
 
 #include "platform/base/check.h"
+#include "platform/json/skim.h"
 
 namespace tripod::json {
 
-Value Packed::open() const {
+namespace {
+
+Value read(BytesView text) {
   constexpr Limits any{.depth_max = 1000, .bytes_max = std::numeric_limits<std::size_t>::max()};
-  auto document = parse(*text_, any);
+  auto document = parse(text, any);
   CHECK(document.has_value(), document ? "" : document.error().message);
   return std::move(*document);
+}
+
+}  // namespace
+
+Value Packed::open() const {
+  return read(*text_);
+}
+
+Value Packed::open_without(Path path) const {
+  const auto shorter = without_member(*text_, path);
+  return read(shorter ? *shorter : *text_);
 }
 
 }  // namespace tripod::json

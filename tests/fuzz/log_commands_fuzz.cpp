@@ -20,8 +20,11 @@ Bytes written(const std::vector<Command>& commands) {
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  auto commands = decode_commands({reinterpret_cast<const char*>(data), size});
+  const BytesView entry(reinterpret_cast<const char*>(data), size);
+  const std::size_t count = count_commands(entry);
+  auto commands = decode_commands(entry);
   if (!commands) return 0;
+  CHECK(count == commands->size());
   const Bytes bytes = written(*commands);
   auto again = decode_commands(bytes);
   CHECK(again.has_value() && again->size() == commands->size() && written(*again) == bytes);

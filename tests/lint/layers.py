@@ -21,6 +21,7 @@ PLATFORM = {
     "platform/quota": FLOW,
     "platform/ini": OS,
     "platform/dns": FLOW,
+    "platform/snappy": BASE,
     "platform/sqlite": OS,
     "platform/pki": OS | {"platform/tls"},
     "platform/tls": FLOW | {"platform/pki", "platform/quota"},
@@ -40,7 +41,7 @@ PLAIN = set(PLATFORM) - PORTS
 
 FIRMWARE = {
     "firmware/etcd": PLAIN,
-    "firmware/etcd/raft": BASE | {"platform/sqlite", "firmware/etcd"},
+    "firmware/etcd/raft": BASE | {"platform/snappy", "platform/sqlite", "firmware/etcd"},
     "firmware/kube": PLAIN,
     "firmware/apiserver": PLAIN | {"firmware/kube", "firmware/etcd"},
     "firmware/election": PLAIN | {"firmware/kube"},
@@ -102,6 +103,7 @@ LIBRARIES = {
     "boost_json": (r"boost/", {"platform/json"}),
     "yaml": (r"yaml\.h", {"platform/yaml"}),
     "nettle": (r"nettle/", {"platform/tls"}),
+    "snappy": (r"snappy\.h", {"platform/snappy"}),
     "zstd": (r"zstd\.h", {"platform/archive"}),
     "nftnl": (r"libnftnl/|libmnl/", {"platform/boards"}),
     "zlib": (r"zlib\.h", {"platform/http", "platform/spdy"}),

@@ -5,6 +5,7 @@
 #include "platform/async/sync.h"
 #include "platform/http/network_transport.h"
 #include "tools/api-load/options.h"
+#include "tools/api-load/pods.h"
 #include "tools/load/program.h"
 #include "tools/load/report.h"
 
@@ -14,21 +15,6 @@ namespace {
 constexpr std::size_t answer_bytes_max = 256 * 1024 * 1024;
 constexpr std::chrono::seconds preparation_max{120};
 constexpr std::string_view name_space = "api-load";
-
-/// A pod that nobody schedules, of about so many bytes.
-Bytes pod(int number, int object_bytes) {
-  Bytes text =
-      std::format(R"({{"apiVersion":"v1","kind":"Pod","metadata":{{"name":"pod-{}",)"
-                  R"("labels":{{"app":"load","tenth":"{}"}},"annotations":{{"fill":"{{fill}}"}}}},)"
-                  R"("spec":{{"schedulerName":"nobody","containers":[{{"name":"main",)"
-                  R"("image":"registry.example/load:1",)"
-                  R"("resources":{{"requests":{{"cpu":"10m","memory":"16Mi"}}}}}}]}}}})",
-                  number, number % 10);
-  constexpr std::string_view fill = "{fill}";
-  const std::size_t missing =
-      std::max<std::size_t>(text.size(), static_cast<std::size_t>(object_bytes)) - text.size();
-  return text.replace(text.find(fill), fill.size(), Bytes(missing, 'x'));
-}
 
 class Run {
  public:
@@ -150,8 +136,9 @@ class Run {
     if (operation.on_one) head.path += std::format("/pod-{}{}", number, operation.subresource);
     if (!operation.content_type.empty()) {
       head.headers.add("content-type", std::string(operation.content_type));
-      body = operation.on_one ? std::format(R"({{"status":{{"message":"{}"}}}})", next_)
-                              : pod(number, options_.object_bytes);
+      body = operation.on_one
+                 ? std::format(R"({{"status":{{"message":"{}"}}}})", next_)
+                 : pod(options_.shape, number, static_cast<std::size_t>(options_.object_bytes));
     }
     return head;
   }

@@ -40,6 +40,14 @@ constexpr std::array number_flags{
 };
 
 Result<> set(Options& options, const Flag& flag) {
+  if (flag.name == "--shape") {
+    if (flag.value != "plain" && flag.value != "chart") {
+      return fail(ErrorCode::invalid,
+                  std::format("--shape \"{}\": expected plain or chart", flag.value));
+    }
+    options.shape = flag.value == "plain" ? Shape::plain : Shape::chart;
+    return {};
+  }
   const auto* found = std::ranges::find(number_flags, flag.name, &NumberFlag::name);
   if (found == number_flags.end()) return set_target(options, flag);
   return set_number(options.*(found->field), flag, found->min, found->max);
@@ -56,7 +64,7 @@ std::string_view usage() {
   return "usage: api-load create|get|patch|select|list|delete --endpoints HOST:PORT,...\n"
          "                --cacert FILE --cert FILE --key FILE [--clients 20] [--pods 2000]\n"
          "                [--object-bytes 4096] [--watchers 0] [--narrow-watchers 0]\n"
-         "                [--operations N | --seconds 5]\n";
+         "                [--shape plain|chart] [--operations N | --seconds 5]\n";
 }
 
 Result<Options> parse_options(const std::vector<std::string>& arguments) {

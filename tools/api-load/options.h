@@ -22,8 +22,14 @@ struct Operation {
 
 const Operation* find_operation(std::string_view name);
 
+enum class Shape : std::uint8_t {
+  plain,  // one container; an annotation makes it long
+  chart,  // two containers with probes, volumes and ports; variables make it long
+};
+
 struct Options : Target {
   const Operation* operation = nullptr;
+  Shape shape = Shape::plain;
   int clients = 20;         // requests under way at once, each client on a connection of its own
   int pods = 2000;          // named in turn
   int object_bytes = 4096;  // of a new pod, at least

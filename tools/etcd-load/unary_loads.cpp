@@ -21,8 +21,13 @@ struct Request {
 Request put(const Bench& bench, std::uint64_t sequence) {
   etcd::PutRequest request;
   request.key = bench.key(sequence);
-  request.value.assign(static_cast<std::size_t>(bench.options.value_bytes),
-                       static_cast<char>('a' + sequence % 26));
+  // Random letters: tripod compresses its log and etcd does not, which is not to be measured here.
+  request.value.resize(static_cast<std::size_t>(bench.options.value_bytes));
+  std::uint64_t state = sequence * 0x9e3779b97f4a7c15ULL;
+  for (char& c : request.value) {
+    state = state * 6364136223846793005ULL + 1442695040888963407ULL;
+    c = static_cast<char>('0' + (state >> 58U));
+  }
   return {"/etcdserverpb.KV/Put", etcd::encode(request)};
 }
 

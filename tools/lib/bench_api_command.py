@@ -57,7 +57,7 @@ class Servers:
         endpoints = ",".join(f"{address}:{tripod_cluster.API_PORT}" for address in self.addresses)
         command = [*(FIRST if self.first else []), tripod_cluster.program("api-load"), *arguments,
                    f"--pods={options.pods}", f"--seconds={options.seconds}", f"--clients={options.clients}",
-                   f"--watchers={options.watchers}", f"--endpoints={endpoints}", f"--cacert={pki}/ca.crt",
+                   f"--watchers={options.watchers}", f"--shape={options.shape}", f"--endpoints={endpoints}", f"--cacert={pki}/ca.crt",
                    f"--cert={pki}/admin.crt", f"--key={pki}/admin.key"]
         result, before, after = run_generator(what, command, self.used)
         resident = max(tripod_cluster.resident_bytes_of(process.pid()) for process in self.processes) / 2**20
@@ -111,6 +111,7 @@ def arguments():
     parser.add_argument("--rounds", type=int, default=1)
     parser.add_argument("--seconds", type=int, default=3, help="of each load that is not counted in pods")
     parser.add_argument("--pods", type=int, default=2000)
+    parser.add_argument("--shape", choices=["plain", "chart"], default="plain", help="of the pods: tools/api-load/README.md")
     parser.add_argument("--clients", type=int, default=20)
     parser.add_argument("--watchers", type=int, default=10)
     parser.add_argument("--first", action="store_true", help="boards and load run before everything else (SCHED_FIFO)")
@@ -140,7 +141,7 @@ def main():
                 note(f"  round {number} {side:8} {what:28} {run['throughput']:9,.0f}/s  p99 {run['p99_ms']:7.1f} ms  "
                      f"{run['cpu']:.3f} ms of CPU")
     print(f"{begin:%Y-%m-%d %H:%M} UTC, {os.cpu_count()} cores, load average {load_average:.1f} before; three boards, "
-          f"{options.clients} clients, {options.watchers} watchers, medians of {options.rounds}.\n\n{table}")
+          f"{options.clients} clients, {options.watchers} watchers, {options.shape} pods, medians of {options.rounds}.\n\n{table}")
 
 
 if __name__ == "__main__":

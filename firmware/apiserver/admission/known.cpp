@@ -16,23 +16,17 @@ namespace {
 constexpr int patient_attempts = 10;
 constexpr Duration between_attempts = std::chrono::milliseconds(100);
 
-const json::Value* if_there(const json::Value& object) {
-  return object.is_null() ? nullptr : &object;
+DocumentRef if_there(json::Value object) {
+  return object.is_null() ? nullptr : std::make_shared<const json::Value>(std::move(object));
 }
 
-json::Value parsed(const StoredObject& object) {
-  auto document = json::parse(object.json);
-  CHECK(document.has_value());
-  return std::move(*document);
-}
-
-/// Calls visit(const StoredObject&) for those of a namespace, or for all; false stops.
+/// Calls visit(const ObjectRef&) for those of a namespace, or for all; false stops.
 template <typename Visit>
 void each(const Cache& cache, std::string_view name_space, const Visit& visit) {
   const std::string prefix = name_space.empty() ? "" : std::string(name_space) + "/";
   for (auto at = cache.objects().lower_bound(prefix);
        at != cache.objects().end() && at->first.starts_with(prefix); ++at) {
-    if (!visit(*at->second)) break;
+    if (!visit(at->second)) break;
   }
 }
 
@@ -59,7 +53,7 @@ Task<kube::Outcome<>> Known::learn() {
     Entry entry{nullptr, true};
     for (int attempt = 1;; ++attempt) {
       auto stored = co_await parts_.store.read(lacking.row, lacking.name_space, lacking.name);
-      if (stored) entry.object = std::move(stored->object);
+      if (stored) entry.object = if_there(std::move(stored->object));
       if (stored || (stored.error().code == 404 && attempt >= lacking.attempts)) break;
       if (stored.error().code != 404) co_return std::unexpected(stored.error());
       if (!co_await async::sleep_for(parts_.world.clock, between_attempts)) break;
@@ -73,8 +67,8 @@ const json::Value* Known::look(const kube::GroupResource& resource, std::string_
                                std::string_view name, int attempts) {
   const Resource& row = row_of(resource);
   const auto known = entries_.find(row.key(name_space, name));
-  if (known != entries_.end()) return if_there(known->second.object);
-  if (ObjectRef object = cache_of(row)->find(name_space, name)) return entry_of(row, *object);
+  if (known != entries_.end()) return known->second.object.get();
+  if (ObjectRef object = cache_of(row)->find(name_space, name)) return entry_of(row, object);
   lacking_.push_back({&row, std::string(name_space), std::string(name), attempts});
   return nullptr;
 }
@@ -89,18 +83,19 @@ const json::Value* Known::expect(const kube::GroupResource& resource, std::strin
   return look(resource, name_space, name, patient_attempts);
 }
 
-const json::Value* Known::entry_of(const Resource& row, const StoredObject& object) {
-  const Bytes key = row.key(object.name_space, object.name);
+const json::Value* Known::entry_of(const Resource& row, const ObjectRef& object) {
+  const Bytes key = row.key(object->name_space, object->name);
   if (claims_) {
     const auto changed = claims_->known_changed.find(key);
     if (changed != claims_->known_changed.end()) {
-      entries_.insert_or_assign(key, Entry{std::move(changed->second), true});
+      entries_.insert_or_assign(key, Entry{if_there(std::move(changed->second)), true});
       claims_->known_changed.erase(changed);
     }
   }
   auto known = entries_.find(key);
-  if (known == entries_.end()) known = entries_.emplace(key, Entry{parsed(object)}).first;
-  return if_there(known->second.object);
+  if (known == entries_.end())
+    known = entries_.emplace(key, Entry{parts_.caches.document_of(object)}).first;
+  return known->second.object.get();
 }
 
 std::vector<const json::Value*> Known::list(const kube::GroupResource& resource,
@@ -109,7 +104,7 @@ std::vector<const json::Value*> Known::list(const kube::GroupResource& resource,
   const Resource& row = row_of(resource);
   const CacheRef cache = cache_of(row);
   if (!cache->ready()) lacking_.push_back({&row, {}, {}, 1});
-  each(*cache, name_space, [&](const StoredObject& object) {
+  each(*cache, name_space, [&](const ObjectRef& object) {
     if (found.size() >= count_max) return false;
     if (const json::Value* known = entry_of(row, object)) found.push_back(known);
     return true;
@@ -120,7 +115,7 @@ std::vector<const json::Value*> Known::list(const kube::GroupResource& resource,
 std::size_t Known::count(const kube::GroupResource& resource, std::string_view name_space) {
   std::size_t found = 0;
   const CacheRef cache = cache_of(row_of(resource));
-  each(*cache, name_space, [&](const StoredObject&) { return ++found > 0; });
+  each(*cache, name_space, [&](const ObjectRef&) { return ++found > 0; });
   return found;
 }
 

@@ -56,7 +56,7 @@ class Known final : public Cluster {
 
  private:
   struct Entry {
-    json::Value object;  // null: there is none
+    DocumentRef object;  // null: there is none
     bool confirmed = false;
   };
   struct Lacking {
@@ -72,7 +72,7 @@ class Known final : public Cluster {
   const json::Value* look(const kube::GroupResource& resource, std::string_view name_space,
                           std::string_view name, int attempts);
   /// What is known of the object of a cache, which may be less than what others have told since.
-  const json::Value* entry_of(const Resource& row, const StoredObject& object);
+  const json::Value* entry_of(const Resource& row, const ObjectRef& object);
 
   Parts parts_;
   const Caller& caller_;

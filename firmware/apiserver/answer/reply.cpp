@@ -80,6 +80,10 @@ class Body {
 
   /// Of one that is compressed: what was packed before, or is short. Goes out with the next piece.
   void add(const http::PackedText& text) { gzip_->add(text, ready_); }
+  /// About so much more is to be added.
+  void expect(std::size_t bytes) {
+    if (ready_.capacity() < bytes) ready_.reserve(std::min(bytes, turn_bytes) / 4 * 5);
+  }
   void add(BytesView few) { gzip_->write(few, ready_); }
   std::size_t ready_bytes() const { return ready_.size(); }
 
@@ -152,6 +156,7 @@ Task<Result<>> send_runs(Body* body, Reply* reply) {
     auto run = runs.find(items, next);
     const bool is_new = !run;
     if (is_new) run = runs.make(items, next);
+    if (!is_new) body->expect(run->text.blocks.size() / run->items.size() * (items.size() - next));
     if (next > 0) body->add(",");
     body->add(run->text);
     const auto sent = items.begin() + static_cast<std::ptrdiff_t>(next);

@@ -28,7 +28,8 @@ void keep_metadata(json::Value& object, const json::Value& current) {
 
 void copy_or_erase(json::Value& object, const json::Value& from, std::string_view key) {
   if (const json::Value* value = json::find(from, key)) {
-    json::set(object, {key}, *value);
+    const json::Value* present = json::find(object, key);
+    if (!present || !json::equal(*present, *value)) json::set(object, {key}, *value);
   } else {
     json::erase(object, {key});
   }
@@ -147,7 +148,7 @@ kube::Outcome<Decision> decide_update(const Resource& resource, const json::Valu
   json::set(desired, {"metadata", "resourceVersion"},
             json::Value(json::String(kube::resource_version_of(current))));
   // Where a kind puts old metadata back, the write still has its owner.
-  json::Value managers;
+  json::Value managers(desired.storage());
   if (json::Value* stated = json::find(desired, "metadata", "managedFields"))
     managers = std::move(*stated);
   const bool of_status = context.subresource == "status" || context.subresource == "approval";

@@ -207,11 +207,12 @@ Task<kube::Outcome<Stored>> Store::create(const Resource* resource, Decide decid
 }
 
 Task<kube::Outcome<Store::Current>> Store::current(const Resource* resource, std::string name_space,
-                                                   std::string name, bool fresh) {
+                                                   std::string name, bool fresh,
+                                                   json::Storage storage) {
   if (!fresh) {
     const Cache* cache = caches_.find(*resource);
     if (ObjectRef known = cache ? cache->find(name_space, name) : nullptr) {
-      auto object = json::parse(known->json);
+      auto object = json::parse(known->json, {}, std::move(storage));
       CHECK(object.has_value());
       fill_in(*resource, *object);
       resource->to_served(*object);
@@ -262,9 +263,10 @@ Task<kube::Outcome<std::optional<Changed>>> Store::try_change(const Resource* re
 }
 
 Task<kube::Outcome<Changed>> Store::change(const Resource* resource, std::string name_space,
-                                           std::string name, Decide decide, bool dry_run) {
+                                           std::string name, Decide decide, bool dry_run,
+                                           json::Storage storage) {
   const Bytes key = resource->key(name_space, name);
-  auto at = co_await current(resource, name_space, name, false);
+  auto at = co_await current(resource, name_space, name, false, std::move(storage));
   if (!at) co_return std::unexpected(at.error());
   Claims claims;
   for (int attempt = 0; attempt < limits_.attempts_max; attempt += claims.lost ? 0 : 1) {

@@ -68,9 +68,11 @@ class Store {
   /// 409 AlreadyExists when the name is taken. The object decided on has its name.
   Task<kube::Outcome<Stored>> create(const Resource* resource, Decide decide, bool dry_run);
   Task<kube::Outcome<Stored>> create(const Resource* resource, json::Value object, bool dry_run);
-  /// 404 when there is none; what `decide` refuses is returned as it is.
+  /// 404 when there is none; what `decide` refuses is returned as it is. The object, and what
+  /// is made of it, may lie in `storage`.
   Task<kube::Outcome<Changed>> change(const Resource* resource, std::string name_space,
-                                      std::string name, Decide decide, bool dry_run);
+                                      std::string name, Decide decide, bool dry_run,
+                                      json::Storage storage = {});
   Task<kube::Outcome<Changed>> change(const Resource* resource, std::string name_space,
                                       std::string name, Choose choose, bool dry_run);
   /// Deletes what read() cannot open, finalizers or not; 422 when it can.
@@ -89,7 +91,7 @@ class Store {
   Task<kube::Outcome<Bytes>> seal(const Resource* resource, const json::Value* object);
   Task<kube::Outcome<etcd::LeaseId>> lease_for(const Resource* resource);
   Task<kube::Outcome<Current>> current(const Resource* resource, std::string name_space,
-                                       std::string name, bool fresh);
+                                       std::string name, bool fresh, json::Storage storage = {});
   Task<kube::Outcome<std::optional<Changed>>> try_change(const Resource* resource, Bytes key,
                                                          Current* current, Decision decision,
                                                          Claims* claims);

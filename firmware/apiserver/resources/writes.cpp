@@ -10,6 +10,7 @@
 #include "platform/async/child_scope.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
+#include "platform/json/workspace.h"
 
 namespace tripod::apiserver {
 
@@ -200,7 +201,7 @@ Task<kube::Outcome<Reply>> answer(const Backend* backend, const Call* call) {
 
 Task<kube::Outcome<Changed>> transform(const Backend* backend, const Call* call,
                                        Transform transform, bool dry_run,
-                                       std::vector<std::string>* warnings) {
+                                       std::vector<std::string>* warnings, json::Storage storage) {
   Writing writing(*backend, *call->row, call->context(dry_run), call->info.name_space,
                   std::move(transform));
   writing.call = call;
@@ -208,7 +209,7 @@ Task<kube::Outcome<Changed>> transform(const Backend* backend, const Call* call,
     return apiserver::decide(&writing, current, claims);
   };
   auto changed = co_await backend->store.change(call->row, call->info.name_space, call->info.name,
-                                                decide, dry_run);
+                                                decide, dry_run, std::move(storage));
   append(warnings, writing.warnings);
   co_return changed;
 }
@@ -300,7 +301,8 @@ Task<kube::Outcome<Reply>> patch(const Backend* backend, const Call* call) {
     return patched;
   };
   std::vector<std::string> warnings;
-  auto changed = co_await transform(backend, call, apply, dry_run, &warnings);
+  json::Workspace workspace;
+  auto changed = co_await transform(backend, call, apply, dry_run, &warnings, &workspace);
   if (validation == kube::FieldValidation::warn)
     warnings.insert(warnings.begin(), unknown.begin(), unknown.end());
   co_return with_warnings(changed

@@ -11,6 +11,7 @@
 #include <set>
 #include <string>
 
+#include "firmware/apiserver/catalog/etcd_errors.h"
 #include "firmware/apiserver/watch_cache/feed.h"
 #include "firmware/apiserver/watch_cache/label_index.h"
 #include "firmware/apiserver/watch_cache/recent_events.h"
@@ -130,15 +131,16 @@ void Cache::each(const Selection& selection, std::string_view start, const Visit
   if (row_->namespaced && !selection.name_space.empty()) prefix = selection.name_space + "/";
   const bool one = !selection.name.empty() && row_->namespaced != prefix.empty();
   if (one) prefix += selection.name;
-  const auto goes_on = [&](LabelIndex::Place at) {
-    return (one ? at->first == prefix : at->first.starts_with(prefix)) && visit(at->second);
-  };
+  // Bounds, and not a look at each key: those lie all over the heap.
+  const std::string end = one ? prefix + '\0' : prefix.empty() ? "\xff" : prefix_end(prefix);
   start = std::max<std::string_view>(start, prefix);
-  if (const auto places = by_label_.find(selection.labels, start)) {
-    std::ignore = std::ranges::all_of(*places, goes_on);
+  if (start >= end) return;
+  if (const auto places = by_label_.find(selection.labels, start, end)) {
+    std::ignore = std::ranges::all_of(*places, [&](auto at) { return visit(at->second); });
     return;
   }
-  for (auto at = objects_.lower_bound(start); at != objects_.end() && goes_on(at);) ++at;
+  const auto last = objects_.lower_bound(end);
+  for (auto at = objects_.lower_bound(start); at != last && visit(at->second);) ++at;
 }
 
 }  // namespace tripod::apiserver

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "firmware/apiserver/watch_cache/cache.h"
+#include "firmware/apiserver/watch_cache/documents.h"
 
 namespace tripod::apiserver {
 
@@ -40,6 +41,7 @@ class Caches final : private FeedSink {
   etcd::Revision earlier() const { return feed_.earlier(); }
   /// The text of `object` as `row` serves it, if its state is the same in the cache; else null.
   SharedBytes text_of(const Resource& row, const json::Value& object) const;
+  DocumentRef document_of(const ObjectRef& object) { return documents_.open(object); }
   /// What all objects take of this board's memory.
   std::size_t bytes() const;
   /// An event as it was just written stays for the next watchers: of thousands many come to it
@@ -73,6 +75,7 @@ class Caches final : private FeedSink {
   Feed feed_;
   CacheGround ground_;
   const Catalog* adopted_ = nullptr;
+  Documents documents_;
   std::deque<SharedBytes> held_;
   std::size_t held_bytes_ = 0;
   std::map<std::string, CacheRef, std::less<>> caches_;  // by storage prefix

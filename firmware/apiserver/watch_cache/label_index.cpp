@@ -39,7 +39,7 @@ void LabelIndex::remove(Place place) {
 }
 
 std::optional<std::span<const LabelIndex::Place>> LabelIndex::find(
-    const kube::LabelSelector& selector, std::string_view start) const {
+    const kube::LabelSelector& selector, std::string_view start, std::string_view end) const {
   const std::vector<Place>* fewest = nullptr;
   for (const kube::Requirement& demand : selector.requirements()) {
     const bool is_one =
@@ -51,7 +51,7 @@ std::optional<std::span<const LabelIndex::Place>> LabelIndex::find(
     if (fewest == nullptr || found->second.size() < fewest->size()) fewest = &found->second;
   }
   if (fewest == nullptr) return std::nullopt;
-  return std::span(from(*fewest, start), fewest->end());
+  return std::span(from(*fewest, start), from(*fewest, end));
 }
 
 }  // namespace tripod::apiserver

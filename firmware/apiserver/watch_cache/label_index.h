@@ -22,10 +22,10 @@ class LabelIndex {
   void add(Place place);
   void remove(Place place);
 
-  /// In key order, from the key `start` on: all that may match. Nothing when the selector demands
+  /// In key order, from the key `start` to before `end`: all that may match. Nothing when the selector demands
   /// no label with one value.
   std::optional<std::span<const Place>> find(const kube::LabelSelector& selector,
-                                             std::string_view start) const;
+                                             std::string_view start, std::string_view end) const;
 
  private:
   std::unordered_map<std::uint64_t, std::vector<Place>> places_;  // none is empty

@@ -47,8 +47,10 @@ ObjectPtr Store::open(const Entry& entry) const {
     open_.splice(open_.begin(), open_, entry.place);
     return entry.object;
   }
-  json::Value document = entry.text.open();
-  if (entry.is_whole && prune_) prune_(document);
+  const bool prunes = entry.is_whole && prune_;
+  json::Value document =
+      prunes ? entry.text.open_without({"metadata", "managedFields"}) : entry.text.open();
+  if (prunes) prune_(document);
   auto object = std::make_shared<const json::Value>(std::move(document));
   hold(entry, object);
   return object;

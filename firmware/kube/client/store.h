@@ -36,7 +36,7 @@ class Store {
   /// The values under which an object is found; usually none or one.
   using Indexer = std::function<void(const json::Value&, std::vector<std::string>&)>;
 
-  /// Shrinks an object to what its readers need.
+  /// Shrinks an object to what its readers need, which is never its managedFields.
   using Prune = std::function<void(json::Value&)>;
 
   /// `documents_max`: how many are open at most. `prune`: for what is opened from a shared text.

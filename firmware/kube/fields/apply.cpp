@@ -318,7 +318,7 @@ bool is_usual(const json::Value& entry) {
 /// Takes out of `entries`, which a server wrote, those that the update leaves as they are: most of
 /// them, which need not be read and written then.
 json::Array take_bystanders(json::Value& entries, const Writer& writer, const Changes& changes) {
-  json::Array bystanders;
+  json::Array bystanders(entries.storage());
   json::Array* all = entries.if_array();
   if (!all || all->size() >= updates_max) return bystanders;
   const std::string api_version = api_version_of(writer.type);
@@ -386,7 +386,7 @@ Outcome<json::Value> apply(const Writer& writer, const json::Value& live, const 
 
 void note_update(const Writer& writer, const json::Value& live, json::Value& object) {
   const json::Value* stored = json::find(live, "metadata", "managedFields");
-  json::Value entries;
+  json::Value entries(object.storage());  // moved elsewhere, they would be copied
   if (json::Value* stated = json::find(object, "metadata", "managedFields"))
     entries = std::move(*stated);
   json::erase(object, {"metadata", "managedFields"});
@@ -399,7 +399,7 @@ void note_update(const Writer& writer, const json::Value& live, json::Value& obj
   const json::Value none = json::Object();
   const json::Value& old = live.is_object() ? live : none;
   Changes changes = changes_of(writer, old, object);
-  json::Array bystanders;
+  json::Array bystanders(object.storage());
   if (managers.empty() && stored && !forgets) {
     if (!is_stored) entries = *stored;
     bystanders = take_bystanders(entries, writer, changes);

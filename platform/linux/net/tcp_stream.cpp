@@ -12,6 +12,9 @@ namespace tripod::linux_os {
 namespace {
 
 constexpr std::size_t buffers_per_write_max = 64;
+// So much does not wait for the end of the turn: the kernel copies it while it is in the
+// processor's cache, and the next connection has the same memory.
+constexpr std::size_t at_once_bytes = 32 * 1024;
 
 }  // namespace
 
@@ -34,6 +37,8 @@ class TcpStream::Core : public std::enable_shared_from_this<Core> {
     queued_ += data.size();
     undrained_ = true;
     queue_.push_back(std::move(data));
+    // A failure shows again in flush(), from where the observer may be told.
+    if (tcp_ && writing_ == 0 && queued_ >= at_once_bytes) std::ignore = write_now();
     flush_soon();
   }
 
@@ -99,14 +104,15 @@ class TcpStream::Core : public std::enable_shared_from_this<Core> {
   void flush() {
     flush_posted_ = false;
     if (!tcp_ || broken_) return;
-    if (!queue_.empty() && writing_ == 0) write_now();
+    if (const int status = !queue_.empty() && writing_ == 0 ? write_now() : 0; status != 0)
+      fail_with(status, "writing");
     if (!tcp_ || broken_) return;
     while (!queue_.empty() && writing_ == 0) write_later();
     if (queue_.empty() && writing_ == 0) sent_everything();
   }
 
-  /// What the socket takes at once needs no request.
-  void write_now() {
+  /// What the socket takes at once needs no request. 0, or the error of libuv.
+  int write_now() {
     std::array<uv_buf_t, buffers_per_write_max> buffers;
     unsigned count = 0;
     for (Bytes& data : queue_) {
@@ -114,12 +120,9 @@ class TcpStream::Core : public std::enable_shared_from_this<Core> {
       buffers[count++] = uv_buf_init(data.data(), static_cast<unsigned>(data.size()));
     }
     int sent = uv_try_write(tcp_->stream(), buffers.data(), count);
-    if (sent == UV_EAGAIN) return;
-    if (sent < 0) {
-      fail_with(sent, "writing");
-      return;
-    }
+    if (sent < 0) return sent == UV_EAGAIN ? 0 : sent;
     drop_sent(static_cast<std::size_t>(sent));
+    return 0;
   }
 
   void drop_sent(std::size_t sent) {

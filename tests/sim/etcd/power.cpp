@@ -6,6 +6,7 @@
 
 #include "firmware/etcd/mvcc/key_space/key_space.h"
 #include "tests/sim/etcd/cluster.h"
+#include "tests/unit/platform/support/noise.h"
 
 namespace tripod::etcd::robustness {
 
@@ -86,7 +87,7 @@ Task<bool> perform(Member* member, std::size_t step) {
     }
     case 4:
       co_return acknowledged(
-          co_await member->put({.key = key, .value = Bytes(9000, 'l')}, Credentials::board()));
+          co_await member->put({.key = key, .value = noise(9000)}, Credentials::board()));
     case 5:
       co_return acknowledged(
           co_await member->delete_range({.key = key, .range_end = {}}, Credentials::board()));

@@ -9,6 +9,7 @@
 #include "firmware/etcd/server/snapshots/snapshots.h"
 #include "platform/async/sync.h"
 #include "tests/sim/etcd/cluster.h"
+#include "tests/unit/platform/support/noise.h"
 
 namespace tripod::etcd {
 namespace {
@@ -26,8 +27,8 @@ class UpkeepTest : public testing::Test {
   /// Ten keys anew.
   static TxnRequest ten_puts(std::size_t bytes) {
     TxnRequest txn;
-    for (int i = 0; i < 10; ++i) {
-      txn.success.push_back({PutRequest{.key = std::format("k{}", i), .value = Bytes(bytes, 'v')}});
+    for (std::uint32_t i = 0; i < 10; ++i) {
+      txn.success.push_back({PutRequest{.key = std::format("k{}", i), .value = noise(bytes, i)}});
     }
     return txn;
   }

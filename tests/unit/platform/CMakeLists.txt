@@ -6,6 +6,7 @@ tripod_test(platform_async_test LABEL unit
   DEPS tripod_async)
 add_subdirectory(json)
 add_subdirectory(yaml)
+add_subdirectory(snappy)
 add_subdirectory(spdy)
 add_subdirectory(regex)
 add_subdirectory(websocket)

@@ -6,6 +6,7 @@
 #include "firmware/etcd/raft/log_store/log_rows.h"
 #include "platform/base/check.h"
 #include "platform/base/hash/crc32c.h"
+#include "platform/snappy/snappy.h"
 
 namespace tripod::etcd::raft {
 namespace {
@@ -15,12 +16,26 @@ std::string name_of(std::size_t table) {
   return table == 0 ? "entries" : std::format("entries_{}", table);
 }
 
+/// The `type` of a normal entry whose `data` are compressed.
+constexpr std::int64_t packed_type = 2;
+/// Less shares a page with its neighbours anyway.
+constexpr std::size_t packed_bytes_min = 768;
+
 /// FNV-1a takes ten times as long as the CRC, but is all that formats up to 3 know.
-std::int64_t sum_of(const Entry& entry, bool by_crc) {
+std::int64_t sum_of(const Entry& entry, std::int64_t type, BytesView data, bool by_crc) {
   Crc32c crc;
-  if (by_crc) crc.add(entry.view());
-  return sum_of_row({entry.index.value, entry.term.value, static_cast<std::uint64_t>(entry.type)},
-                    by_crc ? crc.value() : fnv1a(entry.view()));
+  if (by_crc) crc.add(data);
+  return sum_of_row({entry.index.value, entry.term.value, loaded(type)},
+                    by_crc ? crc.value() : fnv1a(data));
+}
+
+/// Nothing when that is not worth it.
+std::optional<Bytes> pack(const Entry& entry) {
+  const BytesView data = entry.view();
+  if (entry.type != EntryType::normal || data.size() < packed_bytes_min) return std::nullopt;
+  Bytes packed = snappy_pack(data);
+  if (packed.size() > data.size() / 8 * 7) return std::nullopt;
+  return packed;
 }
 
 }  // namespace
@@ -88,15 +103,18 @@ Result<> LogSegments::append(const Entry& entry) {
   Segment& tail = used_.back();
   TRY(prepare(insert_, tail.table, "INSERT INTO",
               "(idx, term, type, sum, data) VALUES(?, ?, ?, ?, ?)"));
+  const std::optional<Bytes> packed = old_rows_ ? std::nullopt : pack(entry);
+  const std::int64_t type = packed ? packed_type : static_cast<std::int64_t>(entry.type);
+  const BytesView data = packed ? BytesView(*packed) : entry.view();
   sqlite::Statement& insert = insert_.statement;
   insert.bind(1, stored(entry.index.value));
   insert.bind(2, stored(entry.term.value));
-  insert.bind(3, static_cast<std::int64_t>(entry.type));
-  insert.bind(4, sum_of(entry, sums_by_crc_));
-  insert.bind_blob(5, entry.view());
+  insert.bind(3, type);
+  insert.bind(4, sum_of(entry, type, data, !old_rows_));
+  insert.bind_blob(5, data);
   TRY(insert.run());
   tail.last = entry.index;
-  tail.bytes += entry.size_bytes();
+  tail.bytes += Entry{}.size_bytes() + data.size();
   return {};
 }
 
@@ -153,13 +171,19 @@ Result<Entry> LogSegments::entry_of_row(const sqlite::Statement& row) const {
   entry.index = {loaded(row.column_int64(0))};
   entry.term = {loaded(row.column_int64(1))};
   const std::int64_t type = row.column_int64(2);
-  if (type != 0 && type != 1) return corrupt(entry, std::format(": type {}", type));
-  entry.type = static_cast<EntryType>(type);
+  if (type < 0 || type > packed_type) return corrupt(entry, std::format(": type {}", type));
   const BytesView data = row.column_blob(4);
-  if (!data.empty()) entry.data = share(Bytes(data));
   const std::int64_t sum = row.column_int64(3);
-  if (sum != sum_of(entry, true) && sum != sum_of(entry, false))
+  if (sum != sum_of(entry, type, data, true) && sum != sum_of(entry, type, data, false))
     return corrupt(entry, " does not match its checksum");
+  if (type == packed_type) {
+    auto plain = snappy_unpack(data);
+    if (!plain) return corrupt(entry, ": " + plain.error().message);
+    entry.data = share(std::move(*plain));
+    return entry;
+  }
+  entry.type = static_cast<EntryType>(type);
+  if (!data.empty()) entry.data = share(Bytes(data));
   return entry;
 }
 

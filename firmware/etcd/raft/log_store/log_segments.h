@@ -18,15 +18,16 @@ namespace tripod::etcd::raft {
 
 class LogSegments {
  public:
-  /// A segment is full once its entries count as so many bytes. After an error of a writing call
+  /// A segment is full once its rows count as so many bytes. After an error of a writing call
   /// the object is of no use any more.
   LogSegments(sqlite::Database& database, std::size_t segment_bytes)
       : database_(&database), segment_bytes_(segment_bytes) {}
 
   /// From now on as in format 1: one table, from which compacted entries are deleted one by one.
   void keep_to_one_table() { one_table_ = true; }
-  /// From now on as in formats up to 3: checksums by FNV-1a. Both kinds are always read.
-  void keep_to_old_sums() { sums_by_crc_ = false; }
+  /// From now on as in formats up to 3: checksums by FNV-1a, and nothing is compressed. Both
+  /// kinds are always read.
+  void keep_to_old_rows() { old_rows_ = true; }
 
   /// The first table, of a new file.
   Result<> create();
@@ -51,7 +52,7 @@ class LogSegments {
     std::size_t table;
     LogIndex first;
     LogIndex last;
-    std::size_t bytes;  // Entry::size_bytes() of what was appended; counted for the last one
+    std::size_t bytes;  // of its rows; counted for the last one
   };
   /// A statement on one table, prepared anew when another one is asked for.
   struct Prepared {
@@ -70,7 +71,7 @@ class LogSegments {
   sqlite::Database* database_;
   std::size_t segment_bytes_;
   bool one_table_ = false;
-  bool sums_by_crc_ = true;
+  bool old_rows_ = false;
   std::size_t tables_ = 0;
   std::vector<Segment> used_;  // in the order of their entries
   Prepared insert_;

@@ -179,7 +179,7 @@ struct LogStore::Implementation {
     if (format_found == newest_format) return {};
     if (keep) {
       format = format_found;
-      segments.keep_to_old_sums();
+      segments.keep_to_old_rows();
       if (format == format_without_segments) segments.keep_to_one_table();
       return {};
     }

@@ -1,6 +1,6 @@
 tripod_test(apiserver_test LABEL unit
   SOURCES access_test.cpp admission_test.cpp aggregation_test.cpp apply_test.cpp can_i_test.cpp evictions_test.cpp
-          default_policy_test.cpp discovery_test.cpp
+          default_policy_test.cpp discovery_test.cpp documents_test.cpp
           service_tokens_test.cpp
           caches_test.cpp catalog_test.cpp cluster_documents_test.cpp forms_test.cpp heavy_writes_test.cpp
           kinds_test.cpp memory_etcd.cpp

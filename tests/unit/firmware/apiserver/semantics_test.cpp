@@ -329,6 +329,24 @@ TEST_F(ApiServerTest, a_list_by_label_follows_changes_of_labels) {
   EXPECT_EQ(names("app%3Dnone"), "");
 }
 
+TEST_F(ApiServerTest, a_list_keeps_to_its_namespace_and_name_beside_others_that_begin_so) {
+  for (const std::string_view name_space : {"a", "a-b", "a0"}) {
+    post("/api/v1/namespaces", std::format(R"({{"metadata":{{"name":"{}"}}}})", name_space));
+    for (const std::string_view name : {"x", "xy"}) {
+      post(std::format("/api/v1/namespaces/{}/configmaps", name_space),
+           std::format(R"({{"metadata":{{"name":"{}","labels":{{"app":"web"}}}}}})", name));
+    }
+  }
+  const auto count = [&](std::string_view query) {
+    const Answer list = get(std::format("/api/v1/namespaces/a/configmaps?{}", query));
+    return json::get_array(list.body, "items")->size();
+  };
+  EXPECT_EQ(count(""), 2U);
+  EXPECT_EQ(count("labelSelector=app%3Dweb"), 2U);
+  EXPECT_EQ(count("fieldSelector=metadata.name%3Dx"), 1U);
+  EXPECT_EQ(count("fieldSelector=metadata.name%3Dxy&labelSelector=app%3Dweb"), 1U);
+}
+
 TEST_F(ApiServerTest, selects_among_many_in_several_turns) {
   const auto fill = [](etcd::Client* etcd) -> Task<void> {
     for (int i = 0; i < 4500; ++i) {

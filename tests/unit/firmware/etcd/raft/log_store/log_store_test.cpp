@@ -10,6 +10,7 @@
 #include "platform/linux/files/log_vfs.h"
 #include "platform/linux/files/sector_file.h"
 #include "platform/sqlite/database.h"
+#include "tests/unit/platform/support/noise.h"
 
 namespace tripod::etcd::raft {
 namespace {
@@ -237,12 +238,13 @@ TEST_F(LogStoreTest, with_its_usual_sizes_the_wal_stays_in_what_is_reserved_for_
   ASSERT_TRUE(store) << store.error().to_string();
   ASSERT_EQ(std::filesystem::file_size(file + "-wal"), linux_os::LogVfs::reserved_bytes);
   ASSERT_TRUE(store->found({{}, {{0xa1}}, {}}));
+  const std::string data = noise(19 * mib / 10);
   std::uint64_t largest = 0;
   std::uint64_t written = 0;
   for (std::uint64_t index = 1; written < 3 * linux_os::LogVfs::reserved_bytes; index += 2) {
     PersistBatch batch;  // as much as a transaction holds
     for (std::uint64_t i = index; i < index + 2; ++i) {
-      batch.entries.push_back(entry(i, 1, std::string(19 * mib / 10, 'e')));
+      batch.entries.push_back(entry(i, 1, data));
       written += batch.entries.back().view().size();
     }
     if (index > 8) batch.compact = LogIndex{index - 8};
@@ -301,6 +303,30 @@ TEST_F(LogStoreTest, entries_have_the_checksum_that_their_format_knows) {
   auto store = open();
   ASSERT_TRUE(store) << store.error().to_string();
   expect_log(*store, 1, 2);
+}
+
+TEST_F(LogStoreTest, entries_are_compressed_where_that_helps_and_the_format_knows_it) {
+  const std::string text = noise(500) + noise(500) + noise(500);
+  const std::vector<Entry> entries{entry(1, 1, text), entry(2, 1, text), entry(3, 1, noise(1500))};
+  const auto append = [&](std::size_t index, bool keep_format) {
+    auto store = LogStore::open(path(), "", {0xc1, {0xa1}}, {.keep_format = keep_format});
+    return (index > 0 || store->found({{}, {{0xa1}}, {}})) &&
+           store->append({.hard_state = HardState{{1}, {0xa1}, {}}, .entries = {entries[index]}});
+  };
+  ASSERT_TRUE(append(0, true) && append(1, false) && append(2, false));
+  EXPECT_EQ(number_in_file("SELECT length(data) FROM entries WHERE idx = 1"), 1500);
+  EXPECT_LT(number_in_file("SELECT length(data) FROM entries WHERE idx = 2"), 750);
+  EXPECT_EQ(number_in_file("SELECT length(data) FROM entries WHERE idx = 3"), 1500);
+  {
+    const auto read = open()->read({1}, {3}, mib);
+    ASSERT_TRUE(read) << read.error().to_string();
+    EXPECT_TRUE(std::ranges::equal(*read, entries, {}, &Entry::view, &Entry::view));
+    EXPECT_EQ((*read)[1].type, EntryType::normal);
+  }
+  ASSERT_TRUE(sqlite::Database::open(path(), {})->execute("UPDATE entries SET type = 0"));
+  const auto store = open();
+  ASSERT_FALSE(store) << "compressed bytes must never pass for the entry";
+  EXPECT_EQ(store.error().code, ErrorCode::corrupt);
 }
 
 TEST_F(LogStoreTest, a_file_of_format_1_stays_one_while_it_may_have_to) {
