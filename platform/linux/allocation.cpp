@@ -9,7 +9,9 @@ void return_kept_blocks() {}
 
 #else
 
+#include <algorithm>
 #include <array>
+#include <cstdint>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
@@ -22,14 +24,28 @@ namespace {
 // Blocks of malloc hold one size_t and a half unit less than their distance.
 constexpr std::size_t unit_bytes = 2 * sizeof(std::size_t);
 constexpr std::size_t least_bytes = 3 * sizeof(std::size_t);
-constexpr std::size_t classes = 128;  // 2 KiB: a coroutine with a request and its answer
+constexpr std::size_t fine_classes = 128;  // 2 KiB: a coroutine with a request and its answer
+// Beyond that in wider steps, up to 8 KiB: the text of an object, which is copied at each station.
+constexpr std::size_t fine_bytes_max = least_bytes + (fine_classes - 1) * unit_bytes;
+constexpr std::size_t wide_unit_bytes = 128;
+constexpr std::size_t classes = fine_classes + 48;
 
 struct Block {
   Block* next;
 };
 
+/// Blocks that were given back between two clearings: several rounds of many requests.
+constexpr std::size_t clearing_interval = 100'000;
+
+struct List {
+  Block* first = nullptr;
+  std::uint32_t count = 0;
+  std::uint32_t unused = 0;  // the lowest count since the last clearing
+};
+
 struct Kept {
-  std::array<Block*, classes> lists{};
+  std::array<List, classes> lists{};
+  std::size_t given_back = 0;  // since the last clearing
   std::size_t bytes = 0;
   std::size_t bytes_max = 0;
 };
@@ -38,17 +54,29 @@ constinit thread_local Kept kept;
 
 /// The smallest class whose blocks hold so much.
 constexpr std::size_t class_for(std::size_t bytes) {
+  if (bytes > fine_bytes_max) return fine_classes + (bytes - fine_bytes_max - 1) / wide_unit_bytes;
   return bytes <= least_bytes ? 0 : (bytes - least_bytes + unit_bytes - 1) / unit_bytes;
 }
 
 /// The largest class whose blocks fit into so much; at least the least.
 constexpr std::size_t class_of(std::size_t bytes) {
+  if (bytes > fine_bytes_max) return fine_classes - 1 + (bytes - fine_bytes_max) / wide_unit_bytes;
   return (bytes - least_bytes) / unit_bytes;
 }
 
 constexpr std::size_t bytes_of(std::size_t size_class) {
+  if (size_class >= fine_classes)
+    return fine_bytes_max + (size_class + 1 - fine_classes) * wide_unit_bytes;
   return least_bytes + size_class * unit_bytes;
 }
+
+static_assert([] {
+  for (std::size_t bytes = least_bytes; class_for(bytes) < classes; ++bytes) {
+    if (bytes_of(class_for(bytes)) < bytes || bytes_of(class_of(bytes)) > bytes) return false;
+    if (class_of(bytes_of(class_for(bytes))) != class_for(bytes)) return false;
+  }
+  return true;
+}());
 
 /// As malloc_usable_size(), which also reads the next block's head: a miss of the cache each time.
 /// (Of a block with a mapping of its own it says a word too much; those are beyond all classes.)
@@ -59,15 +87,29 @@ std::size_t room_of(const void* memory) {
   return (head & ~flags) - sizeof head;
 }
 
+void* pop(std::size_t size_class) {
+  List& list = kept.lists[size_class];
+  Block* block = std::exchange(list.first, list.first->next);
+  __builtin_prefetch(list.first, 1);
+  list.unused = std::min(list.unused, --list.count);
+  kept.bytes -= bytes_of(size_class);
+  return block;
+}
+
+/// Else the sizes of an earlier burst would take the room of those that are wanted now.
+[[gnu::noinline]] void clear_unused() {
+  kept.given_back = 0;
+  for (std::size_t size_class = 0; size_class < classes; ++size_class) {
+    List& list = kept.lists[size_class];
+    for (std::uint32_t left = list.unused; left > 0; --left) std::free(pop(size_class));
+    list.unused = list.count;
+  }
+}
+
 void* take(std::size_t bytes) {
   const std::size_t size_class = class_for(bytes);
   if (size_class < classes) {
-    if (Block* block = kept.lists[size_class]; block != nullptr) {
-      kept.lists[size_class] = block->next;
-      __builtin_prefetch(block->next, 1);
-      kept.bytes -= bytes_of(size_class);
-      return block;
-    }
+    if (kept.lists[size_class].first != nullptr) return pop(size_class);
     bytes = bytes_of(size_class);
   }
   void* fresh = std::malloc(bytes);
@@ -79,11 +121,14 @@ void* take(std::size_t bytes) {
 }
 
 void give_back(void* memory, std::size_t size_class) {
+  if (++kept.given_back == clearing_interval) clear_unused();
   if (size_class >= classes || kept.bytes >= kept.bytes_max) {
     std::free(memory);
     return;
   }
-  kept.lists[size_class] = new (memory) Block{kept.lists[size_class]};
+  List& list = kept.lists[size_class];
+  list.first = new (memory) Block{list.first};
+  ++list.count;
   kept.bytes += bytes_of(size_class);
 }
 
@@ -94,10 +139,8 @@ void keep_freed_blocks(std::size_t bytes_max) {
 }
 
 void return_kept_blocks() {
-  for (Block*& list : kept.lists) {
-    while (list != nullptr) std::free(std::exchange(list, list->next));
-  }
-  kept.bytes = 0;
+  for (List& list : kept.lists) list.unused = list.count;
+  clear_unused();
 }
 
 }  // namespace tripod::linux_os

@@ -2,7 +2,7 @@
 // operator new and delete of programs that link this folder. A burst of requests takes and frees
 // hundreds of blocks of each size, most of them for coroutines; glibc keeps seven of a size for a
 // thread and merges and splits the others. This keeps more, in lists by size. Blocks are malloc's
-// own, so either side may free what the other gave. With sanitizers it is left out.
+// own, so any thread may give them back. With sanitizers it is left out.
 
 #include <cstddef>
 

@@ -138,6 +138,7 @@ std::unique_ptr<Machine> Machine::create(LogLevel level) {
   mallopt(M_TRIM_THRESHOLD, malloc_trim_bytes);
   mallopt(M_TOP_PAD, malloc_pad_bytes);
   mallopt(M_MMAP_THRESHOLD, malloc_mapped_bytes);
+  mallopt(M_MXFAST, 0);  // small blocks are kept by allocation.h, which need not merge them later
   keep_freed_blocks(kept_blocks_bytes);
   signal(SIGPIPE, SIG_IGN);
   ask_for_short_slices();

@@ -90,6 +90,7 @@ void Link::want_pump() {
 void Link::pump() {
   while (!end_ && stream_->queued_bytes() < limits_.stream_bytes_max) {
     Bytes batch;
+    batch.reserve(std::min(urgent_bytes_ + bulk_bytes_, limits_.stream_bytes_max / 2));
     while (batch.size() < limits_.stream_bytes_max / 2 && (!urgent_.empty() || !bulk_.empty())) {
       const bool urgent = !urgent_.empty();
       std::deque<Frame>& queue = urgent ? urgent_ : bulk_;

@@ -11,7 +11,8 @@ const Field* Type::field(std::string_view json_name) const {
   for (const Field& one : fields) {
     if (one.inlined) {
       if (const Field* inner = one.type->field(json_name)) return inner;
-    } else if (one.name == json_name) {
+    } else if (one.name.size() == json_name.size() && one.name.back() == json_name.back() &&
+               one.name == json_name) {
       return &one;
     }
   }

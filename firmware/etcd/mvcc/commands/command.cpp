@@ -120,6 +120,8 @@ void append_command(Bytes& out, CommandId id, const CommandRequest& request,
     wire::append_varint(whose, caller->user.size());
     whose += caller->user;
   }
+  constexpr std::size_t length_bytes_max = 10;
+  out.reserve(out.size() + length_bytes_max + header_bytes + whose.size() + payload.size());
   wire::append_varint(out, header_bytes + whose.size() + payload.size());
   out.push_back(static_cast<char>(request.index() | (caller ? has_caller : 0U)));
   append_fixed(out, id.origin);
