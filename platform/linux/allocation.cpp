@@ -120,9 +120,17 @@ void* take(std::size_t bytes) {
   return fresh;
 }
 
+/// Objects that all grow a little leave hundreds of texts behind whose size nobody wants again.
+bool has_room(std::size_t size_class) {
+  constexpr std::uint32_t wide_count_max = 48;
+  if (size_class < fine_classes) return kept.bytes < kept.bytes_max;
+  return size_class < classes && kept.bytes < kept.bytes_max / 2 &&
+         kept.lists[size_class].count < wide_count_max;
+}
+
 void give_back(void* memory, std::size_t size_class) {
   if (++kept.given_back == clearing_interval) clear_unused();
-  if (size_class >= classes || kept.bytes >= kept.bytes_max) {
+  if (!has_room(size_class)) {
     std::free(memory);
     return;
   }
