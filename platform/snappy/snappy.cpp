@@ -4,25 +4,31 @@
 
 namespace tripod {
 
-Bytes snappy_pack(BytesView text) {
+std::optional<Bytes> snappy_pack(BytesView text) {
+  constexpr std::size_t bytes_min = 768;  // less shares a page or a packet with others anyway
+  if (text.size() < bytes_min) return std::nullopt;
   Bytes packed;
   packed.resize_and_overwrite(snappy::MaxCompressedLength(text.size()),
                               [text](char* out, std::size_t size) {
                                 snappy::RawCompress(text.data(), text.size(), out, &size);
                                 return size;
                               });
-  return packed;
+  if (packed.size() > text.size() / 8 * 7) return std::nullopt;
+  return Bytes(packed);  // without the room that it might have needed
 }
 
-Result<Bytes> snappy_unpack(BytesView packed) {
-  constexpr std::size_t ratio_max = 22;  // three bytes stand for 64 at most
+Result<Bytes> snappy_unpack(BytesView packed, std::size_t bytes_max) {
   std::size_t size = 0;
+  bool whole =
+      snappy::GetUncompressedLength(packed.data(), packed.size(), &size) && size <= bytes_max;
   Bytes text;
-  if (!snappy::GetUncompressedLength(packed.data(), packed.size(), &size) ||
-      size / ratio_max > packed.size() ||
-      !snappy::Uncompress(packed.data(), packed.size(), &text)) {
-    return fail(ErrorCode::corrupt, "malformed Snappy data");
+  if (whole) {
+    text.resize_and_overwrite(size, [&](char* out, std::size_t /*room*/) {
+      whole = snappy::RawUncompress(packed.data(), packed.size(), out);
+      return whole ? size : 0;
+    });
   }
+  if (!whole) return fail(ErrorCode::corrupt, "malformed Snappy data");
   return text;
 }
 

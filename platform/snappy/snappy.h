@@ -1,14 +1,18 @@
 #pragma once
 // Snappy's raw format (format_description.txt of google/snappy): no frame, no checksum. Objects of
-// Kubernetes become half as long alone, and much shorter beside their like. Any thread.
+// Kubernetes become about half as long alone, and much shorter beside their like. Any thread.
+
+#include <optional>
 
 #include "platform/base/bytes.h"
 #include "platform/base/result.h"
 
 namespace tripod {
 
-Bytes snappy_pack(BytesView text);
-/// Any bytes may be given: `corrupt` when they are not what snappy_pack() makes.
-Result<Bytes> snappy_unpack(BytesView packed);
+/// Nothing when that is not worth it: the text is short, or would lose less than an eighth.
+std::optional<Bytes> snappy_pack(BytesView text);
+/// Any bytes may be given: `corrupt` when they are not what snappy_pack() makes of a text of at
+/// most `bytes_max`.
+Result<Bytes> snappy_unpack(BytesView packed, std::size_t bytes_max);
 
 }  // namespace tripod

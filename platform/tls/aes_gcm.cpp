@@ -19,6 +19,7 @@
 #if defined(__x86_64__)
 #include <immintrin.h>
 #define TRIPOD_HAS_AES __attribute__((target("aes,pclmul,ssse3")))
+#define TRIPOD_HAS_PAIRS __attribute__((target("aes,pclmul,avx2,vaes,vpclmulqdq")))
 #elif defined(__aarch64__)
 #include <arm_neon.h>
 #include <sys/auxv.h>
@@ -107,15 +108,16 @@ TRIPOD_HAS_AES inline Block times(Block a, Block b) {
                                                       reinterpret_cast<__m128i>(b), A | (B << 4)));
 }
 
-/// The bits of each byte in the other order: by halves of bytes, through a table.
+constexpr Bytes16 turned_halves = {0, 8, 4, 12, 2, 10, 6, 14, 1, 9, 5, 13, 3, 11, 7, 15};
+
+/// The bits of each byte in the other order: by halves of bytes, through that table.
 TRIPOD_HAS_AES inline Block turn_bits(Block block) {
-  constexpr Bytes16 turned = {0, 8, 4, 12, 2, 10, 6, 14, 1, 9, 5, 13, 3, 11, 7, 15};
   constexpr std::uint64_t half = 0x0F0F0F0F0F0F0F0F;
   const auto low = reinterpret_cast<__m128i>(block & half);
   const auto high = reinterpret_cast<__m128i>((block >> 4) & half);
-  const auto upper = reinterpret_cast<__m128i>(turned << 4);
+  const auto upper = reinterpret_cast<__m128i>(turned_halves << 4);
   return reinterpret_cast<Block>(_mm_shuffle_epi8(upper, low)) |
-         reinterpret_cast<Block>(_mm_shuffle_epi8(reinterpret_cast<__m128i>(turned), high));
+         reinterpret_cast<Block>(_mm_shuffle_epi8(reinterpret_cast<__m128i>(turned_halves), high));
 }
 
 #else
@@ -268,6 +270,88 @@ TRIPOD_HAS_AES void crypt(Message& message, const unsigned char* input, unsigned
   if (encrypts) authenticate(message, blocks, count);
 }
 
+#ifdef TRIPOD_HAS_PAIRS
+
+// The same with two blocks in each register, which is twice as fast.
+
+constexpr std::size_t pairs = group / 2;
+
+bool processor_has_pairs() {
+  return __builtin_cpu_supports("avx2") != 0 && __builtin_cpu_supports("vaes") != 0 &&
+         __builtin_cpu_supports("vpclmulqdq") != 0;
+}
+
+TRIPOD_HAS_PAIRS inline __m256i pair_of(Block first, Block second) {
+  return _mm256_set_m128i(reinterpret_cast<__m128i>(second), reinterpret_cast<__m128i>(first));
+}
+
+TRIPOD_HAS_PAIRS inline Block sum_of(__m256i pair) {
+  return reinterpret_cast<Block>(_mm256_castsi256_si128(pair) ^ _mm256_extracti128_si256(pair, 1));
+}
+
+TRIPOD_HAS_PAIRS inline void authenticate(Message& message, const __m256i (&blocks)[pairs]) {
+  const auto table = reinterpret_cast<Block>(turned_halves);
+  const __m256i lower = pair_of(table, table);
+  const __m256i half = _mm256_set1_epi8(0x0F);
+  __m256i low{};
+  __m256i middle{};
+  __m256i high{};
+#pragma unroll
+  for (std::size_t n = 0; n < pairs; ++n) {
+    __m256i pair = _mm256_shuffle_epi8(_mm256_slli_epi16(lower, 4), blocks[n] & half) |
+                   _mm256_shuffle_epi8(lower, _mm256_srli_epi16(blocks[n], 4) & half);
+    if (n == 0) pair ^= pair_of(message.hash, Block{});
+    const __m256i powers =
+        pair_of(message.powers[group - 1 - 2 * n], message.powers[group - 2 - 2 * n]);
+    low ^= _mm256_clmulepi64_epi128(pair, powers, 0x00);
+    middle ^=
+        _mm256_clmulepi64_epi128(pair, powers, 0x01) ^ _mm256_clmulepi64_epi128(pair, powers, 0x10);
+    high ^= _mm256_clmulepi64_epi128(pair, powers, 0x11);
+  }
+  message.hash = reduce({sum_of(low), sum_of(middle), sum_of(high)});
+}
+
+/// `counters`: the next two blocks to encrypt, with their counters little-endian.
+TRIPOD_HAS_PAIRS inline void mask(Keys keys, __m256i& counters, __m256i (&blocks)[pairs]) {
+  constexpr Bytes16 big_endian = {0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 15, 14, 13, 12};
+  const auto order = reinterpret_cast<Block>(big_endian);
+  __m256i stream[pairs];
+  for (__m256i& pair : stream) {
+    pair = _mm256_shuffle_epi8(counters, pair_of(order, order)) ^
+           pair_of(load(keys.bytes), load(keys.bytes));
+    counters = _mm256_add_epi32(counters, _mm256_set_epi32(2, 0, 0, 0, 2, 0, 0, 0));
+  }
+  for (std::size_t round = 1; round < keys.rounds; ++round) {
+    const Block key = load(keys.bytes + round * block_bytes);
+    for (__m256i& pair : stream) pair = _mm256_aesenc_epi128(pair, pair_of(key, key));
+  }
+  const Block last = load(keys.bytes + keys.rounds * block_bytes);
+  for (std::size_t n = 0; n < pairs; ++n)
+    blocks[n] ^= _mm256_aesenclast_epi128(stream[n], pair_of(last, last));
+}
+
+/// `length` is of whole groups.
+template <bool encrypts>
+TRIPOD_HAS_PAIRS void crypt_pairs(Message& shared, const unsigned char* input,
+                                  unsigned char* output, std::size_t length) {
+  Message message = shared;  // no write to `output` can change this one: it stays in registers
+  const std::uint64_t first = std::uint64_t{message.counter} << 32;
+  __m256i counters = pair_of(message.iv | Block{0, first},
+                             message.iv | Block{0, first + (std::uint64_t{1} << 32)});
+  for (std::size_t at = 0; at < length; at += group_bytes) {
+    __m256i blocks[pairs];
+    std::memcpy(blocks, input + at, group_bytes);
+    if (!encrypts) authenticate(message, blocks);
+    mask(message.keys, counters, blocks);
+    if (encrypts) authenticate(message, blocks);
+    std::memcpy(output + at, blocks, group_bytes);
+  }
+  shared.hash = message.hash;
+  shared.counter += static_cast<std::uint32_t>(length / block_bytes);
+}
+
+#endif
+
 TRIPOD_HAS_AES Block end(Message& message, std::size_t extra_length, std::size_t length) {
   const Block bits = {std::byteswap(std::uint64_t{extra_length} * 8),
                       std::byteswap(std::uint64_t{length} * 8)};
@@ -296,7 +380,15 @@ Block run(Keys keys, const unsigned char* iv, const unsigned char* extra, std::s
   std::memcpy(&message.iv, iv, iv_bytes);
   begin(message, length);
   take_extra(message, extra, extra_length);
-  crypt<encrypts>(message, input, output, length);
+  std::size_t done = 0;
+#ifdef TRIPOD_HAS_PAIRS
+  static const bool by_pairs = processor_has_pairs();
+  if (by_pairs && length >= 4 * group_bytes) {
+    done = length - length % group_bytes;
+    crypt_pairs<encrypts>(message, input, output, done);
+  }
+#endif
+  crypt<encrypts>(message, input + done, output + done, length - done);
   return end(message, extra_length, length);
 }
 

@@ -5,6 +5,7 @@
 
 #include "firmware/etcd/peer/link.h"
 #include "platform/base/check.h"
+#include "platform/snappy/snappy.h"
 
 namespace {
 
@@ -55,6 +56,8 @@ Outcome read(BytesView bytes, std::size_t cut) {
   auto link = std::make_shared<Link>(queue, std::make_unique<DeadStream>(), small);
   link->start([&outcome](FrameType type, BytesView payload) {
     CHECK(payload.size() <= small.frame_bytes_max);
+    if (const auto message = snappy_unpack(payload, small.frame_bytes_max))
+      CHECK(message->size() <= small.frame_bytes_max);
     outcome.frames.emplace_back(type, payload);
   });
   for (std::size_t at = 0; at < bytes.size() && !link->closed(); at += cut) {

@@ -40,7 +40,7 @@ PORTS = {"platform/linux", "platform/sim", "platform/boards"}  # only what compo
 PLAIN = set(PLATFORM) - PORTS
 
 FIRMWARE = {
-    "firmware/etcd": PLAIN,
+    "firmware/etcd": PLAIN | {"platform/snappy"},
     "firmware/etcd/raft": BASE | {"platform/snappy", "platform/sqlite", "firmware/etcd"},
     "firmware/kube": PLAIN,
     "firmware/apiserver": PLAIN | {"firmware/kube", "firmware/etcd"},

@@ -30,6 +30,7 @@ enum class FrameType : std::uint8_t {
   who = 8,       // first and only, of one that wants to join: who is in the cluster?
   cluster = 9,   // the answer to it
   removed = 10,  // instead of hello, or later: the member was removed from the cluster
+  packed = 11,   // a message in Snappy, for one whose hello has asked for that
 };
 
 class Link final : public os::StreamObserver, public std::enable_shared_from_this<Link> {

@@ -5,6 +5,7 @@
 #include "firmware/etcd/api/wire.h"
 #include "firmware/etcd/peer/certificate.h"
 #include "platform/async/sync.h"
+#include "platform/snappy/snappy.h"
 
 namespace tripod::etcd::peer {
 namespace {
@@ -39,6 +40,7 @@ struct Hello {
   ClusterId cluster = 0;
   MemberId from = 0;
   MemberId to = 0;
+  bool unpacks = false;  // earlier releases do not
 };
 
 Result<Hello> read_hello(BytesView payload) {
@@ -50,6 +52,7 @@ Result<Hello> read_hello(BytesView payload) {
     if (field.number == 2) hello.cluster = field.value;
     if (field.number == 3) hello.from = field.value;
     if (field.number == 4) hello.to = field.value;
+    if (field.number == 5) hello.unpacks = field.value != 0;
   }
   if (!reader.ok()) return fail(ErrorCode::corrupt, "malformed hello");
   return hello;
@@ -68,6 +71,7 @@ struct Transport::Outgoing {
   std::uint64_t sent_counted = 0;
   std::string last_trouble;  // logged once, until it changes
   MonotonicTime connected_at;
+  bool unpacks = false;  // as its last hello said
   bool leaving = false;
   std::unique_ptr<Scope> scope;  // dials in it
   metrics::Counter* sent_bytes = nullptr;
@@ -213,7 +217,9 @@ bool Transport::send(MemberId to, Bytes message, bool urgent) {
   const auto found = outgoing_.find(to);
   if (found == outgoing_.end()) return false;
   Outgoing& peer = *found->second;
-  if (peer.link == nullptr || !peer.link->send(FrameType::message, std::move(message), urgent)) {
+  auto packed = peer.link != nullptr && peer.unpacks ? snappy_pack(message) : std::nullopt;
+  if (peer.link == nullptr || !peer.link->send(packed ? FrameType::packed : FrameType::message,
+                                               std::move(packed ? *packed : message), urgent)) {
     peer.failures->add();
     return false;
   }
@@ -256,6 +262,7 @@ Bytes Transport::hello(MemberId to) const {
   wire::append_number(out, 2, setup_.cluster);
   wire::append_number(out, 3, setup_.self);
   wire::append_number(out, 4, to);
+  wire::append_number(out, 5, 1);
   return out;
 }
 
@@ -344,6 +351,7 @@ void Transport::on_outgoing(Outgoing& peer, FrameType type, BytesView payload) {
         from = fail(ErrorCode::denied, std::format("member {:x} answers there", *from));
       }
       if (from) {
+        peer.unpacks = read_hello(payload)->unpacks;
         peer.greeted.set();
       } else {
         peer.greeted.fail(from.error());
@@ -369,6 +377,7 @@ void Transport::on_outgoing(Outgoing& peer, FrameType type, BytesView payload) {
       receiver_.on_removed(peer.peer.id);
       return;
     case FrameType::message:
+    case FrameType::packed:
     case FrameType::request:
     case FrameType::who:
     case FrameType::cluster:
@@ -480,6 +489,10 @@ void Transport::on_incoming(const std::shared_ptr<Link>& link, Incoming& state, 
   }
   if (type == FrameType::message) {
     receiver_.on_message(state.from, payload);
+  } else if (type == FrameType::packed) {
+    const auto message = snappy_unpack(payload, Link::Limits{}.frame_bytes_max);
+    if (!message) return link->close(message.error());
+    receiver_.on_message(state.from, *message);
   } else if (type == FrameType::ping) {
     link->send(FrameType::pong, {}, true);
   } else if (type == FrameType::request && payload.size() >= 8 && state.answering < calls_max &&

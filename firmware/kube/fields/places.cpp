@@ -183,13 +183,13 @@ struct Found {
     return added.empty() && modified.empty() && removed.empty() && hidden.empty();
   }
   void attach(const Step& step, Found child) {
+    constexpr std::size_t usual_count = 8;
     for (Kind Found::* kind : {&Found::added, &Found::modified, &Found::removed, &Found::hidden}) {
       Kind& one = child.*kind;
-      if (!one.empty()) {
-        (this->*kind)
-            .below.push_back(
-                {.step = step, .is_member = one.itself, .below = Set(std::move(one.below))});
-      }
+      if (one.empty()) continue;
+      std::vector<Node>& below = (this->*kind).below;
+      if (below.empty()) below.reserve(usual_count);
+      below.emplace_back(step, one.itself, Set(std::move(one.below)));
     }
   }
 };

@@ -18,8 +18,7 @@ std::string name_of(std::size_t table) {
 
 /// The `type` of a normal entry whose `data` are compressed.
 constexpr std::int64_t packed_type = 2;
-/// Less shares a page with its neighbours anyway.
-constexpr std::size_t packed_bytes_min = 768;
+constexpr std::size_t unpacked_bytes_max = 256 * 1024 * 1024;  // far beyond any entry
 
 /// FNV-1a takes ten times as long as the CRC, but is all that formats up to 3 know.
 std::int64_t sum_of(const Entry& entry, std::int64_t type, BytesView data, bool by_crc) {
@@ -27,15 +26,6 @@ std::int64_t sum_of(const Entry& entry, std::int64_t type, BytesView data, bool 
   if (by_crc) crc.add(data);
   return sum_of_row({entry.index.value, entry.term.value, loaded(type)},
                     by_crc ? crc.value() : fnv1a(data));
-}
-
-/// Nothing when that is not worth it.
-std::optional<Bytes> pack(const Entry& entry) {
-  const BytesView data = entry.view();
-  if (entry.type != EntryType::normal || data.size() < packed_bytes_min) return std::nullopt;
-  Bytes packed = snappy_pack(data);
-  if (packed.size() > data.size() / 8 * 7) return std::nullopt;
-  return packed;
 }
 
 }  // namespace
@@ -103,7 +93,8 @@ Result<> LogSegments::append(const Entry& entry) {
   Segment& tail = used_.back();
   TRY(prepare(insert_, tail.table, "INSERT INTO",
               "(idx, term, type, sum, data) VALUES(?, ?, ?, ?, ?)"));
-  const std::optional<Bytes> packed = old_rows_ ? std::nullopt : pack(entry);
+  const bool may_pack = !old_rows_ && entry.type == EntryType::normal;
+  const std::optional<Bytes> packed = may_pack ? snappy_pack(entry.view()) : std::nullopt;
   const std::int64_t type = packed ? packed_type : static_cast<std::int64_t>(entry.type);
   const BytesView data = packed ? BytesView(*packed) : entry.view();
   sqlite::Statement& insert = insert_.statement;
@@ -177,7 +168,7 @@ Result<Entry> LogSegments::entry_of_row(const sqlite::Statement& row) const {
   if (sum != sum_of(entry, type, data, true) && sum != sum_of(entry, type, data, false))
     return corrupt(entry, " does not match its checksum");
   if (type == packed_type) {
-    auto plain = snappy_unpack(data);
+    auto plain = snappy_unpack(data, unpacked_bytes_max);
     if (!plain) return corrupt(entry, ": " + plain.error().message);
     entry.data = share(std::move(*plain));
     return entry;

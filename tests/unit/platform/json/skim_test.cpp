@@ -9,8 +9,9 @@ namespace {
 
 TEST(Skimmer, reads_what_serialize_escapes_wherever_it_stands) {
   for (const std::string_view special : {"\"", "\\", "\n", "\t", "ä", "\x7f"}) {
-    for (std::size_t before = 0; before < 40; ++before) {
-      const std::string said = std::string(before, 'x').append(special).append(20, 'y');
+    for (std::size_t before = 0; before < 260; ++before) {
+      const std::string said =
+          std::string(before, 'x').append(special).append(before % 2 == 0 ? 20 : 100, 'y');
       const std::string text = serialize(Value(said));
       EXPECT_EQ(as_string(*parse(text)), said);
       Skimmer skimmer(text);
