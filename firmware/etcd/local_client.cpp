@@ -21,8 +21,9 @@ class LocalWatch final : public Watch, WatchSink {
     std::vector<Event> out;
     out.reserve(events.size());
     for (const SharedEvent& event : events) {
-      out.push_back(event->event());
-      if (!prev_kv_) out.back().prev_kv.reset();
+      const Event& whole = event->event();
+      out.push_back({.type = whole.type, .kv = whole.kv});
+      if (prev_kv_) out.back().prev_kv = whole.prev_kv;
     }
     // What is told of is complete up to the last event, or, of progress, up to the store's
     // revision.

@@ -3,6 +3,7 @@
 #include <set>
 
 #include "platform/json/edit.h"
+#include "platform/json/skim.h"
 
 namespace tripod::json {
 
@@ -80,6 +81,7 @@ class DuplicateScan {
 }  // namespace
 
 std::vector<std::string> find_duplicates(BytesView text, std::size_t count_max) {
+  if (Skimmer(text).any()) return {};  // as programs write it
   return DuplicateScan(text, count_max).run();
 }
 

@@ -30,7 +30,7 @@ class Table:
         if len(found) == 1:
             return form.format(statistics.median(found[0]))
         ours, theirs = map(statistics.median, found)
-        ratio = f"**{ours / theirs:.2f}**" if theirs > 0 else "-"
+        ratio = f"**{ours / theirs:.{3 if ours < theirs / 8 else 2}f}**" if theirs > 0 else "-"
         return f"{form.format(ours)} / {form.format(theirs)} = {ratio}"
 
     def __str__(self):

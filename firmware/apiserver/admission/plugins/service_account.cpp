@@ -29,7 +29,7 @@ bool wants_token(const json::Value& pod, const json::Value& account) {
   return !said || !said->is_bool() || said->get_bool();
 }
 
-json::Value token_volume(std::string_view name) {
+json::Value token_sources() {
   const json::Value field = {{"apiVersion", "v1"}, {"fieldPath", "metadata.namespace"}};
   const json::Value space = {{"path", "namespace"}, {"fieldRef", field}};
   const json::Value authority = {{"key", "ca.crt"}, {"path", "ca.crt"}};
@@ -40,9 +40,15 @@ json::Value token_volume(std::string_view name) {
   sources.push_back(json::Object{{"configMap", json::Object{{"name", "kube-root-ca.crt"},
                                                             {"items", json::Array{authority}}}}});
   sources.push_back(json::Object{{"downwardAPI", json::Object{{"items", json::Array{space}}}}});
-  return json::Object{
-      {"name", json::String(name)},
-      {"projected", json::Object{{"sources", std::move(sources)}, {"defaultMode", file_mode}}}};
+  return json::Object{{"sources", std::move(sources)}, {"defaultMode", file_mode}};
+}
+
+json::Value token_volume(std::string_view name) {
+  static const json::Value projected = token_sources();
+  json::Object volume;
+  volume["name"] = name;
+  volume["projected"] = projected;
+  return volume;
 }
 
 void mount_token(json::Value& pod, Cluster& cluster) {
