@@ -417,7 +417,7 @@ def test_corrupted_page(t):
     namespace = t.namespace()
     for index in range(40):
         t.api().request("POST", f"/api/v1/namespaces/{namespace}/configmaps", {
-            "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": f"c-{index}"}, "data": {"x": "y" * 2000}})
+            "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": f"c-{index}"}, "data": {"x": random.Random(index).randbytes(1000).hex()}})
     board = replace_board(t, 3)
     saved = t.folder / "saved"
     shutil.copytree(board.data, saved)
@@ -457,7 +457,7 @@ def test_full_disk(t):
     board.start()
     t.cluster.wait_ready(30, [board])
 
-    value = "x" * 100_000
+    value = random.Random(1).randbytes(50_000).hex()  # that cannot be compressed in the log
     keys = []
 
     def full():

@@ -24,6 +24,8 @@ struct Bench {
   }
   /// "bench/00000042": of sequence numbers in turn over the key space.
   Bytes key(std::uint64_t sequence) const;
+  /// Random letters: that tripod compresses its log and etcd does not is not to be measured.
+  Bytes value(std::uint64_t sequence) const;
 };
 
 /// put, get, list, mix.

@@ -52,9 +52,9 @@ Task<void> follow(Bench* bench, Delivery* delivery, grpc::ClientCall* call, int 
 
 Task<void> write_events(Bench* bench, Delivery* delivery) {
   etcd::PutRequest request;
-  request.value.assign(static_cast<std::size_t>(bench->options.value_bytes), 'w');
   for (std::size_t sequence = 0; sequence < delivery->written.size(); ++sequence) {
     request.key = std::format("bench/{:08}", sequence);
+    request.value = bench->value(sequence);
     delivery->written[sequence] = bench->now();
     auto answer =
         co_await bench->fleet.channel(0).unary("/etcdserverpb.KV/Put", etcd::encode(request));

@@ -21,13 +21,7 @@ struct Request {
 Request put(const Bench& bench, std::uint64_t sequence) {
   etcd::PutRequest request;
   request.key = bench.key(sequence);
-  // Random letters: tripod compresses its log and etcd does not, which is not to be measured here.
-  request.value.resize(static_cast<std::size_t>(bench.options.value_bytes));
-  std::uint64_t state = sequence * 0x9e3779b97f4a7c15ULL;
-  for (char& c : request.value) {
-    state = state * 6364136223846793005ULL + 1442695040888963407ULL;
-    c = static_cast<char>('0' + (state >> 58U));
-  }
+  request.value = bench.value(sequence);
   return {"/etcdserverpb.KV/Put", etcd::encode(request)};
 }
 
@@ -110,6 +104,16 @@ Task<void> run_clients(Bench* bench, Turn* turn, int count, bool filling) {
 
 Bytes Bench::key(std::uint64_t sequence) const {
   return std::format("{}{:08}", prefix, sequence % static_cast<std::uint64_t>(options.keys));
+}
+
+Bytes Bench::value(std::uint64_t sequence) const {
+  Bytes text(static_cast<std::size_t>(options.value_bytes), '\0');
+  std::uint64_t state = sequence * 0x9e3779b97f4a7c15ULL;
+  for (char& c : text) {
+    state = state * 6364136223846793005ULL + 1442695040888963407ULL;
+    c = static_cast<char>('0' + (state >> 58U));
+  }
+  return text;
 }
 
 Task<grpc::Reply<void>> fill(Bench* bench) {

@@ -6,6 +6,7 @@
 #include "firmware/kube/protobuf/protobuf.h"
 #include "platform/async/sync.h"
 #include "platform/base/check.h"
+#include "platform/base/shrink.h"
 #include "platform/yaml/yaml.h"
 
 namespace tripod::apiserver {
@@ -145,6 +146,7 @@ Task<Reply> encode_reply(os::Clock* clock, async::OneByOne* lane, Reply reply, M
                      : co_await lane->run([&reply, media] { return encode_whole(reply, media); });
   if (!encoded) co_return reply;
   reply.body = std::move(*encoded);
+  shrink(reply.body);  // the quota counts its size, and it may wait long for a slow reader
   reply.items.clear();
   reply.tail.clear();
   reply.content_type = media_type_of(media);

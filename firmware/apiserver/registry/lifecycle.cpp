@@ -29,7 +29,7 @@ void keep_metadata(json::Value& object, const json::Value& current) {
 void copy_or_erase(json::Value& object, const json::Value& from, std::string_view key) {
   if (const json::Value* value = json::find(from, key)) {
     const json::Value* present = json::find(object, key);
-    if (!present || !json::equal(*present, *value)) json::set(object, {key}, *value);
+    if (!present || *present != *value) json::set(object, {key}, *value);
   } else {
     json::erase(object, {key});
   }

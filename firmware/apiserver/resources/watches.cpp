@@ -7,6 +7,7 @@
 #include "firmware/apiserver/resources/lists.h"
 #include "firmware/apiserver/watch_cache/direct_watch.h"
 #include "platform/base/concat.h"
+#include "platform/base/shrink.h"
 
 namespace tripod::apiserver {
 
@@ -34,6 +35,7 @@ class Encoder {
     const CacheEvent::Form form = form_of(told.type);
     Bytes text;
     append(text, told.type, object);
+    if (text.capacity() > text.size() / 4 * 5) shrink(text);  // the quota counts its size
     SharedBytes bytes = share(std::move(text));
     told.event->keep(form, bytes);
     caches_.hold(bytes);

@@ -34,11 +34,11 @@ class TcpStream::Core : public std::enable_shared_from_this<Core> {
 
   void write(Bytes data) {
     if (finishing_ || broken_ || data.empty()) return;
+    const bool was_little = queued_ < at_once_bytes;  // else the socket has not taken it
     queued_ += data.size();
     undrained_ = true;
     queue_.push_back(std::move(data));
-    // A failure shows again in flush(), from where the observer may be told.
-    if (tcp_ && writing_ == 0 && queued_ >= at_once_bytes) std::ignore = write_now();
+    if (tcp_ && writing_ == 0 && was_little && queued_ >= at_once_bytes) write_now();
     flush_soon();
   }
 
@@ -104,15 +104,15 @@ class TcpStream::Core : public std::enable_shared_from_this<Core> {
   void flush() {
     flush_posted_ = false;
     if (!tcp_ || broken_) return;
-    if (const int status = !queue_.empty() && writing_ == 0 ? write_now() : 0; status != 0)
-      fail_with(status, "writing");
+    if (!queue_.empty() && writing_ == 0 && write_error_ == 0) write_now();
+    if (write_error_ != 0) fail_with(write_error_, "writing");
     if (!tcp_ || broken_) return;
     while (!queue_.empty() && writing_ == 0) write_later();
     if (queue_.empty() && writing_ == 0) sent_everything();
   }
 
-  /// What the socket takes at once needs no request. 0, or the error of libuv.
-  int write_now() {
+  /// What the socket takes at once needs no request.
+  void write_now() {
     std::array<uv_buf_t, buffers_per_write_max> buffers;
     unsigned count = 0;
     for (Bytes& data : queue_) {
@@ -120,9 +120,11 @@ class TcpStream::Core : public std::enable_shared_from_this<Core> {
       buffers[count++] = uv_buf_init(data.data(), static_cast<unsigned>(data.size()));
     }
     int sent = uv_try_write(tcp_->stream(), buffers.data(), count);
-    if (sent < 0) return sent == UV_EAGAIN ? 0 : sent;
-    drop_sent(static_cast<std::size_t>(sent));
-    return 0;
+    if (sent >= 0) {
+      drop_sent(static_cast<std::size_t>(sent));
+    } else if (sent != UV_EAGAIN) {
+      write_error_ = sent;
+    }
   }
 
   void drop_sent(std::size_t sent) {
@@ -209,6 +211,7 @@ class TcpStream::Core : public std::enable_shared_from_this<Core> {
   std::deque<Bytes> queue_;
   std::size_t queued_ = 0;
   int writing_ = 0;
+  int write_error_ = 0;     // of libuv; told by flush(), never from within the user's call
   bool undrained_ = false;  // on_drained is due once everything is sent
   bool flush_posted_ = false;
   bool finishing_ = false;

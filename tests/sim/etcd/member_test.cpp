@@ -4,6 +4,7 @@
 
 #include "platform/async/sync.h"
 #include "tests/sim/etcd/cluster.h"
+#include "tests/unit/platform/support/noise.h"
 
 namespace tripod::etcd {
 namespace {
@@ -132,9 +133,40 @@ TEST_F(MemberTest, refused_requests_say_what_etcd_says) {
 }
 
 TEST_F(MemberTest, large_values_travel) {
-  const Bytes large(1024 * 1024, 'l');
-  ASSERT_TRUE(put(follower(), "large", large));
-  EXPECT_EQ(get(other_follower(), "large"), large);
+  for (const Bytes& large : {noise(1024 * 1024), Bytes(1024 * 1024, 'l')}) {
+    ASSERT_TRUE(put(follower(), "large", large));
+    EXPECT_EQ(get(other_follower(), "large"), large);
+  }
+}
+
+TEST_F(MemberTest, twenty_writers_share_their_syncs_and_lose_nothing_to_a_new_leader) {
+  constexpr std::size_t writers = 20;
+  constexpr std::size_t each = 30;
+  const std::size_t leader = cluster_.leader();
+  for (std::size_t node = 0; node < 3; ++node)
+    cluster_.board(node).set_disk_latency(Milliseconds(4), Milliseconds(5));
+  std::size_t written = 0;
+  const auto write = [](SimCluster* cluster, std::size_t writer, std::size_t* count) -> Task<void> {
+    for (std::size_t i = 0; i < 2 * each; ++i) {
+      const auto done =
+          co_await cluster->member(writer % 3)
+              .put({.key = std::format("w{}", writer), .value = "v"}, Credentials::board());
+      EXPECT_TRUE(done) << done.error().message;
+      ++*count;
+      co_await async::sleep_for(cluster->clock(), Milliseconds(1 + cluster->random().below(8)));
+    }
+  };
+  const Revision revision = cluster_.member(leader).revision();
+  const std::uint64_t syncs = cluster_.board(leader).disk().syncs();
+  for (std::size_t i = 0; i < writers; ++i) cluster_.scope().spawn(write(&cluster_, i, &written));
+  ASSERT_TRUE(cluster_.run_until([&] { return written >= writers * each; }, seconds(30)));
+  EXPECT_GE(written / (cluster_.board(leader).disk().syncs() - syncs), 12U);
+  EXPECT_TRUE(
+      cluster_.wait(cluster_.member(leader).move_leader({cluster_.member(follower()).id()})));
+  ASSERT_TRUE(cluster_.run_until([&] { return written == 2 * writers * each; }, seconds(30)));
+  cluster_.run_for(seconds(1));
+  expect_equal_state();
+  EXPECT_EQ(cluster_.member(leader).revision() - revision, Revision{2 * writers * each});
 }
 
 TEST_F(MemberTest, a_lease_runs_out_and_takes_its_keys_along) {

@@ -86,8 +86,8 @@ Task<bool> perform(Member* member, std::size_t step) {
       co_return acknowledged(co_await member->txn(std::move(txn), Credentials::board()));
     }
     case 4:
-      co_return acknowledged(
-          co_await member->put({.key = key, .value = noise(9000)}, Credentials::board()));
+      co_return acknowledged(co_await member->put(
+          {.key = key, .value = noise(6000) + Bytes(3000, 'l')}, Credentials::board()));
     case 5:
       co_return acknowledged(
           co_await member->delete_range({.key = key, .range_end = {}}, Credentials::board()));

@@ -9,6 +9,7 @@
 // Fewer than crowd_min writers never wait. Writers who come independently of each other wait two
 // rounds on average, and nobody longer than wait_max. Pure.
 
+#include <deque>
 #include <optional>
 #include <vector>
 
@@ -33,6 +34,8 @@ class Gathering {
   /// What was taken stands in the log up to `last`.
   void sent(raft::LogIndex last, MonotonicTime now);
   void committed(raft::LogIndex index, MonotonicTime now);
+  /// Nothing is held or under way.
+  bool idle() const { return held_.empty() && rounds_.empty(); }
 
  private:
   struct Round {
@@ -48,9 +51,10 @@ class Gathering {
   std::size_t commands_ = 0;  // of what is held
   std::size_t bytes_ = 0;
   MonotonicTime first_came_;
-  MonotonicTime last_news_;     // something came, or was committed
-  std::optional<Round> round_;  // under way; several count as one
-  std::size_t crowd_ = 0;       // at the last commit: those answered and those held
+  MonotonicTime last_news_;    // something came, or was committed
+  std::deque<Round> rounds_;   // not committed yet
+  std::size_t under_way_ = 0;  // their commands
+  std::size_t expected_ = 0;   // of those who were answered since the last round began
   Duration usual_round_{};
 };
 

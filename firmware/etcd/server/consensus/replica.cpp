@@ -70,12 +70,15 @@ void Replica::step(raft::Event event) {
 }
 
 void Replica::take_in(raft::Event event) {
+  // Behind it they would be refused, and one that stops could not propose them again.
+  if (std::holds_alternative<raft::TransferLeadership>(event) && gathering_.due())
+    propose_gathered();
   const Bytes* commands = raft_.role() == raft::Role::leader ? commands_of(event) : nullptr;
   if (commands == nullptr) return raft_.step(moment(), std::move(event));
   gathering_.add(std::move(event), count_commands(*commands), commands->size(), world_.clock.now());
 }
 
-void Replica::propose_gathered() {
+void Replica::gather() {
   const MonotonicTime now = world_.clock.now();
   const bool leads = raft_.role() == raft::Role::leader;
   gathering_timer_.reset();
@@ -83,10 +86,14 @@ void Replica::propose_gathered() {
   if (const auto due = gathering_.due(); due && *due > now && leads) {
     gathering_timer_ = world_.clock.call_at(*due, [this] { want_turn(); });
   } else if (due) {
-    for (raft::Event& event : gathering_.take()) raft_.step(moment(), std::move(event));
-    gathering_.sent(raft_.status().last.index, now);
+    propose_gathered();
   }
-  if (!leads) gathering_ = {};
+  if (!leads && !gathering_.idle()) gathering_ = {};
+}
+
+void Replica::propose_gathered() {
+  for (raft::Event& event : gathering_.take()) raft_.step(moment(), std::move(event));
+  gathering_.sent(raft_.status().last.index, world_.clock.now());
 }
 
 void Replica::want_turn() {
@@ -100,7 +107,7 @@ void Replica::turn() {
   turn_wanted_ = false;
   if (halted_) return;
   requests_.take([this](raft::Event event) { take_in(std::move(event)); });
-  propose_gathered();
+  gather();
   const raft::Moment now = moment();
   const bool log_hangs = persisting_since_ && now.now - *persisting_since_ > log_patience;
   raft_.step(now, raft::ApplyAhead{log_waiters_.empty() && !log_hangs});

@@ -80,6 +80,7 @@ class Replica {
  private:
   raft::Moment moment();
   void take_in(raft::Event event);
+  void gather();
   void propose_gathered();
   void turn();
   bool apply_waiting();

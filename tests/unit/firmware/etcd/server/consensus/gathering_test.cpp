@@ -42,12 +42,12 @@ struct Leader {
     return committed - before;
   }
   /// Each writes again 1 to 6 ms after its answer.
-  void serve(int writers, Duration time) {
+  void serve(std::size_t writers, Duration time) {
     std::multimap<MonotonicTime, bool> returns;
     const auto come_back = [&] {
       returns.emplace(now + microseconds(1000 + random() % 5000), true);
     };
-    for (int i = 0; i < writers; ++i) come_back();
+    for (std::size_t i = 0; i < writers; ++i) come_back();
     for (const MonotonicTime end = now + time; now < end;) {
       for (; !returns.empty() && returns.begin()->first <= now; returns.erase(returns.begin()))
         write();
@@ -69,10 +69,12 @@ struct Leader {
 };
 
 TEST(Gathering, a_few_writers_never_wait) {
-  Leader leader;
-  leader.serve(Gathering::crowd_min - 1, std::chrono::seconds(2));
-  EXPECT_GT(leader.committed, 1000U);
-  EXPECT_LE(leader.held_longest, Leader::step);
+  for (std::size_t writers = 1; writers < Gathering::crowd_min; ++writers) {
+    Leader leader;
+    leader.serve(writers, std::chrono::seconds(2));
+    EXPECT_GT(leader.committed, 200 * writers);
+    EXPECT_LE(leader.held_longest, Leader::step) << writers;
+  }
 }
 
 TEST(Gathering, a_crowd_shares_its_syncs) {
