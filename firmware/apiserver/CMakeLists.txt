@@ -74,8 +74,8 @@ tripod_library(apiserver
     resources/subresources.cpp resources/watches.cpp resources/writes.cpp
     usage/meter.cpp usage/reading.cpp usage/usage.cpp
     server.cpp version.cpp ${CMAKE_CURRENT_BINARY_DIR}/commit.cpp
-    watch_cache/cache.cpp watch_cache/caches.cpp watch_cache/direct_watch.cpp watch_cache/documents.cpp watch_cache/event.cpp
-    watch_cache/feed.cpp
+    watch_cache/cache.cpp watch_cache/caches.cpp watch_cache/direct_watch.cpp watch_cache/documents.cpp
+    watch_cache/event.cpp watch_cache/feed.cpp
     watch_cache/label_index.cpp watch_cache/object.cpp watch_cache/recent_events.cpp watch_cache/watcher.cpp
     watch_cache/watchers.cpp
   DEPS tripod_admission tripod_kube tripod_http tripod_https tripod_tls tripod_pki tripod_spdy tripod_websocket

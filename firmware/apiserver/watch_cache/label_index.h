@@ -22,8 +22,8 @@ class LabelIndex {
   void add(Place place);
   void remove(Place place);
 
-  /// In key order, from the key `start` to before `end`: all that may match. Nothing when the selector demands
-  /// no label with one value.
+  /// In key order, from the key `start` to before `end`: all that may match. Nothing when the
+  /// selector demands no label with one value.
   std::optional<std::span<const Place>> find(const kube::LabelSelector& selector,
                                              std::string_view start, std::string_view end) const;
 

@@ -7,42 +7,15 @@
 
 namespace tripod::kube::schema {
 
-namespace {
-
-const Field* search(const Type& type, std::string_view json_name) {
-  for (const Field& one : type.fields) {
+const Field* Type::field(std::string_view json_name) const {
+  for (const Field& one : fields) {
     if (one.inlined) {
-      if (const Field* inner = search(*one.type, json_name)) return inner;
+      if (const Field* inner = one.type->field(json_name)) return inner;
     } else if (one.name == json_name) {
       return &one;
     }
   }
   return nullptr;
-}
-
-}  // namespace
-
-/// Every key of every object is looked up here, on each board, and mostly the same few hundred:
-/// they are remembered by a hash. Built-in types only, for those live for ever.
-const Field* Type::field(std::string_view json_name) const {
-  struct Found {
-    const Type* type;
-    const Field* field;
-  };
-  constinit thread_local static std::array<Found, 512> remembered{};
-  const std::span<const Type> all = all_types();
-  const std::less<const Type*> before;
-  if (json_name.empty() || before(this, all.data()) || before(&all.back(), this))
-    return search(*this, json_name);
-  const auto letter = [&](std::size_t at) { return static_cast<unsigned char>(json_name[at]); };
-  const std::size_t size = json_name.size();
-  const std::size_t hash = static_cast<std::size_t>(this - all.data()) * 67 + size * 31 +
-                           letter(0) * 7U + letter(size / 2) * 3U + letter(size - 1);
-  Found& place = remembered[hash % remembered.size()];
-  if (place.type == this && place.field->name == json_name) return place.field;
-  const Field* found = search(*this, json_name);
-  if (found != nullptr) place = {this, found};
-  return found;
 }
 
 const Field* Type::at(std::string_view dotted_path) const {
