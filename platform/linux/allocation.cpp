@@ -25,10 +25,11 @@ namespace {
 constexpr std::size_t unit_bytes = 2 * sizeof(std::size_t);
 constexpr std::size_t least_bytes = 3 * sizeof(std::size_t);
 constexpr std::size_t fine_classes = 128;  // 2 KiB: a coroutine with a request and its answer
-// Beyond that in wider steps, up to 8 KiB: the text of an object, which is copied at each station.
+// Beyond that in wider steps, up to 16 KiB: the text of an object, which is copied at each
+// station, and the largest coroutines.
 constexpr std::size_t fine_bytes_max = least_bytes + (fine_classes - 1) * unit_bytes;
 constexpr std::size_t wide_unit_bytes = 128;
-constexpr std::size_t classes = fine_classes + 48;
+constexpr std::size_t classes = fine_classes + 112;
 
 struct Block {
   Block* next;

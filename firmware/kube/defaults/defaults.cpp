@@ -48,6 +48,10 @@ Hook hook_of(const schema::Type& type) {
 void fill_constant(json::Object& object, std::string_view name, std::string_view json_text) {
   const json::Value* present = object.if_contains(name);
   if (present && !(present->is_string() && present->get_string().empty())) return;
+  if (json_text.starts_with('"') && !json_text.contains('\\')) {
+    object[name] = json_text.substr(1, json_text.size() - 2);
+    return;
+  }
   auto value = json::parse(json_text);
   CHECK(value.has_value(), name);
   object[name] = std::move(*value);

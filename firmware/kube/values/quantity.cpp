@@ -160,6 +160,15 @@ Result<Parts> parts_of(std::string_view text) {
   return parts;
 }
 
+/// As most are: 1 to 999 of a common unit, which no other unit says more briefly.
+bool is_usual(std::string_view text) {
+  const auto digits = static_cast<std::size_t>(
+      std::ranges::find_if(text, [](char c) { return c < '0' || c > '9'; }) - text.begin());
+  const std::string_view unit = text.substr(digits);
+  return digits >= 1 && digits <= 3 && text[0] != '0' &&
+         (unit.empty() || unit == "m" || unit == "Mi" || unit == "Gi");
+}
+
 }  // namespace
 
 Result<Quantity> Quantity::parse(std::string_view text) {
@@ -185,6 +194,7 @@ Result<Quantity> Quantity::parse(std::string_view text) {
 }
 
 Result<std::string> Quantity::normalize(std::string_view text) {
+  if (is_usual(text)) return std::string(text);
   const Parts parts = TRY(parts_of(text));
   if (parts.is_kept()) return std::string(text);
   return TRY(parse(text)).to_string();
