@@ -21,6 +21,7 @@ class Load:
 # In this order on one cluster: the last one leaves 100,000 keys behind.
 LOADS = {
     "put-1": Load("put 256 B, 1 client", "put"),
+    "put-20": Load("put, 20 clients, to all members", "put", "--clients=20", "--connections=20", everywhere=True),
     "put-1000": Load("put, 1,000 clients, to the leader", "put", *MANY),
     "put-1000-all": Load("put, 1,000 clients, to all members", "put", *MANY, everywhere=True),
     "get-1": Load("linearizable get, 1 client", "get", "--keys=1000"),

@@ -23,7 +23,7 @@ class Gathering {
   // So much is worth a round by itself.
   static constexpr std::size_t enough_commands = 64;
   static constexpr std::size_t enough_bytes = 256 * 1024;
-  static constexpr Duration wait_max = Milliseconds(25);
+  static constexpr Duration wait_max = Milliseconds(15);
 
   /// `event` proposes so many commands.
   void add(raft::Event event, std::size_t commands, std::size_t bytes, MonotonicTime now);
