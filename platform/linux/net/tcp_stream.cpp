@@ -12,9 +12,6 @@ namespace tripod::linux_os {
 namespace {
 
 constexpr std::size_t buffers_per_write_max = 64;
-// So much does not wait for the end of the turn: the kernel copies it while it is in the
-// processor's cache, and the next connection has the same memory.
-constexpr std::size_t at_once_bytes = 32 * 1024;
 
 }  // namespace
 
@@ -34,11 +31,9 @@ class TcpStream::Core : public std::enable_shared_from_this<Core> {
 
   void write(Bytes data) {
     if (finishing_ || broken_ || data.empty()) return;
-    const bool was_little = queued_ < at_once_bytes;  // else the socket has not taken it
     queued_ += data.size();
     undrained_ = true;
     queue_.push_back(std::move(data));
-    if (tcp_ && writing_ == 0 && was_little && queued_ >= at_once_bytes) write_now();
     flush_soon();
   }
 
@@ -104,8 +99,7 @@ class TcpStream::Core : public std::enable_shared_from_this<Core> {
   void flush() {
     flush_posted_ = false;
     if (!tcp_ || broken_) return;
-    if (!queue_.empty() && writing_ == 0 && write_error_ == 0) write_now();
-    if (write_error_ != 0) fail_with(write_error_, "writing");
+    if (!queue_.empty() && writing_ == 0) write_now();
     if (!tcp_ || broken_) return;
     while (!queue_.empty() && writing_ == 0) write_later();
     if (queue_.empty() && writing_ == 0) sent_everything();
@@ -120,11 +114,12 @@ class TcpStream::Core : public std::enable_shared_from_this<Core> {
       buffers[count++] = uv_buf_init(data.data(), static_cast<unsigned>(data.size()));
     }
     int sent = uv_try_write(tcp_->stream(), buffers.data(), count);
-    if (sent >= 0) {
-      drop_sent(static_cast<std::size_t>(sent));
-    } else if (sent != UV_EAGAIN) {
-      write_error_ = sent;
+    if (sent == UV_EAGAIN) return;
+    if (sent < 0) {
+      fail_with(sent, "writing");
+      return;
     }
+    drop_sent(static_cast<std::size_t>(sent));
   }
 
   void drop_sent(std::size_t sent) {
@@ -211,7 +206,6 @@ class TcpStream::Core : public std::enable_shared_from_this<Core> {
   std::deque<Bytes> queue_;
   std::size_t queued_ = 0;
   int writing_ = 0;
-  int write_error_ = 0;     // of libuv; told by flush(), never from within the user's call
   bool undrained_ = false;  // on_drained is due once everything is sent
   bool flush_posted_ = false;
   bool finishing_ = false;
