@@ -17,7 +17,7 @@ constexpr int level = 1;
 constexpr int window_bits = 13;
 constexpr int memory_level = 7;
 constexpr int with_gzip_header = 16;
-constexpr int window_bits_max = 15;  // of what others pack
+constexpr int window_bits_max = 15;
 
 using namespace std::string_view_literals;
 /// RFC 1952, 2.3.1: deflate, no name and time, packed quickly, on Unix.
@@ -25,6 +25,13 @@ constexpr std::string_view beginning = "\x1f\x8b\x08\0\0\0\0\0\x04\x03"sv;
 constexpr std::string_view last_block = "\x03\0"sv;  // an empty one
 /// So little is not packed, unless it follows what is: an answer of packed texts needs no packer.
 constexpr std::size_t stored_bytes_max = 256;
+
+std::unique_ptr<z_stream> begin_packing(int bits) {
+  auto stream = std::make_unique<z_stream>();
+  CHECK(deflateInit2(stream.get(), level, Z_DEFLATED, -bits, memory_level, Z_DEFAULT_STRATEGY) ==
+        Z_OK);
+  return stream;
+}
 
 void append_number(Bytes& out, std::uint32_t number) {
   for (int shift = 0; shift < 32; shift += 8) out += static_cast<char>(number >> shift & 0xff);
@@ -47,7 +54,7 @@ bool accepts_gzip(std::string_view accept_encoding) {
 Bytes unpack_gzip(BytesView packed) {
   Bytes out;
   z_stream stream{};
-  CHECK(inflateInit2(&stream, window_bits + with_gzip_header) == Z_OK);
+  CHECK(inflateInit2(&stream, window_bits_max + with_gzip_header) == Z_OK);
   stream.next_in = reinterpret_cast<const Bytef*>(packed.data());
   stream.avail_in = static_cast<uInt>(packed.size());
   std::array<Bytef, 16 * 1024> ready;
@@ -72,6 +79,8 @@ GzipWriter::~GzipWriter() {
 PackedText GzipWriter::pack(BytesView text) {
   GzipWriter writer;
   writer.begun_ = true;
+  // Its memory is gone on return. A pod of 10 kB finds its neighbour only in a window that wide.
+  writer.stream_ = begin_packing(window_bits_max);
   Bytes blocks;
   writer.write(text, blocks);
   if (writer.pending_) writer.run({}, Z_FULL_FLUSH, blocks);
@@ -120,11 +129,7 @@ void GzipWriter::finish(Bytes& out) {
 }
 
 void GzipWriter::run(BytesView data, int flush, Bytes& out) {
-  if (!stream_) {
-    stream_ = std::make_unique<z_stream>();
-    CHECK(deflateInit2(stream_.get(), level, Z_DEFLATED, -window_bits, memory_level,
-                       Z_DEFAULT_STRATEGY) == Z_OK);
-  }
+  if (!stream_) stream_ = begin_packing(window_bits);
   std::array<Bytef, 16 * 1024> ready;
   stream_->next_in = reinterpret_cast<const Bytef*>(data.data());
   stream_->avail_in = static_cast<uInt>(data.size());

@@ -6,8 +6,8 @@ namespace tripod::apiserver {
 
 namespace {
 
-constexpr std::size_t usual_bytes = 32 * 1024;  // of text in a run
-constexpr std::size_t bytes_most = 64 * 1024;
+constexpr std::size_t usual_bytes = 64 * 1024;  // of text in a run
+constexpr std::size_t bytes_most = 128 * 1024;
 constexpr std::uint64_t unused_answers_max = 8;
 
 /// Where runs end does not depend on where a list begins: a change spoils the run it is in, and no

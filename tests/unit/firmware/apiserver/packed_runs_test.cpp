@@ -2,13 +2,15 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/unit/platform/support/noise.h"
+
 namespace tripod::apiserver {
 namespace {
 
 struct PackedRunsTest : testing::Test {
   PackedRunsTest() {
     runs.limit(1 << 20);
-    for (int i = 0; i < 300; ++i) items.push_back(object(i));
+    for (int i = 0; i < 600; ++i) items.push_back(object(i));
   }
   static ObjectRef object(int number) {
     auto made = std::make_shared<StoredObject>();
@@ -40,6 +42,18 @@ TEST_F(PackedRunsTest, only_what_is_beside_a_change_is_packed_anew) {
   EXPECT_EQ(packed_anew(), 0);
   items[150] = object(150);
   EXPECT_EQ(packed_anew(), 1);
+  EXPECT_EQ(packed_anew(), 0);
+}
+
+TEST_F(PackedRunsTest, long_objects_that_are_alike_fit_into_an_eighth_of_their_bytes) {
+  const Bytes text = noise(2500) + Bytes(3000, 'x') + noise(1000, 2) + Bytes(3500, 'y');
+  for (ObjectRef& item : items) {
+    auto longer = std::make_shared<StoredObject>(*item);
+    longer->json = longer->name + text;
+    item = longer;
+  }
+  runs.limit(items.size() * text.size() / 8);
+  packed_anew();
   EXPECT_EQ(packed_anew(), 0);
 }
 
