@@ -287,6 +287,26 @@ TEST(ScratchWalTest, a_checkpoint_of_very_many_pages_is_made_and_undone) {
   std::filesystem::remove_all(folder);
 }
 
+TEST(ScratchWal, a_commit_behind_a_failed_write_is_seen_by_others) {
+  std::uint64_t failures = 0;
+  for (;; ++failures) {
+    sim::Random random(1);
+    sim::Disk disk("scratch-failure", random);
+    auto scratch = ScratchWal::open("t.db", disk.vfs_name());
+    auto writer = Database::open("t.db", options_of(*scratch));
+    ASSERT_TRUE(writer->execute("CREATE TABLE t(value); CREATE TABLE u(value)"));
+    disk.fail_after(failures + 1, sim::DiskError::full);
+    const bool written = writer->execute("INSERT INTO t VALUES(zeroblob(300000))").has_value();
+    if (!disk.failed()) break;
+    ASSERT_TRUE(writer->execute("INSERT INTO u VALUES(7)"));
+    auto reader = Database::open("t.db", options_of(*scratch));
+    ASSERT_TRUE(reader);
+    EXPECT_EQ(reader->query_int64("SELECT value FROM u").value_or(0), 7) << failures;
+    EXPECT_EQ(reader->query_int64("SELECT count(*) FROM t").value_or(-1), written ? 1 : 0);
+  }
+  EXPECT_GE(failures, 4U);
+}
+
 TEST(ScratchWal, blocks_of_an_earlier_generation_are_overwritten_whole) {
   sim::Random random(1);
   sim::Disk disk("scratch-blocks", random);
