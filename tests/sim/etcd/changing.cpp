@@ -197,11 +197,14 @@ class Administrator {
     });
   }
   void join(std::size_t node) {
-    const auto leader = cluster_.find_leader();
-    if (!leader ||
-        !call(cluster_.member(*leader).member_list({.linearizable = true}, Credentials::board())))
+    auto asked = cluster_.find_leader();
+    if (!asked && world_.peace) {
+      asked = ask();  // a lone voter that has added a second one leads again when that has come
+    } else if (!asked || !call(cluster_.member(*asked).member_list({.linearizable = true},
+                                                                   Credentials::board()))) {
       return;
-    if (!cluster_.running(*leader) || !cluster_.join(node, *leader, seconds(5))) return;
+    }
+    if (!asked || !cluster_.running(*asked) || !cluster_.join(node, *asked, seconds(5))) return;
     world_.awaited.erase(node);
     ++world_.result.joined;
   }
