@@ -13,8 +13,18 @@ Simulation::EventId BoardQueue::at(MonotonicTime when, os::Callback callback) {
   });
 }
 
+/// A callback that a power cut drops may be all that knows of a coroutine, which never ends then.
+/// A copy of its bytes keeps LeakSanitizer from counting that as a leak.
+static void remember_dropped([[maybe_unused]] const os::Callback& callback) {
+#if __has_feature(address_sanitizer)
+  static auto* dropped = new std::deque<std::array<char, sizeof callback>>;
+  std::copy_n(reinterpret_cast<const char*>(&callback), sizeof callback,
+              dropped->emplace_back().begin());
+#endif
+}
+
 void BoardQueue::run(std::uint64_t life, os::Callback callback) {
-  if (life != life_) return;
+  if (life != life_) return remember_dropped(callback);
   if (paused_) {
     held_.push_back(std::move(callback));
   } else {
@@ -32,6 +42,7 @@ void BoardQueue::power_off() {
   ++life_;
   powered_ = false;
   paused_ = false;
+  std::ranges::for_each(held_, remember_dropped);
   held_.clear();
 }
 
