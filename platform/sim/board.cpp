@@ -5,6 +5,10 @@
 
 #include "platform/base/check.h"
 
+#if __has_feature(address_sanitizer)
+#include <sanitizer/lsan_interface.h>
+#endif
+
 namespace tripod::sim {
 
 Simulation::EventId BoardQueue::at(MonotonicTime when, os::Callback callback) {
@@ -17,9 +21,9 @@ Simulation::EventId BoardQueue::at(MonotonicTime when, os::Callback callback) {
 /// A copy of its bytes keeps LeakSanitizer from counting that as a leak.
 static void remember_dropped([[maybe_unused]] const os::Callback& callback) {
 #if __has_feature(address_sanitizer)
-  static auto* dropped = new std::deque<std::array<char, sizeof callback>>;
-  std::copy_n(reinterpret_cast<const char*>(&callback), sizeof callback,
-              dropped->emplace_back().begin());
+  auto* copy = new char[sizeof callback];
+  std::copy_n(reinterpret_cast<const char*>(&callback), sizeof callback, copy);
+  __lsan_ignore_object(copy);
 #endif
 }
 
