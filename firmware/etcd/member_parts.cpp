@@ -3,6 +3,7 @@
 #include <format>
 
 #include "firmware/etcd/raft/codec.h"
+#include "firmware/etcd/raft/packing.h"
 
 namespace tripod::etcd {
 namespace {
@@ -42,7 +43,7 @@ bool Member::Implementation::apply(const raft::Entry& entry) {
       consensus.requests().changes.applied(parts->membership.apply(entry));
       return true;
     }
-    store.begin(entry.index.value, entry.term.value, entry.data, ground.world.clock.now(),
+    store.begin(entry.index.value, entry.term.value, unpacked(entry).data, ground.world.clock.now(),
                 [this](CommandId id, CommandReply reply) {
                   consensus.requests().proposals.applied(id, std::move(reply));
                 });

@@ -32,4 +32,9 @@ Result<Bytes> snappy_unpack(BytesView packed, std::size_t bytes_max) {
   return text;
 }
 
+std::size_t snappy_size(BytesView packed) {
+  std::size_t size = 0;
+  return snappy::GetUncompressedLength(packed.data(), packed.size(), &size) ? size : 0;
+}
+
 }  // namespace tripod

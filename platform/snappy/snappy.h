@@ -14,5 +14,7 @@ std::optional<Bytes> snappy_pack(BytesView text);
 /// Any bytes may be given: `corrupt` when they are not what snappy_pack() makes of a text of at
 /// most `bytes_max`.
 Result<Bytes> snappy_unpack(BytesView packed, std::size_t bytes_max);
+/// What `packed` says of the length of its text, without a look at the rest; 0: it says nothing.
+std::size_t snappy_size(BytesView packed);
 
 }  // namespace tripod

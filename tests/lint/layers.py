@@ -90,7 +90,7 @@ ROOMS = {
 }
 
 # Deciding code: files -> the only places they may include from.
-PURE = [(r"firmware/etcd/raft/(?!log_store/|codec)", ("firmware/etcd/raft/", "platform/base/"))]
+PURE = [(r"firmware/etcd/raft/(?!log_store/|codec|packing)", ("firmware/etcd/raft/", "platform/base/"))]
 
 # library -> (headers, folders that wrap it)
 LIBRARIES = {

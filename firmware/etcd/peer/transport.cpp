@@ -35,12 +35,15 @@ std::uint64_t id_of(BytesView frame) {
   return id;
 }
 
+/// What a member can read in Snappy; each release all that those before it could.
+enum class Unpacks : std::uint64_t { nothing = 0, messages = 1, entries = 2 };
+
 struct Hello {
   std::uint64_t version = 0;
   ClusterId cluster = 0;
   MemberId from = 0;
   MemberId to = 0;
-  bool unpacks = false;  // earlier releases do not
+  Unpacks unpacks = Unpacks::nothing;
 };
 
 Result<Hello> read_hello(BytesView payload) {
@@ -52,7 +55,7 @@ Result<Hello> read_hello(BytesView payload) {
     if (field.number == 2) hello.cluster = field.value;
     if (field.number == 3) hello.from = field.value;
     if (field.number == 4) hello.to = field.value;
-    if (field.number == 5) hello.unpacks = field.value != 0;
+    if (field.number == 5) hello.unpacks = Unpacks{field.value};
   }
   if (!reader.ok()) return fail(ErrorCode::corrupt, "malformed hello");
   return hello;
@@ -71,7 +74,7 @@ struct Transport::Outgoing {
   std::uint64_t sent_counted = 0;
   std::string last_trouble;  // logged once, until it changes
   MonotonicTime connected_at;
-  bool unpacks = false;  // as its last hello said
+  Unpacks unpacks = Unpacks::nothing;  // as its last hello said
   bool leaving = false;
   std::unique_ptr<Scope> scope;  // dials in it
   metrics::Counter* sent_bytes = nullptr;
@@ -213,11 +216,17 @@ Task<Result<>> Transport::wait_for_all() {
   co_return Result<>{};
 }
 
-bool Transport::send(MemberId to, Bytes message, bool urgent) {
+bool Transport::takes_packed_entries(MemberId to) const {
+  const auto found = outgoing_.find(to);
+  return found != outgoing_.end() && found->second->unpacks >= Unpacks::entries;
+}
+
+bool Transport::send(MemberId to, Bytes message, bool urgent, bool is_packed) {
   const auto found = outgoing_.find(to);
   if (found == outgoing_.end()) return false;
   Outgoing& peer = *found->second;
-  auto packed = peer.link != nullptr && peer.unpacks ? snappy_pack(message) : std::nullopt;
+  const bool packs = !is_packed && peer.link != nullptr && peer.unpacks >= Unpacks::messages;
+  auto packed = packs ? snappy_pack(message) : std::nullopt;
   if (peer.link == nullptr || !peer.link->send(packed ? FrameType::packed : FrameType::message,
                                                std::move(packed ? *packed : message), urgent)) {
     peer.failures->add();
@@ -262,7 +271,7 @@ Bytes Transport::hello(MemberId to) const {
   wire::append_number(out, 2, setup_.cluster);
   wire::append_number(out, 3, setup_.self);
   wire::append_number(out, 4, to);
-  wire::append_number(out, 5, 1);
+  wire::append_number(out, 5, std::to_underlying(Unpacks::entries));
   return out;
 }
 

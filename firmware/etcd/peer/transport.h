@@ -80,8 +80,10 @@ class Transport {
   /// anew; one that is gone is let go of after `farewell`, so that it hears of it.
   void set_peers(const std::vector<Peer>& peers);
 
-  /// False: dropped.
-  bool send(MemberId to, Bytes message, bool urgent);
+  /// False: dropped. `is_packed`: it is of no use to compress it.
+  bool send(MemberId to, Bytes message, bool urgent, bool is_packed = false);
+  /// Whether it is of a release that reads entries in Snappy, as far as its connection tells.
+  bool takes_packed_entries(MemberId to) const;
   /// Fails with unavailable when `to` is not connected or the connection breaks before the answer.
   /// Waits without limit.
   Task<Result<Bytes>> call(MemberId to, Bytes request);

@@ -50,6 +50,8 @@ struct ApplyAhead {
 struct Propose {
   std::uint64_t token = 0;
   SharedBytes data;
+  EntryType type = EntryType::normal;  // or packed
+  std::uint64_t commands = 0;          // in packed data, for the host of the leader
 };
 struct ProposeConfChange {
   std::uint64_t token = 0;

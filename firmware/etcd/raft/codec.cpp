@@ -24,7 +24,7 @@ enum Field : std::uint32_t {
   small = 10,  // entry type or reason
   hint_index = 11,
   hint_term = 12,
-  offset = 13,
+  offset = 13,  // or commands
   data = 14,
   entry = 15,
   conf_state = 16,
@@ -32,6 +32,8 @@ enum Field : std::uint32_t {
 
 /// Field numbers of an entry.
 enum EntryField : std::uint32_t { entry_index = 1, entry_term = 2, entry_type = 3, entry_data = 4 };
+
+constexpr auto entry_type_max = static_cast<std::uint64_t>(EntryType::packed);
 
 /// All that any body has; which fields count follows from the kind.
 struct Slots {
@@ -95,7 +97,7 @@ struct Encoder {
     put_position(out, body.previous);
     put(out, Field::commit, body.commit.value);
     std::size_t size = 0;
-    for (const Entry& one : body.entries) size += one.size_bytes();
+    for (const Entry& one : body.entries) size += Entry{}.size_bytes() + one.view().size();
     out.reserve(out.size() + size);
     for (const Entry& one : body.entries) put_entry(out, one);
   }
@@ -114,6 +116,7 @@ struct Encoder {
   void operator()(const Forward& body) {
     put(out, Field::number, body.token);
     put(out, Field::small, static_cast<std::uint64_t>(body.type));
+    put(out, Field::offset, body.commands);
     put_data(out, body.data);
   }
   void operator()(const ForwardRefused& body) {
@@ -151,17 +154,17 @@ Result<Entry> decode_entry(BytesView bytes, const Limits& limits) {
     if (field.number == EntryField::entry_index) result.index = {field.value};
     if (field.number == EntryField::entry_term) result.term = {field.value};
     if (field.number == EntryField::entry_type) {
-      if (field.value > 1) return corrupt("unknown entry type");
+      if (field.value > entry_type_max) return corrupt("unknown entry type");
       result.type = static_cast<EntryType>(field.value);
     }
     if (field.number == EntryField::entry_data && field.type == wire::Type::bytes) {
-      if (field.bytes.size() > limits.entry_bytes_max) {
-        return fail(ErrorCode::too_large, "peer message: entry above the limit");
-      }
       result.data = share(Bytes(field.bytes));
     }
   }
   if (!reader.ok()) return corrupt("malformed entry");
+  if (plain_size(result.type, result.view()) > limits.entry_bytes_max) {
+    return fail(ErrorCode::too_large, "peer message: entry above the limit");
+  }
   if (result.index == LogIndex{} || result.term == Term{})
     return corrupt("entry without index or term");
   return result;
@@ -224,8 +227,9 @@ Result<MessageBody> make_body(std::uint64_t kind, Slots& slots) {
     case 8: return HeartbeatResponse{number};
     case 9: return TimeoutNow{};
     case 10:
-      if (small > 1) return corrupt("unknown entry type");
-      return Forward{number, static_cast<EntryType>(small), std::move(slots.data)};
+      if (small > entry_type_max) return corrupt("unknown entry type");
+      return Forward{number, static_cast<EntryType>(small), std::move(slots.data),
+                     slots[Field::offset]};
     case 11:
       if (small < 1 || small > 8) return corrupt("unknown reason");
       return ForwardRefused{number, static_cast<Refused>(small)};

@@ -64,6 +64,7 @@ struct Forward {
   std::uint64_t token = 0;
   EntryType type = EntryType::normal;
   SharedBytes data;
+  std::uint64_t commands = 0;  // as of Propose
 };
 struct ForwardRefused {
   std::uint64_t token = 0;

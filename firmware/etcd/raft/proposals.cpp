@@ -31,41 +31,43 @@ ConfState changed(ConfState state, const ConfChange& change) {
 }  // namespace
 
 void Raft::on(Propose event) {
-  propose(event.token, EntryType::normal, std::move(event.data));
+  CHECK(event.type != EntryType::conf_change);
+  propose({event.token, event.type, std::move(event.data), event.commands});
 }
 
 void Raft::on(ProposeConfChange event) {
-  propose(event.token, EntryType::conf_change, share(encode(event.change)));
+  propose({event.token, EntryType::conf_change, share(encode(event.change))});
 }
 
-void Raft::propose(std::uint64_t token, EntryType type, SharedBytes data) {
-  BytesView view = data ? BytesView(*data) : BytesView();
+void Raft::propose(Forward proposal) {
+  BytesView view = proposal.data ? BytesView(*proposal.data) : BytesView();
   std::optional<Refused> refused;
-  if (view.size() > limits_.entry_bytes_max) {
+  if (plain_size(proposal.type, view) > limits_.entry_bytes_max) {
     refused = Refused::too_large;
   } else if (role_ == Role::leader) {
-    refused = refuse_proposal(type, view);
+    refused = refuse_proposal(proposal.type, view);
   } else if (leader_ == nobody) {
     refused = member(id_) ? Refused::no_leader : Refused::not_a_member;
   }
   if (refused) {
-    actions_.refused.push_back({token, *refused});
+    actions_.refused.push_back({proposal.token, *refused});
   } else if (role_ == Role::leader) {
-    append(type, std::move(data));
+    append(proposal.type, std::move(proposal.data));
   } else {
-    send(leader_, Forward{token, type, std::move(data)});
+    send(leader_, std::move(proposal));
   }
 }
 
 std::optional<Refused> Raft::refuse_proposal(EntryType type, BytesView data) const {
   CHECK(role_ == Role::leader);
-  if (data.size() > limits_.entry_bytes_max) return Refused::too_large;
+  const std::size_t bytes = plain_size(type, data);
+  if (bytes > limits_.entry_bytes_max) return Refused::too_large;
   if (transfer_target_ != nobody) return Refused::transferring;
   if (log_.unsettled_bytes() > 0 &&
-      log_.unsettled_bytes() + data.size() > limits_.uncommitted_bytes_max) {
+      log_.unsettled_bytes() + bytes > limits_.uncommitted_bytes_max) {
     return Refused::overloaded;
   }
-  if (type == EntryType::normal) return std::nullopt;
+  if (type != EntryType::conf_change) return std::nullopt;
   auto change = decode_conf_change(data);
   if (!change) return Refused::change_invalid;
   return refuse_change(*change);

@@ -161,7 +161,7 @@ class Raft {
   // proposals.cpp: proposals, reads, membership, snapshots
   std::optional<Refused> refuse_proposal(EntryType type, BytesView data) const;
   std::optional<Refused> refuse_change(const ConfChange& change) const;
-  void propose(std::uint64_t token, EntryType type, SharedBytes data);
+  void propose(Forward proposal);
   void handle(NodeId from, Term term, const Forward& body);
   void handle(NodeId from, Term term, const ForwardRefused& body);
   void handle(NodeId from, Term term, const ReadIndex& body);

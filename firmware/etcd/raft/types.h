@@ -61,7 +61,13 @@ struct TermRun {
 enum class EntryType : std::uint8_t {
   normal = 0,       // a command of the state machine; empty data is the no-op of a new leader
   conf_change = 1,  // an encoded ConfChange (codec.h)
+  // A normal one in Snappy. At the same index and term one member may hold a packed entry and
+  // another the normal one (packing.h): compare them unpacked.
+  packed = 2,
 };
+
+/// How long the data of an entry are once unpacked. All limits count that.
+std::size_t plain_size(EntryType type, BytesView data);
 
 /// Immutable once made; copies share the data.
 struct Entry {
@@ -71,8 +77,8 @@ struct Entry {
   SharedBytes data;  // null means empty
 
   BytesView view() const { return data ? BytesView(*data) : BytesView(); }
-  /// What it costs in memory and on the wire, with a margin for the fields around the data.
-  std::size_t size_bytes() const { return view().size() + 48; }
+  /// What it may cost in memory and on the wire, with a margin for the fields around the data.
+  std::size_t size_bytes() const { return plain_size(type, view()) + 48; }
 };
 
 /// What a member must remember across a crash besides the log. `commit` is only a hint that saves

@@ -4,9 +4,9 @@
 #include <format>
 
 #include "firmware/etcd/raft/log_store/log_rows.h"
+#include "firmware/etcd/raft/packing.h"
 #include "platform/base/check.h"
 #include "platform/base/hash/crc32c.h"
-#include "platform/snappy/snappy.h"
 
 namespace tripod::etcd::raft {
 namespace {
@@ -16,16 +16,12 @@ std::string name_of(std::size_t table) {
   return table == 0 ? "entries" : std::format("entries_{}", table);
 }
 
-/// The `type` of a normal entry whose `data` are compressed.
-constexpr std::int64_t packed_type = 2;
-constexpr std::size_t unpacked_bytes_max = 256 * 1024 * 1024;  // far beyond any entry
-
 /// FNV-1a takes ten times as long as the CRC, but is all that formats up to 3 know.
-std::int64_t sum_of(const Entry& entry, std::int64_t type, BytesView data, bool by_crc) {
+std::int64_t sum_of(const Entry& entry, bool by_crc) {
   Crc32c crc;
-  if (by_crc) crc.add(data);
-  return sum_of_row({entry.index.value, entry.term.value, loaded(type)},
-                    by_crc ? crc.value() : fnv1a(data));
+  if (by_crc) crc.add(entry.view());
+  return sum_of_row({entry.index.value, entry.term.value, static_cast<std::uint64_t>(entry.type)},
+                    by_crc ? crc.value() : fnv1a(entry.view()));
 }
 
 }  // namespace
@@ -86,6 +82,7 @@ Result<> LogSegments::begin_segment(LogIndex first) {
 }
 
 Result<> LogSegments::append(const Entry& entry) {
+  if (old_rows_ && entry.type == EntryType::packed) return append(unpacked(entry));
   CHECK(used_.empty() || entry.index == used_.back().last.next(), "entries come in order");
   if (used_.empty() || (used_.back().bytes >= segment_bytes_ && !one_table_)) {
     TRY(begin_segment(entry.index));
@@ -93,15 +90,12 @@ Result<> LogSegments::append(const Entry& entry) {
   Segment& tail = used_.back();
   TRY(prepare(insert_, tail.table, "INSERT INTO",
               "(idx, term, type, sum, data) VALUES(?, ?, ?, ?, ?)"));
-  const bool may_pack = !old_rows_ && entry.type == EntryType::normal;
-  const std::optional<Bytes> packed = may_pack ? snappy_pack(entry.view()) : std::nullopt;
-  const std::int64_t type = packed ? packed_type : static_cast<std::int64_t>(entry.type);
-  const BytesView data = packed ? BytesView(*packed) : entry.view();
+  const BytesView data = entry.view();
   sqlite::Statement& insert = insert_.statement;
   insert.bind(1, stored(entry.index.value));
   insert.bind(2, stored(entry.term.value));
-  insert.bind(3, type);
-  insert.bind(4, sum_of(entry, type, data, !old_rows_));
+  insert.bind(3, static_cast<std::int64_t>(entry.type));
+  insert.bind(4, sum_of(entry, !old_rows_));
   insert.bind_blob(5, data);
   TRY(insert.run());
   tail.last = entry.index;
@@ -162,19 +156,13 @@ Result<Entry> LogSegments::entry_of_row(const sqlite::Statement& row) const {
   entry.index = {loaded(row.column_int64(0))};
   entry.term = {loaded(row.column_int64(1))};
   const std::int64_t type = row.column_int64(2);
-  if (type < 0 || type > packed_type) return corrupt(entry, std::format(": type {}", type));
-  const BytesView data = row.column_blob(4);
-  const std::int64_t sum = row.column_int64(3);
-  if (sum != sum_of(entry, type, data, true) && sum != sum_of(entry, type, data, false))
-    return corrupt(entry, " does not match its checksum");
-  if (type == packed_type) {
-    auto plain = snappy_unpack(data, unpacked_bytes_max);
-    if (!plain) return corrupt(entry, ": " + plain.error().message);
-    entry.data = share(std::move(*plain));
-    return entry;
-  }
+  if (type < 0 || type > static_cast<std::int64_t>(EntryType::packed))
+    return corrupt(entry, std::format(": type {}", type));
   entry.type = static_cast<EntryType>(type);
-  if (!data.empty()) entry.data = share(Bytes(data));
+  if (const BytesView data = row.column_blob(4); !data.empty()) entry.data = share(Bytes(data));
+  const std::int64_t sum = row.column_int64(3);
+  if (sum != sum_of(entry, true) && sum != sum_of(entry, false))
+    return corrupt(entry, " does not match its checksum");
   return entry;
 }
 

@@ -1,5 +1,6 @@
 #include "firmware/etcd/server/consensus/proposals.h"
 
+#include "firmware/etcd/raft/packing.h"
 #include "firmware/etcd/server/consensus/ticket.h"
 #include "platform/base/check.h"
 
@@ -65,7 +66,9 @@ void Proposals::close_batch() {
     ++open;
   }
   if (open == 0) return;
-  sent_.emplace(number, Sent{share(std::move(batch.data)), std::move(batch.sequences), open});
+  raft::Propose proposal = raft::pack(Ticket{RequestKind::command, number}.token(),
+                                      std::move(batch.data), batch.sequences.size());
+  sent_.emplace(number, Sent{std::move(proposal), std::move(batch.sequences), open});
   closed_.push_back(number);
 }
 
@@ -75,7 +78,7 @@ void Proposals::take(const std::function<void(raft::Event)>& propose) {
     for (const std::uint64_t number : std::exchange(batches, {})) {
       const auto found = sent_.find(number);
       if (found == sent_.end()) continue;  // nobody waits any more
-      propose(raft::Propose{Ticket{RequestKind::command, number}.token(), found->second.data});
+      propose(found->second.proposal);
     }
   };
   if (!retry_timer_) give(refused_);

@@ -60,7 +60,7 @@ class Proposals {
     std::vector<std::uint64_t> sequences;
   };
   struct Sent {
-    SharedBytes data;
+    raft::Propose proposal;
     std::vector<std::uint64_t> sequences;
     std::size_t open = 0;  // of these, how many wait
   };

@@ -4,6 +4,7 @@
 #include <format>
 
 #include "firmware/etcd/raft/codec.h"
+#include "firmware/etcd/raft/packing.h"
 
 namespace tripod::etcd {
 namespace {
@@ -22,12 +23,25 @@ bool is_bulk(const raft::MessageBody& body) {
          std::holds_alternative<raft::InstallSnapshot>(body);
 }
 
-/// What the event proposes; null: it is something else.
-const Bytes* commands_of(const raft::Event& event) {
-  if (const auto* own = std::get_if<raft::Propose>(&event)) return own->data.get();
+struct Amount {
+  std::size_t commands = 0;
+  std::size_t bytes = 0;
+};
+
+template <typename Proposal>
+std::optional<Amount> amount_of(const Proposal* proposal) {
+  if (!proposal || !proposal->data || proposal->type == raft::EntryType::conf_change) return {};
+  const std::uint64_t commands = proposal->type == raft::EntryType::packed
+                                     ? proposal->commands
+                                     : count_commands(*proposal->data);
+  return Amount{static_cast<std::size_t>(commands), plain_size(proposal->type, *proposal->data)};
+}
+
+/// What the event proposes; nothing: it is something else.
+std::optional<Amount> proposed_by(const raft::Event& event) {
   const auto* received = std::get_if<raft::Receive>(&event);
-  const auto* forward = received ? std::get_if<raft::Forward>(&received->message.body) : nullptr;
-  return forward && forward->type == raft::EntryType::normal ? forward->data.get() : nullptr;
+  return received ? amount_of(std::get_if<raft::Forward>(&received->message.body))
+                  : amount_of(std::get_if<raft::Propose>(&event));
 }
 
 std::vector<double> doubling(double first, std::size_t count) {
@@ -73,9 +87,9 @@ void Replica::take_in(raft::Event event) {
   // Behind it they would be refused, and one that stops could not propose them again.
   if (std::holds_alternative<raft::TransferLeadership>(event) && gathering_.due())
     propose_gathered();
-  const Bytes* commands = raft_.role() == raft::Role::leader ? commands_of(event) : nullptr;
-  if (commands == nullptr) return raft_.step(moment(), std::move(event));
-  gathering_.add(std::move(event), count_commands(*commands), commands->size(), world_.clock.now());
+  const auto amount = raft_.role() == raft::Role::leader ? proposed_by(event) : std::nullopt;
+  if (!amount) return raft_.step(moment(), std::move(event));
+  gathering_.add(std::move(event), amount->commands, amount->bytes, world_.clock.now());
 }
 
 void Replica::gather() {
@@ -168,7 +182,12 @@ void Replica::release_applies() {
 
 void Replica::send(const raft::Message& message) {
   CHECK(transport_ != nullptr);
-  transport_->send(message.to.value, raft::encode(message), !is_bulk(message.body));
+  const std::size_t packed = packed_bytes(message);
+  if (packed > 0 && !transport_->takes_packed_entries(message.to.value))
+    return send(unpacked(message));
+  Bytes bytes = raft::encode(message);
+  const bool is_mostly_packed = packed > bytes.size() / 2;
+  transport_->send(message.to.value, std::move(bytes), !is_bulk(message.body), is_mostly_packed);
 }
 
 void Replica::installed(const raft::SnapshotMeta& meta) {

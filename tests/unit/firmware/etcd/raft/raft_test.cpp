@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "firmware/etcd/raft/packing.h"
 #include "platform/base/check.h"
 
 namespace tripod::etcd::raft {
@@ -248,6 +249,18 @@ TEST(Raft, proposals_above_the_limits_are_refused) {
   actions = member.step(Propose{4, share(std::string(1000, 'x'))});
   ASSERT_EQ(actions.refused.size(), 1U);
   EXPECT_EQ(actions.refused[0].reason, Refused::overloaded);
+}
+
+TEST(Raft, packed_proposals_count_as_what_they_unpack_to) {
+  Member member({n1, n2, n3}, {.entry_bytes_max = 1000, .uncommitted_bytes_max = 1500});
+  member.lead();
+  const auto refusal = [&](std::size_t bytes) {
+    const Actions actions = member.step(pack(1, Bytes(bytes, 'x'), 1));
+    return actions.refused.empty() ? std::nullopt : std::optional(actions.refused[0].reason);
+  };
+  EXPECT_EQ(refusal(1001), Refused::too_large);
+  EXPECT_EQ(refusal(1000), std::nullopt);
+  EXPECT_EQ(refusal(1000), Refused::overloaded);
 }
 
 TEST(Raft, malformed_messages_are_ignored) {

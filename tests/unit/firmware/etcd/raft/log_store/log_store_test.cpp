@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "firmware/etcd/raft/log_store/log_rows.h"
+#include "firmware/etcd/raft/packing.h"
 #include "platform/linux/files/log_vfs.h"
 #include "platform/linux/files/sector_file.h"
 #include "platform/sqlite/database.h"
@@ -305,9 +306,12 @@ TEST_F(LogStoreTest, entries_have_the_checksum_that_their_format_knows) {
   expect_log(*store, 1, 2);
 }
 
-TEST_F(LogStoreTest, entries_are_compressed_where_that_helps_and_the_format_knows_it) {
+TEST_F(LogStoreTest, packed_entries_stay_so_where_the_format_knows_them) {
   const std::string text = noise(500) + noise(500) + noise(500);
-  const std::vector<Entry> entries{entry(1, 1, text), entry(2, 1, text), entry(3, 1, noise(1500))};
+  const SharedBytes packed = pack(1, text, 1).data;
+  const std::vector<Entry> entries{{{1}, {1}, EntryType::packed, packed},
+                                   {{2}, {1}, EntryType::packed, packed},
+                                   entry(3, 1, text)};
   const auto append = [&](std::size_t index, bool keep_format) {
     auto store = LogStore::open(path(), "", {0xc1, {0xa1}}, {.keep_format = keep_format});
     return (index > 0 || store->found({{}, {{0xa1}}, {}})) &&
@@ -320,8 +324,8 @@ TEST_F(LogStoreTest, entries_are_compressed_where_that_helps_and_the_format_know
   {
     const auto read = open()->read({1}, {3}, mib);
     ASSERT_TRUE(read) << read.error().to_string();
-    EXPECT_TRUE(std::ranges::equal(*read, entries, {}, &Entry::view, &Entry::view));
-    EXPECT_EQ((*read)[1].type, EntryType::normal);
+    ASSERT_EQ(read->size(), 3U);
+    for (const Entry& each : *read) EXPECT_EQ(unpacked(each).view(), text);
   }
   ASSERT_TRUE(sqlite::Database::open(path(), {})->execute("UPDATE entries SET type = 0"));
   const auto store = open();
