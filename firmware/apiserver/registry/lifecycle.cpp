@@ -29,7 +29,7 @@ void keep_metadata(json::Value& object, const json::Value& current) {
 void copy_or_erase(json::Value& object, const json::Value& from, std::string_view key) {
   if (const json::Value* value = json::find(from, key)) {
     const json::Value* present = json::find(object, key);
-    if (!present || *present != *value) json::set(object, {key}, *value);
+    if (!present || !json::equal(*present, *value)) json::set(object, {key}, *value);
   } else {
     json::erase(object, {key});
   }
@@ -148,7 +148,7 @@ kube::Outcome<Decision> decide_update(const Resource& resource, const json::Valu
   json::set(desired, {"metadata", "resourceVersion"},
             json::Value(json::String(kube::resource_version_of(current))));
   // Where a kind puts old metadata back, the write still has its owner.
-  json::Value managers(desired.storage());
+  json::Value managers;
   if (json::Value* stated = json::find(desired, "metadata", "managedFields"))
     managers = std::move(*stated);
   const bool of_status = context.subresource == "status" || context.subresource == "approval";

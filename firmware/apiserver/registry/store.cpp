@@ -92,6 +92,40 @@ void learn_from(const Codec& codec, const etcd::TxnResponse& response, Claims& c
 
 }  // namespace
 
+struct Store::Receipt {
+  /// `value` is `object` as etcd shall have it.
+  Receipt(const Caches& caches, const Resource& resource, json::Value object_, BytesView value,
+          Form form)
+      : name_space(kube::namespace_of(object_)),
+        name(kube::name_of(object_)),
+        object(std::move(object_)) {
+    if (form != Form::any || !caches.has_texts_of(resource) ||
+        webhooks::Conversions::are_needed(resource))
+      return;
+    sealed = value;
+    object = nullptr;
+  }
+
+  /// Mostly the watch cache has the text by now.
+  kube::Outcome<Stored> at(const Caches& caches, const Resource& resource,
+                           etcd::Revision revision) && {
+    if (!object.is_null()) {
+      stamp(object, revision);
+      return Stored{std::move(object), revision};
+    }
+    if (SharedBytes text = caches.text_of(resource, name_space, name, revision))
+      return Stored{.revision = revision, .text = std::move(text)};
+    etcd::KeyValue written{.key = resource.key(name_space, name), .mod_revision = revision};
+    written.value = std::move(sealed);
+    return decode_stored(caches.codec(), resource, written);
+  }
+
+  std::string name_space;
+  std::string name;
+  json::Value object;  // or:
+  Bytes sealed;
+};
+
 Task<kube::Outcome<Stored>> Store::open(const Resource* resource, etcd::KeyValue found) {
   auto stored = CO_TRY(decode_stored(caches_.codec(), *resource, found));
   if (!webhooks::Conversions::are_needed(*resource)) co_return stored;
@@ -168,7 +202,8 @@ Task<kube::Outcome<etcd::LeaseId>> Store::lease_for(const Resource* resource) {
   co_return lease_;
 }
 
-Task<kube::Outcome<Stored>> Store::create(const Resource* resource, Decide decide, bool dry_run) {
+Task<kube::Outcome<Stored>> Store::create(const Resource* resource, Decide decide, bool dry_run,
+                                          Form form) {
   etcd::LeaseId lease = 0;
   if (!dry_run) lease = CO_TRY(co_await lease_for(resource));
   Claims claims;
@@ -188,15 +223,14 @@ Task<kube::Outcome<Stored>> Store::create(const Resource* resource, Decide decid
     if (dry_run) co_return Stored{std::move(object), 0};
     const Bytes key = resource->key(kube::namespace_of(object), name);
     auto value = CO_TRY(co_await seal(resource, &object));
+    Receipt receipt(caches_, *resource, std::move(object), value, form);
     etcd::TxnRequest txn = guarded(caches_.codec(), key, 0, claims);
     txn.success.push_back(put_op(key, std::move(value), lease));
     auto response = co_await etcd_.txn(std::move(txn));
     if (!response)
       co_return std::unexpected(from_etcd(response.error(), resource->group_resource(), "create"));
-    if (response->succeeded) {
-      stamp(object, response->header.revision);
-      co_return Stored{std::move(object), response->header.revision};
-    }
+    if (response->succeeded)
+      co_return std::move(receipt).at(caches_, *resource, response->header.revision);
     const auto* found = range_of(*response, 0);
     if (!found || !found->kvs.empty()) {
       co_return std::unexpected(kube::errors::already_exists(resource->group_resource(), name));
@@ -207,12 +241,11 @@ Task<kube::Outcome<Stored>> Store::create(const Resource* resource, Decide decid
 }
 
 Task<kube::Outcome<Store::Current>> Store::current(const Resource* resource, std::string name_space,
-                                                   std::string name, bool fresh,
-                                                   json::Storage storage) {
+                                                   std::string name, bool fresh) {
   if (!fresh) {
     const Cache* cache = caches_.find(*resource);
     if (ObjectRef known = cache ? cache->find(name_space, name) : nullptr) {
-      auto object = json::parse(known->json, {}, std::move(storage));
+      auto object = json::parse(known->json);
       CHECK(object.has_value());
       fill_in(*resource, *object);
       resource->to_served(*object);
@@ -227,34 +260,35 @@ Task<kube::Outcome<Store::Current>> Store::current(const Resource* resource, std
 
 Task<kube::Outcome<std::optional<Changed>>> Store::try_change(const Resource* resource, Bytes key,
                                                               Current* current, Decision decision,
-                                                              Claims* claims) {
+                                                              Claims* claims, Form form) {
   const bool removes = decision.action == Decision::Action::remove;
   if (resource->allocates) {
     json::Value none = nullptr;
     CO_TRY(cluster_.allocate(removes ? none : decision.object, &current->stored.object, *claims));
   }
   etcd::TxnRequest txn = guarded(caches_.codec(), key, current->stored.revision, *claims);
-  if (removes) {
-    txn.success.push_back(delete_op(key));
-  } else {
-    auto lease = CO_TRY(co_await lease_for(resource));
-    auto value = CO_TRY(co_await seal(resource, &decision.object));
-    txn.success.push_back(put_op(key, std::move(value), lease));
+  etcd::LeaseId lease = 0;
+  Bytes value;
+  if (!removes) {
+    lease = CO_TRY(co_await lease_for(resource));
+    value = CO_TRY(co_await seal(resource, &decision.object));
   }
+  Receipt receipt(caches_, *resource, std::move(decision.object), value,
+                  removes ? Form::document : form);
+  txn.success.push_back(removes ? delete_op(key) : put_op(key, std::move(value), lease));
+  current->stored.object = nullptr;  // a transaction that fails brings the present one
   auto response = co_await etcd_.txn(std::move(txn));
   if (!response) {
     co_return std::unexpected(
         from_etcd(response.error(), resource->group_resource(), removes ? "delete" : "update"));
   }
   if (response->succeeded) {
-    const etcd::Revision revision = response->header.revision;
-    stamp(decision.object, revision);
-    co_return Changed{std::move(decision.object), revision, decision.action};
+    Stored now = CO_TRY(std::move(receipt).at(caches_, *resource, response->header.revision));
+    co_return Changed{std::move(now.object), now.revision, decision.action, std::move(now.text)};
   }
   const auto* found = range_of(*response, 0);
   if (!found || found->kvs.empty()) {
-    co_return std::unexpected(
-        kube::errors::not_found(resource->group_resource(), kube::name_of(current->stored.object)));
+    co_return std::unexpected(kube::errors::not_found(resource->group_resource(), receipt.name));
   }
   auto newer = CO_TRY(co_await open(resource, found->kvs.front()));
   *current = Current{std::move(newer), true};
@@ -264,9 +298,9 @@ Task<kube::Outcome<std::optional<Changed>>> Store::try_change(const Resource* re
 
 Task<kube::Outcome<Changed>> Store::change(const Resource* resource, std::string name_space,
                                            std::string name, Decide decide, bool dry_run,
-                                           json::Storage storage) {
+                                           Form form) {
   const Bytes key = resource->key(name_space, name);
-  auto at = co_await current(resource, name_space, name, false, std::move(storage));
+  auto at = co_await current(resource, name_space, name, false);
   if (!at) co_return std::unexpected(at.error());
   Claims claims;
   for (int attempt = 0; attempt < limits_.attempts_max; attempt += claims.lost ? 0 : 1) {
@@ -293,7 +327,8 @@ Task<kube::Outcome<Changed>> Store::change(const Resource* resource, std::string
         CO_TRY(cluster_.allocate(decision->object, &at->stored.object, claims));
       co_return Changed{std::move(decision->object), at->stored.revision, decision->action};
     }
-    auto done = CO_TRY(co_await try_change(resource, key, &*at, std::move(*decision), &claims));
+    auto done =
+        CO_TRY(co_await try_change(resource, key, &*at, std::move(*decision), &claims, form));
     if (!done) continue;
     if (keeps) done->action = Decision::Action::keep;
     co_return std::move(*done);

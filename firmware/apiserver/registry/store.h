@@ -24,6 +24,7 @@ struct Stored {
   json::Value object;
   etcd::Revision revision = 0;
   bool stale = false;  // it lies in etcd otherwise than it would be written now
+  SharedBytes text;    // instead of `object`, which only Form::any may get
 };
 
 /// What a write wants done with the object it was shown.
@@ -37,10 +38,14 @@ struct Changed {
   json::Value object;  // after the write; of a removal, the last state
   etcd::Revision revision = 0;
   Decision::Action action = Decision::Action::keep;
+  SharedBytes text;  // as of Stored
 };
 
 class Store {
  public:
+  /// In which a write shall give its object back. `any`: also as JSON text. Then no document waits
+  /// for etcd, and the next write works in the same memory, which the processor has in its caches.
+  enum class Form : std::uint8_t { document, any };
   struct Limits {
     int attempts_max = 10;
     std::chrono::seconds event_ttl{3600};
@@ -66,13 +71,13 @@ class Store {
   Task<kube::Outcome<Stored>> read(const Resource* resource, std::string name_space,
                                    std::string name);
   /// 409 AlreadyExists when the name is taken. The object decided on has its name.
-  Task<kube::Outcome<Stored>> create(const Resource* resource, Decide decide, bool dry_run);
+  Task<kube::Outcome<Stored>> create(const Resource* resource, Decide decide, bool dry_run,
+                                     Form form = Form::document);
   Task<kube::Outcome<Stored>> create(const Resource* resource, json::Value object, bool dry_run);
-  /// 404 when there is none; what `decide` refuses is returned as it is. The object, and what
-  /// is made of it, may lie in `storage`.
+  /// 404 when there is none; what `decide` refuses is returned as it is.
   Task<kube::Outcome<Changed>> change(const Resource* resource, std::string name_space,
                                       std::string name, Decide decide, bool dry_run,
-                                      json::Storage storage = {});
+                                      Form form = Form::document);
   Task<kube::Outcome<Changed>> change(const Resource* resource, std::string name_space,
                                       std::string name, Choose choose, bool dry_run);
   /// Deletes what read() cannot open, finalizers or not; 422 when it can.
@@ -91,10 +96,12 @@ class Store {
   Task<kube::Outcome<Bytes>> seal(const Resource* resource, const json::Value* object);
   Task<kube::Outcome<etcd::LeaseId>> lease_for(const Resource* resource);
   Task<kube::Outcome<Current>> current(const Resource* resource, std::string name_space,
-                                       std::string name, bool fresh, json::Storage storage = {});
+                                       std::string name, bool fresh);
   Task<kube::Outcome<std::optional<Changed>>> try_change(const Resource* resource, Bytes key,
                                                          Current* current, Decision decision,
-                                                         Claims* claims);
+                                                         Claims* claims, Form form);
+  /// What is needed to tell of an object once it is written.
+  struct Receipt;
 
   etcd::Client& etcd_;
   os::World world_;

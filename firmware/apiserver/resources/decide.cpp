@@ -241,8 +241,7 @@ Writing::Writing(const Backend& backend_, const Resource& row_, const WriteConte
 Task<kube::Outcome<Decision>> decide(Writing* writing, const json::Value* current, Claims* claims) {
   writing->known.begin(*claims);
   writing->warnings.clear();
-  // Where the old one lies: a document that is moved elsewhere is copied.
-  Draft draft{*writing, current, json::Value(current ? current->storage() : json::Storage())};
+  Draft draft{*writing, current, {}};
   const Operation operation = current ? Operation::update : Operation::create;
   admission::Write write = write_of(*writing, operation, current, draft.object);
   const admission::Question question = question_of(*writing, operation);

@@ -9,8 +9,8 @@
 #include "firmware/kube/patch/patch.h"
 #include "platform/async/child_scope.h"
 #include "platform/async/sync.h"
+#include "platform/base/concat.h"
 #include "platform/base/text.h"
-#include "platform/json/workspace.h"
 
 namespace tripod::apiserver {
 
@@ -116,11 +116,32 @@ Task<kube::Outcome<>> check_right(const Backend* backend, const Call* call, std:
   co_return std::unexpected(refusal(call->identity, asked, opinion.reason));
 }
 
+namespace {
+
+/// `generates`: each attempt gives it another name.
+Task<kube::Outcome<Stored>> create_wanted(Writing* writing, bool generates, Store::Form form) {
+  const Store::Decide decide = [writing](const json::Value* current, Claims* claims) {
+    return apiserver::decide(writing, current, claims);
+  };
+  const Resource& row = writing->row;
+  constexpr int attempts_max = 8;  // as upstream, for generated names
+  for (int attempt = 1;; ++attempt) {
+    auto created =
+        co_await writing->backend.store.create(&row, decide, writing->context.dry_run, form);
+    if (created || !generates || created.error().code != 409) co_return created;
+    if (attempt == attempts_max) {
+      co_return std::unexpected(kube::errors::generate_name_conflict(
+          row.group_resource(), json::get_string(created.error().status, "details", "name")));
+    }
+  }
+}
+
+}  // namespace
+
 Task<kube::Outcome<Stored>> create_object(const Backend* backend, const Resource* row,
                                           json::Value object, Identity user, std::string manager,
                                           bool dry_run, std::vector<std::string>* warnings,
                                           const Call* call) {
-  const bool generates = kube::name_of(object).empty();
   Writing writing(*backend, *row,
                   {.user = user,
                    .now = backend->world.clock.wall_now(),
@@ -130,21 +151,10 @@ Task<kube::Outcome<Stored>> create_object(const Backend* backend, const Resource
                   std::string(kube::namespace_of(object)),
                   [&object](const json::Value&) -> kube::Outcome<json::Value> { return object; });
   writing.call = call;
-  const Store::Decide decide = [&writing](const json::Value* current, Claims* claims) {
-    return apiserver::decide(&writing, current, claims);
-  };
-  constexpr int attempts_max = 8;  // as upstream, for generated names
-  for (int attempt = 1;; ++attempt) {
-    auto created = co_await backend->store.create(row, decide, dry_run);
-    if (created || !generates || created.error().code != 409) {
-      append(warnings, writing.warnings);
-      co_return created;
-    }
-    if (attempt == attempts_max) {
-      co_return std::unexpected(kube::errors::generate_name_conflict(
-          row->group_resource(), json::get_string(created.error().status, "details", "name")));
-    }
-  }
+  auto created =
+      co_await create_wanted(&writing, kube::name_of(object).empty(), Store::Form::document);
+  append(warnings, writing.warnings);
+  co_return created;
 }
 
 Reply object_reply(const Call& call, json::Value object, int status) {
@@ -158,19 +168,31 @@ Reply object_reply(const Call& call, json::Value object, int status) {
 
 namespace {
 
-/// What was just written. Mostly the watch cache has its text by now.
-Reply written_reply(const Backend& backend, const Call& call, json::Value object, bool dry_run,
-                    int status = 200) {
-  const bool as_stored = !dry_run && !needs_webhook(call) &&
-                         call.render.accepted.form == Form::object &&
-                         call.info.query.get("pretty").empty();
-  const SharedBytes text = as_stored ? backend.caches.text_of(*call.row, object) : nullptr;
-  if (!text) return object_reply(call, std::move(object), status);
+Store::Form form_for(const Call& call) {
+  const bool as_stored =
+      call.render.accepted.form == Form::object && call.info.query.get("pretty").empty();
+  return as_stored ? Store::Form::any : Store::Form::document;
+}
+
+/// `written`: Stored or Changed, in form_for(call).
+template <typename Written>
+Reply written_reply(const Call& call, kube::Outcome<Written> written, int status) {
+  if (!written) return error_reply(written.error());
+  if (!written->text) return object_reply(call, std::move(written->object), status);
   Reply reply;
   reply.status = status;
-  reply.body.reserve(text->size() + 1);
-  reply.body.append(*text).append("\n");
+  reply.body = concat({*written->text, "\n"});
   return reply;
+}
+
+kube::Outcome<kube::Decoded> decode_placed(const Call& call) {
+  kube::Decoded decoded = TRY(decode_body(call));
+  TRY(settle_namespace(*call.row, decoded.object, call.info.name_space));
+  return decoded;
+}
+
+Task<kube::Outcome<kube::Decoded>> read_object(const Backend* backend, const Call* call) {
+  return beside_loop(backend, call->heavy, [call] { return decode_placed(*call); });
 }
 
 }  // namespace
@@ -178,22 +200,24 @@ Reply written_reply(const Backend& backend, const Call& call, json::Value object
 Task<kube::Outcome<Reply>> create(const Backend* backend, const Call* call) {
   if (call->row->answer != nullptr) co_return co_await answer(backend, call);
   auto dry_run = CO_TRY(dry_run_of(*call, "CreateOptions"));
-  auto decoded =
-      CO_TRY(co_await beside_loop(backend, call->heavy, [call] { return decode_body(*call); }));
-  CO_TRY(settle_namespace(*call->row, decoded.object, call->info.name_space));
-  auto created =
-      co_await create_object(backend, call->row, std::move(decoded.object), call->identity,
-                             call->manager, dry_run, &decoded.warnings, call);
-  co_return with_warnings(
-      created ? written_reply(*backend, *call, std::move(created->object), dry_run, 201)
-              : error_reply(created.error()),
-      decoded.warnings);
+  auto decoded = CO_TRY(co_await read_object(backend, call));
+  const bool generates = kube::name_of(decoded.object).empty();
+  // Few need a second attempt, for which the body is read again.
+  const auto wanted = [&](const json::Value&) -> kube::Outcome<json::Value> {
+    if (!decoded.object.is_null()) return std::exchange(decoded.object, nullptr);
+    return TRY(decode_placed(*call)).object;
+  };
+  Writing writing(*backend, *call->row, call->context(dry_run),
+                  std::string(kube::namespace_of(decoded.object)), wanted);
+  writing.context.now = backend->world.clock.wall_now();  // the request may have waited
+  writing.call = call;
+  auto created = co_await create_wanted(&writing, generates, form_for(*call));
+  append(&decoded.warnings, writing.warnings);
+  co_return with_warnings(written_reply(*call, std::move(created), 201), decoded.warnings);
 }
 
 Task<kube::Outcome<Reply>> answer(const Backend* backend, const Call* call) {
-  auto decoded =
-      CO_TRY(co_await beside_loop(backend, call->heavy, [call] { return decode_body(*call); }));
-  CO_TRY(settle_namespace(*call->row, decoded.object, call->info.name_space));
+  auto decoded = CO_TRY(co_await read_object(backend, call));
   auto answered = CO_TRY(
       co_await call->row->answer(std::move(decoded.object), call->identity, &backend->access));
   co_return with_warnings(object_reply(*call, std::move(answered), 201), decoded.warnings);
@@ -201,7 +225,7 @@ Task<kube::Outcome<Reply>> answer(const Backend* backend, const Call* call) {
 
 Task<kube::Outcome<Changed>> transform(const Backend* backend, const Call* call,
                                        Transform transform, bool dry_run,
-                                       std::vector<std::string>* warnings, json::Storage storage) {
+                                       std::vector<std::string>* warnings, Store::Form form) {
   Writing writing(*backend, *call->row, call->context(dry_run), call->info.name_space,
                   std::move(transform));
   writing.call = call;
@@ -209,33 +233,28 @@ Task<kube::Outcome<Changed>> transform(const Backend* backend, const Call* call,
     return apiserver::decide(&writing, current, claims);
   };
   auto changed = co_await backend->store.change(call->row, call->info.name_space, call->info.name,
-                                                decide, dry_run, std::move(storage));
+                                                decide, dry_run, form);
   append(warnings, writing.warnings);
   co_return changed;
 }
 
 Task<kube::Outcome<Reply>> update(const Backend* backend, const Call* call) {
   auto dry_run = CO_TRY(dry_run_of(*call, "UpdateOptions"));
-  auto decoded =
-      CO_TRY(co_await beside_loop(backend, call->heavy, [call] { return decode_body(*call); }));
+  auto decoded = CO_TRY(co_await read_object(backend, call));
   json::Value& object = decoded.object;
-  CO_TRY(settle_namespace(*call->row, object, call->info.name_space));
   CO_TRY(check_name(*call, object));
   const auto replace = [&](const json::Value&) -> kube::Outcome<json::Value> { return object; };
-  auto changed = co_await transform(backend, call, replace, dry_run, &decoded.warnings);
-  if (changed) {
-    co_return with_warnings(written_reply(*backend, *call, std::move(changed->object), dry_run),
-                            decoded.warnings);
-  }
-  const bool creates = call->row->create_on_update && call->info.subresource.empty() &&
+  auto changed =
+      co_await transform(backend, call, replace, dry_run, &decoded.warnings, form_for(*call));
+  const bool creates = !changed && call->row->create_on_update && call->info.subresource.empty() &&
                        changed.error().code == 404 && kube::uid_of(object).empty() &&
                        !names_version(object);
-  if (!creates) co_return with_warnings(error_reply(changed.error()), decoded.warnings);
+  if (!creates)
+    co_return with_warnings(written_reply(*call, std::move(changed), 200), decoded.warnings);
   CO_TRY(co_await check_right(backend, call, "create"));
   auto created = CO_TRY(co_await create_object(backend, call->row, object, call->identity,
                                                call->manager, dry_run, &decoded.warnings, call));
-  co_return with_warnings(written_reply(*backend, *call, std::move(created.object), dry_run, 201),
-                          decoded.warnings);
+  co_return with_warnings(object_reply(*call, std::move(created.object), 201), decoded.warnings);
 }
 
 bool is_apply(const Call& call) {
@@ -301,14 +320,10 @@ Task<kube::Outcome<Reply>> patch(const Backend* backend, const Call* call) {
     return patched;
   };
   std::vector<std::string> warnings;
-  json::Workspace workspace;
-  auto changed = co_await transform(backend, call, apply, dry_run, &warnings, &workspace);
+  auto changed = co_await transform(backend, call, apply, dry_run, &warnings, form_for(*call));
   if (validation == kube::FieldValidation::warn)
     warnings.insert(warnings.begin(), unknown.begin(), unknown.end());
-  co_return with_warnings(changed
-                              ? written_reply(*backend, *call, std::move(changed->object), dry_run)
-                              : error_reply(changed.error()),
-                          warnings);
+  co_return with_warnings(written_reply(*call, std::move(changed), 200), warnings);
 }
 
 namespace {

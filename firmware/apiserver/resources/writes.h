@@ -29,11 +29,10 @@ Task<kube::Outcome<Stored>> create_object(const Backend* backend, const Resource
 Task<Result<>> create_together(const Backend* backend, std::vector<json::Value> objects);
 
 /// Updates and patches of the object that the call names, or of any of its subresources.
-/// `storage`: as of Store::change().
 Task<kube::Outcome<Changed>> transform(const Backend* backend, const Call* call,
                                        Transform transform, bool dry_run,
                                        std::vector<std::string>* warnings = nullptr,
-                                       json::Storage storage = {});
+                                       Store::Form form = Store::Form::document);
 
 /// Deletes one object as the call asks for, whatever it names.
 Task<kube::Outcome<Changed>> remove_one(const Backend* backend, const Call* call,

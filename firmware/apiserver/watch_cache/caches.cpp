@@ -5,6 +5,7 @@
 #include "firmware/apiserver/catalog/etcd_errors.h"
 #include "firmware/apiserver/watch_cache/direct_watch.h"
 #include "firmware/kube/object.h"
+#include "platform/base/text.h"
 
 namespace tripod::apiserver {
 
@@ -74,13 +75,21 @@ const Cache* Caches::find(const Resource& row) const {
   return found != caches_.end() && found->second->ready() ? found->second.get() : nullptr;
 }
 
-SharedBytes Caches::text_of(const Resource& row, const json::Value& object) const {
+bool Caches::has_texts_of(const Resource& row) const {
+  return !row.is_view() && find(row);
+}
+
+SharedBytes Caches::text_of(const Resource& row, std::string_view name_space, std::string_view name,
+                            etcd::Revision revision) const {
   const Cache* cache = row.is_view() ? nullptr : find(row);
-  const ObjectRef known =
-      cache ? cache->find(kube::namespace_of(object), kube::name_of(object)) : nullptr;
-  if (!known || std::to_string(known->revision) != kube::resource_version_of(object))
-    return nullptr;
+  const ObjectRef known = cache ? cache->find(name_space, name) : nullptr;
+  if (!known || known->revision != revision) return nullptr;
   return {known, &known->json};
+}
+
+SharedBytes Caches::text_of(const Resource& row, const json::Value& object) const {
+  const auto revision = to_number<etcd::Revision>(kube::resource_version_of(object));
+  return text_of(row, kube::namespace_of(object), kube::name_of(object), revision.value_or(0));
 }
 
 std::size_t Caches::bytes() const {

@@ -39,8 +39,13 @@ class Caches final : private FeedSink {
   /// The revision of some seconds ago, for use(): a client may go on from an object that it is
   /// shown first, which is older than the cache.
   etcd::Revision earlier() const { return feed_.earlier(); }
-  /// The text of `object` as `row` serves it, if its state is the same in the cache; else null.
+  /// The text of an object as `row` serves it, if the cache has it at that revision; else null.
+  SharedBytes text_of(const Resource& row, std::string_view name_space, std::string_view name,
+                      etcd::Revision revision) const;
+  /// At the revision that `object` names.
   SharedBytes text_of(const Resource& row, const json::Value& object) const;
+  /// False: text_of() has none at all.
+  bool has_texts_of(const Resource& row) const;
   DocumentRef document_of(const ObjectRef& object) { return documents_.open(object); }
   /// What all objects take of this board's memory.
   std::size_t bytes() const;

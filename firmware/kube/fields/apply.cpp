@@ -318,7 +318,7 @@ bool is_usual(const json::Value& entry) {
 /// Takes out of `entries`, which a server wrote, those that the update leaves as they are: most of
 /// them, which need not be read and written then.
 json::Array take_bystanders(json::Value& entries, const Writer& writer, const Changes& changes) {
-  json::Array bystanders(entries.storage());
+  json::Array bystanders;
   json::Array* all = entries.if_array();
   if (!all || all->size() >= updates_max) return bystanders;
   const std::string api_version = api_version_of(writer.type);
@@ -334,6 +334,24 @@ json::Array take_bystanders(json::Value& entries, const Writer& writer, const Ch
     entry = stands_by ? all->erase(entry) : entry + 1;
   }
   return bystanders;
+}
+
+/// Its text is no longer, even if every byte of it needs an escape.
+std::size_t bytes_at_most(const json::Value& value) {
+  constexpr std::size_t escape_bytes = 6;
+  std::size_t bytes = 32;  // any number; or brackets, quotes and commas
+  if (const json::Object* object = value.if_object()) {
+    for (const auto& [key, member] : *object)
+      bytes += escape_bytes * key.size() + bytes_at_most(member);
+  } else if (const json::Array* array = value.if_array()) {
+    for (const json::Value& element : *array) bytes += bytes_at_most(element);
+  }
+  return bytes + (value.is_string() ? escape_bytes * value.get_string().size() : 0);
+}
+
+bool is_too_long(const json::Value& entries) {
+  return bytes_at_most(entries) > managers_bytes_max &&
+         json::serialize(entries).size() > managers_bytes_max;
 }
 
 /// managedFields: [{}] is how people ask that all is forgotten.
@@ -386,20 +404,20 @@ Outcome<json::Value> apply(const Writer& writer, const json::Value& live, const 
 
 void note_update(const Writer& writer, const json::Value& live, json::Value& object) {
   const json::Value* stored = json::find(live, "metadata", "managedFields");
-  json::Value entries(object.storage());  // moved elsewhere, they would be copied
+  json::Value entries;
   if (json::Value* stated = json::find(object, "metadata", "managedFields"))
     entries = std::move(*stated);
   json::erase(object, {"metadata", "managedFields"});
   const bool is_stored = stored && json::equal(entries, *stored);
-  const bool counts = !is_stored && !entries.is_null() && writer.subresource.empty() &&
-                      json::serialize(entries).size() <= managers_bytes_max;
+  const bool counts =
+      !is_stored && !entries.is_null() && writer.subresource.empty() && !is_too_long(entries);
   const bool forgets = counts && forgets_all(&entries);
   Managers managers;
   if (counts && !forgets) managers = read_managers(&entries).value_or(Managers());
   const json::Value none = json::Object();
   const json::Value& old = live.is_object() ? live : none;
   Changes changes = changes_of(writer, old, object);
-  json::Array bystanders(object.storage());
+  json::Array bystanders;
   if (managers.empty() && stored && !forgets) {
     if (!is_stored) entries = *stored;
     bystanders = take_bystanders(entries, writer, changes);
@@ -410,7 +428,7 @@ void note_update(const Writer& writer, const json::Value& live, json::Value& obj
     note(writer, old, object, std::move(changes), managers);
   put_managers(object, managers, std::move(bystanders));
   const json::Value* written = json::find(object, "metadata", "managedFields");
-  if (written && json::serialize(*written).size() > managers_bytes_max) put_managers(object, {});
+  if (written && is_too_long(*written)) put_managers(object, {});
 }
 
 namespace {

@@ -102,6 +102,7 @@ Manager* find_manager(Managers& managers, const std::string& identity) {
 }
 
 void cap_updates(Managers& managers) {
+  if (managers.size() <= updates_max) return;
   std::vector<std::tuple<std::string, std::string, std::size_t>> oldest;  // time, identity, place
   std::map<std::string, std::size_t> buckets;  // by version: who takes in what others owned
   for (std::size_t i = 0; i < managers.size(); ++i) {

@@ -91,26 +91,54 @@ const json::Object& members_in(const json::Value& value) {
   return members ? *members : none;
 }
 
-/// The elements of a list by the step to them; those that no step leads to are left out.
-using Elements = std::map<Step, std::vector<const json::Value*>, Before>;
+/// The elements of a list, sorted by the steps to them; those that no step leads to are left out.
+class Elements {
+ public:
+  struct Element {
+    Step step;
+    const json::Value* value;
+  };
+  /// Of one step, in the order of the list.
+  using Equals = std::span<Element* const>;
 
-Elements elements_of(const Shape& shape, const json::Value* list) {
-  Elements elements;
-  if (!list || !list->is_array()) return elements;
-  for (const json::Value& element : list->get_array()) {
-    if (auto step = shape.step_to(element)) elements[std::move(*step)].push_back(&element);
+  Elements(const Shape& shape, const json::Value* list) {
+    if (!list || !list->is_array()) return;
+    all_.reserve(list->get_array().size());
+    sorted_.reserve(all_.capacity());
+    for (const json::Value& element : list->get_array()) {
+      if (auto step = shape.step_to(element))
+        sorted_.push_back(&all_.emplace_back(std::move(*step), &element));
+    }
+    std::ranges::sort(sorted_, [](const Element* left, const Element* right) {
+      const int by_step = compare(left->step, right->step);
+      return by_step != 0 ? by_step < 0 : left < right;
+    });
   }
-  return elements;
-}
+
+  bool empty() const { return next_ == sorted_.size(); }
+  const Step& front() const { return sorted_[next_]->step; }
+  /// All with the front step, which is the caller's then.
+  Equals take() {
+    const std::size_t first = next_++;
+    while (!empty() && compare(front(), sorted_[first]->step) == 0) ++next_;
+    return Equals(sorted_).subspan(first, next_ - first);
+  }
+
+ private:
+  std::vector<Element> all_;
+  std::vector<Element*> sorted_;
+  std::size_t next_ = 0;
+};
 
 /// Fills in what is below `value`. True: its own place is set, too.
 bool collect(const Shape& shape, const json::Value& value, std::vector<Node>& below) {
   if (shape.is_leaf(value)) return true;
   if (shape.has_elements()) {
-    for (auto& [step, elements] : elements_of(shape, &value)) {
+    for (Elements all(shape, &value); !all.empty();) {
+      const Elements::Equals equals = all.take();
       std::vector<Node> inside;
-      if (elements.size() == 1) collect(shape.element(), *elements[0], inside);
-      below.push_back({.step = step, .is_member = true, .below = Set(std::move(inside))});
+      if (equals.size() == 1) collect(shape.element(), *equals[0]->value, inside);
+      below.emplace_back(std::move(equals[0]->step), true, Set(std::move(inside)));
     }
     return false;
   }
@@ -182,14 +210,18 @@ struct Found {
   bool empty() const {
     return added.empty() && modified.empty() && removed.empty() && hidden.empty();
   }
-  void attach(const Step& step, Found child) {
+  void attach(Step&& step, Found&& child) {
     constexpr std::size_t usual_count = 8;
+    const Step* attached = nullptr;
     for (Kind Found::* kind : {&Found::added, &Found::modified, &Found::removed, &Found::hidden}) {
       Kind& one = child.*kind;
       if (one.empty()) continue;
       std::vector<Node>& below = (this->*kind).below;
       if (below.empty()) below.reserve(usual_count);
-      below.emplace_back(step, one.itself, Set(std::move(one.below)));
+      Node& node = attached ? below.emplace_back(*attached) : below.emplace_back(std::move(step));
+      node.is_member = one.itself;
+      if (!one.below.empty()) node.below = Set(std::move(one.below));
+      attached = &node.step;
     }
   }
 };
@@ -307,32 +339,34 @@ class Comparison {
     // With an object come and go the zero values that it does not show.
     const json::Object& only = before ? *before : *after;
     shape.type()->each_field([&](const schema::Field& field) {
-      if (!only.contains(field.name)) visit(field.name, nullptr, nullptr);
+      if (zero_of(field) && !only.contains(field.name)) visit(field.name, nullptr, nullptr);
     });
   }
 
   void elements(const Shape& shape, const json::Value* old, const json::Value* now,
                 Found& found) const {
-    std::map<Step, std::pair<std::vector<const json::Value*>, std::vector<const json::Value*>>,
-             Before>
-        all;
-    for (auto& [step, elements] : elements_of(shape, old)) all[step].first = std::move(elements);
-    for (auto& [step, elements] : elements_of(shape, now)) all[step].second = std::move(elements);
-    for (const auto& [step, pair] : all)
-      found.attach(step, element(shape.element(), pair.first, pair.second));
+    Elements before(shape, old);
+    Elements after(shape, now);
+    while (!before.empty() || !after.empty()) {
+      const int which = before.empty()  ? 1
+                        : after.empty() ? -1
+                                        : compare(before.front(), after.front());
+      const auto was = which <= 0 ? before.take() : Elements::Equals();
+      const auto is = which >= 0 ? after.take() : Elements::Equals();
+      found.attach(std::move((which <= 0 ? was : is)[0]->step), element(shape.element(), was, is));
+    }
   }
 
   /// Elements that are there more than once are one place.
-  Found element(const Shape& shape, const std::vector<const json::Value*>& old,
-                const std::vector<const json::Value*>& now) const {
-    const auto only = [](const std::vector<const json::Value*>& elements) {
-      return elements.size() == 1 ? elements[0] : nullptr;
+  Found element(const Shape& shape, Elements::Equals old, Elements::Equals now) const {
+    const auto only = [](Elements::Equals elements) {
+      return elements.size() == 1 ? elements[0]->value : nullptr;
     };
     Found found;
     if (old.size() > 1 && now.size() > 1) {
       found.modified.itself =
-          !std::ranges::equal(old, now, [](const json::Value* left, const json::Value* right) {
-            return json::equal(*left, *right);
+          !std::ranges::equal(old, now, [](const auto* left, const auto* right) {
+            return json::equal(*left->value, *right->value);
           });
       return found;
     }

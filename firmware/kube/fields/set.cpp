@@ -14,6 +14,7 @@ namespace {
 // Documents may be 64 deep, and these lie deep in one. Who owns something further down owns the
 // place there as a whole.
 constexpr int steps_max = 48;
+constexpr std::size_t usual_step_bytes = 64;
 
 /// Numbers come first, then texts, truth values and all else.
 int rank_of(const json::Value& value) {
@@ -33,7 +34,7 @@ int compare_values(const json::Value& left, const json::Value& right) {
   if (const int by_rank = order(rank_of(left), rank_of(right)); by_rank != 0) return by_rank;
   if (left.is_int64() && right.is_int64()) return order(left.get_int64(), right.get_int64());
   if (left.is_number()) return order(left.to_number<double>(), right.to_number<double>());
-  if (left.is_string()) return order(json::as_string(left), json::as_string(right));
+  if (left.is_string()) return order(left.get_string().compare(right.get_string()), 0);
   if (left.is_bool()) return order(left.get_bool(), right.get_bool());
   return order(json::serialize(left), json::serialize(right));
 }
@@ -42,7 +43,7 @@ int compare_keys(const json::Object& left, const json::Object& right) {
   auto one = left.begin();
   auto other = right.begin();
   for (; one != left.end() && other != right.end(); ++one, ++other) {
-    const int by_name = order(std::string_view(one->key()), std::string_view(other->key()));
+    const int by_name = order(one->key().compare(other->key()), 0);
     if (by_name != 0) return by_name;
     if (const int by_value = compare_values(one->value(), other->value()); by_value != 0)
       return by_value;
@@ -114,9 +115,14 @@ void add_paths(const Set& set, const std::string& above, std::vector<std::string
 }  // namespace
 
 std::string go_text(const json::Value& value) {
+  std::string plain;
+  plain.reserve(usual_step_bytes);
+  json::serialize_to(plain, value);
+  const auto is_html = [](char c) { return c == '<' || c == '>' || c == '&'; };
+  if (std::ranges::none_of(plain, is_html)) return plain;
   std::string text;
-  for (const char c : json::serialize(value)) {
-    if (c == '<' || c == '>' || c == '&') {
+  for (const char c : plain) {
+    if (is_html(c)) {
       text += std::format("\\u{:04x}", static_cast<unsigned>(c));
     } else {
       text += c;

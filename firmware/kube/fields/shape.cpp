@@ -14,11 +14,10 @@ std::unexpected<Error> wrong(std::string message) {
   return fail(ErrorCode::invalid, std::move(message));
 }
 
-std::vector<std::string_view> keys_of(const schema::Field& list) {
-  if (list.list_type == schema::ListType::map && list.extra)
-    return {list.extra->list_map_keys.begin(), list.extra->list_map_keys.end()};
+std::span<const std::string_view> keys_of(const schema::Field& list) {
+  if (list.list_type == schema::ListType::map && list.extra) return list.extra->list_map_keys;
   if (list.merge_key().empty()) return {};
-  return {list.merge_key()};
+  return {&list.extra->patch_merge_key, 1};
 }
 
 /// What an element without that key has instead; null: such elements are told apart by the others.
@@ -176,21 +175,24 @@ Result<Step> Shape::step_to(const json::Value& element) const {
   if (element.is_null()) return wrong("associative list with keys may not have a null element");
   if (!element.is_object())
     return wrong("associative list with keys may not have non-map elements");
-  const std::vector<std::string_view> declared_names =
-      field_ ? keys_of(*field_)
-             : std::vector<std::string_view>(structure_->list_map_keys.begin(),
-                                             structure_->list_map_keys.end());
-  std::vector<std::string_view> names = declared_names;
-  std::ranges::sort(names);
+  const std::span<const std::string_view> declared_names =
+      field_ ? keys_of(*field_) : structure_->list_map_keys;
+  std::vector<std::string_view> sorted;
+  if (!std::ranges::is_sorted(declared_names)) {
+    sorted.assign(declared_names.begin(), declared_names.end());
+    std::ranges::sort(sorted);
+  }
   json::Object keys;
-  for (std::string_view name : names) {
-    const json::Value* stated = element.get_object().if_contains(name);
+  for (std::string_view name : sorted.empty() ? declared_names : sorted) {
+    if (const json::Value* stated = element.get_object().if_contains(name)) {
+      keys.insert_or_assign(name, *stated);
+      continue;
+    }
     const schema::Field* key = field_ ? field_->type->field(name) : nullptr;
-    json::Value value = stated   ? *stated
-                        : key    ? default_of(*key)
+    json::Value value = key      ? default_of(*key)
                         : field_ ? json::Value()
                                  : default_of(*structure_, name);
-    if (stated || !value.is_null()) keys[name] = std::move(value);
+    if (!value.is_null()) keys[name] = std::move(value);
   }
   if (keys.empty()) {
     std::vector<std::string> quoted;
