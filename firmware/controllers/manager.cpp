@@ -64,6 +64,7 @@ class ControllerManager::Session {
                                           .label_selector = {},
                                           .field_selector = {},
                                           .prune = prune_pod,
+                                          .unread = &unread_of_pods(),
                                           .documents_max = pod_documents_max});
     add_ownership_indexes(hub_.informer(kube::resources::pods).store());
     hub_.informer(kube::resources::pods).store().add_index("node", kube::index_by_node);

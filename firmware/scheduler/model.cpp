@@ -322,6 +322,20 @@ bool equal_for_scheduling(const json::Value& before, const json::Value& now) {
   return true;
 }
 
+const json::Value& unread_of_pods() {
+  static const json::Value unread = *json::parse(R"({
+    "metadata": {"managedFields": null, "annotations": null},
+    "spec": {"securityContext": null,
+             "volumes": {"projected": null, "configMap": null, "secret": null},
+             "containers": {"command": null, "args": null, "env": null, "envFrom": null,
+                            "volumeMounts": null, "livenessProbe": null, "readinessProbe": null,
+                            "startupProbe": null, "securityContext": null, "imagePullPolicy": null,
+                            "terminationMessagePath": null, "terminationMessagePolicy": null}},
+    "status": {"hostIPs": null, "podIPs": null,
+               "containerStatuses": {"state": null, "lastState": null, "volumeMounts": null}}})");
+  return unread;
+}
+
 void prune_pod(json::Value& pod) {
   json::erase(pod, {"metadata", "managedFields"});
   json::erase(pod, {"metadata", "annotations"});

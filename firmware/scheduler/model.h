@@ -172,6 +172,8 @@ bool equal_for_scheduling(const json::Value& before, const json::Value& now);
 
 /// Removes what scheduling does not look at, before a pod or node is cached.
 void prune_pod(json::Value& pod);
+/// The bulk of what that drops.
+const json::Value& unread_of_pods();
 void prune_node(json::Value& node);
 
 }  // namespace tripod::scheduler

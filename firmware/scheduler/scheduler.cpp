@@ -82,6 +82,7 @@ class Scheduler::Session {
                         .label_selector = {},
                         .field_selector = {},
                         .prune = prune_pod,
+                        .unread = &unread_of_pods(),
                         .documents_max = pod_documents_max}),
         claims_(make_informer(resources::claims)),
         volumes_(make_informer(resources::volumes)),

@@ -1,21 +1,26 @@
 // Equality and merging of documents.
 
+#include <limits>
+
 #include "platform/json/json.h"
 
 namespace tripod::json {
 
 namespace {
 
+/// Exactly: beyond 2^53 many integers have the same nearest double.
+template <typename Integer>
+bool is_exactly(double real, Integer whole) {
+  constexpr auto beyond = static_cast<double>(std::numeric_limits<Integer>::max());
+  return real == static_cast<double>(whole) && real < beyond && static_cast<Integer>(real) == whole;
+}
+
 bool equal_numbers(const Value& left, const Value& right) {
-  if (left.is_double() || right.is_double()) {
-    auto real = [](const Value& value) {
-      if (const auto* number = value.if_double()) return *number;
-      if (const auto* number = value.if_int64()) return static_cast<double>(*number);
-      return static_cast<double>(value.get_uint64());
-    };
-    return real(left) == real(right);
-  }
-  return left == right;
+  if (left.is_double() == right.is_double()) return left == right;
+  const double real = (left.is_double() ? left : right).get_double();
+  const Value& whole = left.is_double() ? right : left;
+  return whole.is_int64() ? is_exactly(real, whole.get_int64())
+                          : is_exactly(real, whole.get_uint64());
 }
 
 bool is_empty(const Value* value) {

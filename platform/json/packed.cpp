@@ -22,8 +22,8 @@ Value Packed::open() const {
   return read(*text_);
 }
 
-Value Packed::open_without(Path path) const {
-  const auto shorter = without_member(*text_, path);
+Value Packed::open_without(const Value& unwanted) const {
+  const auto shorter = without(*text_, unwanted);
   return read(shorter ? *shorter : *text_);
 }
 

@@ -16,8 +16,8 @@ class Packed {
 
   /// The same document, read anew.
   Value open() const;
-  /// The same, but what stands at `path` may be left out unread.
-  Value open_without(Path path) const;
+  /// The same, but what is `unwanted` (skim.h) may be left out unread.
+  Value open_without(const Value& unwanted) const;
 
  private:
   SharedBytes text_;

@@ -2,6 +2,7 @@
 
 #include <charconv>
 #include <cmath>
+#include <cstring>
 #include <utility>
 
 #include "platform/base/check.h"
@@ -32,8 +33,33 @@ class Output {
     if (static_cast<std::size_t>(end_ - at_) < part.size()) open(written(), part.size());
     at_ += part.copy(at_, part.size());
   }
+  /// In quotes, if it is as most keys and values are: short, and in need of no escape.
+  bool quote_short(std::string_view text) {
+    if (text.size() < 4 || text.size() > 16 || end_ - at_ < 18) return false;
+    const bool is_plain = text.size() < 8 ? copy_ends<std::uint32_t>(text, at_ + 1)
+                                          : copy_ends<std::uint64_t>(text, at_ + 1);
+    if (!is_plain) return false;
+    at_[0] = at_[text.size() + 1] = '"';
+    at_ += text.size() + 2;
+    return true;
+  }
 
  private:
+  /// Copies its first word and its last one, which are all of it. False: a byte needs an escape.
+  template <typename Word>
+  static bool copy_ends(std::string_view text, char* out) {
+    constexpr Word ones = ~Word{0} / 0xff;
+    const auto below = [](Word word, Word bound) { return (word - ones * bound) & ~word; };
+    Word found = 0;
+    for (const std::size_t at : {std::size_t{0}, text.size() - sizeof(Word)}) {
+      Word word;
+      std::memcpy(&word, text.data() + at, sizeof word);
+      std::memcpy(out + at, &word, sizeof word);
+      found |= below(word, 0x20) | below(word ^ (ones * '"'), 1) | below(word ^ (ones * '\\'), 1);
+    }
+    return (found & (ones * 0x80)) == 0;
+  }
+
   std::size_t written() const { return static_cast<std::size_t>(at_ - text_.data()); }
   /// Makes all room of the string its own, with `more` bytes behind the first `size`.
   [[gnu::noinline]] void open(std::size_t size, std::size_t more) {
@@ -91,6 +117,7 @@ void append_escaped(Output& out, unsigned char c) {
 }
 
 void append_string(Output& out, std::string_view text) {
+  if (out.quote_short(text)) return;
   out.put('"');
   while (true) {
     const std::size_t clean = plain_bytes<Plain::any>(text);

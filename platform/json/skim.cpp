@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <charconv>
 
-#include "platform/base/concat.h"
 #include "platform/base/encoding/utf8.h"
 #include "platform/json/plain.h"
 
@@ -40,17 +39,49 @@ std::size_t end_of_value(BytesView text, std::size_t at) {
   return text.npos;
 }
 
-/// Where the member with that key begins, in the object at `at`; npos: nowhere.
-std::size_t find_member(BytesView text, std::size_t at, std::string_view key) {
-  for (char before = '{'; at < text.size() && text[at] == before; before = ',') {
-    const BytesView member = text.substr(++at);
-    if (!member.starts_with('"')) break;
-    if (member.substr(1).starts_with(key) && member.substr(1 + key.size()).starts_with("\":"))
-      return at;
-    at = end_of_value(text, at);
+/// Each function takes a value, and says false when there is none.
+struct Cutter {
+  BytesView text;
+  std::size_t at = 0;
+  std::size_t kept_from = 0;  // what lies between it and `at` is wanted, and not yet in `out`
+  Bytes out;
+
+  bool take(char wanted) { return at < text.size() && text[at] == wanted && ++at; }
+  bool skip() { return (at = end_of_value(text, at)) != text.npos; }
+
+  bool value(const Value& unwanted) {
+    if (!take('[')) return element(unwanted);
+    do {
+      if (!element(unwanted)) return false;
+    } while (take(','));
+    return take(']');
   }
-  return text.npos;
-}
+
+  bool element(const Value& unwanted, std::string_view within = {}) {
+    if (!take('{')) return skip();
+    if (take('}')) return true;
+    do {
+      if (!member(unwanted, within)) return false;
+    } while (take(','));
+    return take('}');
+  }
+
+  bool member(const Value& unwanted, std::string_view within) {
+    const std::size_t begin = at;
+    if (!take('"') || (at = end_of_string(text, begin)) == text.npos || !take(':')) return false;
+    const std::string_view key = text.substr(begin + 1, at - begin - 3);
+    if (!within.empty()) return key == within ? value(unwanted) : skip();
+    const Value* below = find(unwanted, key);
+    if (!below) return skip();
+    if (!below->is_null()) return value(*below);
+    if (!skip()) return false;
+    out += text.substr(kept_from, begin - kept_from);
+    const bool is_last = text[at] != ',';
+    if (is_last && out.ends_with(',')) out.pop_back();
+    kept_from = is_last ? at : at + 1;
+    return true;
+  }
+};
 
 }  // namespace
 
@@ -64,6 +95,7 @@ std::optional<std::string_view> Skimmer::string() {
   if (!take('"')) return std::nullopt;
   const char* begin = at_;
   at_ += plain_bytes<Plain::ascii>({at_, end_});
+  if (next() == '"') return BytesView(begin, at_++);
   const char* unusual = at_;
   while (next() != '"') {
     if (take('\\')) {
@@ -124,22 +156,12 @@ std::string unescaped(std::string_view between_quotes) {
   return text;
 }
 
-std::optional<Bytes> without_member(BytesView text, std::initializer_list<std::string_view> path) {
-  std::size_t begin = 0;
-  std::size_t value = 0;
-  for (const std::string_view key : path) {
-    begin = find_member(text, value, key);
-    if (begin == text.npos) return std::nullopt;
-    value = begin + key.size() + 3;
-  }
-  std::size_t end = end_of_value(text, value);
-  if (begin == 0 || end == text.npos) return std::nullopt;
-  if (text[end] == ',') {
-    ++end;
-  } else if (text[begin - 1] == ',') {
-    --begin;
-  }
-  return concat({text.substr(0, begin), text.substr(end)});
+std::optional<Bytes> without(BytesView text, const Value& unwanted, std::string_view key) {
+  Cutter cutter{text};
+  cutter.out.reserve(text.size());
+  if (!cutter.element(unwanted, key)) return std::nullopt;
+  cutter.out += text.substr(cutter.kept_from);
+  return std::move(cutter.out);
 }
 
 }  // namespace tripod::json

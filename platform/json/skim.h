@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "platform/base/bytes.h"
+#include "platform/json/json.h"
 
 namespace tripod::json {
 
@@ -54,9 +55,11 @@ class Skimmer {
 /// What a string says that Skimmer::string() gave.
 std::string unescaped(std::string_view between_quotes);
 
-/// `text` without the member at that path of keys; nothing when it is not found. What is left out
-/// is not looked at beyond its brackets and quotes.
-std::optional<Bytes> without_member(BytesView text, std::initializer_list<std::string_view> path);
+/// `text` without the members that are null in `unwanted`, as in a merge patch, but what is said of
+/// a list holds for each of its elements. What is left out is not looked at beyond its brackets and
+/// quotes. Nothing: it is not as serialize() writes it. With a `key`, `unwanted` is
+/// about the member of that name instead of the whole text.
+std::optional<Bytes> without(BytesView text, const Value& unwanted, std::string_view key = {});
 
 template <typename Member>
 bool Skimmer::object(const Member& member) {

@@ -130,6 +130,21 @@ Write delete_pod(const kube::Resource& resource, const json::Value& owner, const
                     std::format("Deleted pod: {}", kube::name_of(pod)), "Error deleting: ");
 }
 
+const json::Value& unread_of_pods() {
+  static const json::Value unread = *json::parse(R"({
+    "metadata": {"managedFields": null,
+                 "annotations": {"kubectl.kubernetes.io/last-applied-configuration": null}},
+    "spec": {"initContainers": null, "securityContext": null, "topologySpreadConstraints": null,
+             "volumes": {"projected": null, "configMap": null, "secret": null},
+             "containers": {"image": null, "command": null, "args": null, "env": null,
+                            "envFrom": null, "resources": null, "volumeMounts": null,
+                            "livenessProbe": null, "readinessProbe": null, "startupProbe": null,
+                            "securityContext": null, "imagePullPolicy": null,
+                            "terminationMessagePath": null, "terminationMessagePolicy": null}},
+    "status": {"hostIPs": null, "containerStatuses": {"volumeMounts": null, "resources": null}}})");
+  return unread;
+}
+
 void prune_pod(json::Value& pod) {
   kube::prune_metadata(pod);
   json::erase(pod, {"metadata", "annotations", "kubectl.kubernetes.io/last-applied-configuration"});

@@ -36,6 +36,8 @@ Write delete_pod(const kube::Resource& resource, const json::Value& owner, const
 /// What controllers keep of a pod in memory. Pods are patched, never updated as a whole, so nothing
 /// gets lost.
 void prune_pod(json::Value& pod);
+/// The bulk of what that drops.
+const json::Value& unread_of_pods();
 
 /// The names of pods that were there and are gone: the latest `count_max` of them.
 class GoneNames {

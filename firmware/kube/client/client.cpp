@@ -99,7 +99,7 @@ Task<ApiResult<std::optional<WatchEvent>>> WatchStream::next() {
 }
 
 ApiResult<std::optional<WatchEvent>> WatchStream::decode(std::string_view line) {
-  const auto shorter = json::without_member(line, {"object", "metadata", "managedFields"});
+  const auto shorter = unread_ ? json::without(line, *unread_, "object") : std::optional<Bytes>();
   auto document = json::parse(shorter ? *shorter : line, document_limits);
   if (!document) return std::unexpected(from_transport(document.error()));
   json::Value* object = json::find(*document, "object");

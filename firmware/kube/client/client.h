@@ -56,7 +56,7 @@ struct WatchEvent {
   json::Value object;
 };
 
-/// A running watch; its objects may lack metadata.managedFields. Destroying it ends it.
+/// A running watch. Destroying it ends it.
 class WatchStream {
  public:
   WatchStream(std::unique_ptr<http::Call> call, os::Clock& clock, Duration silence_max);
@@ -64,6 +64,8 @@ class WatchStream {
   /// ERROR event, or without answer when nothing came for the longest time the server may be
   /// silent.
   Task<ApiResult<std::optional<WatchEvent>>> next();
+  /// From now on its objects may lack what is `unread`, as of json::without(). That outlives this.
+  void leave_out(const json::Value& unread) { unread_ = &unread; }
 
  private:
   ApiResult<std::optional<WatchEvent>> decode(std::string_view line);
@@ -71,6 +73,7 @@ class WatchStream {
   std::unique_ptr<http::Call> call_;
   os::Clock& clock_;
   Duration silence_max_;
+  const json::Value* unread_ = nullptr;
   std::string buffer_;
   std::size_t consumed_ = 0;
 };

@@ -23,7 +23,7 @@ Informer::Informer(Client& client, os::Entropy& entropy, Logger logger, Resource
       logger_(std::move(logger)),
       resource_(resource),
       options_(std::move(options)),
-      store_(options_.documents_max, options_.prune) {
+      store_(options_.documents_max, options_.prune, *options_.unread) {
   if (options_.metadata_only) store_.keep_briefly();
 }
 
@@ -110,6 +110,7 @@ Task<ApiResult<>> Informer::watch() {
                           .metadata_only = options_.metadata_only});
   };
   auto stream = CO_TRY(co_await open());
+  stream->leave_out(*options_.unread);
   while (true) {
     auto event = CO_TRY(co_await stream->next());
     if (!event) co_return ApiResult<>{};

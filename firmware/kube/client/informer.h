@@ -24,6 +24,8 @@ class Informer {
     bool metadata_only = false;  // Store::keep_briefly()
     int page_size = 250;
     Store::Prune prune = prune_metadata;
+    /// Some of what `prune` drops, which need not be parsed then (json::without).
+    const json::Value* unread = &unread_metadata();
     /// Open at a time. A list of more than these reads all of them each time.
     std::size_t documents_max = 10'000;
   };

@@ -55,6 +55,11 @@ json::Value disruption_patch(std::string_view reason, std::string_view message, 
   return body;
 }
 
+const json::Value& unread_metadata() {
+  static const json::Value unread = *json::parse(R"({"metadata":{"managedFields":null}})");
+  return unread;
+}
+
 void prune_metadata(json::Value& object) {
   json::erase(object, {"metadata", "managedFields"});
 }

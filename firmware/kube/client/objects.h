@@ -38,5 +38,7 @@ json::Value disruption_patch(std::string_view reason, std::string_view message, 
 /// Removes what no component of the board reads and no update needs to carry:
 /// metadata.managedFields.
 void prune_metadata(json::Value& object);
+/// What prune_metadata() drops, for json::without().
+const json::Value& unread_metadata();
 
 }  // namespace tripod::kube

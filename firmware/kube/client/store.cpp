@@ -48,8 +48,7 @@ ObjectPtr Store::open(const Entry& entry) const {
     return entry.object;
   }
   const bool prunes = entry.is_whole && prune_;
-  json::Value document =
-      prunes ? entry.text.open_without({"metadata", "managedFields"}) : entry.text.open();
+  json::Value document = prunes ? entry.text.open_without(unread_) : entry.text.open();
   if (prunes) prune_(document);
   auto object = std::make_shared<const json::Value>(std::move(document));
   hold(entry, object);

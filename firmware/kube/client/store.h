@@ -39,9 +39,11 @@ class Store {
   /// Shrinks an object to what its readers need, which is never its managedFields.
   using Prune = std::function<void(json::Value&)>;
 
-  /// `documents_max`: how many are open at most. `prune`: for what is opened from a shared text.
-  explicit Store(std::size_t documents_max = 1000, Prune prune = {})
-      : documents_max_(documents_max), prune_(std::move(prune)) {}
+  /// `documents_max`: how many are open at most. `prune`: for what is opened from a shared text;
+  /// `unread`, which outlives this, is some of what it drops (json::without).
+  explicit Store(std::size_t documents_max = 1000, Prune prune = {},
+                 const json::Value& unread = unread_metadata())
+      : documents_max_(documents_max), prune_(std::move(prune)), unread_(unread) {}
   Store(const Store&) = delete;
   Store& operator=(const Store&) = delete;
 
@@ -103,6 +105,7 @@ class Store {
 
   std::size_t documents_max_;
   Prune prune_;
+  const json::Value& unread_;
   bool is_brief_ = false;  // the objects are in briefs_, not in objects_
   Briefs briefs_;
   std::map<std::string, Entry, std::less<>> objects_;

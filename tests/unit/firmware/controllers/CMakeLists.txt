@@ -8,5 +8,6 @@ tripod_test(controllers_test LABEL unit
           nodes/node_test.cpp nodes/pod_ranges_test.cpp storage/attachments_test.cpp storage/local_volumes_test.cpp
           storage/volumes_test.cpp workloads/daemon_set/daemon_set_test.cpp
           workloads/deployment/deployment_test.cpp workloads/jobs/cron_job_test.cpp workloads/jobs/indexes_test.cpp
-          workloads/jobs/job_test.cpp workloads/replica_set_test.cpp workloads/stateful_set/stateful_set_test.cpp
+          workloads/jobs/job_test.cpp workloads/pods_test.cpp workloads/replica_set_test.cpp
+          workloads/stateful_set/stateful_set_test.cpp
   DEPS tripod_controllers tripod_scheduler tripod_test_support)

@@ -27,15 +27,23 @@ TEST(Json, escapes_at_every_place_of_a_text) {
   const std::pair<char, std::string> escapes[] = {
       {'"', "\\\""}, {'\\', "\\\\"}, {'\n', "\\n"}, {'\x1f', "\\u001f"}, {'\xc3', "\xc3"}};
   for (std::size_t before = 0; before < 140; ++before) {
-    for (const std::size_t behind : {0U, 1U, 7U, 8U, 70U}) {
+    for (const std::size_t behind : {0U, 1U, 3U, 4U, 7U, 8U, 15U, 70U}) {
       for (const auto& [c, escaped] : escapes) {
         const std::string head(before, ' '), tail(behind, '#');
         std::string out = "x";
+        out.reserve(before % 3 * 100);  // with room, short texts go another way
         serialize_string_to(out, head + c + tail);
         ASSERT_EQ(out, "x\"" + head + escaped + tail + '"');
       }
     }
   }
+}
+
+TEST(Json, an_integer_equals_only_the_double_that_is_exactly_it) {
+  EXPECT_TRUE(equal(*parse("-3"), *parse("-3.0")));
+  EXPECT_TRUE(equal(*parse("9007199254740992.0"), *parse("9007199254740992")));
+  EXPECT_FALSE(equal(*parse("9007199254740992.0"), *parse("9007199254740993")));
+  EXPECT_FALSE(equal(*parse("9223372036854775807"), *parse("9223372036854775808.0")));
 }
 
 TEST(Json, refuses_with_offset) {

@@ -30,15 +30,26 @@ TEST(Skimmer, finds_a_key_that_is_there_twice_among_many) {
   EXPECT_FALSE(Skimmer(text + "\"k7\":0}").any());
 }
 
-TEST(without_member, leaves_out_that_member_alone) {
-  const auto without = [](BytesView text) { return without_member(text, {"a", "b"}); };
-  EXPECT_EQ(without(R"({"a":{"b":[{"c":"]\"}"}],"d":1}})"), R"({"a":{"d":1}})");
-  EXPECT_EQ(without(R"({"b":1,"a":{"bb":{"b":2},"b":3}})"), R"({"b":1,"a":{"bb":{"b":2}}})");
-  EXPECT_EQ(without(R"({"a":{"b":3}})"), R"({"a":{}})");
-  EXPECT_FALSE(without(R"({"a":{"c":"\"b\":"},"b":1})"));
-  const std::string whole = R"({"a":{"b":["\\"])";
-  for (std::size_t size = 0; size <= whole.size(); ++size)
-    EXPECT_FALSE(without(whole.substr(0, size)));
+std::optional<Bytes> without_b_and_x(BytesView text) {
+  return without(text, *parse(R"({"a":{"b":null,"x":null}})"));
+}
+
+TEST(without, leaves_out_those_members_alone) {
+  const std::pair<BytesView, BytesView> cases[] = {
+      {R"({"a":{"b":[{"c":"]\"}"}],"d":1}})", R"({"a":{"d":1}})"},
+      {R"({"b":1,"a":{"bb":{"b":2},"b":3}})", R"({"b":1,"a":{"bb":{"b":2}}})"},
+      {R"({"a":{"b":3,"x":4}})", R"({"a":{}})"},
+      {R"({"a":{"c":1,"b":3,"x":4},"z":0})", R"({"a":{"c":1},"z":0})"},
+      {R"({"a":{"b":3,"c":",","x":4,"d":2}})", R"({"a":{"c":",","d":2}})"},
+      {R"({"a":[{"b":1},7,{},[{"b":1}],{"c":1,"x":2}]})", R"({"a":[{},7,{},[{"b":1}],{"c":1}]})"},
+      {R"({"a":[]})", R"({"a":[]})"},
+      {R"({"a":{"c":"\"b\":"},"b":1})", R"({"a":{"c":"\"b\":"},"b":1})"},
+  };
+  for (const auto& [text, left] : cases) {
+    EXPECT_EQ(without_b_and_x(text), left);
+    for (std::size_t size = 0; size < text.size(); ++size)
+      EXPECT_FALSE(without_b_and_x(text.substr(0, size))) << text.substr(0, size);
+  }
 }
 
 }  // namespace
