@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 
 namespace tripod::http {
 
@@ -15,6 +16,8 @@ struct Limits {
   std::size_t header_fields_max = 100;
   std::size_t body_bytes_max = 3 * 1024 * 1024;     // of one request, as kube-apiserver
   std::size_t stream_queue_bytes_max = 256 * 1024;  // write() waits above this
+  // HTTP/2: what a peer may send on a stream before somebody read it.
+  std::int32_t stream_window_bytes = 64 * 1024;
   std::chrono::seconds header_timeout{10};  // from accept or previous response to a whole head
   std::chrono::seconds body_timeout{60};    // HTTP/1: from a whole head to a whole request
   std::chrono::seconds stall_timeout{120};  // for a peer to take 256 KiB that wait for it

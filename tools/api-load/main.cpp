@@ -24,6 +24,7 @@ class Run {
       const os::Address& endpoint =
           options.endpoints[static_cast<std::size_t>(i) % options.endpoints.size()];
       http::NetworkOptions network{.host = endpoint.ip, .port = endpoint.port};
+      network.limits.stream_window_bytes = options.window_bytes;
       if (tls) {
         network.tls = [tls, host = endpoint.ip](std::unique_ptr<os::Stream> lower) {
           return tls(std::move(lower), host);

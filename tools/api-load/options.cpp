@@ -33,6 +33,7 @@ constexpr std::array number_flags{
     NumberFlag{"--clients", &Options::clients, 1, 1000},
     NumberFlag{"--pods", &Options::pods, 1, 1'000'000},
     NumberFlag{"--object-bytes", &Options::object_bytes, 0, 1'000'000},
+    NumberFlag{"--window-bytes", &Options::window_bytes, 65'536, 64 << 20},
     NumberFlag{"--watchers", &Options::watchers, 0, 100'000},
     NumberFlag{"--narrow-watchers", &Options::narrow_watchers, 0, 100'000},
     NumberFlag{"--operations", &Options::operations, 0, 10'000'000},
@@ -64,7 +65,8 @@ std::string_view usage() {
   return "usage: api-load create|get|patch|select|list|delete --endpoints HOST:PORT,...\n"
          "                --cacert FILE --cert FILE --key FILE [--clients 20] [--pods 2000]\n"
          "                [--object-bytes 4096] [--watchers 0] [--narrow-watchers 0]\n"
-         "                [--shape plain|chart] [--operations N | --seconds 5]\n";
+         "                [--shape plain|chart] [--window-bytes 4194304]\n"
+         "                [--operations N | --seconds 5]\n";
 }
 
 Result<Options> parse_options(const std::vector<std::string>& arguments) {

@@ -30,12 +30,13 @@ enum class Shape : std::uint8_t {
 struct Options : Target {
   const Operation* operation = nullptr;
   Shape shape = Shape::plain;
-  int clients = 20;         // requests under way at once, each client on a connection of its own
-  int pods = 2000;          // named in turn
-  int object_bytes = 4096;  // of a new pod, at least
-  int watchers = 0;         // watches of all these pods, that read while it measures
-  int narrow_watchers = 0;  // of one pod each
-  int operations = 0;       // 0: as many as `seconds` hold
+  int clients = 20;  // requests under way at once, each client on a connection of its own
+  int pods = 2000;   // named in turn
+  int window_bytes = 4 * 1024 * 1024;  // of an HTTP/2 stream; as client-go
+  int object_bytes = 4096;             // of a new pod, at least
+  int watchers = 0;                    // watches of all these pods, that read while it measures
+  int narrow_watchers = 0;             // of one pod each
+  int operations = 0;                  // 0: as many as `seconds` hold
   int seconds = 5;
   bool help = false;
 };

@@ -57,7 +57,8 @@ class Servers:
         endpoints = ",".join(f"{address}:{tripod_cluster.API_PORT}" for address in self.addresses)
         command = [*(FIRST if self.first else []), tripod_cluster.program("api-load"), *arguments,
                    f"--pods={options.pods}", f"--seconds={options.seconds}", f"--clients={options.clients}",
-                   f"--watchers={options.watchers}", f"--shape={options.shape}", f"--endpoints={endpoints}", f"--cacert={pki}/ca.crt",
+                   f"--watchers={options.watchers}", f"--shape={options.shape}", f"--window-bytes={options.window_bytes}",
+                   f"--endpoints={endpoints}", f"--cacert={pki}/ca.crt",
                    f"--cert={pki}/admin.crt", f"--key={pki}/admin.key"]
         result, before, after = run_generator(what, command, self.used)
         resident = max(tripod_cluster.resident_bytes_of(process.pid()) for process in self.processes) / 2**20
@@ -114,6 +115,7 @@ def arguments():
     parser.add_argument("--shape", choices=["plain", "chart"], default="plain", help="of the pods: tools/api-load/README.md")
     parser.add_argument("--clients", type=int, default=20)
     parser.add_argument("--watchers", type=int, default=10)
+    parser.add_argument("--window-bytes", type=int, default=4 << 20, help="of the HTTP/2 streams of the load; as client-go")
     parser.add_argument("--first", action="store_true", help="boards and load run before everything else (SCHED_FIFO)")
     parser.add_argument("--dir", default=tripod_cluster.ROOT / "build/bench", help="where the boards keep their data")
     options = parser.parse_args()

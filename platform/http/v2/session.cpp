@@ -5,6 +5,7 @@
 namespace tripod::http::v2 {
 namespace {
 
+constexpr std::int32_t stream_windows = 16;          // a connection's window is as large as so many
 constexpr std::size_t settings_max = 32;             // entries of one SETTINGS frame
 constexpr std::size_t outbound_ack_max = 1000;       // queued answers to PING and SETTINGS
 constexpr std::size_t outbound_frames_max = 10'000;  // of any kind, for a peer that does not read
@@ -112,7 +113,8 @@ Session::Session(ProtocolHost& host, const Limits& limits, Role role, std::size_
   CHECK((role == Role::server ? nghttp2_session_server_new2 : nghttp2_session_client_new2)(
             &session_, callbacks.get(), this, option.get()) == 0);
   std::vector<nghttp2_settings_entry> settings = {
-      {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, stream_window_bytes},
+      {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE,
+       static_cast<std::uint32_t>(limits.stream_window_bytes)},
       {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, static_cast<std::uint32_t>(limits.header_bytes_max)}};
   if (role == Role::server) {
     settings.push_back(
@@ -123,7 +125,7 @@ Session::Session(ProtocolHost& host, const Limits& limits, Role role, std::size_
   CHECK(nghttp2_submit_settings(session_, NGHTTP2_FLAG_NONE, settings.data(), settings.size()) ==
         0);
   CHECK(nghttp2_session_set_local_window_size(session_, NGHTTP2_FLAG_NONE, 0,
-                                              connection_window_bytes) == 0);
+                                              stream_windows * limits.stream_window_bytes) == 0);
 }
 
 Session::~Session() {

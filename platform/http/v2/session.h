@@ -10,10 +10,6 @@
 
 namespace tripod::http::v2 {
 
-/// Flow control: what a peer may send before somebody read it.
-inline constexpr std::int32_t stream_window_bytes = 64 * 1024;
-inline constexpr std::int32_t connection_window_bytes = 1024 * 1024;
-
 class Session : public Protocol {
  public:
   enum class Role : std::uint8_t { server, client };
