@@ -488,20 +488,16 @@ bool KeySpace::compact_some(std::size_t work_max) {
   if (!compacting()) return true;
   if (!compaction_) compaction_.emplace(compact_revision_);
   Compacting& now = *compaction_;
-  if (!now.erasing) {
+  if (!now.walked) {
     now.walked = index_.compact_some(now.cursor, work_max, now.to,
-                                     [&now](RowId id) { now.behind.push_back(id); });
-    if (!now.walked && now.behind.size() < compaction_batch_rows) return false;
-    std::ranges::sort(now.behind, std::greater());
-    now.erasing = true;
+                                     [&now](RowId id) { now.behind.push(id); });
+    if (!now.walked) return false;
   }
   for (std::size_t work = 0; work < work_max && !now.behind.empty(); ++work) {
-    db_.erase(now.behind.back());
-    now.behind.pop_back();
+    db_.erase(now.behind.top());
+    now.behind.pop();
   }
   if (!now.behind.empty()) return false;
-  now.erasing = false;
-  if (!now.walked) return false;
   CHECK(compacted_to_ < now.to && now.to <= compact_revision_);
   compacted_to_ = now.to;
   compaction_.reset();

@@ -6,6 +6,8 @@
 //
 // Not thread-safe; lives on the loop thread. Requests were checked by commands/checks.h.
 
+#include <deque>
+#include <queue>
 #include <span>
 
 #include "firmware/etcd/api/errors.h"
@@ -68,7 +70,8 @@ class KeySpace {
   grpc::Reply<CompactionResponse> compact(Revision revision);
   bool compacting() const { return compacted_to_ < compact_revision_; }
   /// A slice of the work: that many entries of the index, or rows of the file; true when nothing is
-  /// left. The index forgets a batch of rows first, then the file does, in its own order.
+  /// left. The index forgets all the rows first, then the file does, oldest first: so each page is
+  /// emptied at one visit, and no tombstone goes before what it hides.
   bool compact_some(std::size_t work_max);
 
   /// What `event` replaced; nullopt when the key did not exist, or when that was compacted.
@@ -103,12 +106,12 @@ class KeySpace {
   /// A compaction under way.
   struct Compacting {
     Revision to;
-    Bytes cursor;               // where the walk through the index goes on
-    std::vector<RowId> behind;  // forgotten by the index, still in the file; falling while erasing
-    bool walked = false;        // to the end of the index
-    bool erasing = false;
+    Bytes cursor;         // where the walk through the index goes on
+    bool walked = false;  // to the end of the index
+    /// Forgotten by the index and still in the file, at the 8 bytes that each had there. A heap in
+    /// a deque, for no slice has the time to sort or to move them all.
+    std::priority_queue<RowId, std::deque<RowId>, std::greater<>> behind;
   };
-  static constexpr std::size_t compaction_batch_rows = 16 * 1024;
 
   grpc::Reply<RangeResponse> range_at(const RangeRequest& request, Revision current);
   KeyValue read(const IndexEntry& entry, RowId id, bool value);

@@ -223,8 +223,25 @@ TEST_F(KeySpaceTest, a_compaction_that_comes_during_another_follows_it) {
   EXPECT_EQ(rows_in_file(), 9U) << "three at the revision, six behind it";
 }
 
+// In the order of their keys, the rows of a page would go at many visits, each of which writes it.
+TEST_F(KeySpaceTest, a_compaction_erases_the_oldest_rows_first_whatever_their_keys) {
+  constexpr std::size_t keys = 20'000;
+  for (std::size_t i = 0; i < keys; ++i) put(std::format("k{}", i * 7919 % keys), "v");
+  erase("k", "l");
+  const Revision deleted = space().revision();
+  put("z", "1");
+  must<CompactionResponse>(CompactionRequest{.revision = deleted + 1});
+  while (rows_in_file() == 2 * keys + 1) space().compact_some(4000);
+  const std::size_t gone = 2 * keys + 1 - rows_in_file();
+  ASSERT_LT(gone, keys);
+  store_->db().scan(0, rows_end(deleted), 1, [&](RowId oldest, const Row&) {
+    EXPECT_EQ(main_of(oldest), static_cast<Revision>(2 + gone));
+    return false;
+  });
+}
+
 TEST_F(KeySpaceTest, a_compaction_of_many_rows_leaves_none_behind) {
-  constexpr std::size_t rows = 40'000;  // more than two batches
+  constexpr std::size_t rows = 40'000;
   for (std::size_t i = 0; i < rows; ++i) put(std::format("k{}", i * 7919 % 1000), "v");
   const Revision newest = space().revision();
   compact(newest);
