@@ -110,7 +110,8 @@ Result<std::vector<json::Value>> read_converted(const json::Value& conversion,
                                                 std::string_view uid,
                                                 std::span<const json::Value> objects,
                                                 BytesView answer) {
-  const auto review = json::parse(answer);
+  constexpr std::size_t levels_above = 3;  // the review, its response, the list of objects
+  const auto review = json::parse(answer, {.depth_max = json::Limits().depth_max + levels_above});
   if (!review) return wrong("failed: " + review.error().message);
   const json::Array* found =
       TRY(objects_in(*review, review_version(conversion, "conversionReviewVersions"), uid));

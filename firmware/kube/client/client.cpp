@@ -9,7 +9,9 @@ namespace {
 
 constexpr std::size_t response_bytes_max = 64 * 1024 * 1024;
 constexpr std::size_t watch_line_bytes_max = 8 * 1024 * 1024;
-constexpr json::Limits document_limits{.depth_max = 64, .bytes_max = response_bytes_max};
+/// The items of a list lie two levels deeper than the server took them.
+constexpr json::Limits document_limits{.depth_max = json::Limits().depth_max + 2,
+                                       .bytes_max = response_bytes_max};
 
 void add_parameter(std::string& query, std::string_view key, std::string_view value) {
   if (value.empty()) return;

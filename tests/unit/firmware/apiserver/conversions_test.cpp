@@ -78,6 +78,16 @@ TEST_F(ConversionReviews, change_content_labels_and_annotations_alone) {
             R"("namespace":"n","uid":"u","labels":{"c":"d"}},"two":"x"})");
 }
 
+TEST_F(ConversionReviews, may_be_of_objects_as_deep_as_the_server_takes) {
+  const auto nested = [&](std::size_t levels) {
+    return outcome(R"([{"apiVersion":"example.com/v2","kind":"Place","metadata":{"name":"a",)"
+                   R"("namespace":"n","uid":"u"},"odd":)" +
+                   std::string(levels - 1, '[') + std::string(levels - 1, ']') + "}]");
+  };
+  EXPECT_EQ(nested(json::Limits().depth_max), nested(2));
+  EXPECT_TRUE(nested(json::Limits().depth_max + 1).ends_with("too deep"));
+}
+
 TEST_F(ConversionReviews, may_be_of_objects_without_metadata) {
   const std::vector<json::Value> bare = {
       json::Object{{"apiVersion", "example.com/v1"}, {"kind", "Place"}}};

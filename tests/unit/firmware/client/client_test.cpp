@@ -118,6 +118,22 @@ struct InformerTest : testing::Test {
   std::string changes;
 };
 
+// Else whoever may write one object of a kind would stop its controllers for everybody.
+TEST_F(InformerTest, takes_objects_as_deep_as_the_server_does) {
+  const std::size_t levels = json::Limits().depth_max - 1;
+  const auto deepest = [&](std::string_view name) {
+    json::Value object = map(name);
+    json::set(object, {"x"}, *json::parse(std::string(levels, '[') + std::string(levels, ']')));
+    return object;
+  };
+  api.put("configmaps", deepest("listed"));
+  scope.spawn(informer.run());
+  ASSERT_TRUE(loop.run_until([&] { return informer.has_synced(); }, 5s));
+  api.put("configmaps", deepest("watched"));
+  loop.run_for(10ms);
+  EXPECT_EQ(changes, "++");
+}
+
 TEST_F(InformerTest, lists_then_follows) {
   api.put("configmaps", map("a"));
   scope.spawn(informer.run());
