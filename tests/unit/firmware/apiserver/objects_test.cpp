@@ -209,6 +209,20 @@ TEST_F(ApiServerTest, an_update_from_a_stale_cache_is_decided_again) {
   etcd_.hold_watches(false);
 }
 
+TEST_F(ApiServerTest, writes_are_answered_with_what_is_stored_though_the_cache_lags) {
+  watch(std::string(config_maps) + "?watch=1");
+  etcd_.hold_watches(true);
+  const std::string path = std::string(config_maps) + "/s";
+  const Answer made = post(config_maps, config_map("s"));
+  EXPECT_EQ(made.code, 201);
+  const Answer changed = patch(path, "merge-patch", R"({"data":{"b":"1"}})");
+  EXPECT_EQ(changed.code, 200);
+  etcd_.hold_watches(false);
+  settle();
+  EXPECT_EQ(changed.body, get(path).body);
+  EXPECT_EQ(made.body, watches_.back()->events.at(0).at("object"));
+}
+
 TEST_F(ApiServerTest, patches_in_three_ways) {
   post(config_maps, config_map("p"));
   const std::string path = std::string(config_maps) + "/p";
