@@ -38,7 +38,7 @@ class Result:
         self.arguments, self.code, self.out, self.err = arguments, code, out, err
 
     def __str__(self):
-        return f"{' '.join(self.arguments)}\n  exit code {self.code}\n  stdout: {self.out}\n  stderr: {self.err}"
+        return f"{' '.join(self.arguments)}\n  exit code {self.code}\n  stderr: {self.err}\n  stdout: {self.out}"
 
     def json(self):
         return json.loads(self.out)
