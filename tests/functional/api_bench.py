@@ -38,13 +38,18 @@ def test_each_load_does_what_it_says(t):
     pod = t.kubectl("get", "pod", "pod-7", "-n", "api-load", "-o", "json")
     assert len(pod.out) > 4096
     good(t, "get", 60)
-    patched = good(t, "patch", 60, "--watchers=2")
-    assert patched["events"] >= 60, patched
+    for _ in range(2):  # the same run again changes as much
+        patched = good(t, "patch", 30, "--watchers=2")
+        assert patched["events"] >= 30, patched
     assert t.kubectl("get", "pod", "pod-7", "-n", "api-load", "-o", "jsonpath={.status.message}").out
     for what in ("select", "list"):
         good(t, what, 10)
     good(t, "delete", 30)
     assert names(t) == []
+
+
+def test_a_rate_spreads_the_operations(t):
+    assert good(t, "list", 11, "--rate=10")["seconds"] >= 1
 
 
 def test_an_error_is_a_failed_run(t):

@@ -1,6 +1,7 @@
 // api-load: one kind of request, again and again, on the pods of one namespace of any server of the
 // Kubernetes API. Prints {"begin": true} when the measured part starts and a line of results when
-// it has ended. An answer that is not the expected one is a failed run: exit code 1.
+// it has ended. An answer that is not the expected one, or a watch that ends, is a failed run: exit
+// code 1.
 
 #include "platform/async/sync.h"
 #include "platform/http/network_transport.h"
@@ -58,13 +59,14 @@ class Run {
     }
     print_line(R"({"begin":true})");
     report_.begin(world_.clock.now());
-    deadline_ = world_.clock.now() + std::chrono::seconds(options_.seconds);
+    begun_ = world_.clock.now();
     Scope clients(world_.executor);
     for (int i = 0; i < options_.clients; ++i) {
       clients.spawn(client(lines_[static_cast<std::size_t>(i)].get()));
     }
     co_await clients.join();
     report_.end(world_.clock.now());
+    over_ = true;
     watching.cancel();
     co_await watching.join();
   }
@@ -112,16 +114,21 @@ class Run {
 
   Task<void> client(http::Transport* line) {
     while (report_.errors() == 0) {
-      const MonotonicTime start = world_.clock.now();
-      if (options_.operations > 0 ? next_ >= options_.operations : start >= deadline_) break;
+      const MonotonicTime start =
+          options_.rate > 0 ? begun_ + Duration(std::chrono::seconds(next_)) / options_.rate
+                            : world_.clock.now();
+      const bool in_time = start < begun_ + std::chrono::seconds(options_.seconds);
+      if (options_.operations > 0 ? next_ >= options_.operations : !in_time) break;
       const int number = next_++ % options_.pods;
       Bytes body;
       auto head = request(number, body);
+      if (start > world_.clock.now() && !co_await async::sleep_until(world_.clock, start)) break;
       auto answer = co_await http::fetch(*line, std::move(head), std::move(body), answer_bytes_max);
       if (!answer) {
-        report_.failed(options_.operation->name, answer.error().message);
+        report_.failed(options_.operation->name, answer.error().to_string());
       } else if (answer->head.status != options_.operation->status) {
-        report_.failed(options_.operation->name, answer->body.substr(0, 500));
+        report_.failed(options_.operation->name, std::format("status {}: {}", answer->head.status,
+                                                             answer->body.substr(0, 500)));
       } else {
         report_.answered(world_.clock.now() - start);
       }
@@ -137,8 +144,9 @@ class Run {
     if (operation.on_one) head.path += std::format("/pod-{}{}", number, operation.subresource);
     if (!operation.content_type.empty()) {
       head.headers.add("content-type", std::string(operation.content_type));
+      // With the version, so that no patch says what one of an earlier run said.
       body = operation.on_one
-                 ? std::format(R"({{"status":{{"message":"{}"}}}})", next_)
+                 ? std::format(R"({{"status":{{"message":"{}-{}"}}}})", version_, next_)
                  : pod(options_.shape, number, static_cast<std::size_t>(options_.object_bytes));
     }
     return head;
@@ -160,7 +168,12 @@ class Run {
   Task<void> count_events(http::Call* call) {
     while (true) {
       auto piece = co_await call->read();
-      if (!piece || !*piece) co_return;
+      if (!piece || !*piece) {
+        // A server that sheds its watchers would look cheap.
+        if (!over_)
+          report_.failed("a watch", piece ? "the server ended it" : piece.error().message);
+        co_return;
+      }
       for (std::ptrdiff_t lines = std::ranges::count(**piece, '\n'); lines > 0; --lines) {
         report_.event();
       }
@@ -171,8 +184,9 @@ class Run {
   const Options& options_;
   std::vector<std::unique_ptr<http::NetworkTransport>> lines_;
   Report report_;
-  MonotonicTime deadline_;
+  MonotonicTime begun_;
   int next_ = 0;
+  bool over_ = false;
   std::string version_;
 };
 

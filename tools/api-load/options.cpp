@@ -37,6 +37,7 @@ constexpr std::array number_flags{
     NumberFlag{"--watchers", &Options::watchers, 0, 100'000},
     NumberFlag{"--narrow-watchers", &Options::narrow_watchers, 0, 100'000},
     NumberFlag{"--operations", &Options::operations, 0, 10'000'000},
+    NumberFlag{"--rate", &Options::rate, 0, 1'000'000},
     NumberFlag{"--seconds", &Options::seconds, 1, 3600},
 };
 
@@ -66,7 +67,7 @@ std::string_view usage() {
          "                --cacert FILE --cert FILE --key FILE [--clients 20] [--pods 2000]\n"
          "                [--object-bytes 4096] [--watchers 0] [--narrow-watchers 0]\n"
          "                [--shape plain|chart] [--window-bytes 4194304]\n"
-         "                [--operations N | --seconds 5]\n";
+         "                [--operations N | --seconds 5] [--rate PER_SECOND]\n";
 }
 
 Result<Options> parse_options(const std::vector<std::string>& arguments) {

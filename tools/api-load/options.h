@@ -38,6 +38,7 @@ struct Options : Target {
   int narrow_watchers = 0;             // of one pod each
   int operations = 0;                  // 0: as many as `seconds` hold
   int seconds = 5;
+  int rate = 0;  // operations a second, of all clients; 0: as many as are answered
   bool help = false;
 };
 

@@ -2,8 +2,10 @@
 
 import argparse
 import datetime
+import json
 import os
 import shutil
+import subprocess
 import sys
 from pathlib import Path
 
@@ -15,6 +17,12 @@ from bench_table import SPEED, Table, in_turn, note  # noqa: E402
 from measure import cpu_seconds  # noqa: E402
 
 COLUMNS = [*SPEED, ("CPU ms / op, all servers", "cpu", "{:.3f}"), ("resident MiB, busiest", "resident", "{:.0f}")]
+CROWD_COLUMNS = [*SPEED, ("slowest ms", "max_ms", "{:.0f}"), ("lists meanwhile", "lists", "{:.0f}"),
+                 ("events told, %", "told", "{:.0f}"), COLUMNS[-1]]
+CROWD_SECONDS = 20
+# What, whether each watcher follows one pod only, writes a second. Without a rate the writer fills the machine with events.
+CROWDS = [("each follows one pod", True, 0), ("each follows all pods; 25 writes a second", False, 25),
+          ("each follows all pods; no pause between writes", False, 0)]
 
 
 def loads(pods):
@@ -52,17 +60,38 @@ class Servers:
     def used(self):
         return sum(cpu_seconds(process.pid()) for process in self.processes)
 
-    def run(self, what, arguments, options):
+    def resident_mib(self):
+        return max(tripod_cluster.resident_bytes_of(process.pid()) for process in self.processes) / 2**20
+
+    def command(self, arguments, options):
+        """Of api-load; what `arguments` say holds over `options`."""
         pki = self.cluster.pki
         endpoints = ",".join(f"{address}:{tripod_cluster.API_PORT}" for address in self.addresses)
-        command = [*(FIRST if self.first else []), tripod_cluster.program("api-load"), *arguments,
-                   f"--pods={options.pods}", f"--seconds={options.seconds}", f"--clients={options.clients}",
-                   f"--watchers={options.watchers}", f"--shape={options.shape}", f"--window-bytes={options.window_bytes}",
-                   f"--endpoints={endpoints}", f"--cacert={pki}/ca.crt",
-                   f"--cert={pki}/admin.crt", f"--key={pki}/admin.key"]
-        result, before, after = run_generator(what, command, self.used)
-        resident = max(tripod_cluster.resident_bytes_of(process.pid()) for process in self.processes) / 2**20
-        return result | {"cpu": (after - before) * 1000 / result["operations"], "resident": resident}
+        return [*(FIRST if self.first else []), tripod_cluster.program("api-load"), arguments[0],
+                f"--pods={options.pods}", f"--seconds={options.seconds}", f"--clients={options.clients}",
+                f"--watchers={options.watchers}", f"--shape={options.shape}", f"--window-bytes={options.window_bytes}",
+                f"--endpoints={endpoints}", f"--cacert={pki}/ca.crt",
+                f"--cert={pki}/admin.crt", f"--key={pki}/admin.key", *arguments[1:]]
+
+    def run(self, what, arguments, options):
+        result, before, after = run_generator(what, self.command(arguments, options), self.used)
+        return result | {"cpu": (after - before) * 1000 / result["operations"], "resident": self.resident_mib()}
+
+    def run_in_crowd(self, what, narrow, rate, options):
+        """The patches of one client while another lists everything, again and again, and `options.crowd` watch."""
+        alone = ["--clients=1", "--watchers=0"]
+        watchers = f"--{'narrow-' if narrow else ''}watchers={options.crowd}"
+        watched = min(options.crowd, options.pods) if narrow else options.pods
+        lister = self.command(["list", *alone, watchers, f"--seconds={CROWD_SECONDS + 2}"], options)
+        with subprocess.Popen(list(map(str, lister)), stdout=subprocess.PIPE, text=True) as crowd:
+            crowd.stdout.readline()  # all watch
+            writes = self.run(what, ["patch", *alone, f"--pods={watched}", f"--rate={rate}", f"--seconds={CROWD_SECONDS}"], options)
+            said = crowd.stdout.read()
+        if crowd.returncode != 0:
+            raise tripod_cluster.ClusterError(f"{what}: exit code {crowd.returncode}: {said}")
+        lists = json.loads(said)
+        due = writes["operations"] * (options.crowd / watched if narrow else options.crowd)
+        return writes | {"lists": lists["operations"], "told": 100 * lists["events"] / due}
 
 
 class Boards(Servers):
@@ -115,6 +144,8 @@ def arguments():
     parser.add_argument("--shape", choices=["plain", "chart"], default="plain", help="of the pods: tools/api-load/README.md")
     parser.add_argument("--clients", type=int, default=20)
     parser.add_argument("--watchers", type=int, default=10)
+    parser.add_argument("--crowd", type=int, default=0, metavar="WATCHERS",
+                        help="also the writes of one client beside lists of everything and so many watchers")
     parser.add_argument("--window-bytes", type=int, default=4 << 20, help="of the HTTP/2 streams of the load; as client-go")
     parser.add_argument("--first", action="store_true", help="boards and load run before everything else (SCHED_FIFO)")
     parser.add_argument("--dir", default=tripod_cluster.ROOT / "build/bench", help="where the boards keep their data")
@@ -124,6 +155,8 @@ def arguments():
             parser.error(f"--{name}: at least 1 is expected")
     if options.original and not os.access(options.original, os.X_OK):
         parser.error(f"--original: {options.original} is no program")
+    if options.crowd < 0:
+        parser.error("--crowd: a number of watchers is expected")
     if options.pods < 10:
         parser.error("--pods: at least 10 are expected")
     return options
@@ -133,17 +166,23 @@ def main():
     options = arguments()
     sides = ["release", *([options.against] if options.against else []), *(["original"] if options.original else [])]
     table = Table(sides, "Kubernetes API", "load", COLUMNS)
+    crowded = Table(sides, f"One writer beside lists of everything and {options.crowd:,} watchers", "watchers", CROWD_COLUMNS)
     begin, load_average = datetime.datetime.now(datetime.UTC), os.getloadavg()[0]
     for number, side in in_turn(sides, options.rounds):
         kind, which = (Original, options.original) if options.original and side == "original" else (Boards, side)
         with kind(which, options.dir, options.first) as servers:
             for what, load in loads(options.pods):
+                if load[0] == "delete" and options.crowd:
+                    for crowd in CROWDS:
+                        crowded.add(crowd[0], side, servers.run_in_crowd(*crowd, options))
                 run = servers.run(what, load, options)
                 table.add(what, side, run)
                 note(f"  round {number} {side:8} {what:28} {run['throughput']:9,.0f}/s  p99 {run['p99_ms']:7.1f} ms  "
                      f"{run['cpu']:.3f} ms of CPU")
     print(f"{begin:%Y-%m-%d %H:%M} UTC, {os.cpu_count()} cores, load average {load_average:.1f} before; three boards, "
           f"{options.clients} clients, {options.watchers} watchers, {options.shape} pods, medians of {options.rounds}.\n\n{table}")
+    if options.crowd:
+        print(f"\n{crowded}")
 
 
 if __name__ == "__main__":
