@@ -56,20 +56,23 @@ tripod_library(cel COLD
 tripod_library(kube
   SELDOM
     bootstrap/ defaults/groups openapi/ patch/json_patch schema/descriptions structural/definition structural/formats
-    validation/groups/ validation/network validation/probes validation/scheduling validation/volumes validation/warnings
-    validation/workloads values/cron values/json_path values/time_zone
+    validation/core validation/groups/ validation/network validation/pods/annotations validation/pods/demands
+    validation/pods/downward validation/pods/mounts validation/pods/probes validation/pods/security
+    validation/pods/subresources validation/pods/volumes validation/resources validation/scheduling validation/status
+    validation/warnings validation/workloads values/cron values/json_path values/time_zone
   SOURCES
     ${CMAKE_CURRENT_BINARY_DIR}/schema_tables.cpp
     bootstrap/token.cpp
     decode/conform.cpp decode/decode.cpp decode/outline.cpp
     defaults/core.cpp defaults/defaults.cpp defaults/groups.cpp defaults/pod.cpp defaults/workloads.cpp
-    validation/containers.cpp validation/core.cpp validation/fields.cpp validation/meta.cpp validation/network.cpp
-    validation/pod.cpp validation/pod_parts.cpp validation/resources.cpp
-    validation/probes.cpp validation/rules.cpp validation/scheduling.cpp validation/status.cpp
-    validation/volumes.cpp validation/warnings.cpp
+    validation/core.cpp validation/fields.cpp validation/meta.cpp validation/network.cpp validation/resources.cpp
+    validation/rules.cpp validation/scheduling.cpp validation/status.cpp validation/warnings.cpp
     validation/workloads.cpp
+    validation/pods/containers.cpp validation/pods/demands.cpp validation/pods/downward.cpp validation/pods/mounts.cpp
+    validation/pods/pod.cpp validation/pods/probes.cpp validation/pods/security.cpp validation/pods/subresources.cpp
+    validation/pods/annotations.cpp validation/pods/volumes.cpp
     validation/groups/autoscaling.cpp validation/groups/batch.cpp validation/groups/cluster.cpp
-    validation/groups/definitions.cpp validation/groups/devices.cpp
+    validation/groups/definitions.cpp validation/groups/devices.cpp validation/groups/events.cpp
     validation/groups/extensions.cpp validation/groups/networking.cpp validation/groups/quota.cpp
     validation/groups/rbac.cpp validation/groups/storage.cpp validation/groups/volumes.cpp
     openapi/custom.cpp openapi/openapi.cpp openapi/schemas.cpp openapi/swagger.cpp

@@ -20,7 +20,7 @@ sa/robot role/r rolebinding/rb ns/home clusterrolebinding/cluster-admin pc/syste
 RIGHTS = """auth can-i --list|auth can-i --list --as=eve|auth can-i get pods --as=eve|auth can-i create nope|auth can-i get /logs --as=eve
 auth whoami --as=ann --as-group=x|explain nope|explain pods.nope"""
 DEEDS = """rollout status deploy/web --timeout=1s|rollout history deploy/web|rollout restart deploy/web|rollout pause deploy/web|rollout resume deploy/web
-rollout undo deploy/web|scale deploy/web --replicas=3|autoscale deploy/web --max=3 --name=h2|set image deploy/web c=x:2
+rollout undo deploy/web|scale deploy/web --replicas=3|get deploy/web --subresource=scale|autoscale deploy/web --max=3 --name=h2|set image deploy/web c=x:2
 set env deploy/web A=c|expose deploy/web --name=w2 --port=8 --cluster-ip=10.96.5.7|create job j2 --from=cj/cj
 run p2 --image=x --dry-run=server -o name|label pod/pod x=y|label pod/pod x=z|annotate pod/pod x=y|taint node n1 a=b:NoSchedule|cordon n1|uncordon n1
 drain n1 --force --dry-run=server|patch deploy/web --subresource=scale --type=merge -p {"spec":{"replicas":1}}|logs pod/none|exec none -- ls

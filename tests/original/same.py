@@ -174,7 +174,7 @@ class Pair:
         differences += [f"  + {line}" for line in real if line not in set(ours)]
         left = [d for d in differences if not any(re.search(where, question) and re.search(line, d) for where, line in KNOWN)]
         if left:
-            self.found.append("\n".join([question, *(line[:300] for line in left[:12])]))
+            self.found.append("\n".join([question, *(line[:900] for line in left[:40])]))
 
     def report(self):
         for connection in self.connections.values():

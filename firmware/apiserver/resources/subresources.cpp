@@ -3,6 +3,7 @@
 #include <format>
 
 #include "firmware/apiserver/auth/tokens/requests.h"
+#include "firmware/apiserver/kinds/columns.h"
 #include "firmware/apiserver/kinds/strategies.h"
 #include "firmware/apiserver/resources/writes.h"
 #include "firmware/kube/object.h"
@@ -32,12 +33,23 @@ const kube::schema::Type& scale_type() {
   return kube::schema::must_find_type("autoscaling", "v1", "Scale");
 }
 
+Reply scale_reply(const Call& call, const json::Value& object) {
+  static constexpr Column shown[] = {
+      columns::name,
+      {"Desired", "integer", "", 0, "How many pods there shall be.", "spec.replicas"},
+      {"Available", "integer", "", 0, "How many there are.", "status.replicas"},
+      columns::age};
+  Resource row;
+  row.columns = shown;
+  return json_reply(render(row, kinds::scale_of(*call.row, object), call.render));
+}
+
 }  // namespace
 
 Task<kube::Outcome<Reply>> get_scale(const Backend* backend, const Call* call) {
   auto stored =
       CO_TRY(co_await backend->store.read(call->row, call->info.name_space, call->info.name));
-  co_return json_reply(kinds::scale_of(*call->row, stored.object));
+  co_return scale_reply(*call, stored.object);
 }
 
 Task<kube::Outcome<Reply>> update_scale(const Backend* backend, const Call* call) {
@@ -49,27 +61,26 @@ Task<kube::Outcome<Reply>> update_scale(const Backend* backend, const Call* call
     return desired;
   };
   auto changed = CO_TRY(co_await transform(backend, call, apply, dry_run));
-  co_return json_reply(kinds::scale_of(*call->row, changed.object));
+  co_return scale_reply(*call, changed.object);
 }
 
 Task<kube::Outcome<Reply>> patch_scale(const Backend* backend, const Call* call) {
   if (is_apply(*call)) co_return co_await apply_scale(backend, call);
   auto dry_run = CO_TRY(dry_run_of(*call, "PatchOptions"));
+  auto validation = CO_TRY(kube::parse_field_validation(call->info.query.get("fieldValidation")));
   auto document = CO_TRY(parse_patch(*call));
+  std::vector<std::string> unknown;
   const auto apply = [&](const json::Value& current) -> kube::Outcome<json::Value> {
     auto scale = apply_patch(scale_type(), call->content_type, document,
                              kinds::scale_of(*call->row, current));
     if (!scale) return scale;
-    std::vector<std::string> unknown;
-    if (auto fits = kube::conform(scale_type(), *scale, unknown); !fits) {
-      return std::unexpected(kube::cannot_handle(scale_type(), fits.error().message));
-    }
+    TRY(conform_patched(*call, scale_type(), validation, *scale, unknown));
     json::Value desired = current;
     TRY(kinds::apply_scale(*call->row, desired, *scale));
     return desired;
   };
   auto changed = CO_TRY(co_await transform(backend, call, apply, dry_run));
-  co_return json_reply(kinds::scale_of(*call->row, changed.object));
+  co_return with_warnings(scale_reply(*call, changed.object), unknown);
 }
 
 Task<kube::Outcome<Reply>> bind(const Backend* backend, const Call* call) {

@@ -292,6 +292,20 @@ kube::Outcome<json::Value> apply_patch(const kube::schema::Type& type,
   return kube::apply_strategic_merge_patch(type, current, patch);
 }
 
+kube::Outcome<> conform_patched(const Call& call, const kube::schema::Type& type,
+                                kube::FieldValidation validation, json::Value& patched,
+                                std::vector<std::string>& unknown) {
+  unknown.clear();
+  if (auto fits = kube::conform(type, patched, unknown); !fits)
+    return std::unexpected(kube::cannot_handle(type, fits.error().message));
+  if (validation == kube::FieldValidation::ignore) unknown.clear();
+  if (unknown.empty() || validation != kube::FieldValidation::strict) return {};
+  return std::unexpected(
+      kube::errors::invalid({}, "",
+                            {kube::invalid("patch", json::Value(json::String(call.body)),
+                                           "strict decoding error: " + join(unknown, ", "))}));
+}
+
 Task<kube::Outcome<Reply>> patch(const Backend* backend, const Call* call) {
   if (is_apply(*call)) co_return co_await apply(backend, call);
   auto dry_run = CO_TRY(dry_run_of(*call, "PatchOptions"));
@@ -304,25 +318,14 @@ Task<kube::Outcome<Reply>> patch(const Backend* backend, const Call* call) {
     auto patched = apply_patch(type, call->content_type, document, current);
     if (!patched) return patched;
     TRY(kube::settle_kind(type, *patched));
-    unknown.clear();
-    if (auto fits = kube::conform(type, *patched, unknown); !fits) {
-      return std::unexpected(kube::cannot_handle(type, fits.error().message));
-    }
-    if (!unknown.empty() && validation == kube::FieldValidation::strict) {
-      const std::string texts = join(unknown, ", ");
-      return std::unexpected(
-          kube::errors::invalid({}, "",
-                                {kube::invalid("patch", json::Value(json::String(call->body)),
-                                               std::format("strict decoding error: {}", texts))}));
-    }
+    TRY(conform_patched(*call, type, validation, *patched, unknown));
     TRY(settle_namespace(*call->row, *patched, call->info.name_space));
     TRY(check_name(*call, *patched));
     return patched;
   };
   std::vector<std::string> warnings;
   auto changed = co_await transform(backend, call, apply, dry_run, &warnings, form_for(*call));
-  if (validation == kube::FieldValidation::warn)
-    warnings.insert(warnings.begin(), unknown.begin(), unknown.end());
+  warnings.insert(warnings.begin(), unknown.begin(), unknown.end());
   co_return with_warnings(written_reply(*call, std::move(changed), 200), warnings);
 }
 

@@ -43,6 +43,10 @@ Task<kube::Outcome<Changed>> remove_one(const Backend* backend, const Call* call
 kube::Outcome<json::Value> apply_patch(const kube::schema::Type& type,
                                        std::string_view content_type, const json::Value& patch,
                                        const json::Value& current);
+/// What a patch made must fit `type`. `unknown` gets the fields to warn of.
+kube::Outcome<> conform_patched(const Call& call, const kube::schema::Type& type,
+                                kube::FieldValidation validation, json::Value& patched,
+                                std::vector<std::string>& unknown);
 /// Reads the body's patch document, unless it is one to apply.
 kube::Outcome<json::Value> parse_patch(const Call& call);
 bool is_apply(const Call& call);

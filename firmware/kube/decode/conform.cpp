@@ -116,6 +116,8 @@ class Conformer {
 
  private:
   static constexpr std::size_t unknown_max = 64;
+  /// Of a request. Defaults make a kilobyte of memory out of the three bytes of an empty container.
+  static constexpr std::size_t parts_max = 32 * 1024;
 
   struct Context {
     const Type& owner;
@@ -178,6 +180,13 @@ class Conformer {
       case Kind::quantity: return quantity(value);
       case Kind::object:
         if (!value.is_object()) return mismatch(context, value, go_name(field));
+        if (unknown_ && !field.is_map() && ++parts_ > parts_max) {
+          return fail(
+              ErrorCode::invalid,
+              std::format(
+                  "it has more than {} parts such as {}, which is the most that are accepted",
+                  parts_max, context.trail.fields()));
+        }
         return object(*field.type, value, context.trail);
       case Kind::choice: return choice(context, value);
       case Kind::any: return {};
@@ -238,6 +247,7 @@ class Conformer {
   }
 
   std::vector<std::string>* unknown_;
+  std::size_t parts_ = 0;
 };
 
 }  // namespace

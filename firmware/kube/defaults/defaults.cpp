@@ -3,6 +3,7 @@
 #include "firmware/kube/decode/decode.h"
 #include "firmware/kube/defaults/hooks.h"
 #include "firmware/kube/structural/shape.h"
+#include "firmware/kube/values/quantity.h"
 #include "platform/base/check.h"
 
 namespace tripod::kube {
@@ -77,6 +78,21 @@ void fill_zero(const schema::Field& field, json::Object& object) {
   if (json::Value zero = zero_of(field.kind); !zero.is_null()) object[field.name] = std::move(zero);
 }
 
+/// The core group's lists of resources count in thousandths, rounded up.
+void round_up(json::Value& amounts) {
+  if (!amounts.is_object()) return;
+  for (auto& [name, value] : amounts.get_object()) {
+    const std::string_view text = json::as_string(value);
+    if (text.find_first_of("un.-") == text.npos) continue;
+    const auto amount = Quantity::parse(text);
+    if (!amount || amount->is_whole() || amount->is_negative() ||
+        amount->milli_value() == INT64_MAX)
+      continue;
+    const Quantity rounded = Quantity::from_milli(amount->milli_value(), amount->format());
+    if (rounded != *amount) value = rounded.to_string();
+  }
+}
+
 void apply(const schema::Type& type, json::Object& object);
 
 void apply_below(const schema::Field& field, json::Value& value) {
@@ -105,6 +121,9 @@ void apply(const schema::Type& type, json::Object& object) {
     }
     if (has_default(field)) fill_constant(object, field.name, field.extra->default_json);
     fill_zero(field, object);
+    if (field.kind == schema::Kind::quantity && field.is_map() && type.package->group.empty()) {
+      if (json::Value* amounts = object.if_contains(field.name)) round_up(*amounts);
+    }
     if (json::Value* present = field.type ? object.if_contains(field.name) : nullptr)
       apply_below(field, *present);
   }

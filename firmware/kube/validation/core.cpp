@@ -117,11 +117,7 @@ void check_namespace(const Scope& object) {
       const std::string_view name = json::as_string(finalizer.value);
       for (const std::string& complaint : check_qualified_name(name))
         finalizer.add(invalid(path, name, complaint));
-      if (!name.contains('/') && name != "kubernetes" && name != "orphan" &&
-          name != "foregroundDeletion") {
-        finalizer.add(invalid(
-            path, name, "name is neither a standard finalizer name nor is it fully qualified"));
-      }
+      check_finalizer_name(finalizer, path);
     });
   });
 }
@@ -177,24 +173,6 @@ void check_node_update(const Scope& object, const json::Value& old) {
     object.add(forbidden("spec.externalID", "may not be updated"));
 }
 
-/// Events speak of objects in their own namespace; of cluster-scoped ones in "default".
-void check_event(const Scope& object) {
-  const std::string_view event_namespace = namespace_of(object.value);
-  const std::string_view field =
-      json::find(object.value, "regarding") ? "regarding" : "involvedObject";
-  const std::string_view about = json::get_string(object.value, field, "namespace");
-  const bool fits = about.empty() ? event_namespace.empty() || event_namespace == "default"
-                                  : about == event_namespace;
-  if (!fits) {
-    object.add(invalid(object.path.child("involvedObject").child("namespace"), about,
-                       "does not match event.namespace"));
-  }
-  if (!object.has("eventTime")) return;
-  const bool new_style = object.has("reportingController") || field == "regarding";
-  object.require(new_style ? "reportingController" : "reportingComponent");
-  for (std::string_view key : {"reportingInstance", "action", "reason"}) object.require(key);
-}
-
 void check_lease(const Scope& object) {
   object.with("spec", [](const Scope& spec) {
     const auto seconds = json::get_int(spec.value, "leaseDurationSeconds");
@@ -223,8 +201,6 @@ constexpr KindRules rules[] = {
     {"", "Namespace", check_dns1123_label, check_namespace, nullptr},
     {"", "Node", check_dns1123_subdomain, check_node, check_node_update},
     {"", "ServiceAccount", check_dns1123_subdomain, nullptr, nullptr},
-    {"", "Event", check_dns1123_subdomain, check_event, nullptr},
-    {"events.k8s.io", "Event", check_dns1123_subdomain, check_event, nullptr},
     {"coordination.k8s.io", "Lease", check_dns1123_subdomain, check_lease, nullptr},
     {"autoscaling", "Scale", check_dns1123_subdomain, check_scale, nullptr},
     {"", "Binding", check_dns1123_subdomain, check_binding, nullptr},

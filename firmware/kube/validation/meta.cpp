@@ -34,6 +34,15 @@ void check_annotations(const Scope& meta) {
   if (bytes > bytes_max) meta.add(too_long(path, bytes_max));
 }
 
+void check_finalizer_name(const Scope& finalizer, const FieldPath& path) {
+  const std::string_view name = json::as_string(finalizer.value);
+  if (name.contains('/') || name == "kubernetes" || name == "orphan" ||
+      name == "foregroundDeletion")
+    return;
+  finalizer.add(
+      invalid(path, name, "name is neither a standard finalizer name nor is it fully qualified"));
+}
+
 }  // namespace validation
 
 namespace {
@@ -110,8 +119,8 @@ const validation::KindRules* rules_of(std::string_view group, std::string_view k
         validation::core_rules(), validation::batch_rules(), validation::rbac_rules(),
         validation::networking_rules(), validation::storage_rules(), validation::device_rules(),
         validation::volume_rules(), validation::autoscaling_rules(), validation::quota_rules(),
-        validation::cluster_rules(), validation::extension_rules(),
-        validation::definition_rules()}) {
+        validation::cluster_rules(), validation::extension_rules(), validation::definition_rules(),
+        validation::event_rules()}) {
     for (const validation::KindRules& rule : rules) {
       if (rule.kind == kind && rule.group == group) return &rule;
     }
@@ -119,11 +128,16 @@ const validation::KindRules* rules_of(std::string_view group, std::string_view k
   return nullptr;
 }
 
-void check_new_finalizers(const Scope& meta, const json::Value& old) {
-  std::set<std::string_view> known;
-  if (const json::Array* before = json::get_array(old, "metadata", "finalizers")) {
-    for (const json::Value& finalizer : *before) known.insert(json::as_string(finalizer));
+std::set<std::string_view> finalizers_of(const json::Value& object) {
+  std::set<std::string_view> names;
+  if (const json::Array* all = json::get_array(object, "metadata", "finalizers")) {
+    for (const json::Value& finalizer : *all) names.insert(json::as_string(finalizer));
   }
+  return names;
+}
+
+void check_new_finalizers(const Scope& meta, const json::Value& old) {
+  const std::set<std::string_view> known = finalizers_of(old);
   std::set<std::string_view> found;
   meta.each("finalizers", [&](const Scope& finalizer, std::size_t) {
     const std::string_view name = json::as_string(finalizer.value);
@@ -277,6 +291,29 @@ void check_structure(const structural::Structure& structure, const ValidationReq
   structural::check_lists(root, request.object, request.old, errors);
 }
 
+/// Most built-in kinds take no new finalizer that lacks a domain.
+void check_finalizer_names(const GroupKind& kind, const Scope& object, const json::Value* old) {
+  constexpr std::string_view lenient[] = {"admissionregistration.k8s.io", "apiextensions.k8s.io",
+                                          "apiregistration.k8s.io", "coordination.k8s.io"};
+  const json::Value* now = json::find(object.value, "metadata", "finalizers");
+  if (!now || std::ranges::contains(lenient, kind.group) || kind == GroupKind{"", "Event"}) return;
+  const std::set<std::string_view> known = old ? finalizers_of(*old) : std::set<std::string_view>();
+  object.at("metadata", metadata_of(object.value))
+      .each("finalizers", [&](const Scope& one, std::size_t) {
+        if (!known.contains(json::as_string(one.value)))
+          validation::check_finalizer_name(one, one.path);
+      });
+}
+
+/// What an earlier release took for a pod or a template must not keep its labels and finalizers
+/// from changing.
+bool keeps_its_pods(const GroupKind& kind, const ValidationRequest& request) {
+  if (!request.old || (kind.kind != "Pod" && kind.group != "apps" && kind.group != "batch"))
+    return false;
+  const json::Value* spec = json::find(request.object, "spec");
+  return spec && json::equal_semantic(spec, json::find(*request.old, "spec"));
+}
+
 /// Rules rely on an object of the right shape.
 void check_rules(const cel::RuleTree& rules, const ValidationRequest& request,
                  FieldErrors& errors) {
@@ -314,11 +351,12 @@ FieldErrors validate(const ValidationRequest& request) {
   if (is_status) validation::check_status(kind.kind, object, request.old);
   const validation::KindRules* rules = rules_of(kind.group, kind.kind);
   if (!rules) return errors;
+  check_finalizer_names(kind, object, request.old);
   const bool done = request.old && kind == GroupKind{"", "Pod"} &&
                     validation::check_pod_part(object, *request.old, request.subresource);
   if (is_status) return errors;
   if (request.old && !done && rules->check_update) rules->check_update(object, *request.old);
-  if (rules->check) rules->check(object);
+  if (rules->check && !keeps_its_pods(kind, request)) rules->check(object);
   if (!request.old && rules->check_create) rules->check_create(object);
   return errors;
 }

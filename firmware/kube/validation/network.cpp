@@ -60,9 +60,19 @@ void check_service_ports(const Scope& spec, bool headless, std::string_view type
   });
 }
 
+void check_node_ports(const Scope& spec) {
+  std::set<std::pair<std::int64_t, std::string_view>> taken;
+  spec.each("ports", [&taken](const Scope& port, std::size_t) {
+    const auto number = json::get_int(port.value, "nodePort").value_or(0);
+    if (number != 0 && !taken.emplace(number, port.text("protocol")).second)
+      port.add(invalid(port.path.child("nodePort"), number, "provided port is already allocated"));
+  });
+}
+
 /// Addresses that no other host can reach.
 std::string_view special_range(std::string_view ip) {
-  if (ip == "0.0.0.0" || ip == "::") return "may not be unspecified (0.0.0.0 or ::)";
+  if (ip == "0.0.0.0") return "may not be unspecified (0.0.0.0)";
+  if (ip == "::") return "may not be unspecified (::)";
   if (ip.starts_with("127.") || ip == "::1")
     return "may not be in the loopback range (127.0.0.0/8, ::1/128)";
   if (ip.starts_with("169.254.") || ip.starts_with("fe80:")) {
@@ -214,6 +224,13 @@ void check_service(const Scope& object) {
     check_service_ports(spec, headless, type);
     spec.one_of("type", {"ClusterIP", "ExternalName", "LoadBalancer", "NodePort"});
     if (spec.require("sessionAffinity")) spec.one_of("sessionAffinity", {"ClientIP", "None"});
+    if (const auto seconds =
+            json::get_int(spec.value, "sessionAffinityConfig", "clientIP", "timeoutSeconds");
+        seconds && (*seconds <= 0 || *seconds > 86400)) {
+      spec.add(invalid("spec.sessionAffinityConfig.clientIP.timeoutSeconds", *seconds,
+                       "must be greater than 0 and less than 86400"));
+    }
+    check_node_ports(spec);
     check_labels_of(spec, "selector");
     check_addresses(spec, type);
     check_balancer(spec, type == "LoadBalancer");
@@ -279,6 +296,8 @@ void check_endpoints(const Scope& object) {
         port.add(required(port.path.child("name")));
       if (!port.text("name").empty()) port.check("name", check_dns1123_label(port.text("name")));
       port.one_of("protocol", {"SCTP", "TCP", "UDP"});
+      if (port.has("appProtocol"))
+        port.check("appProtocol", check_qualified_name(port.text("appProtocol")));
       const std::int64_t number = json::get_int(port.value, "port").value_or(0);
       for (const std::string& complaint : check_port_number(number)) {
         port.add(invalid(port.path.child("port"), number, complaint));
@@ -289,6 +308,13 @@ void check_endpoints(const Scope& object) {
 
 void check_slice_endpoint(const Scope& endpoint, std::string_view type) {
   check_place(endpoint);
+  endpoint.with("hints", [](const Scope& hints) {
+    std::set<std::string_view> zones;
+    hints.each("forZones", [&zones](const Scope& zone, std::size_t) {
+      if (!zones.insert(zone.text("name")).second)
+        zone.add(duplicate(zone.path.child("name"), zone.text("name")));
+    });
+  });
   const json::Array* addresses = json::get_array(endpoint.value, "addresses");
   if (!addresses || addresses->empty()) {
     endpoint.add(required(endpoint.path.child("addresses"), "must contain at least 1 address"));

@@ -16,6 +16,10 @@ void Scope::check(std::string_view key, const Complaints& complaints) const {
     add(invalid(path.child(key), text(key), complaint));
 }
 
+void Scope::check_own(const Complaints& complaints) const {
+  for (const std::string& complaint : complaints) add(invalid(path, value, complaint));
+}
+
 bool Scope::require(std::string_view key, std::string_view detail) const {
   const json::Value* found = find(key);
   const bool there =

@@ -55,6 +55,8 @@ struct Scope {
   void add(FieldError error) const { add_error(errors, std::move(error)); }
   /// One error per complaint about the text under `key`.
   void check(std::string_view key, const Complaints& complaints) const;
+  /// The same about the value itself.
+  void check_own(const Complaints& complaints) const;
   /// Required, then the check. True if it is there.
   bool require(std::string_view key, std::string_view detail = {}) const;
   /// The text under `key`, when there, is one of `supported`.
@@ -75,6 +77,8 @@ void check_quantity(const Scope& scope, std::string_view key);
 void check_immutable(const Scope& scope, const json::Value& old, std::string_view key);
 void check_labels_of(const Scope& scope, std::string_view key);
 void check_annotations(const Scope& meta);
+/// One of Kubernetes' own finalizers, or one with a domain.
+void check_finalizer_name(const Scope& finalizer, const FieldPath& path);
 /// "*" means everything: a list under `key` that has it must have nothing else. `what` names the
 /// elements.
 void check_lone_wildcard(const Scope& scope, std::string_view key, std::string_view what);
@@ -94,11 +98,6 @@ void check_client(const Scope& owner, std::string_view key);
 void check_review_versions(const Scope& webhook, std::string_view key, std::string_view lacking);
 
 // Parts of pods.
-void check_containers(const Scope& spec, const std::set<std::string_view>& volumes);
-void check_resources(const Scope& container);
-void check_probes(const Scope& container, bool init);
-/// Returns their names.
-std::set<std::string_view> check_volumes(const Scope& spec);
 void check_scheduling(const Scope& spec);
 /// metadata labels, annotations and the spec of a template.
 void check_pod_template(const Scope& pod_template);
@@ -124,6 +123,7 @@ std::span<const KindRules> autoscaling_rules();
 std::span<const KindRules> batch_rules();
 std::span<const KindRules> cluster_rules();
 std::span<const KindRules> definition_rules();
+std::span<const KindRules> event_rules();
 std::span<const KindRules> extension_rules();
 std::span<const KindRules> networking_rules();
 std::span<const KindRules> quota_rules();

@@ -2,6 +2,10 @@
 
 #include "firmware/kube/validation/scheduling.h"
 
+#include <map>
+
+#include "platform/base/concat.h"
+
 namespace tripod::kube::validation {
 
 namespace {
@@ -60,9 +64,38 @@ void check_node_requirement(const Scope& expression) {
   expression.check("key", check_qualified_name(expression.text("key")));
 }
 
+void check_node_field(const Scope& expression) {
+  const std::string_view op = expression.text("operator");
+  const json::Array* values = json::get_array(expression.value, "values");
+  if (op != "In" && op != "NotIn") {
+    expression.check("operator", {"not a valid selector operator"});
+  } else if (!values || values->size() != 1) {
+    expression.add(required(
+        expression.path.child("values"),
+        "must be only one value when `operator` is 'In' or 'NotIn' for node field selector"));
+  }
+  if (expression.text("key") != "metadata.name")
+    return expression.check("key", {"not a valid field selector key"});
+  expression.each("values", [](const Scope& name, std::size_t) {
+    name.check_own(check_dns1123_subdomain(json::as_string(name.value)));
+  });
+}
+
 void check_node_term(const Scope& term) {
   term.each("matchExpressions",
             [](const Scope& expression, std::size_t) { check_node_requirement(expression); });
+  term.each("matchFields",
+            [](const Scope& expression, std::size_t) { check_node_field(expression); });
+}
+
+/// What no label can be may be preferred, not required.
+void check_required_term(const Scope& term) {
+  check_node_term(term);
+  term.each("matchExpressions", [](const Scope& expression, std::size_t) {
+    expression.each("values", [](const Scope& value, std::size_t) {
+      value.check_own(check_label_value(json::as_string(value.value)));
+    });
+  });
 }
 
 void check_weight(const Scope& weighted) {
@@ -80,7 +113,8 @@ void check_node_selector(const Scope& selector) {
     selector.add(required(selector.path.child("nodeSelectorTerms"),
                           "must have at least one node selector term"));
   }
-  selector.each("nodeSelectorTerms", [](const Scope& term, std::size_t) { check_node_term(term); });
+  selector.each("nodeSelectorTerms",
+                [](const Scope& term, std::size_t) { check_required_term(term); });
 }
 
 void check_node_affinity(const Scope& affinity) {
@@ -94,7 +128,31 @@ void check_node_affinity(const Scope& affinity) {
 
 namespace {
 
+/// Labels of the pod itself that go into the selector beside them.
+std::set<std::string_view> check_label_keys(const Scope& scope, std::string_view list) {
+  std::set<std::string_view> keys;
+  scope.each(list, [&keys](const Scope& key, std::size_t) {
+    key.check_own(check_qualified_name(json::as_string(key.value)));
+    keys.insert(json::as_string(key.value));
+  });
+  if (!keys.empty() && !scope.has("labelSelector"))
+    scope.add(
+        forbidden(scope.path.child(list), "must not be specified when labelSelector is not set"));
+  return keys;
+}
+
 void check_pod_term(const Scope& term) {
+  validate_label_selector(term.find("namespaceSelector"), term.path.child("namespaceSelector"),
+                          term.errors);
+  term.each("namespaces", [&term](const Scope& name, std::size_t) {
+    term.at("namespace", name.value).check_own(check_dns1123_label(json::as_string(name.value)));
+  });
+  check_label_keys(term, "matchLabelKeys");
+  const std::set<std::string_view> unlike = check_label_keys(term, "mismatchLabelKeys");
+  term.each("matchLabelKeys", [&unlike](const Scope& key, std::size_t) {
+    if (unlike.contains(json::as_string(key.value)))
+      key.check_own({"exists in both matchLabelKeys and mismatchLabelKeys"});
+  });
   validate_label_selector(term.find("labelSelector"), term.path.child("labelSelector"),
                           term.errors);
   if (term.require("topologyKey", "can not be empty")) {
@@ -124,6 +182,18 @@ void check_spread(const Scope& constraint) {
   if (constraint.require("whenUnsatisfiable")) {
     constraint.one_of("whenUnsatisfiable", {"DoNotSchedule", "ScheduleAnyway"});
   }
+  if (const auto domains = json::get_int(constraint.value, "minDomains")) {
+    const FieldPath path = constraint.path.child("minDomains");
+    if (*domains <= 0) constraint.add(invalid(path, *domains, "must be greater than zero"));
+    if (const std::string_view when = constraint.text("whenUnsatisfiable");
+        when != "DoNotSchedule") {
+      constraint.add(invalid(
+          path, *domains,
+          concat({"can only use minDomains if whenUnsatisfiable=DoNotSchedule, not ", when})));
+    }
+  }
+  constraint.one_of("nodeAffinityPolicy", {"Honor", "Ignore"});
+  constraint.one_of("nodeTaintsPolicy", {"Honor", "Ignore"});
   validate_label_selector(constraint.find("labelSelector"), constraint.path.child("labelSelector"),
                           constraint.errors);
 }
@@ -137,8 +207,18 @@ void check_scheduling(const Scope& spec) {
     affinity.with("podAffinity", check_pod_affinity);
     affinity.with("podAntiAffinity", check_pod_affinity);
   });
-  spec.each("topologySpreadConstraints",
-            [](const Scope& constraint, std::size_t) { check_spread(constraint); });
+  std::map<std::string, FieldPath> spreads;  // the first of two is complained of
+  spec.each("topologySpreadConstraints", [&spreads](const Scope& constraint, std::size_t) {
+    check_spread(constraint);
+    check_label_keys(constraint, "matchLabelKeys");
+    const auto [first, is_new] =
+        spreads.emplace(concat({"{", constraint.text("topologyKey"), ", ",
+                                constraint.text("whenUnsatisfiable"), "}"}),
+                        constraint.path);
+    if (!is_new)
+      constraint.add(
+          duplicate(first->second.child("{topologyKey, whenUnsatisfiable}"), first->first));
+  });
 }
 
 }  // namespace tripod::kube::validation

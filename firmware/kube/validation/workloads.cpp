@@ -220,6 +220,7 @@ void check_stateful_set(const Scope& object) {
                        "must be 'OrderedReady' or 'Parallel'"));
     }
     check_stateful_strategy(spec);
+    spec.with("ordinals", [](const Scope& ordinals) { ordinals.non_negative("start"); });
     spec.with("persistentVolumeClaimRetentionPolicy", [](const Scope& retention) {
       retention.one_of("whenDeleted", {"Retain", "Delete"});
       retention.one_of("whenScaled", {"Retain", "Delete"});

@@ -76,6 +76,13 @@ void check_metric(const Scope& metric) {
   }
 }
 
+void check_policy_types(const Scope& rules) {
+  rules.each("policies", [](const Scope& policy, std::size_t) {
+    if (policy.text("type").empty())
+      policy.add(not_supported(policy.path.child("type"), "", {"Percent", "Pods"}));
+  });
+}
+
 void check_autoscaler(const Scope& autoscaler) {
   autoscaler.with("spec", [](const Scope& spec) {
     const std::int64_t most = json::get_int(spec.value, "maxReplicas").value_or(0);
@@ -94,6 +101,9 @@ void check_autoscaler(const Scope& autoscaler) {
       }
     });
     spec.each("metrics", [](const Scope& metric, std::size_t) { check_metric(metric); });
+    spec.with("behavior", [](const Scope& behavior) {
+      for (std::string_view way : {"scaleUp", "scaleDown"}) behavior.with(way, check_policy_types);
+    });
   });
 }
 

@@ -5,8 +5,10 @@
 
 #include "firmware/kube/match/selector.h"
 #include "firmware/kube/object.h"
+#include "firmware/kube/status.h"
 #include "firmware/kube/validation/rules.h"
 #include "firmware/kube/values/cron.h"
+#include "platform/base/text.h"
 
 namespace tripod::kube::validation {
 
@@ -110,6 +112,45 @@ void check_failure_policy(const Scope& spec) {
   });
 }
 
+/// How many indexes a text like "1,3-5" names.
+Result<std::int64_t> count_indexes(std::string_view text, std::int64_t completions) {
+  std::int64_t count = 0;
+  std::int64_t previous = -1;
+  bool in_range = false;
+  for (std::size_t at = 0; at <= text.size();) {
+    const std::size_t end = std::min(text.find_first_of(in_range ? "," : ",-", at), text.size());
+    const std::string_view part = text.substr(at, end - at);
+    const auto index = to_number<std::int64_t>(part);
+    if (!index)
+      return fail(ErrorCode::invalid,
+                  "cannot convert string to integer for index: " + go_quote(part));
+    if (*index >= completions)
+      return fail(ErrorCode::invalid, "too large index: " + go_quote(part));
+    if (*index <= previous) {
+      return fail(ErrorCode::invalid,
+                  std::format("non-increasing order, previous: {}, current: {}", previous, *index));
+    }
+    count += in_range ? *index - previous : 1;
+    previous = *index;
+    in_range = end < text.size() && text[end] == '-';
+    at = end + 1;
+  }
+  return count;
+}
+
+void check_succeeded_indexes(const Scope& rule, std::int64_t completions) {
+  if (rule.text("succeededIndexes").empty()) return;
+  const auto count = count_indexes(rule.text("succeededIndexes"), completions);
+  if (!count)
+    return rule.check("succeededIndexes",
+                      {"error parsing succeededIndexes: " + count.error().message});
+  if (number(rule, "succeededCount") <= *count) return;
+  rule.add(invalid(rule.path.child("succeededCount"), number(rule, "succeededCount"),
+                   std::format("must be less than or equal to {} (the number of indexes in the "
+                               "specified succeededIndexes field)",
+                               *count)));
+}
+
 void check_success_policy(const Scope& spec) {
   if (spec.text("completionMode") != "Indexed") return;
   const std::int64_t completions = number(spec, "completions");
@@ -119,6 +160,7 @@ void check_success_policy(const Scope& spec) {
         rule.add(required(rule.path,
                           "at least one of succeededCount or succeededIndexes must be specified"));
       }
+      check_succeeded_indexes(rule, completions);
       if (number(rule, "succeededCount") > completions) {
         rule.add(invalid(rule.path.child("succeededCount"), number(rule, "succeededCount"),
                          std::format("must be less than or equal to {} (the number of specified "

@@ -4,6 +4,7 @@
 #include <cmath>
 #include <format>
 
+#include "firmware/kube/validation/pods/pods.h"
 #include "firmware/kube/validation/rules.h"
 #include "platform/base/encoding/base64.h"
 
@@ -59,6 +60,11 @@ void check_priority_class_update(const Scope& object, const json::Value& old) {
 }
 
 void check_runtime_class(const Scope& object) {
+  object.with("overhead", [](const Scope& overhead) {
+    overhead.with("podFixed", [&overhead](const Scope& fixed) {
+      check_amounts(overhead.at("limits", fixed.value));
+    });
+  });
   object.with("scheduling", check_scheduling);
 }
 
@@ -107,8 +113,32 @@ void check_certificate_request_update(const Scope& request, const json::Value& o
   });
 }
 
-void check_resource_rule(const Scope& rule) {
+void check_verbs(const Scope& rule) {
+  const std::vector<std::string_view> known = {
+      "create", "delete", "deletecollection", "get", "list", "patch", "proxy", "update", "watch"};
   check_lone_wildcard(rule, "verbs", "verbs");
+  bool is_odd = false;
+  rule.each("verbs", [&](const Scope& verb, std::size_t) {
+    const std::string_view name = json::as_string(verb.value);
+    is_odd = is_odd || (name != "*" && !std::ranges::contains(known, name));
+  });
+  if (is_odd) rule.add(not_supported(rule.path.child("verbs"), *rule.find("verbs"), known));
+}
+
+void check_path_rule(const Scope& rule) {
+  check_verbs(rule);
+  check_lone_wildcard(rule, "nonResourceURLs", "non-resource URLs");
+  rule.each("nonResourceURLs", [](const Scope& url, std::size_t) {
+    const std::string_view path = json::as_string(url.value);
+    if (path == "*") return;
+    if (!path.starts_with('/')) return url.check_own({"must start with slash"});
+    if (path.contains('*') && (path.find('*') + 1 != path.size() || !path.ends_with("/*")))
+      url.check_own({"wildcard can only do suffix matching"});
+  });
+}
+
+void check_resource_rule(const Scope& rule) {
+  check_verbs(rule);
   check_lone_wildcard(rule, "apiGroups", "api groups");
   check_lone_wildcard(rule, "resources", "resources");
   check_lone_wildcard(rule, "namespaces", "namespaces");
@@ -156,10 +186,7 @@ void check_flow_schema(const Scope& schema) {
     spec.each("rules", [](const Scope& rule, std::size_t) {
       rule.each("subjects", [](const Scope& subject, std::size_t) { check_subject(subject); });
       rule.each("resourceRules", [](const Scope& one, std::size_t) { check_resource_rule(one); });
-      rule.each("nonResourceRules", [](const Scope& one, std::size_t) {
-        check_lone_wildcard(one, "verbs", "verbs");
-        check_lone_wildcard(one, "nonResourceURLs", "non-resource URLs");
-      });
+      rule.each("nonResourceRules", [](const Scope& one, std::size_t) { check_path_rule(one); });
       const json::Array* resource = json::get_array(rule.value, "resourceRules");
       const json::Array* others = json::get_array(rule.value, "nonResourceRules");
       if ((!resource || resource->empty()) && (!others || others->empty())) {

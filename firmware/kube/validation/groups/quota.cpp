@@ -3,7 +3,7 @@
 #include <format>
 #include <set>
 
-#include "firmware/kube/validation/rules.h"
+#include "firmware/kube/validation/pods/pods.h"
 #include "firmware/kube/values/quantity.h"
 
 namespace tripod::kube::validation {
@@ -49,7 +49,8 @@ void check_hard(const Scope& spec) {
     const std::string_view name = key;
     const FieldPath path = spec.path.child("hard").key(name);
     check_resource_name(spec, path, name);
-    if (name == "storage") spec.add(invalid(path, name, "must be a standard resource for quota"));
+    if (name == "storage" || (!name.contains('/') && !is_standard(name)))
+      spec.add(invalid(path, name, "must be a standard resource for quota"));
     const Quantity amount = Quantity::parse(json::as_string(value)).value_or(Quantity());
     if (amount.is_negative()) spec.add(invalid(path, json::as_string(value), non_negative_wording));
     if (is_among(counted, name) && !amount.is_whole())
@@ -186,6 +187,14 @@ void check_amounts(const Amounts& amounts) {
     limit.add(invalid(limit.path.child(order.blamed).key(amounts.resource), told.to_string(),
                       std::format("{} {} is greater than {} {}", order.small_name,
                                   small->to_string(), order.large_name, large->to_string())));
+  }
+  const std::string_view name = amounts.resource;
+  const auto limited = amounts.of("default");
+  const auto requested = amounts.of("defaultRequest");
+  if (is_exact(name) && limited && requested && *limited != *requested) {
+    limit.add(invalid(limit.path.child("defaultRequest").key(name), requested->to_string(),
+                      std::format("default value {} must equal to defaultRequest value {} in {}",
+                                  limited->to_string(), requested->to_string(), name)));
   }
   const auto ratio = amounts.of("maxLimitRequestRatio");
   if (ratio && *ratio < Quantity::from_int(1)) {

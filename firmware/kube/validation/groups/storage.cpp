@@ -58,6 +58,7 @@ void check_attributes_class_update(const Scope& object, const json::Value& old) 
 void check_attachment(const Scope& attachment) {
   attachment.with("spec", [](const Scope& spec) {
     static const json::Value nothing = json::Object();
+    if (spec.text("nodeName").empty()) spec.check("nodeName", check_dns1123_subdomain(""));
     const json::Value* found = spec.find("source");
     const Scope source = spec.at("source", found ? *found : nothing);
     const bool has_inline = source.has("inlineVolumeSpec");

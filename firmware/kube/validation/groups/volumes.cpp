@@ -2,6 +2,7 @@
 
 #include <format>
 
+#include "firmware/kube/validation/pods/pods.h"
 #include "firmware/kube/validation/rules.h"
 #include "firmware/kube/validation/scheduling.h"
 #include "firmware/kube/values/quantity.h"
@@ -69,12 +70,26 @@ std::string_view check_volume_source(const Scope& spec) {
   return found;
 }
 
+void check_secret_references(const Scope& csi) {
+  for (std::string_view key : {"controllerPublishSecretRef", "controllerExpandSecretRef",
+                               "nodePublishSecretRef", "nodeExpandSecretRef"}) {
+    csi.with(key, [](const Scope& secret) {
+      if (secret.require("name"))
+        secret.check("name", check_dns1123_subdomain(secret.text("name")));
+      if (secret.require("namespace"))
+        secret.check("namespace", check_dns1123_label(secret.text("namespace")));
+    });
+  }
+}
+
 void check_volume(const Scope& volume) {
   volume.with("spec", [](const Scope& spec) {
     check_access_modes(spec, "");
     check_capacity(spec);
     spec.one_of("persistentVolumeReclaimPolicy", {"Delete", "Recycle", "Retain"});
     const std::string_view source = check_volume_source(spec);
+    spec.with("csi", check_secret_references);
+    if (source != "csi" && !source.empty()) check_source_of_kind(spec, source);
     spec.with("nodeAffinity", [](const Scope& affinity) {
       if (!affinity.has("required")) {
         affinity.add(

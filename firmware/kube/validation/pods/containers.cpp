@@ -1,10 +1,9 @@
-// Containers: names, images, ports, environment, mounts, resources.
+// Containers: names, images, ports, environment.
 
 #include <format>
 #include <set>
 
-#include "firmware/kube/validation/rules.h"
-#include "firmware/kube/values/quantity.h"
+#include "firmware/kube/validation/pods/pods.h"
 
 namespace tripod::kube::validation {
 
@@ -34,9 +33,14 @@ std::size_t count_set(const Scope& scope, std::initializer_list<std::string_view
       std::ranges::count_if(sources, [&](std::string_view source) { return scope.has(source); }));
 }
 
+void check_source_name(const Scope& reference) {
+  if (reference.require("name"))
+    reference.check("name", check_dns1123_subdomain(reference.text("name")));
+}
+
 void check_key_reference(const Scope& source, std::string_view key) {
   source.with(key, [](const Scope& reference) {
-    reference.require("name");
+    check_source_name(reference);
     if (reference.require("key")) reference.check("key", check_config_key(reference.text("key")));
   });
 }
@@ -58,11 +62,9 @@ void check_value_from(const Scope& variable) {
   } else if (count > 1) {
     source.add(invalid(source.path, "", "may not have more than one field specified at a time"));
   }
-  source.with("fieldRef", [](const Scope& reference) {
-    reference.require("apiVersion");
-    reference.require("fieldPath");
-  });
-  source.with("resourceFieldRef", [](const Scope& reference) { reference.require("resource"); });
+  source.with("fieldRef", [](const Scope& one) { check_field_reference(one, Downward::variable); });
+  source.with("resourceFieldRef",
+              [](const Scope& one) { check_resource_reference(one, Downward::variable); });
   check_key_reference(source, "configMapKeyRef");
   check_key_reference(source, "secretKeyRef");
 }
@@ -78,75 +80,15 @@ void check_environment(const Scope& container) {
       source.add(invalid(source.path, "", "must specify one of: `configMapRef` or `secretRef`"));
     if (count > 1)
       source.add(invalid(source.path, "", "may not have more than one field specified at a time"));
-    for (std::string_view key : {"configMapRef", "secretRef"}) {
-      source.with(key, [](const Scope& reference) { reference.require("name"); });
-    }
+    if (!source.text("prefix").empty())
+      source.check("prefix", check_env_name(source.text("prefix")));
+    for (std::string_view key : {"configMapRef", "secretRef"}) source.with(key, check_source_name);
   });
 }
 
-bool steps_up(std::string_view path) {
-  for (std::size_t at = 0; at <= path.size();) {
-    const std::size_t end = std::min(path.find('/', at), path.size());
-    if (path.substr(at, end - at) == "..") return true;
-    at = end + 1;
-  }
-  return false;
-}
-
-void check_mounts(const Scope& container, const std::set<std::string_view>& volumes) {
-  std::set<std::string_view> paths;
-  container.each("volumeMounts", [&](const Scope& mount, std::size_t) {
-    const std::string_view name = mount.text("name");
-    if (mount.require("name") && !volumes.contains(name)) {
-      mount.add(not_found(mount.path.child("name"), name));
-    }
-    const std::string_view path = mount.text("mountPath");
-    if (mount.require("mountPath") && !paths.insert(path).second) {
-      mount.add(invalid(mount.path.child("mountPath"), path, "must be unique"));
-    }
-    const std::string_view inner = mount.text("subPath");
-    if (inner.starts_with('/'))
-      mount.add(invalid(mount.path.child("subPath"), inner, "must be a relative path"));
-    if (steps_up(inner))
-      mount.add(invalid(mount.path.child("subPath"), inner, "must not contain '..'"));
-    mount.one_of("mountPropagation", {"Bidirectional", "HostToContainer", "None"});
-  });
-  container.each("volumeDevices", [&](const Scope& device, std::size_t) {
-    device.require("devicePath");
-    if (device.require("name") && !volumes.contains(device.text("name")))
-      device.add(not_found(device.path.child("name"), device.text("name")));
-  });
-}
-
-bool is_container_resource(std::string_view name) {
-  return name == "cpu" || name == "memory" || name == "ephemeral-storage" ||
-         name.starts_with("hugepages-");
-}
-
-void check_quantities(const Scope& resources, std::string_view list) {
-  resources.with(list, [](const Scope& amounts) {
-    for (const auto& [key, value] : amounts.value.get_object()) {
-      const std::string_view name = key;
-      const FieldPath path = amounts.path.key(name);
-      const Complaints complaints = check_qualified_name(name);
-      for (const std::string& complaint : complaints) amounts.add(invalid(path, name, complaint));
-      if (complaints.empty() && !name.contains('/') && !is_container_resource(name)) {
-        amounts.add(invalid(path, name, "must be a standard resource for containers"));
-      }
-      const std::string_view text = json::as_string(value);
-      auto quantity = Quantity::parse(text);
-      if (!quantity) continue;
-      if (quantity->is_negative()) {
-        amounts.add(invalid(path, text, non_negative_wording));
-      } else if (name.contains('/') && !quantity->is_whole()) {
-        amounts.add(invalid(path, text, "must be an integer"));
-      }
-    }
-  });
-}
-
+/// What containers of all three lists hold to.
 void check_container(const Scope& container, std::set<std::string_view>& names,
-                     const std::set<std::string_view>& volumes, bool init) {
+                     const json::Value& spec, const Volumes& volumes) {
   const std::string_view name = container.text("name");
   if (container.require("name")) container.check("name", check_dns1123_label(name));
   if (!name.empty() && !names.insert(name).second)
@@ -164,11 +106,18 @@ void check_container(const Scope& container, std::set<std::string_view>& names,
   }
   if (container.require("imagePullPolicy"))
     container.one_of("imagePullPolicy", {"Always", "IfNotPresent", "Never"});
-  check_resources(container);
-  check_probes(container, init);
-  container.with("securityContext", [](const Scope& context) {
-    context.in_range("runAsUser", 0, INT32_MAX);
-    context.in_range("runAsGroup", 0, INT32_MAX);
+  check_demands(container, spec);
+  check_security(container, spec);
+}
+
+/// No port of the host twice among containers that run at the same time.
+void check_taken_ports(const Scope& container, std::set<std::string>& taken) {
+  container.each("ports", [&](const Scope& port, std::size_t) {
+    const auto host = json::get_int(port.value, "hostPort").value_or(0);
+    if (host == 0) return;
+    const std::string name =
+        std::format("{}/{}/{}", port.text("protocol"), port.text("hostIP"), host);
+    if (!taken.insert(name).second) port.add(duplicate(port.path.child("hostPort"), name));
   });
 }
 
@@ -188,41 +137,25 @@ void check_host_ports(const Scope& spec, std::string_view list) {
 
 }  // namespace
 
-void check_resources(const Scope& container) {
-  container.with("resources", [](const Scope& resources) {
-    check_quantities(resources, "limits");
-    check_quantities(resources, "requests");
-    const json::Object* requests = json::get_object(resources.value, "requests");
-    if (!requests) return;
-    for (const auto& [key, value] : *requests) {
-      const std::string_view name = key;
-      const std::string_view limit_text = json::get_string(resources.value, "limits", name);
-      auto request = Quantity::parse(json::as_string(value));
-      auto limit = Quantity::parse(limit_text);
-      if (!request || !limit) continue;
-      const bool exact = name.contains('/') || name.starts_with("hugepages-");
-      if (exact && *request != *limit) {
-        resources.add(invalid(resources.path.child("requests"), json::as_string(value),
-                              std::format("must be equal to {} limit of {}", name, limit_text)));
-      } else if (*request > *limit) {
-        resources.add(
-            invalid(resources.path.child("requests"), json::as_string(value),
-                    std::format("must be less than or equal to {} limit of {}", name, limit_text)));
-      }
-    }
-  });
-}
-
-void check_containers(const Scope& spec, const std::set<std::string_view>& volumes) {
+void check_containers(const Scope& spec, const Volumes& volumes) {
   std::set<std::string_view> names;
+  std::set<std::string> taken;
   const json::Array* containers = json::get_array(spec.value, "containers");
   if (!containers || containers->empty()) spec.add(required(spec.path.child("containers")));
   spec.each("containers", [&](const Scope& container, std::size_t) {
-    check_container(container, names, volumes, false);
+    check_container(container, names, spec.value, volumes);
+    check_probes(container, spec.value, false);
+    check_taken_ports(container, taken);
   });
   spec.each("initContainers", [&](const Scope& container, std::size_t) {
-    check_container(container, names, volumes, true);
+    check_container(container, names, spec.value, volumes);
+    check_probes(container, spec.value, true);
+    taken.clear();
+    check_taken_ports(container, taken);
     container.one_of("restartPolicy", {"Always"});
+  });
+  spec.each("ephemeralContainers", [&](const Scope& container, std::size_t) {
+    check_container(container, names, spec.value, volumes);
   });
   if (json::get_bool(spec.value, "hostNetwork")) {
     check_host_ports(spec, "containers");

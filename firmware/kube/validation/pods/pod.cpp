@@ -2,7 +2,7 @@
 
 #include <format>
 
-#include "firmware/kube/validation/rules.h"
+#include "firmware/kube/validation/pods/pods.h"
 
 namespace tripod::kube {
 
@@ -47,9 +47,7 @@ void check_names(const Scope& spec) {
   spec.each("hostAliases", [](const Scope& alias, std::size_t) {
     alias.check("ip", check_ip(alias.text("ip")));
     alias.each("hostnames", [](const Scope& host, std::size_t) {
-      const std::string_view name = json::as_string(host.value);
-      for (const std::string& complaint : check_dns1123_subdomain(name))
-        host.add(invalid(host.path, name, complaint));
+      host.check_own(check_dns1123_subdomain(json::as_string(host.value)));
     });
   });
 }
@@ -97,7 +95,41 @@ void check_sysctls(const Scope& spec, const Scope& context) {
   });
 }
 
+void check_resolver(const Scope& config) {
+  const auto at_most = [&](std::string_view key, std::size_t count, std::string_view what) {
+    const json::Array* list = json::get_array(config.value, key);
+    if (list && list->size() > count) {
+      config.add(invalid(config.path.child(key), *config.find(key),
+                         std::format("must not have more than {} {}", count, what)));
+    }
+  };
+  at_most("nameservers", 3, "nameservers");
+  at_most("searches", 32, "search paths");
+  config.each("nameservers", [](const Scope& server, std::size_t) {
+    server.check_own(check_ip(json::as_string(server.value)));
+  });
+  config.each("searches", [](const Scope& search, std::size_t) {
+    std::string domain(json::as_string(search.value));
+    if (domain == ".") return;
+    if (domain.ends_with('.')) domain.pop_back();
+    std::ranges::replace(domain, '_', 'a');  // as names of services have them
+    if (check_dns1123_subdomain(domain).empty()) return;
+    search.check_own(
+        {"a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '_', "
+         "'-' or '.', "
+         "and must start and end with an alphanumeric character (e.g. 'example.com', regex used "
+         "for validation is "
+         R"('_?[a-z0-9]([-_a-z0-9]*[a-z0-9])?(\._?[a-z0-9]([-_a-z0-9]*[a-z0-9])?)*'))"});
+  });
+  config.each("options", [](const Scope& option, std::size_t) {
+    if (option.text("name").empty()) option.add(required(option.path, "must not be empty"));
+  });
+}
+
 void check_gates(const Scope& spec) {
+  spec.each("readinessGates", [](const Scope& gate, std::size_t) {
+    gate.check("conditionType", check_qualified_name(gate.text("conditionType")));
+  });
   std::set<std::string_view> seen;
   spec.each("schedulingGates", [&seen](const Scope& gate, std::size_t) {
     const std::string_view name = gate.text("name");
@@ -114,18 +146,15 @@ void check_gates(const Scope& spec) {
 }
 
 void check_spec(const Scope& spec) {
-  const std::set<std::string_view> volumes = check_volumes(spec);
-  check_containers(spec, volumes);
+  check_containers(spec, check_volumes(spec));
   check_policies(spec);
   check_names(spec);
   check_scheduling(spec);
   check_gates(spec);
-  spec.with("securityContext", [&spec](const Scope& context) {
-    for (std::string_view key : {"runAsUser", "runAsGroup", "fsGroup"})
-      context.in_range(key, 0, INT32_MAX);
-    context.one_of("seLinuxChangePolicy", {"MountOption", "Recursive"});
-    check_sysctls(spec, context);
-  });
+  check_pod_demands(spec);
+  check_pod_security(spec);
+  spec.with("dnsConfig", check_resolver);
+  spec.with("securityContext", [&spec](const Scope& context) { check_sysctls(spec, context); });
 }
 
 void check_pod(const Scope& object) {
@@ -310,6 +339,14 @@ void check_pod_update(const Scope& object, const json::Value& old) {
 }
 
 void check_pod_create(const Scope& object) {
+  object.with("spec", [&object](const Scope& spec) {
+    object.with("metadata",
+                [&spec](const Scope& meta) { check_pod_annotations(meta, spec.value); });
+    if (is_gated(spec.value) && !spec.text("nodeName").empty()) {
+      spec.add(forbidden(spec.path.child("nodeName"),
+                         "cannot be set until all schedulingGates have been cleared"));
+    }
+  });
   const json::Array* ephemeral = json::get_array(object.value, "spec", "ephemeralContainers");
   if (ephemeral && !ephemeral->empty()) {
     object.add(forbidden(object.path.child("spec").child("ephemeralContainers"),
@@ -332,6 +369,7 @@ void check_pod_template(const Scope& pod_template) {
     const Scope named{*meta, pod_template.path, pod_template.errors};
     check_labels_of(named, "labels");
     check_annotations(named);
+    if (const json::Value* spec = pod_template.find("spec")) check_pod_annotations(named, *spec);
   }
   check_pod(pod_template);
   const json::Array* ephemeral = json::get_array(pod_template.value, "spec", "ephemeralContainers");

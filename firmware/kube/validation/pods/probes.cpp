@@ -1,8 +1,9 @@
 // Probes and lifecycle handlers.
 
+#include <cctype>
 #include <format>
 
-#include "firmware/kube/validation/rules.h"
+#include "firmware/kube/validation/pods/pods.h"
 
 namespace tripod::kube::validation {
 
@@ -26,7 +27,14 @@ void check_handler(const Scope& handler, std::initializer_list<std::string_view>
     action.require("path");
     check_port(action, "port");
     action.one_of("scheme", {"HTTP", "HTTPS"});
-    action.each("httpHeaders", [](const Scope& header, std::size_t) { header.require("name"); });
+    action.each("httpHeaders", [&action](const Scope& header, std::size_t) {
+      const std::string_view name = header.text("name");
+      const auto fits = [](unsigned char c) { return std::isalnum(c) != 0 || c == '-'; };
+      if (!name.empty() && std::ranges::all_of(name, fits)) return;
+      action.add(invalid(action.path.child("httpHeaders"), name,
+                         "a valid HTTP header must consist of alphanumeric characters or '-' (e.g. "
+                         "'X-Header-Name', regex used for validation is '[-A-Za-z0-9]+')"));
+    });
   });
   handler.with("tcpSocket", [](const Scope& action) { check_port(action, "port"); });
   handler.with("grpc", [](const Scope& action) { check_port(action, "port"); });
@@ -47,12 +55,25 @@ void check_probe(const Scope& container, std::string_view key, bool once) {
       probe.add(invalid(probe.path.child("terminationGracePeriodSeconds"), *grace,
                         "must be greater than 0"));
     }
+    if (grace && !once) {
+      probe.add(invalid(probe.path.child("terminationGracePeriodSeconds"), *grace,
+                        "must not be set for readinessProbes"));
+    }
   });
+}
+
+void check_hook(const Scope& hook, std::int64_t grace) {
+  check_handler(hook, {"exec", "httpGet", "tcpSocket", "sleep"});
+  const auto seconds = json::get_int(hook.value, "sleep", "seconds");
+  if (!seconds || (*seconds >= 0 && *seconds <= grace)) return;
+  hook.add(invalid(
+      hook.path.child("sleep"), *seconds,
+      std::format("must be non-negative and less than terminationGracePeriodSeconds ({})", grace)));
 }
 
 }  // namespace
 
-void check_probes(const Scope& container, bool init) {
+void check_probes(const Scope& container, const json::Value& spec, bool init) {
   if (init && container.text("restartPolicy") != "Always") {
     for (std::string_view key : {"lifecycle", "livenessProbe", "readinessProbe", "startupProbe"}) {
       if (container.has(key)) {
@@ -65,12 +86,10 @@ void check_probes(const Scope& container, bool init) {
   check_probe(container, "livenessProbe", true);
   check_probe(container, "readinessProbe", false);
   check_probe(container, "startupProbe", true);
-  container.with("lifecycle", [](const Scope& lifecycle) {
-    for (std::string_view key : {"postStart", "preStop"}) {
-      lifecycle.with(key, [](const Scope& hook) {
-        check_handler(hook, {"exec", "httpGet", "tcpSocket", "sleep"});
-      });
-    }
+  container.with("lifecycle", [&spec](const Scope& lifecycle) {
+    const auto grace = json::get_int(spec, "terminationGracePeriodSeconds").value_or(0);
+    for (std::string_view key : {"postStart", "preStop"})
+      lifecycle.with(key, [grace](const Scope& hook) { check_hook(hook, grace); });
   });
 }
 

@@ -38,7 +38,44 @@ void check_ended(const Scope& pod, const json::Value& old, std::string_view list
   }
 }
 
+/// One of each family at most.
+void check_addresses(const Scope& status, std::string_view list) {
+  std::set<int> families;
+  bool is_repeated = false;
+  status.each(list, [&](const Scope& one, std::size_t) {
+    const std::string_view ip = one.text("ip");
+    for (const std::string& complaint : check_ip(ip)) one.add(invalid(one.path, ip, complaint));
+    is_repeated = !families.insert(ip_family(ip)).second || is_repeated;
+  });
+  if (is_repeated) {
+    status.add(invalid(status.path.child(list), *status.find(list),
+                       "may specify no more than one IP for each IP family"));
+  }
+}
+
+void check_reported(const Scope& status, const json::Value& old) {
+  status.each("hostIPs", [&status](const Scope& one, std::size_t place) {
+    if (place == 0 && one.text("ip") != status.text("hostIP"))
+      one.check("ip", {"must be equal to `hostIP`"});
+  });
+  check_addresses(status, "podIPs");
+  check_addresses(status, "hostIPs");
+  const std::string_view before = json::get_string(old, "status", "qosClass");
+  if (const std::string_view now = status.text("qosClass");
+      !before.empty() && !now.empty() && now != before)
+    status.check("qosClass", {std::string(immutable_wording)});
+  status.each("resourceClaimStatuses", [&old](const Scope& claim, std::size_t) {
+    if (!find_named(json::get_array(old, "spec", "resourceClaims"), claim.text("name")))
+      claim.check("name", {"must match the name of an entry in `spec.resourceClaims`"});
+  });
+  status.each("conditions", [](const Scope& condition, std::size_t) {
+    for (const std::string& complaint : check_qualified_name(condition.text("type")))
+      condition.add(invalid(condition.path.child("Type"), condition.text("type"), complaint));
+  });
+}
+
 void check_pod_status(const Scope& pod, const json::Value& old) {
+  pod.with("status", [&old](const Scope& status) { check_reported(status, old); });
   check_ended(pod, old, "containerStatuses");
   check_ended(pod, old, "initContainerStatuses");
   const std::string_view node = json::get_string(pod.value, "status", "nominatedNodeName");
@@ -51,11 +88,13 @@ void check_pod_status(const Scope& pod, const json::Value& old) {
 constexpr std::string_view unfit_fields[] = {"lifecycle",      "livenessProbe", "ports",
                                              "readinessProbe", "resizePolicy",  "startupProbe"};
 
-void check_ephemeral(const Scope& spec, const Scope& container, std::set<std::string_view>& names) {
-  const std::string_view name = container.text("name");
-  if (container.require("name")) container.check("name", check_dns1123_label(name));
-  if (!names.insert(name).second) container.add(duplicate(container.path.child("name"), name));
-  container.require("image");
+void check_ephemeral(const Scope& spec, const Scope& container) {
+  container.each("volumeMounts", [](const Scope& mount, std::size_t) {
+    for (std::string_view key : {"subPath", "subPathExpr"}) {
+      if (!mount.text(key).empty())
+        mount.add(forbidden(mount.path.child(key), "cannot be set for an Ephemeral Container"));
+    }
+  });
   const std::string_view target = container.text("targetContainerName");
   const bool known = find_named(json::get_array(spec.value, "containers"), target) ||
                      find_named(json::get_array(spec.value, "initContainers"), target);
@@ -90,13 +129,8 @@ void check_ephemeral_update(const Scope& pod, const json::Value& old) {
                                   go_quote(name), kept ? "changed" : "removed")));
   }
   pod.with("spec", [](const Scope& spec) {
-    std::set<std::string_view> names;
-    for (std::string_view list : {"containers", "initContainers"}) {
-      spec.each(list, [&](const Scope& one, std::size_t) { names.insert(one.text("name")); });
-    }
-    spec.each("ephemeralContainers", [&](const Scope& container, std::size_t) {
-      check_ephemeral(spec, container, names);
-    });
+    spec.each("ephemeralContainers",
+              [&](const Scope& container, std::size_t) { check_ephemeral(spec, container); });
   });
 }
 

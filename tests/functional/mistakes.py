@@ -1,0 +1,77 @@
+"""What people get wrong (mistakes.txt) is refused, and the answer names the fields that Kubernetes names."""
+
+from pathlib import Path
+
+BOARDS = 1
+OVERRIDES = {("node", "roles"): "etcd, apiserver, balancer"}  # nobody else writes to the pod
+
+HOME, EVENTS = "/api/v1/namespaces/default", "/apis/events.k8s.io/v1/namespaces/default/events"
+MADE, APPLIED = "application/yaml", "application/apply-patch+yaml"
+POD = "metadata: {name: a}, spec: {containers: [{name: c, image: i, %s}], automountServiceAccountToken: false, %s}"
+EVENT = 'type: Normal, eventTime: "2026-01-01T00:00:00.000000Z", reportingController: a, reportingInstance: b, action: c, reason: d'
+REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
+THERE = "apiVersion: v1, kind: Pod, metadata: {name: there}"
+APPS, BATCH, NETWORKING = (f"/apis/{group}/v1/namespaces/default" for group in ("apps", "batch", "networking.k8s.io"))
+SPEC = "metadata: {name: a}, spec: {%s}"
+WORKLOAD = SPEC % "selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: b}}, spec: {containers: [{name: c, image: i}]}}, %s"
+JOB = "template: {spec: {restartPolicy: Never, containers: [{name: c, image: i}]}}"
+# Form: path, and the object with the places for a line's YAML. A path of an object is applied to.
+FORMS = {
+    "pod": (f"{HOME}/pods", POD),
+    "volume": (f"{HOME}/pods", POD % ("", "volumes: [{name: v, %s}]")),
+    "node": (f"{HOME}/pods", POD % ("", "affinity: {nodeAffinity: {" + REQUIRED + ": {nodeSelectorTerms: [{%s}]}}}")),
+    "term": (f"{HOME}/pods", POD % ("", "affinity: {podAffinity: {" + REQUIRED + ": [{topologyKey: k, %s}]}}")),
+    "spread": (f"{HOME}/pods", POD % ("", "topologySpreadConstraints: [{maxSkew: 1, topologyKey: k, %s}]")),
+    "debug": (f"{HOME}/pods/there/ephemeralcontainers", THERE + ", spec: {ephemeralContainers: [{name: d, image: i, %s}]}"),
+    "status": (f"{HOME}/pods/there/status", THERE + ", status: {%s}"),
+    "event": (EVENTS, "metadata: {name: a}, %s"),
+    "event-change": (f"{EVENTS}/there", "apiVersion: events.k8s.io/v1, kind: Event, metadata: {name: there}, %s"),
+    "deployment": (f"{APPS}/deployments", WORKLOAD), "daemonset": (f"{APPS}/daemonsets", WORKLOAD),
+    "statefulset": (f"{APPS}/statefulsets", WORKLOAD), "replicaset": (f"{APPS}/replicasets", WORKLOAD),
+    "job": (f"{BATCH}/jobs", "metadata: {name: a}, spec: {" + JOB + ", %s}"),
+    "job-status": (f"{BATCH}/jobs/there/status", "apiVersion: batch/v1, kind: Job, metadata: {name: there}, status: {%s}"),
+    "cronjob": (f"{BATCH}/cronjobs", "metadata: {name: a}, spec: {jobTemplate: {spec: {" + JOB + "}}, %s}"),
+    "service": (f"{HOME}/services", SPEC), "service-port": (f"{HOME}/services", SPEC % "ports: [{port: 1}], %s"),
+    "endpoints": (f"{HOME}/endpoints", "metadata: {name: a}, subsets: [{%s}]"),
+    "slice": ("/apis/discovery.k8s.io/v1/namespaces/default/endpointslices", "metadata: {name: a}, addressType: IPv4, %s"),
+    "ingress": (f"{NETWORKING}/ingresses", SPEC), "policy": (f"{NETWORKING}/networkpolicies", SPEC),
+    "claim": (f"{HOME}/persistentvolumeclaims", SPEC % "accessModes: [ReadWriteOnce], resources: {requests: {storage: 1}}, %s"),
+    "persistent": ("/api/v1/persistentvolumes", SPEC % "accessModes: [ReadWriteOnce], capacity: {storage: 1}, %s"),
+    "limits": (f"{HOME}/limitranges", SPEC % "limits: [{%s}]"), "quota": (f"{HOME}/resourcequotas", SPEC),
+    "scaler": ("/apis/autoscaling/v2/namespaces/default/horizontalpodautoscalers",
+               SPEC % "maxReplicas: 2, scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: d}, %s"),
+    "node-status": ("/api/v1/nodes/there/status", "apiVersion: v1, kind: Node, metadata: {name: there}, status: {%s}"),
+    "old-event": (f"{HOME}/events", "metadata: {name: a}, involvedObject: {}, %s"),
+}
+# What the lines stand on: path, object.
+GROUND = [(f"{HOME}/serviceaccounts", "{metadata: {name: default}}"), (EVENTS, "{metadata: {name: there}, " + EVENT + "}"),
+          (f"{BATCH}/jobs", "{metadata: {name: there}, spec: {" + JOB + "}}"), ("/api/v1/nodes", "{metadata: {name: there}}"),
+          (f"{HOME}/pods", "{" + (POD % ("", "volumes: [{name: v}]")).replace("name: a", "name: there") + "}")]
+
+
+def questions():
+    """(line, method, path, body, its type, the fields that are wrong); nothing of them is stored."""
+    for line in Path(__file__).with_suffix(".txt").read_text().splitlines():
+        if line.startswith("#"):
+            continue
+        form, text, fields = (part.strip() for part in line.split("|"))
+        path, around = FORMS.get(form, (form, "%s"))
+        body = "{" + around % tuple(text.replace("EVENT", EVENT).replace("LONG", "x" * 1025).split(";")) + "}"
+        how = ("PATCH", f"{path}?dryRun=All&fieldManager=m&force=true", body, APPLIED) if "/there" in path else \
+              ("POST", f"{path}?dryRun=All", body, MADE)
+        yield line, *how, set(fields.split()) - {"-"}
+
+
+def fields_of(answer):
+    return {cause.get("field", "").removeprefix("spec.").replace(" ", "") or "." for cause in answer.get("details", {}).get("causes", [])}
+
+
+def test_each_is_refused_for_its_reason(t):
+    api, wrong = t.api(), []
+    for path, body in GROUND:
+        api.must("POST", path, body, MADE)
+    for line, method, path, body, form, fields in questions():
+        status, answer = api.request(method, path, body, form)
+        if status not in ((422,) if fields else (200, 201)) or fields_of(answer) != fields:
+            wrong.append(f"{line}\n  {status} {answer.get('message', '')}")
+    assert not wrong, "\n".join(wrong)
