@@ -32,7 +32,7 @@ tripod_library(apiserver
     admission/options admission/service_addresses aggregation/ audit/ auth/outside/
     auth/rbac/default_policy auth/rbac/escalation auth/rbac/lost
     auth/rbac/observers auth/rbac/reconcile auth/tokens/bootstrap auth/tokens/issuer auth/tokens/key_ring
-    auth/tokens/legacy auth/tokens/requests auth/tokens/static
+    auth/tokens/legacy auth/tokens/requests auth/tokens/static auth/tokens/tokens
     bootstrap cluster_documents custom/ default_roles discovery/ doors/ fairness/defaults health
     kinds/api_service kinds/autoscaler kinds/certificate kinds/definition kinds/namespace kinds/reviews kinds/secret
     kinds/service kinds/storage kinds/workloads printers/ resources/components resources/eviction resources/messages

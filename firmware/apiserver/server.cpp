@@ -151,8 +151,6 @@ class Server::Impl {
   /// But what others have taken over.
   void serve_all();
   void open_bootstrap(const AddressRange& range);
-  /// As the client names the request, or a new name.
-  std::string audit_id_of(const http::Headers& headers);
   /// Makes JSON of the body. Takes `turn` when the write is a heavy one.
   Task<std::optional<kube::StatusError>> open_body(Call* call, quota::Owner owner,
                                                    HeavyWrites::Turn* turn);
@@ -480,41 +478,36 @@ kube::Outcome<Call> Server::Impl::make_call(const http::Exchange& exchange, cons
   return call;
 }
 
-std::string Server::Impl::audit_id_of(const http::Headers& headers) {
-  constexpr std::size_t bytes_max = 64;
-  const std::string_view stated = headers.get("audit-id");
-  if (!stated.empty()) return std::string(stated.substr(0, bytes_max));
-  std::array<std::byte, 16> random{};
-  world_.entropy.fill(random);
-  return make_uuid(random);
-}
-
 Task<std::optional<kube::StatusError>> Server::Impl::open_body(Call* call, quota::Owner owner,
                                                                HeavyWrites::Turn* turn) {
-  std::size_t bytes = call->body.size();
+  std::size_t stored = 0;
   if (const Cache* cache = caches_.find(*call->row)) {
     const ObjectRef known = cache->find(call->info.name_space, call->info.name);
-    if (known) bytes += known->json.size();
+    if (known) stored = known->json.size();
   }
-  call->heavy = bytes >= HeavyWrites::heavy_bytes;
-  if (call->heavy) {
-    call->consultation->place = turn;
-    auto came = co_await async::with_timeout(world_.clock, options_.request_timeout,
-                                             turn->come(std::move(owner)));
-    if (!came) co_return body_error(came.error(), bytes);
-    if (webhooks::Conversions::are_needed(*call->row)) {
-      // Somebody outside converts it, and nobody else waits for them.
-      turn->leave();
-      call->consultation->place = nullptr;
+  // It is weighed again once it is open: YAML's aliases make much of little.
+  for (bool is_open = false;; is_open = true) {
+    const std::size_t bytes = call->body.size() + stored;
+    if (!call->heavy && bytes >= HeavyWrites::heavy_bytes) {
+      call->heavy = true;
+      call->consultation->place = turn;
+      auto came = co_await async::with_timeout(world_.clock, options_.request_timeout,
+                                               turn->come(std::move(owner)));
+      if (!came) co_return body_error(came.error(), bytes);
+      if (webhooks::Conversions::are_needed(*call->row)) {
+        // Somebody outside converts it, and nobody else waits for them.
+        turn->leave();
+        call->consultation->place = nullptr;
+      }
     }
+    if (is_open) co_return std::nullopt;
+    const auto open = [call] { return body_as_json(call->content_type, std::move(call->body)); };
+    const bool beside = call->heavy && !media_type(call->content_type).ends_with("json");
+    auto text = beside ? co_await async::run_on(world_.crypto_lane, open) : open();
+    if (!text) co_return text.error();
+    call->body = std::move(text->text);
+    call->duplicates = std::move(text->duplicates);
   }
-  const auto open = [call] { return body_as_json(call->content_type, std::move(call->body)); };
-  const bool is_json = media_type(call->content_type).ends_with("json");
-  auto text = call->heavy && !is_json ? co_await async::run_on(world_.crypto_lane, open) : open();
-  if (!text) co_return text.error();
-  call->body = std::move(text->text);
-  call->duplicates = std::move(text->duplicates);
-  co_return std::nullopt;
 }
 
 Task<kube::Outcome<bool>> Server::Impl::answer_watch(http::Exchange* exchange, Call* call) {
@@ -697,7 +690,7 @@ Task<void> Server::Impl::serve(Request* request) {
     requests_.observe_certificate(certificate->not_after - world_.clock.wall_now());
   auto caller = co_await identify_caller(exchange.get());
   Caller known = caller ? *caller : Caller();
-  known.audit_id = audit_id_of(head.headers);
+  known.audit_id = audit::id_of(head.headers, world_.entropy);
   exchange = audited(std::move(exchange), *info, known, &request->witness);
   audit::Witness* witness = request->witness;
   if (caller) {

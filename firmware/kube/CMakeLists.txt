@@ -73,8 +73,8 @@ tripod_library(kube
     validation/pods/annotations.cpp validation/pods/volumes.cpp
     validation/groups/autoscaling.cpp validation/groups/batch.cpp validation/groups/cluster.cpp
     validation/groups/definitions.cpp validation/groups/devices.cpp validation/groups/events.cpp
-    validation/groups/extensions.cpp validation/groups/networking.cpp validation/groups/quota.cpp
-    validation/groups/rbac.cpp validation/groups/storage.cpp validation/groups/volumes.cpp
+    validation/groups/extensions.cpp validation/groups/job_status.cpp validation/groups/networking.cpp
+    validation/groups/quota.cpp validation/groups/rbac.cpp validation/groups/storage.cpp validation/groups/volumes.cpp
     openapi/custom.cpp openapi/openapi.cpp openapi/schemas.cpp openapi/swagger.cpp
     fields/apply.cpp fields/managers.cpp fields/places.cpp fields/set.cpp fields/shape.cpp
     patch/json_patch.cpp patch/merge_patch.cpp patch/strategic_lists.cpp patch/strategic_merge.cpp

@@ -23,6 +23,7 @@ FORMS = {
     "term": (f"{HOME}/pods", POD % ("", "affinity: {podAffinity: {" + REQUIRED + ": [{topologyKey: k, %s}]}}")),
     "spread": (f"{HOME}/pods", POD % ("", "topologySpreadConstraints: [{maxSkew: 1, topologyKey: k, %s}]")),
     "debug": (f"{HOME}/pods/there/ephemeralcontainers", THERE + ", spec: {ephemeralContainers: [{name: d, image: i, %s}]}"),
+    "annotated": (f"{HOME}/pods/there", "apiVersion: v1, kind: Pod, metadata: {name: there, annotations: {%s}}"),
     "status": (f"{HOME}/pods/there/status", THERE + ", status: {%s}"),
     "event": (EVENTS, "metadata: {name: a}, %s"),
     "event-change": (f"{EVENTS}/there", "apiVersion: events.k8s.io/v1, kind: Event, metadata: {name: there}, %s"),
@@ -30,6 +31,7 @@ FORMS = {
     "statefulset": (f"{APPS}/statefulsets", WORKLOAD), "replicaset": (f"{APPS}/replicasets", WORKLOAD),
     "job": (f"{BATCH}/jobs", "metadata: {name: a}, spec: {" + JOB + ", %s}"),
     "job-status": (f"{BATCH}/jobs/there/status", "apiVersion: batch/v1, kind: Job, metadata: {name: there}, status: {%s}"),
+    "job-done": (f"{BATCH}/jobs/there-done/status", "apiVersion: batch/v1, kind: Job, metadata: {name: there-done}, status: {%s}"),
     "cronjob": (f"{BATCH}/cronjobs", "metadata: {name: a}, spec: {jobTemplate: {spec: {" + JOB + "}}, %s}"),
     "service": (f"{HOME}/services", SPEC), "service-port": (f"{HOME}/services", SPEC % "ports: [{port: 1}], %s"),
     "endpoints": (f"{HOME}/endpoints", "metadata: {name: a}, subsets: [{%s}]"),
@@ -43,10 +45,25 @@ FORMS = {
     "node-status": ("/api/v1/nodes/there/status", "apiVersion: v1, kind: Node, metadata: {name: there}, status: {%s}"),
     "old-event": (f"{HOME}/events", "metadata: {name: a}, involvedObject: {}, %s"),
 }
-# What the lines stand on: path, object.
-GROUND = [(f"{HOME}/serviceaccounts", "{metadata: {name: default}}"), (EVENTS, "{metadata: {name: there}, " + EVENT + "}"),
-          (f"{BATCH}/jobs", "{metadata: {name: there}, spec: {" + JOB + "}}"), ("/api/v1/nodes", "{metadata: {name: there}}"),
-          (f"{HOME}/pods", "{" + (POD % ("", "volumes: [{name: v}]")).replace("name: a", "name: there") + "}")]
+WORDS = {"EVENT": EVENT, "LONG": "x" * 1025, "EARLY": '"2026-01-01T00:00:00Z"', "LATE": '"2026-01-02T00:00:00Z"',
+         "SUCCEEDED": '{type: SuccessCriteriaMet, status: "True"}, {type: Complete, status: "True"}',
+         "FAILED": '{type: FailureTarget, status: "True"}, {type: Failed, status: "True"}'}
+
+
+def spelled(text):
+    for word, meaning in WORDS.items():
+        text = text.replace(word, meaning)
+    return text
+
+
+# What the lines stand on: method, path, object, its type.
+GROUND = [("POST", path, "{" + body + "}", MADE) for path, body in (
+    (f"{HOME}/serviceaccounts", "metadata: {name: default}"), (EVENTS, "metadata: {name: there}, " + EVENT),
+    (f"{BATCH}/jobs", "metadata: {name: there}, spec: {" + JOB + "}"), ("/api/v1/nodes", "metadata: {name: there}"),
+    (f"{BATCH}/jobs", "metadata: {name: there-done}, spec: {completions: 4, completionMode: Indexed, backoffLimitPerIndex: 1, " + JOB + "}"),
+    (f"{HOME}/pods", (POD % ("", "volumes: [{name: v}]")).replace("name: a", "name: there")))]
+GROUND.append(("PATCH", FORMS["job-done"][0] + "?fieldManager=other", "{" + FORMS["job-done"][1] % spelled(
+    "startTime: EARLY, completionTime: EARLY, failed: 2, conditions: [SUCCEEDED]") + "}", APPLIED))
 
 
 def questions():
@@ -56,7 +73,7 @@ def questions():
             continue
         form, text, fields = (part.strip() for part in line.split("|"))
         path, around = FORMS.get(form, (form, "%s"))
-        body = "{" + around % tuple(text.replace("EVENT", EVENT).replace("LONG", "x" * 1025).split(";")) + "}"
+        body = "{" + around % tuple(spelled(text).split(";")) + "}"
         how = ("PATCH", f"{path}?dryRun=All&fieldManager=m&force=true", body, APPLIED) if "/there" in path else \
               ("POST", f"{path}?dryRun=All", body, MADE)
         yield line, *how, set(fields.split()) - {"-"}
@@ -68,8 +85,8 @@ def fields_of(answer):
 
 def test_each_is_refused_for_its_reason(t):
     api, wrong = t.api(), []
-    for path, body in GROUND:
-        api.must("POST", path, body, MADE)
+    for request in GROUND:
+        api.must(*request)
     for line, method, path, body, form, fields in questions():
         status, answer = api.request(method, path, body, form)
         if status not in ((422,) if fields else (200, 201)) or fields_of(answer) != fields:

@@ -19,9 +19,9 @@ def told(answer):
 
 
 def test_complaints(t):
-    pair = same.Pair(t)
-    for path, body in mistakes.GROUND:
-        pair.both("POST", path, body, headers={"Content-Type": mistakes.MADE})
+    pair = same.Pair(t, {"feature-gates": "ContainerRestartRules=true,ImageVolume=true"})  # on in 1.36
+    for method, path, body, form in mistakes.GROUND:
+        pair.both(method, path, body, headers={"Content-Type": form})
     for line, method, path, body, form, fields in mistakes.questions():
         ours, real = pair.both(method, path, body, headers={"Content-Type": form})
         pair.compare(line, [*told(ours), f"fields={sorted(fields)}"], [*told(real), f"fields={sorted(mistakes.fields_of(real.body))}"])

@@ -147,7 +147,7 @@ class Pair:
         listed = [len(s["answer"].get("details", {}).get("causes", [])) if s["code"] >= 400 and isinstance(s["answer"], dict) else 0
                   for s in shown]
         if max(listed) > 0:  # the message joins them in any order
-            for one in shown:
+            for one in (s for s in shown if isinstance(s["answer"], dict)):
                 one["answer"]["message"] = one["answer"].get("message", "").partition(": ")[0]
         if shown[0]["code"] != shown[1]["code"]:
             self.note(where, "code", tuple(self.short(s) for s in shown), request)

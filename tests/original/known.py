@@ -44,8 +44,6 @@ KNOWN = [
      "addresses are looked for last, and are of IPv4"),
     # Not done yet
     (r"^(EndpointSlice|PersistentVolume) .*warnings", "nobody is warned of volumes and endpoints that Kubernetes has given up"),
-    (r"SecretRef|succeededIndexes|trafficDistribution", "some parts of volumes, success policies and services are not judged"),
-    (r"^(Pod|Job) status \d+ code", "what kubelets and the controller say of pods and jobs is believed"),
-    (r"resourceClaims|Overhead", "claims and overhead of pods are not judged"),
+    (r"Overhead", "an overhead without a class is refused before it is looked at"),
     (r"volumeAttributesClassName", "nor is the empty name of a class"),
 ]

@@ -111,6 +111,21 @@ Result<Bytes> encode_whole(const Reply& reply, Media media) {
   return encode_document(media, document);
 }
 
+/// Of JSON, by the bound of the other forms: two bytes of text may become fifty of a document.
+bool has_too_many_values(BytesView text) {
+  const std::size_t values_max = yaml::Limits().values_max;
+  if (text.size() <= values_max) return false;
+  std::size_t values = 0;
+  bool in_string = false;
+  for (std::size_t i = 0; i < text.size() && values <= values_max; ++i) {
+    const char c = text[i];
+    if (c == '\\') ++i;
+    if (c == '"') in_string = !in_string;
+    if (!in_string && (c == ',' || c == ':' || c == '[' || c == '{')) ++values;
+  }
+  return values > values_max;
+}
+
 /// In front of each event of a protobuf watch stands its length: 4 bytes, big-endian.
 void append_length(Bytes& out, std::size_t length) {
   for (int shift = 24; shift >= 0; shift -= 8) out += static_cast<char>(length >> shift & 0xff);
@@ -184,6 +199,10 @@ kube::Outcome<JsonBody> body_as_json(std::string_view content_type, Bytes body) 
     auto document = protobuf::decode(body);
     if (!document) return std::unexpected(kube::errors::bad_request(document.error().message));
     return JsonBody{json::serialize(*document), {}};
+  }
+  if (type != "application/yaml" && has_too_many_values(body)) {
+    return std::unexpected(kube::errors::too_large(
+        std::format("the document has more than {} keys and values", yaml::Limits().values_max)));
   }
   const bool applies = type == "application/apply-patch+yaml";
   if (!body.empty() && (applies || type == "application/yaml")) {

@@ -4,6 +4,7 @@
 #include <format>
 
 #include "firmware/apiserver/answer/encoding.h"
+#include "firmware/apiserver/registry/lifecycle.h"
 #include "firmware/kube/object.h"
 #include "platform/base/text.h"
 
@@ -240,6 +241,15 @@ void Witness::tell(Stage stage) {
   append_json(out, "annotations", notes);
   end_object(out);
   log_.add(std::move(out));
+}
+
+std::string id_of(const http::Headers& headers, os::Entropy& entropy) {
+  constexpr std::size_t bytes_max = 64;
+  const std::string_view stated = headers.get("audit-id");
+  if (!stated.empty()) return std::string(stated.substr(0, bytes_max));
+  std::array<std::byte, 16> random{};
+  entropy.fill(random);
+  return make_uuid(random);
 }
 
 }  // namespace tripod::apiserver::audit

@@ -15,6 +15,9 @@
 
 namespace tripod::apiserver::audit {
 
+/// As the client names its request (Audit-Id), or a new name.
+std::string id_of(const http::Headers& headers, os::Entropy& entropy);
+
 class Witness final : public http::Exchange {
  public:
   /// The request has come. `caller` has proven who it is; `lasting`: its answer takes as long as

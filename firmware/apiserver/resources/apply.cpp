@@ -20,6 +20,14 @@ struct Wish {
   std::vector<std::string> warnings = {};
 };
 
+/// No more of them than a create may have. What else is wrong, the merge says in its words.
+kube::Outcome<> check_parts(const kube::schema::Type& type, json::Value copy) {
+  std::vector<std::string> unknown;
+  const auto fits = kube::conform(type, copy, unknown);
+  if (fits || fits.error() != ErrorCode::too_large) return {};
+  return std::unexpected(kube::cannot_handle(type, fits.error().message));
+}
+
 kube::Outcome<Wish> read_wish(const Call& call) {
   const Query& query = call.info.query;
   if (query.get("fieldManager").empty()) {
@@ -37,6 +45,7 @@ kube::Outcome<Wish> read_wish(const Call& call) {
                     document ? "the patch is no object" : document.error().message)));
   }
   wish.object = std::move(*document);
+  if (call.heavy) TRY(check_parts(call.row->type(), wish.object));
   if (call.duplicates.empty() || validation == kube::FieldValidation::ignore) return wish;
   if (validation == kube::FieldValidation::strict) {
     return std::unexpected(

@@ -182,7 +182,7 @@ class Conformer {
         if (!value.is_object()) return mismatch(context, value, go_name(field));
         if (unknown_ && !field.is_map() && ++parts_ > parts_max) {
           return fail(
-              ErrorCode::invalid,
+              ErrorCode::too_large,
               std::format(
                   "it has more than {} parts such as {}, which is the most that are accepted",
                   parts_max, context.trail.fields()));

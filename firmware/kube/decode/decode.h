@@ -34,7 +34,7 @@ Outcome<Decoded> decode(const schema::Type& type, BytesView body, FieldValidatio
 
 /// Checks and normalises a document in place, e.g. after a patch. `unknown` receives the paths of
 /// fields that the schema does not know (unknown field "spec.foo"); they are removed. The error is
-/// the text after "cannot be handled as".
+/// the text after "cannot be handled as"; `too_large` of more parts than anybody has use for.
 Result<> conform(const schema::Type& type, json::Value& object, std::vector<std::string>& unknown);
 /// The same for stored objects: what a newer release wrote into them stays. Objects of custom kinds
 /// take the form that the type has now, whatever version and schema they were written with; but

@@ -188,7 +188,8 @@ void look_at(const json::Value& container, QosView& view) {
     const auto request = positive(container, "requests", name);
     const auto limit = positive(container, "limits", name);
     view.any = view.any || request || limit;
-    view.guaranteed = view.guaranteed && limit && (!request || *request == *limit);
+    const bool as_limit = !json::find(container, "resources", "requests", name) || request == limit;
+    view.guaranteed = view.guaranteed && limit && as_limit;
   }
 }
 

@@ -42,6 +42,8 @@ class Judge {
 
  private:
   void add(const Way& way, std::string_view what) {
+    constexpr std::size_t found_max = 64;
+    if (found_.size() == found_max) return;
     const std::string where = way.text();
     found_.push_back(where.empty() ? std::string(what) : std::format("{}: {}", where, what));
   }

@@ -294,7 +294,8 @@ void check_structure(const structural::Structure& structure, const ValidationReq
 /// Most built-in kinds take no new finalizer that lacks a domain.
 void check_finalizer_names(const GroupKind& kind, const Scope& object, const json::Value* old) {
   constexpr std::string_view lenient[] = {"admissionregistration.k8s.io", "apiextensions.k8s.io",
-                                          "apiregistration.k8s.io", "coordination.k8s.io"};
+                                          "apiregistration.k8s.io", "coordination.k8s.io",
+                                          "policy"};
   const json::Value* now = json::find(object.value, "metadata", "finalizers");
   if (!now || std::ranges::contains(lenient, kind.group) || kind == GroupKind{"", "Event"}) return;
   const std::set<std::string_view> known = old ? finalizers_of(*old) : std::set<std::string_view>();
@@ -305,13 +306,13 @@ void check_finalizer_names(const GroupKind& kind, const Scope& object, const jso
       });
 }
 
-/// What an earlier release took for a pod or a template must not keep its labels and finalizers
-/// from changing.
+/// Most updates of these are of labels, finalizers and owners.
 bool keeps_its_pods(const GroupKind& kind, const ValidationRequest& request) {
   if (!request.old || (kind.kind != "Pod" && kind.group != "apps" && kind.group != "batch"))
     return false;
   const json::Value* spec = json::find(request.object, "spec");
-  return spec && json::equal_semantic(spec, json::find(*request.old, "spec"));
+  const json::Value* before = json::find(*request.old, "spec");
+  return spec && before && json::equal(*spec, *before);
 }
 
 /// Rules rely on an object of the right shape.
@@ -356,7 +357,8 @@ FieldErrors validate(const ValidationRequest& request) {
                     validation::check_pod_part(object, *request.old, request.subresource);
   if (is_status) return errors;
   if (request.old && !done && rules->check_update) rules->check_update(object, *request.old);
-  if (rules->check && !keeps_its_pods(kind, request)) rules->check(object);
+  if (rules->check && !keeps_its_pods(kind, request))
+    validation::check_what_is_new(object, request.old, rules->check);
   if (!request.old && rules->check_create) rules->check_create(object);
   return errors;
 }

@@ -241,7 +241,10 @@ void check_service(const Scope& object) {
     }
     spec.one_of("externalTrafficPolicy", {"Cluster", "Local"});
     spec.one_of("internalTrafficPolicy", {"Cluster", "Local"});
-    spec.one_of("trafficDistribution", {"PreferClose", "PreferSameZone", "PreferSameNode"});
+    const std::vector<std::string_view> ways = {"PreferClose", "PreferSameZone", "PreferSameNode"};
+    if (const std::string_view way = spec.text("trafficDistribution");
+        spec.has("trafficDistribution") && !std::ranges::contains(ways, way))
+      spec.add(not_supported(spec.path.child("trafficDistribution"), way, ways));
     const bool reachable =
         type == "NodePort" || type == "LoadBalancer" || size_at(spec, "externalIPs") > 0;
     if (!spec.text("externalTrafficPolicy").empty() && !reachable) {

@@ -35,6 +35,20 @@ void Scope::one_of(std::string_view key, std::initializer_list<std::string_view>
   }
 }
 
+void check_what_is_new(const Scope& object, const json::Value* old, void (*check)(const Scope&)) {
+  FieldErrors found, known;
+  check({object.value, object.path, found});
+  // Behind a full list there may be anything.
+  if (old && !found.empty() && found.size() < errors_max) check({*old, object.path, known});
+  for (FieldError& error : found) {
+    const auto is_same = [&error](const FieldError& other) {
+      return other.field == error.field && other.type == error.type &&
+             other.detail == error.detail && json::equal(other.value, error.value);
+    };
+    if (std::ranges::none_of(known, is_same)) object.add(std::move(error));
+  }
+}
+
 void Scope::non_negative(std::string_view key) const {
   const auto number = json::get_int(value, key);
   if (number && *number < 0) add(invalid(path.child(key), *number, non_negative_wording));

@@ -19,8 +19,8 @@ constexpr std::string_view non_negative_wording = "must be greater than or equal
 
 /// More complaints than a reader has use for are dropped: an object of megabytes may hold a hundred
 /// thousand mistakes.
+constexpr std::size_t errors_max = 256;
 inline void add_error(FieldErrors& errors, FieldError error) {
-  constexpr std::size_t errors_max = 256;
   if (errors.size() < errors_max) errors.push_back(std::move(error));
 }
 
@@ -64,6 +64,10 @@ struct Scope {
   void non_negative(std::string_view key) const;
   void in_range(std::string_view key, std::int64_t low, std::int64_t high) const;
 };
+
+/// The complaints of `check` but those that it has of `old` (null on create), too: what an earlier
+/// release took must not keep an object from being scaled, mended bit by bit, or let go.
+void check_what_is_new(const Scope& object, const json::Value* old, void (*check)(const Scope&));
 
 /// A number from 1 to 65535 or a port name, under `key`.
 void check_port(const Scope& scope, std::string_view key);

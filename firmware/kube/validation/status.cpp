@@ -68,18 +68,6 @@ void check_claim_status(const Scope& object) {
   });
 }
 
-/// Each pod is counted once.
-void check_uncounted(const Scope& pods) {
-  std::set<std::string_view> seen;
-  for (std::string_view list : {"succeeded", "failed"}) {
-    pods.each(list, [&seen](const Scope& pod, std::size_t) {
-      const std::string_view uid = json::as_string(pod.value);
-      if (uid.empty()) return pod.check_own({"must not be empty"});
-      if (!seen.insert(uid).second) pod.add(duplicate(pod.path, uid));
-    });
-  }
-}
-
 void check_node_status(const Scope& status) {
   for (std::string_view list : {"capacity", "allocatable"}) {
     status.with(list, [](const Scope& amounts) {
@@ -118,11 +106,7 @@ void check_status(std::string_view kind, const Scope& object, const json::Value*
   if (kind == "StorageVersionMigration" && old) return check_migration_status(object, *old);
   if (kind == "Namespace") return check_phase(object);
   if (kind == "Node") return object.with("status", check_node_status);
-  if (kind == "Job") {
-    return object.with("status", [](const Scope& status) {
-      status.with("uncountedTerminatedPods", check_uncounted);
-    });
-  }
+  if (kind == "Job" && old) return check_job_status(object, *old);
   if (kind == "ResourceClaim") return check_claim_status(object);
   const auto* rule = std::ranges::find(counts, kind, &Counts::kind);
   if (rule == std::end(counts)) return;

@@ -214,7 +214,11 @@ json::Object to_json(const json::Value& pod, const Condition& condition, WallTim
 /// In place of what was there: these lists are merged otherwise.
 json::Array addresses(const std::vector<std::string>& ips) {
   json::Array list{json::Object{{"$patch", "replace"}}};
-  for (const std::string& ip : ips) list.push_back(json::Object{{"ip", ip}});
+  for (const std::string& ip : ips) {
+    // A pod has one address of a family, where its node may have more.
+    if (list.size() == 1 || (list.size() == 2 && ip.contains(':') != ips.front().contains(':')))
+      list.push_back(json::Object{{"ip", ip}});
+  }
   return list;
 }
 

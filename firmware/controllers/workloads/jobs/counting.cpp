@@ -178,9 +178,10 @@ void count_pods(Plan& plan) {
     if (!kube::has_finalizer(*pod, tracking_finalizer)) continue;
     if (plan.indexed() && !plan.index_of(*pod)) continue;
     const std::string_view uid = kube::uid_of(*pod);
+    if (succeeded.contains(uid) || failed.contains(uid)) continue;
     if (json::get_string(*pod, "status", "phase") == "Succeeded") {
-      plan.succeeded += !succeeded.contains(uid);
-    } else if (plan.is_failed(*pod) && !failed.contains(uid)) {
+      ++plan.succeeded;
+    } else if (plan.is_failed(*pod)) {
       plan.failed += judge(plan.job, *pod).counts;
     }
   }

@@ -75,10 +75,13 @@ void enlist(Plan& plan, const json::Value& pod) {
   if (!succeeded && !fails) return;
   if (plan.indexed() && !plan.index_of(pod)) return;
   if (!succeeded && !judge(plan.job, pod).counts) return;
-  json::Array& uids = json::ensure_array(
-      plan.object, {"status", "uncountedTerminatedPods", succeeded ? "succeeded" : "failed"});
+  const auto uids = [&plan](std::string_view list) -> json::Array& {
+    return json::ensure_array(plan.object, {"status", "uncountedTerminatedPods", list});
+  };
+  // One that failed by being deleted may still succeed; the first word stands.
   const json::Value uid(kube::uid_of(pod));
-  if (std::ranges::find(uids, uid) == uids.end()) uids.push_back(uid);
+  if (!std::ranges::contains(uids("succeeded"), uid) && !std::ranges::contains(uids("failed"), uid))
+    uids(succeeded ? "succeeded" : "failed").push_back(uid);
 }
 
 /// How it ends is written down before the last pods are let go, and that it has ended after.
@@ -88,10 +91,14 @@ void write_ending(Plan& plan, bool all_counted) {
   ensure_condition(plan, ending.success ? "SuccessCriteriaMet" : "FailureTarget", "True",
                    ending.reason, ending.message);
   if (!all_counted) return;
+  // It may have been suspended all its life, or begun by a board whose clock was ahead.
+  const WallTime start = kube::time_at(plan.object, {"status", "startTime"}).value_or(plan.now);
+  json::set(plan.object, {"status", "startTime"}, json::Value(to_rfc3339(start)));
   ensure_condition(plan, ending.success ? "Complete" : "Failed", "True", ending.reason,
                    ending.message);
   if (!ending.success) return tell(plan, kube::EventType::warning, ending.reason, ending.message);
-  json::set(plan.object, {"status", "completionTime"}, json::Value(to_rfc3339(plan.now)));
+  json::set(plan.object, {"status", "completionTime"},
+            json::Value(to_rfc3339(std::max(start, plan.now))));
   if (plan.number("completions") && plan.succeeded > plan.completions()) {
     tell(plan, kube::EventType::warning, "TooManySucceededPods",
          "Too many succeeded pods running after completion count reached");

@@ -1,4 +1,4 @@
-// Jobs and cron jobs: what ../../schema/batch.v1.rules cannot say.
+// Jobs and cron jobs: what ../../schema/rules/batch.v1.rules cannot say.
 
 #include <format>
 #include <set>
@@ -6,7 +6,7 @@
 #include "firmware/kube/match/selector.h"
 #include "firmware/kube/object.h"
 #include "firmware/kube/status.h"
-#include "firmware/kube/validation/rules.h"
+#include "firmware/kube/validation/parts.h"
 #include "firmware/kube/values/cron.h"
 #include "platform/base/text.h"
 
@@ -110,32 +110,6 @@ void check_failure_policy(const Scope& spec) {
       }
     });
   });
-}
-
-/// How many indexes a text like "1,3-5" names.
-Result<std::int64_t> count_indexes(std::string_view text, std::int64_t completions) {
-  std::int64_t count = 0;
-  std::int64_t previous = -1;
-  bool in_range = false;
-  for (std::size_t at = 0; at <= text.size();) {
-    const std::size_t end = std::min(text.find_first_of(in_range ? "," : ",-", at), text.size());
-    const std::string_view part = text.substr(at, end - at);
-    const auto index = to_number<std::int64_t>(part);
-    if (!index)
-      return fail(ErrorCode::invalid,
-                  "cannot convert string to integer for index: " + go_quote(part));
-    if (*index >= completions)
-      return fail(ErrorCode::invalid, "too large index: " + go_quote(part));
-    if (*index <= previous) {
-      return fail(ErrorCode::invalid,
-                  std::format("non-increasing order, previous: {}, current: {}", previous, *index));
-    }
-    count += in_range ? *index - previous : 1;
-    previous = *index;
-    in_range = end < text.size() && text[end] == '-';
-    at = end + 1;
-  }
-  return count;
 }
 
 void check_succeeded_indexes(const Scope& rule, std::int64_t completions) {
@@ -325,6 +299,31 @@ constexpr KindRules rules[] = {
 };
 
 }  // namespace
+
+Result<std::int64_t> count_indexes(std::string_view text, std::int64_t completions) {
+  std::int64_t count = 0;
+  std::int64_t previous = -1;
+  bool in_range = false;
+  for (std::size_t at = 0; at <= text.size();) {
+    const std::size_t end = std::min(text.find_first_of(in_range ? "," : ",-", at), text.size());
+    const std::string_view part = text.substr(at, end - at);
+    const auto index = to_number<std::int64_t>(part);
+    if (!index)
+      return fail(ErrorCode::invalid,
+                  "cannot convert string to integer for index: " + go_quote(part));
+    if (*index >= completions)
+      return fail(ErrorCode::invalid, "too large index: " + go_quote(part));
+    if (*index <= previous) {
+      return fail(ErrorCode::invalid,
+                  std::format("non-increasing order, previous: {}, current: {}", previous, *index));
+    }
+    count += in_range ? *index - previous : 1;
+    previous = *index;
+    in_range = end < text.size() && text[end] == '-';
+    at = end + 1;
+  }
+  return count;
+}
 
 std::span<const KindRules> batch_rules() {
   return rules;

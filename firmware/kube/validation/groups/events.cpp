@@ -94,7 +94,7 @@ void check_event_update(const Scope& event, const json::Value& old) {
 }
 
 constexpr KindRules rules[] = {
-    {"", "Event", check_dns1123_subdomain, check_core_event, nullptr},
+    {"", "Event", check_path_segment, check_core_event, nullptr},
     {"events.k8s.io", "Event", check_dns1123_subdomain, check_event, check_event_update,
      check_event_create},
 };

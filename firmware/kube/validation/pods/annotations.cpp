@@ -1,5 +1,7 @@
 // The annotations of a pod that Kubernetes reads.
 
+#include <format>
+
 #include "firmware/kube/status.h"
 #include "firmware/kube/validation/pods/pods.h"
 #include "platform/base/text.h"
@@ -9,6 +11,7 @@ namespace tripod::kube::validation {
 namespace {
 
 constexpr std::string_view app_armor = "container.apparmor.security.beta.kubernetes.io/";
+constexpr std::string_view mirror = "kubernetes.io/config.mirror";
 constexpr std::string_view of_the_node = "localhost/";
 
 std::set<std::string_view> container_names(const json::Value& spec) {
@@ -42,7 +45,7 @@ void check_pod_annotations(const Scope& meta, const json::Value& spec) {
       const auto refuse = [&](std::string_view what, std::string_view why) {
         annotations.add(invalid(annotations.path.key(key), what, why));
       };
-      if (key == "kubernetes.io/config.mirror") {
+      if (key == mirror) {
         if (json::get_string(spec, "nodeName").empty())
           refuse(text, "must set spec.nodeName if mirror pod annotation is set");
       } else if (key == "controller.kubernetes.io/pod-deletion-cost") {
@@ -60,6 +63,31 @@ void check_pod_annotations(const Scope& meta, const json::Value& spec) {
           refuse(text, "invalid AppArmor profile name: " + go_quote(text));
       }
     }
+  });
+}
+
+void check_annotations_update(const Scope& pod, const json::Value& old) {
+  const json::Object* now = json::get_object(pod.value, "metadata", "annotations");
+  const json::Object* before = json::get_object(old, "metadata", "annotations");
+  bool differ = false;
+  for (const auto& [some, others] : {std::pair(before, now), std::pair(now, before)}) {
+    if (!some) continue;
+    for (const auto& [name, value] : *some) {
+      const std::string_view key = name;
+      const json::Value* other = others ? others->if_contains(key) : nullptr;
+      if (other && (some == now || json::equal(*other, value))) continue;
+      differ = true;
+      if (key != mirror && !key.starts_with(app_armor)) continue;
+      pod.add(
+          forbidden(FieldPath("metadata.annotations").key(key),
+                    std::format("may not {} {}", some == now ? "add" : "remove or update",
+                                key == mirror ? "mirror pod annotation" : "AppArmor annotations")));
+    }
+  }
+  if (!differ) return;
+  check_what_is_new(pod, &old, [](const Scope& one) {
+    if (const json::Value* spec = one.find("spec"))
+      one.with("metadata", [spec](const Scope& meta) { check_pod_annotations(meta, *spec); });
   });
 }
 

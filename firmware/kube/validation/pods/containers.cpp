@@ -87,8 +87,28 @@ void check_environment(const Scope& container) {
 }
 
 /// What containers of all three lists hold to.
+/// KEP-5307 and KEP-5532.
+void check_restarts(const Scope& container) {
+  if (container.has("restartPolicyRules"))
+    container.require("restartPolicy", "must specify restartPolicy when restart rules are used");
+  container.one_of("restartPolicy", {"Always", "Never", "OnFailure"});
+  const auto at_most = [](const Scope& scope, std::string_view key, std::size_t most) {
+    const json::Array* list = json::get_array(scope.value, key);
+    if (list && list->size() > most) scope.add(too_many(scope.path.child(key), list->size(), most));
+  };
+  at_most(container, "restartPolicyRules", 20);
+  container.each("restartPolicyRules", [&](const Scope& rule, std::size_t) {
+    if (rule.require("action")) rule.one_of("action", {"Restart", "RestartAllContainers"});
+    rule.require("exitCodes", "must be specified");
+    rule.with("exitCodes", [&](const Scope& codes) {
+      if (codes.require("operator")) codes.one_of("operator", {"In", "NotIn"});
+      at_most(codes, "values", 255);
+    });
+  });
+}
+
 void check_container(const Scope& container, std::set<std::string_view>& names,
-                     const json::Value& spec, const Volumes& volumes) {
+                     const json::Value& spec, const Volumes& volumes, const Named& claims) {
   const std::string_view name = container.text("name");
   if (container.require("name")) container.check("name", check_dns1123_label(name));
   if (!name.empty() && !names.insert(name).second)
@@ -106,7 +126,8 @@ void check_container(const Scope& container, std::set<std::string_view>& names,
   }
   if (container.require("imagePullPolicy"))
     container.one_of("imagePullPolicy", {"Always", "IfNotPresent", "Never"});
-  check_demands(container, spec);
+  check_demands(container, spec, claims);
+  check_restarts(container);
   check_security(container, spec);
 }
 
@@ -137,25 +158,32 @@ void check_host_ports(const Scope& spec, std::string_view list) {
 
 }  // namespace
 
+Named by_name(const json::Array* list) {
+  Named named;
+  for (std::size_t i = 0; list && i < list->size(); ++i)
+    named.emplace(json::get_string((*list)[i], "name"), &(*list)[i]);
+  return named;
+}
+
 void check_containers(const Scope& spec, const Volumes& volumes) {
   std::set<std::string_view> names;
   std::set<std::string> taken;
+  const Named claims = by_name(json::get_array(spec.value, "resourceClaims"));
   const json::Array* containers = json::get_array(spec.value, "containers");
   if (!containers || containers->empty()) spec.add(required(spec.path.child("containers")));
   spec.each("containers", [&](const Scope& container, std::size_t) {
-    check_container(container, names, spec.value, volumes);
+    check_container(container, names, spec.value, volumes, claims);
     check_probes(container, spec.value, false);
     check_taken_ports(container, taken);
   });
   spec.each("initContainers", [&](const Scope& container, std::size_t) {
-    check_container(container, names, spec.value, volumes);
+    check_container(container, names, spec.value, volumes, claims);
     check_probes(container, spec.value, true);
     taken.clear();
     check_taken_ports(container, taken);
-    container.one_of("restartPolicy", {"Always"});
   });
   spec.each("ephemeralContainers", [&](const Scope& container, std::size_t) {
-    check_container(container, names, spec.value, volumes);
+    check_container(container, names, spec.value, volumes, claims);
   });
   if (json::get_bool(spec.value, "hostNetwork")) {
     check_host_ports(spec, "containers");

@@ -61,12 +61,7 @@ void check_within_limit(const Scope& resources, std::string_view name, std::stri
                                     exact ? "" : "less than or ", name, limit_text)));
 }
 
-void check_claims(const Scope& resources, const json::Value& spec) {
-  if (!resources.has("claims")) return;
-  std::set<std::string_view> declared;
-  if (const json::Array* all = json::get_array(spec, "resourceClaims")) {
-    for (const json::Value& claim : *all) declared.insert(json::get_string(claim, "name"));
-  }
+void check_claims(const Scope& resources, const Named& declared) {
   std::set<std::pair<std::string_view, std::string_view>> seen;
   resources.each("claims", [&](const Scope& claim, std::size_t) {
     const std::string_view name = claim.text("name");
@@ -80,12 +75,13 @@ void check_claims(const Scope& resources, const json::Value& spec) {
     std::string_view separator = ": ";
     for (auto one = declared.begin();
          one != declared.end() && unknown.detail.size() < told_bytes_max; ++one)
-      unknown.detail.append(std::exchange(separator, ", ")).append(one->substr(0, told_bytes_max));
+      unknown.detail.append(std::exchange(separator, ", "))
+          .append(one->first.substr(0, told_bytes_max));
     claim.add(std::move(unknown));
   });
 }
 
-void check_requirements(const Scope& resources, const json::Value& spec, bool of_pod) {
+void check_requirements(const Scope& resources, const Named& claims, bool of_pod) {
   bool has_huge_pages = false;
   bool has_usual = false;
   for (std::string_view list : {"limits", "requests"}) {
@@ -102,7 +98,7 @@ void check_requirements(const Scope& resources, const json::Value& spec, bool of
   }
   if (has_huge_pages && !has_usual)
     resources.add(forbidden(resources.path, "HugePages require cpu or memory"));
-  check_claims(resources, spec);
+  check_claims(resources, claims);
 }
 
 void check_resize_policy(const Scope& container, const json::Value& spec) {
@@ -172,9 +168,9 @@ bool is_exact(std::string_view resource) {
   return is_extended(resource) || resource.starts_with(huge_prefix);
 }
 
-void check_demands(const Scope& container, const json::Value& spec) {
+void check_demands(const Scope& container, const json::Value& spec, const Named& claims) {
   container.with("resources",
-                 [&](const Scope& resources) { check_requirements(resources, spec, false); });
+                 [&](const Scope& resources) { check_requirements(resources, claims, false); });
   check_resize_policy(container, spec);
 }
 
@@ -199,7 +195,7 @@ void check_pod_demands(const Scope& spec) {
       resources.add(forbidden(resources.path.child("claims"),
                               "claims may not be set for Resources at pod-level"));
     }
-    check_requirements(resources, spec.value, true);
+    check_requirements(resources, by_name(json::get_array(spec.value, "resourceClaims")), true);
     check_enough(spec, resources);
   });
 }

@@ -342,6 +342,9 @@ void check_pod_create(const Scope& object) {
   object.with("spec", [&object](const Scope& spec) {
     object.with("metadata",
                 [&spec](const Scope& meta) { check_pod_annotations(meta, spec.value); });
+    spec.each("volumes", [](const Scope& volume, std::size_t) {  // a template may leave it open
+      volume.with("image", [](const Scope& image) { image.require("reference"); });
+    });
     if (is_gated(spec.value) && !spec.text("nodeName").empty()) {
       spec.add(forbidden(spec.path.child("nodeName"),
                          "cannot be set until all schedulingGates have been cleared"));

@@ -8,8 +8,11 @@
 
 namespace tripod::kube::validation {
 
-/// By name, as they stand in the spec.
-using Volumes = std::map<std::string_view, const json::Value*>;
+/// The elements of a list, which may be null, by name; of two with one name the first.
+using Named = std::map<std::string_view, const json::Value*>;
+Named by_name(const json::Array* list);
+
+using Volumes = Named;
 
 Volumes check_volumes(const Scope& spec);
 /// What `volume` has under `kind`; persistent volumes have most of these sources, too.
@@ -24,11 +27,13 @@ void check_pod_security(const Scope& spec);
 
 /// Those that Kubernetes reads; `meta` holds them.
 void check_pod_annotations(const Scope& meta, const json::Value& spec);
+/// Of a whole pod; some may neither come, nor change, nor go.
+void check_annotations_update(const Scope& pod, const json::Value& old);
 
 /// It cannot be overcommitted: its request is its limit.
 bool is_exact(std::string_view resource);
-/// `resources` and `resizePolicy`.
-void check_demands(const Scope& container, const json::Value& spec);
+/// `resources` and `resizePolicy`; `claims` are the pod's.
+void check_demands(const Scope& container, const json::Value& spec, const Named& claims);
 /// The pod's own `resources` and its `resourceClaims`.
 void check_pod_demands(const Scope& spec);
 

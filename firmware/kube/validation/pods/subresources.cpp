@@ -5,6 +5,7 @@
 #include "firmware/kube/defaults/defaults.h"
 #include "firmware/kube/object.h"
 #include "firmware/kube/validation/parts.h"
+#include "firmware/kube/validation/pods/pods.h"
 
 namespace tripod::kube::validation {
 
@@ -21,18 +22,36 @@ const json::Value* find_named(const json::Array* list, std::string_view name) {
   return nullptr;
 }
 
+/// Such rules may start one container again, or all.
+bool has_restart_rules(const json::Value& pod) {
+  for (std::string_view list : {"containers", "initContainers"}) {
+    for (const auto& [name, container] : by_name(json::get_array(pod, "spec", list))) {
+      if (json::find(*container, "restartPolicyRules")) return true;
+    }
+  }
+  return false;
+}
+
 /// A container that has ended for good does not run again.
-void check_ended(const Scope& pod, const json::Value& old, std::string_view list) {
-  const std::string_view policy = json::get_string(old, "spec", "restartPolicy");
+void check_ended(const Scope& pod, const json::Value& old, std::string_view specs,
+                 std::string_view list) {
+  const std::string_view usual = json::get_string(old, "spec", "restartPolicy");
   const json::Array* before = json::get_array(old, "status", list);
-  if (policy == "Always" || !before) return;
+  if (usual == "Always" || !before || has_restart_rules(old)) return;
+  const Named containers = by_name(json::get_array(old, "spec", specs));
+  const Named statuses = by_name(json::get_array(pod.value, "status", list));
   for (std::size_t i = 0; i < before->size(); ++i) {
+    const std::string_view name = json::get_string((*before)[i], "name");
     const json::Value* ended = json::find((*before)[i], "state", "terminated");
-    if (!ended || (policy == "OnFailure" && json::get_int(*ended, "exitCode").value_or(0) != 0))
+    const auto now = statuses.find(name);
+    if (!ended || now == statuses.end() || json::find(*now->second, "state", "terminated"))
       continue;
-    const json::Value* now = find_named(json::get_array(pod.value, "status", list),
-                                        json::get_string((*before)[i], "name"));
-    if (!now || json::find(*now, "state", "terminated")) continue;
+    const auto own = containers.find(name);
+    std::string_view policy =
+        own == containers.end() ? usual : json::get_string(*own->second, "restartPolicy");
+    if (policy.empty()) policy = usual;
+    const bool failed = json::get_int(*ended, "exitCode").value_or(0) != 0;
+    if (policy == "Always" || (policy == "OnFailure" && failed)) continue;
     pod.add(forbidden(FieldPath("status").child(list).index(i).child("state"),
                       "may not be transitioned to non-terminated state"));
   }
@@ -62,10 +81,11 @@ void check_reported(const Scope& status, const json::Value& old) {
   check_addresses(status, "hostIPs");
   const std::string_view before = json::get_string(old, "status", "qosClass");
   if (const std::string_view now = status.text("qosClass");
-      !before.empty() && !now.empty() && now != before)
+      !before.empty() && !now.empty() && now != before && now != qos_class(old))
     status.check("qosClass", {std::string(immutable_wording)});
-  status.each("resourceClaimStatuses", [&old](const Scope& claim, std::size_t) {
-    if (!find_named(json::get_array(old, "spec", "resourceClaims"), claim.text("name")))
+  const Named claims = by_name(json::get_array(old, "spec", "resourceClaims"));
+  status.each("resourceClaimStatuses", [&claims](const Scope& claim, std::size_t) {
+    if (!claims.contains(claim.text("name")))
       claim.check("name", {"must match the name of an entry in `spec.resourceClaims`"});
   });
   status.each("conditions", [](const Scope& condition, std::size_t) {
@@ -76,8 +96,8 @@ void check_reported(const Scope& status, const json::Value& old) {
 
 void check_pod_status(const Scope& pod, const json::Value& old) {
   pod.with("status", [&old](const Scope& status) { check_reported(status, old); });
-  check_ended(pod, old, "containerStatuses");
-  check_ended(pod, old, "initContainerStatuses");
+  check_ended(pod, old, "containers", "containerStatuses");
+  check_ended(pod, old, "initContainers", "initContainerStatuses");
   const std::string_view node = json::get_string(pod.value, "status", "nominatedNodeName");
   if (node.empty()) return;
   for (const std::string& complaint : check_dns1123_subdomain(node))
@@ -86,7 +106,8 @@ void check_pod_status(const Scope& pod, const json::Value& old) {
 
 /// What a container that was put into a running pod cannot have.
 constexpr std::string_view unfit_fields[] = {"lifecycle",      "livenessProbe", "ports",
-                                             "readinessProbe", "resizePolicy",  "startupProbe"};
+                                             "readinessProbe", "resizePolicy",  "restartPolicy",
+                                             "startupProbe"};
 
 void check_ephemeral(const Scope& spec, const Scope& container) {
   container.each("volumeMounts", [](const Scope& mount, std::size_t) {
@@ -182,6 +203,7 @@ void check_resize(const Scope& pod, const json::Value& old) {
 }  // namespace
 
 bool check_pod_part(const Scope& pod, const json::Value& old, std::string_view subresource) {
+  check_annotations_update(pod, old);
   if (subresource == "status") check_pod_status(pod, old);
   if (subresource == "ephemeralcontainers") check_ephemeral_update(pod, old);
   if (subresource == "resize") check_resize(pod, old);

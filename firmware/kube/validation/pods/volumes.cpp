@@ -49,7 +49,7 @@ void check_mode(const Scope& scope, std::string_view key) {
   }
 }
 
-/// A file that the kubelet writes into the volume, which keeps names that begin with ".." for itself.
+/// A file that the kubelet writes into the volume. Names that begin with ".." are its own.
 void check_file(const Scope& file) {
   if (file.require("path")) check_descending(file, "path");
   const std::string_view path = file.text("path");
@@ -106,7 +106,9 @@ void check_projected(const Scope& projected) {
         inner.each("items", [&](const Scope& item, std::size_t) {
           const std::string_view path = item.text("path");
           if (path.empty() || paths.insert(path).second) return;
-          item.add(invalid(projected.path, inner.has("name") ? inner.text("name") : path,
+          constexpr std::size_t name_bytes_max = 253;  // each item tells it anew
+          item.add(invalid(projected.path,
+                           inner.has("name") ? inner.text("name").substr(0, name_bytes_max) : path,
                            "conflicting duplicate paths"));
         });
       });
@@ -176,23 +178,21 @@ void check_git(const Scope& source) {
   check_descending(source, "directory");
 }
 
+void check_image(const Scope& source) {
+  source.one_of("pullPolicy", {"Always", "IfNotPresent", "Never"});
+}
+
 struct Judged {
   std::string_view kind;
   void (*check)(const Scope& source);
 };
-constexpr Judged judged[] = {{"configMap", check_keys},
-                             {"csi", check_csi},
-                             {"downwardAPI", check_downward},
-                             {"emptyDir", check_empty_dir},
-                             {"ephemeral", check_ephemeral},
-                             {"fc", check_fibre_channel},
-                             {"gitRepo", check_git},
-                             {"hostPath", check_host_path},
-                             {"iscsi", check_iscsi},
-                             {"local", check_local},
-                             {"nfs", check_nfs},
-                             {"projected", check_projected},
-                             {"secret", check_keys}};
+constexpr Judged judged[] = {{"configMap", check_keys},       {"csi", check_csi},
+                             {"downwardAPI", check_downward}, {"emptyDir", check_empty_dir},
+                             {"ephemeral", check_ephemeral},  {"fc", check_fibre_channel},
+                             {"gitRepo", check_git},          {"hostPath", check_host_path},
+                             {"image", check_image},          {"iscsi", check_iscsi},
+                             {"local", check_local},          {"nfs", check_nfs},
+                             {"projected", check_projected},  {"secret", check_keys}};
 
 void check_source(const Scope& volume) {
   bool one = false;

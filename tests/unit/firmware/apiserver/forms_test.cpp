@@ -47,6 +47,43 @@ std::string as_protobuf(std::string_view inside) {
   return std::string("k8s\0", 4) + field('\x0a', type) + field('\x12', object);
 }
 
+// Each of them would take hundreds of times its size, once it is read and its defaults are there.
+TEST_F(ApiServerTest, a_document_of_very_many_small_parts_is_refused) {
+  const auto pod_of = [](std::string_view part, int count) {
+    std::string text =
+        R"({"apiVersion":"v1","kind":"Pod","metadata":{"name":"a"},"spec":{"containers":[{})";
+    for (int i = 0; i < count; ++i) text.append(",").append(part);
+    return text + "]}}";
+  };
+  const std::string pods = "/api/v1/namespaces/default/pods";
+  EXPECT_EQ(post(pods, pod_of("0", 500'000)).code, 413);
+  const std::string_view said = "more than 32768 parts such as spec.containers";
+  EXPECT_TRUE(post(pods, pod_of("null", 33'000)).message().contains(said));
+  const Answer applied = send({.method = "PATCH",
+                               .path = pods + "/a?fieldManager=m",
+                               .body = pod_of("{}", 33'000),
+                               .content_type = "application/apply-patch+yaml"});
+  EXPECT_TRUE(applied.message().contains(said)) << applied.text.substr(0, 300);
+  // The same, written in a few kilobytes.
+  const auto times = [](std::string_view part) {
+    std::string text(part);
+    for (int i = 0; i < 200; ++i) text.append(",").append(part);
+    return text;
+  };
+  const Answer aliased = send(
+      {.method = "PATCH",
+       .path = pods + "/a?fieldManager=m",
+       .body = "{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {containers: [&c {ports: [" +
+               times("{}") + "]}," + times("*c") + "]}}",
+       .content_type = "application/apply-patch+yaml"});
+  EXPECT_TRUE(aliased.message().contains(said)) << aliased.text.substr(0, 300);
+  // Signs within a text count for nothing.
+  EXPECT_EQ(post(config_maps, R"({"metadata":{"name":"a"},"data":{"a":"\")" +
+                                  std::string(600'000, ',') + R"("}})")
+                .code,
+            201);
+}
+
 TEST_F(ApiServerTest, a_bad_document_gets_a_clear_status_in_any_form) {
   struct Bad {
     std::string_view type;

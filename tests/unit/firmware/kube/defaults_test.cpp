@@ -152,6 +152,7 @@ TEST(Defaults, knows_pull_policies_and_qos) {
             .value());
   };
   EXPECT_EQ(qos("{}"), "BestEffort");
+  EXPECT_EQ(qos(R"({"limits":{"cpu":"1","memory":"1Gi"},"requests":{"cpu":"0"}})"), "Burstable");
   EXPECT_EQ(qos(R"({"requests":{"cpu":"1"}})"), "Burstable");
   EXPECT_EQ(qos(R"({"limits":{"cpu":"1","memory":"1Gi"},"requests":{"cpu":"1","memory":"1Gi"}})"),
             "Guaranteed");

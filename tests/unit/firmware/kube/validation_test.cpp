@@ -302,5 +302,43 @@ TEST(ValidateCore, checks_small_kinds) {
             "target.name: Required value");
 }
 
+TEST(Validation, an_update_is_refused_only_for_the_mistakes_that_it_brings) {
+  const auto set_of = [](std::string_view finalizers, int replicas, std::string_view path) {
+    return std::format(R"({{"metadata":{{"finalizers":[{}]}},"spec":{{"replicas":{},
+      "selector":{{"matchLabels":{{"a":"b"}}}},"template":{{"metadata":{{"labels":{{"a":"b"}}}},
+      "spec":{{"containers":[{{"name":"c","image":"i"}}],
+      "volumes":[{{"name":"v","nfs":{{"server":"s","path":"{}"}}}}]}}}}}}}})",
+                       finalizers, replicas, path);
+  };
+  const std::string stored = set_of(R"("plain")", 1, "relative");
+  const auto change_to = [&](std::string to) { return updated("apps", "ReplicaSet", stored, to); };
+  EXPECT_TRUE(created("apps", "ReplicaSet", stored).contains("nfs.path"));
+  EXPECT_EQ(change_to(set_of("", 1, "relative")), "");
+  EXPECT_EQ(change_to(set_of(R"("plain")", 0, "relative")), "");
+  EXPECT_TRUE(change_to(set_of("", 1, "other")).contains("nfs.path"));
+  EXPECT_TRUE(change_to(set_of(R"("plain","new")", 1, "relative")).contains("finalizers[1]"));
+}
+
+TEST(Validation, an_ended_container_runs_again_only_if_some_policy_says_so) {
+  const auto restart = [](std::string_view own) {
+    const auto pod_in = [own](std::string_view state) {
+      return made("", "Pod",
+                  std::format(R"({{"spec":{{"restartPolicy":"Never",
+        "containers":[{{"name":"c","image":"i"}}],"initContainers":[{{"name":"i","image":"i"{}}}]}},
+        "status":{{"initContainerStatuses":[{{"name":"i","state":{}}}]}}}})",
+                              own, state));
+    };
+    const json::Value old = pod_in(R"({"terminated":{"exitCode":1}})");
+    return lines(validate({.type = schema::must_find_type("", "v1", "Pod"),
+                           .object = pod_in(R"({"running":{}})"),
+                           .old = &old,
+                           .subresource = "status"}));
+  };
+  EXPECT_TRUE(restart("").contains("may not be transitioned"));
+  EXPECT_EQ(restart(R"(,"restartPolicy":"Always")"), "");
+  EXPECT_EQ(restart(R"(,"restartPolicy":"OnFailure")"), "");
+  EXPECT_EQ(restart(R"(,"restartPolicy":"Never","restartPolicyRules":[{"action":"Restart"}])"), "");
+}
+
 }  // namespace
 }  // namespace tripod::kube

@@ -2,6 +2,7 @@
 
 #include "firmware/kube/client/objects.h"
 #include "firmware/kube/match/selector.h"
+#include "firmware/kube/validation/parts.h"
 
 namespace tripod::test {
 namespace {
@@ -15,6 +16,13 @@ json::Value status_of(int code, std::string_view reason, std::string_view messag
   status["reason"] = reason;
   status["message"] = message;
   return status;
+}
+
+/// A job whose status the real server refuses would never end.
+void insist_on_job_status(const json::Value& job, const json::Value& old) {
+  kube::FieldErrors errors;
+  kube::validation::check_job_status({job, kube::FieldPath(), errors}, old);
+  CHECK(errors.empty(), kube::join(errors));
 }
 
 class ReadyCall final : public http::Call {
@@ -353,6 +361,7 @@ MemoryApi::Answer MemoryApi::update(const Target& target, json::Value object) {
     if (const json::Value* notes = json::find(object, "metadata", "annotations")) {
       json::set(after, {"metadata", "annotations"}, *notes);
     }
+    if (target.type == "jobs") insist_on_job_status(after, before);
   } else {
     const json::Value* status = json::find(before, "status");
     after = std::move(object);

@@ -64,6 +64,30 @@ TEST_F(JobTest, runs_so_many_at_a_time_until_enough_have_succeeded) {
   EXPECT_EQ(count_events("Completed"), 1U);
 }
 
+TEST_F(JobTest, a_pod_that_is_deleted_and_succeeds_after_all_is_counted_once) {
+  make(R"("completions":1,"parallelism":1,"backoffLimit":0)");
+  start();
+  ASSERT_TRUE(settle([&] { return count("ready") == 1; }));
+  const std::string pod = kube::key_of(api.list("pods")[0]);
+  api.intercept = [](const http::RequestHead& head) { return head.method == "PATCH" ? 500 : 0; };
+  api.modify("pods", pod, [&](json::Value& object) {
+    json::set(object, {"metadata", "deletionTimestamp"}, json::Value(to_rfc3339(loop.wall_now())));
+    json::ensure_array(object, {"metadata", "finalizers"}).push_back("example.com/stay");
+  });
+  ASSERT_TRUE(settle([&] {
+    return json::find(*api.find("jobs", key), "status", "uncountedTerminatedPods", "failed");
+  }));
+  api.modify("pods", pod, [](json::Value& object) {
+    json::set(object, {"status", "phase"}, json::Value("Succeeded"));
+  });
+  const MonotonicTime since = loop.now();
+  ASSERT_TRUE(settle([&] { return loop.now() - since > 5s; }));
+  api.intercept = nullptr;
+  ASSERT_TRUE(settle([&] { return !result().empty(); }, 120s));
+  EXPECT_EQ(count("failed"), 1);
+  EXPECT_EQ(count("succeeded"), 0);
+}
+
 TEST_F(JobTest, gives_each_pod_an_index_and_counts_each_once) {
   make(R"("completions":4,"parallelism":4,"backoffLimit":6,"completionMode":"Indexed")");
   start();
