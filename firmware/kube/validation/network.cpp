@@ -312,11 +312,14 @@ void check_endpoints(const Scope& object) {
 void check_slice_endpoint(const Scope& endpoint, std::string_view type) {
   check_place(endpoint);
   endpoint.with("hints", [](const Scope& hints) {
-    std::set<std::string_view> zones;
-    hints.each("forZones", [&zones](const Scope& zone, std::size_t) {
-      if (!zones.insert(zone.text("name")).second)
-        zone.add(duplicate(zone.path.child("name"), zone.text("name")));
-    });
+    for (std::string_view list : {"forZones", "forNodes"}) {
+      std::set<std::string_view> names;
+      hints.each(list, [&](const Scope& one, std::size_t) {
+        const std::string_view name = one.text("name");
+        if (!names.insert(name).second) one.add(duplicate(one.path.child("name"), name));
+        if (list == "forNodes") one.check("name", check_dns1123_subdomain(name));
+      });
+    }
   });
   const json::Array* addresses = json::get_array(endpoint.value, "addresses");
   if (!addresses || addresses->empty()) {

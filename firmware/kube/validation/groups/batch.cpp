@@ -196,6 +196,21 @@ void check_job(const Scope& job) {
   });
 }
 
+/// A selector that nobody has taken on asks for no more than the labels that the server gave.
+void check_job_create(const Scope& job) {
+  const json::Value* selector = json::find(job.value, "spec", "selector");
+  const auto parsed = LabelSelector::from_object(selector);
+  if (!selector || !parsed || json::get_bool(job.value, "spec", "manualSelector")) return;
+  json::Value given = json::Object();
+  for (std::string_view key : {"batch.kubernetes.io/controller-uid", "batch.kubernetes.io/job-name",
+                               "controller-uid", "job-name"}) {
+    given.get_object()[key] =
+        json::get_string(job.value, "spec", "template", "metadata", "labels", key);
+  }
+  if (!parsed->matches(&given))
+    job.add(invalid("spec.selector", *selector, "`selector` not auto-generated"));
+}
+
 /// It is suspended, and has no pods yet or no more.
 bool is_at_rest(const json::Value& job) {
   return json::get_bool(job, "spec", "suspend") &&
@@ -294,7 +309,7 @@ Complaints check_cron_job_name(std::string_view name) {
 }
 
 constexpr KindRules rules[] = {
-    {"batch", "Job", check_dns1123_subdomain, check_job, check_job_update},
+    {"batch", "Job", check_dns1123_subdomain, check_job, check_job_update, check_job_create},
     {"batch", "CronJob", check_cron_job_name, check_cron_job, nullptr},
 };
 

@@ -24,6 +24,7 @@ void check_policies(const Scope& spec) {
   }
   spec.in_range("activeDeadlineSeconds", 1, INT32_MAX);
   spec.non_negative("terminationGracePeriodSeconds");
+  spec.with("overhead", [](const Scope& all) { check_amounts(all.at("limits", all.value)); });
   spec.one_of("preemptionPolicy", {"Never", "PreemptLowerPriority"});
   if (json::get_bool(spec.value, "hostPID") &&
       json::get_bool(spec.value, "shareProcessNamespace")) {
@@ -174,9 +175,7 @@ bool same_count(const Scope& spec, const json::Value& old, std::string_view list
   const json::Array* now = json::get_array(spec.value, list);
   const json::Array* before = json::get_array(old, list);
   if ((now ? now->size() : 0) == (before ? before->size() : 0)) return true;
-  spec.add(forbidden(spec.path.child(list),
-                     list == "containers" ? "pod updates may not add or remove containers"
-                                          : "pod updates may not add or remove init containers"));
+  spec.add(forbidden(spec.path.child(list), "pod updates may not add or remove containers"));
   return false;
 }
 
