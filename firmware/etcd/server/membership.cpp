@@ -76,6 +76,7 @@ void Membership::say_removed(std::string_view who) {
       "the member has been permanently removed from the cluster; its data are of no use any more",
       LogField("member", std::format("{:x}", ground_.self())), LogField("said-by", who),
       LogField("data-dir", ground_.options.data_dir));
+  consensus_.stop();  // nobody answers it any more: each request would wait out its patience
   removal_observers_.notify();
 }
 

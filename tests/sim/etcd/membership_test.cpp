@@ -172,6 +172,10 @@ TEST_F(MembershipTest, one_that_slept_through_its_removal_is_told) {
   cluster_.run_for(seconds(5));
   cluster_.start(gone);
   ASSERT_TRUE(cluster_.run_until([&] { return cluster_.member(gone).removed(); }, seconds(10)));
+  // Who still asks it hears so at once: its board has things to give back before it ends.
+  const MonotonicTime asked = cluster_.now();
+  EXPECT_EQ(put(gone, "a", "1"), "etcdserver: server stopped");
+  EXPECT_LT(cluster_.now() - asked, seconds(1));
 }
 
 TEST_F(MembershipTest, changes_that_would_lose_the_majority_are_refused) {
