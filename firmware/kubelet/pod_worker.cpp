@@ -80,6 +80,14 @@ const Member* find_member(const std::vector<Member>& members, std::string_view n
   return found == members.end() ? nullptr : &*found;
 }
 
+/// A container that is stopped for its health has failed, whatever code it ends with.
+bool outlives_a_kill(const json::Value& pod, std::string_view container) {
+  constexpr int killed = 137;
+  const std::vector<Member> members = members_of(pod);
+  const Member* member = find_member(members, container);
+  return member != nullptr && starts_again(pod, *member, killed);
+}
+
 }  // namespace
 
 PodWorker::PodWorker(Commons& commons, StatusWriter& statuses, kube::ObjectPtr pod, PodView view)
@@ -275,9 +283,8 @@ Task<void> PodWorker::sync() {
     report();
   }
   failures_ = 0;
-  const bool never = json::get_string(*pod, "spec", "restartPolicy") == "Never";
   for (const Steps::Stop& stop : steps.stop) {
-    view_.containers[std::string(stop.container)].again = !never;
+    view_.containers[std::string(stop.container)].again = outlives_a_kill(*pod, stop.container);
     co_await this->stop(std::string(stop.container), stop.why, grace_after_probe(stop.container));
   }
   const async::ScopeCore& scope = co_await async::current_scope();
@@ -592,7 +599,7 @@ void PodWorker::heed(const std::string& container, Probe which, bool good) {
     own.ready = !has_probe(find_member(members, container)->spec, "readinessProbe");
     report();
   } else if (!good) {
-    const bool again = json::get_string(*pod_, "spec", "restartPolicy") != "Never";
+    const bool again = outlives_a_kill(*pod_, container);
     own.unhealthy = {"", std::format("Container {} failed {} probe{}", container,
                                      which == Probe::startup ? "startup" : "liveness",
                                      again ? ", will be restarted" : "")};

@@ -110,6 +110,13 @@ def test_a_seccomp_profile_of_the_node(t):
         t, name_space, "missing")["containerStatuses"][0]["state"]["waiting"].get("message", ""))
 
 
+def test_a_container_of_its_own_policy_stays_ended_after_a_failed_probe(t):
+    name_space = fresh_namespace(t)
+    sick = {"restartPolicy": "Never", "livenessProbe": {"exec": {"command": ["false"]}, "periodSeconds": 1, "failureThreshold": 1}}
+    apply(t, name_space, pod("once", "sleep 4711", restartPolicy="OnFailure", container=sick))
+    assert wait_phase(t, name_space, "once", "Failed")["containerStatuses"][0]["restartCount"] == 0
+
+
 def test_an_image_is_a_volume(t):
     name_space = fresh_namespace(t)
     t.cluster.import_image(image_files.Image([image_files.tar([image_files.folder("d"), image_files.entry("d/word", b"model\n")])], {}), "data:1")

@@ -357,8 +357,10 @@ FieldErrors validate(const ValidationRequest& request) {
                     validation::check_pod_part(object, *request.old, request.subresource);
   if (is_status) return errors;
   if (request.old && !done && rules->check_update) rules->check_update(object, *request.old);
+  // In a definition, one mistake of a schema keeps all its rules from being looked at.
+  const bool forgives = kind.group != "apiextensions.k8s.io";
   if (rules->check && !keeps_its_pods(kind, request))
-    validation::check_what_is_new(object, request.old, rules->check);
+    validation::check_what_is_new(object, forgives ? request.old : nullptr, rules->check);
   if (!request.old && rules->check_create) rules->check_create(object);
   return errors;
 }

@@ -45,7 +45,9 @@ void check_what_is_new(const Scope& object, const json::Value* old, void (*check
       return other.field == error.field && other.type == error.type &&
              other.detail == error.detail && json::equal(other.value, error.value);
     };
-    if (std::ranges::none_of(known, is_same)) object.add(std::move(error));
+    // What was too long may have grown.
+    if (error.type == FieldErrorType::too_long || std::ranges::none_of(known, is_same))
+      object.add(std::move(error));
   }
 }
 

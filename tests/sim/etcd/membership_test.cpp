@@ -175,6 +175,7 @@ TEST_F(MembershipTest, one_that_slept_through_its_removal_is_told) {
   // Who still asks it hears so at once: its board has things to give back before it ends.
   const MonotonicTime asked = cluster_.now();
   EXPECT_EQ(put(gone, "a", "1"), "etcdserver: server stopped");
+  EXPECT_EQ(remove(gone, cluster_.member(ask).id()), "etcdserver: server stopped");
   EXPECT_LT(cluster_.now() - asked, seconds(1));
 }
 

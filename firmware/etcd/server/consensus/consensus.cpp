@@ -68,7 +68,7 @@ Task<grpc::Reply<void>> Consensus::change_members(
   const MonotonicTime started = clock.now();
   const MonotonicTime deadline = started + ground_.request_patience();
   for (;;) {
-    if (ground_.stopping) co_return reject(outcome::stopped);
+    if (stopped_) co_return reject(outcome::stopped);
     if (auto refused = refuses(change)) co_return reject(*refused);
     const raft::LogIndex base{ground_.store->members().index()};
     auto ended = co_await async::with_timeout(clock, deadline - clock.now(),
@@ -125,7 +125,7 @@ void Consensus::answer(Question question, AnsweredBy who, Answer answer) {
 Task<grpc::Reply<Bytes>> Consensus::ask_leader(Question question, Bytes request) {
   os::Clock& clock = ground_.world.clock;
   const MonotonicTime deadline = clock.now() + ground_.request_patience();
-  while (!ground_.stopping) {
+  while (!stopped_) {
     if (leader() == ground_.self()) {
       auto answer = co_await answer_here(question, request);
       if (answer || !outcome::not_leader.is(answer.error())) co_return answer;
@@ -209,7 +209,7 @@ Task<grpc::Reply<void>> Consensus::move_leadership(MemberId to) {
   const MonotonicTime deadline = clock.now() + ground_.request_patience();
   replica_->step(raft::TransferLeadership{{to}});
   while (leader() != to) {
-    if (ground_.stopping) co_return reject(outcome::stopped);
+    if (stopped_) co_return reject(outcome::stopped);
     auto changed = co_await async::with_timeout(clock, deadline - clock.now(), changed_.wait());
     if (changed) continue;
     if (changed.error() == ErrorCode::timeout) co_return reject(outcome::transfer_timeout);
@@ -240,6 +240,7 @@ Task<void> Consensus::give_leadership_away() {
 }
 
 void Consensus::stop() {
+  stopped_ = true;
   requests_.proposals.stop();
   requests_.reads.stop();
   changed_.notify();

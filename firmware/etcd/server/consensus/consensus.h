@@ -79,7 +79,7 @@ class Consensus {
   Task<grpc::Reply<void>> move_leadership(MemberId to);
   /// Leadership goes to whoever has most of the log; an election timeout is all it may take.
   Task<void> give_leadership_away();
-  /// Fails what waits.
+  /// Fails what waits, and all that comes: the member ends, or was removed.
   void stop();
 
   Replica& replica() { return *replica_; }
@@ -107,6 +107,7 @@ class Consensus {
   std::optional<MonotonicTime> leader_lost_at_;
   MonotonicTime leader_elected_at_;
   Observers leadership_observers_;
+  bool stopped_ = false;
 };
 
 /// What the bytes of an answer say.

@@ -86,7 +86,6 @@ void check_environment(const Scope& container) {
   });
 }
 
-/// What containers of all three lists hold to.
 /// KEP-5307 and KEP-5532.
 void check_restarts(const Scope& container) {
   if (container.has("restartPolicyRules"))
@@ -107,6 +106,7 @@ void check_restarts(const Scope& container) {
   });
 }
 
+/// What containers of all three lists hold to.
 void check_container(const Scope& container, std::set<std::string_view>& names,
                      const json::Value& spec, const Volumes& volumes, const Named& claims) {
   const std::string_view name = container.text("name");

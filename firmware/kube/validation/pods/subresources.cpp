@@ -149,9 +149,11 @@ void check_ephemeral_update(const Scope& pod, const json::Value& old) {
                       std::format("existing ephemeral containers {} may not be {}\n",
                                   go_quote(name), kept ? "changed" : "removed")));
   }
-  pod.with("spec", [](const Scope& spec) {
-    spec.each("ephemeralContainers",
-              [&](const Scope& container, std::size_t) { check_ephemeral(spec, container); });
+  check_what_is_new(pod, &old, [](const Scope& one) {
+    one.with("spec", [](const Scope& spec) {
+      spec.each("ephemeralContainers",
+                [&](const Scope& container, std::size_t) { check_ephemeral(spec, container); });
+    });
   });
 }
 
