@@ -19,8 +19,9 @@ constexpr Name deprecated[] = {{"deprecatedFirstTimestamp", "firstTimestamp"},
                                {"deprecatedLastTimestamp", "lastTimestamp"},
                                {"deprecatedCount", "count"},
                                {"deprecatedSource", "source"}};
+/// Kubernetes has `note` among them by now; older clients, and the conformance suite of 1.20,
+/// change it.
 constexpr Name lasting[] = {{"regarding", "involvedObject"},
-                            {"note", "message"},
                             {"reason", "reason"},
                             {"type", "type"},
                             {"eventTime", "eventTime"},

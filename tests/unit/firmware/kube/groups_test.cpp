@@ -52,7 +52,8 @@ struct Kind {
 };
 
 constexpr std::string_view job =
-    R"({"spec":{"selector":{"matchLabels":{"a":"b"}},"template":{"metadata":{"labels":{"a":"b"}},)"
+    R"({"spec":{"manualSelector":true,"selector":{"matchLabels":{"a":"b"}},)"
+    R"("template":{"metadata":{"labels":{"a":"b"}},)"
     R"("spec":{"restartPolicy":"Never","containers":[{"name":"c","image":"i:1"}]}}}})";
 
 std::string job_with(std::string_view spec) {
@@ -280,7 +281,8 @@ TEST(Groups, quotas_and_limits) {
   EXPECT_EQ(quota.created(R"({"spec":{"hard":{"pods":"1500m","nope":"1"}}})"),
             "spec.hard[pods]: Invalid value: \"1500m\": must be an integer\n"
             "spec.hard[nope]: Invalid value: \"nope\": must be a standard resource type or fully "
-            "qualified");
+            "qualified\n"
+            "spec.hard[nope]: Invalid value: \"nope\": must be a standard resource for quota");
   const Kind range("", "LimitRange");
   EXPECT_EQ(range.created(R"({"spec":{"limits":[{"type":"Container","max":{"cpu":"1"}}]}})"), "");
   EXPECT_EQ(

@@ -319,6 +319,13 @@ TEST(Validation, an_update_is_refused_only_for_the_mistakes_that_it_brings) {
   EXPECT_TRUE(change_to(set_of(R"("plain","new")", 1, "relative")).contains("finalizers[1]"));
 }
 
+TEST(Validation, of_an_event_only_the_note_and_the_series_change) {
+  constexpr std::string_view before = R"({"note":"a","reason":"a"})";
+  EXPECT_EQ(updated("events.k8s.io", "Event", before, R"({"note":"b","reason":"a"})"), "");
+  EXPECT_EQ(updated("events.k8s.io", "Event", before, R"({"note":"a","reason":"b"})"),
+            "reason: Invalid value: \"b\": field is immutable");
+}
+
 TEST(Validation, an_ended_container_runs_again_only_if_some_policy_says_so) {
   const auto restart = [](std::string_view own) {
     const auto pod_in = [own](std::string_view state) {
