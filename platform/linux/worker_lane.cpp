@@ -5,6 +5,7 @@
 #include <cerrno>
 
 #include "platform/base/check.h"
+#include "platform/linux/crash/signal_stack.h"
 
 namespace tripod::linux_os {
 
@@ -49,6 +50,7 @@ void WorkerLane::begin_now() {
 }
 
 void WorkerLane::work_until_ended() {
+  const SignalStack signal_stack;
   if (nice_ > 0) std::ignore = setpriority(PRIO_PROCESS, 0, nice_);  // of this thread, on Linux
   while (true) {
     while (sem_wait(&begin_) != 0) CHECK(errno == EINTR, "sem_wait");

@@ -22,8 +22,8 @@ HEADERS = [
 # The numbers of the signals that a program asks the loop to watch for; what the processor can.
 HEADER_EXCEPTIONS = {("firmware/cli/cli.cpp", "signal.h"), ("tools/hollow-node/main.cpp", "csignal"),
                      ("platform/tls/aes_gcm.cpp", "sys/auxv.h")}
-# `operator new` has no object that could hold what its thread keeps.
-MAY_HAVE_GLOBALS = ("platform/linux/allocation.cpp",)
+# `operator new` has no object that could hold what its thread keeps. Neither has a signal handler.
+MAY_HAVE_GLOBALS = ("platform/linux/allocation.cpp", "platform/linux/crash/crash_file.cpp")
 CALLS = [
     (FREE + r"time\s*\(\s*(?:nullptr|NULL|0|&)|" + FREE + r"(?:gettimeofday|clock_gettime|localtime|gmtime)(?:_r)?\s*\(",
      "no clock here; use Clock of platform/os/clock.h"),
