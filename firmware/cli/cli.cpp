@@ -40,6 +40,8 @@
 #include "platform/boards/pod_network/pod_links.h"
 #include "platform/boards/supervise/heartbeat.h"
 #include "platform/ini/problems.h"
+#include "platform/linux/crash/hang_detector.h"
+#include "platform/linux/crash/signal_stack.h"
 #include "platform/linux/files/directory_trees.h"
 #include "platform/linux/files/file_reader.h"
 #include "platform/linux/machine.h"
@@ -212,10 +214,27 @@ struct Pods {
                            linux_os::open_file};
 };
 
+/// Null if it cannot be opened; the board then runs without.
+std::unique_ptr<linux_os::CrashFile> open_crash_file(linux_os::Machine& machine,
+                                                     const node::Config& config) {
+  auto file = linux_os::CrashFile::open_on_tmpfs(
+      std::format("tripod-{}-{:08x}.crash", config.name, fnv1a(config.data_dir) & 0xffffffff));
+  if (!file) {
+    Logger(machine.log(), "containment")
+        .warn("no crash record, so no object will be quarantined",
+              LogField("why", file.error().message));
+    return nullptr;
+  }
+  (*file)->record_fatal_signals();
+  return std::move(*file);
+}
+
 /// A board on its way: what it waits for, then the node.
 struct Running {
   linux_os::Machine* machine = nullptr;
   update::Slots* slots = nullptr;  // of a board that is updated over the network
+  os::CrashRecord* crash_record = nullptr;
+  linux_os::HangDetector* hang_detector = nullptr;
   boards::HeldAddresses addresses;
   std::unique_ptr<Pods> pods;  // of a board that runs any
   std::unique_ptr<node::Node> node;
@@ -248,6 +267,7 @@ Task<void> begin(Running* running, node::Config config, Result<>* done) {
   }
   running->node = std::move(*created);
   if (running->slots != nullptr) running->node->use_slots(*running->slots);
+  if (running->crash_record != nullptr) running->node->use_crash_record(*running->crash_record);
   running->node->use_addresses(running->addresses);
   running->node->use_relay(running->machine->relay());
   if (running->pods) running->node->use_pods(running->pods->machine);
@@ -264,6 +284,7 @@ Task<void> live(Running* running, node::Config config, Scope* starting, Scope* b
   starting->spawn(begin(running, std::move(config), &started));
   co_await starting->join();
   if (started) {
+    running->hang_detector->limit_turns();
     co_await running->stop.wait();
   } else if (!running->asked_to_stop) {
     running->exit_code = complain(started.error().message);
@@ -327,8 +348,13 @@ int run(std::span<const std::string> arguments) {
   config->on_trial = on_trial;
   machine->log().set_level(config->log_level);
   appliance::BoardSlots slots(machine->world().storage, board, std::string(version));
+  const linux_os::SignalStack signal_stack;
+  const auto crash_file = open_crash_file(*machine, *config);
+  linux_os::HangDetector hang_detector(crash_file.get());
   Running running;
   running.machine = machine.get();
+  running.crash_record = crash_file.get();
+  running.hang_detector = &hang_detector;
   if (!board.empty()) running.slots = &slots;
   {
     Scope beats(machine->loop());
@@ -342,6 +368,7 @@ int run(std::span<const std::string> arguments) {
       });
     }
     machine->loop().on_turn([&running](Duration worked) {
+      running.hang_detector->on_turn();
       if (running.node) running.node->observe_turn(worked);
     });
     if (heartbeat_descriptor >= 0) beats.spawn(beat(&running, heartbeat_descriptor));

@@ -10,7 +10,7 @@ tripod_library(controllers COLD
     limits/disruption_budget.cpp limits/resource_quota.cpp manager.cpp migration/decisions.cpp migration/migrator.cpp
     nodes/node_health.cpp
     nodes/cache_ttl.cpp nodes/node_lifecycle.cpp nodes/pod_ranges.cpp nodes/zones.cpp
-    ownership/adoption.cpp ownership/names.cpp shell/controller.cpp shell/decision.cpp
+    ownership/adoption.cpp ownership/names.cpp queue_keys.cpp shell/controller.cpp shell/decision.cpp
     shell/discovery.cpp shell/hub.cpp shell/numbers.cpp
     storage/attachments.cpp storage/binding.cpp storage/local_volumes.cpp storage/protection.cpp storage/volumes.cpp
     workloads/daemon_set/daemon_set.cpp workloads/daemon_set/rolling.cpp

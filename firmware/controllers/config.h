@@ -9,6 +9,10 @@
 #include "firmware/election/config.h"
 #include "firmware/kube/client/shared_texts.h"
 
+namespace tripod::kube {
+struct Quarantine;
+}
+
 namespace tripod::controllers {
 
 class CertificateSigner;  // credentials/certificates.h
@@ -39,6 +43,7 @@ struct Config {
   std::string
       root_ca_pem;  // published as ConfigMap kube-root-ca.crt in each namespace, unless empty
   CertificateSigner* signer = nullptr;  // outlives the manager; null on a board without the key
+  const kube::Quarantine* quarantine = nullptr;  // of the board; outlives its user
 };
 
 }  // namespace tripod::controllers

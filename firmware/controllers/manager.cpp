@@ -22,6 +22,7 @@
 #include "firmware/controllers/nodes/cache_ttl.h"
 #include "firmware/controllers/nodes/node_lifecycle.h"
 #include "firmware/controllers/nodes/pod_ranges.h"
+#include "firmware/controllers/queue_keys.h"
 #include "firmware/controllers/storage/attachments.h"
 #include "firmware/controllers/storage/local_volumes.h"
 #include "firmware/controllers/storage/volumes.h"
@@ -47,7 +48,8 @@ election::ComponentOptions component_options(const Config& config, const os::Wor
           .requests_per_second = config.requests_per_second,
           .burst = config.burst,
           .texts = config.texts ? *config.texts : kube::SharedTexts(),
-          .metrics = metrics};
+          .metrics = metrics,
+          .quarantine = config.quarantine};
 }
 
 /// As many as one look at most owners takes: opening them again each time would cost more than they
@@ -138,10 +140,7 @@ class ControllerManager::Session {
   Task<void> start(Scope* scope) {
     hub_.start(*scope);
     if (!co_await hub_.wait_for_sync()) co_return;
-    for (auto& controller : controllers_) {
-      scope->spawn(controller->tick());
-      for (int i = 0; i < controller->workers(); ++i) scope->spawn(controller->work());
-    }
+    for (auto& controller : controllers_) controller->start(*scope, object_of_key);
   }
 
   Hub hub_;

@@ -1,5 +1,7 @@
 #include "firmware/election/component.h"
 
+#include "firmware/kube/client/quarantine.h"
+
 namespace tripod::election {
 namespace {
 
@@ -17,6 +19,7 @@ kube::Client::Options work_options(const ComponentOptions& options,
   kube::Client::Options client = client_options(options, options.user_agent);
   client.may_write = std::move(may_write);
   client.texts = options.texts;
+  client.quarantine = options.quarantine;
   return client;
 }
 
@@ -28,6 +31,22 @@ Config election_config(const ComponentOptions& options, os::World& world) {
   }
   return election;
 }
+
+/// Learns which objects crashed earlier leaders before it starts the work.
+class AfterQuarantineRefresh final : public Elected {
+ public:
+  AfterQuarantineRefresh(const kube::Quarantine* quarantine, Elected& work)
+      : quarantine_(quarantine), work_(work) {}
+
+  Task<void> lead() override {
+    if (quarantine_ != nullptr && quarantine_->refresh) co_await quarantine_->refresh();
+    co_await work_.lead();
+  }
+
+ private:
+  const kube::Quarantine* quarantine_;
+  Elected& work_;
+};
 
 }  // namespace
 
@@ -45,7 +64,8 @@ Task<void> Component::run(Elected& work) {
   async::ScopeCore& outer = co_await async::current_scope();
   Scope recording(outer.executor());
   recording.spawn(events_.run());
-  co_await elector_.run(work, &events_);
+  AfterQuarantineRefresh refreshed(client_.quarantine(), work);
+  co_await elector_.run(refreshed, &events_);
   recording.cancel();
   co_await recording.join();
 }

@@ -19,8 +19,9 @@ struct ComponentOptions {
   Config leader_election;    // name and identity are filled in when empty
   double requests_per_second = 100;
   int burst = 200;
-  kube::SharedTexts texts = {};          // for the work's informers
-  metrics::Registry* metrics = nullptr;  // counts what it asks the API
+  kube::SharedTexts texts = {};                  // for the work's informers
+  metrics::Registry* metrics = nullptr;          // counts what it asks the API
+  const kube::Quarantine* quarantine = nullptr;  // of the board; outlives its user
 };
 
 class Component {

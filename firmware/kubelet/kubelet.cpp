@@ -2,6 +2,7 @@
 
 #include <format>
 
+#include "firmware/kube/client/quarantine.h"
 #include "firmware/kube/quota/amounts.h"
 #include "firmware/kubelet/making/resources.h"
 #include "firmware/kubelet/pods/admission.h"
@@ -44,7 +45,8 @@ Kubelet::Kubelet(http::Transport& api, os::World world, PodMachine machine, Imag
       api_(api, world.clock,
            {.user_agent = "kubelet/" + options_.version,
             .may_write = {},
-            .texts = std::move(texts)}),
+            .texts = std::move(texts),
+            .quarantine = options_.quarantine}),
       events_(api_, log_.named("events"), "kubelet", options_.node_name),
       pods_(api_, world.entropy, log_, kube::resources::pods,
             {.ns = {},
@@ -208,7 +210,9 @@ void Kubelet::begin(kube::ObjectPtr pod, PodView view) {
 
 Task<void> Kubelet::live(std::string uid) {
   PodWorker& worker = workers_.at(uid)->worker;
-  co_await worker.run();
+  std::string work = kube::Work::on_object("kubelet", kube::resources::pods, worker.pod()).id();
+  co_await kube::run_after_quarantine(options_.quarantine, &world_.clock, std::move(work),
+                                      worker.run());
   if (worker.gone()) workers_.erase(uid);
 }
 

@@ -5,6 +5,10 @@
 #include <string>
 #include <vector>
 
+namespace tripod::kube {
+struct Quarantine;
+}
+
 namespace tripod::kubelet {
 
 struct Options {
@@ -18,11 +22,12 @@ struct Options {
   std::string cluster_domain = "cluster.local";
   std::string resolv_conf = "/etc/resolv.conf";
   std::int64_t max_pods = 110;
-  std::int64_t pod_max_pids = 0;     // 0: by the size of the machine
-  std::string kube_reserved_memory;  // "512Mi"; empty: by the size of the machine
-  std::string cgroup_root = "/";     // the group of all pods is below it
-  std::string pod_manifest_path;     // the folder of static pods; empty: there are none
-  std::string version;               // of this program
+  std::int64_t pod_max_pids = 0;                 // 0: by the size of the machine
+  std::string kube_reserved_memory;              // "512Mi"; empty: by the size of the machine
+  std::string cgroup_root = "/";                 // the group of all pods is below it
+  std::string pod_manifest_path;                 // the folder of static pods; empty: there are none
+  std::string version;                           // of this program
+  const kube::Quarantine* quarantine = nullptr;  // of the board; outlives its user
 };
 
 }  // namespace tripod::kubelet

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/kube/client/quarantine.h"
 #include "firmware/network/services/slices.h"
 #include "platform/async/child_scope.h"
 
@@ -56,7 +57,8 @@ NodeNetwork::NodeNetwork(http::Transport& api, http::Transport& node_api, os::Wo
            {.user_agent = "tripod/network",
             .burst = requests_burst,
             .may_write = {},
-            .texts = std::move(texts)}),
+            .texts = std::move(texts),
+            .quarantine = options_.quarantine}),
       nodes_(api_, world.entropy, log_, kube::resources::nodes, {.documents_max = 1}),
       services_(api_, world.entropy, log_, kube::resources::services,
                 {.documents_max = documents_open_max}),
@@ -338,7 +340,13 @@ Task<void> NodeNetwork::add_services(Pending* work, Tables::Update* update) {
   for (const std::string& key : work->services) {
     const kube::ObjectPtr service = services_.store().get(key);
     ServiceFrontends found;
-    if (service) found = frontends_of(*service, slices_.store().by_index(by_service, key), view);
+    const auto rules = kube::Work::on("service proxy", kube::resources::services, key);
+    if (kube::is_quarantined(options_.quarantine, rules)) {
+      pending_.services.insert(key);  // for the next sync, at most check_period from now
+    } else if (service) {
+      const kube::RecordedWork recorded(options_.quarantine, rules);
+      found = frontends_of(*service, slices_.store().by_index(by_service, key), view);
+    }
     health_checks_.set(key, found.health_check_port, found.local_endpoints);
     update->frontends[key] = std::move(found.frontends);
     if (++count % services_per_turn == 0)
@@ -375,6 +383,7 @@ Task<Result<>> NodeNetwork::sync(Pending* work) {
                         .check = work->check,
                         .new_addresses = std::move(work->new_addresses)};
   if (work->policies && options_.policies) update.policies = policies_.input(pods_);
+  if (update.policies && update.policies->has_quarantined) pending_.policies = true;
   if (work->routes || work->check || work->node_rules) {
     update.node = node_rules_input();
     for (const auto* addresses :

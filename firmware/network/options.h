@@ -5,6 +5,10 @@
 #include <string>
 #include <vector>
 
+namespace tripod::kube {
+struct Quarantine;
+}
+
 namespace tripod::network {
 
 enum class Tunnel : std::uint8_t {
@@ -28,6 +32,7 @@ struct Options {
   std::uint16_t kubelet_port = 10250;
   /// TCP ports of the control plane. No hostPort and no external IP may take them.
   std::vector<std::uint16_t> reserved_ports = {};
+  const kube::Quarantine* quarantine = nullptr;  // of the board; outlives its user
 };
 
 }  // namespace tripod::network

@@ -7,6 +7,7 @@ tripod_library(node_config COLD
 tripod_library(node COLD
   SOURCES
     balancing/address_service.cpp balancing/balancing.cpp balancing/etcd_record.cpp
+    containment/containment.cpp containment/crash_history.cpp
     credentials.cpp local_http.cpp node.cpp pod_role.cpp probes.cpp settings.cpp shares.cpp vitals.cpp
     provisioning/authorities.cpp provisioning/certificates.cpp provisioning/join.cpp
     provisioning/names.cpp provisioning/renewal.cpp provisioning/requests.cpp

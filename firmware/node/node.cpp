@@ -13,6 +13,7 @@
 #include "firmware/etcd/rpc/client_port.h"
 #include "firmware/node/balancing/address_service.h"
 #include "firmware/node/balancing/balancing.h"
+#include "firmware/node/containment/containment.h"
 #include "firmware/node/credentials.h"
 #include "firmware/node/local_http.h"
 #include "firmware/node/pod_role.h"
@@ -109,6 +110,7 @@ struct Node::Parts {
   quota::Ledger ledger;  // of all listeners
   quota::Rates rates;    // the same
   quota::Door door;
+  std::unique_ptr<Containment> containment;  // null without a crash record
 
   std::unique_ptr<etcd::Member> member;
   std::unique_ptr<os::Operation> removal;
@@ -154,6 +156,21 @@ struct Node::Parts {
         http::Admission{&ledger, caller_of, without_certificate, &rates});
   }
 
+  const kube::Quarantine* quarantine() const {
+    return containment ? &containment->quarantine() : nullptr;
+  }
+
+  /// For the roles that act on objects, and so may crash on one.
+  void spawn_role(Task<void> role) {
+    components.spawn(containment ? containment->run_role(std::move(role)) : std::move(role));
+  }
+
+  void start_containment(http::Transport& transport) {
+    if (!containment) return;
+    containment->use_api(transport);
+    components.spawn(containment->run());
+  }
+
   Task<void> drain(http::Server* server, Duration limit) {
     if (server != nullptr) co_await server->drain(world.clock.now() + limit);
   }
@@ -187,6 +204,16 @@ void Node::use_relay(os::Relay& relay) {
 
 void Node::use_pods(const PodMachine& machine) {
   parts_->pod_machine.emplace(machine);
+}
+
+void Node::use_crash_record(os::CrashRecord& record) {
+  Parts& p = *parts_;
+  const bool has_api = p.config.has(Role::apiserver);
+  // An update on trial must keep crashing, so that the board goes back to the old one.
+  const bool delays = (has_api || p.config.has(Role::etcd)) && !p.config.on_trial;
+  p.containment = std::make_unique<Containment>(
+      Containment::Options{.board = p.config.name, .shares = has_api, .delays = delays}, record,
+      p.world, p.metrics);
 }
 
 void Node::observe_turn(Duration worked) {
@@ -370,6 +397,9 @@ Task<Result<>> Node::start_apiserver() {
 Task<Result<>> Node::start_components() {
   Parts& p = *parts_;
   p.components.spawn(return_memory(p.world));
+  p.start_containment(p.transports.emplace_back(
+      p.world.executor, *p.api, "system:tripod",
+      std::vector<std::string>{"system:masters", "system:authenticated"}));
   auto transport_of = [&](std::string user) -> http::Transport& {
     return p.transports.emplace_back(p.world.executor, *p.api, std::move(user),
                                      std::vector<std::string>{"system:authenticated"});
@@ -381,20 +411,22 @@ Task<Result<>> Node::start_components() {
     controllers::Config options = controller_options(
         p.config, p.world.entropy, p.credentials.apiserver->now->options().authority_pem);
     options.texts = &p.texts;
+    options.quarantine = p.quarantine();
     if (const pki::Authority* authority = p.authorities.get(Signer::kubernetes)) {
       p.request_signer = std::make_unique<RequestSigner>(*authority, p.world.entropy);
       options.signer = p.request_signer.get();
     }
     p.controller_manager = std::make_unique<controllers::ControllerManager>(
         transport_of("system:kube-controller-manager"), p.world, std::move(options), &p.metrics);
-    p.components.spawn(p.controller_manager->run());
+    p.spawn_role(p.controller_manager->run());
   }
   if (p.config.has(Role::scheduler)) {
     scheduler::Config options = CO_TRY(scheduler_options(p.config, p.world));
     options.texts = &p.texts;
+    options.quarantine = p.quarantine();
     p.scheduler = std::make_unique<scheduler::Scheduler>(transport_of("system:kube-scheduler"),
                                                          p.world, std::move(options), &p.metrics);
-    p.components.spawn(p.scheduler->run());
+    p.spawn_role(p.scheduler->run());
   }
   co_return Result<>{};
 }
@@ -459,7 +491,7 @@ void Node::share(std::vector<std::string> addresses) {
 Task<Result<>> Node::start_kubelet() {
   Parts& p = *parts_;
   CHECK(p.pod_machine.has_value());
-  PodRole::Api api{.texts = p.texts};
+  PodRole::Api api{.texts = p.texts, .quarantine = p.quarantine()};
   if (p.api) {
     api.kubelet = &p.transports.emplace_back(
         p.world.executor, *p.api, "system:node:" + p.config.name,
@@ -478,7 +510,8 @@ Task<Result<>> Node::start_kubelet() {
     auto bound = p.pods_http->listen(p.world.network, {ip, options.port});
     if (!bound) co_return wrap(p.config.where(&p.config.kubelet.options.port), bound.error());
   }
-  p.components.spawn(p.pods->run());
+  if (http::Transport* remote = p.pods->remote_api()) p.start_containment(*remote);
+  p.spawn_role(p.pods->run());
   co_return Result<>{};
 }
 
@@ -555,6 +588,7 @@ Task<void> Node::stop() {
   for (auto& server : p.etcd_metrics_http) co_await p.drain(server.get(), local_drain_timeout);
   if (p.member) co_await p.member->stop();
   co_await p.drain(p.local_http.get(), local_drain_timeout);
+  if (p.containment && p.started) p.containment->on_stop();
   p.log.info("stopped");
 }
 

@@ -23,6 +23,7 @@ class Client;
 
 namespace tripod::os {
 class Addresses;
+class CrashRecord;
 class Relay;
 }  // namespace tripod::os
 
@@ -52,6 +53,8 @@ class Node {
   void use_relay(os::Relay& relay);
   /// What runs pods; likewise. A board with the role kubelet needs it.
   void use_pods(const PodMachine& machine);
+  /// Tells how the last process ended; likewise. Without it, nothing is put in quarantine.
+  void use_crash_record(os::CrashRecord& record);
   /// How long a turn of the loop worked, for the metrics.
   void observe_turn(Duration worked);
   /// Returns when every role of this board serves or campaigns. After a failure, stop() cleans up.

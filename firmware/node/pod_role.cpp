@@ -72,6 +72,7 @@ network::Options network_options(const Config& config, const kubelet::Options& n
   options.cluster_domain = node.cluster_domain;
   options.resolv_conf = node.resolv_conf;
   options.kubelet_port = node.port;
+  options.quarantine = node.quarantine;
   // The usual ones also on a node without these roles: it must reach them on others.
   options.reserved_ports = {2379, 2380, 6443, 6444, node.port};
   if (config.has(Role::apiserver))
@@ -112,7 +113,13 @@ Result<std::unique_ptr<PodRole>> PodRole::create(const Config& config, PodMachin
                                                  os::World world, Api api,
                                                  metrics::Registry& metrics, bool prefer_chacha20) {
   std::unique_ptr<PodRole> role(new PodRole);
-  const kubelet::Options options = kubelet_options(config);
+  kubelet::Options options = kubelet_options(config);
+  options.quarantine = api.quarantine;
+  const auto recorded = [&api](os::Lane& lane, auto& owner) -> os::Lane& {
+    if (api.quarantine == nullptr) return lane;
+    owner = std::make_unique<kube::RecordedLane>(lane, api.quarantine->record);
+    return *owner;
+  };
   std::string authority;
   if (api.kubelet != nullptr) {
     authority = TRY(world.storage.read_file(config.apiserver.files.authority, file_bytes_max));
@@ -126,15 +133,15 @@ Result<std::unique_ptr<PodRole>> PodRole::create(const Config& config, PodMachin
   }
   role->context_ = TRY(door_context(options, world, std::move(authority), prefer_chacha20));
   role->images_ = std::make_unique<kubelet::Images>(
-      world, machine.trees, machine.image_lane,
+      world, machine.trees, recorded(machine.image_lane, role->image_lane_),
       kubelet::ImageOptions{.folder = config.data_dir + "/images"});
   role->network_ =
       std::make_unique<network::NodeNetwork>(*api.network, *api.kubelet, world, machine.network,
                                              network_options(config, options), api.texts, metrics);
   role->kubelet_ = std::make_unique<kubelet::Kubelet>(
       *api.kubelet, world,
-      kubelet::PodMachine{machine.containers, machine.ground, machine.volume_helper, machine.lane,
-                          *role->network_},
+      kubelet::PodMachine{machine.containers, machine.ground, machine.volume_helper,
+                          recorded(machine.lane, role->lane_), *role->network_},
       *role->images_, options, std::move(api.texts));
   role->door_ = std::make_unique<kubelet::Door>(*role->kubelet_, world, machine.open_file);
   return role;

@@ -4,6 +4,7 @@
 
 #include <memory>
 
+#include "firmware/kube/client/quarantine.h"
 #include "firmware/kubelet/doors/door.h"
 #include "firmware/network/node_network.h"
 #include "firmware/node/config/config.h"
@@ -38,12 +39,15 @@ class PodRole {
     http::Transport* kubelet = nullptr;
     http::Transport* network = nullptr;
     kube::SharedTexts texts = {};
+    const kube::Quarantine* quarantine = nullptr;
   };
   static Result<std::unique_ptr<PodRole>> create(const Config& config, PodMachine machine,
                                                  os::World world, Api api,
                                                  metrics::Registry& metrics, bool prefer_chacha20);
 
   http::Handler& door() { return *door_; }
+  /// The API server that [kubelet] kubeconfig names; null if the board's own is used.
+  http::Transport* remote_api() { return transport_.get(); }
   /// What the door shows, and whom it lets in.
   const std::shared_ptr<const tls::Context>& context() const { return context_; }
   /// Until its scope is cancelled; containers run on.
@@ -54,6 +58,8 @@ class PodRole {
   PodRole() = default;
 
   std::unique_ptr<http::NetworkTransport> transport_;
+  std::unique_ptr<kube::RecordedLane> lane_;  // null without a quarantine
+  std::unique_ptr<kube::RecordedLane> image_lane_;
   std::unique_ptr<kubelet::Images> images_;
   std::unique_ptr<network::NodeNetwork> network_;
   std::unique_ptr<kubelet::Kubelet> kubelet_;

@@ -10,6 +10,10 @@
 #include "firmware/election/config.h"
 #include "firmware/kube/client/shared_texts.h"
 
+namespace tripod::kube {
+struct Quarantine;
+}
+
 namespace tripod::scheduler {
 
 struct Profile;
@@ -23,7 +27,8 @@ struct Config {
   const kube::SharedTexts* texts = nullptr;  // of an API server in this process; outlives its user
   double requests_per_second = 100;
   int burst = 200;
-  std::size_t bindings_max = 64;  // on their way at once
+  std::size_t bindings_max = 64;                 // on their way at once
+  const kube::Quarantine* quarantine = nullptr;  // of the board; outlives its user
 };
 
 }  // namespace tripod::scheduler

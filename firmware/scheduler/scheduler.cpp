@@ -2,6 +2,7 @@
 
 #include "firmware/election/component.h"
 #include "firmware/kube/client/informer.h"
+#include "firmware/kube/client/quarantine.h"
 #include "firmware/scheduler/devices/reserve.h"
 #include "firmware/scheduler/place.h"
 #include "firmware/scheduler/plugins/volumes.h"
@@ -25,7 +26,8 @@ election::ComponentOptions component_options(const Config& config, metrics::Regi
           .requests_per_second = config.requests_per_second,
           .burst = config.burst,
           .texts = config.texts ? *config.texts : kube::SharedTexts(),
-          .metrics = metrics};
+          .metrics = metrics,
+          .quarantine = config.quarantine};
 }
 
 Config with_profiles(Config config) {
@@ -397,6 +399,12 @@ Task<void> Scheduler::Session::loop(Scope* scope) {
     while (binding_ < parts_.config.bindings_max) {
       auto key = queue_.pop(now());
       if (!key) break;
+      const auto work = kube::Work::on("scheduler", resources::pods, *key);
+      if (kube::is_quarantined(parts_.config.quarantine, work)) {
+        queue_.report_failure(*key, now());
+        continue;
+      }
+      const kube::RecordedWork recorded(parts_.config.quarantine, work);
       attempt(*scope, *key);
     }
     parts_.series.show(queue_);

@@ -1,9 +1,13 @@
 #include "firmware/controllers/shell/controller.h"
 
+#include "firmware/kube/client/quarantine.h"
+
 namespace tripod::controllers {
 
 Controller::Controller(Hub& hub, std::string name, std::string component)
     : hub_(hub),
+      name_(name),
+      task_(name + " controller"),
       component_(std::move(component)),
       logger_(hub.logger(name)),
       queue_(hub.clock(), name, hub.metrics(),
@@ -35,25 +39,43 @@ Task<kube::ApiResult<>> Controller::sync(std::string key) {
   co_return done;
 }
 
-Task<void> Controller::work() {
-  async::ScopeCore& scope = co_await async::current_scope();
+void Controller::start(Scope& scope, ObjectOfKey object_of_key) {
+  const kube::Work periodic{.task = task_, .name = "periodic work"};
+  scope.spawn(
+      kube::run_after_quarantine(hub_.client().quarantine(), &hub_.clock(), periodic.id(), tick()));
+  for (int i = 0; i < workers(); ++i) scope.spawn(work(object_of_key));
+}
+
+Task<void> Controller::work(ObjectOfKey object_of_key) {
+  const async::ScopeCore& scope = co_await async::current_scope();
+  const kube::Quarantine* quarantine = hub_.client().quarantine();
   while (!scope.cancelled()) {
     auto key = co_await queue_.get();
     if (!key) co_return;
-    auto done = co_await sync(*key);
-    if (done) {
-      queue_.forget(*key);
-    } else if (!scope.cancelled()) {
-      if (done.error().code == 409 || done.error().no_answer()) {
-        logger_.debug("retrying", LogField("key", *key),
-                      LogField("error", done.error().to_string()));
-      } else {
-        logger_.warn("reconcile failed", LogField("key", *key),
-                     LogField("error", done.error().to_string()));
-      }
-      queue_.add_rate_limited(*key);
+    kube::Work item = object_of_key(hub_, name_, *key);
+    item.task = task_;
+    if (kube::is_quarantined(quarantine, item)) {
+      queue_.add_after(*key, kube::quarantine_poll_interval);
+    } else {
+      co_await kube::run_recorded(quarantine, item.id(), process(*key));
     }
     queue_.done(*key);
+  }
+}
+
+Task<void> Controller::process(std::string key) {
+  const async::ScopeCore& scope = co_await async::current_scope();
+  auto done = co_await sync(key);
+  if (done) {
+    queue_.forget(key);
+  } else if (!scope.cancelled()) {
+    if (done.error().code == 409 || done.error().no_answer()) {
+      logger_.debug("retrying", LogField("key", key), LogField("error", done.error().to_string()));
+    } else {
+      logger_.warn("reconcile failed", LogField("key", key),
+                   LogField("error", done.error().to_string()));
+    }
+    queue_.add_rate_limited(key);
   }
 }
 

@@ -8,6 +8,10 @@
 #include "firmware/controllers/shell/hub.h"
 #include "firmware/kube/client/work_queue.h"
 
+namespace tripod::kube {
+struct Work;
+}
+
 namespace tripod::controllers {
 
 class Controller {
@@ -18,8 +22,10 @@ class Controller {
   Controller(const Controller&) = delete;
   Controller& operator=(const Controller&) = delete;
 
-  /// One worker; several may run. Until its scope is cancelled.
-  Task<void> work();
+  using ObjectOfKey = kube::Work (*)(Hub& hub, std::string_view controller, std::string_view key);
+  /// Runs tick() and the workers in `scope`. A crash is attributed to the object that
+  /// `object_of_key` names, and keys whose object is in quarantine wait.
+  void start(Scope& scope, ObjectOfKey object_of_key);
   /// Work that is driven by time rather than by keys; ends when cancelled. By default there is
   /// none.
   virtual Task<void> tick();
@@ -38,7 +44,14 @@ class Controller {
   const Logger& logger() const { return logger_; }
 
  private:
+  /// One worker; several may run. Until its scope is cancelled.
+  Task<void> work(ObjectOfKey object_of_key);
+  /// Syncs one key, and queues it again if that fails.
+  Task<void> process(std::string key);
+
   Hub& hub_;
+  std::string name_;
+  std::string task_;  // in the crash record
   std::string component_;
   Logger logger_;
   kube::WorkQueue queue_;

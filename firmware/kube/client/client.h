@@ -22,6 +22,8 @@
 
 namespace tripod::kube {
 
+struct Quarantine;  // quarantine.h
+
 struct ListOptions {
   std::string label_selector;
   std::string field_selector;
@@ -89,8 +91,9 @@ class Client {
     /// Asked before every write, in the same turn; false fails it without sending. For elected
     /// components.
     std::function<bool()> may_write;
-    SharedTexts texts = {};                // what the server keeps, when it is in this process
-    metrics::Registry* metrics = nullptr;  // rest_client_*, as client-go has them
+    SharedTexts texts = {};                  // what the server keeps, when it is in this process
+    metrics::Registry* metrics = nullptr;    // rest_client_*, as client-go has them
+    const Quarantine* quarantine = nullptr;  // of the board; for informers and their users
   };
 
   Client(http::Transport& transport, os::Clock& clock, Options options);
@@ -125,6 +128,7 @@ class Client {
   Task<ApiResult<json::Value>> get_raw(std::string path);
 
   os::Clock& clock() { return clock_; }
+  const Quarantine* quarantine() const { return options_.quarantine; }
   /// See SharedTexts.
   SharedBytes text_of(const Resource& resource, const json::Value& object) const {
     return options_.texts ? options_.texts(resource, object) : nullptr;

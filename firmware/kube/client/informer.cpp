@@ -1,5 +1,6 @@
 #include "firmware/kube/client/informer.h"
 
+#include "firmware/kube/client/quarantine.h"
 #include "platform/base/text.h"
 
 namespace tripod::kube {
@@ -25,6 +26,10 @@ Informer::Informer(Client& client, os::Entropy& entropy, Logger logger, Resource
       options_(std::move(options)),
       store_(options_.documents_max, options_.prune, *options_.unread) {
   if (options_.metadata_only) store_.keep_briefly();
+  if (client.quarantine() == nullptr) return;
+  store_.wrap_handlers([&client, resource](std::string_view file, Store::Handler handler) {
+    return guard_handler(*client.quarantine(), client.clock(), resource, file, std::move(handler));
+  });
 }
 
 Task<void> Informer::run() {
@@ -75,11 +80,15 @@ Task<void> Informer::run() {
     if (json::Value* items = json::find(answer, "items"); items && items->is_array()) {
       for (json::Value& item : items->get_array()) {
         if (name_of(item).empty()) continue;  // whatever it is, nothing could be asked of it
-        SharedBytes text = text_of(item);
-        if (options_.prune) options_.prune(item);
-        keys.insert(key_of(item));
-        // A copy, so that it owns no more than it holds.
-        store_.put_listed(json::Value(item), std::move(text));
+        {
+          const RecordedWork recorded(client_.quarantine(),
+                                      Work::on_object(informer_task, resource_, item));
+          SharedBytes text = text_of(item);
+          if (options_.prune) options_.prune(item);
+          keys.insert(key_of(item));
+          // A copy, so that it owns no more than it holds.
+          store_.put_listed(json::Value(item), std::move(text));
+        }
         if (keys.size() % turn_objects == 0)
           (void)co_await async::sleep_for(client_.clock(), Duration::zero());
       }
@@ -125,6 +134,7 @@ void Informer::apply(WatchEvent event) {
   if (event.type == WatchEventType::bookmark) store_.close_unused();
   if (event.type == WatchEventType::bookmark || name_of(event.object).empty()) return;
   const std::string key = key_of(event.object);
+  const RecordedWork recorded(client_.quarantine(), Work::on(informer_task, resource_, key));
   ObjectPtr known = store_.get(key);
   const bool same = known && uid_of(*known) == uid_of(event.object);
   if (event.type == WatchEventType::deleted) {

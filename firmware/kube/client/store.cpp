@@ -15,7 +15,8 @@ void Store::add_index(std::string name, Indexer indexer) {
   indexes_.emplace(std::move(name), Index{std::move(indexer), {}});
 }
 
-void Store::add_handler(Handler handler) {
+void Store::add_handler(Handler handler, std::source_location where) {
+  if (wrap_handler_) handler = wrap_handler_(where.file_name(), std::move(handler));
   for (const auto& [key, entry] : objects_) handler({nullptr, open(entry)});
   briefs_.each({}, [&](ObjectPtr object) { handler({nullptr, std::move(object)}); });
   handlers_.push_back(std::move(handler));

@@ -12,6 +12,7 @@
 #include <list>
 #include <map>
 #include <set>
+#include <source_location>
 #include <string>
 #include <vector>
 
@@ -53,7 +54,10 @@ class Store {
   /// Before the first object.
   void add_index(std::string name, Indexer indexer);
   /// Called for every later change, and at once for every object that is there.
-  void add_handler(Handler handler);
+  void add_handler(Handler handler, std::source_location where = std::source_location::current());
+  /// Each handler that is added later is replaced by `wrap` of it and of the file that added it.
+  using WrapHandler = std::function<Handler(std::string_view file, Handler handler)>;
+  void wrap_handlers(WrapHandler wrap) { wrap_handler_ = std::move(wrap); }
 
   ObjectPtr get(std::string_view key) const;
   bool contains(std::string_view key) const { return objects_.contains(key) || briefs_.get(key); }
@@ -111,6 +115,7 @@ class Store {
   std::map<std::string, Entry, std::less<>> objects_;
   std::map<std::string, Index, std::less<>> indexes_;
   std::vector<Handler> handlers_;
+  WrapHandler wrap_handler_;
   mutable std::list<const Entry*> open_;  // the one asked for last comes first
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/kube/client/quarantine.h"
 #include "firmware/kube/match/selector.h"
 
 namespace tripod::network {
@@ -45,8 +46,10 @@ class Compiler {
   Ruleset compile() && {
     for (const Direction& direction : directions) {
       std::map<Bytes, std::vector<filter::Rule>> isolated;  // by address: jumps to policies
-      for (const kube::ObjectPtr& policy : input_.policies)
+      for (const kube::ObjectPtr& policy : input_.policies) {
+        const kube::RecordedWork recorded(input_.quarantine, policy_work(*policy));
         add_policy(*policy, direction, isolated);
+      }
       if (!isolated.empty()) add_hook(direction, std::move(isolated));
     }
     return std::move(out_);
@@ -228,6 +231,11 @@ PolicyPodPtr policy_pod(const json::Value& pod) {
   for (const json::Value& one : items_of(pod, "status", "podIPs"))
     if (const auto ip = kube::parse_ip(json::get_string(one, "ip"))) ips.push_back(*ip);
   return ips.empty() ? nullptr : policy_pod(pod, std::move(ips));
+}
+
+kube::Work policy_work(const json::Value& policy) {
+  constexpr kube::Resource policies{"networking.k8s.io", "v1", "networkpolicies", "NetworkPolicy"};
+  return kube::Work::on_object("packet filter", policies, policy);
 }
 
 Ruleset policy_rules(filter::Family family, const PolicyInput& input) {

@@ -10,6 +10,11 @@
 #include "firmware/kube/match/labels.h"
 #include "firmware/network/filter/ruleset.h"
 
+namespace tripod::kube {
+struct Quarantine;
+struct Work;
+}  // namespace tripod::kube
+
 namespace tripod::network {
 
 /// A pod, as far as policies care.
@@ -35,7 +40,12 @@ struct PolicyInput {
   std::vector<PolicyPodPtr> local_pods = {};
   std::vector<PolicyPodPtr> other_pods = {};
   std::map<std::string, kube::Labels> namespaces = {};
+  const kube::Quarantine* quarantine = nullptr;  // records which policy is being compiled
+  bool has_quarantined = false;  // a policy is here without its rules, and so allows nothing
 };
+
+/// Making the rules of this policy, as the quarantine names it.
+kube::Work policy_work(const json::Value& policy);
 
 /// Empty when no policy selects a local pod.
 Ruleset policy_rules(filter::Family family, const PolicyInput& input);

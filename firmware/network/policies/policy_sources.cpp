@@ -1,5 +1,6 @@
 #include "firmware/network/policies/policy_sources.h"
 
+#include "firmware/kube/client/quarantine.h"
 #include "platform/async/child_scope.h"
 
 namespace tripod::network {
@@ -95,6 +96,15 @@ PolicyInput PolicySources::input(const std::map<std::string, PolicyPodPtr>& loca
                       std::back_inserter(input.policies));
   }
   if (input.policies.empty()) return input;
+  input.quarantine = api_.quarantine();
+  for (kube::ObjectPtr& policy : input.policies) {
+    if (!kube::is_quarantined(input.quarantine, policy_work(*policy))) continue;
+    // Its pods stay isolated.
+    json::Value without_rules = *policy;
+    for (const char* rules : {"ingress", "egress"}) json::erase(without_rules, {"spec", rules});
+    policy = std::make_shared<const json::Value>(std::move(without_rules));
+    input.has_quarantined = true;
+  }
   for (const auto& [uid, pod] : peers_)
     if (!local.contains(uid)) input.other_pods.push_back(pod);
   input.namespaces = namespace_labels_;

@@ -10,3 +10,7 @@ tripod_test(firmware_node_test LABEL unit
 tripod_test(firmware_node_service_test LABEL unit
   SOURCES balancing/etcd_record_test.cpp provisioning/service_test.cpp
   DEPS tripod_node etcd_sim_cluster)
+
+tripod_test(firmware_node_containment_test LABEL unit
+  SOURCES containment/containment_test.cpp
+  DEPS tripod_node tripod_test_support)
