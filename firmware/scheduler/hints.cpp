@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "firmware/kube/storage_class.h"
 #include "platform/base/check.h"
 
 namespace tripod::scheduler {
@@ -126,6 +127,7 @@ bool is_own_claim(const Question& q) {
 bool has_claim_with(const Question& q, std::string_view field, std::string_view text) {
   return std::ranges::any_of(q.pod.claims, [&](const std::string& name) {
     const kube::ObjectPtr claim = q.sources.claims.get(kube::make_key(q.pod.name_space(), name));
+    if (claim && field == "storageClassName") return kube::storage_class_of(*claim) == text;
     return claim && json::get_string(*claim, "spec", field) == text;
   });
 }
@@ -141,8 +143,7 @@ bool is_own_class(const Question& q) {
 bool is_volume_to_bind(const Question& q) {
   const kube::ObjectPtr& volume = q.event.object->now;
   return volume && json::get_string(*volume, "status", "phase") == "Available" &&
-         has_claim_with(q, "storageClassName",
-                        json::get_string(*volume, "spec", "storageClassName"));
+         has_claim_with(q, "storageClassName", kube::storage_class_of(*volume));
 }
 
 bool was_kept_for_own_claim(const Question& q) {

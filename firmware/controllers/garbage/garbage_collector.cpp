@@ -26,6 +26,14 @@ std::string queue_key(std::string_view group_resource, const json::Value& object
   return std::format("{}|{}", group_resource, kube::key_of(object));
 }
 
+/// The object with that queue key is in another namespace than `owner`. Its owner reference is
+/// invalid, and must not delay the owner's deletion.
+bool is_foreign(std::string_view key, const json::Value& owner) {
+  const std::string_view name_space = kube::split_key(key.substr(key.find('|') + 1)).first;
+  return !name_space.empty() && !kube::namespace_of(owner).empty() &&
+         name_space != kube::namespace_of(owner);
+}
+
 bool waits_for_children(const json::Value& object) {
   return kube::is_deleting(object) && kube::has_finalizer(object, foreground);
 }
@@ -266,7 +274,7 @@ Task<ApiResult<>> GarbageCollector::finish_foreground(kube::Resource resource, j
   if (auto children = children_.find(kube::uid_of(object)); children != children_.end()) {
     for (const std::string& key : children->second) {
       const kube::ObjectPtr child = cached(key);
-      if (!child || !blocks(*child, kube::uid_of(object))) continue;
+      if (!child || is_foreign(key, object) || !blocks(*child, kube::uid_of(object))) continue;
       blocked = true;
       if (!kube::is_deleting(*child)) queue().add(key);
     }
@@ -282,6 +290,7 @@ Task<ApiResult<>> GarbageCollector::orphan_children(kube::Resource resource, jso
     keys.assign(children->second.begin(), children->second.end());
   }
   for (const std::string& key : keys) {
+    if (is_foreign(key, object)) continue;
     auto child = CO_TRY(co_await look_up(key));
     if (!child) continue;
     json::Array kept = owners_without(child->object, {uid});

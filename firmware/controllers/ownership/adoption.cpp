@@ -104,10 +104,19 @@ void add_ownership_indexes(kube::Store& store) {
   store.add_index("orphans", index_orphans);
 }
 
+std::vector<kube::ObjectPtr> controlled_by(const kube::Store& store, const json::Value& owner) {
+  std::vector<kube::ObjectPtr> all = store.by_index("owner", kube::uid_of(owner));
+  const std::string_view name_space = kube::namespace_of(owner);
+  std::erase_if(all, [name_space](const kube::ObjectPtr& object) {
+    return kube::namespace_of(*object) != name_space;
+  });
+  return all;
+}
+
 std::vector<kube::ObjectPtr> claim_candidates(const kube::Store& store,
                                               const kube::Resource& owner_resource,
                                               const json::Value& owner) {
-  std::vector<kube::ObjectPtr> all = store.by_index("owner", kube::uid_of(owner));
+  std::vector<kube::ObjectPtr> all = controlled_by(store, owner);
   std::ranges::copy(
       store.by_index("orphans", kube::namespace_of(owner), selector_of(owner_resource, owner)),
       std::back_inserter(all));

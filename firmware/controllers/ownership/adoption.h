@@ -37,6 +37,9 @@ void index_orphans(const json::Value& object, std::vector<std::string>& out);
 
 /// An informer's indexes "owner" and "orphans".
 void add_ownership_indexes(kube::Store& store);
+/// The objects that `owner` controls. An owner reference counts only in the owner's namespace:
+/// users of any other namespace can write its uid, too.
+std::vector<kube::ObjectPtr> controlled_by(const kube::Store& store, const json::Value& owner);
 /// What `owner` controls, then the orphans of its namespace that its selector matches.
 std::vector<kube::ObjectPtr> claim_candidates(const kube::Store& store,
                                               const kube::Resource& owner_resource,

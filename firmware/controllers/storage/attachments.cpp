@@ -1,5 +1,6 @@
 #include "firmware/controllers/storage/attachments.h"
 
+#include "firmware/controllers/storage/binding.h"
 #include "firmware/controllers/storage/protection.h"
 #include "platform/base/bytes.h"
 #include "platform/base/hash/sha256.h"
@@ -198,7 +199,10 @@ AttachmentController::AttachmentController(Hub& hub)
     if (volume && needs_attaching(*volume)) add_all_nodes();
   });
   volumes_.add_handler([this](const kube::Change& change) {
-    if (!change.before && needs_attaching(*change.now)) add_all_nodes();
+    if (!change.now || !needs_attaching(*change.now)) return;
+    if (!change.before || !json::equal_semantic(json::find(*change.before, "spec", "claimRef"),
+                                                json::find(*change.now, "spec", "claimRef")))
+      add_all_nodes();
   });
   nodes_.add_handler([this](const kube::Change& change) {
     const std::string name(kube::name_of(change.latest()));
@@ -241,7 +245,8 @@ Decision AttachmentController::reconcile(const std::string& key, WallTime now) {
     for (const std::string& name : claims_of(*pod)) {
       const kube::ObjectPtr claim = claims_.get(kube::make_key(kube::namespace_of(*pod), name));
       const kube::ObjectPtr volume = claim ? volumes_.get(volume_name_of(*claim)) : nullptr;
-      if (volume && needs_attaching(*volume))
+      // Any claim can name any volume; only the volume says whose it is.
+      if (volume && is_for(*volume, *claim) && needs_attaching(*volume))
         view.wanted[std::string(kube::name_of(*volume))] = pod;
     }
   }

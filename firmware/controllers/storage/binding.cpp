@@ -2,6 +2,7 @@
 
 #include "firmware/kube/match/node_fit.h"
 #include "firmware/kube/match/selector.h"
+#include "firmware/kube/storage_class.h"
 #include "firmware/kube/values/quantity.h"
 
 namespace tripod::controllers {
@@ -26,12 +27,6 @@ kube::Quantity storage_of(const json::Value& object, json::Path path) {
 }
 kube::Quantity size_of(const json::Value& volume) {
   return storage_of(volume, {"spec", "capacity", "storage"});
-}
-
-/// The volume names the claim: by name, and by uid if it has one.
-bool is_for(const json::Value& volume, const json::Value& claim) {
-  const std::string_view uid = json::get_string(volume, "spec", "claimRef", "uid");
-  return claim_of(volume) == kube::key_of(claim) && (uid.empty() || uid == kube::uid_of(claim));
 }
 
 bool has_modes(const json::Value& volume, const json::Value& claim) {
@@ -77,7 +72,7 @@ kube::ObjectPtr best_volume(const ClaimView& view, bool only_reserved) {
     if (view.node &&
         !kube::allows_node(json::find(*volume, "spec", "nodeAffinity", "required"), *view.node))
       continue;
-    if (!have_same(*volume, claim, "storageClassName")) continue;
+    if (kube::storage_class_of(*volume) != kube::storage_class_of(claim)) continue;
     if (!best || size_of(*volume) < size_of(*best)) best = volume;
   }
   return best;
@@ -136,7 +131,7 @@ void bind(Decision& decision, const json::Value& claim, const json::Value& volum
 /// A new claim names a volume that is free.
 void bind_if_it_fits(Decision& decision, const json::Value& claim, const json::Value& volume) {
   std::string why = misfit(volume, claim);
-  if (why.empty() && !have_same(volume, claim, "storageClassName"))
+  if (why.empty() && kube::storage_class_of(volume) != kube::storage_class_of(claim))
     why = "storageClassName does not match";
   if (why.empty()) return bind(decision, claim, volume);
   tell(decision, claim, kube::EventType::warning, "VolumeMismatch",
@@ -145,7 +140,7 @@ void bind_if_it_fits(Decision& decision, const json::Value& claim, const json::V
 }
 
 const json::Value* class_of(const ClaimView& view) {
-  const std::string_view name = json::get_string(*view.claim, "spec", "storageClassName");
+  const std::string_view name = kube::storage_class_of(*view.claim);
   for (const kube::ObjectPtr& each : view.classes) {
     if (!name.empty() && kube::name_of(*each) == name) return each.get();
   }
@@ -156,7 +151,8 @@ const json::Value* class_of(const ClaimView& view) {
 /// it does.
 bool give_class(const ClaimView& view, Decision& decision) {
   const json::Value* present = json::find(*view.claim, "spec", "storageClassName");
-  if (present && !present->is_null()) return false;
+  if ((present && !present->is_null()) || !kube::storage_class_of(*view.claim).empty())
+    return false;
   const json::Value* latest = nullptr;
   for (const kube::ObjectPtr& each : view.classes) {
     if (kube::annotation(*each, default_class) != "true") continue;
@@ -205,7 +201,7 @@ void find_volume(const ClaimView& view, Decision& decision) {
          "waiting for first consumer to be created before binding");
   } else if (storage_class) {
     provision(view, *storage_class, decision);
-  } else if (const auto name = json::get_string(claim, "spec", "storageClassName"); !name.empty()) {
+  } else if (const auto name = kube::storage_class_of(claim); !name.empty()) {
     tell(decision, claim, kube::EventType::warning, "ProvisioningFailed",
          std::format("storageclass.storage.k8s.io \"{}\" not found", name));
   } else {
@@ -224,6 +220,11 @@ std::string claim_of(const json::Value& volume) {
                         json::get_string(*reference, "name"));
 }
 
+bool is_for(const json::Value& volume, const json::Value& claim) {
+  const std::string_view uid = json::get_string(volume, "spec", "claimRef", "uid");
+  return claim_of(volume) == kube::key_of(claim) && (uid.empty() || uid == kube::uid_of(claim));
+}
+
 Decision bind_claim(const ClaimView& view) {
   Decision decision;
   const json::Value& claim = *view.claim;
@@ -236,18 +237,21 @@ Decision bind_claim(const ClaimView& view) {
   const auto found = std::ranges::find_if(
       view.volumes, [&](const kube::ObjectPtr& volume) { return kube::name_of(*volume) == name; });
   const bool was_bound = !kube::annotation(claim, completed).empty();
+  // Whoever creates a claim can write the annotation, but not the status.
+  const std::string_view phase = json::get_string(claim, "status", "phase");
+  const bool has_fitted = was_bound && (phase == "Bound" || phase == "Lost");
   if (found == view.volumes.end()) {
-    if (was_bound && json::get_string(claim, "status", "phase") != "Lost") {
+    if (was_bound && phase != "Lost") {
       tell(decision, claim, kube::EventType::warning, "ClaimLost",
            "Bound claim has lost its PersistentVolume. Data on the volume is lost!");
     }
     set_phase(decision, kube::resources::claims, claim, was_bound ? "Lost" : "Pending");
-  } else if (claim_of(**found).empty() && !was_bound) {
+  } else if (claim_of(**found).empty() && !has_fitted) {
     bind_if_it_fits(decision, claim, **found);
   } else if (claim_of(**found).empty() || is_for(**found, claim)) {
     bind(decision, claim, **found);
   } else if (was_bound) {
-    if (json::get_string(claim, "status", "phase") != "Lost") {
+    if (phase != "Lost") {
       tell(decision, claim, kube::EventType::warning, "ClaimMisbound",
            "Two claims are bound to the same volume, this one is bound incorrectly");
     }

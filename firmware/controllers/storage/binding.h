@@ -22,5 +22,7 @@ Decision settle_volume(const VolumeView& view);
 
 /// "default/data" of spec.claimRef, or empty.
 std::string claim_of(const json::Value& volume);
+/// The volume names the claim: by name, and by uid if it has one.
+bool is_for(const json::Value& volume, const json::Value& claim);
 
 }  // namespace tripod::controllers

@@ -1,12 +1,14 @@
 #include "firmware/controllers/storage/local_volumes.h"
 
 #include "firmware/controllers/storage/binding.h"
+#include "firmware/kube/storage_class.h"
 #include "firmware/kube/values/quantity.h"
 
 namespace tripod::controllers {
 namespace {
 
 constexpr std::string_view made_for = "tripod.dev/claim";  // annotation of the pods
+constexpr std::string_view maker_namespace = "kube-system";
 constexpr std::string_view provisioned_by = "pv.kubernetes.io/provisioned-by";
 constexpr std::string_view selected_node = "volume.kubernetes.io/selected-node";
 constexpr std::string_view host_label = "kubernetes.io/hostname";
@@ -28,6 +30,10 @@ kube::Quantity quantity(const json::Value* text) {
 
 std::string volume_name(const json::Value& claim) {
   return std::format("pvc-{}", kube::uid_of(claim));
+}
+
+std::string maker_name(const json::Value& claim) {
+  return std::format("make-{}", volume_name(claim));
 }
 
 /// Names what it belongs to, for people who look at the node's disk.
@@ -56,14 +62,15 @@ std::string_view objection(const json::Value& claim) {
 json::Value maker_pod(const json::Value& claim, const json::Value& node,
                       std::string_view directory) {
   // The kubelet makes the directory before it starts, or even looks for, the image.
-  json::Value pod = json::parse(R"({"metadata":{"namespace":"kube-system"},"spec":{
+  json::Value pod = json::parse(R"({"spec":{
     "restartPolicy":"Never","hostNetwork":true,"automountServiceAccountToken":false,
     "enableServiceLinks":false,"priorityClassName":"system-node-critical",
     "tolerations":[{"operator":"Exists"}],
     "containers":[{"name":"directory","image":"registry.k8s.io/pause:3.10",
       "volumeMounts":[{"name":"volume","mountPath":"/volume"}]}]}})")
                         .value();
-  json::set(pod, {"metadata", "name"}, json::Value(std::format("make-{}", volume_name(claim))));
+  json::set(pod, {"metadata", "namespace"}, json::Value(maker_namespace));
+  json::set(pod, {"metadata", "name"}, json::Value(maker_name(claim)));
   kube::set_annotation(pod, made_for, kube::key_of(claim));
   json::set(pod, {"spec", "nodeName"}, json::Value(kube::name_of(node)));
   json::set(
@@ -173,7 +180,9 @@ void provide(const LocalView& view, std::string_view directory, Decision& decisi
   }
   const json::Value& maker = *view.makers[0];
   const bool elsewhere = json::get_string(maker, "spec", "nodeName") != kube::name_of(*view.node);
-  if (elsewhere || kube::is_deleting(maker)) return remove_makers(view, decision);
+  const bool of_earlier_claim = kube::name_of(maker) != maker_name(claim);
+  if (elsewhere || of_earlier_claim || kube::is_deleting(maker))
+    return remove_makers(view, decision);
   if (has_made_directory(maker)) {
     decision.writes.push_back(create(kube::resources::volumes, make_volume(view, directory)));
     decision.notes.push_back(
@@ -188,7 +197,9 @@ void provide(const LocalView& view, std::string_view directory, Decision& decisi
   forget_node(view, decision);
 }
 
+/// Users can write the annotation on their own pods; there it means nothing.
 std::string claim_of_maker(const json::Value& pod) {
+  if (kube::namespace_of(pod) != maker_namespace) return {};
   return std::string(kube::annotation(pod, made_for));
 }
 
@@ -276,17 +287,14 @@ Decision LocalVolumeController::make_class() const {
 Decision LocalVolumeController::reconcile(const std::string& key, WallTime now) {
   if (key == local_class_name) return classes_.get(key) ? Decision() : make_class();
   const kube::ObjectPtr claim = claims_.get(key);
-  const auto at = [&](const kube::Store& store, json::Path path) -> kube::ObjectPtr {
-    const json::Value* name = claim ? json::find(*claim, path) : nullptr;
-    return name ? store.get(json::as_string(*name)) : nullptr;
-  };
-  return provide_volume({.claim = claim,
-                         .storage_class = at(classes_, {"spec", "storageClassName"}),
-                         .node = at(nodes_, {"metadata", "annotations", selected_node}),
-                         .volumes = volumes_.by_index(index_name, key),
-                         .makers = pods_.by_index(index_name, key),
-                         .now = now},
-                        directory_);
+  return provide_volume(
+      {.claim = claim,
+       .storage_class = claim ? classes_.get(kube::storage_class_of(*claim)) : nullptr,
+       .node = claim ? nodes_.get(kube::annotation(*claim, selected_node)) : nullptr,
+       .volumes = volumes_.by_index(index_name, key),
+       .makers = pods_.by_index(index_name, key),
+       .now = now},
+      directory_);
 }
 
 }  // namespace tripod::controllers

@@ -122,10 +122,11 @@ ReplicaSetController::ReplicaSetController(Hub& hub, const kube::Resource& resou
 
 std::vector<kube::ObjectPtr> ReplicaSetController::related_pods(const json::Value& owner) const {
   std::string_view controller = kube::controller_uid(owner);
-  if (controller.empty()) return pods_.by_index("owner", kube::uid_of(owner));
+  if (controller.empty()) return controlled_by(pods_, owner);
   std::vector<kube::ObjectPtr> all;
   for (const kube::ObjectPtr& sibling : owners_.by_index("owner", controller)) {
-    std::ranges::copy(pods_.by_index("owner", kube::uid_of(*sibling)), std::back_inserter(all));
+    if (kube::namespace_of(*sibling) != kube::namespace_of(owner)) continue;
+    std::ranges::copy(controlled_by(pods_, *sibling), std::back_inserter(all));
   }
   return all;
 }

@@ -1,5 +1,6 @@
 #include "firmware/scheduler/plugins/volumes.h"
 
+#include "firmware/kube/storage_class.h"
 #include "firmware/kube/values/quantity.h"
 
 namespace tripod::scheduler {
@@ -20,7 +21,7 @@ bool is_bound(const json::Value& claim) {
 }
 
 kube::ObjectPtr class_of(const Volumes& stores, const json::Value& claim) {
-  return stores.classes.get(json::get_string(claim, "spec", "storageClassName"));
+  return stores.classes.get(kube::storage_class_of(claim));
 }
 
 bool waits_for_pod(const Volumes& stores, const json::Value& claim) {
@@ -123,8 +124,7 @@ kube::ObjectPtr find_volume(const Volumes& stores, const json::Value& claim, con
       return each.volume && kube::name_of(*each.volume) == name;
     };
     const bool fits = json::get_string(*volume, "status", "phase") == "Available" &&
-                      json::get_string(*volume, "spec", "storageClassName") ==
-                          json::get_string(claim, "spec", "storageClassName") &&
+                      kube::storage_class_of(*volume) == kube::storage_class_of(claim) &&
                       std::ranges::none_of(chosen, has_it) && can_serve(*volume, claim) &&
                       selector && selector->matches(kube::labels_of(*volume)) &&
                       reaches(*volume, node);

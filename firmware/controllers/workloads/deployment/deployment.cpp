@@ -120,7 +120,7 @@ Decision DeploymentController::reconcile(const std::string& key, WallTime now) {
   const bool recreates = json::get_string(*object, "spec", "strategy", "type") == "Recreate";
   for (const kube::ObjectPtr& set : view.sets) {
     if (!recreates || kube::controller_uid(*set) != kube::uid_of(*object)) continue;
-    std::ranges::copy(pods_.by_index("owner", kube::uid_of(*set)), std::back_inserter(view.pods));
+    std::ranges::copy(controlled_by(pods_, *set), std::back_inserter(view.pods));
   }
   return reconcile_deployment(view, now);
 }

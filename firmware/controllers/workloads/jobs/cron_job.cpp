@@ -238,7 +238,7 @@ CronJobController::CronJobController(Hub& hub)
 Decision CronJobController::reconcile(const std::string& key, WallTime now) {
   const kube::ObjectPtr owner = owners_.get(key);
   if (!owner) return {};
-  return reconcile_cron_job(*owner, jobs_.by_index("owner", kube::uid_of(*owner)), now);
+  return reconcile_cron_job(*owner, controlled_by(jobs_, *owner), now);
 }
 
 }  // namespace tripod::controllers

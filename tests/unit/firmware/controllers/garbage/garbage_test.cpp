@@ -105,6 +105,18 @@ TEST_F(GarbageTest, foreground_removes_blocking_children_first) {
   EXPECT_FALSE(has("configmaps", "child"));
 }
 
+TEST_F(GarbageTest, foreground_does_not_wait_for_an_object_of_another_namespace) {
+  const std::string owner = put("configmaps", "owner");
+  api.put("configmaps", parse(std::format(R"({{"metadata":{{"name":"x","namespace":"tenant",
+      "finalizers":["example.com/hold"],"ownerReferences":[{{"apiVersion":"v1","kind":"ConfigMap",
+      "name":"owner","uid":"{}","blockOwnerDeletion":true}}]}}}})",
+                                          owner)));
+  start();
+  loop.run_for(3s);
+  erase("configmaps", "owner", "foregroundDeletion");
+  EXPECT_TRUE(loop.run_until([&] { return !has("configmaps", "owner"); }, 30s));
+}
+
 TEST_F(GarbageTest, orphan_frees_the_children) {
   const std::string owner = put("configmaps", "owner");
   put("configmaps", "child", "ConfigMap", "owner", owner);

@@ -125,5 +125,19 @@ TEST_F(AttachmentTest, drivers_that_attach_nothing_are_left_alone) {
   EXPECT_EQ(nodes_with_it(), "");
 }
 
+TEST_F(AttachmentTest, a_claim_that_names_the_volume_of_another_namespace_attaches_nothing) {
+  start();
+  ASSERT_TRUE(loop.run_until(
+      [&] { return json::find(*api.find("persistentvolumes", "disk"), "spec", "claimRef"); }, 30s));
+  api.put("persistentvolumeclaims", parse(R"({"metadata":{"name":"data","namespace":"tenant"},
+      "spec":{"volumeName":"disk","accessModes":["ReadWriteOnce"]}})"));
+  api.put("pods", parse(R"({"metadata":{"name":"x","namespace":"tenant"},"spec":{
+      "nodeName":"node-2","volumes":[{"name":"v","persistentVolumeClaim":{"claimName":"data"}}]}})"));
+  loop.run_for(5s);
+  EXPECT_EQ(nodes_with_it(), "");
+  pod("one", "node-1");
+  ASSERT_TRUE(loop.run_until([&] { return nodes_with_it() == "node-1"; }, 30s));
+}
+
 }  // namespace
 }  // namespace tripod::controllers

@@ -142,5 +142,39 @@ TEST_F(LocalVolumeTest, says_what_it_cannot_do) {
   EXPECT_TRUE(api.list("pods").empty());
 }
 
+TEST_F(LocalVolumeTest, a_pod_of_another_namespace_cannot_delay_a_claim) {
+  api.put("pods", parse(R"({"metadata":{"name":"x","namespace":"tenant","finalizers":["a.b/c"],
+      "annotations":{"tripod.dev/claim":"default/data"}},"spec":{"containers":[{"name":"c"}]}})"));
+  start();
+  kubelets();
+  claim();
+  ASSERT_TRUE(settle([&] { return phase() == "Bound"; }, 20s));
+  EXPECT_EQ(std::ranges::count(api.writes, "POST /api/v1/namespaces/kube-system/pods"), 1);
+  EXPECT_FALSE(kube::is_deleting(*api.find("pods", "tenant/x")));
+}
+
+TEST_F(LocalVolumeTest, the_directory_of_an_earlier_claim_of_that_name_does_not_count) {
+  api.put("pods", parse(R"({"metadata":{"name":"make-pvc-old","namespace":"kube-system",
+      "annotations":{"tripod.dev/claim":"default/data"}},
+      "spec":{"nodeName":"node-1","containers":[{"name":"c"}]},"status":{"phase":"Running"}})"));
+  api.put("storageclasses", local_storage_class());
+  add_node("node-1");
+  claim();
+  start();
+  ASSERT_TRUE(settle([&] { return phase() == "Bound"; }, 20s));
+  EXPECT_EQ(std::ranges::count(api.writes, "POST /api/v1/namespaces/kube-system/pods"), 1);
+}
+
+TEST_F(LocalVolumeTest, the_class_annotation_takes_precedence_as_it_does_for_quotas) {
+  add_node("node-1");
+  claim();
+  api.modify(claims, key, [](json::Value& object) {
+    kube::set_annotation(object, "volume.beta.kubernetes.io/storage-class", "unlimited");
+  });
+  start();
+  EXPECT_FALSE(settle([&] { return phase() == "Bound"; }, 10s));
+  EXPECT_TRUE(api.list("persistentvolumes").empty());
+}
+
 }  // namespace
 }  // namespace tripod::controllers

@@ -141,5 +141,29 @@ TEST_F(VolumeTest, ephemeral_volumes_get_claims_of_their_pods) {
             "web");
 }
 
+TEST_F(VolumeTest, an_annotation_of_the_user_does_not_skip_the_checks_of_a_volume) {
+  volume("gold", "100Gi", "gold");
+  claim("data", "1Gi");
+  api.modify("persistentvolumeclaims", "default/data", [](json::Value& object) {
+    json::set(object, {"spec", "volumeName"}, "gold");
+    kube::set_annotation(object, "pv.kubernetes.io/bind-completed", "yes");
+  });
+  start();
+  ASSERT_TRUE(settle([&] { return count_events("VolumeMismatch") > 0; }, 10s));
+  EXPECT_EQ(json::find(*api.find("persistentvolumes", "gold"), "spec", "claimRef"), nullptr);
+}
+
+TEST_F(VolumeTest, a_claim_gets_a_volume_of_the_class_that_its_quota_counts) {
+  volume("gold", "1Gi", "gold");
+  volume("plain", "2Gi", "plain");
+  claim("data", "1Gi", "gold");
+  api.modify("persistentvolumeclaims", "default/data", [](json::Value& object) {
+    kube::set_annotation(object, "volume.beta.kubernetes.io/storage-class", "plain");
+  });
+  start();
+  ASSERT_TRUE(settle([&] { return phase("persistentvolumeclaims", "default/data") == "Bound"; }));
+  EXPECT_EQ(volume_of("data"), "plain");
+}
+
 }  // namespace
 }  // namespace tripod::controllers

@@ -40,6 +40,18 @@ TEST_F(ReplicaSetTest, makes_pods_and_reports_them) {
   EXPECT_EQ(api.most_pods[uid()], 3);
 }
 
+TEST_F(ReplicaSetTest, does_not_count_a_pod_of_another_namespace_that_names_it_as_owner) {
+  make(1);
+  // The garbage collector leaves a reference to an unknown kind alone.
+  api.put("pods", parse(std::format(R"({{"metadata":{{"name":"x","namespace":"tenant",
+      "labels":{{"app":"web"}},"ownerReferences":[{{"apiVersion":"a.b/v1","kind":"Unknown",
+      "name":"web","uid":"{}","controller":true}}]}},"spec":{{"containers":[{{"name":"c"}}]}}}})",
+                                    uid())));
+  start();
+  ASSERT_TRUE(settle([&] { return status("replicasets", "default/web", "readyReplicas") == 1; }));
+  EXPECT_EQ(api.list("pods").size(), 2U);
+}
+
 TEST_F(ReplicaSetTest, replaces_deleted_pods_and_scales_both_ways) {
   make(2);
   start();
