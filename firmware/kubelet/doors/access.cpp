@@ -1,9 +1,9 @@
 #include "firmware/kubelet/doors/access.h"
 
 #include <algorithm>
-#include <format>
 
-#include "platform/base/text.h"
+#include "platform/base/hash/sha256.h"
+#include "platform/json/items.h"
 
 namespace tripod::kubelet {
 namespace {
@@ -21,6 +21,29 @@ std::string_view verb_of(std::string_view method) {
   if (method == "PUT") return "update";
   if (method == "PATCH") return "patch";
   return method == "DELETE" ? "delete" : "get";
+}
+
+/// Covers all that a decision depends on. Each part has its length before it, so that different
+/// requests never have the same key.
+Bytes cache_key(const os::PeerCertificate* certificate, std::string_view token,
+                std::string_view verb, std::string_view part) {
+  Sha256 hash;
+  const auto add = [&hash](std::string_view text) {
+    hash.update(std::to_string(text.size()) + ':');
+    hash.update(text);
+  };
+  add(verb);
+  add(part);
+  add(token);
+  if (certificate != nullptr) {
+    add(certificate->common_name);
+    for (const std::string& group : certificate->organizations) add(group);
+  }
+  return hash.finish();
+}
+
+bool is_master(const json::Value& caller) {
+  return std::ranges::contains(json::items_of(caller, "groups"), masters, json::as_string);
 }
 
 }  // namespace
@@ -43,54 +66,59 @@ Task<int> DoorAccess::judge(const http::Exchange* exchange) {
   if (!certificate && token.empty()) co_return 401;
   std::string verb(verb_of(request.method));
   std::string part(part_of_node(request.path));
-  const std::string key =
-      std::format("{}\n{}\n{}\n{}", certificate ? certificate->common_name : "", token, verb, part);
-  const MonotonicTime now = commons_.world.clock.now();
+  const Bytes key = cache_key(certificate.get(), token, verb, part);
+  const MonotonicTime now = clock_.now();
   if (const auto known = answers_.find(key); known != answers_.end() && now < known->second.until)
     co_return known->second.status;
-  const auto asker = co_await identify(exchange, std::string(token));
-  int status = 401;
-  if (asker) {
-    const bool master = std::ranges::contains(asker->groups, masters);
-    status = master || co_await may(&*asker, std::move(verb), std::move(part)) ? 200 : 403;
+  // A review that failed refuses the request, but is not cached.
+  auto caller = co_await identify(exchange, std::string(token));
+  if (!caller) co_return 401;
+  int status = caller->is_null() ? 401 : 200;
+  if (status == 200 && !is_master(*caller)) {
+    const auto allowed = co_await may(std::move(*caller), std::move(verb), std::move(part));
+    if (!allowed) co_return 403;
+    if (!*allowed) status = 403;
   }
   if (answers_.size() >= answers_max) answers_.clear();
   answers_[key] = {status, now + answer_lasts};
   co_return status;
 }
 
-Task<std::optional<DoorAccess::Asker>> DoorAccess::identify(const http::Exchange* exchange,
-                                                            std::string token) {
+Task<kube::ApiResult<json::Value>> DoorAccess::identify(const http::Exchange* exchange,
+                                                        std::string token) {
+  json::Object caller;
   if (const auto& certificate = exchange->peer().certificate) {
-    Asker asker{certificate->common_name, certificate->organizations};
-    asker.groups.emplace_back("system:authenticated");
-    co_return asker;
+    json::Array groups;
+    for (const std::string& group : certificate->organizations) groups.emplace_back(group);
+    groups.emplace_back("system:authenticated");
+    caller["user"] = certificate->common_name;
+    caller["groups"] = std::move(groups);
+    co_return json::Value(std::move(caller));
   }
   json::Value review = json::Object();
   json::set(review, {"spec", "token"}, json::Value(token));
-  auto answer = co_await commons_.api.create(token_reviews, {}, std::move(review));
-  if (!answer || !json::get_bool(*answer, "status", "authenticated")) co_return std::nullopt;
-  Asker asker{.user = std::string(json::get_string(*answer, "status", "user", "username")),
-              .groups = {}};
-  if (const json::Array* groups = json::get_array(*answer, "status", "user", "groups"))
-    for (const json::Value& group : *groups) asker.groups.emplace_back(json::as_string(group));
-  co_return asker;
+  const json::Value answer = CO_TRY(co_await api_.create(token_reviews, {}, std::move(review)));
+  if (!json::get_bool(answer, "status", "authenticated")) co_return json::Value();
+  caller["user"] = json::get_string(answer, "status", "user", "username");
+  for (const std::string_view field : {"uid", "groups", "extra"}) {
+    if (const json::Value* value = json::find(answer, "status", "user", field))
+      caller[field] = *value;
+  }
+  co_return json::Value(std::move(caller));
 }
 
-Task<bool> DoorAccess::may(const Asker* asker, std::string verb, std::string part) {
+Task<kube::ApiResult<bool>> DoorAccess::may(json::Value caller, std::string verb,
+                                            std::string part) {
   json::Value review = json::Object();
-  json::Object& spec = json::ensure_object(review, {"spec"});
-  spec["user"] = asker->user;
-  json::Array groups;
-  for (const std::string& group : asker->groups) groups.emplace_back(group);
-  spec["groups"] = std::move(groups);
-  spec["resourceAttributes"] = json::Object{{"verb", verb},
-                                            {"version", "v1"},
-                                            {"resource", "nodes"},
-                                            {"subresource", part},
-                                            {"name", commons_.options.node_name}};
-  auto answer = co_await commons_.api.create(access_reviews, {}, std::move(review));
-  co_return answer&& json::get_bool(*answer, "status", "allowed");
+  json::set(review, {"spec"}, std::move(caller));
+  json::set(review, {"spec", "resourceAttributes"},
+            json::Object{{"verb", verb},
+                         {"version", "v1"},
+                         {"resource", "nodes"},
+                         {"subresource", part},
+                         {"name", node_name_}});
+  const json::Value answer = CO_TRY(co_await api_.create(access_reviews, {}, std::move(review)));
+  co_return json::get_bool(answer, "status", "allowed");
 }
 
 }  // namespace tripod::kubelet

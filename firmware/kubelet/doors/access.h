@@ -11,25 +11,28 @@ namespace tripod::kubelet {
 
 class DoorAccess {
  public:
-  explicit DoorAccess(Commons& commons) : commons_(commons) {}
+  /// `api` and `clock` outlive it.
+  DoorAccess(kube::Client& api, os::Clock& clock, std::string node_name)
+      : api_(api), clock_(clock), node_name_(std::move(node_name)) {}
+  explicit DoorAccess(Commons& commons)
+      : DoorAccess(commons.api, commons.world.clock, commons.options.node_name) {}
 
   /// 200, or the status that refuses: 401 for nobody known, 403 for who has not the right.
   Task<int> judge(const http::Exchange* exchange);
 
  private:
-  struct Asker {
-    std::string user;
-    std::vector<std::string> groups;
-  };
   struct Answer {
     int status = 0;
     MonotonicTime until{};
   };
-  Task<std::optional<Asker>> identify(const http::Exchange* exchange, std::string token);
-  Task<bool> may(const Asker* asker, std::string verb, std::string part);
+  /// The caller as the spec of a SubjectAccessReview has it; null when the token is not valid.
+  Task<kube::ApiResult<json::Value>> identify(const http::Exchange* exchange, std::string token);
+  Task<kube::ApiResult<bool>> may(json::Value caller, std::string verb, std::string part);
 
-  Commons& commons_;
-  std::map<std::string, Answer> answers_;
+  kube::Client& api_;
+  os::Clock& clock_;
+  std::string node_name_;
+  std::map<Bytes, Answer> answers_;  // by a hash of the credentials and the request
 };
 
 /// What a request wants of the node: "metrics", "stats", "log" or "proxy". Pure.
