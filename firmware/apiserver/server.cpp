@@ -31,6 +31,7 @@
 #include "firmware/apiserver/resources/messages.h"
 #include "firmware/apiserver/resources/ownership.h"
 #include "firmware/apiserver/resources/rewrite.h"
+#include "firmware/apiserver/resources/router.h"
 #include "firmware/apiserver/resources/watches.h"
 #include "firmware/apiserver/resources/writes.h"
 #include "firmware/apiserver/usage/usage.h"
@@ -136,7 +137,7 @@ class Server::Impl {
                                         const Caller* caller, std::optional<Reply> reply);
   /// Nothing when the exchange was answered already (doors), or is a watch that may begin.
   /// Leaves its turn where it waits for the client or somebody else.
-  Task<std::optional<Reply>> answer(Request* request, const RequestInfo* info,
+  Task<std::optional<Reply>> answer(Request* request, const ParsedRequest* parsed,
                                     const Identity* identity);
   /// Once it is the request's turn.
   [[gnu::noinline]] Task<Reply> work(http::Exchange* exchange, const RequestInfo* info,
@@ -155,12 +156,12 @@ class Server::Impl {
   Task<std::optional<kube::StatusError>> open_body(Call* call, quota::Owner owner,
                                                    HeavyWrites::Turn* turn);
   [[gnu::noinline]] Task<std::optional<Reply>> answer_door(http::Exchange* exchange,
-                                                           const RequestInfo* info,
+                                                           const ParsedRequest* parsed,
                                                            const Identity* identity,
                                                            audit::Witness* witness);
   Task<kube::Outcome<bool>> answer_watch(http::Exchange* exchange, Call* call);
   kube::Outcome<Call> make_call(const http::Exchange& exchange, const RequestInfo& info,
-                                const Identity& identity);
+                                const Resource& row, const Identity& identity);
 
   Options options_;
   etcd::Client& etcd_;
@@ -441,28 +442,21 @@ Task<kube::Outcome<Reply>> Server::Impl::answer_path(http::Exchange* exchange,
 }
 
 kube::Outcome<Call> Server::Impl::make_call(const http::Exchange& exchange, const RequestInfo& info,
-                                            const Identity& identity) {
+                                            const Resource& row, const Identity& identity) {
   Call call;
   call.info = info;
   call.identity = identity;
   call.in_process = exchange.peer().in_process;
   call.catalog = catalog_;
-  call.row = catalog_->find(info.group, info.version, info.resource);
-  call.closing = call.row && definitions_->is_closing(*call.row);
+  call.row = &row;
+  call.closing = definitions_->is_closing(row);
   if (info.verb == "create") TRY(check_open(call));
-  if (call.row && !call.row->posts_to.empty()) {
-    if (info.verb != "create") return std::unexpected(kube::errors::method_not_allowed());
-    const std::size_t slash = call.row->posts_to.find('/');
-    call.info.subresource = call.row->posts_to.substr(slash + 1);
-    call.row = catalog_->find(info.group, info.version, call.row->posts_to.substr(0, slash));
+  if (!row.posts_to.empty()) {
+    const std::size_t slash = row.posts_to.find('/');
+    call.info.subresource = row.posts_to.substr(slash + 1);
+    call.row = &catalog_->must_find(info.group, info.version, row.posts_to.substr(0, slash));
   }
-  if (!call.row) return std::unexpected(kube::errors::unknown_path());
-  if (call.row->storage_prefix.empty() &&
-      !std::ranges::contains(verbs_of(*call.row, {}), info.verb))
-    return std::unexpected(kube::errors::method_not_allowed());
-  if (call.row->is_scope) call.info.name_space.clear();
-  if (!call.row->namespaced && !call.info.name_space.empty())
-    return std::unexpected(kube::errors::unknown_path());
+  if (row.is_scope) call.info.name_space.clear();
   const Offer offer = info.is_watch()    ? Offer::watch
                       : call.row->answer ? Offer::answers
                                          : Offer::objects;
@@ -511,8 +505,6 @@ Task<std::optional<kube::StatusError>> Server::Impl::open_body(Call* call, quota
 }
 
 Task<kube::Outcome<bool>> Server::Impl::answer_watch(http::Exchange* exchange, Call* call) {
-  if (!call->info.subresource.empty())
-    co_return std::unexpected(kube::errors::method_not_allowed());
   const std::size_t selector_bytes =
       call->info.query.get("labelSelector").size() + call->info.query.get("fieldSelector").size();
   quota::Holding held(owner_of(*exchange, call->identity), quota::Resource::bytes);
@@ -534,9 +526,10 @@ Task<kube::Outcome<bool>> Server::Impl::answer_watch(http::Exchange* exchange, C
 
 /// Lasts as long as both sides want, so that it counts by what it holds, as watches do.
 Task<std::optional<Reply>> Server::Impl::answer_door(http::Exchange* exchange,
-                                                     const RequestInfo* info,
+                                                     const ParsedRequest* parsed,
                                                      const Identity* identity,
                                                      audit::Witness* witness) {
+  const RequestInfo* info = &parsed->info;
   const quota::Owner owner = owner_of(*exchange, *identity);
   if (const std::string_view verb = Doors::further_verb(*info); !verb.empty()) {
     RequestInfo further = *info;
@@ -553,14 +546,15 @@ Task<std::optional<Reply>> Server::Impl::answer_door(http::Exchange* exchange,
   const Inflight shown(requests_.watches());
   if (!Doors::leads(*info)) co_return co_await aggregator_->pass(exchange, info->path, identity);
   admission::Consultation consultation;
-  const auto admitted = co_await admit_connection(backend_.get(), info, identity, &consultation);
+  const auto admitted = co_await admit_connection(backend_.get(), parsed, identity, &consultation);
   if (witness) witness->note(consultation.remarks);
   if (!admitted) co_return with_warnings(error_reply(admitted.error()), consultation.warnings);
-  co_return co_await doors_->pass(exchange, info);
+  co_return co_await doors_->pass(exchange, parsed);
 }
 
-Task<std::optional<Reply>> Server::Impl::answer(Request* request, const RequestInfo* info,
+Task<std::optional<Reply>> Server::Impl::answer(Request* request, const ParsedRequest* parsed,
                                                 const Identity* identity) {
+  const RequestInfo* info = &parsed->info;
   http::Exchange* exchange = request->exchange.get();
   Turns::Turn* turn = &request->turn;
   audit::Witness* witness = request->witness;
@@ -570,15 +564,22 @@ Task<std::optional<Reply>> Server::Impl::answer(Request* request, const RequestI
   if (witness) witness->judged(!denied, reason);
   if (denied) co_return error_reply(*denied);
   const bool writes = info->is_mutating();
-  const bool leads_away = Doors::leads(*info) || aggregator_->leads(info->path);
+  const bool aggregated = aggregator_->leads(info->path);
+  const bool leads_away = aggregated || Doors::leads(*info);
   if (writes || leads_away) turn->leave();
-  if (leads_away) co_return co_await answer_door(exchange, info, identity, witness);
-  std::optional<Call> call;
-  admission::Consultation consultation;
-  if (info->is_resource) {
+  const Resource* row = nullptr;
+  if (info->is_resource && !aggregated) {
     if (!catalog_->find(info->group, info->version, info->resource))
       std::ignore = co_await turn->aside(definitions_->catch_up());
-    auto made = make_call(*exchange, *info, *identity);
+    const auto route = find_route(*catalog_, *parsed);
+    if (!route) co_return error_reply(route.error());
+    row = *route;
+  }
+  if (leads_away) co_return co_await answer_door(exchange, parsed, identity, witness);
+  std::optional<Call> call;
+  admission::Consultation consultation;
+  if (row) {
+    auto made = make_call(*exchange, *info, *row, *identity);
     if (!made) co_return error_reply(made.error());
     call = std::move(*made);
     call->turn = turn;
@@ -680,12 +681,13 @@ Task<void> Server::Impl::handle(std::unique_ptr<http::Exchange> given) {
 Task<void> Server::Impl::serve(Request* request) {
   std::unique_ptr<http::Exchange>& exchange = request->exchange;
   const http::RequestHead& head = exchange->request();
-  auto info = parse_request(head.method, head.path, head.query);
-  if (!info) {
+  const auto parsed = ParsedRequest::parse(head.method, head.path, head.query);
+  if (!parsed) {
     co_await send_reply(&world_.clock, exchange.get(),
-                        error_reply(kube::errors::bad_request(info.error().message)));
+                        error_reply(kube::errors::bad_request(parsed.error().message)));
     co_return;
   }
+  const RequestInfo* info = &parsed->info;
   if (const auto& certificate = exchange->peer().certificate)
     requests_.observe_certificate(certificate->not_after - world_.clock.wall_now());
   auto caller = co_await identify_caller(exchange.get());
@@ -707,7 +709,7 @@ Task<void> Server::Impl::serve(Request* request) {
     if (!Health::is_health_path(info->path))
       came = co_await request->turn.come(owner_of(*exchange, *caller));
     if (came) {
-      reply = co_await answer(request, &*info, &*caller);
+      reply = co_await answer(request, &*parsed, &*caller);
     } else if (came.error() == ErrorCode::timeout) {
       reply = error_reply(
           kube::errors::too_many_requests("Too many requests, please try again later.", 1));
@@ -718,7 +720,7 @@ Task<void> Server::Impl::serve(Request* request) {
     reply = error_reply(caller.error());
   }
   if (!request->watch)
-    co_await conclude(request, &*info, caller ? &*caller : &known, std::move(reply));
+    co_await conclude(request, info, caller ? &*caller : &known, std::move(reply));
 }
 
 Task<void> Server::Impl::conclude(Request* request, const RequestInfo* info, const Caller* caller,

@@ -59,7 +59,9 @@ std::string api_service_of(std::string_view path) {
   path.remove_prefix(root.size());
   const std::string_view group = take_segment(path);
   const std::string_view version = take_segment(path);
-  return group.empty() || version.empty() ? "" : std::format("{}.{}", version, group);
+  // With a dot in the version, the name would be that of another group than the authorized one.
+  if (group.empty() || version.empty() || version.contains('.')) return "";
+  return std::format("{}.{}", version, group);
 }
 
 Places places_of(const Claim& claim, const json::Value* service, const json::Value* endpoints) {

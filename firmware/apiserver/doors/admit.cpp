@@ -1,12 +1,12 @@
 #include "firmware/apiserver/doors/admit.h"
 
-#include "firmware/apiserver/doors/target.h"
 #include "firmware/apiserver/resources/decide.h"
 #include "platform/base/text.h"
 
 namespace tripod::apiserver {
 
-json::Value connect_options(const RequestInfo& info, const Resource& row) {
+json::Value connect_options(const ParsedRequest& request, const Resource& row) {
+  const RequestInfo& info = request.info;
   constexpr std::pair<std::string_view, std::string_view> kinds[] = {
       {"exec", "PodExecOptions"},
       {"attach", "PodAttachOptions"},
@@ -17,7 +17,7 @@ json::Value connect_options(const RequestInfo& info, const Resource& row) {
   if (kind.empty()) return {};
   json::Object options{{"kind", kind}, {"apiVersion", "v1"}};
   if (info.subresource == "proxy") {
-    const std::string_view path = rest_of_path(info.path, row.namespaced ? 7 : 5);
+    const std::string path = http::percent_decode(request.rest, false).value_or(request.rest);
     if (!path.empty()) options["path"] = json::String(path);
     return options;
   }
@@ -41,17 +41,17 @@ json::Value connect_options(const RequestInfo& info, const Resource& row) {
   return options;
 }
 
-Task<kube::Outcome<>> admit_connection(const Backend* backend, const RequestInfo* info,
+Task<kube::Outcome<>> admit_connection(const Backend* backend, const ParsedRequest* request,
                                        const Identity* identity,
                                        admission::Consultation* consultation) {
   Call call;
-  call.info = *info;
+  call.info = request->info;
   call.identity = *identity;
   call.catalog = backend->catalog;
-  call.row = &call.catalog->must_find("", "v1", info->resource);
+  call.row = &call.catalog->must_find("", "v1", call.info.resource);
   call.render.now = backend->world.clock.wall_now();
   call.consultation = consultation;
-  json::Value options = connect_options(*info, *call.row);
+  json::Value options = connect_options(*request, *call.row);
   if (options.is_null()) co_return kube::Outcome<>{};
   co_return co_await admit_order(backend, &call, admission::Operation::connect, &options);
 }

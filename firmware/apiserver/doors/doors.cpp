@@ -90,7 +90,8 @@ Task<kube::Outcome<Target>> Doors::to_service(const PlaceName* place, std::strin
       std::format("no endpoints available for service {}", kube::go_quote(place->name))));
 }
 
-Task<Doors::Found> Doors::to_proxied(const http::Exchange* exchange, const RequestInfo* info) {
+Task<Doors::Found> Doors::to_proxied(const http::Exchange* exchange, const ParsedRequest* request) {
+  const RequestInfo* info = &request->info;
   ProxyRequest proxied{
       .manner = ProxyRequest::Manner::proxy, .target = {}, .name = info->name, .prefix = {}};
   const std::string what = info->resource.substr(0, info->resource.size() - 1);
@@ -102,23 +103,17 @@ Task<Doors::Found> Doors::to_proxied(const http::Exchange* exchange, const Reque
         CO_TRY(co_await read(info->resource, what == "pod" ? info->name_space : "", place.name));
     proxied.target = CO_TRY(what == "pod" ? pod_target(place, object) : node_target(place, object));
   }
-  const std::string_view whole = exchange->request().path;
-  proxied.target.path = rest_of_path(whole, what == "node" ? 5 : 7);
+  proxied.target.path = request->rest;
   proxied.target.query = exchange->request().query;
-  proxied.prefix = whole.substr(0, whole.size() - proxied.target.path.size());
-  // A link that began with "//api" would lead to a host of that name.
-  proxied.prefix.erase(0, proxied.prefix.find_first_not_of('/') - 1);
+  proxied.prefix = request->prefix;
   co_return proxied;
 }
 
-Task<std::optional<Reply>> Doors::pass(http::Exchange* exchange, const RequestInfo* info) {
+Task<std::optional<Reply>> Doors::pass(http::Exchange* exchange, const ParsedRequest* request) {
+  const RequestInfo* info = &request->info;
   const bool proxy = info->subresource == "proxy";
   const http::RequestHead& asked = exchange->request();
-  if ((info->subresource == "log" && info->verb != "get") ||
-      (is_stream(*info) && info->verb != "get" && info->verb != "create")) {
-    co_return error_reply(kube::errors::method_not_allowed());
-  }
-  auto proxied = proxy ? co_await to_proxied(exchange, info) : co_await to_container(info);
+  auto proxied = proxy ? co_await to_proxied(exchange, request) : co_await to_container(info);
   if (!proxied) co_return error_reply(proxied.error());
   const bool upgrades = asked.headers.has("upgrade");
   if (is_stream(*info) && !upgrades)

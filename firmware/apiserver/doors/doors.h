@@ -5,6 +5,7 @@
 #include "firmware/apiserver/catalog/catalog.h"
 #include "firmware/apiserver/doors/carry.h"
 #include "firmware/apiserver/registry/store.h"
+#include "firmware/apiserver/request/parsed_request.h"
 
 namespace tripod::apiserver {
 
@@ -18,8 +19,8 @@ class Doors {
   /// pods must not run programs in them by a WebSocket, which begins with GET.
   static std::string_view further_verb(const RequestInfo& info);
 
-  /// Needs leads(). Returns what to answer, or nothing once the exchange is answered.
-  Task<std::optional<Reply>> pass(http::Exchange* exchange, const RequestInfo* info);
+  /// Needs leads() and a route. Returns what to answer, or nothing once the exchange is answered.
+  Task<std::optional<Reply>> pass(http::Exchange* exchange, const ParsedRequest* request);
 
  private:
   using Found = kube::Outcome<ProxyRequest>;
@@ -28,7 +29,7 @@ class Doors {
                                         std::string name);
   /// A request without a host: there is nothing to show yet.
   Task<Found> to_container(const RequestInfo* info);
-  Task<Found> to_proxied(const http::Exchange* exchange, const RequestInfo* info);
+  Task<Found> to_proxied(const http::Exchange* exchange, const ParsedRequest* request);
   Task<kube::Outcome<Target>> to_service(const PlaceName* place, std::string name_space);
 
   Outside outside_;

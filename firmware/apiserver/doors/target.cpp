@@ -238,12 +238,4 @@ std::string_view pod_ip_of(const json::Value& pod) {
   return ips && !ips->empty() ? json::get_string(ips->front(), "ip") : std::string_view();
 }
 
-std::string_view rest_of_path(std::string_view path, std::size_t segments) {
-  for (; segments > 0; --segments) {
-    path.remove_prefix(std::min(path.find_first_not_of('/'), path.size()));
-    path.remove_prefix(std::min(path.find('/'), path.size()));
-  }
-  return path;
-}
-
 }  // namespace tripod::apiserver

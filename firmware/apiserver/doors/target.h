@@ -63,7 +63,4 @@ struct PodAddress {
 std::vector<PodAddress> pods_behind(const json::Value& endpoints, std::string_view port_name);
 std::string_view pod_ip_of(const json::Value& pod);
 
-/// What of a percent-encoded path follows `segments` segments: "/a/b" of "/api/v1/.../proxy/a/b".
-std::string_view rest_of_path(std::string_view path, std::size_t segments);
-
 }  // namespace tripod::apiserver

@@ -1,5 +1,9 @@
 #include "firmware/apiserver/request/request_info.h"
 
+#include <algorithm>
+#include <span>
+
+#include "firmware/apiserver/request/parsed_request.h"
 #include "firmware/kube/match/selector.h"
 #include "firmware/kube/values/syntax.h"
 #include "platform/base/text.h"
@@ -51,19 +55,28 @@ std::string_view RequestInfo::scope() const {
 
 namespace {
 
-Result<std::vector<std::string>> split_path(std::string_view path) {
-  std::vector<std::string> parts;
+using Segments = std::span<const std::string_view>;
+
+/// Without the slashes at both ends; a doubled slash inside gives an empty segment. Only the first
+/// segments mean something, so the last one holds whatever follows them.
+std::vector<std::string_view> split_path(std::string_view path) {
+  constexpr std::size_t segments_max = 10;  // apis/G/V/watch/namespaces/N/RESOURCE/NAME/SUB/REST
+  path.remove_prefix(std::min(path.find_first_not_of('/'), path.size()));
+  while (path.ends_with('/')) path.remove_suffix(1);
+  std::vector<std::string_view> segments;
   while (!path.empty()) {
-    if (path.front() == '/') {
-      path.remove_prefix(1);
-      continue;
-    }
-    const std::size_t end = std::min(path.find('/'), path.size());
-    auto part = TRY(http::percent_decode(path.substr(0, end), false));
-    parts.push_back(std::move(part));
-    path.remove_prefix(end);
+    const bool last = segments.size() + 1 == segments_max;
+    const std::size_t end = last ? path.size() : std::min(path.find('/'), path.size());
+    segments.push_back(path.substr(0, end));
+    path.remove_prefix(std::min(end + 1, path.size()));
   }
-  return parts;
+  return segments;
+}
+
+/// `encoded` without the part that decodes to its first `decoded_bytes`. Its escapes are valid.
+std::string_view skip_decoded(std::string_view encoded, std::size_t decoded_bytes) {
+  for (; decoded_bytes > 0; --decoded_bytes) encoded.remove_prefix(encoded.front() == '%' ? 3 : 1);
+  return encoded;
 }
 
 std::string verb_of(std::string_view method) {
@@ -75,26 +88,26 @@ std::string verb_of(std::string_view method) {
   return {};
 }
 
-/// The parts behind the version: [watch] [namespaces NS] RESOURCE [NAME [SUBRESOURCE]].
-void read_resource(std::vector<std::string> parts, RequestInfo& info) {
-  std::size_t at = 0;
-  if (parts[0] == "watch" && parts.size() > 1) {
-    info.verb = "watch";
-    at = 1;
+/// Reads the segments after the version, and returns those that follow the subresource.
+Segments read_resource(Segments segments, ParsedRequest& request) {
+  RequestInfo& info = request.info;
+  if (segments.size() > 1 && (segments[0] == "watch" || segments[0] == "proxy")) {
+    request.verb_in_path = true;
+    info.verb = segments[0];
+    segments = segments.subspan(1);
   }
-  if (parts[at] == "namespaces") {
-    if (at + 1 < parts.size()) {
-      info.name_space = parts[at + 1];
-      const bool of_namespace =
-          at + 2 >= parts.size() || parts[at + 2] == "status" || parts[at + 2] == "finalize";
-      if (!of_namespace) at += 2;
-    }
+  if (segments.size() > 1 && segments[0] == "namespaces") {
+    info.name_space = segments[1];
+    request.below_namespace =
+        segments.size() > 2 && segments[2] != "status" && segments[2] != "finalize";
+    if (request.below_namespace) segments = segments.subspan(2);
   }
-  info.resource = parts[at];
-  if (at + 1 < parts.size()) info.name = parts[at + 1];
-  if (at + 2 < parts.size()) info.subresource = parts[at + 2];
-  if (info.subresource == "proxy") return;  // the rest is a path elsewhere
-  for (std::size_t i = at + 3; i < parts.size(); ++i) info.subresource += "/" + parts[i];
+  const std::size_t count = std::min<std::size_t>(segments.size(), info.verb == "proxy" ? 2 : 3);
+  info.resource = segments[0];
+  if (count > 1) info.name = segments[1];
+  if (count > 2) info.subresource = segments[2];
+  request.name_in_path = !info.name.empty();
+  return segments.subspan(count);
 }
 
 void refine_collection_verb(RequestInfo& info) {
@@ -110,33 +123,44 @@ void refine_collection_verb(RequestInfo& info) {
 
 }  // namespace
 
-Result<RequestInfo> parse_request(std::string_view method, std::string_view path,
-                                  std::string_view query) {
-  RequestInfo info;
+Result<ParsedRequest> ParsedRequest::parse(std::string_view method, std::string_view path,
+                                           std::string_view query) {
+  ParsedRequest request;
+  RequestInfo& info = request.info;
+  request.method = method;
   info.query = TRY(Query::parse(query));
   info.path = TRY(http::percent_decode(path, false));
-  auto parts = split_path(path);
-  if (!parts) return std::unexpected(parts.error());
-  info.verb = lower(method);
-
-  const bool core = !parts->empty() && (*parts)[0] == "api";
-  const bool grouped = !parts->empty() && (*parts)[0] == "apis";
+  const std::vector<std::string_view> segments = split_path(info.path);
+  const bool core = !segments.empty() && segments[0] == "api";
+  const bool grouped = !segments.empty() && segments[0] == "apis";
   const std::size_t head = core ? 2 : 3;
-  if ((!core && !grouped) || parts->size() <= head) return info;
-  std::string verb = verb_of(method);
-  if (verb.empty() && method != "OPTIONS") return info;
+  if ((!core && !grouped) || segments.size() <= head) {
+    info.verb = lower(method);
+    return request;
+  }
 
   info.is_resource = true;
-  info.verb = std::move(verb);
-  if (grouped) info.group = (*parts)[1];
-  info.version = (*parts)[head - 1];
-  parts->erase(parts->begin(), parts->begin() + static_cast<std::ptrdiff_t>(head));
-  read_resource(std::move(*parts), info);
+  info.verb = verb_of(method);
+  if (grouped) info.group = segments[1];
+  info.version = segments[head - 1];
+  const Segments extra = read_resource(Segments(segments).subspan(head), request);
   refine_collection_verb(info);
-  // That method is for what lies behind a proxy; who may do everything may do that.
-  info.is_resource = !info.verb.empty() || info.subresource == "proxy";
-  if (!info.is_resource) info.verb = lower(method);
-  return info;
+
+  const std::string_view last = segments[segments.size() - extra.size() - 1];
+  const std::size_t end = static_cast<std::size_t>(last.data() - info.path.data()) + last.size();
+  request.has_empty_segment = std::string_view(info.path).substr(0, end).contains("//");
+  request.has_extra_segments = !extra.empty();
+  request.rest = skip_decoded(path, end);
+  request.prefix = path.substr(0, path.size() - request.rest.size());
+  // The slash that ends the subresource may have been encoded.
+  if (request.rest.starts_with('%')) request.rest.replace(0, 3, "/");
+  return request;
+}
+
+Result<RequestInfo> parse_request(std::string_view method, std::string_view path,
+                                  std::string_view query) {
+  ParsedRequest request = TRY(ParsedRequest::parse(method, path, query));
+  return std::move(request.info);
 }
 
 }  // namespace tripod::apiserver

@@ -145,23 +145,11 @@ Task<kube::Outcome<Reply>> dispatch(const Backend* backend, const Call* call) {
   // What changes once changes again, and a cache saves the reads before each write.
   const bool changes = call->info.verb == "update" || call->info.verb == "patch";
   if (changes && !row.expires) backend->caches.use(*call->catalog, row);
-  bool known = false;
   for (const Route& route : routes) {
-    if (route.subresource != call->info.subresource || !route.is_of(row)) continue;
-    known = true;
-    if (route.verb != call->info.verb || !route.serve) continue;
-    // POST to a name, or writes of a namespaced object without a namespace, have no route upstream
-    // either. To a subresource without a name comes only what the body names (Resource::posts_to).
-    const bool has_name = !call->info.name.empty();
-    const bool collection = call->info.verb == "list" || call->info.verb == "deletecollection";
-    if (call->info.verb == "create" ? has_name && route.subresource.empty()
-                                    : !has_name && !collection) {
-      break;
-    }
-    if (row.namespaced && call->info.name_space.empty() && call->info.verb != "list") break;
-    co_return co_await route.serve(backend, call);
+    const bool matches = route.subresource == call->info.subresource &&
+                         route.verb == call->info.verb && route.is_of(row);
+    if (matches && route.serve) co_return co_await route.serve(backend, call);
   }
-  if (!known) co_return std::unexpected(kube::errors::unknown_path());
   co_return std::unexpected(kube::errors::method_not_allowed());
 }
 

@@ -1,6 +1,6 @@
 #pragma once
-// From verb and subresource to the function that serves it. 404 for what is not there, 405 for
-// verbs it does not have.
+// From verb and subresource to the function that serves it. The router (router.h) has checked that
+// the resource has them.
 
 #include "firmware/apiserver/resources/call.h"
 

@@ -56,7 +56,7 @@ struct Front final : http::Handler {
   Task<void> handle(std::unique_ptr<http::Exchange> exchange) override {
     const std::unique_ptr<http::Exchange> kept = std::move(exchange);
     ProxyRequest proxied = to;
-    proxied.target.path = rest_of_path(kept->request().path, 1);
+    proxied.target.path = kept->request().path.substr(std::string_view("/door").size());
     proxied.target.query = kept->request().query;
     proxied.asked = &query;
     if (auto reply = co_await carry(outside, kept.get(), &proxied))

@@ -79,9 +79,13 @@ TEST(Target, nobody_is_led_to_this_machine) {
 }
 
 TEST(Target, the_rest_of_a_path_keeps_its_encoding) {
-  EXPECT_EQ(rest_of_path("/api/v1/nodes/n/proxy/a%2Fb/", 5), "/a%2Fb/");
-  EXPECT_EQ(rest_of_path("/api/v1/nodes/n/proxy", 5), "");
-  EXPECT_EQ(rest_of_path("/api/v1/namespaces/d/pods/p/proxy/", 7), "/");
+  const auto rest = [](std::string_view path) {
+    return ParsedRequest::parse("GET", path, "")->rest;
+  };
+  EXPECT_EQ(rest("/api/v1/nodes/n/proxy/a%2Fb/"), "/a%2Fb/");
+  EXPECT_EQ(rest("/api/v1/nodes/n/proxy"), "");
+  EXPECT_EQ(rest("/api/v1/namespaces/d/pods/p/proxy/"), "/");
+  EXPECT_EQ(rest("/api/v1/nodes/%6e%2Fproxy%2Fa//b"), "/a//b");
 }
 
 TEST(Doors, who_may_only_read_pods_runs_nothing_in_them) {

@@ -35,15 +35,17 @@ TEST(RequestInfo, tells_list_watch_and_collections_apart) {
   EXPECT_FALSE(info_of("GET", "/readyz/etcd").is_resource);
 }
 
-TEST(RequestInfo, knows_further_methods_only_behind_a_proxy) {
+TEST(RequestInfo, has_no_verb_for_other_methods_on_resources) {
   const RequestInfo proxied = info_of("OPTIONS", "/api/v1/namespaces/a/pods/web/proxy/x/y");
   EXPECT_TRUE(proxied.is_resource);
   EXPECT_EQ(proxied.subresource, "proxy");
   EXPECT_EQ(proxied.verb, "");
-  for (std::string_view path : {"/api/v1/namespaces/a/pods/web", "/api/v1/pods", "/api"}) {
-    EXPECT_FALSE(info_of("OPTIONS", path).is_resource) << path;
-    EXPECT_EQ(info_of("OPTIONS", path).verb, "options") << path;
+  // A rule for non-resource URLs must not open the resources of an aggregated server.
+  for (std::string_view method : {"OPTIONS", "TRACE"}) {
+    EXPECT_TRUE(info_of(method, "/apis/g/v1/things").is_resource) << method;
+    EXPECT_EQ(info_of(method, "/apis/g/v1/things").verb, "") << method;
   }
+  EXPECT_EQ(info_of("OPTIONS", "/api").verb, "options");
 }
 
 TEST(RequestInfo, takes_the_one_name_that_a_selector_asks_for) {
