@@ -4,6 +4,7 @@
 #include <format>
 
 #include "firmware/apiserver/request/texts.h"
+#include "firmware/kube/values/syntax.h"
 #include "platform/base/text.h"
 
 namespace tripod::apiserver {
@@ -42,13 +43,13 @@ kube::Outcome<Caller> read_impersonated(const http::Headers& headers, bool& more
   constexpr std::string_view prefix = "impersonate-";
   constexpr std::string_view extra = "extra-";
   Caller caller;
+  caller.user = headers.get("impersonate-user");  // of several, the first counts
+  caller.uid = headers.get("impersonate-uid");
   for (const auto& [name, value] : headers) {
     if (!name.starts_with(prefix)) continue;
     const std::string_view what = std::string_view(name).substr(prefix.size());
     more = more || what != "user";
-    if (what == "user") caller.user = value;
     if (what == "group") caller.groups.push_back(value);
-    if (what == "uid") caller.uid = value;
     if (!what.starts_with(extra)) continue;
     auto key = http::percent_decode(what.substr(extra.size()), false);
     if (!key) return std::unexpected(kube::errors::bad_request(key.error().message));
@@ -151,9 +152,12 @@ std::optional<ServiceAccountName> parse_service_account_user(std::string_view us
   if (!user.starts_with(account_prefix)) return std::nullopt;
   user.remove_prefix(account_prefix.size());
   const std::size_t colon = user.find(':');
-  if (colon == std::string_view::npos || colon == 0 || colon + 1 == user.size())
-    return std::nullopt;
-  return ServiceAccountName{user.substr(0, colon), user.substr(colon + 1)};
+  if (colon == std::string_view::npos) return std::nullopt;
+  const ServiceAccountName account{user.substr(0, colon), user.substr(colon + 1)};
+  // A name that no service account can have is a user's: rights in a namespace do not cover it.
+  const bool valid = kube::is_dns1123_label(account.name_space) &&
+                     kube::check_dns1123_subdomain(account.name).empty();
+  return valid ? std::optional(account) : std::nullopt;
 }
 
 std::vector<std::string> service_account_groups(std::string_view name_space) {
