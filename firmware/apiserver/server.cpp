@@ -36,6 +36,7 @@
 #include "firmware/apiserver/resources/writes.h"
 #include "firmware/apiserver/usage/usage.h"
 #include "firmware/apiserver/version.h"
+#include "platform/http/charge.h"
 #include "platform/pki/authority.h"
 
 namespace tripod::apiserver {
@@ -46,13 +47,6 @@ constexpr std::size_t extension_body_bytes_max = 256 * 1024;
 constexpr std::size_t watch_cost_bytes = 4096;      // what waits for the next event
 constexpr std::size_t door_cost_bytes = 96 * 1024;  // of a connection to a node, with its TLS
 constexpr std::size_t selector_cost = 48;           // bytes of memory for one of a selector's text
-
-/// Whose share a request counts in: the connection's, or that of the user whose token it carries.
-quota::Owner owner_of(const http::Exchange& exchange, const Identity& identity) {
-  const quota::Owner& peer = exchange.peer().owner;
-  const bool by_token = peer.caller() == quota::Caller::stranger && identity.authenticated;
-  return by_token ? peer.as_user(identity.user) : peer;
-}
 
 Task<Result<kube::Outcome<Reply>>> as_result(Task<kube::Outcome<Reply>> task) {
   co_return co_await std::move(task);
@@ -507,7 +501,7 @@ Task<std::optional<kube::StatusError>> Server::Impl::open_body(Call* call, quota
 Task<kube::Outcome<bool>> Server::Impl::answer_watch(http::Exchange* exchange, Call* call) {
   const std::size_t selector_bytes =
       call->info.query.get("labelSelector").size() + call->info.query.get("fieldSelector").size();
-  quota::Holding held(owner_of(*exchange, call->identity), quota::Resource::bytes);
+  quota::Holding held(exchange->peer().owner, quota::Resource::bytes);
   if (!held.take(watch_cost_bytes + selector_bytes * selector_cost)) {
     requests_.drop();
     co_return std::unexpected(
@@ -530,7 +524,7 @@ Task<std::optional<Reply>> Server::Impl::answer_door(http::Exchange* exchange,
                                                      const Identity* identity,
                                                      audit::Witness* witness) {
   const RequestInfo* info = &parsed->info;
-  const quota::Owner owner = owner_of(*exchange, *identity);
+  const quota::Owner owner = exchange->peer().owner;
   if (const std::string_view verb = Doors::further_verb(*info); !verb.empty()) {
     RequestInfo further = *info;
     further.verb = verb;
@@ -559,8 +553,7 @@ Task<std::optional<Reply>> Server::Impl::answer(Request* request, const ParsedRe
   Turns::Turn* turn = &request->turn;
   audit::Witness* witness = request->witness;
   std::string reason;
-  const auto denied =
-      co_await access_->authorize(identity, info, owner_of(*exchange, *identity), &reason);
+  const auto denied = co_await access_->authorize(identity, info, exchange->peer().owner, &reason);
   if (witness) witness->judged(!denied, reason);
   if (denied) co_return error_reply(*denied);
   const bool writes = info->is_mutating();
@@ -624,7 +617,7 @@ Task<Reply> Server::Impl::work(http::Exchange* exchange, const RequestInfo* info
   const Inflight shown(requests_.inflight(writes));
   HeavyWrites::Turn heavy(heavy_writes_);
   if (*call && writes) {
-    auto refused = co_await open_body(&**call, owner_of(*exchange, *identity), &heavy);
+    auto refused = co_await open_body(&**call, exchange->peer().owner, &heavy);
     if (refused) co_return error_reply(*refused);
   }
   const bool of_usage = *call && usage::Usage::leads((*call)->row->kind.group_version());
@@ -696,8 +689,8 @@ Task<void> Server::Impl::serve(Request* request) {
   exchange = audited(std::move(exchange), *info, known, &request->witness);
   audit::Witness* witness = request->witness;
   if (caller) {
-    const quota::Owner owner = owner_of(*exchange, *caller);
-    caller = co_await access_->act_as(std::move(*caller), &head.headers, owner);
+    if (caller->authenticated) http::charge_to_user(*exchange, caller->user);
+    caller = co_await access_->act_as(std::move(*caller), &head.headers, exchange->peer().owner);
   }
   std::optional<Reply> reply;
   if (caller) {
@@ -707,7 +700,7 @@ Task<void> Server::Impl::serve(Request* request) {
     // Balancers ask for its health from an address that strangers have, too.
     Result<> came;
     if (!Health::is_health_path(info->path))
-      came = co_await request->turn.come(owner_of(*exchange, *caller));
+      came = co_await request->turn.come(exchange->peer().owner);
     if (came) {
       reply = co_await answer(request, &*parsed, &*caller);
     } else if (came.error() == ErrorCode::timeout) {

@@ -1,5 +1,7 @@
 #include "platform/http/server_stream.h"
 
+#include "platform/http/charge.h"
+
 namespace tripod::http {
 namespace {
 
@@ -11,7 +13,19 @@ Error over_share() {
   return {ErrorCode::exhausted, "too much is being received and sent for this caller"};
 }
 
+bool is_stranger(const Peer& peer) {
+  return peer.owner.caller() == quota::Caller::stranger;
+}
+
 }  // namespace
+
+void charge_to_user(Exchange& exchange, std::string_view user) {
+  if (!is_stranger(exchange.peer())) return;
+  // Only a ServerStream has strangers, and each such stream has a Peer of its own.
+  quota::Owner& owner = const_cast<Peer&>(exchange.peer()).owner;
+  owner = owner.as_user(user);
+  exchange.forget_body();  // nothing was read yet; the stream counts anew, for the new owner
+}
 
 /// Borrows the stream, which outlives the handler's task and so the exchange.
 class ServerStream::ServerExchange final : public Exchange {
@@ -80,7 +94,7 @@ class ServerStream::ServerExchange final : public Exchange {
   /// False: there is no room for more of this answer. One that has not begun yet becomes a 429.
   bool admit(std::size_t bytes) {
     if (stream_.refused_) return false;
-    if (bytes <= small_bytes || stream_.held_.take(0)) return true;
+    if (bytes <= small_bytes || stream_.held_->take(0)) return true;
     if (stream_.submitted) return false;
     stream_.refused_ = true;
     stream_.out.clear();
@@ -98,15 +112,16 @@ ServerStream::ServerStream(Host& host, os::Executor& executor, const Peer& peer,
     : in(0),
       out(limits.stream_queue_bytes_max / 2),
       host_(host),
-      peer_(peer),
+      own_peer_(is_stranger(peer) ? std::make_unique<Peer>(peer) : nullptr),
+      peer_(own_peer_ ? *own_peer_ : peer),
       limits_(limits),
-      held_(peer.owner, quota::Resource::bytes),
+      held_(std::in_place, peer.owner, quota::Resource::bytes),
       body_bytes_max_(limits.body_bytes_max),
       scope_(executor) {}
 
 bool ServerStream::take_head(std::size_t bytes) {
   ends_ = request.headers.has("content-length");
-  if (!held_.take(stream_cost_bytes + bytes)) {
+  if (!held_->take(stream_cost_bytes + bytes)) {
     forget_head();
     return false;
   }
@@ -123,7 +138,7 @@ void ServerStream::forget_head() {
 
 void ServerStream::take_body(BytesView data) {
   if (in.error()) return;
-  if (!held_.take(0)) {
+  if (!held_->take(0)) {
     in.clear();
     in.fail(over_share());
   } else {
@@ -134,7 +149,8 @@ void ServerStream::take_body(BytesView data) {
 
 void ServerStream::recount() {
   const std::size_t read = released_ ? 0 : body_bytes_ - forgotten_bytes_;
-  held_.set(stream_cost_bytes + head_bytes_ + read + in.size() + out.size());
+  if (held_->owner() != peer_.owner) held_.emplace(peer_.owner, quota::Resource::bytes);
+  held_->set(stream_cost_bytes + head_bytes_ + read + in.size() + out.size());
 }
 
 std::size_t ServerStream::owed_bytes() const {

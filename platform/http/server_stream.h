@@ -42,7 +42,7 @@ class ServerStream {
   /// Counts what is held now in the share of the peer's owner.
   void recount();
   /// The peer may leave the answer for as long as it likes, while there is room for it.
-  bool is_patient() const { return body_bytes_max_ == no_haste && held_.has_room(); }
+  bool is_patient() const { return body_bytes_max_ == no_haste && held_->has_room(); }
   /// Whether the peer has owed a body, or left an answer, for limits.pace_interval and moved too
   /// little meanwhile. Called from time to time.
   bool is_stalled(MonotonicTime now);
@@ -76,9 +76,10 @@ class ServerStream {
   std::size_t owed_bytes() const;
 
   Host& host_;
+  std::unique_ptr<Peer> own_peer_;  // of a stranger: a copy, whose owner charge_to_user() changes
   const Peer& peer_;
   const Limits& limits_;
-  quota::Holding held_;
+  std::optional<quota::Holding> held_;  // always set; replaced when the owner changes
   std::size_t head_bytes_ = 0;
   std::size_t body_bytes_max_;
   std::size_t body_bytes_ = 0;       // read by the handler

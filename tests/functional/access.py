@@ -64,6 +64,19 @@ def test_resource_names_and_subresources(t):
     assert not can(t, "patch", "deployments.apps", "-n", ns, conf=ann)
 
 
+def test_a_token_writes_and_reads_objects_of_full_size(t):
+    ns = t.namespace()
+    t.kubectl("create", "serviceaccount", "robot", "-n", ns)
+    t.kubectl("create", "role", "writer", "--verb=create,get", "--resource=secrets", "-n", ns)
+    t.kubectl("create", "rolebinding", "writer", "--role=writer", f"--serviceaccount={ns}:robot", "-n", ns)
+    conf = as_user(t, "robot", token=t.kubectl("create", "token", "robot", "-n", ns).out.strip())
+    t.eventually("the robot may", lambda: can(t, "create", "secrets", "-n", ns, conf=conf))
+    data = {"a": base64.b64encode(bytes(1_000_000)).decode()}
+    secret = t.write("large.json", json.dumps({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "large"}, "data": data}))
+    made = t.kubectl("--kubeconfig", conf, "create", "--validate=false", "-f", secret, "-n", ns, "-o", "json").json()
+    assert made["data"] == data
+
+
 def test_a_service_account_asks_with_its_token(t):
     ns = t.namespace()
     t.kubectl("create", "serviceaccount", "robot", "-n", ns)

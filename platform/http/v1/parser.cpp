@@ -111,6 +111,8 @@ int Parser::value_complete() {
   for (char& c : name_) {
     if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
   }
+  // llhttp drops the whitespace before a value, but not after it (RFC 9112, 5).
+  while (value_.ends_with(' ') || value_.ends_with('\t')) value_.pop_back();
   Headers& headers = !inside_head_            ? trailers_
                      : kind_ == Kind::request ? request_.headers
                                               : response_.headers;

@@ -135,6 +135,8 @@ Session::~Session() {
 void Session::set_options(nghttp2_option& option, Role role) const {
   nghttp2_option_set_no_auto_window_update(&option, 1);
   nghttp2_option_set_no_closed_streams(&option, 1);
+  // Go sends and accepts values with spaces at their ends, such as a token read from a file.
+  nghttp2_option_set_no_rfc9113_leading_and_trailing_ws_validation(&option, 1);
   nghttp2_option_set_max_settings(&option, settings_max);
   nghttp2_option_set_max_outbound_ack(&option, outbound_ack_max);
   nghttp2_option_set_max_send_header_block_length(&option, 2 * limits_.header_bytes_max);

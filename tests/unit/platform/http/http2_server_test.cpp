@@ -161,6 +161,15 @@ TEST_F(Http2ServerTest, answers_pings) {
   EXPECT_EQ(frames[0].payload, "12345678");
 }
 
+TEST_F(Http2ServerTest, takes_values_with_whitespace_at_their_ends) {
+  RawPeer& peer = connect();
+  talk(peer, preface());
+  const Bytes block = request("/a") + literal("authorization", "Bearer x ") + literal("x", "\t y");
+  const auto frames = talk(peer, frame(headers_frame, 5, 1, block));
+  EXPECT_EQ(count(frames, rst_stream_frame), 0);
+  EXPECT_EQ(count(frames, data_frame), 1);
+}
+
 TEST_F(Http2ServerTest, oversized_heads_are_431) {
   RawPeer& peer = connect();
   talk(peer, preface());
@@ -354,6 +363,20 @@ TEST_F(Http2ServerTest, bodies_count_until_their_requests_are_answered) {
   EXPECT_EQ(ledger->held(quota::Resource::bytes, plain), 0U);
   frames = talk(peer, frame(headers_frame, 4, 5, request("/echo")) + frame(data_frame, 1, 5, "c"));
   EXPECT_EQ(count(frames, data_frame), 1);
+}
+
+TEST_F(Http2ServerTest, a_request_with_a_token_counts_for_its_user) {
+  strangers = true;
+  shares.set(quota::Resource::bytes, quota::Caller::stranger, {20'000, 20'000});
+  RawPeer& peer = connect("h2");
+  talk(peer, preface());
+  talk(peer, frame(headers_frame, 4, 1, request("/token-echo")));
+  for (int i = 0; i < 4; ++i) talk(peer, frame(data_frame, 0, 1, Bytes(15'000, 'a')));
+  EXPECT_EQ(ledger->held(quota::Resource::bytes, quota::Caller::stranger), 0U);
+  EXPECT_GE(ledger->held(quota::Resource::bytes, quota::Caller::user), 60'000U);
+  talk(peer, frame(headers_frame, 4, 3, request("/slow")));
+  EXPECT_GT(ledger->held(quota::Resource::bytes, quota::Caller::stranger), 0U)
+      << "the next request of the connection has shown no token";
 }
 
 TEST_F(Http2ServerTest, a_body_that_does_not_come_fails_its_request) {

@@ -58,6 +58,10 @@ TEST_F(Http1ServerTest, answers_request_after_request_on_one_connection) {
   EXPECT_EQ(near->writes, 2U);
 }
 
+TEST_F(Http1ServerTest, drops_the_whitespace_around_a_value) {
+  EXPECT_EQ(talk(connect(), "GET /a?x=1&y HTTP/1.1\r\nHost: \th \t\r\n\r\n"), answer_a);
+}
+
 TEST_F(Http1ServerTest, answers_pipelined_requests_in_order) {
   const Bytes request = "GET /a?x=1&y HTTP/1.1\r\nHost: h\r\n\r\n";
   const Bytes post = "POST /echo HTTP/1.1\r\nHost: h\r\nContent-Length: 3\r\n\r\nabc";

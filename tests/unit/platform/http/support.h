@@ -6,6 +6,7 @@
 #include <map>
 
 #include "platform/async/sync.h"
+#include "platform/http/charge.h"
 #include "platform/http/message.h"
 #include "platform/http/patience.h"
 #include "tests/unit/platform/support/queue_executor.h"
@@ -250,6 +251,10 @@ class TestHandler final : public Handler {
     }
     if (path == "/patient-echo") {
       exchange->set_body_limit(no_haste);
+      path = "/echo";
+    }
+    if (path == "/token-echo") {
+      charge_to_user(*exchange, "robot");
       path = "/echo";
     }
     if (path == "/echo") {
