@@ -164,11 +164,22 @@ kube::Outcome<bool> dry_run_of_eviction(const Call& call, json::Value& options) 
   return asked || (inside && !inside->empty());
 }
 
+/// Clients still send policy/v1beta1, which has the same fields as policy/v1.
+kube::Outcome<json::Value> decode_eviction(const Call& call) {
+  const kube::schema::Type& type = kube::schema::must_find_type("policy", "v1", "Eviction");
+  auto document = json::parse(call.body);
+  if (!document || json::get_string(*document, "apiVersion") != "policy/v1beta1")
+    return decode_as(call, type);
+  json::set(*document, {"apiVersion"}, json::Value("policy/v1"));
+  Call converted = call;
+  converted.body = json::serialize(*document);
+  return decode_as(converted, type);
+}
+
 }  // namespace
 
 Task<kube::Outcome<Reply>> evict(const Backend* backend, const Call* call) {
-  auto eviction =
-      CO_TRY(decode_as(*call, kube::schema::must_find_type("policy", "v1", "Eviction")));
+  auto eviction = CO_TRY(decode_eviction(*call));
   if (kube::name_of(eviction) != call->info.name) {
     co_return std::unexpected(
         kube::errors::bad_request("name in URL does not match name in Eviction object"));

@@ -14,6 +14,8 @@ kube::Outcome<json::Value> decode_as(const Call& call, const kube::schema::Type&
   TRY(check_body_type(call.content_type));
   auto validation = TRY(kube::parse_field_validation(call.info.query.get("fieldValidation")));
   auto decoded = TRY(kube::decode(type, call.body, validation));
+  if (!kube::namespace_of(decoded.object).empty())
+    TRY(settle_namespace(*call.row, decoded.object, call.info.name_space));
   return std::move(decoded.object);
 }
 
@@ -55,6 +57,7 @@ Task<kube::Outcome<Reply>> get_scale(const Backend* backend, const Call* call) {
 Task<kube::Outcome<Reply>> update_scale(const Backend* backend, const Call* call) {
   auto dry_run = CO_TRY(dry_run_of(*call, "UpdateOptions"));
   auto scale = CO_TRY(decode_as(*call, scale_type()));
+  if (!kube::name_of(scale).empty()) CO_TRY(check_name(*call, scale));
   const auto apply = [&](const json::Value& current) -> kube::Outcome<json::Value> {
     json::Value desired = current;
     TRY(kinds::apply_scale(*call->row, desired, scale));
@@ -120,6 +123,7 @@ Task<kube::Outcome<Reply>> bind(const Backend* backend, const Call* call) {
 Task<kube::Outcome<Reply>> finalize(const Backend* backend, const Call* call) {
   auto dry_run = CO_TRY(dry_run_of(*call, "UpdateOptions"));
   auto wanted = CO_TRY(decode_as(*call, call->row->type()));
+  if (!kube::name_of(wanted).empty()) CO_TRY(check_name(*call, wanted));
   const auto apply = [&](const json::Value& current) -> kube::Outcome<json::Value> {
     json::Value desired = current;
     const json::Value* finalizers = json::find(wanted, "spec", "finalizers");

@@ -61,6 +61,8 @@ void end_envelope(Writer& out, std::size_t begun) {
 }
 
 Result<const schema::Type*> type_of(std::string_view api_version, std::string_view kind) {
+  // The one old version that clients may still send; its fields are those of policy/v1.
+  if (api_version == "policy/v1beta1" && kind == "Eviction") api_version = "policy/v1";
   const GroupVersion version = parse_group_version(api_version);
   const schema::Type* type = schema::find_type(version.group, version.version, kind);
   if (!type) type = schema::find_type("meta.k8s.io", "v1", kind);

@@ -1,5 +1,6 @@
 // Subresources of pods: evictions within budgets, ephemeral containers, resizing.
 
+#include "firmware/kube/protobuf/protobuf.h"
 #include "tests/unit/firmware/apiserver/fixture.h"
 
 namespace tripod::test {
@@ -59,6 +60,27 @@ TEST_F(RunningPodTest, is_evicted_if_its_budget_bears_it) {
   const Answer budget = get(std::string(budgets) + "/b");
   EXPECT_EQ(json::get_int(budget.body, "status", "disruptionsAllowed"), 0);
   EXPECT_TRUE(json::find(budget.body, "status", "disruptedPods", "a"));
+}
+
+TEST_F(RunningPodTest, is_evicted_by_a_body_of_policy_v1beta1) {
+  const std::string path = pod() + "/eviction";
+  const auto body = [](std::string_view version, std::string_view name_space = "default") {
+    return std::format(
+        R"({{"apiVersion":"{}","kind":"Eviction","metadata":{{"name":"a","namespace":"{}"}}}})",
+        version, name_space);
+  };
+  EXPECT_EQ(post(path, body("policy/v2")).code, 400);
+  EXPECT_EQ(post(path, body("policy/v1", "elsewhere")).code, 400);
+  const auto packed = kube::protobuf::encode(*json::parse(body("policy/v1beta1")));
+  ASSERT_TRUE(packed.has_value());
+  EXPECT_EQ(send({.method = "POST",
+                  .path = path + "?dryRun=All",
+                  .body = *packed,
+                  .content_type = std::string(kube::protobuf::media_type)})
+                .code,
+            201);
+  EXPECT_EQ(post(path, body("policy/v1beta1")).code, 201);
+  EXPECT_TRUE(json::find(get(pod()).body, "metadata", "deletionTimestamp"));
 }
 
 TEST_F(RunningPodTest, a_budget_that_nobody_has_counted_yet_refuses_for_now) {
