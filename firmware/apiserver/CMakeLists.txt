@@ -71,7 +71,8 @@ tripod_library(apiserver
     request/websockets.cpp request_metrics.cpp
     resources/apply.cpp resources/bodies.cpp resources/components.cpp resources/decide.cpp resources/dispatch.cpp
     resources/eviction.cpp resources/lists.cpp resources/messages.cpp resources/ownership.cpp resources/rewrite.cpp
-    resources/router.cpp resources/subresources.cpp resources/watches.cpp resources/writes.cpp
+    resources/router.cpp resources/storage_budget.cpp
+    resources/subresources.cpp resources/watches.cpp resources/writes.cpp
     usage/meter.cpp usage/reading.cpp usage/usage.cpp
     server.cpp version.cpp ${CMAKE_CURRENT_BINARY_DIR}/commit.cpp
     watch_cache/cache.cpp watch_cache/caches.cpp watch_cache/direct_watch.cpp watch_cache/documents.cpp

@@ -16,15 +16,7 @@ void update_deployment_status(json::Value& deployment, const json::Value& old,
 }
 
 void create_job(json::Value& job, const WriteContext&) {
-  const auto labels = [&job] { return json::find(job, "spec", "template", "metadata", "labels"); };
-  // Labels that a job has from its template are those of its pods, as upstream.
-  const json::Value* own = kube::labels_of(job);
-  const bool shares = own && labels() && json::equal(*own, *labels());
   kube::generate_job_selector(job);
-  if (shares) {
-    const json::Value copy = *labels();
-    json::set(job, {"metadata", "labels"}, copy);
-  }
 }
 
 namespace {

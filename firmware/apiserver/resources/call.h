@@ -14,6 +14,7 @@
 #include "firmware/apiserver/registry/lifecycle.h"
 #include "firmware/apiserver/registry/store.h"
 #include "firmware/apiserver/request/request_info.h"
+#include "firmware/apiserver/resources/storage_budget.h"
 #include "firmware/kube/decode/decode.h"
 
 namespace tripod::apiserver {
@@ -63,6 +64,7 @@ struct Backend {
   webhooks::Conversions& conversions;
   std::size_t objects_bytes_max;  // Options::objects_bytes_max
   std::unique_ptr<PackedRuns> packed = std::make_unique<PackedRuns>();
+  std::unique_ptr<StorageBudget> budget = std::make_unique<StorageBudget>();
 };
 
 /// The object in the form the client asked for.

@@ -22,6 +22,7 @@ using admission::Operation;
 // of a kind. When there is no room, only what is small changes.
 constexpr std::size_t kubelet_kind_bytes_max = 16 * 1024 * 1024;
 constexpr std::size_t small_object_bytes_max = 64 * 1024;
+constexpr std::size_t reserve_share = 8;  // of the limit, for small objects that grow beyond it
 
 /// What the steps pass on.
 struct Draft {
@@ -29,6 +30,7 @@ struct Draft {
   const json::Value* old;  // null: it is new
   json::Value object;
   Decision::Action action = Decision::Action::write;
+  json::Value default_labels = {};  // of a new object that came without labels
 };
 
 kube::Outcome<> take_wish(Draft& draft) {
@@ -39,6 +41,16 @@ kube::Outcome<> take_wish(Draft& draft) {
 
 kube::Outcome<> fill_in(Draft& draft) {
   kube::apply_defaults(draft.writing.row.type(), draft.object);
+  return {};
+}
+
+/// The same before admission; remembers labels that only the defaults gave to a new object.
+kube::Outcome<> fill_in_first(Draft& draft) {
+  const json::Object* given = json::get_object(draft.object, "metadata", "labels");
+  const bool unlabelled = !draft.old && (given == nullptr || given->empty());
+  TRY(fill_in(draft));
+  const json::Object* labels = json::get_object(draft.object, "metadata", "labels");
+  if (unlabelled && labels != nullptr && !labels->empty()) draft.default_labels = *labels;
   return {};
 }
 
@@ -81,6 +93,10 @@ kube::Outcome<> settle(Draft& draft) {
         json::Value(json::String(generate_name(prefix, writing.backend.world.entropy.next()))));
   }
   TRY(prepare_create(writing.row, object, fresh_uuid(writing.backend), writing.context));
+  // Labels that came from a template follow it: a Job's template has just got the selector's.
+  const json::Value* labels = kube::labels_of(object);
+  if (labels != nullptr && json::equal(*labels, draft.default_labels))
+    json::erase(object, {"metadata", "labels"});
   return fill_in(draft);  // what the server has put in has defaults, too
 }
 
@@ -106,15 +122,33 @@ std::size_t kubelet_bytes_of(const json::Value& object) {
   return json::serialize(object).size() - (spec ? json::serialize(*spec).size() : std::size_t{0});
 }
 
-/// What is there already may change as long as it does not grow.
-bool stays_small(const Draft& draft, bool of_node) {
+/// The controllers and the scheduler, which must be able to report on objects that exist.
+bool is_control_plane(const Caller& user) {
+  const auto account = parse_service_account_user(user.user);
+  return account ? account->name_space == "kube-system"
+                 : user.user == "system:kube-controller-manager" ||
+                       user.user == "system:kube-scheduler";
+}
+
+/// Whether it changes an object that exists, and leaves it small or no larger than it was.
+bool stays_small(const Draft& draft, bool of_node,
+                 std::size_t small_bytes_max = small_object_bytes_max) {
   if (!draft.old) return false;
   if (draft.action != Decision::Action::write) return true;
   const auto bytes_of = [of_node](const json::Value& object) {
     return of_node ? kubelet_bytes_of(object) : json::serialize(object).size();
   };
   const std::size_t bytes = bytes_of(draft.object);
-  return bytes <= small_object_bytes_max || (!of_node && bytes <= bytes_of(*draft.old));
+  return bytes <= small_bytes_max || (!of_node && bytes <= bytes_of(*draft.old));
+}
+
+/// Brings the figures up to date that find_room() decides by.
+Task<void> update_budget(const Writing* writing) {
+  const Backend& backend = writing->backend;
+  if (writing->context.user.in_group(masters_group)) co_return;
+  const bool uncached = writing->call != nullptr && backend.caches.find(writing->row) == nullptr;
+  backend.budget->note_write(backend.caches, uncached ? writing->call->body.size() : 0);
+  if (backend.budget->is_stale(backend)) co_await backend.budget->measure(&backend);
 }
 
 /// Whether the boards' memory has room for more objects, or larger ones. Administrators clear up.
@@ -123,16 +157,24 @@ kube::Outcome<> find_room(Draft& draft) {
   const Caller& user = writing.context.user;
   if (user.in_group(masters_group)) return {};
   const bool of_node = !node_of(user).empty();
+  const bool of_control_plane = is_control_plane(user);
   const Backend& backend = writing.backend;
   if (!backend.catalog->stored_at(writing.row.storage_prefix)) return {};  // the kind is gone
-  // Some board has them all in memory; what expires goes by itself.
-  const CacheRef cache =
-      of_node || !writing.row.expires ? backend.caches.use(*backend.catalog, writing.row) : nullptr;
-  if (backend.caches.bytes() >= backend.objects_bytes_max && !stays_small(draft, of_node)) {
-    return std::unexpected(kube::errors::generic(
-        507, "InsufficientStorage",
-        std::format("the boards' memory has no room for more objects: there are {} MiB of them",
-                    backend.caches.bytes() >> 20U)));
+  // A cache counts exactly. The events of the control plane alone are not worth one.
+  const CacheRef cache = of_control_plane && writing.row.expires
+                             ? nullptr
+                             : backend.caches.use(*backend.catalog, writing.row);
+  const std::size_t used = backend.budget->used_bytes(backend.caches);
+  const std::size_t limit = backend.objects_bytes_max;
+  if (used >= limit) {
+    // Many small objects that grow add up, too: they have a reserve, and it ends.
+    const bool may_grow = of_node || of_control_plane || used - limit < limit / reserve_share;
+    if (!stays_small(draft, of_node, may_grow ? small_object_bytes_max : 0)) {
+      return std::unexpected(kube::errors::generic(
+          507, "InsufficientStorage",
+          std::format("the boards' memory has no room for more objects: there are {} MiB of them",
+                      used >> 20U)));
+    }
   }
   if (!of_node || cache->bytes() < kubelet_kind_bytes_max || stays_small(draft, of_node)) return {};
   return std::unexpected(kube::errors::too_many_requests(
@@ -147,11 +189,16 @@ struct Step {
 };
 
 constexpr Step steps[] = {
-    {.plugins = Moment::touch},      {.work = take_wish, .pure = true},
-    {.work = fill_in, .pure = true}, {.work = note_owner, .pure = true},
-    {.plugins = Moment::mutate},     {.work = settle, .pure = true},
-    {.work = check_grant},           {.work = find_room},
-    {.plugins = Moment::validate},   {.work = warn, .pure = true},
+    {.plugins = Moment::touch},
+    {.work = take_wish, .pure = true},
+    {.work = fill_in_first, .pure = true},
+    {.work = note_owner, .pure = true},
+    {.plugins = Moment::mutate},
+    {.work = settle, .pure = true},
+    {.work = check_grant},
+    {.work = find_room},
+    {.plugins = Moment::validate},
+    {.work = warn, .pure = true},
 };
 
 /// Takes the step, again where it lacked an object in a version that only a webhook knows.
@@ -241,6 +288,7 @@ Writing::Writing(const Backend& backend_, const Resource& row_, const WriteConte
 Task<kube::Outcome<Decision>> decide(Writing* writing, const json::Value* current, Claims* claims) {
   writing->known.begin(*claims);
   writing->warnings.clear();
+  co_await update_budget(writing);
   Draft draft{*writing, current, {}};
   const Operation operation = current ? Operation::update : Operation::create;
   admission::Write write = write_of(*writing, operation, current, draft.object);

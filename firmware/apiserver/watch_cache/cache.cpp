@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <format>
 #include <limits>
+#include <ranges>
 
 #include "firmware/apiserver/catalog/etcd_errors.h"
 #include "platform/base/concat.h"
@@ -17,6 +18,20 @@ constexpr etcd::Revision never = std::numeric_limits<etcd::Revision>::max();
 
 metrics::Labels labels_of(const Resource& row) {
   return {{"group", std::string(row.kind.group)}, {"resource", std::string(row.plural)}};
+}
+
+/// With the copies of its labels and selectable fields. cost_bytes() allows for the usual ones, but
+/// a label of 8 bytes takes twenty times that in the object and the index.
+std::size_t memory_of(const StoredObject& object) {
+  constexpr std::size_t usual_labels = 16;
+  constexpr std::size_t label_cost_bytes = 160;
+  constexpr std::size_t usual_field_bytes = 256;
+  std::size_t bytes = object.cost_bytes();
+  for (const auto& [key, value] : object.labels | std::views::drop(usual_labels))
+    bytes += label_cost_bytes + key.size() + value.size();
+  for (const std::string& field : object.fields)
+    bytes += field.size() > usual_field_bytes ? field.size() : 0;
+  return bytes;
 }
 
 }  // namespace
@@ -77,7 +92,7 @@ Task<kube::Outcome<>> Cache::list(etcd::Revision at) {
     if (request.revision == 0) request.revision = page->header.revision;
     for (const etcd::KeyValue& kv : page->kvs) {
       if (ObjectRef object = read(kv)) {
-        bytes += object->cost_bytes();
+        bytes += memory_of(*object);
         by_label.add(objects.emplace(suffix_of(kv.key), std::move(object)).first);
       }
     }
@@ -177,8 +192,8 @@ void Cache::apply(const etcd::Event& event) {
   } else {
     object = read(event.kv);
   }
-  if (previous) bytes_ -= previous->cost_bytes();
-  if (object) bytes_ += object->cost_bytes();
+  if (previous) bytes_ -= memory_of(*previous);
+  if (object) bytes_ += memory_of(*object);
   if (!object && !previous) return;
   if (observer_) observer_->on_change(object.get(), previous.get());
   changed_ = event.kv.mod_revision;

@@ -34,6 +34,20 @@ TEST_F(ApiServerTest, a_job_selects_its_pods_by_its_uid) {
   EXPECT_EQ(json::get_object(by_hand.body, "spec", "selector", "matchLabels")->size(), 1U);
 }
 
+TEST_F(ApiServerTest, a_job_has_the_labels_of_its_pods_only_if_it_has_none_of_its_own) {
+  const Answer plain = post(jobs, job("plain"));
+  EXPECT_EQ(json::get_string(plain.body, "metadata", "labels", "a"), "b");
+  EXPECT_EQ(json::get_string(plain.body, "metadata", "labels", "job-name"), "plain");
+  for (const std::string_view value : {"b", "c"}) {
+    json::Value labelled = *json::parse(job(value));
+    const json::Value own = json::Object{{"a", value}};
+    json::set(labelled, {"metadata", "labels"}, own);
+    const Answer made = post(jobs, json::serialize(labelled));
+    ASSERT_EQ(made.code, 201) << made.text;
+    EXPECT_EQ(json::serialize(*json::find(made.body, "metadata", "labels")), json::serialize(own));
+  }
+}
+
 TEST_F(ApiServerTest, a_jobs_pods_stay_unless_the_deletion_says_otherwise) {
   ASSERT_EQ(post(jobs, job("j")).code, 201);
   const Answer gone = remove(std::format("{}/j", jobs));

@@ -413,24 +413,92 @@ struct SmallBoardTest : ApiServerTest {
     return options;
   }
   SmallBoardTest() : ApiServerTest(options()) {}
+
+  void SetUp() override {
+    ApiServerTest::SetUp();
+    post("/apis/rbac.authorization.k8s.io/v1/clusterrolebindings",
+         R"({"metadata":{"name":"anna"},"subjects":[{"kind":"User","name":"anna"}],
+           "roleRef":{"apiGroup":"rbac.authorization.k8s.io","kind":"ClusterRole","name":"cluster-admin"}})");
+    settle();
+  }
+  int as_anna(std::string method, std::string path, std::string body) {
+    settle();
+    return send({.method = std::move(method),
+                 .path = std::move(path),
+                 .body = std::move(body),
+                 .as = "anna"})
+        .code;
+  }
+  /// How many of 40 objects with `fields` are created before the first refusal, which is a 507.
+  int fill(const std::string& path, std::string_view metadata, std::string_view fields) {
+    for (int made = 0; made < 40; ++made) {
+      const int code =
+          as_anna("POST", path,
+                  std::format(R"({{"metadata":{{"name":"m{}"{}}}{}}})", made, metadata, fields));
+      if (code == 201) continue;
+      EXPECT_EQ(code, 507);
+      return made;
+    }
+    return 40;
+  }
+  static std::string data(std::size_t bytes) {
+    return std::format(R"(,"data":{{"a":"{}"}})", std::string(bytes, 'x'));
+  }
 };
 
+TEST_F(SmallBoardTest, events_count_as_other_objects_do) {
+  const std::string fields = std::format(
+      R"(,"involvedObject":{{"namespace":"default"}},"message":"{}")", std::string(150'000, 'x'));
+  const int made = fill("/api/v1/namespaces/default/events", "", fields);
+  EXPECT_GE(made, 3);
+  EXPECT_LE(made, 14);
+}
+
+TEST_F(SmallBoardTest, labels_count_by_the_memory_that_they_take) {
+  std::string labels = R"(,"labels":{"a":"")";
+  for (int i = 0; i < 2000; ++i) labels += std::format(R"(,"l{}":"")", i);
+  EXPECT_LE(fill(config_maps, labels + "}", ""), 7);
+}
+
+TEST_F(SmallBoardTest, small_objects_do_not_grow_without_end) {
+  ASSERT_EQ(fill(config_maps, "", ""), 40);
+  const auto resize = [this](int number, std::size_t bytes) {
+    return as_anna("PUT", std::format("{}/m{}", config_maps, number),
+                   std::format(R"({{"metadata":{{"name":"m{}"}}{}}})", number, data(bytes)));
+  };
+  int grown = 0;
+  while (grown < 40 && resize(grown, 60'000) == 200) ++grown;
+  ASSERT_LT(grown, 40);
+  EXPECT_EQ(resize(grown, 60'000), 507);
+  EXPECT_EQ(resize(0, 59'000), 200) << "it shrinks";
+}
+
+TEST_F(SmallBoardTest, kinds_that_this_board_has_not_loaded_count_too) {
+  // An administrator's writes begin no cache, as those through another board do not.
+  const std::string events = "/api/v1/namespaces/default/events";
+  const std::string event = std::format(
+      R"({{"metadata":{{"generateName":"e"}},"involvedObject":{{"namespace":"default"}},"message":"{}"}})",
+      std::string(200'000, 'x'));
+  for (int i = 0; i < 11; ++i) ASSERT_EQ(post(events, event).code, 201);
+  EXPECT_LE(fill(config_maps, "", data(150'000)), 1);
+  // As when they expire: the server has no part in it.
+  etcd::DeleteRangeRequest removal;
+  removal.key = "/registry/events/";
+  removal.range_end = "/registry/events0";
+  run([](MemoryEtcd* etcd, etcd::DeleteRangeRequest request) -> Task<void> {
+    EXPECT_TRUE((co_await etcd->delete_range(std::move(request))).has_value());
+  }(&etcd_, std::move(removal)));
+  loop_.run_for(std::chrono::seconds(11));
+  EXPECT_EQ(as_anna("POST", config_maps, config_map("later")), 201);
+}
+
 TEST_F(SmallBoardTest, one_user_does_not_fill_the_memory_of_all_boards) {
-  post("/apis/rbac.authorization.k8s.io/v1/clusterrolebindings",
-       R"({"metadata":{"name":"anna"},"subjects":[{"kind":"User","name":"anna"}],
-           "roleRef":{"apiGroup":"rbac.authorization.k8s.io","kind":"ClusterRole","name":"cluster-admin"}})");
-  settle();
   const auto map = [](int number, std::size_t bytes) {
     return std::format(R"({{"metadata":{{"name":"m{}"}},"data":{{"a":"{}"}}}})", number,
                        std::string(bytes, 'x'));
   };
   const auto ask = [&](std::string method, std::string path, std::string body) {
-    settle();
-    return send({.method = std::move(method),
-                 .path = config_maps + std::move(path),
-                 .body = std::move(body),
-                 .as = "anna"})
-        .code;
+    return as_anna(std::move(method), config_maps + std::move(path), std::move(body));
   };
   int made = 0;
   while (made < 30 && ask("POST", "", map(made, 150'000)) == 201) ++made;
