@@ -6,4 +6,7 @@ add_subdirectory(scenario)
 add_subdirectory(vectors)
 add_subdirectory(oracle)
 add_subdirectory(bench/etcd)
+if(NOT TRIPOD_SANITIZE)  # a sanitizer would catch the planted faults first
+  add_subdirectory(functional/faulty_board)
+endif()
 add_subdirectory(property)

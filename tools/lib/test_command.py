@@ -72,7 +72,7 @@ def run_ctest(lane, labels):
 
 def build_for_stories(lane):
     return (lane.build("release", "tripod", "hollow-node", "etcd-load", "api-load", "balancer-load",
-                       "history_check") and
+                       "history_check", "faulty_board") and
             lane.step("tools/peers", [ROOT / "tools/peers"]))
 
 

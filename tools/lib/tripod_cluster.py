@@ -52,7 +52,8 @@ def program(name, preset="release"):
     """The path of one of our programs in build/PRESET."""
     places = {"tripod": "firmware/tripod", "hollow-node": "tools/hollow-node/hollow-node",
               "etcd-load": "tools/etcd-load/etcd-load", "api-load": "tools/api-load/api-load",
-              "balancer-load": "tools/balancer-load/balancer-load", "history_check": "tests/sim/etcd/history_check"}
+              "balancer-load": "tools/balancer-load/balancer-load", "history_check": "tests/sim/etcd/history_check",
+              "faulty_board": "tests/functional/faulty_board/faulty_board"}
     return ROOT / "build" / preset / places[name]
 
 
@@ -518,6 +519,8 @@ users:
             process.kill()
         for board in self.boards:
             end_pods(board)
+        for board in [*self.boards, *self.stores]:
+            remove_crash_record(board)
         shutil.rmtree(self.folder, ignore_errors=True)
 
 
@@ -530,6 +533,13 @@ def fnv1a(text):
 
 def run_folder_of(board):
     return Path(f"/run/tripod/{board.name}-{fnv1a(str(board.data)):08x}")
+
+
+def remove_crash_record(board: Member) -> None:
+    """A board that was killed leaves it on a tmpfs."""
+    for folder in ("/run", "/dev/shm"):
+        with contextlib.suppress(OSError):
+            Path(folder, f"tripod-{run_folder_of(board).name}.crash").unlink()
 
 
 def table_of(board):
