@@ -34,11 +34,21 @@ function(tripod_schema out)
 endfunction()
 tripod_schema(${CMAKE_CURRENT_BINARY_DIR}/schema_tables.cpp ${tables})
 
+# The stamp changes with each new sysroot; the files of a package keep their own dates.
+set(zoneinfo ${CMAKE_SYSROOT}/usr/share/zoneinfo)
+set(zone_compiler ${CMAKE_SOURCE_DIR}/tools/lib/time_zone_table.py)
+add_custom_command(
+  OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/time_zone_table.cpp
+  COMMAND ${Python3_EXECUTABLE} ${zone_compiler} ${zoneinfo} ${CMAKE_CURRENT_BINARY_DIR}/time_zone_table.cpp
+  DEPENDS ${zone_compiler} ${zoneinfo}/tzdata.zi ${CMAKE_SYSROOT}/.tripod-packages
+  COMMENT "Compiling the time zones")
+
 # What expressions know of the object model.
 tripod_library(kube_values
   SOURCES
     field_error.cpp names.cpp structural/formats.cpp structural/schema.cpp structural/sources.cpp structural/walk.cpp
     values/cidr.cpp values/quantity.cpp values/semver.cpp values/syntax.cpp values/time_zone.cpp
+    ${CMAKE_CURRENT_BINARY_DIR}/time_zone_table.cpp
   DEPS tripod_json tripod_regex tripod_base)
 
 tripod_library(cel COLD

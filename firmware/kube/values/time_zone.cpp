@@ -1,5 +1,7 @@
 #include "firmware/kube/values/time_zone.h"
 
+#include <algorithm>
+
 #include "firmware/kube/values/time_zone_table.h"
 #include "platform/base/text.h"
 
@@ -58,15 +60,11 @@ class ZoneParser {
 };
 
 std::optional<TimeZone> TimeZone::find(std::string_view name) {
-  for (const ZoneRule& rule : zone_rules) {
-    std::string_view names = rule.names;
-    while (!names.empty()) {
-      const std::size_t end = std::min(names.find(' '), names.size());
-      if (names.substr(0, end) == name) return ZoneParser(rule.rule).parse();
-      names.remove_prefix(std::min(end + 1, names.size()));
-    }
-  }
-  return std::nullopt;
+  const auto row = std::ranges::lower_bound(zone_table.rows, name, {}, &ZoneRow::name);
+  if (row == zone_table.rows.end() || row->name != name) return std::nullopt;
+  TimeZone zone = ZoneParser(row->rule).parse();
+  zone.row_ = &*row;
+  return zone;
 }
 
 std::chrono::sys_seconds TimeZone::Change::in(std::chrono::year year) const {
@@ -79,6 +77,19 @@ std::chrono::sys_seconds TimeZone::Change::in(std::chrono::year year) const {
 }
 
 std::chrono::seconds TimeZone::offset_at(WallTime time) const {
+  if (row_ != nullptr) {
+    const auto times =
+        zone_table.transition_times.subspan(row_->first_transition, row_->transition_count);
+    const std::int64_t second =
+        std::chrono::floor<std::chrono::seconds>(time).time_since_epoch().count();
+    const auto passed =
+        static_cast<std::size_t>(std::ranges::upper_bound(times, second) - times.begin());
+    if (passed < times.size()) {
+      return std::chrono::seconds(
+          passed == 0 ? row_->initial_offset_seconds
+                      : zone_table.transition_offsets[row_->first_transition + passed - 1]);
+    }
+  }
   if (begins_.month == 0) return standard_;
   const std::chrono::year_month_day today(std::chrono::floor<std::chrono::days>(time + standard_));
   const auto begin = begins_.in(today.year()) - standard_;

@@ -1,6 +1,6 @@
 #pragma once
-// Time zones by their IANA names, as their rules are today: what a schedule needs to know of the
-// future. A table of this folder, so that a board needs no files for it.
+// Time zones by their IANA names, with their past and future offsets. They are compiled in
+// (time_zone_table.h), so that a board needs no files for them.
 
 #include <chrono>
 #include <cstdint>
@@ -10,6 +10,8 @@
 #include "platform/base/time.h"
 
 namespace tripod::kube {
+
+struct ZoneRow;
 
 class TimeZone {
  public:
@@ -31,6 +33,8 @@ class TimeZone {
   };
   friend class ZoneParser;
 
+  const ZoneRow* row_ = nullptr;  // null: UTC
+  // The rule that holds from the last transition on:
   std::chrono::seconds standard_{0};
   std::chrono::seconds summer_{0};
   Change begins_;  // of summer time; month 0: there is none

@@ -67,6 +67,14 @@ TEST(TimeZone, knows_names_and_offsets) {
   EXPECT_EQ(offset("Europe/Dublin", "2026-07-01T00:00:00Z"), 60);
   EXPECT_EQ(offset("Australia/Lord_Howe", "2026-01-01T00:00:00Z"), 660);
   EXPECT_EQ(offset("America/Nuuk", "2026-07-01T00:00:00Z"), -60);
+  // Earlier rules, and old names.
+  EXPECT_EQ(offset("America/New_York", "2005-03-20T12:00:00Z"), -300);
+  EXPECT_EQ(offset("Europe/Moscow", "2012-01-01T00:00:00Z"), 240);
+  EXPECT_EQ(offset("Africa/Casablanca", "2025-03-15T00:00:00Z"), 0);
+  EXPECT_EQ(offset("Asia/Calcutta", "2026-01-01T00:00:00Z"), 330);
+  // After the last transition in the table.
+  EXPECT_EQ(offset("Europe/Berlin", "2100-01-01T00:00:00Z"), 60);
+  EXPECT_EQ(offset("Europe/Berlin", "2100-07-01T00:00:00Z"), 120);
 }
 
 }  // namespace
