@@ -28,10 +28,16 @@ struct Entry {
   std::string key;
   std::string value;
   Origin origin;
+  /// The value with its quotes and its '#' comment. Earlier releases took this for the value, so
+  /// data may be stored under it.
+  std::string verbatim = {};
+  /// It is known where the value ends: it is in quotes, or a command-line argument.
+  bool delimited = false;
 };
 
-/// Entries in the order of the file. Fails with `invalid`, naming file and line, on a line that is
-/// neither a section, a key nor a comment, and on one that is too long.
+/// Entries in the order of the file, which is UTF-8, or UTF-16 with a byte order mark. Sections and
+/// keys are returned in lower case. Fails, naming file and line, on a line that is neither a
+/// section, a key nor a comment, on one that is too long, and on wrong quotes (value.h).
 Result<std::vector<Entry>> parse(BytesView text, const std::string& file);
 
 /// "--etcd.name=board-1" as an entry.

@@ -49,23 +49,27 @@ T& at(void* field) {
   return *static_cast<T*>(field);
 }
 
-/// The place of `text` among "a|b|c", or -1.
-int place_among(std::string_view choices, std::string_view text) {
-  for (int place = 0; !choices.empty(); ++place) {
-    const std::size_t bar = choices.find('|');
-    if (choices.substr(0, bar) == text) return place;
-    choices = bar == std::string_view::npos ? std::string_view() : choices.substr(bar + 1);
+/// The index of `text` among "a|b|c", in any case, or -1. Gives `text` the spelling of the choice.
+int place_among(std::string_view choices, std::string& text) {
+  int place = 0;
+  for (const std::string_view choice : split(choices, '|')) {
+    if (lower(choice) == lower(text)) {
+      text = choice;
+      return place;
+    }
+    ++place;
   }
   return -1;
 }
 
-bool put_text(const Setting& setting, std::string_view text, void* field) {
+bool put_text(const Setting& setting, std::string_view written, void* field) {
+  std::string text(written);
   const int place = place_among(setting.accepts, text);
   if (!setting.accepts.empty() && place < 0) return false;
   if (setting.field.type == Type::choice) {
     at<std::uint8_t>(field) = static_cast<std::uint8_t>(place);
   } else {
-    at<std::string>(field) = text;
+    at<std::string>(field) = std::move(text);
   }
   return true;
 }
@@ -76,8 +80,9 @@ bool put_if(bool good, std::string_view text, void* field) {
 }
 
 bool put_boolean(std::string_view text, void* field) {
-  at<bool>(field) = text == "true";
-  return text == "true" || text == "false";
+  std::string word(text);
+  at<bool>(field) = place_among("true|yes|on|1", word) >= 0;
+  return at<bool>(field) || place_among("false|no|off|0", word) >= 0;
 }
 
 bool put_integer(const Setting& setting, std::string_view text, void* field) {
@@ -297,12 +302,17 @@ class Reader {
       return;
     }
     const Sources::Given* before = sources_.find(*setting);
-    if (before != nullptr && before->origin.file == entry.origin.file) {
-      problem(entry, std::format("given twice, first at {}", before->origin.to_string()));
+    if (before != nullptr && before->entry.origin.file == entry.origin.file) {
+      problem(entry, std::format("given twice, first at {}", before->entry.origin.to_string()));
     } else if (!put(*setting, entry.value, options_)) {
-      problem(entry, std::format("expected {}", expectation(*setting)));
+      const bool has_comment =
+          !entry.delimited && entry.value.find_first_of("#;") != std::string::npos;
+      problem(
+          entry,
+          std::format("expected {}{}", expectation(*setting),
+                      has_comment ? "; a comment needs a blank before and after its # or ;" : ""));
     } else {
-      sources_.given_.push_back({&*setting, entry.value, entry.origin});
+      sources_.given_.push_back({&*setting, entry});
     }
   }
 
@@ -331,6 +341,12 @@ Result<Sources> read(std::span<const Setting> settings, std::span<const Entry> e
   return reader.finish();
 }
 
+const std::string& text_field(const Setting& setting, const void* options) {
+  CHECK(setting.field.type == Type::text, setting.key);
+  const void* field = static_cast<const std::byte*>(options) + setting.field.offset;
+  return *static_cast<const std::string*>(field);
+}
+
 const Setting& Sources::setting_of(const void* options, const void* field) const {
   const auto offset = static_cast<const std::byte*>(field) - static_cast<const std::byte*>(options);
   const auto found = std::ranges::find_if(settings_, [&](const Setting& setting) {
@@ -353,6 +369,11 @@ bool Sources::is_set(const void* options, const void* field) const {
   return find(setting_of(options, field)) != nullptr;
 }
 
+const Entry* Sources::entry(const void* options, const void* field) const {
+  const Given* given = find(setting_of(options, field));
+  return given != nullptr ? &given->entry : nullptr;
+}
+
 bool Sources::has_section(std::string_view section) const {
   return std::ranges::any_of(given_,
                              [&](const Given& given) { return given.setting->section == section; });
@@ -361,15 +382,15 @@ bool Sources::has_section(std::string_view section) const {
 std::string_view Sources::text(const void* options, const void* field) const {
   const Setting& setting = setting_of(options, field);
   const Given* given = find(setting);
-  return given != nullptr ? given->text : setting.fallback;
+  return given != nullptr ? given->entry.value : setting.fallback;
 }
 
 std::string Sources::where(const void* options, const void* field) const {
   const Setting& setting = setting_of(options, field);
   const Given* given = find(setting);
   return std::format("{}: [{}] {} = \"{}\"",
-                     given != nullptr ? given->origin.to_string() : "default", setting.section,
-                     setting.key, text(options, field));
+                     given != nullptr ? given->entry.origin.to_string() : "default",
+                     setting.section, setting.key, text(options, field));
 }
 
 std::string Url::to_string() const {

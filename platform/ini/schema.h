@@ -33,9 +33,9 @@ namespace tripod::ini {
 
 /// What a value looks like in the file.
 enum class Kind : std::uint8_t {
-  text,       // anything; `accepts` may list what, separated by '|'
+  text,       // anything; `accepts` may list what (in any case), separated by '|'
   name,       // letters, digits, '-', '.'; at most 253
-  boolean,    // true or false
+  boolean,    // true, yes, on, 1 or false, no, off, 0; in any case
   integer,    // min to max; in a field of time: so many of its units
   decimal,    // as 0.55; min to max
   duration,   // Go's form: 10s, 1m30s, 100ms; min to max in milliseconds
@@ -151,14 +151,15 @@ class Sources {
   std::string_view text(const void* options, const void* field) const;
   /// True when a file or an argument set it.
   bool is_set(const void* options, const void* field) const;
+  /// The entry that set it; null for a default.
+  const Entry* entry(const void* options, const void* field) const;
   bool has_section(std::string_view section) const;
 
  private:
   friend class Reader;
   struct Given {
     const Setting* setting = nullptr;
-    std::string text;
-    Origin origin;
+    Entry entry;
   };
   const Setting& setting_of(const void* options, const void* field) const;
   const Given* find(const Setting& setting) const;
@@ -172,6 +173,9 @@ class Sources {
 /// line per problem.
 Result<Sources> read(std::span<const Setting> settings, std::span<const Entry> entries,
                      void* options);
+
+/// The field of a row whose field is a std::string.
+const std::string& text_field(const Setting& setting, const void* options);
 
 struct Url {
   bool tls = false;

@@ -53,9 +53,10 @@ struct Node {
 
 class Reader {
  public:
-  Reader(BytesView text, const Limits& limits) : limits_(limits) {
+  Reader(BytesView text, const Limits& limits, Scalars scalars)
+      : limits_(limits), scalars_(scalars) {
     CHECK(yaml_parser_initialize(&parser_) == 1);
-    yaml_parser_set_encoding(&parser_, YAML_UTF8_ENCODING);
+    // No encoding is set: libyaml takes it from the byte order mark.
     yaml_parser_set_input_string(&parser_, reinterpret_cast<const unsigned char*>(text.data()),
                                  text.size());
   }
@@ -141,6 +142,10 @@ class Reader {
     }
     if (tag == "binary") return wrong(event.line(), "!!binary is not supported");
     made.value = resolve(text);
+    if (scalars_ == Scalars::text && !made.value.is_null()) {
+      made.value = text;
+      return {};
+    }
     const double* real = made.value.if_double();
     if (real && *real - *real != 0)
       return wrong(event.line(), std::format("`{}` is not a number that JSON has", text));
@@ -216,6 +221,7 @@ class Reader {
   }
 
   const Limits& limits_;
+  Scalars scalars_;
   yaml_parser_t parser_{};
   std::size_t values_ = 0;
   std::map<std::string, Node, std::less<>> anchors_;
@@ -225,10 +231,10 @@ class Reader {
 
 }  // namespace
 
-Result<Document> parse(BytesView text, const Limits& limits) {
+Result<Document> parse(BytesView text, const Limits& limits, Scalars scalars) {
   if (text.size() > limits.bytes_max)
     return fail(ErrorCode::too_large, std::format("limit is {}", limits.bytes_max));
-  return Reader(text, limits).document();
+  return Reader(text, limits, scalars).document();
 }
 
 }  // namespace tripod::yaml

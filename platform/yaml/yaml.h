@@ -4,6 +4,7 @@
 // makes texts of keys.
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 
 #include "platform/base/bytes.h"
@@ -25,9 +26,16 @@ struct Document {
   std::string duplicates;
 };
 
-/// The first document; null when there is none. Errors: too_large, exhausted (a limit), invalid
+/// What plain scalars other than null become.
+enum class Scalars : std::uint8_t {
+  typed,  // 0777 is a number, `no` is false
+  text,   // all are strings, as written
+};
+
+/// The first document; null when there is none. The text is UTF-8, or UTF-16 with a byte order
+/// mark. Errors: too_large, exhausted (a limit), invalid
 /// ("yaml: line 3: mapping values are not allowed in this context").
-Result<Document> parse(BytesView text, const Limits& limits = {});
+Result<Document> parse(BytesView text, const Limits& limits = {}, Scalars scalars = Scalars::typed);
 
 /// Block style with sorted keys and a line end behind it, as `kubectl get -o yaml` prints.
 std::string serialize(const json::Value& value);

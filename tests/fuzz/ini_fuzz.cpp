@@ -51,7 +51,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     CHECK(!entries.error().message.empty());
     return 0;
   }
-  const auto lines = std::ranges::count(text, '\n') + 1;
+  const auto lines = std::ranges::count(text, '\n') + std::ranges::count(text, '\r') + 1;
   for (const ini::Entry& entry : *entries) {
     CHECK(entry.origin.line >= 1 && entry.origin.line <= lines);
   }

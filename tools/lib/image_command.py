@@ -11,6 +11,7 @@ import tempfile
 from pathlib import Path
 
 sys.dont_write_bytecode = True
+import board_config  # noqa: E402
 import board_rows  # noqa: E402
 import debian_archive  # noqa: E402
 import disk_image  # noqa: E402
@@ -235,7 +236,8 @@ def check_pki(config, pki):
         if file.name in OPERATORS_FILES:
             raise CommandError(f"{pki}: has {file.relative_to(pki)}, which belongs on no board; expected the pki/ of one board, "
                                "as home/board-1/pki of `tripod init --dir home`")
-    named = re.search(r"(?m)^\s*client-cert-file\s*=\s*/var/lib/tripod/pki/(\S+)$", config.read_text()) if config else None
+    certificate = board_config.read(config).get(("node", "client-cert-file"), "") if config else ""
+    named = re.fullmatch(r"/var/lib/tripod/pki/(.+)", certificate)
     if named and any(pki.iterdir()) and not (pki / named[1]).is_file():
         raise CommandError(f"{pki}: no {named[1]}, which {config} names; expected the pki/ of that board")
 

@@ -5,6 +5,7 @@ import configparser
 import re
 from dataclasses import dataclass
 
+import board_config
 import board_rows
 import debian_archive
 
@@ -32,7 +33,8 @@ def modules():
 
 def wanted_by(config):
     """Does this tripod.ini give its board the role kubelet?"""
-    return bool(re.search(r"(?m)^\s*roles\s*=[^#;\n]*\bkubelet\b", config.read_text(errors="replace")))
+    roles = board_config.read(config).get(("node", "roles"), "")
+    return "kubelet" in [role.strip().lower() for role in roles.split(",")]
 
 
 def links_of(program):

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "platform/base/text.h"
+
 namespace tripod::boards {
 namespace {
 
@@ -31,7 +33,7 @@ Result<> add_item(NetworkPlan& plan, std::string_view item, std::string_view int
     }
   }
   InterfacePlan& own = plan_of(plan, interface);
-  if (word == "dhcp") {
+  if (lower(word) == "dhcp") {
     own.dhcp = true;
     return {};
   }

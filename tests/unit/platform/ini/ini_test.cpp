@@ -99,8 +99,8 @@ TEST(Ini, names_file_line_key_value_and_what_is_accepted) {
        "balancer"},
       {"[etcd]\nname = a\nname = b\n",
        "t.ini:3: [etcd] name = \"b\": given twice, first at t.ini:2"},
-      {"[scheduler]\nleader-elect = yes\n",
-       "t.ini:2: [scheduler] leader-elect = \"yes\": expected true or false"},
+      {"[scheduler]\nleader-elect = maybe\n",
+       "t.ini:2: [scheduler] leader-elect = \"maybe\": expected true or false"},
       {"[node]\ncidr = 10.96.0.0\n",
        "t.ini:2: [node] cidr = \"10.96.0.0\": expected an IP address and a prefix length, as "
        "10.96.0.0/16"},
@@ -185,6 +185,72 @@ TEST(Ini, arguments_replace_the_file) {
   EXPECT_EQ(values->name, "b");
   EXPECT_FALSE(parse_argument("--name=b").has_value());
   EXPECT_FALSE(parse_argument("etcd.name=b").has_value());
+}
+
+std::string value_of(std::string_view written) {
+  const auto entries = parse(std::format("[a]\nb = {}\n", written), "t.ini");
+  return entries ? entries->front().value : entries.error().message;
+}
+
+TEST(Ini, comments_and_quotes_are_no_part_of_a_value) {
+  for (const char* written : {"/x # c", "/x #c", "/x\t; c", "\"/x\"", "'/x' # it's", "\"/x\"# c",
+                              "\u201C/x\u201D", "\u00A0/x\u00A0", "/x\u00A0# c, d"}) {
+    EXPECT_EQ(value_of(written), "/x") << written;
+  }
+  EXPECT_EQ(value_of("# none"), "");
+  EXPECT_EQ(value_of("\"a\", 'b' ,c # d"), "a,b,c");
+  EXPECT_EQ(value_of("\"a # b ; c\""), "a # b ; c");
+  for (const char* kept : {"https://a/#b", "a;b", "#abc", "#", "it's", "a\\b", "a, b"}) {
+    EXPECT_EQ(value_of(kept), kept);
+  }
+  EXPECT_EQ(value_of("\"/x"),
+            "t.ini:2: [a] b = \"/x: the quote is not closed; expected \" at the end");
+  EXPECT_TRUE(value_of("\"/x\"/y").contains("text follows the closing quote"));
+  EXPECT_EQ(parse("[a]\nb = \"x\" # c ; d\r\n", "t.ini")->front().verbatim, "\"x\" # c");
+}
+
+TEST(Ini, words_are_read_in_any_case) {
+  const auto values = read_text(
+      "[ Node ] # c\nRoles = ETCD, Balancer\n[scheduler]\nleader-elect-resource-lock = "
+      "Endpoints\n");
+  ASSERT_TRUE(values.has_value()) << values.error().message;
+  EXPECT_EQ(values->roles, (std::vector<std::string>{"etcd", "balancer"}));
+  EXPECT_EQ(values->lease.lock, Lock::endpoints);
+  for (const auto& [word, meant] : {std::pair("True", true),
+                                    {"YES", true},
+                                    {"on", true},
+                                    {"FALSE", false},
+                                    {"No", false},
+                                    {"0", false}}) {
+    const auto read = read_text(std::format("[scheduler]\nleader-elect = {}", word));
+    ASSERT_TRUE(read.has_value()) << word;
+    EXPECT_EQ(read->leader_elect, meant) << word;
+  }
+}
+
+TEST(Ini, reads_what_editors_save) {
+  const auto utf16 = [](std::u16string_view text, bool big_endian) {
+    std::string out;
+    for (const char16_t unit : text) {
+      out += static_cast<char>(big_endian ? unit >> 8 : unit);
+      out += static_cast<char>(big_endian ? unit : unit >> 8);
+    }
+    return out;
+  };
+  constexpr std::u16string_view wide = u"\uFEFF[a]\r\nb = \u00E4\u20AC\U0001F600\r\n";
+  const std::string value = "\u00E4\u20AC\U0001F600";
+  for (const std::string& text : {utf16(wide, false), utf16(wide, true),
+                                  "\uFEFF[a]\r\nb = " + value, "[a]\rb = " + value + "\r"}) {
+    const auto entries = parse(text, "t.ini");
+    ASSERT_TRUE(entries.has_value()) << entries.error().message;
+    ASSERT_EQ(entries->size(), 1U);
+    EXPECT_EQ(entries->front().value, value);
+    EXPECT_EQ(entries->front().origin.line, 2);
+  }
+  const auto cut = parse(utf16(wide.substr(0, wide.size() - 3), false), "t.ini");
+  ASSERT_FALSE(cut.has_value());
+  EXPECT_EQ(cut.error().message, "t.ini: invalid UTF-16: unpaired surrogate");
+  EXPECT_FALSE(parse(utf16(wide, false) + "x", "t.ini").has_value());
 }
 
 TEST(Ini, reads_durations_as_go_writes_them) {

@@ -24,6 +24,18 @@ TEST(Yaml, reads_blocks_flows_and_scalars) {
   EXPECT_EQ(read("a: 1\n---\nb: 2\n"), R"({"a":1})");
 }
 
+TEST(Yaml, reads_byte_order_marks_and_utf16) {
+  std::string little = "\xFF\xFE";
+  std::string big = "\xFE\xFF";
+  for (const char c : std::string_view("a: 1\r\nb: x\r\n")) {
+    little += {c, '\0'};
+    big += {'\0', c};
+  }
+  for (const std::string& text : {little, big, std::string("\uFEFFa: 1\nb: x\n")}) {
+    EXPECT_EQ(read(text), R"({"a":1,"b":"x"})");
+  }
+}
+
 TEST(Yaml, words_mean_what_yaml_v2_makes_of_them) {
   EXPECT_EQ(read("[yes, No, on, OFF, y, true, yEs]"), R"([true,false,true,false,true,true,"yEs"])");
   EXPECT_EQ(read("[~, null, Null, nULL, '', 'null']"), R"([null,null,null,"nULL","","null"])");
