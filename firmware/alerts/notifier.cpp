@@ -8,6 +8,7 @@
 #include "platform/base/text.h"
 #include "platform/http/network_transport.h"
 #include "platform/https/url.h"
+#include "platform/os/text_file.h"
 #include "platform/tls/stream.h"
 
 namespace tripod::alerts {
@@ -20,7 +21,7 @@ constexpr Duration interval_max = std::chrono::seconds(10);
 constexpr Duration pause_max = std::chrono::minutes(5);
 
 Result<http::TlsConnect> sessions(os::World world, const std::string& ca_file, std::string host) {
-  auto authority = TRY(world.storage.read_file(ca_file, file_bytes_max));
+  auto authority = TRY(os::read_text_file(world.storage, ca_file, file_bytes_max));
   auto context = TRY(tls::Context::open(tls::Context::Side::client,
                                         {.certificate_pem = {},
                                          .key_pem = {},

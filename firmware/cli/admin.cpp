@@ -1,56 +1,47 @@
 #include "firmware/cli/admin.h"
 
 #include <format>
-#include <ranges>
+
+#include "platform/base/text.h"
 
 namespace tripod::cli {
 namespace {
 
-constexpr std::size_t pem_bytes_max = 256 * 1024;
-
 constexpr std::string_view expectation =
     "expected an administrator's kubeconfig: --kubeconfig FILE, else KUBECONFIG, else admin.conf";
 
-/// As kubectl: of the files that KUBECONFIG names, the first that is there.
-std::string file_of(os::World world, const Flags& flags) {
-  if (flags.has("kubeconfig")) return flags.get("kubeconfig");
+std::vector<std::string> files_of(os::World world, const Flags& flags) {
+  if (flags.has("kubeconfig")) return {flags.get("kubeconfig")};
   const std::string listed = world.board.environment("KUBECONFIG");
-  std::string named;
-  for (const auto part : std::views::split(listed, ':')) {
-    const std::string file(std::string_view(part.begin(), part.end()));
-    if (file.empty()) continue;
-    if (world.storage.read_file(file, pem_bytes_max)) return file;
-    if (named.empty()) named = file;
+  std::vector<std::string> files;
+  for (const std::string_view file : split(listed, ':')) {
+    if (!file.empty()) files.emplace_back(file);
   }
-  return named.empty() ? "admin.conf" : named;
+  if (files.empty()) files.emplace_back("admin.conf");
+  return files;
 }
 
 }  // namespace
 
-Result<Admin> read_admin(os::World world, const Flags& flags) {
-  Admin admin;
-  admin.file = file_of(world, flags);
-  auto text = world.storage.read_file(admin.file, pem_bytes_max);
-  if (!text) {
-    return fail(text.error().code, std::format("{}; {}", text.error().message, expectation));
+Result<kube::Kubeconfig> read_admin(os::World world, const Flags& flags) {
+  const std::vector<std::string> files = files_of(world, flags);
+  auto config = kube::Kubeconfig::load(world.storage, files, flags.get("context"));
+  if (!config && config.error() == ErrorCode::not_found) {
+    return fail(ErrorCode::not_found, std::format("{}; {}", config.error().message, expectation));
   }
-  auto config = kube::Kubeconfig::parse(*text);
-  if (!config) return wrap(admin.file, config.error());
-  admin.config = std::move(*config);
-  if (auto read = admin.config.read_files(world.storage, admin.file); !read)
-    return wrap(admin.file, read.error());
-  const std::tuple<std::string_view, const std::string&, std::string*> parts[] = {
-      {"certificate-authority", admin.config.certificate_authority_data, &admin.authority_pem},
-      {"client-certificate", admin.config.client_certificate_data, &admin.certificate_pem},
-      {"client-key", admin.config.client_key_data, &admin.key_pem}};
-  for (const auto& [name, pem, out] : parts) {
-    if (pem.empty()) {
-      return fail(ErrorCode::invalid,
-                  std::format("{}: expected {}-data, or {} with a file", admin.file, name, name));
-    }
-    *out = pem;
+  if (!config) return config;
+  const auto missing = [&](std::string_view name, std::string_view alternative) {
+    return fail(ErrorCode::invalid, std::format("{0}: expected {1}-data, or {1} with a file{2}",
+                                                join(files, ":"), name, alternative));
+  };
+  if (config->certificate_authority_data.empty() && !config->insecure_skip_tls_verify) {
+    return missing("certificate-authority", "");
   }
-  return admin;
+  const bool has_certificate = !config->client_certificate_data.empty();
+  if (has_certificate && config->client_key_data.empty()) return missing("client-key", "");
+  if (!has_certificate && config->token.empty())
+    return missing("client-certificate", ", or a token");
+  return config;
 }
 
 }  // namespace tripod::cli

@@ -20,14 +20,13 @@
 #include "firmware/cli/commands/snapshot.h"
 #include "firmware/cli/commands/update.h"
 #include "firmware/cli/version.h"
+#include "firmware/node/check_files.h"
 #include "firmware/node/config/config.h"
 #include "firmware/node/config/plausible.h"
-#include "firmware/node/credentials.h"
+#include "firmware/node/config/stored_data.h"
 #include "firmware/node/node.h"
 #include "firmware/node/pod_role.h"
-#include "firmware/node/provisioning/authorities.h"
 #include "firmware/node/provisioning/join.h"
-#include "firmware/node/settings.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
 #include "platform/boards/containers/crun.h"
@@ -60,7 +59,8 @@ constexpr std::string_view usage =
     "  run --config FILE [--section.key=value ...]     run this board\n"
     "  check-config FILE [--no-files] [--section.key=value ...]\n"
     "                                                  say what is wrong with a configuration;\n"
-    "                                                  --no-files: where its certificates are not\n"
+    "                                                  --no-files: without the files that it "
+    "names\n"
     "  init --dir DIR --address IP/PREFIX[,IP/PREFIX...] [--boards N] [--gateway IP]\n"
     "       [--nameservers IP,...] [--ntp-servers NAME,...] [--names NAME,...]\n"
     "       [--service-cidr 10.96.0.0/16] [--token tripod] [--signers N]\n"
@@ -78,7 +78,8 @@ constexpr std::string_view usage_end =
     "  help [COMMAND]                                  this, or what is about one command\n";
 
 constexpr std::string_view about_kubeconfig =
-    "Without --kubeconfig: the file that KUBECONFIG names, else admin.conf.\n";
+    "Without --kubeconfig: the files that KUBECONFIG lists, else admin.conf. --context NAME "
+    "chooses a context.\n";
 
 std::string whole_usage() {
   return std::format("{}{}{}{}{}{}{}{}{}", usage, api_usage, address_usage, image_usage,
@@ -134,12 +135,6 @@ int wrong_usage(std::string_view message, std::string_view command = "") {
   return exit_usage;
 }
 
-Result<node::Config> read_config(linux_os::Machine& machine, const std::string& file,
-                                 std::span<const std::string> overrides) {
-  auto text = TRY(machine.world().storage.read_file(file, ini::file_bytes_max));
-  return node::load_config(text, file, overrides);
-}
-
 int check_config(std::span<const std::string> arguments) {
   std::vector<std::string> rest(arguments.begin(), arguments.end());
   const bool no_files = std::erase(rest, "--no-files") > 0;
@@ -148,26 +143,19 @@ int check_config(std::span<const std::string> arguments) {
                        "check-config");
   }
   auto machine = linux_os::Machine::create(LogLevel::error);
-  auto config = read_config(*machine, rest[0], std::span(rest).subspan(1));
-  if (!config) return complain(config.error().message);
+  const auto read =
+      node::read_config_file(machine->world().storage, rest[0], std::span(rest).subspan(1));
+  if (!read) return complain(read.error().message);
+  for (const std::string& warning : read->warnings) {
+    print(stderr, std::format("tripod: warning: {}\n", warning));
+  }
   ini::Problems problems;
-  if (auto plausible = node::check_plausible(*config); !plausible) {
+  if (auto plausible = node::check_plausible(read->config); !plausible) {
     problems.add(plausible.error().message);
   }
-  if (!no_files) {
-    auto credentials = node::load_credentials(*config, machine->world(), false);
-    if (!credentials) problems.add(credentials.error().message);
-    if (config->has(node::Role::scheduler)) {
-      auto options = node::scheduler_options(*config, machine->world());
-      if (!options) problems.add(options.error().message);
-    }
-    auto authorities = node::Authorities::load(*config, machine->world());
-    if (!authorities) problems.add(authorities.error().message);
-    for (const std::string* file : {&config->own_files.certificate, &config->own_files.key}) {
-      if (file->empty() || config->joins() || machine->world().storage.exists(*file)) continue;
-      problems.add(std::format("{}: {}: no such file; expected a readable PEM file",
-                               config->where(file), *file));
-    }
+  if (auto files = no_files ? Result<>() : node::check_files(read->config, machine->world());
+      !files) {
+    problems.add(files.error().message);
   }
   if (problems.any()) {
     std::string text = problems.text();
@@ -343,8 +331,10 @@ int run(std::span<const std::string> arguments) {
   if (!parsed) return wrong_usage(parsed.error().message, "run");
   const auto& [file, heartbeat_descriptor, board, on_trial, overrides] = *parsed;
   auto machine = linux_os::Machine::create(LogLevel::info);
-  auto config = read_config(*machine, file, overrides);
-  if (!config) return complain(config.error().message);
+  auto read = node::read_config_file(machine->world().storage, file, overrides);
+  if (!read) return complain(read.error().message);
+  for (const std::string& warning : read->warnings) Logger(machine->log(), "config").warn(warning);
+  node::Config* config = &read->config;
   config->on_trial = on_trial;
   machine->log().set_level(config->log_level);
   appliance::BoardSlots slots(machine->world().storage, board, std::string(version));

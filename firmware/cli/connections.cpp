@@ -6,15 +6,22 @@
 namespace tripod::cli {
 
 Result<Access> open_access(os::World world, const Flags& flags) {
-  auto admin = TRY(read_admin(world, flags));
+  kube::Kubeconfig config = TRY(read_admin(world, flags));
   tls::Options options{.alpn = {"h2", "http/1.1"},
                        .prefer_chacha20 = !linux_os::Machine::has_aes_instructions()};
-  options.authority_pem = std::move(admin.authority_pem);
-  options.certificate_pem = std::move(admin.certificate_pem);
-  options.key_pem = std::move(admin.key_pem);
+  options.authority_pem = config.certificate_authority_data;
+  options.certificate_pem = config.client_certificate_data;
+  options.key_pem = config.client_key_data;
+  if (options.authority_pem.empty()) options.peers = tls::PeerCertificates::none;
   auto context = tls::Context::open(tls::Context::Side::client, std::move(options), world.entropy);
-  if (!context) return wrap(admin.file, context.error());
-  return Access{std::move(admin.config), std::move(*context)};
+  if (!context) return wrap(config.server_file, context.error());
+  return Access{std::move(config), std::move(*context)};
+}
+
+Task<Result<std::unique_ptr<http::Call>>> Connections::Connection::open(http::RequestHead head,
+                                                                        std::optional<Bytes> body) {
+  if (!token.empty()) head.headers.set("authorization", "Bearer " + token);
+  return network.open(std::move(head), std::move(body));
 }
 
 http::Transport& Connections::to(const std::string& host, std::uint16_t port,
@@ -25,8 +32,7 @@ http::Transport& Connections::to(const std::string& host, std::uint16_t port,
                  name](std::unique_ptr<os::Stream> lower) {
     return tls::connect(world, context, std::move(lower), name);
   };
-  return transports_.emplace_back(machine_.loop(), machine_.loop(), machine_.world().network,
-                                  std::move(options));
+  return transports_.emplace_back(machine_, std::move(options), access_.config.token);
 }
 
 http::Transport& Connections::to_server() {
@@ -36,7 +42,7 @@ http::Transport& Connections::to_server() {
 }
 
 Task<void> Connections::drain() {
-  for (http::NetworkTransport& each : transports_) co_await each.drain();
+  for (Connection& each : transports_) co_await each.network.drain();
 }
 
 }  // namespace tripod::cli

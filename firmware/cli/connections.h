@@ -37,9 +37,21 @@ class Connections {
   Task<void> drain();
 
  private:
+  /// Adds the user's token, if there is one, to each request.
+  struct Connection final : http::Transport {
+    Connection(linux_os::Machine& machine, http::NetworkOptions options, std::string bearer_token)
+        : network(machine.loop(), machine.loop(), machine.world().network, std::move(options)),
+          token(std::move(bearer_token)) {}
+    Task<Result<std::unique_ptr<http::Call>>> open(http::RequestHead head,
+                                                   std::optional<Bytes> body) override;
+
+    http::NetworkTransport network;
+    std::string token;
+  };
+
   linux_os::Machine& machine_;
   Access access_;
-  std::list<http::NetworkTransport> transports_;
+  std::list<Connection> transports_;
 };
 
 }  // namespace tripod::cli

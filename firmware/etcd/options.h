@@ -32,6 +32,9 @@ struct Options {
   /// later the list of members is in there.
   std::string initial_cluster;
   std::string initial_cluster_token = "etcd-cluster";
+  /// The token with the quotes and the comment of its line. An earlier release may have founded the
+  /// cluster with that. Empty: the same.
+  std::string verbatim_cluster_token;
   /// "new", or "existing": then the members in initial-cluster are asked who is in it (join.h).
   std::string initial_cluster_state = "new";
   /// For a quorum that is lost for ever: this member goes on alone with what it has.

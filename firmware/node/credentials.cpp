@@ -4,6 +4,7 @@
 #include <format>
 
 #include "platform/ini/problems.h"
+#include "platform/os/text_file.h"
 #include "platform/pki/authority.h"
 
 namespace tripod::node {
@@ -28,7 +29,7 @@ class Loader {
                              std::pair(&files.authority, &options.authority_pem),
                              std::pair(&files.proxy_authority, &options.further_authority_pem)}) {
       if (file->empty()) continue;  // one that may be absent
-      auto content = world_.storage.read_file(*file, pem_file_bytes_max);
+      auto content = os::read_text_file(world_.storage, *file, pem_file_bytes_max);
       if (content) {
         *out = std::move(*content);
       } else {
@@ -179,6 +180,26 @@ Result<Credentials> load_credentials(const Config& config, os::World world, bool
   if (problems.any()) return problems.error();
   TRY(add_health_check(credentials, world));
   return credentials;
+}
+
+Result<KubeletConnection> kubelet_connection(const Config& config, os::World world,
+                                             bool prefer_chacha20) {
+  const std::string& file = config.kubelet.kubeconfig;
+  auto read = kube::Kubeconfig::load(world.storage, std::span(&file, 1));
+  if (!read) return wrap(config.where(&file), read.error());
+  if (read->client_certificate_data.empty()) {
+    return fail(ErrorCode::invalid,
+                std::format("{}: expected a user with a client certificate", config.where(&file)));
+  }
+  auto context = tls::Context::open(tls::Context::Side::client,
+                                    {.certificate_pem = read->client_certificate_data,
+                                     .key_pem = read->client_key_data,
+                                     .authority_pem = read->certificate_authority_data,
+                                     .alpn = {"h2", "http/1.1"},
+                                     .prefer_chacha20 = prefer_chacha20},
+                                    world.entropy);
+  if (!context) return wrap(config.where(&file), context.error());
+  return KubeletConnection{std::move(*read), std::move(*context)};
 }
 
 }  // namespace tripod::node

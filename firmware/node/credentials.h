@@ -3,6 +3,7 @@
 
 #include <memory>
 
+#include "firmware/kube/client/config/kubeconfig.h"
 #include "firmware/node/config/config.h"
 #include "platform/os/board.h"
 #include "platform/tls/context.h"
@@ -33,5 +34,13 @@ struct Credentials {
 /// cannot be read, else with what makes a certificate of no use: the key, the file and what is
 /// wrong with it: not there, unreadable, expired, not the certificate's key.
 Result<Credentials> load_credentials(const Config& config, os::World world, bool prefer_chacha20);
+
+/// How a kubelet reaches an API server on another board: what [kubelet] kubeconfig says.
+struct KubeletConnection {
+  kube::Kubeconfig kubeconfig;
+  std::shared_ptr<const tls::Context> context;
+};
+Result<KubeletConnection> kubelet_connection(const Config& config, os::World world,
+                                             bool prefer_chacha20);
 
 }  // namespace tripod::node

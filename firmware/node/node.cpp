@@ -15,6 +15,7 @@
 #include "firmware/node/balancing/balancing.h"
 #include "firmware/node/containment/containment.h"
 #include "firmware/node/credentials.h"
+#include "firmware/node/etcd_prefix.h"
 #include "firmware/node/local_http.h"
 #include "firmware/node/pod_role.h"
 #include "firmware/node/provisioning/renewal.h"
@@ -171,6 +172,20 @@ struct Node::Parts {
     components.spawn(containment->run());
   }
 
+  /// Sets `store`: `client`, below the prefix that has the objects.
+  Task<Result<>> open_store(etcd::Client* client) {
+    std::string& prefix = config.apiserver.etcd_prefix;
+    waits_for = "asks etcd which etcd-prefix has the objects";
+    prefix = CO_TRY(co_await find_etcd_prefix(&config, client, world));
+    waits_for.clear();
+    if (prefix != registry_prefix) {
+      prefixed_etcd = std::make_unique<etcd::PrefixedClient>(*client, Bytes(registry_prefix) + '/',
+                                                             prefix + '/');
+    }
+    store = prefixed_etcd ? prefixed_etcd.get() : client;
+    co_return Result<>{};
+  }
+
   Task<void> drain(http::Server* server, Duration limit) {
     if (server != nullptr) co_await server->drain(world.clock.now() + limit);
   }
@@ -325,20 +340,15 @@ etcd::Client& Node::store() {
     p.remote_etcd = std::make_unique<etcd::RemoteClient>(
         p.world, etcd_remote_options(p.config, p.world.entropy, std::move(secure)));
   }
-  etcd::Client* client = p.remote_etcd.get();
-  if (client == nullptr) client = p.local_etcd.get();
-  const std::string& prefix = p.config.apiserver.etcd_prefix;
-  if (prefix == registry_prefix) return *client;
-  p.prefixed_etcd =
-      std::make_unique<etcd::PrefixedClient>(*client, Bytes(registry_prefix) + '/', prefix + '/');
-  return *p.prefixed_etcd;
+  if (p.remote_etcd) return *p.remote_etcd;
+  return *p.local_etcd;
 }
 
 Task<Result<>> Node::start_apiserver() {
   Parts& p = *parts_;
+  CO_TRY(co_await p.open_store(&store()));
   apiserver::Options options = CO_TRY(
       apiserver_options(p.config, p.world, p.credentials.apiserver->now->options().authority_pem));
-  p.store = &store();
   p.api = std::make_unique<apiserver::Server>(std::move(options), *p.store, p.world, p.metrics);
   http::Transport& own =
       p.transports.emplace_back(p.world.executor, *p.api, "system:tripod",

@@ -3,9 +3,10 @@
 #include <format>
 
 #include "firmware/apiserver/version.h"
-#include "firmware/kube/client/config/kubeconfig.h"
+#include "firmware/node/credentials.h"
 #include "platform/async/child_scope.h"
 #include "platform/base/text.h"
+#include "platform/os/text_file.h"
 #include "platform/pki/authority.h"
 #include "platform/tls/stream.h"
 
@@ -21,17 +22,9 @@ struct Elsewhere {
   std::string authority_pem;
 };
 
-Result<Elsewhere> reach(const std::string& file, os::World world, bool prefer_chacha20) {
-  const std::string text = TRY(world.storage.read_file(file, file_bytes_max));
-  kube::Kubeconfig config = TRY(kube::Kubeconfig::parse(text));
-  TRY(config.read_files(world.storage, file));
-  auto context = TRY(tls::Context::open(tls::Context::Side::client,
-                                        {.certificate_pem = config.client_certificate_data,
-                                         .key_pem = config.client_key_data,
-                                         .authority_pem = config.certificate_authority_data,
-                                         .alpn = {"h2", "http/1.1"},
-                                         .prefer_chacha20 = prefer_chacha20},
-                                        world.entropy));
+Elsewhere reach(const KubeletConnection& connection, os::World world) {
+  const kube::Kubeconfig& config = connection.kubeconfig;
+  const auto& context = connection.context;
   std::string name = config.tls_server_name.empty() ? config.host : config.tls_server_name;
   Elsewhere out{.transport = {}, .authority_pem = config.certificate_authority_data};
   out.transport = std::make_unique<http::NetworkTransport>(
@@ -122,13 +115,12 @@ Result<std::unique_ptr<PodRole>> PodRole::create(const Config& config, PodMachin
   };
   std::string authority;
   if (api.kubelet != nullptr) {
-    authority = TRY(world.storage.read_file(config.apiserver.files.authority, file_bytes_max));
+    authority =
+        TRY(os::read_text_file(world.storage, config.apiserver.files.authority, file_bytes_max));
   } else {
-    const std::string& file = config.kubelet.kubeconfig;
-    auto elsewhere = reach(file, world, prefer_chacha20);
-    if (!elsewhere) return wrap(config.where(&file), elsewhere.error());
-    role->transport_ = std::move(elsewhere->transport);
-    authority = std::move(elsewhere->authority_pem);
+    Elsewhere elsewhere = reach(TRY(kubelet_connection(config, world, prefer_chacha20)), world);
+    role->transport_ = std::move(elsewhere.transport);
+    authority = std::move(elsewhere.authority_pem);
     api.kubelet = api.network = role->transport_.get();
   }
   role->context_ = TRY(door_context(options, world, std::move(authority), prefer_chacha20));

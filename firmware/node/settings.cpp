@@ -8,6 +8,8 @@
 #include "firmware/scheduler/configuration.h"
 #include "platform/base/check.h"
 #include "platform/https/url.h"
+#include "platform/ini/problems.h"
+#include "platform/os/text_file.h"
 
 namespace tripod::node {
 namespace {
@@ -17,9 +19,7 @@ constexpr std::size_t file_bytes_max = 256 * 1024;
 /// A webhook as its kubeconfig describes it; none without a file.
 Result<apiserver::WebhookServer> read_webhook(os::Storage& storage, const std::string& file) {
   if (file.empty()) return apiserver::WebhookServer{};
-  const std::string text = TRY(storage.read_file(file, file_bytes_max));
-  kube::Kubeconfig config = TRY(kube::Kubeconfig::parse(text));
-  TRY(config.read_files(storage, file));
+  kube::Kubeconfig config = TRY(kube::Kubeconfig::load(storage, std::span(&file, 1)));
   if (config.certificate_authority_data.empty()) {
     return fail(ErrorCode::invalid,
                 "expected certificate-authority of the cluster: who vouches for the webhook");
@@ -53,45 +53,49 @@ Result<apiserver::Options> apiserver_options(const Config& config, os::World wor
   const ApiserverSection& section = config.apiserver;
   apiserver::Options options = section.options;
   options.root_ca_pem = std::move(root_ca_pem);
-  options.service_account_keys.resize(section.key_files.size());
-  std::string encryption;
-  std::string audit_policy;
-  std::vector<std::pair<const std::string*, std::string*>> files{
-      {&section.signing_key_file, &options.service_account_signing_key},
-      {&section.token_auth_file, &options.token_auth_csv},
-      {&section.oidc_ca_file, &options.oidc.authority_pem},
-      {&section.files.proxy_authority, &options.requestheader_ca_pem},
-      {&section.encryption_file, &encryption},
-      {&section.audit_policy_file, &audit_policy}};
-  for (std::size_t i = 0; i < section.key_files.size(); ++i)
-    files.emplace_back(&section.key_files[i], &options.service_account_keys[i]);
-  for (const auto& [path, content] : files) {
-    if (path->empty()) continue;
-    auto read = world.storage.read_file(*path, file_bytes_max);
-    if (!read) return wrap(std::format("[apiserver] {}", *path), read.error());
-    *content = std::move(*read);
+  ini::Problems problems;
+  const auto report = [&](const void* field, const Error& error) {
+    problems.add(std::format("{}: {}", config.where(field), error.message));
+  };
+  // None if no file is named, or if it cannot be read.
+  const auto read = [&](const void* field, const std::string& file) -> std::optional<std::string> {
+    if (file.empty()) return std::nullopt;
+    auto text = os::read_text_file(world.storage, file, file_bytes_max);
+    if (text) return std::move(*text);
+    report(field, text.error());
+    return std::nullopt;
+  };
+  for (const auto& [file, content] :
+       {std::pair(&section.signing_key_file, &options.service_account_signing_key),
+        std::pair(&section.token_auth_file, &options.token_auth_csv),
+        std::pair(&section.oidc_ca_file, &options.oidc.authority_pem),
+        std::pair(&section.files.proxy_authority, &options.requestheader_ca_pem)}) {
+    *content = read(file, *file).value_or("");
   }
-  for (const auto& [path, server] :
+  for (const std::string& file : section.key_files) {
+    options.service_account_keys.push_back(read(&section.key_files, file).value_or(""));
+  }
+  const auto keep = [&](const void* field, auto parsed, auto& out) {
+    if (!parsed) return report(field, parsed.error());
+    out = std::move(*parsed);
+  };
+  for (const auto& [file, server] :
        {std::pair(&section.token_webhook_file, &options.token_webhook.server),
         std::pair(&section.access_webhook_file, &options.access_webhook.server)}) {
-    auto read = read_webhook(world.storage, *path);
-    if (!read) return wrap(std::format("[apiserver] {}", *path), read.error());
-    *server = std::move(*read);
+    keep(file, read_webhook(world.storage, *file), *server);
   }
-  if (!section.encryption_file.empty()) {
-    auto parsed = apiserver::Encryption::parse(encryption, section.etcd_prefix);
-    if (!parsed) return wrap(config.where(&section.encryption_file), parsed.error());
-    options.encryption = std::move(*parsed);
+  if (const auto text = read(&section.encryption_file, section.encryption_file)) {
+    keep(&section.encryption_file, apiserver::Encryption::parse(*text, section.etcd_prefix),
+         options.encryption);
   }
-  if (!section.audit_policy_file.empty()) {
-    auto parsed = apiserver::audit::Policy::parse(audit_policy);
-    if (!parsed) return wrap(config.where(&section.audit_policy_file), parsed.error());
-    options.audit_policy = std::move(*parsed);
+  if (const auto text = read(&section.audit_policy_file, section.audit_policy_file)) {
+    keep(&section.audit_policy_file, apiserver::audit::Policy::parse(*text), options.audit_policy);
   }
   if (const std::string& file = section.admission_file; !file.empty()) {
-    auto read = apiserver::admission::read_configuration(world.storage, file, options.admission);
-    if (!read) return wrap(config.where(&section.admission_file), read.error());
+    auto done = apiserver::admission::read_configuration(world.storage, file, options.admission);
+    if (!done) report(&file, done.error());
   }
+  if (problems.any()) return problems.error();
   return options;
 }
 

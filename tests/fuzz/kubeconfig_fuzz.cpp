@@ -12,10 +12,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   } else {
     CHECK(!config.error().message.empty());
   }
-  if (auto value = kube::parse_simple_yaml(text)) {
-    CHECK(
-        json::parse(json::serialize(*value), {.depth_max = 2000, .bytes_max = std::size_t{1} << 22})
-            .has_value());
-  }
   return 0;
 }

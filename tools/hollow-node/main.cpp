@@ -17,31 +17,13 @@ namespace {
 
 // Each node has watches, and a connection has only so many streams.
 constexpr std::size_t nodes_per_connection = 50;
-constexpr std::size_t pem_bytes_max = 256 * 1024;
 
-/// The bytes of the kubeconfig, or of the file it names, relative to itself.
-Result<Bytes> pem(os::Storage& storage, const std::string& kubeconfig, const Bytes& data,
-                  const std::string& path) {
-  if (!data.empty() || path.empty()) return data;
-  std::size_t slash = kubeconfig.rfind('/');
-  const bool relative = !path.starts_with('/') && slash != std::string::npos;
-  return storage.read_file(relative ? kubeconfig.substr(0, slash + 1) + path : path, pem_bytes_max);
-}
-
-Result<std::shared_ptr<const tls::Context>> client_context(os::World world, const std::string& path,
+Result<std::shared_ptr<const tls::Context>> client_context(os::World world,
                                                            const kube::Kubeconfig& config) {
-  auto authority =
-      pem(world.storage, path, config.certificate_authority_data, config.certificate_authority);
-  if (!authority) return wrap("certificate-authority", authority.error());
-  auto certificate =
-      pem(world.storage, path, config.client_certificate_data, config.client_certificate);
-  if (!certificate) return wrap("client-certificate", certificate.error());
-  auto key = pem(world.storage, path, config.client_key_data, config.client_key);
-  if (!key) return wrap("client-key", key.error());
   return tls::Context::open(tls::Context::Side::client,
-                            {.certificate_pem = std::move(*certificate),
-                             .key_pem = std::move(*key),
-                             .authority_pem = std::move(*authority),
+                            {.certificate_pem = config.client_certificate_data,
+                             .key_pem = config.client_key_data,
+                             .authority_pem = config.certificate_authority_data,
                              .alpn = {"h2", "http/1.1"},
                              .prefer_chacha20 = !linux_os::Machine::has_aes_instructions()},
                             world.entropy);
@@ -88,11 +70,10 @@ Result<NodeConfig> make_config(const Options& options, int number, http::Server&
 
 Result<> serve(linux_os::Machine& machine, const Options& options) {
   os::World world = machine.world();
-  auto text = world.storage.read_file(options.kubeconfig, pem_bytes_max);
-  if (!text) return wrap("--kubeconfig " + options.kubeconfig, text.error());
-  auto config = kube::Kubeconfig::parse(*text);
-  if (!config) return wrap("--kubeconfig " + options.kubeconfig, config.error());
-  auto context = client_context(world, options.kubeconfig, *config);
+  auto config =
+      kube::Kubeconfig::load(world.storage, std::span(&options.kubeconfig, 1), options.context);
+  if (!config) return wrap("--kubeconfig", config.error());
+  auto context = client_context(world, *config);
   if (!context) return wrap("--kubeconfig " + options.kubeconfig, context.error());
   const std::string server_name =
       config->tls_server_name.empty() ? config->host : config->tls_server_name;
@@ -101,9 +82,7 @@ Result<> serve(linux_os::Machine& machine, const Options& options) {
   };
   std::vector<std::unique_ptr<http::NetworkTransport>> transports;
   const std::string authority = os::Address{config->host, config->port}.to_string();
-  auto authority_pem = pem(world.storage, options.kubeconfig, config->certificate_authority_data,
-                           config->certificate_authority);
-  auto served = door_context(world, authority_pem.value_or(""));
+  auto served = door_context(world, config->certificate_authority_data);
   if (!served) return wrap("the kubelets' certificate", served.error());
   Containers containers(machine.loop(), options.run_programs);
   Door handler(machine.loop(), world, containers);

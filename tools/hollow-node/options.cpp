@@ -49,6 +49,8 @@ Result<> keep(Result<T> parsed, U& into) {
 Result<> set(Options& options, const std::string& flag, const std::string& value) {
   if (flag == "--kubeconfig") {
     options.kubeconfig = value;
+  } else if (flag == "--context") {
+    options.context = value;
   } else if (flag == "--nodes") {
     return keep(number(flag, value, 1, nodes_max), options.nodes);
   } else if (flag == "--name-prefix") {
@@ -75,7 +77,7 @@ std::string_view usage() {
   return "usage: hollow-node --kubeconfig FILE [--nodes N] [--name-prefix hollow-] "
          "[--startup-latency 300ms]\n"
          "                   [--pods-max 110] [--cpu 4] [--memory 8Gi] [--log-level info]\n"
-         "                   [--run-programs]\n";
+         "                   [--run-programs] [--context NAME]\n";
 }
 
 Result<Options> parse_options(const std::vector<std::string>& arguments) {

@@ -12,6 +12,7 @@ namespace tripod::hollow {
 
 struct Options {
   std::string kubeconfig;
+  std::string context;  // empty: its current-context
   int nodes = 1;
   std::string name_prefix = "hollow-";
   NodeConfig node;  // of each, but for name and number

@@ -4,6 +4,7 @@
 
 #include "platform/base/text.h"
 #include "platform/ini/document.h"
+#include "platform/os/text_file.h"
 #include "platform/pki/authority.h"
 
 namespace tripod::appliance {
@@ -29,7 +30,7 @@ WallTime latest_beginning(os::Storage& storage, const std::string& folder, int d
       if (depth > 0) latest = std::max(latest, latest_beginning(storage, path, depth - 1));
       continue;
     }
-    auto pem = storage.read_file(path, certificate_bytes_max);
+    auto pem = os::read_text_file(storage, path, certificate_bytes_max);
     if (!pem) continue;
     if (auto facts = pki::describe(*pem)) latest = std::max(latest, facts->not_before);
   }

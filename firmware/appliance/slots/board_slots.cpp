@@ -4,6 +4,7 @@
 #include "firmware/appliance/boot/clock_floor.h"
 #include "platform/boards/supervise/child.h"
 #include "platform/boards/update/slot_device.h"
+#include "platform/os/text_file.h"
 
 namespace tripod::appliance {
 namespace {
@@ -49,7 +50,7 @@ Result<update::SlotFacts> BoardSlots::facts() {
 }
 
 Result<std::string> BoardSlots::public_key() {
-  auto key = storage_.read_file(update_key_file, key_bytes_max);
+  auto key = os::read_text_file(storage_, update_key_file, key_bytes_max);
   if (!key && key.error() == ErrorCode::not_found) {
     return fail(ErrorCode::not_found,
                 "this board trusts no key for updates; put update.pub into pki/ on its first "

@@ -11,6 +11,7 @@
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
 #include "platform/ini/schema.h"
+#include "platform/os/text_file.h"
 #include "platform/yaml/yaml.h"
 
 namespace tripod::cli {
@@ -22,7 +23,6 @@ using kube::board_services::shared_address;
 constexpr Duration patience = std::chrono::seconds(90);  // boards look at certificates every minute
 constexpr Duration pause = Milliseconds(500);
 constexpr int attempts_max = 5;
-constexpr std::size_t file_bytes_max = 256 * 1024;
 constexpr unsigned private_mode = 0600;
 
 /// What a board says of the address.
@@ -131,13 +131,21 @@ std::string with_endpoint(std::string_view configuration, const std::string& end
 /// In the kubeconfig that the command was given.
 Result<> rename_server(const Session& session, const std::string& url) {
   os::Storage& storage = session.caller.world.storage;
-  std::string text = TRY(storage.read_file(session.file, file_bytes_max));
-  constexpr std::string_view of_urls = "0123456789./abcdefghijklmnopqrstuvwxyz-";
+  std::string text = TRY(os::read_text_file(storage, session.file, kube::kubeconfig_bytes_max));
+  bool found = false;
+  constexpr std::string_view of_urls = "0123456789.:/abcdefghijklmnopqrstuvwxyz-";
   for (std::size_t at = 0; (at = text.find(session.url, at)) != std::string::npos;) {
     const std::size_t end = at + session.url.size();
     const bool whole = end == text.size() || !of_urls.contains(text[end]);
     if (whole) text.replace(at, session.url.size(), url);
+    found = found || whole;
     at += whole ? url.size() : 1;
+  }
+  if (!found) {
+    return fail(ErrorCode::invalid,
+                std::format("the cluster is at {} now, but {} does not have the text {}; change "
+                            "its server by hand",
+                            url, session.file, session.url));
   }
   return storage.replace_file(session.file, text, private_mode);
 }
@@ -211,7 +219,7 @@ Result<std::string> address_command(linux_os::Machine& machine,
   if (!sets && verb != "show" && verb != "remove") {
     return fail(ErrorCode::invalid, "expected show, set or remove");
   }
-  auto flags = TRY(parse_arguments(arguments.subspan(1), {"kubeconfig"}, {}));
+  auto flags = TRY(parse_arguments(arguments.subspan(1), {"kubeconfig", "context"}, {}));
   std::vector<std::string> addresses;
   for (const std::string& text : flags.plain()) {
     std::ranges::move(ini::split_list(text), std::back_inserter(addresses));
@@ -221,6 +229,7 @@ Result<std::string> address_command(linux_os::Machine& machine,
                                          : std::format("{}: expected flags only", verb));
   }
   auto session = TRY(open_session(machine.world(), flags));
+  if (verb != "show") TRY(need_authority(session));
   if (sets) return run_task(machine, share(std::move(session), std::move(addresses)));
   return run_task(machine, verb == "show" ? show(std::move(session)) : give_up(std::move(session)));
 }

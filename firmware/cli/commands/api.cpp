@@ -270,12 +270,13 @@ Result<std::string> api_command(linux_os::Machine& machine, std::string_view com
                                       : "expected rewrite");
   }
   const auto rest = arguments.subspan(1);
-  auto flags = TRY(creates ? parse_arguments(rest,
-                                             {"kubeconfig", "ttl", "description", "token", "board",
-                                              "virtual-ip", "gateway", "nameservers", "ntp-servers",
-                                              "service-cidr", "load-balancer-pool"},
-                                             {"nodes", "encrypt-secrets", "pods"})
-                           : parse_arguments(rest, {"kubeconfig"}, {}));
+  auto flags =
+      TRY(creates ? parse_arguments(rest,
+                                    {"kubeconfig", "context", "ttl", "description", "token",
+                                     "board", "virtual-ip", "gateway", "nameservers", "ntp-servers",
+                                     "service-cidr", "load-balancer-pool"},
+                                    {"nodes", "encrypt-secrets", "pods"})
+                  : parse_arguments(rest, {"kubeconfig", "context"}, {}));
   if (flags.plain().size() != (names_one ? 1U : 0U)) {
     return wrong(names_one ? std::format("{}: expected one name", verb)
                            : std::format("{}: expected flags only", verb));
@@ -285,6 +286,7 @@ Result<std::string> api_command(linux_os::Machine& machine, std::string_view com
     options = TRY(create_options(world, flags));
   }
   auto session = TRY(open_session(world, flags));
+  if (creates) TRY(need_authority(session));
   if (creates) return run_task(machine, create_token(std::move(session), std::move(*options)));
   if (rewrites) return run_task(machine, rewrite_secrets(std::move(session)));
   if (renews) return run_task(machine, renew_key(std::move(session)));

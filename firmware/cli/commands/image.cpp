@@ -11,6 +11,7 @@
 #include "platform/base/text.h"
 #include "platform/linux/files/directory_trees.h"
 #include "platform/linux/files/file_reader.h"
+#include "platform/os/text_file.h"
 
 namespace tripod::cli {
 namespace {
@@ -78,7 +79,8 @@ Task<Result<std::string>> remove(kubelet::Images* images, std::string name) {
 Result<Flags> flags_of(std::string_view verb, std::span<const std::string> arguments) {
   if (verb == "pull")
     return parse_arguments(arguments, {"dir", "registry", "pull-secret", "cacert"}, {});
-  if (verb == "import") return parse_arguments(arguments, {"dir", "kubeconfig", "nodes"}, {});
+  if (verb == "import")
+    return parse_arguments(arguments, {"dir", "kubeconfig", "context", "nodes"}, {});
   return parse_arguments(arguments, {"dir"}, {});
 }
 
@@ -97,7 +99,8 @@ Result<std::string> image_command(linux_os::Machine& machine,
                                   : "expected one NAME");
   }
   const std::string what = verb == "list" ? "" : flags.plain()[0];
-  if (flags.has("kubeconfig") || flags.has("nodes")) return send_images(machine, flags, what);
+  if (flags.has("kubeconfig") || flags.has("context") || flags.has("nodes"))
+    return send_images(machine, flags, what);
   const os::World world = machine.world();
   kubelet::ImageOptions options;
   options.folder = flags.get("dir", options.folder);
@@ -111,7 +114,8 @@ Result<std::string> image_command(linux_os::Machine& machine,
   kubelet::ImageRequest request{.image = what, .policy = kubelet::PullPolicy::always};
   if (flags.has("pull-secret")) {
     const std::string file = flags.get("pull-secret");
-    auto added = request.secrets.add(TRY(world.storage.read_file(file, secret_bytes_max)));
+    auto added =
+        request.secrets.add(TRY(os::read_text_file(world.storage, file, secret_bytes_max)));
     if (!added) return wrap("--pull-secret " + file, added.error());
   }
   return run_task(machine, pull(&images, std::move(request)));

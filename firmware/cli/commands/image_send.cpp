@@ -118,7 +118,8 @@ Task<Result<std::string>> send_and_drain(os::Clock* clock, Connections* connecti
 Result<std::string> send_images(linux_os::Machine& machine, const Flags& flags,
                                 const std::string& file) {
   if (flags.has("dir"))
-    return fail(ErrorCode::invalid, "--dir is for this machine, not for --kubeconfig and --nodes");
+    return fail(ErrorCode::invalid,
+                "--dir is for this machine, not for --kubeconfig, --context and --nodes");
   TRY(linux_os::open_file(file));
   Connections connections(machine, TRY(open_access(machine.world(), flags)));
   return run_task(machine, send_and_drain(&machine.loop(), &connections,

@@ -13,6 +13,7 @@
 #include "platform/base/text.h"
 #include "platform/boards/net/network_plan.h"
 #include "platform/ini/schema.h"
+#include "platform/os/text_file.h"
 
 namespace tripod::cli {
 namespace {
@@ -126,7 +127,7 @@ class Copies {
   Copies(os::World world, std::string folder) : world_(world), folder_(std::move(folder)) {}
 
   Result<std::string> read(const std::string& name) {
-    auto text = world_.storage.read_file(folder_ + "/pki/" + name, pem_file_bytes_max);
+    auto text = os::read_text_file(world_.storage, folder_ + "/pki/" + name, pem_file_bytes_max);
     if (!text) return wrap(folder_ + "/pki/" + name, text.error());
     return text;
   }

@@ -7,6 +7,7 @@
 #include "firmware/cli/arguments.h"
 #include "firmware/node/provisioning/certificates.h"
 #include "platform/ini/schema.h"
+#include "platform/os/text_file.h"
 #include "platform/pki/authority.h"
 #include "platform/pki/signature.h"
 
@@ -107,8 +108,9 @@ class Folder {
 
   Result<pki::KeyPair> read(const std::string& name) {
     auto certificate =
-        TRY(world_.storage.read_file(path_ + "/" + name + ".crt", pem_file_bytes_max));
-    auto key = TRY(world_.storage.read_file(path_ + "/" + name + ".key", pem_file_bytes_max));
+        TRY(os::read_text_file(world_.storage, path_ + "/" + name + ".crt", pem_file_bytes_max));
+    auto key =
+        TRY(os::read_text_file(world_.storage, path_ + "/" + name + ".key", pem_file_bytes_max));
     return pki::KeyPair{std::move(certificate), std::move(key)};
   }
 

@@ -6,13 +6,14 @@
 
 #include "firmware/cli/arguments.h"
 #include "firmware/cli/loop_task.h"
-#include "firmware/node/config/config.h"
+#include "firmware/node/config/stored_data.h"
 #include "firmware/node/pod_role.h"
 #include "firmware/node/provisioning/certificates.h"
 #include "firmware/node/provisioning/requests.h"
 #include "platform/async/sync.h"
 #include "platform/boards/containers/ending.h"
 #include "platform/boards/system/mounts.h"
+#include "platform/os/text_file.h"
 
 namespace tripod::cli {
 namespace {
@@ -61,7 +62,7 @@ Result<node::Caller> own_caller(os::World world, const node::Config& config) {
                   "[node] client-cert-file: this board has no certificate of "
                   "its own to ask with");
     }
-    pems[i] = TRY(world.storage.read_file(*paths[i], pem_bytes_max));
+    pems[i] = TRY(os::read_text_file(world.storage, *paths[i], pem_bytes_max));
   }
   auto context = TRY(node::calling_context(world, pems[0], pems[1], pems[2]));
   return node::Caller{.world = world, .context = std::move(context), .token = {}};
@@ -113,9 +114,9 @@ Result<std::string> reset_command(linux_os::Machine& machine,
   if (!flags->plain().empty()) return fail(ErrorCode::invalid, "expected flags only");
   const os::World world = machine.world();
   const std::string file = flags->get("config", "/etc/tripod/tripod.ini");
-  auto text = world.storage.read_file(file, ini::file_bytes_max);
-  if (!text) return wrap("--config " + file, text.error());
-  auto config = TRY(node::load_config(*text, file, {}));
+  auto read = node::read_config_file(world.storage, file, {});
+  if (!read && !world.storage.exists(file)) return wrap("--config " + file, read.error());
+  const node::Config config = TRY(std::move(read)).config;
   const os::Address& metrics = config.metrics.listen;
   if (run_task(machine, look_for_server(world, metrics))) {
     return fail(ErrorCode::conflict, std::format("{} runs: {} answers; stop it first", config.name,

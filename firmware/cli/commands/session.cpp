@@ -1,23 +1,30 @@
 #include "firmware/cli/commands/session.h"
 
+#include <format>
+
 namespace tripod::cli {
 
 Result<Session> open_session(os::World world, const Flags& flags) {
-  auto admin = TRY(read_admin(world, flags));
-  const auto failed = [&](const Error& error) { return wrap(admin.file, error); };
-  const kube::Kubeconfig& config = admin.config;
-  if (!config.tls_server_name.empty() && config.tls_server_name != config.host) {
-    return failed(
-        {ErrorCode::unsupported, "tls-server-name: expected the host of server, or none"});
-  }
-  auto context =
-      node::calling_context(world, admin.authority_pem, admin.certificate_pem, admin.key_pem);
-  if (!context) return failed(context.error());
-  return Session{.caller = {.world = world, .context = std::move(*context), .token = {}},
+  const kube::Kubeconfig config = TRY(read_admin(world, flags));
+  auto context = node::calling_context(world, config.certificate_authority_data,
+                                       config.client_certificate_data, config.client_key_data);
+  if (!context) return wrap(config.server_file, context.error());
+  return Session{.caller = {.world = world,
+                            .context = std::move(*context),
+                            .token = config.token,
+                            .server_name = config.tls_server_name},
                  .server = {.tls = true, .host = config.host, .port = config.port},
                  .url = config.server,
-                 .authority_pem = std::move(admin.authority_pem),
-                 .file = std::move(admin.file)};
+                 .authority_pem = config.certificate_authority_data,
+                 .file = config.server_file};
+}
+
+Result<> need_authority(const Session& session) {
+  if (!session.authority_pem.empty()) return {};
+  return fail(ErrorCode::invalid,
+              std::format("{}: this command tells nodes the cluster's certificate authority; "
+                          "expected certificate-authority in place of insecure-skip-tls-verify",
+                          session.file));
 }
 
 Task<Result<json::Value>> ask(Session session, std::string method, std::string path,

@@ -12,11 +12,13 @@ struct Session {
   node::Caller caller;
   node::EtcdServer server;
   std::string url;
-  std::string authority_pem;
-  std::string file;  // the kubeconfig
+  std::string authority_pem;  // empty with insecure-skip-tls-verify
+  std::string file;           // the kubeconfig that defines the cluster
 };
 
 Result<Session> open_session(os::World world, const Flags& flags);
+/// Fails if the kubeconfig has no certificate authority.
+Result<> need_authority(const Session& session);
 
 /// A request whose failure is the command's: `not_found`, `conflict`, else `denied`, with the
 /// server's words.

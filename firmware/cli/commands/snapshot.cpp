@@ -13,6 +13,7 @@
 #include "platform/base/text.h"
 #include "platform/ini/schema.h"
 #include "platform/linux/files/file_reader.h"
+#include "platform/os/text_file.h"
 #include "platform/tls/stream.h"
 
 namespace tripod::cli {
@@ -39,7 +40,7 @@ Result<std::shared_ptr<const tls::Context>> tls_context(linux_os::Machine& machi
        {std::pair("cacert", &options.authority_pem), std::pair("cert", &options.certificate_pem),
         std::pair("key", &options.key_pem)}) {
     if (!flags.has(flag)) continue;
-    auto content = world.storage.read_file(flags.get(flag), pem_bytes_max);
+    auto content = os::read_text_file(world.storage, flags.get(flag), pem_bytes_max);
     if (!content) return wrap(std::format("--{}", flag), content.error());
     *out = std::move(*content);
   }

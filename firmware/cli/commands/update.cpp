@@ -12,6 +12,7 @@
 #include "platform/base/text.h"
 #include "platform/ini/schema.h"
 #include "platform/json/json.h"
+#include "platform/os/text_file.h"
 #include "platform/pki/signature.h"
 
 namespace tripod::cli {
@@ -140,7 +141,7 @@ Result<std::string> pack(linux_os::Machine& machine, std::span<const std::string
   }
   if (!missing.empty()) return wrong(std::format("{}: missing; expected with a value", missing));
   const os::World world = machine.world();
-  auto key = world.storage.read_file(flags->get("key"), pem_bytes_max);
+  auto key = os::read_text_file(world.storage, flags->get("key"), pem_bytes_max);
   if (!key) return wrap("--key", key.error());
   auto image = world.storage.read_file(flags->get("image"), file_bytes_max);
   if (!image) return wrap("--image", image.error());
@@ -188,7 +189,7 @@ Result<std::string> show(linux_os::Machine& machine, std::span<const std::string
                                  head.manifest.board, head.manifest.version, head.manifest.build,
                                  head.manifest.image_bytes, head.manifest.image_sha256);
   if (!flags->has("key")) return text + "signature not checked; name the public key by --key\n";
-  auto key = storage.read_file(flags->get("key"), pem_bytes_max);
+  auto key = os::read_text_file(storage, flags->get("key"), pem_bytes_max);
   if (!key) return wrap("--key", key.error());
   auto ours = pki::verify(*key, head.signed_text, head.signature);
   if (!ours) {
@@ -203,7 +204,7 @@ Result<std::string> show(linux_os::Machine& machine, std::span<const std::string
 
 Result<std::string> update_command(linux_os::Machine& machine,
                                    std::span<const std::string> arguments) {
-  auto flags = TRY(parse_arguments(arguments, {"kubeconfig", "boards"}, {}));
+  auto flags = TRY(parse_arguments(arguments, {"kubeconfig", "context", "boards"}, {}));
   if (flags.plain().size() != 1) return wrong("expected one FILE, or \"status\"");
   const os::World world = machine.world();
   Bytes file;

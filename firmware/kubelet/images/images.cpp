@@ -6,6 +6,7 @@
 #include "firmware/kubelet/images/archive/import.h"
 #include "firmware/kubelet/images/registry/places.h"
 #include "firmware/kubelet/images/registry/puller.h"
+#include "platform/os/text_file.h"
 
 namespace tripod::kubelet {
 namespace {
@@ -122,7 +123,8 @@ Task<Result<std::string>> Images::pull(Reference reference, PullSecrets secrets)
   const bool needs_tls = std::ranges::any_of(places, [](const auto& each) { return each.url.tls; });
   auto context = CO_TRY(co_await async::run_on(lane_, [&]() -> Result<Context> {
     if (!needs_tls) return nullptr;
-    auto pem = TRY(world_.storage.read_file(options_.authorities_file, authorities_bytes_max));
+    auto pem =
+        TRY(os::read_text_file(world_.storage, options_.authorities_file, authorities_bytes_max));
     return tls::Context::open(tls::Context::Side::client,
                               {.authority_pem = std::move(pem), .alpn = {"http/1.1"}},
                               world_.entropy);

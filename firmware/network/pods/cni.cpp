@@ -6,6 +6,7 @@
 #include "firmware/network/filter/ruleset.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
+#include "platform/os/text_file.h"
 
 namespace tripod::network {
 namespace {
@@ -45,7 +46,7 @@ Result<json::Value> read_cni_network(os::Storage& storage, const std::string& fo
   });
   if (names.empty()) return json::Value();
   const std::string file = std::format("{}/{}", folder, std::ranges::min(names));
-  auto parsed = storage.read_file(file, file_bytes_max).and_then([](const Bytes& text) {
+  auto parsed = os::read_text_file(storage, file, file_bytes_max).and_then([](const Bytes& text) {
     return json::parse(text);
   });
   if (!parsed) return wrap(file, parsed.error());

@@ -23,6 +23,10 @@ void complete(Config& config) {
   etcd::Options& options = config.etcd.options;
   if (options.data_dir.empty()) options.data_dir = config.data_dir + "/etcd";
   if (options.snapshot_dir.empty()) options.snapshot_dir = config.data_dir + "/snapshots";
+  if (const ini::Entry* token = config.sources.entry(&config, &options.initial_cluster_token);
+      token != nullptr && token->verbatim != token->value) {
+    options.verbatim_cluster_token = token->verbatim;
+  }
   options.corrupt_check_time =
       std::max(options.corrupt_check_time, config.etcd.experimental_corrupt_check_time);
   // Without the role, nobody has checked it.
@@ -105,6 +109,7 @@ Result<Config> load_config(BytesView text, const std::string& file,
   Config config;
   config.sources = TRY(ini::read(config_keys(), entries, &config));
   for (const std::string& role : config.role_names) config.roles.push_back(role_of(role));
+  config.join_ca_hash = lower(config.join_ca_hash);
   std::string problems = find_contradictions(config);
   if (!problems.empty()) return fail(ErrorCode::invalid, std::move(problems));
   complete(config);

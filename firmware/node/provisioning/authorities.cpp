@@ -3,6 +3,7 @@
 #include <format>
 
 #include "platform/ini/problems.h"
+#include "platform/os/text_file.h"
 
 namespace tripod::node {
 namespace {
@@ -22,9 +23,10 @@ Result<std::optional<pki::Authority>> open(const Config& config, os::World world
         ErrorCode::invalid,
         std::format("{}: no key of the configuration names its certificate", config.where(&file)));
   }
-  auto key_pem = world.storage.read_file(file, pem_file_bytes_max);
+  auto key_pem = os::read_text_file(world.storage, file, pem_file_bytes_max);
   if (!key_pem) return wrong(key_pem.error(), "a readable PEM file");
-  auto certificate_pem = world.storage.read_file(certificates.front(), pem_file_bytes_max);
+  auto certificate_pem =
+      os::read_text_file(world.storage, certificates.front(), pem_file_bytes_max);
   if (!certificate_pem) return wrong(certificate_pem.error(), "a readable PEM file");
   auto authority =
       pki::Authority::open({std::move(*certificate_pem), std::move(*key_pem)}, world.entropy);

@@ -9,6 +9,7 @@
 #include "firmware/node/provisioning/renewal.h"
 #include "firmware/node/provisioning/requests.h"
 #include "platform/async/sync.h"
+#include "platform/os/text_file.h"
 
 namespace tripod::node {
 namespace {
@@ -130,7 +131,7 @@ Result<Caller> Preparation::own_caller() {
   const std::string* paths[] = {&authorities.front(), &own->certificate, &own->key};
   for (std::size_t i = 0; i < 3; ++i) {
     if (!exists(*paths[i])) return fail(ErrorCode::not_found, *paths[i]);
-    pems[i] = TRY(world_.storage.read_file(*paths[i], pem_file_bytes_max));
+    pems[i] = TRY(os::read_text_file(world_.storage, *paths[i], pem_file_bytes_max));
   }
   auto context = calling_context(world_, pems[0], pems[1], pems[2]);
   if (!context) return wrap(own->certificate, context.error());
@@ -191,7 +192,7 @@ Task<Result<>> Preparation::fetch_certificates() {
   std::map<std::string, std::string> requests;
   for (const CertificateFiles& pair : files_) {
     if (exists(pair.certificate)) continue;
-    auto key = CO_TRY(world_.storage.read_file(pair.key, pem_file_bytes_max));
+    auto key = CO_TRY(os::read_text_file(world_.storage, pair.key, pem_file_bytes_max));
     auto request = pki::make_request(key, config_.name, world_.entropy);
     if (!request) co_return wrap(pair.key, request.error());
     requests.emplace(pair.use->name, std::move(*request));

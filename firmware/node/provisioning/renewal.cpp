@@ -4,6 +4,7 @@
 #include <format>
 
 #include "platform/base/hash/sha256.h"
+#include "platform/os/text_file.h"
 
 namespace tripod::node {
 namespace {
@@ -20,14 +21,14 @@ Result<pki::CertificateFacts> authority_facts(const Config& config, os::World wo
                                               std::string& pem) {
   const std::vector<std::string> files = authority_files(config, signer);
   if (files.empty()) return fail(ErrorCode::not_found, "no authority");
-  pem = TRY(world.storage.read_file(files.front(), pem_file_bytes_max));
+  pem = TRY(os::read_text_file(world.storage, files.front(), pem_file_bytes_max));
   return pki::describe(pem);
 }
 
 /// By the authority that this board holds the key of.
 Result<> renew_here(const Config& config, os::World world, const Authorities& authorities,
                     const CertificateFiles& files, const pki::CertificateFacts& facts) {
-  auto key = TRY(world.storage.read_file(files.key, pem_file_bytes_max));
+  auto key = TRY(os::read_text_file(world.storage, files.key, pem_file_bytes_max));
   auto asked = pki::make_request(key, config.name, world.entropy);
   if (!asked) return wrap(files.key, asked.error());
   auto request = certificate_request(*files.use, config.name, facts.names);
@@ -45,7 +46,7 @@ Result<std::map<std::string, std::string>> make_requests(const Config& config, o
                                                          const std::vector<CertificateFiles>& all) {
   std::map<std::string, std::string> requests;
   for (const CertificateFiles& files : all) {
-    auto key = TRY(world.storage.read_file(files.key, pem_file_bytes_max));
+    auto key = TRY(os::read_text_file(world.storage, files.key, pem_file_bytes_max));
     auto request = pki::make_request(key, config.name, world.entropy);
     if (!request) return wrap(files.key, request.error());
     requests.emplace(files.use->name, std::move(*request));
@@ -104,7 +105,7 @@ void Renewal::say_once(std::string text) {
 std::string Renewal::fingerprint() {
   Sha256 hash;
   const auto add = [&](const std::string& path) {
-    auto text = world_.storage.read_file(path, pem_file_bytes_max);
+    auto text = os::read_text_file(world_.storage, path, pem_file_bytes_max);
     hash.update(path);
     if (text) hash.update(*text);
   };
@@ -123,7 +124,7 @@ void Renewal::read_own() {
   own_.clear();
   first_to_end_.reset();
   for (const CertificateFiles& files : certificate_files(config_)) {
-    auto pem = world_.storage.read_file(files.certificate, pem_file_bytes_max);
+    auto pem = os::read_text_file(world_.storage, files.certificate, pem_file_bytes_max);
     if (!pem) continue;
     auto facts = pki::describe(*pem);
     std::string authority_pem;
@@ -180,8 +181,9 @@ Result<Caller> Renewal::own_caller() {
   auto authority = TRY(authority_facts(config_, world_, Signer::kubernetes, authority_pem));
   for (const CertificateFiles& files : certificate_files(config_)) {
     if (files.use->name != "board") continue;
-    auto certificate = TRY(world_.storage.read_file(files.certificate, pem_file_bytes_max));
-    auto key = TRY(world_.storage.read_file(files.key, pem_file_bytes_max));
+    auto certificate =
+        TRY(os::read_text_file(world_.storage, files.certificate, pem_file_bytes_max));
+    auto key = TRY(os::read_text_file(world_.storage, files.key, pem_file_bytes_max));
     auto context = calling_context(world_, authority_pem, certificate, key);
     if (!context) return wrap(files.certificate, context.error());
     return Caller{.world = world_, .context = std::move(*context), .token = {}};
@@ -268,7 +270,7 @@ Result<> renew_ended(const Config& config, os::World world) {
   if (!authorities) return std::unexpected(authorities.error());
   if (!authorities->holds_all()) return {};
   for (const CertificateFiles& files : certificate_files(config)) {
-    auto pem = world.storage.read_file(files.certificate, pem_file_bytes_max);
+    auto pem = os::read_text_file(world.storage, files.certificate, pem_file_bytes_max);
     if (!pem) continue;  // load_credentials() says what is wrong with it
     auto facts = pki::describe(*pem);
     std::string authority_pem;

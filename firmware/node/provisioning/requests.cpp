@@ -92,7 +92,8 @@ Task<Result<ApiAnswer>> call_api(Caller caller, EtcdServer server, std::string m
   const os::World world = caller.world;
   http::NetworkOptions options{.host = server.host, .port = server.port};
   options.tls = [world, context = caller.context,
-                 host = server.host](std::unique_ptr<os::Stream> lower) {
+                 host = caller.server_name.empty() ? server.host : caller.server_name](
+                    std::unique_ptr<os::Stream> lower) {
     return tls::connect(world, context, std::move(lower), host);
   };
   http::RequestHead head{.method = std::move(method), .path = std::move(path)};

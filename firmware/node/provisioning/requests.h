@@ -23,6 +23,7 @@ struct Caller {
   os::World world;
   std::shared_ptr<const tls::Context> context;  // with the board's certificate, if it has one
   std::string token;                            // or this; empty: none
+  std::string server_name = {};                 // of the server's certificate; empty: its host
 };
 
 /// An https:// URL of an API server, as [node] join holds it.

@@ -8,6 +8,7 @@
 #include "firmware/kube/bootstrap/token.h"
 #include "firmware/node/provisioning/requests.h"
 #include "platform/async/sync.h"
+#include "platform/os/text_file.h"
 
 namespace tripod::node {
 namespace {
@@ -198,7 +199,8 @@ Task<ProvisioningService::Document> ProvisioningService::elsewhere() {
 }
 
 std::vector<std::string> ProvisioningService::own_api_names() const {
-  auto pem = world_.storage.read_file(config_.apiserver.files.certificate, pem_file_bytes_max);
+  auto pem =
+      os::read_text_file(world_.storage, config_.apiserver.files.certificate, pem_file_bytes_max);
   if (!pem) return {};
   auto facts = pki::describe(*pem);
   return facts ? std::move(facts->names) : std::vector<std::string>();
@@ -335,7 +337,7 @@ Task<ProvisioningService::Document> ProvisioningService::add(Asked asked) {
   answer["initialCluster"] = initial_cluster(*listed, self, asked.board);
   // Whoever is a member has all that is encrypted, and its API server is to read it.
   if (const std::string& file = config_.apiserver.encryption_file; !file.empty()) {
-    auto text = world_.storage.read_file(file, encryption_file_bytes_max);
+    auto text = os::read_text_file(world_.storage, file, encryption_file_bytes_max);
     if (!text) co_return std::unexpected(generic(503, "ServiceUnavailable", text.error().message));
     answer["encryption"] = std::move(*text);
   }

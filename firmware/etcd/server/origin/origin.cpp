@@ -168,6 +168,11 @@ Result<> check_place(const MemberBook& members, const Origin& origin, const Opti
     return members.find(planned.id) != nullptr || members.removed(planned.id);
   });
   if (known || plan.cluster == origin.cluster) return {};
+  if (!options.verbatim_cluster_token.empty()) {
+    Options earlier = options;
+    earlier.initial_cluster_token = std::exchange(earlier.verbatim_cluster_token, {});
+    if (check_place(members, origin, earlier)) return {};
+  }
   return fail(ErrorCode::invalid,
               std::format("{}: the data belong to cluster {:x}, the configuration is of cluster "
                           "{:x}; a board of a cluster whose members changed has "

@@ -2,9 +2,9 @@
 
 #include <format>
 
-#include "firmware/kube/client/config/kubeconfig.h"
 #include "platform/base/encoding/base64.h"
 #include "platform/base/hash/sha256.h"
+#include "platform/yaml/yaml.h"
 
 namespace tripod::kube {
 namespace {
@@ -73,9 +73,9 @@ Result<ClusterInfo> read_cluster_info(const json::Value& cluster_info,
                             "the token is another, or this is another cluster",
                             token.id));
   }
-  auto document = parse_simple_yaml(kubeconfig);
+  auto document = yaml::parse(kubeconfig);
   if (!document) return wrap("cluster-info", document.error());
-  const json::Array* clusters = json::get_array(*document, "clusters");
+  const json::Array* clusters = json::get_array(document->value, "clusters");
   if (clusters == nullptr || clusters->size() != 1) {
     return fail(ErrorCode::invalid, "cluster-info: expected one cluster");
   }

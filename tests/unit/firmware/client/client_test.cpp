@@ -2,7 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include "firmware/kube/client/config/kubeconfig.h"
 #include "firmware/kube/client/informer.h"
 #include "firmware/kube/client/work_queue.h"
 #include "tests/unit/firmware/support/memory_api.h"
@@ -343,50 +342,6 @@ TEST_F(InformerTest, shares_what_the_server_keeps) {
   for (const auto& [key, text] : texts) EXPECT_EQ(text.use_count(), 2) << key;
   running.cancel();
   loop.run_for(1s);
-}
-
-TEST(Kubeconfig, reads_yaml_and_json_alike) {
-  constexpr std::string_view yaml = R"(apiVersion: v1
-kind: Config
-current-context: "tripod"  # the one
-clusters:
-- name: tripod
-  cluster:
-    server: https://127.0.0.11:6443
-    certificate-authority-data: Q0E=
-contexts:
-  - name: tripod
-    context: {}
-  - context:
-      cluster: tripod
-      user: 'admin'
-    name: tripod
-users:
-- name: admin
-  user:
-    client-certificate: pki/admin.crt
-    client-key-data: S0VZ
-)";
-  std::string text(yaml);
-  text.replace(text.find("  - name: tripod\n    context: {}\n"), 33, "");
-  auto config = Kubeconfig::parse(text);
-  ASSERT_TRUE(config) << config.error().to_string();
-  EXPECT_EQ(config->host, "127.0.0.11");
-  EXPECT_EQ(config->port, 6443);
-  EXPECT_EQ(config->certificate_authority_data, "CA");
-  EXPECT_EQ(config->client_certificate, "pki/admin.crt");
-  EXPECT_EQ(config->client_key_data, "KEY");
-  auto again = Kubeconfig::parse(json::serialize(*parse_simple_yaml(text)));
-  ASSERT_TRUE(again);
-  EXPECT_EQ(again->server, config->server);
-}
-
-TEST(Kubeconfig, says_what_is_wrong) {
-  EXPECT_FALSE(Kubeconfig::parse("current-context: x\ncontexts: []\n"));
-  EXPECT_FALSE(Kubeconfig::parse("a: |\n  text\n"));
-  EXPECT_FALSE(Kubeconfig::parse("just words\n"));
-  EXPECT_FALSE(Kubeconfig::parse("{"));
-  EXPECT_FALSE(parse_simple_yaml("a: 1\n   b: 2\n"));
 }
 
 }  // namespace

@@ -1,0 +1,146 @@
+#include "firmware/node/check_files.h"
+
+#include <format>
+
+#include "firmware/apiserver/admission/admission.h"
+#include "firmware/apiserver/auth/tokens/static_tokens.h"
+#include "firmware/kubelet/static/manifest.h"
+#include "firmware/network/pods/cni.h"
+#include "firmware/node/credentials.h"
+#include "firmware/node/provisioning/authorities.h"
+#include "firmware/node/settings.h"
+#include "platform/ini/problems.h"
+#include "platform/os/text_file.h"
+#include "platform/pki/web_signature.h"
+
+namespace tripod::node {
+namespace {
+
+constexpr std::size_t file_bytes_max = 256 * 1024;
+constexpr std::size_t manifest_bytes_max = 1 << 20;
+
+class FileCheck {
+ public:
+  FileCheck(const Config& config, os::World world) : config_(config), world_(world) {}
+
+  Result<> run() {
+    note(load_credentials(config_, world_, false));
+    note(Authorities::load(config_, world_));
+    check_own_certificate();
+    if (config_.has(Role::apiserver)) check_apiserver();
+    if (config_.has(Role::scheduler)) note(scheduler_options(config_, world_));
+    if (config_.has(Role::kubelet)) check_kubelet();
+    if (const std::string& file = config_.alerts.webhook_ca_file;
+        !file.empty() && config_.alerts.webhook.starts_with("https://")) {
+      note(&file,
+           read(file).and_then([&](std::string pem) { return open_client(std::move(pem)); }));
+    }
+    if (problems_.any()) return problems_.error();
+    return {};
+  }
+
+ private:
+  template <typename T>
+  void note(const Result<T>& result) {
+    if (!result) problems_.add(result.error().message);
+  }
+
+  template <typename T>
+  void note(const void* field, const Result<T>& result) {
+    if (!result) problems_.add(std::format("{}: {}", config_.where(field), result.error().message));
+  }
+
+  Result<std::string> read(const std::string& file) {
+    return os::read_text_file(world_.storage, file, file_bytes_max);
+  }
+
+  /// Whether a TLS client can be made of these. Without an authority it verifies nobody.
+  Result<> open_client(std::optional<std::string> authority, std::string certificate = {},
+                       std::string key = {}) {
+    using enum tls::PeerCertificates;
+    TRY(tls::Context::open(tls::Context::Side::client,
+                           {.certificate_pem = std::move(certificate),
+                            .key_pem = std::move(key),
+                            .authority_pem = authority.value_or(""),
+                            .peers = authority ? required : none},
+                           world_.entropy));
+    return {};
+  }
+
+  /// A board that joins gets it from the cluster.
+  void check_own_certificate() {
+    const TlsFiles& files = config_.own_files;
+    if (files.certificate.empty()) return;
+    const auto certificate = read(files.certificate);
+    const auto key = read(files.key);
+    for (const auto& [file, pem] :
+         {std::pair(&files.certificate, &certificate), std::pair(&files.key, &key)}) {
+      if (pem->has_value() || (config_.joins() && pem->error() == ErrorCode::not_found)) continue;
+      problems_.add(std::format("{}: {}; expected a readable PEM file", config_.where(file),
+                                pem->error().message));
+    }
+    if (!certificate || !key) return;
+    if (const auto opened = open_client(std::nullopt, *certificate, *key); !opened) {
+      problems_.add(std::format("{}: {} ({}); expected a certificate and its own key in PEM",
+                                config_.where(&files.certificate), opened.error().message,
+                                config_.where(&files.key)));
+    }
+  }
+
+  void check_apiserver() {
+    const ApiserverSection& section = config_.apiserver;
+    const auto options = apiserver_options(config_, world_, {});
+    if (!options) return note(options);
+    note(apiserver::admission::Plugins::choose(options->admission));
+    note(&section.token_auth_file, apiserver::tokens::StaticTokens::parse(options->token_auth_csv));
+    if (!section.signing_key_file.empty()) {
+      note(&section.signing_key_file,
+           pki::public_half(options->service_account_signing_key, world_.entropy)
+               .and_then(pki::describe_web_key));
+    }
+    for (const std::string& key : options->service_account_keys) {
+      note(&section.key_files,
+           pki::describe_web_key(pki::public_half(key, world_.entropy).value_or(key)));
+    }
+    if (!section.oidc_ca_file.empty()) {
+      note(&section.oidc_ca_file, open_client(options->oidc.authority_pem));
+    }
+    for (const auto& [file, service] :
+         {std::pair(&section.token_webhook_file, &options->token_webhook.server.service),
+          std::pair(&section.access_webhook_file, &options->access_webhook.server.service)}) {
+      if (file->empty()) continue;
+      note(file, open_client(service->authority_pem, service->certificate_pem, service->key_pem));
+    }
+  }
+
+  void check_kubelet() {
+    if (!config_.has(Role::apiserver)) note(kubelet_connection(config_, world_, false));
+    const std::string& cni_directory = config_.network.cni_conf_dir;
+    note(&cni_directory, network::read_cni_network(world_.storage, cni_directory));
+    const std::string& directory = config_.kubelet.options.pod_manifest_path;
+    if (directory.empty()) return;
+    // The directory may be made later.
+    for (const std::string& name :
+         world_.storage.list(directory).value_or(std::vector<std::string>())) {
+      const std::string path = std::format("{}/{}", directory, name);
+      if (name.starts_with('.') || world_.storage.list(path)) continue;
+      const auto pod =
+          world_.storage.read_file(path, manifest_bytes_max).and_then([&](const Bytes& text) {
+            return kubelet::read_static_pod(text, config_.name);
+          });
+      if (!pod) note(&directory, Result<>(wrap(name, pod.error())));
+    }
+  }
+
+  const Config& config_;
+  os::World world_;
+  ini::Problems problems_;
+};
+
+}  // namespace
+
+Result<> check_files(const Config& config, os::World world) {
+  return FileCheck(config, world).run();
+}
+
+}  // namespace tripod::node
