@@ -1,10 +1,12 @@
 #include <algorithm>
 #include <format>
+#include <map>
 
 #include "firmware/apiserver/kinds/strategies.h"
 #include "firmware/kube/defaults/defaults.h"
 #include "firmware/kube/object.h"
 #include "firmware/kube/quota/amounts.h"
+#include "platform/json/items.h"
 
 namespace tripod::apiserver::kinds {
 
@@ -28,12 +30,13 @@ void copy_resources(json::Value& pod, const json::Value& wanted, std::string_vie
   json::Value* containers = json::find(pod, "spec", list);
   const json::Array* asked = json::get_array(wanted, "spec", list);
   if (!containers || !containers->is_array() || !asked) return;
+  std::map<std::string_view, const json::Value*> by_name;
+  for (const json::Value& one : *asked) by_name[json::get_string(one, "name")] = &one;
   for (json::Value& container : containers->get_array()) {
-    for (const json::Value& one : *asked) {
-      if (json::get_string(one, "name") != json::get_string(container, "name")) continue;
-      copy(container, one, {"resources"});
-      copy(container, one, {"resizePolicy"});
-    }
+    const auto found = by_name.find(json::get_string(container, "name"));
+    if (found == by_name.end()) continue;
+    copy(container, *found->second, {"resources"});
+    copy(container, *found->second, {"resizePolicy"});
   }
 }
 
@@ -167,9 +170,12 @@ void update_pod_status(json::Value& pod, const json::Value& old, const WriteCont
   const json::Value* before = json::find(old, "status");
   if (!before) return;
   keep_observed_generation(*json::find(pod, "status"), *before);
+  std::map<std::string_view, const json::Value*> by_type;
+  for (const json::Value& condition : json::items_of(*before, "conditions"))
+    by_type.emplace(json::get_string(condition, "type"), &condition);
   each_of(json::find(pod, "status", "conditions"), [&](json::Value& condition) {
-    const json::Value* known = kube::condition(old, json::get_string(condition, "type"));
-    if (known) keep_observed_generation(condition, *known);
+    const auto known = by_type.find(json::get_string(condition, "type"));
+    if (known != by_type.end()) keep_observed_generation(condition, *known->second);
   });
 }
 
