@@ -2,6 +2,7 @@ tripod_library(admission COLD
   SOURCES
     admission/plugins/events.cpp
     admission/plugins/certificates.cpp admission/plugins/limits.cpp admission/plugins/namespace.cpp
+    admission/plugins/node_references.cpp
     admission/plugins/node_restriction.cpp admission/plugins/pods.cpp admission/plugins/quota.cpp
     admission/plugins/service_account.cpp admission/plugins/storage.cpp
     admission/pod_security/checks.cpp admission/pod_security/plugin.cpp

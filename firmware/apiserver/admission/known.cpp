@@ -65,6 +65,7 @@ Task<kube::Outcome<>> Known::learn() {
 
 const json::Value* Known::look(const kube::GroupResource& resource, std::string_view name_space,
                                std::string_view name, int attempts) {
+  if (name.empty()) return nullptr;  // in `lacking_` it would mean the whole cache, again and again
   const Resource& row = row_of(resource);
   const auto known = entries_.find(row.key(name_space, name));
   if (known != entries_.end()) return known->second.object.get();
@@ -134,9 +135,10 @@ void Known::write_along(const kube::GroupResource& resource, json::Value object)
   if (claims_) claims_->changes.push_back({&row_of(resource), std::move(object), revision});
 }
 
-bool Known::may(std::string_view verb, const kube::GroupResource& resource, std::string_view name) {
+bool Known::may_in(std::string_view name_space, std::string_view verb,
+                   const kube::GroupResource& resource, std::string_view name) {
   const std::string what =
-      std::format("{} {}.{} {}", verb, resource.resource, resource.group, name);
+      json::serialize(json::Array{name_space, verb, resource.group, resource.resource, name});
   if (const auto known = rights_.find(what); known != rights_.end()) return known->second;
   RequestInfo asked;
   asked.is_resource = true;
@@ -144,6 +146,7 @@ bool Known::may(std::string_view verb, const kube::GroupResource& resource, std:
   asked.group = resource.group;
   asked.version = "*";
   asked.resource = resource.resource;
+  asked.name_space = name_space;
   asked.name = name;
   open_rights_.emplace(what, std::move(asked));
   return false;

@@ -50,8 +50,8 @@ class Known final : public Cluster {
   }
   bool is_confirmed(const kube::GroupResource& resource, const json::Value& object) override;
   void write_along(const kube::GroupResource& resource, json::Value object) override;
-  bool may(std::string_view verb, const kube::GroupResource& resource,
-           std::string_view name) override;
+  bool may_in(std::string_view name_space, std::string_view verb,
+              const kube::GroupResource& resource, std::string_view name) override;
   std::string generate_name(std::string_view prefix) override;
 
  private:

@@ -38,9 +38,12 @@ class Cluster {
   virtual bool is_confirmed(const kube::GroupResource& resource, const json::Value& object) = 0;
   /// Writes that object, too, in the same transaction, if nobody else has changed it since.
   virtual void write_along(const kube::GroupResource& resource, json::Value object) = 0;
-  /// Whether the caller may do that.
-  virtual bool may(std::string_view verb, const kube::GroupResource& resource,
-                   std::string_view name) = 0;
+  /// Whether the caller may do that in the namespace; an empty one is the cluster scope.
+  virtual bool may_in(std::string_view name_space, std::string_view verb,
+                      const kube::GroupResource& resource, std::string_view name) = 0;
+  bool may(std::string_view verb, const kube::GroupResource& resource, std::string_view name) {
+    return may_in({}, verb, resource, name);
+  }
   /// `prefix` and five random characters.
   virtual std::string generate_name(std::string_view prefix) = 0;
   /// Some of what was asked for is yet to be read: the plugin will be called again.

@@ -14,8 +14,6 @@ namespace tripod::apiserver {
 
 namespace {
 
-constexpr kube::GroupResource pods{"", "pods"};
-constexpr kube::GroupResource volumes{"", "persistentvolumes"};
 constexpr Duration roles_wait_max = std::chrono::seconds(5);
 constexpr Duration issuer_ttl = std::chrono::seconds(10);  // as upstream keeps a verified token
 constexpr std::string_view rbac_kinds[] = {"clusterroles", "clusterrolebindings", "roles",
@@ -34,9 +32,7 @@ Access::Access(Options options, etcd::Client& etcd, https::Client& outward, os::
       world_(world),
       sources_(sources),
       tokens_(options_.tokens, etcd, world, sources),
-      node_pods_(sources.of(pods)->resource()) {
-  sources.of(pods)->set_observer(node_pods_);
-  sources.of(volumes)->set_observer(node_pods_.of_volumes());
+      node_pods_(sources) {
   for (std::string_view plural : rbac_kinds) {
     Cache& cache = *sources.of({"rbac.authorization.k8s.io", plural});
     observers_.push_back(std::make_unique<rbac::GrantsObserver>(
@@ -219,8 +215,7 @@ Task<std::optional<kube::StatusError>> Access::authorize(const Caller* caller,
     if (!settled_) co_return kube::errors::service_unavailable("the server is starting");
     opinion = co_await judge(caller, info);
   } else if (!node_of(*caller).empty() && depends_on_pods(*info) && !opinion.denied &&
-             waiting.take(1) && co_await sources_.catch_up(pods) &&
-             co_await sources_.catch_up(volumes)) {
+             waiting.take(1) && co_await node_pods_.catch_up(info->resource)) {
     opinion = co_await judge(caller, info);
   }
   if (opinion.allowed) co_return std::nullopt;
@@ -236,7 +231,7 @@ Task<Judge::Opinion> Access::may(Caller caller, RequestInfo asked) {
   Opinion opinion = co_await judge(&caller, &asked);
   const bool may_change =
       !opinion.allowed && !opinion.denied && !node_of(caller).empty() && depends_on_pods(asked);
-  if (may_change && co_await sources_.catch_up(pods) && co_await sources_.catch_up(volumes))
+  if (may_change && co_await node_pods_.catch_up(asked.resource))
     opinion = co_await judge(&caller, &asked);
   co_return opinion;
 }

@@ -39,15 +39,17 @@ Objection used(const Asked& asked) {
   const RequestInfo& info = asked.info;
   if (info.name_space.empty()) return "can only read namespaced object of this type";
   if (info.name.empty()) return "No Object name found";
-  const bool is_token =
-      info.resource == "secrets" && info.name.starts_with(kube::token_secret_prefix);
+  const bool is_token = info.resource == "secrets" && info.name_space == "kube-system" &&
+                        info.name.starts_with(kube::token_secret_prefix);
   if (!is_token && asked.graph.relates(asked.node, info.resource, info.name_space, info.name))
     return std::nullopt;
   return unrelated(asked);
 }
 
-Objection used_volume(const Asked& asked) {
-  const bool relates = asked.graph.relates(asked.node, "persistentvolumes", {}, asked.info.name);
+/// A cluster-scoped object that a pod of the node uses, or that names the node.
+Objection related(const Asked& asked) {
+  if (asked.info.name.empty()) return "No Object name found";
+  const bool relates = asked.graph.relates(asked.node, asked.info.resource, {}, asked.info.name);
   return relates ? std::nullopt : unrelated(asked);
 }
 
@@ -102,7 +104,7 @@ Objection own_pods(const Asked& asked) {
 /// What its devices offer, all at once.
 Objection own_slices(const Asked& asked) {
   return unless(selects_own(asked),
-                "can only list/watch/delete resourceslices with nodeName field selector");
+                "can only list/watch/deletecollection resourceslices with nodeName field selector");
 }
 
 struct NodeRule {
@@ -116,10 +118,9 @@ constexpr NodeRule rules[] = {
     {{"create update patch", "core events.k8s.io", "events"}, any},
     {{read_verbs, "node.k8s.io", "runtimeclasses"}, any},
     {{read_verbs, "storage.k8s.io", "csidrivers"}, any},
-    {{"get", "core", "persistentvolumes"}, used_volume},
-    // By name, and there is no secret in them.
-    {{"get", "storage.k8s.io", "volumeattachments"}, any},
-    {{"get", "resource.k8s.io", "resourceclaims"}, any},
+    {{"get", "core", "persistentvolumes"}, related},
+    {{"get", "storage.k8s.io", "volumeattachments"}, related},
+    {{"get", "resource.k8s.io", "resourceclaims"}, used},
     {{"create get list watch", "certificates.k8s.io", "certificatesigningrequests"}, any},
     {{"get create update patch delete", "storage.k8s.io", "csinodes"}, own_csi_node},
     {{"create", "core", "nodes"}, any},
@@ -133,14 +134,53 @@ constexpr NodeRule rules[] = {
     {{"create", "core", "pods/eviction"}, any},
     {{read_verbs, "core", "secrets configmaps"}, used},
     {{"get", "core", "persistentvolumeclaims"}, used},
-    {{"get update patch", "core", "persistentvolumeclaims/status"}, used},
+    {{"update patch", "core", "persistentvolumeclaims/status"}, used},
     {{"get", "core", "serviceaccounts"}, used},
     {{"create", "core", "serviceaccounts/token"}, used},
-    {{"deletecollection", "resource.k8s.io", "resourceslices"}, own_slices},
+    {{"create", "resource.k8s.io", "resourceslices"}, any},
+    {{"get update patch delete", "resource.k8s.io", "resourceslices"}, related},
+    {{"list watch deletecollection", "resource.k8s.io", "resourceslices"}, own_slices},
     // How a kubelet checks its own callers.
     {{"create", "authentication.k8s.io", "tokenreviews"}, any},
     {{"create", "authorization.k8s.io", "subjectaccessreviews localsubjectaccessreviews"}, any},
 };
+
+/// Why a request is refused whose verb or subresource no rule has. The first match counts.
+struct Explanation {
+  Words verbs;
+  Words groups;
+  Words resources;  // with any subresource
+  std::string_view reason;
+};
+
+constexpr std::string_view only_get = "can only get individual resources of this type";
+constexpr Explanation explanations[] = {
+    {read_verbs, "core", "secrets configmaps", "cannot read subresource"},
+    {"*", "core", "secrets configmaps", "can only read resources of this type"},
+    {"get", "core", "persistentvolumes persistentvolumeclaims", "cannot get subresource"},
+    {"*", "core", "persistentvolumes persistentvolumeclaims", only_get},
+    {"get", "storage.k8s.io", "volumeattachments", "cannot get subresource"},
+    {"*", "storage.k8s.io", "volumeattachments", only_get},
+    {"get", "resource.k8s.io", "resourceclaims", "cannot get subresource"},
+    {"*", "resource.k8s.io", "resourceclaims", only_get},
+    {"*", "core", "serviceaccounts", "can only create tokens for individual service accounts"},
+    {"*", "coordination.k8s.io", "leases",
+     "can only get, create, update, patch, or delete a node lease"},
+    {"*", "storage.k8s.io", "csinodes", "can only get, create, update, patch, or delete a CSINode"},
+};
+
+std::string_view explain(const RequestInfo& info) {
+  if (info.group.empty() && info.resource == "persistentvolumeclaims" &&
+      info.subresource == "status")
+    return "can only get/update/patch this type";
+  const std::string_view group = info.group.empty() ? std::string_view("core") : info.group;
+  for (const Explanation& each : explanations) {
+    if (has_word(each.verbs, info.verb) && has_word(each.groups, group) &&
+        has_word(each.resources, info.resource))
+      return each.reason;
+  }
+  return {};
+}
 
 }  // namespace
 
@@ -151,21 +191,24 @@ std::string_view node_of(const Identity& identity) {
 }
 
 bool depends_on_pods(const RequestInfo& info) {
-  constexpr Words related = "pods secrets configmaps persistentvolumeclaims serviceaccounts";
+  constexpr Words namespaced =
+      "pods secrets configmaps persistentvolumeclaims serviceaccounts resourceclaims";
+  constexpr Words cluster_scoped = "persistentvolumes volumeattachments resourceslices";
   return info.is_resource && !info.name.empty() &&
-         (info.name_space.empty() ? info.resource == "persistentvolumes"
-                                  : has_word(related, info.resource));
+         has_word(info.name_space.empty() ? cluster_scoped : namespaced, info.resource);
 }
 
 bool may_node(std::string_view node, const RequestInfo& info, const NodeGraph& graph,
               std::string* reason) {
   const Asked asked{node, info, graph};
+  std::string why;
   for (const NodeRule& each : rules) {
     if (!each.rule.allows(info)) continue;
     auto objection = each.objects(asked);
     if (!objection) return true;
-    if (reason) *reason = std::move(*objection);
+    why = std::move(*objection);
   }
+  if (reason) *reason = why.empty() ? std::string(explain(info)) : std::move(why);
   return false;
 }
 

@@ -6,6 +6,7 @@
 
 #include "firmware/kube/object.h"
 #include "platform/base/check.h"
+#include "platform/json/items.h"
 
 namespace tripod::apiserver {
 
@@ -96,6 +97,20 @@ void read_volumes(const json::Value& pod, Collector& into) {
   }
 }
 
+/// Claims that are generated from a template have their names in the pod's status.
+void read_resource_claims(const json::Value& pod, Collector& into) {
+  constexpr std::string_view resource = "resourceclaims";
+  constexpr std::string_view key = "resourceClaimName";
+  std::map<std::string_view, std::string_view> generated;
+  for (const json::Value& status : json::items_of(pod, "status", "resourceClaimStatuses"))
+    generated.emplace(json::get_string(status, "name"), json::get_string(status, key));
+  for (const json::Value& claim : json::items_of(pod, "spec", "resourceClaims")) {
+    const std::string_view named = json::get_string(claim, key);
+    into.add(resource, named.empty() ? generated[json::get_string(claim, "name")] : named);
+  }
+  into.add(resource, json::get_string(pod, "status", "extendedResourceClaimStatus", key));
+}
+
 std::string key_of(std::string_view resource, std::string_view name_space, std::string_view name) {
   return std::format("{}/{}/{}", resource, name_space, name);
 }
@@ -116,6 +131,7 @@ std::vector<PodReference> references_of(const json::Value& pod) {
     }
   }
   read_volumes(pod, into);
+  read_resource_claims(pod, into);
   return into.take();
 }
 
@@ -197,6 +213,19 @@ void NodeGraph::put_volume(const json::Value& volume) {
       json::get_string(volume, "spec", "azureFile", "secretName"));
 }
 
+void NodeGraph::assign(std::string_view resource, std::string_view name, std::string_view node) {
+  if (node.empty()) {
+    assigned_.erase(key_of(resource, {}, name));
+  } else {
+    assigned_.insert_or_assign(key_of(resource, {}, name), std::string(node));
+  }
+}
+
+void NodeGraph::clear_assigned(std::string_view resource) {
+  const std::string prefix = key_of(resource, {}, {});
+  std::erase_if(assigned_, [&](const auto& entry) { return entry.first.starts_with(prefix); });
+}
+
 bool NodeGraph::is_used(std::string_view node, std::string_view key) const {
   const auto on = nodes_.find(node);
   const auto object = objects_.find(key);
@@ -217,6 +246,8 @@ bool NodeGraph::relates(std::string_view node, std::string_view resource,
     return volume != volumes_.end() && is_used(node, volume->second.claim);
   }
   const std::string key = key_of(resource, name_space, name);
+  if (const auto found = assigned_.find(key); found != assigned_.end())
+    return found->second == node;
   return is_used(node, key) || std::ranges::any_of(volumes_, [&](const auto& volume) {
            return std::ranges::contains(volume.second.secrets, key) &&
                   is_used(node, volume.second.claim);

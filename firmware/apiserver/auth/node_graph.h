@@ -15,11 +15,12 @@ namespace tripod::apiserver {
 
 /// One object that a pod names; it lies in the pod's namespace.
 struct PodReference {
-  std::string_view resource;  // "secrets", "configmaps", "persistentvolumeclaims"
+  std::string_view resource;  // "secrets", "configmaps", "persistentvolumeclaims", "resourceclaims"
   std::string name;
 };
 
-/// All objects that volumes, variables and image pulls of the pod name. Repetitions are possible.
+/// All objects that volumes, variables, image pulls and device claims of the pod name. Repetitions
+/// are possible.
 std::vector<PodReference> references_of(const json::Value& pod);
 
 class NodeGraph {
@@ -33,8 +34,12 @@ class NodeGraph {
   void put_volume(const json::Value& volume);
   void remove_volume(std::string_view name) { volumes_.erase(std::string(name)); }
   void clear_volumes() { volumes_.clear(); }
+  /// A cluster-scoped object that names its node: "volumeattachments", "resourceslices". With an
+  /// empty `node` it is forgotten.
+  void assign(std::string_view resource, std::string_view name, std::string_view node);
+  void clear_assigned(std::string_view resource);
 
-  /// A pod of `node` uses that object, or ("pods") is it.
+  /// A pod of `node` uses that object, or ("pods") is it, or the object is assigned to the node.
   bool relates(std::string_view node, std::string_view resource, std::string_view name_space,
                std::string_view name) const;
 
@@ -68,6 +73,7 @@ class NodeGraph {
   Objects objects_;
   std::map<std::string, Pod, std::less<>> pods_;  // "default/web-1"
   std::map<std::string, Volume, std::less<>> volumes_;
+  std::map<std::string, std::string, std::less<>> assigned_;  // key as in objects_ -> node
 };
 
 }  // namespace tripod::apiserver

@@ -6,11 +6,46 @@
 
 namespace tripod::apiserver {
 
-NodePods::NodePods(const Resource& pods)
-    : node_field_(static_cast<std::size_t>(
-          std::ranges::find(pods.fields, "spec.nodeName", &SelectableField::path) -
-          pods.fields.begin())) {
-  CHECK(node_field_ < pods.fields.size());
+namespace {
+
+constexpr kube::GroupResource pods{"", "pods"};
+constexpr kube::GroupResource volumes{"", "persistentvolumes"};
+constexpr kube::GroupResource attachments{"storage.k8s.io", "volumeattachments"};
+constexpr kube::GroupResource slices{"resource.k8s.io", "resourceslices"};
+
+std::size_t node_field_of(const Resource& row) {
+  const auto found = std::ranges::find(row.fields, "spec.nodeName", &SelectableField::path);
+  CHECK(found != row.fields.end());
+  return static_cast<std::size_t>(found - row.fields.begin());
+}
+
+/// A bound pod gains references only through ephemeral containers and generated claims. Searching
+/// its text for their keys spares parsing the pod on every change of its status.
+bool may_change_references(const StoredObject& pod) {
+  return pod.json.contains("\"ephemeralContainers\"") || pod.json.contains("esourceClaimStatus");
+}
+
+}  // namespace
+
+NodePods::NodePods(const Sources& sources)
+    : sources_(sources),
+      attachments_(graph_, attachments.resource),
+      slices_(graph_, slices.resource),
+      node_field_(node_field_of(sources.of(pods)->resource())) {
+  sources.of(pods)->set_observer(*this);
+  sources.of(volumes)->set_observer(volumes_);
+  sources.of(attachments)->set_observer(attachments_);
+  sources.of(slices)->set_observer(slices_);
+}
+
+Task<bool> NodePods::catch_up(std::string resource) const {
+  if (resource == attachments.resource || resource == slices.resource) {
+    const auto done =
+        co_await sources_.catch_up(resource == slices.resource ? slices : attachments);
+    co_return done.has_value();
+  }
+  if (!co_await sources_.catch_up(pods)) co_return false;
+  co_return (co_await sources_.catch_up(volumes)).has_value();
 }
 
 std::string_view NodePods::node_of(const StoredObject* pod) const {
@@ -23,8 +58,9 @@ void NodePods::on_load(const Cache::Objects& objects) {
 }
 
 void NodePods::on_change(const StoredObject* now, const StoredObject* before) {
-  // What a pod uses is settled when it is bound; most changes are of its status.
-  if (node_of(now) == node_of(before)) return;
+  if (node_of(now) == node_of(before) &&
+      (node_of(now).empty() || (!may_change_references(*now) && !may_change_references(*before))))
+    return;
   if (node_of(now).empty()) {
     graph_.remove(before->name_space, before->name);
     return;
@@ -47,6 +83,21 @@ void NodePods::Volumes::on_change(const StoredObject* now, const StoredObject* b
   const auto volume = json::parse(now->json);
   CHECK(volume.has_value());
   graph_.put_volume(*volume);
+}
+
+void NodePods::Assigned::on_load(const Cache::Objects& objects) {
+  graph_.clear_assigned(resource_);
+  for (const auto& [key, object] : objects) on_change(object.get(), nullptr);
+}
+
+void NodePods::Assigned::on_change(const StoredObject* now, const StoredObject* before) {
+  if (now == nullptr) {
+    graph_.assign(resource_, before->name, {});
+    return;
+  }
+  const auto object = json::parse(now->json);
+  CHECK(object.has_value());
+  graph_.assign(resource_, now->name, json::get_string(*object, "spec", "nodeName"));
 }
 
 }  // namespace tripod::apiserver

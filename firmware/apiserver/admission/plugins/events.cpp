@@ -5,6 +5,7 @@
 
 #include "firmware/apiserver/admission/plugins/plugins.h"
 #include "firmware/kube/object.h"
+#include "platform/base/hash/sha256.h"
 
 namespace tripod::apiserver::admission {
 
@@ -34,7 +35,7 @@ std::string EventLimits::count(const json::Value& event, std::string_view user, 
     const std::string key = key_of(limit.type, event, user);
     const std::chrono::microseconds cost(1'000'000 / limit.qps);
     const WallTime latest = now + cost * limit.burst;
-    WallTime& paid = paid_at[key];
+    WallTime& paid = paid_at[sha256(key)];  // the key can be as long as the event
     // Later than that it is only when the clock was set back.
     const WallTime next = (paid > latest ? now : std::max(paid, now)) + cost;
     if (next > latest) {

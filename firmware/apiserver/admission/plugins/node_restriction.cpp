@@ -1,5 +1,6 @@
 // What a kubelet may write, as Kubernetes' NodeRestriction has it: its own Node without taints and
-// foreign labels, its own Lease, mirror pods on itself that use nothing, and nobody else's pods.
+// foreign labels, its own Lease, CSINode, ResourceSlices and certificate requests, mirror pods on
+// itself that use nothing, the status and the tokens of its own pods, and the size of their claims.
 // Others pass.
 
 #include <algorithm>
@@ -7,11 +8,15 @@
 #include <set>
 #include <span>
 
+#include "firmware/apiserver/admission/plugins/node_references.h"
 #include "firmware/apiserver/admission/plugins/plugins.h"
 #include "firmware/apiserver/auth/node_authorizer.h"
 #include "firmware/kube/address_leases.h"
 #include "firmware/kube/object.h"
+#include "platform/base/encoding/base64.h"
 #include "platform/base/text.h"
+#include "platform/json/items.h"
+#include "platform/pki/authority.h"
 
 namespace tripod::apiserver::admission {
 
@@ -74,154 +79,305 @@ std::string foreign_labels(const json::Value* before, const json::Value* now) {
   return join(found, ", ");
 }
 
-/// A kubelet's write under judgement.
-struct Attempt {
-  Text node;
-  const Resource& resource;
-  const json::Value& object;
-
-  std::unexpected<kube::StatusError> refuse(Text why) const {
-    return std::unexpected(
-        kube::errors::forbidden(resource.group_resource(), kube::name_of(object), why));
-  }
-};
-
-kube::Outcome<> check_own_node(const Attempt& attempt) {
-  const Text name = kube::name_of(attempt.object);
-  if (name == attempt.node) return {};
-  return attempt.refuse(std::format("node {} is not allowed to modify node {}",
-                                    kube::go_quote(attempt.node), kube::go_quote(name)));
+bool changes(const Write& write, json::Path path) {
+  return !json::equal_semantic(json::find(*write.old, path), json::find(write.object, path));
 }
 
-kube::Outcome<> check_new_node(const Attempt& attempt) {
-  TRY(check_own_node(attempt));
-  const json::Array* owners = json::get_array(attempt.object, "metadata", "ownerReferences");
-  if (owners && !owners->empty()) {
-    return attempt.refuse(std::format("node {} is not allowed to modify ownerReferences",
-                                      kube::go_quote(attempt.node)));
-  }
-  const std::string labels = foreign_labels(nullptr, &attempt.object);
+/// "node "n1" " and `what`.
+std::unexpected<kube::StatusError> refuse(const Write& write, Text node, Text what) {
+  return write.refuse(std::format("node {} {}", kube::go_quote(node), what));
+}
+
+/// The object as it is stored, or else as it is asked for.
+const json::Value& subject_of(const Write& write) {
+  return write.old ? *write.old : write.object;
+}
+
+bool is_on(const json::Value& object, Text node) {
+  return json::get_string(object, "spec", "nodeName") == node;
+}
+
+// Nodes
+
+kube::Outcome<> check_own_node(Write& write, Text node) {
+  if (write.object_name() == node) return {};
+  return refuse(
+      write, node,
+      std::format("is not allowed to modify node {}", kube::go_quote(write.object_name())));
+}
+
+/// An owner that is not there would have the Node collected, and made anew without its taints.
+kube::Outcome<> check_new_node(Write& write, Text node) {
+  TRY(check_own_node(write, node));
+  if (json::get_object(write.object, "spec", "configSource"))
+    return refuse(write, node, "is not allowed to create pods with a non-nil configSource");
+  if (!json::items_of(write.object, "metadata", "ownerReferences").empty())
+    return refuse(write, node, "is not allowed to modify ownerReferences");
+  const std::string labels = foreign_labels(nullptr, &write.object);
   if (labels.empty()) return {};
-  return attempt.refuse(std::format("node {} is not allowed to set the following labels: {}",
-                                    kube::go_quote(attempt.node), labels));
+  return refuse(write, node, std::format("is not allowed to set the following labels: {}", labels));
 }
 
-kube::Outcome<> check_new_lease(const Attempt& attempt) {
-  if (kube::namespace_of(attempt.object) != "kube-node-lease") {
-    return attempt.refuse("can only access leases in the \"kube-node-lease\" system namespace");
+kube::Outcome<> check_node_update(Write& write, Text node) {
+  if (json::get_object(write.object, "spec", "configSource") &&
+      changes(write, {"spec", "configSource"})) {
+    return refuse(write, node,
+                  "is not allowed to update configSource to a new non-nil configSource");
   }
-  if (kube::name_of(attempt.object) != attempt.node) {
-    return attempt.refuse("can only access node lease with the same name as the requesting node");
+  if (changes(write, {"spec", "taints"}))
+    return refuse(write, node, "is not allowed to modify taints");
+  if (changes(write, {"metadata", "ownerReferences"}))
+    return refuse(write, node, "is not allowed to modify ownerReferences");
+  const std::string labels = foreign_labels(write.old, &write.object);
+  if (labels.empty()) return {};
+  return write.refuse(std::format("is not allowed to modify labels: {}", labels));
+}
+
+// Pods
+
+/// Otherwise a controller whose selector matches the pod would adopt it, and delete others for it.
+kube::Outcome<> check_mirror_owner(Write& write, Text node) {
+  const auto owners = json::items_of(write.object, "metadata", "ownerReferences");
+  if (owners.size() > 1)
+    return refuse(write, node, "can only create pods with a single owner reference set to itself");
+  if (owners.empty() || json::get_string(owners[0], "apiVersion") != "v1" ||
+      json::get_string(owners[0], "kind") != "Node" || json::get_string(owners[0], "name") != node)
+    return refuse(write, node, "can only create pods with an owner reference set to itself");
+  if (!json::get_bool(owners[0], "controller")) {
+    return refuse(write, node,
+                  "can only create pods with a controller owner reference set to itself");
   }
-  return {};
+  if (json::get_bool(owners[0], "blockOwnerDeletion"))
+    return refuse(write, node, "must not set blockOwnerDeletion on an owner reference");
+  const json::Value* stored = write.cluster.find(nodes, {}, node);
+  if (!stored) return std::unexpected(kube::errors::not_found({"", "node"}, node));
+  const Text uid = json::get_string(owners[0], "uid");
+  if (uid == kube::uid_of(*stored)) return {};
+  if (!write.cluster.is_confirmed(nodes, *stored)) return {};  // to be asked again
+  return write.refuse(
+      std::format("node {} UID mismatch: expected {} got {}", node, uid, kube::uid_of(*stored)));
 }
 
-kube::Outcome<> check_lease(const Attempt& attempt) {
-  const bool is_of_address =
-      kube::is_address_lease(kube::namespace_of(attempt.object), kube::name_of(attempt.object));
-  return is_of_address ? kube::Outcome<>() : check_new_lease(attempt);
-}
-
-kube::Outcome<> check_csi_node(const Attempt& attempt) {
-  if (kube::name_of(attempt.object) == attempt.node) return {};
-  return attempt.refuse("can only access CSINode with the same name as the requesting node");
-}
-
-/// Else a controller whose selector it matches would count it among its own, and end others for it.
-bool belongs_to_node(const Attempt& attempt) {
-  const json::Array* owners = json::get_array(attempt.object, "metadata", "ownerReferences");
-  if (!owners || owners->size() != 1) return false;
-  const json::Value& owner = (*owners)[0];
-  return json::get_string(owner, "apiVersion") == "v1" &&
-         json::get_string(owner, "kind") == "Node" &&
-         json::get_string(owner, "name") == attempt.node && json::get_bool(owner, "controller");
-}
-
-kube::Outcome<> check_new_pod(const Attempt& attempt) {
-  const std::string node = kube::go_quote(attempt.node);
-  if (kube::annotation(attempt.object, "kubernetes.io/config.mirror").empty()) {
-    return attempt.refuse(std::format(
+kube::Outcome<> check_new_pod(Write& write, Text node) {
+  if (!is_mirror_pod(write.object)) {
+    return write.refuse(std::format(
         "pod does not have \"kubernetes.io/config.mirror\" annotation, node {} can only create "
         "mirror pods",
-        node));
+        kube::go_quote(node)));
   }
-  if (json::get_string(attempt.object, "spec", "nodeName") != attempt.node) {
-    return attempt.refuse(
-        std::format("node {} can only create pods with spec.nodeName set to itself", node));
-  }
-  if (!belongs_to_node(attempt)) {
-    return attempt.refuse(
-        std::format("node {} can only create pods with an owner reference set to itself", node));
-  }
-  if (!json::get_string(attempt.object, "spec", "serviceAccountName").empty()) {
-    return attempt.refuse(
-        std::format("node {} can not create pods that reference a service account", node));
-  }
-  const std::vector<PodReference> references = references_of(attempt.object);
-  if (references.empty()) return {};
-  return attempt.refuse(std::format("node {} can not create pods that reference {}", node,
-                                    references.front().resource));
+  if (!is_on(write.object, node))
+    return refuse(write, node, "can only create pods with spec.nodeName set to itself");
+  TRY(check_mirror_owner(write, node));
+  const Text referenced = first_api_reference(write.object);
+  if (referenced.empty()) return {};
+  return refuse(write, node, std::format("can not create pods that reference {}", referenced));
 }
 
-kube::Outcome<> check_own_pod(const Attempt& attempt) {
-  if (json::get_string(attempt.object, "spec", "nodeName") == attempt.node) return {};
-  return attempt.refuse(
-      std::format("node {} can only delete, evict or update the status of pods with spec.nodeName "
-                  "set to itself",
-                  kube::go_quote(attempt.node)));
+std::unexpected<kube::StatusError> refuse_pod_subresource(const Write& write) {
+  return write.refuse(
+      std::format("unexpected pod subresource {}, only 'status' and 'eviction' are allowed",
+                  kube::go_quote(write.context.subresource)));
 }
 
-struct Check {
-  Text kind;
-  kube::Outcome<> (*creates)(const Attempt&);
-  kube::Outcome<> (*touches)(const Attempt&);
-};
-
-constexpr Check checks[] = {
-    {"Node", check_new_node, check_own_node},
-    {"Pod", check_new_pod, check_own_pod},
-    {"Lease", check_new_lease, check_lease},
-    {"CSINode", check_csi_node, check_csi_node},
-};
-
-kube::Outcome<> run(kube::Outcome<> (*Check::*which)(const Attempt&), const Write& write,
-                    const json::Value& object) {
-  const Text node = node_of(write.context.user);
-  if (node.empty()) return {};
-  for (const Check& check : checks) {
-    if (check.kind == write.row.kind.kind) return (check.*which)({node, write.row, object});
+kube::Outcome<> check_own_pod(Write& write, Text node) {
+  const Text subresource = write.context.subresource;
+  if (!subresource.empty() && subresource != "status") return refuse_pod_subresource(write);
+  if (subresource.empty() && write.operation != Operation::remove) {
+    return write.refuse(
+        std::format("unexpected operation \"{}\", node {} can only create and delete mirror pods",
+                    name_of(write.operation), kube::go_quote(node)));
   }
+  if (is_on(*write.old, node)) return {};
+  return refuse(write, node,
+                std::format("can only {} pods with spec.nodeName set to itself",
+                            subresource.empty() ? "delete" : "update pod status for"));
+}
+
+/// The claims in a pod's status decide which ResourceClaims the node may read.
+kube::Outcome<> check_pod_status(Write& write, Text node) {
+  if (changes(write, {"metadata", "labels"}))
+    return refuse(write, node, "cannot update labels through pod status");
+  if (changes(write, {"status", "resourceClaimStatuses"}))
+    return refuse(write, node, "cannot update resource claim statues");  // Kubernetes' spelling
+  if (changes(write, {"status", "extendedResourceClaimStatus"}))
+    return refuse(write, node, "cannot update extended resource claim status");
   return {};
+}
+
+kube::Outcome<> check_pod_request(Write& write, Text node) {
+  if (write.context.subresource != "eviction") return refuse_pod_subresource(write);
+  const json::Value* pod = write.cluster.find(pods, write.name_space, write.name);
+  if (!pod) return std::unexpected(kube::errors::not_found({"", "pod"}, write.name));
+  if (is_on(*pod, node) || !write.cluster.is_confirmed(pods, *pod)) return {};
+  return write.refuse(
+      std::format("node {} can only evict pods with spec.nodeName set to itself", node));
+}
+
+// PersistentVolumeClaims
+
+kube::Outcome<> check_claim_subresource(Write& write, Text /*node*/) {
+  if (write.context.subresource == "status") return {};
+  return write.refuse("may only update PVC status");
+}
+
+/// Without what a kubelet writes when it expands a volume, and what the server maintains.
+json::Value fixed_part_of(json::Value claim) {
+  for (const Text key :
+       {"capacity", "conditions", "allocatedResources", "allocatedResourceStatuses"})
+    json::erase(claim, {"status", key});
+  for (const Text key : {"resourceVersion", "managedFields"}) json::erase(claim, {"metadata", key});
+  for (const Text key : {"apiVersion", "kind"}) json::erase(claim, {key});
+  return claim;
+}
+
+kube::Outcome<> check_claim_status(Write& write, Text node) {
+  const json::Value before = fixed_part_of(*write.old);
+  const json::Value after = fixed_part_of(write.object);
+  if (json::equal_semantic(&before, &after)) return {};
+  return refuse(write, node,
+                "is not allowed to update fields other than status.quantity and status.conditions");
+}
+
+// Tokens
+
+kube::Outcome<> check_audience(Write& write, const json::Value& pod) {
+  const auto audiences = json::items_of(write.object, "spec", "audiences");
+  if (audiences.size() > 1) return write.refuse("node may only request 0 or 1 audiences");
+  const Text audience = audiences.empty() ? Text() : json::as_string(audiences[0]);
+  if (uses_audience(pod, audience, write.cluster) || write.cluster.lacks() ||
+      write.cluster.may_in(write.name_space, "request-serviceaccounts-token-audience",
+                           {"", audience}, write.name))
+    return {};
+  return write.refuse(
+      std::format("audience {} not found in pod spec volume, {} is not authorized to request "
+                  "tokens for this audience",
+                  kube::go_quote(audience), write.context.user.user));
+}
+
+kube::Outcome<> check_token(Write& write, Text node) {
+  if (write.context.subresource != "token") return {};
+  const auto bound = [&write](Text key) {
+    return json::get_string(write.object, "spec", "boundObjectRef", key);
+  };
+  if (bound("apiVersion") != "v1" || bound("kind") != "Pod" || bound("name").empty())
+    return write.refuse("node requested token not bound to a pod");
+  if (bound("uid").empty())
+    return write.refuse("node requested token with a pod binding without a uid");
+  const json::Value* pod = write.cluster.find(pods, write.name_space, bound("name"));
+  if (!pod) return std::unexpected(kube::errors::not_found({"", "pod"}, bound("name")));
+  const bool is_same = bound("uid") == kube::uid_of(*pod);
+  if (is_same && is_on(*pod, node)) return check_audience(write, *pod);
+  if (!write.cluster.is_confirmed(pods, *pod)) return {};  // to be asked again
+  if (is_same)
+    return write.refuse("node requested token bound to a pod scheduled on a different node");
+  return write.refuse(
+      std::format("the UID in the bound object reference ({}) does not match the UID in record. "
+                  "The object might have been deleted and then recreated",
+                  bound("uid")));
+}
+
+// Objects that are named after the node, or name it
+
+kube::Outcome<> check_lease(Write& write, Text node) {
+  if (write.operation == Operation::update &&
+      kube::is_address_lease(write.name_space, write.object_name()))
+    return {};
+  if (write.name_space != "kube-node-lease")
+    return write.refuse("can only access leases in the \"kube-node-lease\" system namespace");
+  if (write.object_name() == node) return {};
+  return write.refuse("can only access node lease with the same name as the requesting node");
+}
+
+kube::Outcome<> check_csi_node(Write& write, Text node) {
+  if (write.object_name() == node) return {};
+  return write.refuse("can only access CSINode with the same name as the requesting node");
+}
+
+/// Updates are the authorizer's matter, and cannot change the node.
+kube::Outcome<> check_slice(Write& write, Text node) {
+  if (write.operation == Operation::update || is_on(subject_of(write), node)) return {};
+  return write.refuse(
+      std::format("can only {} ResourceSlice with the same NodeName as the requesting node",
+                  write.old ? "delete" : "create"));
+}
+
+kube::Outcome<> check_certificate_request(Write& write, Text node) {
+  const Text signer = json::get_string(write.object, "spec", "signerName");
+  if (signer != "kubernetes.io/kubelet-serving" &&
+      signer != "kubernetes.io/kube-apiserver-client-kubelet")
+    return {};
+  const auto pem = from_base64(json::get_string(write.object, "spec", "request"));
+  const auto request = pki::describe_request(pem.value_or(Bytes()));
+  if (!request)
+    return write.refuse(std::format("unable to parse csr: {}", request.error().message));
+  if (request->common_name == write.context.user.user) return {};
+  return write.refuse(std::format("can only create a node CSR with CN=system:node:{}", node));
+}
+
+using Check = kube::Outcome<> (*)(Write& write, Text node);
+
+/// A null check allows everything.
+struct Restriction {
+  kube::GroupResource resource;
+  Check create = nullptr;
+  Check stored = nullptr;   // of an update or a deletion, before its body is looked at
+  Check update = nullptr;   // of the object as it is asked for
+  Check request = nullptr;  // a POST to a subresource
+};
+
+constexpr Restriction restrictions[] = {
+    {.resource = nodes,
+     .create = check_new_node,
+     .stored = check_own_node,
+     .update = check_node_update},
+    {.resource = pods,
+     .create = check_new_pod,
+     .stored = check_own_pod,
+     .update = check_pod_status,
+     .request = check_pod_request},
+    {.resource = volume_claims,
+     .create = check_claim_subresource,
+     .stored = check_claim_subresource,
+     .update = check_claim_status},
+    {.resource = {"", "serviceaccounts"}, .request = check_token},
+    {.resource = {"coordination.k8s.io", "leases"}, .create = check_lease, .stored = check_lease},
+    {.resource = {"storage.k8s.io", "csinodes"},
+     .create = check_csi_node,
+     .stored = check_csi_node},
+    {.resource = {"resource.k8s.io", "resourceslices"},
+     .create = check_slice,
+     .stored = check_slice},
+    {.resource = {"certificates.k8s.io", "certificatesigningrequests"},
+     .create = check_certificate_request},
+};
+
+kube::Outcome<> run(Check Restriction::* which, Write& write) {
+  const Identity& user = write.context.user;
+  if (user.user == "system:node:" && user.in_group("system:nodes")) {
+    return write.refuse(
+        std::format("could not determine node from user {}", kube::go_quote(user.user)));
+  }
+  const Text node = node_of(user);
+  if (node.empty()) return {};
+  const auto* found =
+      std::ranges::find(restrictions, write.row.group_resource(), &Restriction::resource);
+  if (found == std::end(restrictions) || found->*which == nullptr) return {};
+  return (found->*which)(write, node);
 }
 
 }  // namespace
 
 kube::Outcome<> check_node_touches(Write& write) {
-  return write.old ? run(&Check::touches, write, *write.old) : kube::Outcome<>();
+  return write.old ? run(&Restriction::stored, write) : kube::Outcome<>();
 }
 
-kube::Outcome<> check_node_creates(Write& write) {
-  return write.old ? kube::Outcome<>() : run(&Check::creates, write, write.object);
+kube::Outcome<> check_node_writes(Write& write) {
+  return run(write.old ? &Restriction::update : &Restriction::create, write);
 }
 
-kube::Outcome<> check_node_changes(Write& write) {
-  const std::string node = kube::go_quote(node_of(write.context.user));
-  if (!write.old || node.size() == 2) return {};
-  const auto changes = [&](Text part, Text key) {
-    return !json::equal_semantic(json::find(*write.old, part, key),
-                                 json::find(write.object, part, key));
-  };
-  if (write.row.kind.kind == "Pod" && changes("metadata", "labels"))
-    return write.refuse(std::format("node {} cannot update labels through pod status", node));
-  if (write.row.kind.kind != "Node") return {};
-  // An owner that is not there would have the Node collected, and made anew without its taints.
-  if (changes("metadata", "ownerReferences"))
-    return write.refuse(std::format("node {} is not allowed to modify ownerReferences", node));
-  if (changes("spec", "taints"))
-    return write.refuse(std::format("node {} is not allowed to modify taints", node));
-  const std::string labels = foreign_labels(write.old, &write.object);
-  if (labels.empty()) return {};
-  return write.refuse(std::format("is not allowed to modify labels: {}", labels));
+kube::Outcome<> check_node_requests(Write& write) {
+  return write.operation == Operation::create ? run(&Restriction::request, write)
+                                              : kube::Outcome<>();
 }
 
 }  // namespace tripod::apiserver::admission

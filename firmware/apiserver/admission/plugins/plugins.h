@@ -22,6 +22,7 @@ kube::Outcome<> check_account(Write& write);
 // PodTopologyLabels
 kube::Outcome<> taint_new_node(Write& write);
 kube::Outcome<> always_pull(Write& write);
+kube::Outcome<> check_always_pull(Write& write);
 kube::Outcome<> set_priority(Write& write);
 kube::Outcome<> check_priority_class(Write& write);
 /// The two that the system's own pods have are not deleted.
@@ -33,8 +34,9 @@ kube::Outcome<> label_with_topology(Write& write);
 
 // NodeRestriction
 kube::Outcome<> check_node_touches(Write& write);
-kube::Outcome<> check_node_creates(Write& write);
-kube::Outcome<> check_node_changes(Write& write);
+kube::Outcome<> check_node_writes(Write& write);
+/// Requests that store no object of their own: evictions, bindings and tokens.
+kube::Outcome<> check_node_requests(Write& write);
 
 // PodSecurity
 kube::Outcome<> check_pod_security(Write& write);

@@ -2,9 +2,13 @@
 
 #include <algorithm>
 #include <format>
+#include <map>
+#include <set>
+#include <tuple>
 
 #include "firmware/apiserver/admission/plugins/plugins.h"
 #include "firmware/kube/object.h"
+#include "platform/json/items.h"
 
 namespace tripod::apiserver::admission {
 
@@ -39,6 +43,50 @@ const json::Value* default_priority_class(Cluster& cluster) {
   return found;
 }
 
+bool has_new_image(const Write& write) {
+  std::set<std::string_view> known;
+  bool found = false;
+  for (const json::Value* pod : {write.old, static_cast<const json::Value*>(&write.object)}) {
+    for (std::string_view list : {"initContainers", "containers", "ephemeralContainers"}) {
+      for (const json::Value& container : json::items_of(*pod, "spec", list))
+        found = (known.insert(text(container, "image")).second && pod != write.old) || found;
+    }
+  }
+  return found;
+}
+
+/// Calls visit(holder, key, path) for each pull policy that AlwaysPullImages decides. Policies are
+/// immutable: an update that brings no image leaves those of an older pod alone.
+template <typename Visit>
+void each_pull_policy(Write& write, const Visit& visit) {
+  if (write.row.group_resource() != pods) return;
+  const auto each = [&](std::string_view list, const auto& take) {
+    json::Value* items = json::find(write.object, "spec", list);
+    if (!items || !items->is_array()) return;
+    for (std::size_t i = 0; i < items->get_array().size(); ++i)
+      take(items->get_array()[i], kube::FieldPath("spec").child(list).index(i));
+  };
+  const auto of_container = [&](json::Value& container, const kube::FieldPath& path) {
+    visit(container, "imagePullPolicy", path);
+  };
+  if (write.old && write.context.subresource == "ephemeralcontainers") {
+    std::set<std::string_view> known;
+    for (const json::Value& container : json::items_of(*write.old, "spec", "ephemeralContainers"))
+      known.insert(text(container, "name"));
+    each("ephemeralContainers", [&](json::Value& container, const kube::FieldPath& path) {
+      if (!known.contains(text(container, "name"))) of_container(container, path);
+    });
+  }
+  if (!write.is_of(pods) || (write.old && !has_new_image(write))) return;
+  for (std::string_view list : {"initContainers", "containers", "ephemeralContainers"})
+    each(list, of_container);
+  if (write.old) return;  // volumes cannot change
+  each("volumes", [&](json::Value& volume, const kube::FieldPath& path) {
+    if (json::Value* image = json::find(volume, "image"))
+      visit(*image, "pullPolicy", path.child("image"));
+  });
+}
+
 }  // namespace
 
 kube::Outcome<> taint_new_node(Write& write) {
@@ -53,11 +101,23 @@ kube::Outcome<> taint_new_node(Write& write) {
 }
 
 kube::Outcome<> always_pull(Write& write) {
-  json::Value* spec = write.is_of(pods) ? json::find(write.object, "spec") : nullptr;
-  if (!spec || write.operation == Operation::remove) return {};
-  each_container(
-      *spec, [](json::Value& container) { json::set(container, {"imagePullPolicy"}, "Always"); });
+  each_pull_policy(write, [](json::Value& holder, std::string_view key, const kube::FieldPath&) {
+    json::set(holder, {key}, "Always");
+  });
   return {};
+}
+
+/// A webhook may have changed what always_pull() has set.
+kube::Outcome<> check_always_pull(Write& write) {
+  std::string wrong;
+  each_pull_policy(
+      write, [&](const json::Value& holder, std::string_view key, const kube::FieldPath& path) {
+        if (!wrong.empty() || text(holder, key) == "Always") return;
+        wrong = kube::not_supported(path.child(key), json::Value(text(holder, key)), {"Always"})
+                    .to_string();
+      });
+  if (wrong.empty()) return {};
+  return write.refuse(wrong);
 }
 
 kube::Outcome<> set_priority(Write& write) {
@@ -166,18 +226,38 @@ bool covers(const json::Value& wide, const json::Value& narrow) {
          (text(narrow, "operator") == op && text(narrow, "value") == text(wide, "value"));
 }
 
+/// Key, effect, operator and value. Tolerations of one group differ only in their seconds.
+using TolerationGroup =
+    std::tuple<std::string_view, std::string_view, std::string_view, std::string_view>;
+
+TolerationGroup group_of(const json::Value& toleration) {
+  const std::string_view op = text(toleration, "operator");
+  return {text(toleration, "key"), text(toleration, "effect"), op,
+          op == "Exists" ? std::string_view() : text(toleration, "value")};
+}
+
 /// Those of both, without those that others cover.
 json::Array merged_tolerations(const json::Array* first, const json::Array* second) {
   json::Array all;
   for (const json::Array* list : {first, second}) {
     if (list) all.insert(all.end(), list->begin(), list->end());
   }
+  // Only the widest of six groups can cover a toleration, so not all pairs are compared.
+  std::map<TolerationGroup, std::size_t> widest;
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    std::size_t& best = widest.try_emplace(group_of(all[i]), i).first->second;
+    if (!covers(all[best], all[i])) best = i;
+  }
   json::Array merged;
   for (std::size_t i = 0; i < all.size(); ++i) {
-    bool covered = false;
-    for (std::size_t j = 0; j < all.size() && !covered; ++j) {
-      covered = j != i && covers(all[j], all[i]) && (!covers(all[i], all[j]) || j < i);
-    }
+    const auto [key, effect, op, value] = group_of(all[i]);
+    const TolerationGroup groups[] = {{key, effect, op, value},    {key, "", op, value},
+                                      {key, effect, "Exists", ""}, {key, "", "Exists", ""},
+                                      {"", effect, "Exists", ""},  {"", "", "Exists", ""}};
+    const bool covered = std::ranges::any_of(groups, [&](const TolerationGroup& group) {
+      const auto found = widest.find(group);
+      return found != widest.end() && found->second != i && covers(all[found->second], all[i]);
+    });
     if (!covered) merged.push_back(all[i]);
   }
   return merged;

@@ -15,12 +15,12 @@ using kube::Amounts;
 
 constexpr kube::GroupResource quotas{"", "resourcequotas"};
 
-/// What the write takes more than what it replaces.
-Amounts taken_by(const Write& write) {
+/// What the write takes more than `old`, which may be null.
+Amounts taken_by(const Write& write, const json::Value* old) {
   const kube::GroupResource resource = write.row.group_resource();
   Amounts taken = kube::usage_of(resource, write.object, write.context.now);
-  if (write.old) {
-    for (const auto& [name, amount] : kube::usage_of(resource, *write.old, write.context.now)) {
+  if (old) {
+    for (const auto& [name, amount] : kube::usage_of(resource, *old, write.context.now)) {
       if (const auto now = taken.find(name); now != taken.end()) now->second -= amount;
     }
   }
@@ -47,9 +47,18 @@ Amounts concerned_by(const json::Value& quota, const Write& write) {
   return concerned;
 }
 
-/// What a new pod has to say because of the quota, and does not.
+/// An update moves the object into the quota's scopes: a pod gets a deadline, a claim another
+/// VolumeAttributesClass. The quota is then charged for all of it.
+bool enters(const json::Value& quota, const Write& write) {
+  const kube::GroupResource resource = write.row.group_resource();
+  return write.old && !kube::is_selected(quota, resource, *write.old) &&
+         kube::is_selected(quota, resource, write.object);
+}
+
+/// What a pod has to say because of the quota, and does not.
 std::string lack_of(const json::Value& quota, const Write& write) {
-  if (write.row.group_resource() != pods || write.old) return {};
+  if (write.row.group_resource() != pods) return {};
+  if (write.old && write.context.subresource != "resize" && !enters(quota, write)) return {};
   const std::string missing = kube::missing_amounts(write.object, concerned_by(quota, write));
   if (missing.empty()) return {};
   return std::format("failed quota: {}: must specify {}", kube::name_of(quota), missing);
@@ -104,8 +113,8 @@ kube::Outcome<> charge_quotas(Write& write) {
     return {};
   const auto all = write.cluster.list(quotas, write.name_space);
   if (all.empty()) return {};
-  const Amounts taken = taken_by(write);
-  if (taken.empty()) return {};
+  const Amounts added = taken_by(write, write.old);
+  const Amounts whole = write.old ? taken_by(write, nullptr) : added;
   for (const json::Value* quota : all) {
     const std::string lack = lack_of(*quota, write);
     if (lack.empty()) continue;
@@ -113,6 +122,8 @@ kube::Outcome<> charge_quotas(Write& write) {
     return write.refuse(lack);
   }
   for (const json::Value* quota : all) {
+    const Amounts& taken = enters(*quota, write) ? whole : added;
+    if (taken.empty()) continue;
     Bill result = bill(*quota, write, taken);
     if (!result.refusal.empty()) {
       if (!write.cluster.is_confirmed(quotas, *quota)) return {};  // to be asked again

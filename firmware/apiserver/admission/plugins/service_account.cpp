@@ -4,8 +4,11 @@
 #include <format>
 #include <set>
 
+#include "firmware/apiserver/admission/plugins/node_references.h"
 #include "firmware/apiserver/admission/plugins/plugins.h"
+#include "firmware/apiserver/auth/node_graph.h"
 #include "firmware/kube/object.h"
+#include "platform/json/items.h"
 
 namespace tripod::apiserver::admission {
 
@@ -18,10 +21,6 @@ constexpr std::string_view volume_prefix = "kube-api-access-";
 // An hour, and some seconds by which the API server knows the tokens that it asked for itself.
 constexpr std::int64_t token_seconds = 3607;
 constexpr std::int64_t file_mode = 0644;
-
-bool is_mirror(const json::Value& pod) {
-  return !kube::annotation(pod, "kubernetes.io/config.mirror").empty();
-}
 
 bool wants_token(const json::Value& pod, const json::Value& account) {
   const json::Value* said = json::find(pod, "spec", "automountServiceAccountToken");
@@ -85,25 +84,110 @@ std::set<std::string_view> names_in(const json::Value& object, json::Path path) 
   return names;
 }
 
+kube::Outcome<> check_mirror(const Write& write) {
+  const json::Value& pod = write.object;
+  if (!json::get_string(pod, "spec", "serviceAccountName").empty())
+    return write.refuse("a mirror pod may not reference service accounts");
+  if (std::ranges::contains(references_of(pod), "secrets", &PodReference::resource))
+    return write.refuse("a mirror pod may not reference secrets");
+  for (const json::Value& volume : json::items_of(pod, "spec", "volumes")) {
+    for (const json::Value& source : json::items_of(volume, "projected", "sources")) {
+      if (json::get_object(source, "serviceAccountToken"))
+        return write.refuse("a mirror pod may not use ServiceAccountToken volume projections");
+    }
+  }
+  return {};
+}
+
+kube::Outcome<const json::Value*> account_of(Write& write, std::string_view name) {
+  const json::Value* account = name == default_account
+                                   ? write.cluster.expect(accounts, write.name_space, name)
+                                   : write.cluster.find(accounts, write.name_space, name);
+  if (account) return account;
+  return write.refuse(
+      std::format("error looking up service account {}/{}: serviceaccount {} not found",
+                  write.name_space, name, kube::go_quote(name)));
+}
+
+bool enforces_secrets(const json::Value& account) {
+  constexpr std::string_view truths[] = {"1", "t", "T", "true", "True", "TRUE"};  // Go's ParseBool
+  return std::ranges::contains(
+      truths, kube::annotation(account, "kubernetes.io/enforce-mountable-secrets"));
+}
+
+/// Refuses a pod that uses a secret which its account does not list.
+class SecretCheck {
+ public:
+  SecretCheck(const Write& write, const json::Value& account)
+      : write_(write), account_(account), mountable_(names_in(account, {"secrets"})) {}
+
+  kube::Outcome<> check_volumes() const {
+    for (const json::Value& volume : json::items_of(write_.object, "spec", "volumes")) {
+      const std::string_view secret = json::get_string(volume, "secret", "secretName");
+      if (!is_allowed(secret)) return refuse("volume with", secret);
+    }
+    return {};
+  }
+
+  /// `kind` is how messages call the containers of `list`.
+  kube::Outcome<> check_containers(std::string_view list, std::string_view kind) const {
+    for (const json::Value& container : json::items_of(write_.object, "spec", list)) {
+      const std::string_view name = json::get_string(container, "name");
+      for (const json::Value& variable : json::items_of(container, "env")) {
+        const auto secret = json::get_string(variable, "valueFrom", "secretKeyRef", "name");
+        if (is_allowed(secret)) continue;
+        return refuse(std::format("{} {} with envVar {} referencing", kind, name,
+                                  json::get_string(variable, "name")),
+                      secret);
+      }
+      for (const json::Value& source : json::items_of(container, "envFrom")) {
+        const std::string_view secret = json::get_string(source, "secretRef", "name");
+        if (!is_allowed(secret))
+          return refuse(std::format("{} {} with envFrom referencing", kind, name), secret);
+      }
+    }
+    return {};
+  }
+
+  kube::Outcome<> check_pull_secrets() const {
+    const std::set<std::string_view> listed = names_in(account_, {"imagePullSecrets"});
+    const auto pulls = json::items_of(write_.object, "spec", "imagePullSecrets");
+    for (std::size_t i = 0; i < pulls.size(); ++i) {
+      const std::string_view secret = json::get_string(pulls[i], "name");
+      if (listed.contains(secret)) continue;
+      return write_.refuse(std::format(
+          "imagePullSecrets[{}].name=\"{}\" is not allowed because service account {} does not "
+          "reference that imagePullSecret",
+          i, secret, kube::name_of(account_)));
+    }
+    return {};
+  }
+
+ private:
+  bool is_allowed(std::string_view secret) const {
+    return secret.empty() || mountable_.contains(secret);
+  }
+  std::unexpected<kube::StatusError> refuse(std::string_view user, std::string_view secret) const {
+    return write_.refuse(std::format(
+        "{} secret.secretName=\"{}\" is not allowed because service account {} does not reference "
+        "that secret",
+        user, secret, kube::name_of(account_)));
+  }
+
+  const Write& write_;
+  const json::Value& account_;
+  std::set<std::string_view> mountable_;
+};
+
 }  // namespace
 
 kube::Outcome<> attach_account(Write& write) {
   if (!write.creates(pods)) return {};
   json::Value& pod = write.object;
+  if (is_mirror_pod(pod)) return check_mirror(write);
   std::string name(json::get_string(pod, "spec", "serviceAccountName"));
-  if (is_mirror(pod)) {
-    if (name.empty()) return {};
-    return write.refuse("a mirror pod may not reference service accounts");
-  }
   if (name.empty()) name = default_account;
-  const json::Value* account = name == default_account
-                                   ? write.cluster.expect(accounts, write.name_space, name)
-                                   : write.cluster.find(accounts, write.name_space, name);
-  if (!account) {
-    return write.refuse(
-        std::format("error looking up service account {}/{}: serviceaccount {} not found",
-                    write.name_space, name, kube::go_quote(name)));
-  }
+  const json::Value* account = TRY(account_of(write, name));
   for (std::string_view key : {"serviceAccountName", "serviceAccount"})
     json::set(pod, {"spec", key}, json::Value(name));
   if (wants_token(pod, *account)) mount_token(pod, write.cluster);
@@ -113,48 +197,24 @@ kube::Outcome<> attach_account(Write& write) {
   return {};
 }
 
-/// Only of accounts that are kept to the secrets that they list.
 kube::Outcome<> check_account(Write& write) {
-  if (!write.creates(pods) || is_mirror(write.object)) return {};
+  const bool is_ephemeral =
+      write.row.group_resource() == pods && write.context.subresource == "ephemeralcontainers";
+  if (!is_ephemeral && !write.creates(pods)) return {};
+  if (!is_ephemeral && is_mirror_pod(write.object)) return check_mirror(write);
   const std::string_view name = json::get_string(write.object, "spec", "serviceAccountName");
-  const json::Value* account = write.cluster.find(accounts, write.name_space, name);
-  if (!account || kube::annotation(*account, "kubernetes.io/enforce-mountable-secrets") != "true")
-    return {};
-  const std::set<std::string_view> mountable = names_in(*account, {"secrets"});
-  std::string wrong;
-  const auto judge = [&](std::string_view user, std::string_view secret) {
-    if (!wrong.empty() || secret.empty() || mountable.contains(secret)) return;
-    wrong = std::format(
-        "{} secret.secretName=\"{}\" is not allowed because service account {} does not reference "
-        "that secret",
-        user, secret, name);
-  };
-  if (const json::Array* all = json::get_array(write.object, "spec", "volumes")) {
-    for (const json::Value& volume : *all)
-      judge("volume with", json::get_string(volume, "secret", "secretName"));
+  if (name.empty()) {
+    return write.refuse(std::format("no service account specified for pod {}/{}", write.name_space,
+                                    write.object_name()));
   }
-  each_container(*json::find(write.object, "spec"), [&](const json::Value& container) {
-    const json::Array* variables = json::get_array(container, "env");
-    for (std::size_t i = 0; variables && i < variables->size(); ++i) {
-      const json::Value& one = (*variables)[i];
-      judge(std::format("container {} with envVar {} referencing",
-                        json::get_string(container, "name"), json::get_string(one, "name")),
-            json::get_string(one, "valueFrom", "secretKeyRef", "name"));
-    }
-  });
-  const std::set<std::string_view> pulling = names_in(*account, {"imagePullSecrets"});
-  std::size_t index = 0;
-  for (std::string_view secret : names_in(write.object, {"spec", "imagePullSecrets"})) {
-    if (wrong.empty() && !pulling.contains(secret)) {
-      wrong = std::format(
-          "imagePullSecrets[{}].name=\"{}\" is not allowed because service account {} does not "
-          "reference that imagePullSecret",
-          index, secret, name);
-    }
-    ++index;
-  }
-  if (wrong.empty()) return {};
-  return write.refuse(wrong);
+  const json::Value* account = TRY(account_of(write, name));
+  if (!enforces_secrets(*account)) return {};
+  const SecretCheck secrets(write, *account);
+  if (is_ephemeral) return secrets.check_containers("ephemeralContainers", "ephemeral container");
+  TRY(secrets.check_volumes());
+  TRY(secrets.check_containers("initContainers", "init container"));
+  TRY(secrets.check_containers("containers", "container"));
+  return secrets.check_pull_secrets();
 }
 
 }  // namespace tripod::apiserver::admission

@@ -2,6 +2,7 @@
 
 #include "firmware/apiserver/admission/plugins/plugins.h"
 #include "firmware/kube/object.h"
+#include "firmware/kube/storage_class.h"
 #include "firmware/kube/values/quantity.h"
 
 namespace tripod::apiserver::admission {
@@ -24,11 +25,6 @@ const json::Value* default_class(Cluster& cluster, const kube::GroupResource& re
     if (!found || kube::created_at(*one) > kube::created_at(*found)) found = one;
   }
   return found;
-}
-
-std::string_view class_of(const json::Value& claim) {
-  const std::string_view old = kube::annotation(claim, "volume.beta.kubernetes.io/storage-class");
-  return old.empty() ? json::get_string(claim, "spec", "storageClassName") : old;
 }
 
 kube::Quantity size_of(const json::Value& claim) {
@@ -84,8 +80,8 @@ kube::Outcome<> check_claim_growth(Write& write) {
     return {};
   if (json::get_string(*write.old, "status", "phase") != "Bound")
     return write.refuse("Only bound persistent volume claims can be expanded");
-  const std::string_view name = class_of(write.object);
-  const json::Value* found = name.empty() || name != class_of(*write.old)
+  const std::string_view name = kube::storage_class_of(write.object);
+  const json::Value* found = name.empty() || name != kube::storage_class_of(*write.old)
                                  ? nullptr
                                  : write.cluster.find(storage_classes, {}, name);
   if (found && json::get_bool(*found, "allowVolumeExpansion")) return {};

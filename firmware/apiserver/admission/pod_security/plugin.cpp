@@ -108,6 +108,9 @@ void warn_of_pods(Write& write, std::string_view name, const Standard& enforce) 
   std::map<std::string, Offenders> by_reason;
   const auto all = write.cluster.list(pods, name, pods_judged_max);
   for (const json::Value* pod : all) {
+    if (is_listed(write.exemptions.runtime_classes,
+                  json::get_string(*pod, "spec", "runtimeClassName")))
+      continue;
     const Violations found = judge(enforce.level, enforce.version, *pod);
     if (found.empty()) continue;
     Offenders& offenders = by_reason[found.reasons];
@@ -217,6 +220,11 @@ kube::Outcome<> check_pod_security(Write& write) {
   const json::Value* name_space = write.cluster.find(namespaces, {}, write.name_space);
   if (!name_space) return {};
   const Policy policy = policy_of(*name_space, write.exemptions.defaults);
+  if (const Violations audited = judge(policy.audit.level, policy.audit.version, *pod);
+      write.request && !audited.empty()) {
+    write.request->remarks["pod-security.kubernetes.io/audit-violations"] = std::format(
+        "would violate PodSecurity {}: {}", kube::go_quote(policy.audit.text()), audited.details);
+  }
   if (pod == &write.object) {
     const Violations found = judge(policy.enforce.level, policy.enforce.version, *pod);
     if (!found.empty()) {

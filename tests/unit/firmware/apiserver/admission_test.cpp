@@ -292,6 +292,151 @@ TEST_F(AdmissionTest, no_request_for_a_certificate_asks_for_all_rights) {
   EXPECT_EQ(ask("example.com/other", masters).code, 201);
 }
 
+constexpr const char* limit_ranges = "/api/v1/namespaces/default/limitranges";
+constexpr const char* claims = "/api/v1/namespaces/default/persistentvolumeclaims";
+
+/// A strategic merge patch that gives container "c" that much CPU.
+std::string with_cpu(std::string_view amount) {
+  return std::format(R"({{"spec":{{"containers":[{{"name":"c","resources":{{
+      "requests":{{"cpu":"{0}"}},"limits":{{"cpu":"{0}"}}}}}}]}}}})",
+                     amount);
+}
+
+/// The texts of item(0) to item(count - 1), with commas between them.
+template <typename Item>
+std::string repeated(int count, const Item& item) {
+  std::string text;
+  for (int i = 0; i < count; ++i) text += (i == 0 ? "" : ",") + item(i);
+  return text;
+}
+
+TEST_F(AdmissionTest, limit_ranges_bound_a_resize) {
+  make(limit_ranges, named("l", R"(,"spec":{"limits":[{"type":"Container","max":{"cpu":"1"}}]})"));
+  make(pods, pod("a"));
+  const std::string resize = std::string(pods) + "/a/resize";
+  refused(patch(resize, "strategic-merge-patch", with_cpu("2")),
+          "pods \"a\" is forbidden: maximum cpu usage per Container is 1, but limit is 2");
+  EXPECT_EQ(patch(resize, "strategic-merge-patch", with_cpu("500m")).code, 200);
+}
+
+TEST_F(AdmissionTest, a_limit_range_does_not_keep_an_older_claim_from_being_deleted) {
+  make(claims, named("c", R"(,"spec":{"accessModes":["ReadWriteOnce"],
+                             "resources":{"requests":{"storage":"2Gi"}}})"));
+  make(limit_ranges,
+       named("l",
+             R"(,"spec":{"limits":[{"type":"PersistentVolumeClaim","max":{"storage":"1Gi"}}]})"));
+  const std::string claim = std::string(claims) + "/c";
+  ASSERT_EQ(remove(claim).code, 200);
+  EXPECT_EQ(patch(claim, "merge-patch", R"({"metadata":{"finalizers":null}})").code, 200);
+  EXPECT_EQ(get(claim).code, 404);
+}
+
+TEST_F(AdmissionTest, limit_ranges_cost_no_product_of_containers_and_resources) {
+  const std::string amounts = repeated(
+      100, [](int i) { return std::format(R"("{}.io/r{}":"1")", std::string(40, 'a'), i); });
+  const std::string crowded =
+      named("a", std::format(R"(,"spec":{{"containers":[{}]}})", repeated(100, [](int i) {
+                               return std::format(R"({{"name":"c{}","image":"i"}})", i);
+                             })));
+  const auto range = [&](std::string_view type) {
+    return named(
+        "l", std::format(R"(,"spec":{{"limits":[{{"type":"{}","max":{{{}}}}}]}})", type, amounts));
+  };
+  make(limit_ranges, range("Container"));  // a maximum is also the default
+  refused(post(pods, crowded),
+          "pods \"a\" is forbidden: the LimitRanges of the namespace have too many defaults for "
+          "its containers");
+  ASSERT_EQ(put(std::string(limit_ranges) + "/l", range("Pod")).code, 200);
+  settle();
+  const Answer unlimited = post(pods, crowded);
+  EXPECT_EQ(unlimited.code, 403);
+  EXPECT_EQ(std::ranges::count(unlimited.message(), ','), 63);
+}
+
+TEST_F(AdmissionTest, an_account_limits_the_secrets_of_all_containers) {
+  make(
+      "/api/v1/namespaces/default/serviceaccounts",
+      R"({"metadata":{"name":"robot","annotations":{"kubernetes.io/enforce-mountable-secrets":"True"}},
+           "secrets":[{"name":"listed"}]})");
+  constexpr std::string_view robot = R"(,"serviceAccountName":"robot")";
+  refused(
+      post(pods, pod("a", robot, R"(,"envFrom":[{"secretRef":{"name":"other"}}])")),
+      "pods \"a\" is forbidden: container c with envFrom referencing secret.secretName=\"other\" "
+      "is not allowed because service account robot does not reference that secret");
+  make(pods, pod("a", robot, R"(,"envFrom":[{"secretRef":{"name":"listed"}}])"));
+  const auto debug = [&](std::string_view secret) {
+    return patch(std::string(pods) + "/a/ephemeralcontainers", "merge-patch",
+                 std::format(R"({{"spec":{{"ephemeralContainers":[{{"name":"d","image":"i",
+                                 "envFrom":[{{"secretRef":{{"name":"{}"}}}}]}}]}}}})",
+                             secret));
+  };
+  EXPECT_EQ(debug("other").code, 403);
+  EXPECT_EQ(debug("listed").code, 200);
+}
+
+TEST_F(AdmissionTest, nobody_makes_a_mirror_pod_with_secrets) {
+  refused(post(pods, R"({"metadata":{"name":"a","annotations":{"kubernetes.io/config.mirror":""}},
+      "spec":{"nodeName":"n","imagePullSecrets":[{"name":"s"}],
+              "containers":[{"name":"c","image":"i"}]}})"),
+          "pods \"a\" is forbidden: a mirror pod may not reference secrets");
+}
+
+TEST_F(AdmissionTest, a_runtime_class_drops_the_tolerations_that_others_cover) {
+  make("/apis/node.k8s.io/v1/runtimeclasses", named("vm", R"(,"handler":"kata","scheduling":{
+      "tolerations":[{"key":"a","operator":"Exists"},{"operator":"Exists","effect":"NoExecute",
+                      "tolerationSeconds":400}]})"));
+  const Answer made = post(pods, pod("a", R"(,"runtimeClassName":"vm","tolerations":[
+      {"key":"a","operator":"Equal","value":"1","effect":"NoSchedule"},
+      {"key":"b","operator":"Exists","effect":"NoExecute","tolerationSeconds":500},
+      {"key":"b","operator":"Exists","effect":"NoExecute","tolerationSeconds":600},
+      {"key":"c","operator":"Equal","value":"1"},{"key":"c","operator":"Equal","value":"1"},
+      {"key":"c","operator":"Equal","value":"1","effect":"NoSchedule"},
+      {"key":"c","operator":"Equal","value":"2"}])"));
+  ASSERT_EQ(made.code, 201) << made.text;
+  std::string left;
+  for (const json::Value& each : *json::get_array(made.body, "spec", "tolerations")) {
+    left += std::format("{}{}:{} ", json::get_string(each, "key"), json::get_string(each, "value"),
+                        json::get_int(each, "tolerationSeconds").value_or(0));
+  }
+  EXPECT_EQ(left, "b:600 c1:0 c2:0 a:0 :400 ");
+}
+
+class AlwaysPullTest : public AdmissionTest {
+ protected:
+  static apiserver::Options pulling() {
+    apiserver::Options options = default_options();
+    options.admission.enable_admission_plugins = {"AlwaysPullImages"};
+    return options;
+  }
+  AlwaysPullTest() : AdmissionTest(pulling()) {}
+};
+
+TEST_F(AlwaysPullTest, sets_the_policy_of_image_volumes_and_ephemeral_containers) {
+  make(pods, pod("a", R"(,"volumes":[{"name":"v","image":{"reference":"i:1"}}])"));
+  const Answer changed = patch(std::string(pods) + "/a/ephemeralcontainers", "merge-patch",
+                               R"({"spec":{"ephemeralContainers":[{"name":"d","image":"i:1"}]}})");
+  ASSERT_EQ(changed.code, 200) << changed.text;
+  for (const char* policy :
+       {"/spec/volumes/0/image/pullPolicy", "/spec/ephemeralContainers/0/imagePullPolicy"})
+    EXPECT_EQ(json::as_string(*json::find_pointer(changed.body, policy)), "Always") << policy;
+}
+
+TEST_F(AlwaysPullTest, lets_a_pod_from_before_the_plugin_be_updated) {
+  json::Value older = post(std::string(pods) + "?dryRun=All", pod("a")).body;
+  json::set(json::ensure_array(older, {"spec", "containers"})[0], {"imagePullPolicy"}, "Never");
+  const auto store = [](MemoryEtcd* etcd, std::string text) -> Task<void> {
+    etcd::PutRequest request;
+    request.key = "/registry/pods/default/a";
+    request.value = std::move(text);
+    EXPECT_TRUE(co_await etcd->put(std::move(request)));
+  };
+  run(store(&etcd_, json::serialize(older)));
+  settle();
+  const Answer labelled =
+      patch(std::string(pods) + "/a", "merge-patch", R"({"metadata":{"labels":{"a":"b"}}})");
+  EXPECT_EQ(labelled.code, 200) << labelled.text;
+}
+
 /// With what an AdmissionConfiguration may say.
 class ConfiguredTest : public AdmissionTest {
  protected:
@@ -454,6 +599,35 @@ TEST_F(QuotaTest, counts_what_its_scopes_select) {
   settle();
   EXPECT_EQ(post(pods, pod("a")).code, 403);
   EXPECT_EQ(post(pods, pod("b", {}, R"(,"resources":{"requests":{"cpu":"1"}})")).code, 201);
+}
+
+TEST_F(QuotaTest, charges_a_pod_that_an_update_moves_into_its_scope) {
+  make(pods, pod("a"));
+  make(pods, pod("b"));
+  make(quotas, named("q", R"(,"spec":{"hard":{"pods":"1"},"scopes":["Terminating"]})"));
+  patch(std::string(quotas) + "/q/status", "merge-patch",
+        R"({"status":{"hard":{"pods":"1"},"used":{"pods":"0"}}})");
+  settle();
+  const auto deadline = [&](std::string_view name, int seconds) {
+    return patch(std::format("{}/{}", pods, name), "merge-patch",
+                 std::format(R"({{"spec":{{"activeDeadlineSeconds":{}}}}})", seconds));
+  };
+  EXPECT_EQ(deadline("a", 100).code, 200);
+  EXPECT_EQ(deadline("a", 50).code, 200);
+  EXPECT_EQ(used(), R"({"pods":"1"})");
+  refused(deadline("b", 100),
+          "pods \"b\" is forbidden: exceeded quota: q, requested: pods=1, used: pods=1, limited: "
+          "pods=1");
+}
+
+TEST_F(QuotaTest, a_resized_pod_must_specify_what_the_quota_limits) {
+  make(pods, pod("a", {}, R"(,"resources":{"requests":{"cpu":"1"}})"));
+  limit(R"({"requests.memory":"1Gi"})", R"({"requests.memory":"0"})");
+  EXPECT_EQ(
+      patch(std::string(pods) + "/a", "merge-patch", R"({"metadata":{"labels":{"a":"b"}}})").code,
+      200);
+  refused(patch(std::string(pods) + "/a/resize", "strategic-merge-patch", with_cpu("2")),
+          "pods \"a\" is forbidden: failed quota: q: must specify requests.memory for: c");
 }
 
 TEST(AdmissionPlugins, are_chosen_by_name) {

@@ -3,6 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "firmware/apiserver/auth/node_authorizer.h"
+#include "platform/base/encoding/base64.h"
+#include "platform/pki/authority.h"
 #include "tests/unit/firmware/apiserver/fixture.h"
 
 namespace tripod::test {
@@ -172,6 +174,29 @@ class KubeletTest : public ApiServerTest {
                               .body = std::move(body),
                               .content_type = "application/" + type});
   }
+  Answer merge(std::string path, std::string body) {
+    return ask("PATCH", std::move(path), std::move(body), "merge-patch+json");
+  }
+  /// Creates an object as an administrator, and returns its uid.
+  std::string make(std::string path, std::string body) {
+    const Answer made = post(std::move(path), std::move(body));
+    EXPECT_EQ(made.code, 201) << made.text;
+    return std::string(json::get_string(made.body, "metadata", "uid"));
+  }
+  /// `spec` continues the pod's spec: R"(,"key":value)".
+  std::string make_pod(std::string_view name, std::string_view node, std::string_view spec = {}) {
+    return make("/api/v1/namespaces/default/pods",
+                std::format(R"({{"metadata":{{"name":"{}"}},"spec":{{"nodeName":"{}",
+                                "containers":[{{"name":"c","image":"i"}}]{}}}}})",
+                            name, node, spec));
+  }
+  /// Lets the kubelet past the authorizer, so that only admission refuses.
+  void grant_everything() {
+    make("/apis/rbac.authorization.k8s.io/v1/clusterrolebindings",
+         R"({"metadata":{"name":"n1"},"subjects":[{"kind":"User","name":"system:node:n1"}],
+             "roleRef":{"kind":"ClusterRole","name":"cluster-admin"}})");
+    settle();
+  }
 
   http::InProcessTransport kubelet_;
 };
@@ -269,11 +294,14 @@ TEST_F(KubeletTest, registers_its_own_csi_node_alone) {
 }
 
 TEST_F(KubeletTest, makes_mirror_pods_on_itself_that_use_nothing) {
-  std::string_view owner =
-      R"({"apiVersion":"v1","kind":"Node","name":"n1","uid":"u","controller":true})";
-  const auto make = [&](std::string_view annotations, std::string_view node,
-                        std::string_view extra = {}) {
-    return ask("POST", pods,
+  const auto owned = [](std::string_view uid, std::string_view more = R"(,"controller":true)") {
+    return std::format(R"({{"apiVersion":"v1","kind":"Node","name":"n1","uid":"{}"{}}})", uid,
+                       more);
+  };
+  std::string owner = owned("u");
+  const auto create = [&](std::string_view annotations, std::string_view node,
+                          std::string_view extra = {}) {
+    return ask("POST", std::string(pods) + "?dryRun=All",
                std::format(
                    R"({{"metadata":{{"name":"m","annotations":{{{}}},"ownerReferences":[{}]}},
                         "spec":{{"nodeName":"{}","containers":[{{"name":"c","image":"i"}}]{}}}}})",
@@ -281,13 +309,183 @@ TEST_F(KubeletTest, makes_mirror_pods_on_itself_that_use_nothing) {
         .code;
   };
   constexpr std::string_view mirror = R"("kubernetes.io/config.mirror":"x")";
-  EXPECT_EQ(make("", "n1"), 403);
-  EXPECT_EQ(make(mirror, "n2"), 403);
-  EXPECT_EQ(make(mirror, "n1", R"(,"volumes":[{"name":"v","secret":{"secretName":"s"}}])"), 403);
-  EXPECT_EQ(make(mirror, "n1", R"(,"serviceAccountName":"admin")"), 403);
-  EXPECT_EQ(make(mirror, "n1"), 201);
-  owner = {};  // a ReplicaSet might take it for its own
-  EXPECT_EQ(make(mirror, "n1"), 403);
+  EXPECT_EQ(create(mirror, "n1"), 404);
+  const std::string uid = make("/api/v1/nodes", R"({"metadata":{"name":"n1"}})");
+  // Without an owner a ReplicaSet might adopt it.
+  for (const std::string& wrong : {std::string(), owned("u"), owned(uid, ""),
+                                   owned(uid, R"(,"controller":true,"blockOwnerDeletion":true)")}) {
+    owner = wrong;
+    EXPECT_EQ(create(mirror, "n1"), 403) << wrong;
+  }
+  owner = owned(uid);
+  EXPECT_EQ(create("", "n1"), 403);
+  EXPECT_EQ(create(mirror, "n2"), 403);
+  for (
+      const std::string_view reference :
+      {R"(,"serviceAccountName":"admin")",
+       R"(,"resourceClaims":[{"name":"a","resourceClaimTemplateName":"r"}])",
+       R"(,"volumes":[{"name":"v","secret":{"secretName":"s"}}])",
+       R"(,"volumes":[{"name":"v","csi":{"driver":"d"}}])",
+       R"(,"volumes":[{"name":"v","glusterfs":{"endpoints":"e","path":"p"}}])",
+       R"(,"volumes":[{"name":"v","projected":{"sources":[{"serviceAccountToken":{"path":"t"}}]}}])"})
+    EXPECT_EQ(create(mirror, "n1", reference), 403) << reference;
+  EXPECT_EQ(create(mirror, "n1", R"(,"volumes":[{"name":"v","hostPath":{"path":"/a"}}])"), 201);
+}
+
+TEST_F(KubeletTest, gets_tokens_only_for_audiences_that_its_pod_uses) {
+  make("/apis/storage.k8s.io/v1/csidrivers",
+       R"({"metadata":{"name":"d"},"spec":{"tokenRequests":[{"audience":"driver"}]}})");
+  make("/api/v1/persistentvolumes", R"({"metadata":{"name":"disk"},"spec":{
+      "capacity":{"storage":"1Gi"},"accessModes":["ReadWriteOnce"],
+      "csi":{"driver":"d","volumeHandle":"h"}}})");
+  for (const std::string_view volume : {"disk", ""}) {
+    make("/api/v1/namespaces/default/persistentvolumeclaims",
+         std::format(R"({{"metadata":{{"name":"c{0}"}},"spec":{{"volumeName":"{0}",
+             "accessModes":["ReadWriteOnce"],"resources":{{"requests":{{"storage":"1"}}}}}}}})",
+                     volume));
+  }
+  const std::string uid = make_pod("web", "n1", R"(,"volumes":[
+      {"name":"a","projected":{"sources":[{"serviceAccountToken":{"path":"t","audience":"own"}}]}},
+      {"name":"b","persistentVolumeClaim":{"claimName":"c"}},
+      {"name":"c","persistentVolumeClaim":{"claimName":"cdisk"}}])");
+  const auto token = [&](std::string_view name, std::string_view id, std::string_view audiences) {
+    return ask("POST", "/api/v1/namespaces/default/serviceaccounts/default/token",
+               std::format(R"({{"spec":{{"audiences":[{}],"boundObjectRef":{{"apiVersion":"v1",
+                               "kind":"Pod","name":"{}","uid":"{}"}}}}}})",
+                           audiences, name, id))
+        .code;
+  };
+  for (const std::string_view used : {"", R"("own")", R"("driver")"})
+    EXPECT_EQ(token("web", uid, used), 201) << used;
+  EXPECT_EQ(token("web", uid, R"("vault")"), 403);
+  EXPECT_EQ(token("web", uid, R"("own","driver")"), 403);
+  EXPECT_EQ(token("web", "other", ""), 403);
+  EXPECT_EQ(token("far", make_pod("far", "n2"), ""), 403);
+  EXPECT_EQ(token("bare", make_pod("bare", "n1", R"(,"automountServiceAccountToken":false)"), ""),
+            403);
+
+  const std::string rbac = "/apis/rbac.authorization.k8s.io/v1/namespaces/default";
+  make(rbac + "/roles", R"({"metadata":{"name":"r"},"rules":[{"apiGroups":[""],
+      "verbs":["request-serviceaccounts-token-audience"],"resources":["vault"],
+      "resourceNames":["default"]}]})");
+  make(rbac + "/rolebindings", R"({"metadata":{"name":"r"},"roleRef":{"kind":"Role","name":"r"},
+      "subjects":[{"kind":"Group","name":"system:nodes"}]})");
+  settle();
+  EXPECT_EQ(token("web", uid, R"("vault")"), 201);
+  EXPECT_EQ(token("web", uid, R"("other")"), 403);
+
+  etcd_.hold_watches(true);  // the cache keeps the first pod of that name
+  ASSERT_EQ(remove(std::string(pods) + "/web", R"({"gracePeriodSeconds":0})").code, 200);
+  EXPECT_EQ(token("web", make_pod("web", "n1"), ""), 201);
+  etcd_.hold_watches(false);
+}
+
+TEST_F(KubeletTest, changes_only_the_size_and_conditions_of_a_claim) {
+  const std::string claims = "/api/v1/namespaces/default/persistentvolumeclaims";
+  make(claims, R"({"metadata":{"name":"c"},"spec":{"accessModes":["ReadWriteOnce"],
+      "resources":{"requests":{"storage":"1Gi"}}}})");
+  make_pod("web", "n1", R"(,"volumes":[{"name":"v","persistentVolumeClaim":{"claimName":"c"}}])");
+  const std::string status = claims + "/c/status";
+  EXPECT_EQ(merge(status, R"({"status":{"capacity":{"storage":"2Gi"},
+      "conditions":[{"type":"Resizing","status":"True"}],
+      "allocatedResourceStatuses":{"storage":"NodeResizeInProgress"}}})")
+                .code,
+            200);
+  for (const char* change :
+       {R"({"status":{"phase":"Bound"}})", R"({"metadata":{"finalizers":null}})",
+        R"({"metadata":{"labels":{"a":"b"}}})"})
+    EXPECT_EQ(merge(status, change).code, 403) << change;
+  grant_everything();
+  EXPECT_EQ(merge(claims + "/c", R"({"metadata":{"labels":{"a":"b"}}})").code, 403);
+  EXPECT_EQ(ask("DELETE", claims + "/c").code, 403);
+}
+
+TEST_F(KubeletTest, sees_what_a_running_pod_comes_to_use) {
+  const std::string claims = "/apis/resource.k8s.io/v1/namespaces/default/resourceclaims/";
+  const std::string web = std::string(pods) + "/web";
+  make_pod("web", "n1", R"(,"resourceClaims":[{"name":"a","resourceClaimName":"named"},
+                                              {"name":"b","resourceClaimTemplateName":"t"}])");
+  // None of them exists: 404 is the answer to a request that is allowed.
+  EXPECT_EQ(ask("GET", claims + "named").code, 404);
+  EXPECT_EQ(ask("GET", claims + "generated").code, 403);
+  const std::string generated =
+      R"({"status":{"resourceClaimStatuses":[{"name":"b","resourceClaimName":"generated"}]}})";
+  EXPECT_EQ(merge(web + "/status", generated).code, 403);
+  ASSERT_EQ(patch(web + "/status", "merge-patch", generated).code, 200);
+  EXPECT_EQ(ask("GET", claims + "generated").code, 404);
+  EXPECT_EQ(merge(web + "/status", R"({"status":{"phase":"Running"}})").code, 200);
+
+  make_pod("plain", "n1");
+  EXPECT_EQ(ask("GET", std::string(secrets) + "/debug").code, 403);
+  ASSERT_EQ(patch(std::string(pods) + "/plain/ephemeralcontainers", "merge-patch",
+                  R"({"spec":{"ephemeralContainers":[{"name":"d","image":"i",
+                      "envFrom":[{"secretRef":{"name":"debug"}}]}]}})")
+                .code,
+            200);
+  EXPECT_EQ(ask("GET", std::string(secrets) + "/debug").code, 404);
+}
+
+TEST_F(KubeletTest, has_only_the_attachments_and_slices_of_its_node) {
+  const std::string attachments = "/apis/storage.k8s.io/v1/volumeattachments";
+  const std::string slices = "/apis/resource.k8s.io/v1/resourceslices";
+  const auto slice = [](std::string_view node) {
+    return std::format(R"({{"metadata":{{"name":"{0}"}},"spec":{{"nodeName":"{0}","driver":"d.io",
+        "pool":{{"name":"p","generation":1,"resourceSliceCount":1}}}}}})",
+                       node);
+  };
+  for (const std::string_view node : {"n1", "n2"}) {
+    make(attachments, std::format(R"({{"metadata":{{"name":"{0}"}},"spec":{{"nodeName":"{0}",
+        "attacher":"a","source":{{"persistentVolumeName":"v"}}}}}})",
+                                  node));
+  }
+  EXPECT_EQ(ask("GET", attachments + "/n1").code, 200);
+  EXPECT_EQ(ask("GET", attachments + "/n2").code, 403);
+  ASSERT_EQ(remove(attachments + "/n1").code, 200);
+  settle();
+  EXPECT_EQ(ask("GET", attachments + "/n1").code, 403);
+
+  EXPECT_EQ(ask("POST", slices, slice("n1")).code, 201);
+  EXPECT_EQ(ask("POST", slices, slice("n2")).code, 403);
+  make(slices, slice("n2"));
+  EXPECT_EQ(ask("GET", slices + "/n1").code, 200);
+  EXPECT_EQ(ask("GET", slices + "/n2").code, 403);
+  EXPECT_EQ(ask("GET", slices).code, 403);
+  EXPECT_EQ(ask("GET", slices + "?fieldSelector=spec.nodeName%3Dn1").code, 200);
+  EXPECT_EQ(ask("DELETE", slices + "?fieldSelector=spec.nodeName%3Dn1").code, 200);
+  grant_everything();
+  EXPECT_EQ(ask("DELETE", slices + "/n2").code, 403);
+}
+
+TEST_F(KubeletTest, asks_for_certificates_in_its_own_name) {
+  const std::string key = pki::make_key(world_.world.entropy).value();
+  const auto request = [&](const std::string& name, std::string_view signer) {
+    return ask("POST", "/apis/certificates.k8s.io/v1/certificatesigningrequests?dryRun=All",
+               std::format(R"({{"metadata":{{"name":"r"}},"spec":{{"request":"{}",
+                               "signerName":"{}","usages":["digital signature"]}}}})",
+                           to_base64(pki::make_request(key, name, world_.world.entropy).value()),
+                           signer))
+        .code;
+  };
+  EXPECT_EQ(request("system:node:n1", "kubernetes.io/kubelet-serving"), 201);
+  EXPECT_EQ(request("system:node:n2", "kubernetes.io/kubelet-serving"), 403);
+  EXPECT_EQ(request("system:node:n2", "kubernetes.io/kube-apiserver-client-kubelet"), 403);
+  EXPECT_EQ(request("system:node:n2", "example.com/other"), 201);
+}
+
+TEST_F(KubeletTest, only_deletes_and_evicts_its_pods_whatever_its_roles) {
+  grant_everything();
+  make_pod("web", "n1");
+  make_pod("far", "n2");
+  const std::string web = std::string(pods) + "/web";
+  EXPECT_EQ(merge(web, R"({"metadata":{"annotations":{"a":"b"}}})").code, 403);
+  EXPECT_EQ(merge(web + "/resize", "{}").code, 403);
+  EXPECT_EQ(merge(web + "/ephemeralcontainers", "{}").code, 403);
+  EXPECT_EQ(
+      ask("POST", web + "/binding", R"({"metadata":{"name":"web"},"target":{"name":"n1"}})").code,
+      403);
+  EXPECT_EQ(ask("POST", std::string(pods) + "/far/eviction", R"({"metadata":{"name":"far"}})").code,
+            403);
+  EXPECT_EQ(ask("POST", web + "/eviction", R"({"metadata":{"name":"web"}})").code, 201);
 }
 
 TEST_F(KubeletTest, sets_neither_taints_nor_the_labels_of_others) {
