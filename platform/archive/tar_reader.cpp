@@ -10,6 +10,7 @@ namespace tripod::archive {
 namespace {
 
 constexpr std::size_t block_bytes = 512;
+constexpr std::size_t attribute_overhead_bytes = 64;
 
 struct Field {
   std::size_t offset;
@@ -87,6 +88,11 @@ Member::Kind kind_of(char type, bool is_folder_name) {
     case '6': return pipe;
     default: return other;
   }
+}
+
+std::uint32_t id_of(std::int64_t number) {
+  return std::in_range<std::uint32_t>(number) ? static_cast<std::uint32_t>(number)
+                                              : TarReader::invalid_id;
 }
 
 template <typename Number>
@@ -167,14 +173,17 @@ Result<> TarReader::read_header(BytesView header) {
       member.path = prefix.empty() ? std::string(name) : std::format("{}/{}", prefix, name);
     }
     if (member.target.empty()) member.target = text_of(header, target_field);
+    if (std::max(member.path.size(), member.target.size()) > path_bytes_max)
+      return broken(std::format("a path is longer than {} bytes", path_bytes_max));
+    attribute_bytes_ = 0;
     const auto mode = number_of(header, mode_field);
     const auto user = number_of(header, user_field);
     const auto group = number_of(header, group_field);
     const auto changed = number_of(header, changed_field);
     if (!mode || !user || !group || !changed) return broken("a field that is no number");
     member.mode = static_cast<unsigned>(*mode & 07777);
-    if (!std::exchange(has_user_, false)) member.user = static_cast<std::uint32_t>(*user);
-    if (!std::exchange(has_group_, false)) member.group = static_cast<std::uint32_t>(*group);
+    if (!std::exchange(has_user_, false)) member.user = id_of(*user);
+    if (!std::exchange(has_group_, false)) member.group = id_of(*group);
     if (!std::exchange(has_changed_, false)) member.changed_s = *changed;
     if (std::exchange(has_size_, false)) left_ = member.size_bytes;
     if (type == 'S') return fail(ErrorCode::unsupported, "sparse files in a tar archive");
@@ -226,6 +235,9 @@ Result<> TarReader::take_pax(std::string_view key, std::string_view value) {
     if (value.contains('\0')) return broken("a name with a zero");
     (key == "path" ? next_.path : next_.target) = value;
   } else if (key.starts_with(attribute)) {
+    attribute_bytes_ += key.size() + value.size() + attribute_overhead_bytes;
+    if (attribute_bytes_ > extension_bytes_max)
+      return broken("the extended attributes of one entry are too large");
     next_.attributes.emplace_back(key.substr(attribute.size()), value);
   } else if (key.starts_with("GNU.sparse.")) {
     return fail(ErrorCode::unsupported, "sparse files in a tar archive");

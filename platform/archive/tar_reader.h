@@ -38,6 +38,9 @@ struct Member {
 class TarReader {
  public:
   static constexpr std::size_t extension_bytes_max = 1024 * 1024;  // of one member's long fields
+  static constexpr std::size_t path_bytes_max = 4096;              // Linux' PATH_MAX
+  /// Stands for a user or group id that does not fit into 32 bits.
+  static constexpr std::uint32_t invalid_id = UINT32_MAX;
 
   /// An error ends the reading.
   class Visitor {
@@ -72,6 +75,7 @@ class TarReader {
   bool ended_ = false;
   // What was said of the next member:
   Member next_;
+  std::size_t attribute_bytes_ = 0;  // over all of its extended headers
   bool has_size_ = false;
   bool has_user_ = false;
   bool has_group_ = false;

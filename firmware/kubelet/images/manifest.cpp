@@ -49,6 +49,35 @@ std::vector<std::string> texts_of(const json::Value& value, std::string_view key
   return out;
 }
 
+/// The fields that read_container() reads. They stay in memory for as long as the image is stored.
+Result<json::Value> used_fields(const json::Value& container) {
+  constexpr std::size_t bytes_max = 512 * 1024;
+  constexpr std::size_t entry_overhead_bytes = 64;
+  const ImageConfig config = read_container(container);
+  std::size_t bytes =
+      config.user.size() + config.working_directory.size() + config.stop_signal.size();
+  for (const auto* list :
+       {&config.entrypoint, &config.arguments, &config.environment, &config.volumes})
+    for (const std::string& entry : *list) bytes += entry.size() + entry_overhead_bytes;
+  if (bytes > bytes_max) {
+    return fail(ErrorCode::too_large,
+                std::format("the image's command, variables and volumes are larger than {} KiB",
+                            bytes_max / 1024));
+  }
+  json::Object used{{"User", config.user},
+                    {"WorkingDir", config.working_directory},
+                    {"StopSignal", config.stop_signal}};
+  for (const auto& [key, list] :
+       {std::pair("Entrypoint", &config.entrypoint), std::pair("Cmd", &config.arguments),
+        std::pair("Env", &config.environment)}) {
+    json::Array& entries = used[key].emplace_array();
+    for (const std::string& entry : *list) entries.emplace_back(entry);
+  }
+  json::Object& volumes = used["Volumes"].emplace_object();
+  for (const std::string& path : config.volumes) volumes[path].emplace_object();
+  return used;
+}
+
 }  // namespace
 
 std::span<const Platform> own_platforms() {
@@ -113,7 +142,8 @@ Result<Configuration> read_configuration(const json::Value& document) {
   if (out.layers.size() > layers_max || !std::ranges::all_of(out.layers, is_digest)) {
     return wrong("an image's configuration with layers that have no digests");
   }
-  if (const json::Value* container = json::find(document, "config")) out.container = *container;
+  if (const json::Value* container = json::find(document, "config"))
+    out.container = TRY(used_fields(*container));
   return out;
 }
 

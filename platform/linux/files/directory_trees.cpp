@@ -162,12 +162,17 @@ Result<std::vector<std::vector<std::string>>> DirectoryTrees::overlays(
 
 Result<std::uint64_t> DirectoryTrees::used_bytes(const std::string& folder) {
   constexpr std::uint64_t block_bytes = 512;  // stat(2)
+  // Beyond these the result is an estimate: the tree's size must not decide this program's memory.
+  constexpr std::size_t waiting_bytes_max = 4 * 1024 * 1024;
+  constexpr std::size_t seen_max = 100'000;
+  std::size_t waiting_bytes = folder.size();
   std::uint64_t blocks = 0;
   std::set<ino_t> seen;
   std::vector<std::string> waiting{folder};
   while (!waiting.empty()) {
     const std::string path = std::move(waiting.back());
     waiting.pop_back();
+    waiting_bytes -= path.size();
     const std::unique_ptr<DIR, int (*)(DIR*)> listing(::opendir(path.c_str()),
                                                       [](DIR* each) { return ::closedir(each); });
     if (!listing) {
@@ -182,9 +187,10 @@ Result<std::uint64_t> DirectoryTrees::used_bytes(const std::string& folder) {
         continue;
       }
       const bool is_folder = S_ISDIR(status.st_mode);
-      if (is_folder && name != ".") {
-        waiting.push_back(std::format("{}/{}", path, name));
-      } else if (is_folder || status.st_nlink == 1 || seen.insert(status.st_ino).second) {
+      if (is_folder && name != "." && waiting_bytes < waiting_bytes_max) {
+        waiting_bytes += waiting.emplace_back(std::format("{}/{}", path, name)).size();
+      } else if (is_folder || status.st_nlink == 1 || seen.size() >= seen_max ||
+                 seen.insert(status.st_ino).second) {
         blocks += static_cast<std::uint64_t>(status.st_blocks);
       }
     }

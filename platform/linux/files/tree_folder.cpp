@@ -20,6 +20,8 @@
 namespace tripod::linux_os {
 namespace {
 
+constexpr std::size_t names_max = 4096;  // of one folder, in memory at a time
+
 std::unexpected<Error> failed(std::string_view doing, std::string_view path) {
   return std::unexpected(file_error(errno, doing, path));
 }
@@ -58,6 +60,7 @@ bool remove_file(int parent, const std::string& name) {
   return true;
 }
 
+/// The first few thousand: a pod or an image can put millions of names into one folder.
 std::vector<std::string> names_in(int folder) {
   std::vector<std::string> names;
   const std::unique_ptr<DIR, int (*)(DIR*)> listing(
@@ -66,6 +69,7 @@ std::vector<std::string> names_in(int folder) {
   while (const dirent* entry = listing ? ::readdir(listing.get()) : nullptr) {
     std::string name = entry->d_name;
     if (name != "." && name != "..") names.push_back(std::move(name));
+    if (names.size() == names_max) break;
   }
   return names;
 }
@@ -138,7 +142,8 @@ Result<> remove_tree(int parent, const std::string& name) {
       if (remove_file(top.get(), each)) continue;
       const Descriptor folder = open_bare(top.get(), each);
       if (!folder) return failed("removing", each);
-      for (const std::string& below : names_in(folder.get())) {
+      const std::vector<std::string> inside = names_in(folder.get());
+      for (const std::string& below : inside) {
         if (::unlinkat(folder.get(), below.c_str(), 0) == 0) continue;
         if (::unlinkat(folder.get(), below.c_str(), AT_REMOVEDIR) == 0) continue;
         while (::renameat2(folder.get(), below.c_str(), top.get(),
@@ -147,7 +152,9 @@ Result<> remove_tree(int parent, const std::string& name) {
           if (!covered && errno != EEXIST) return failed("removing", below);
         }
       }
-      if (::unlinkat(top.get(), each.c_str(), AT_REMOVEDIR) != 0) return failed("removing", each);
+      if (::unlinkat(top.get(), each.c_str(), AT_REMOVEDIR) == 0) continue;
+      // The next round takes the rest of a large folder.
+      if (errno != ENOTEMPTY || inside.size() < names_max) return failed("removing", each);
     }
   }
   if (::unlinkat(parent, name.c_str(), AT_REMOVEDIR) != 0) return failed("removing", name);

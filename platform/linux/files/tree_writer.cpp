@@ -22,7 +22,9 @@ namespace {
 // Goes to the disk at once: somebody else's sync waits for no more than that.
 constexpr std::uint64_t portion_bytes = 8 * 1024 * 1024;
 constexpr std::uint64_t entry_bytes = 4096;  // what one counts for, beside its content
-constexpr std::size_t folder_times_max = 100'000;
+// Folders beyond this keep the time at which they were unpacked.
+constexpr std::size_t folder_times_bytes_max = 8 * 1024 * 1024;
+constexpr std::size_t folder_time_overhead_bytes = 96;
 constexpr unsigned folder_mode = 0755;  // of those that the tree does not mention
 
 std::unexpected<Error> failed(std::string_view doing, std::string_view path) {
@@ -81,29 +83,44 @@ DirectoryWriter::~DirectoryWriter() {
   if (!finished_) std::ignore = remove_tree(AT_FDCWD, root_.path);
 }
 
-Result<Descriptor> DirectoryWriter::open_folder(const std::string& path) {
+Descriptor DirectoryWriter::open_existing(const std::string& path) const {
   if (path.empty()) return Descriptor(::fcntl(root_.folder.get(), F_DUPFD_CLOEXEC, 0));
   open_how how{};
   how.flags = O_PATH | O_DIRECTORY | O_CLOEXEC;
   how.resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS;
-  const auto open = [&] {
-    return Descriptor(static_cast<int>(
-        ::syscall(SYS_openat2, root_.folder.get(), path.c_str(), &how, sizeof(how))));
-  };
-  Descriptor folder = open();
-  if (!folder && (errno == ENOENT || errno == ENOTDIR)) {
-    const auto [above, name] = parent_and_name(path);
-    const Descriptor parent = TRY(open_folder(above));
-    // A whiteout may stand there: what comes below it is new.
-    struct stat there{};
-    const bool hidden = ::fstatat(parent.get(), name.c_str(), &there, AT_SYMLINK_NOFOLLOW) == 0 &&
-                        S_ISCHR(there.st_mode) && ::unlinkat(parent.get(), name.c_str(), 0) == 0;
-    if (::mkdirat(parent.get(), name.c_str(), folder_mode) != 0 && errno != EEXIST)
-      return failed("making folder", path);
-    folder = open();
-    if (folder && hidden) TRY(hide_below(folder.get(), path));
-  }
+  return Descriptor(static_cast<int>(
+      ::syscall(SYS_openat2, root_.folder.get(), path.c_str(), &how, sizeof(how))));
+}
+
+Result<Descriptor> DirectoryWriter::make_folder(int parent, const std::string& path) {
+  TRY(count(entry_bytes));
+  const std::string name = parent_and_name(path).second;
+  // A whiteout may stand there: what comes below it is new.
+  struct stat there{};
+  const bool hidden = ::fstatat(parent, name.c_str(), &there, AT_SYMLINK_NOFOLLOW) == 0 &&
+                      S_ISCHR(there.st_mode) && ::unlinkat(parent, name.c_str(), 0) == 0;
+  if (::mkdirat(parent, name.c_str(), folder_mode) != 0 && errno != EEXIST)
+    return failed("making folder", path);
+  Descriptor folder = open_existing(path);
   if (!folder) return failed("opening folder", path);
+  if (hidden) TRY(hide_below(folder.get(), path));
+  return folder;
+}
+
+/// Without recursion: a path can have two thousand components.
+Result<Descriptor> DirectoryWriter::open_folder(const std::string& path) {
+  std::string existing = path;
+  Descriptor folder = open_existing(existing);
+  while (!folder) {
+    if (existing.empty() || (errno != ENOENT && errno != ENOTDIR))
+      return failed("opening folder", existing);
+    existing = parent_and_name(existing).first;
+    folder = open_existing(existing);
+  }
+  for (std::size_t end = existing.size(); end < path.size();) {
+    end = std::min(path.find('/', end + 1), path.size());
+    folder = TRY(make_folder(folder.get(), path.substr(0, end)));
+  }
   return folder;
 }
 
@@ -133,6 +150,7 @@ Result<> DirectoryWriter::add(const os::TreeEntry& entry) {
   using enum os::TreeEntry::Kind;
   TRY(finish_file());
   TRY(count(entry_bytes));
+  for (const auto& [name, value] : entry.attributes) TRY(count(name.size() + value.size()));
   const Spot spot = TRY(this->spot(entry.path));
   if (entry.kind == directory) return add_directory(spot, entry);
   if (spot.name.empty()) {
@@ -173,8 +191,10 @@ Result<> DirectoryWriter::add_directory(const Spot& spot, const os::TreeEntry& e
     if (!folder) return failed("opening folder", entry.path);
     if (room == Room::hidden_before) TRY(hide_below(folder.get(), entry.path));
   }
-  if (folder_times_.size() < folder_times_max) {
-    folder_times_.emplace_back(entry.path, std::pair(entry.changed_s, entry.changed_ns));
+  if (folder_times_bytes_ < folder_times_bytes_max) {
+    std::string path = TRY(clean(entry.path));
+    folder_times_bytes_ += path.capacity() + folder_time_overhead_bytes;
+    folder_times_.emplace_back(std::move(path), std::pair(entry.changed_s, entry.changed_ns));
   }
   return set_attributes(folder.get(), entry);
 }
@@ -235,6 +255,7 @@ Result<> DirectoryWriter::count(std::uint64_t bytes) {
 
 Result<> DirectoryWriter::hide(const std::string& path) {
   TRY(finish_file());
+  TRY(count(entry_bytes));
   const Spot spot = TRY(this->spot(path));
   if (spot.name.empty()) return hide_content(path);
   if (::mknodat(spot.folder, spot.name.c_str(), S_IFCHR, makedev(0, 0)) == 0) return {};

@@ -36,6 +36,9 @@ class DirectoryWriter final : public os::TreeWriter {
 
   Result<Spot> spot(const std::string& path);
   Result<Descriptor> open_folder(const std::string& path);
+  /// With errno set when it fails.
+  Descriptor open_existing(const std::string& path) const;
+  Result<Descriptor> make_folder(int parent, const std::string& path);
   Result<Room> make_room(const Spot& spot, bool for_directory);
   Result<> add_directory(const Spot& spot, const os::TreeEntry& entry);
   Result<> add_link(const Spot& spot, const os::TreeEntry& entry);
@@ -52,6 +55,7 @@ class DirectoryWriter final : public os::TreeWriter {
   os::TreeEntry last_;  // what was added last
   std::uint64_t unsynced_bytes_ = 0;
   std::vector<std::pair<std::string, std::pair<std::int64_t, std::int32_t>>> folder_times_;
+  std::size_t folder_times_bytes_ = 0;
   bool finished_ = false;
 };
 

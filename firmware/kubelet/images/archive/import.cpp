@@ -9,7 +9,8 @@ namespace tripod::kubelet {
 namespace {
 
 constexpr std::size_t step_bytes = 512 * 1024;
-constexpr std::size_t contents_bytes_max = 32 * 1024 * 1024;
+constexpr std::size_t contents_bytes_max = 16 * 1024 * 1024;
+constexpr std::size_t entry_overhead_bytes = 160;  // of a node of a map
 
 }  // namespace
 
@@ -57,7 +58,7 @@ class ArchiveImport::Look final : public Pass {
     may_be_document_ = member.kind == file && member.size_bytes <= document_bytes_max;
     if (member.kind != symbolic_link && member.kind != hard_link) return {};
     std::string target = link_target(member.kind == hard_link ? "" : path_, member.target);
-    bytes_ += path_.size() + target.size();
+    bytes_ += path_.size() + target.size() + entry_overhead_bytes;
     contents_.links.insert_or_assign(path_, std::move(target));
     return check_size();
   }
@@ -68,7 +69,7 @@ class ArchiveImport::Look final : public Pass {
       if (!may_be_document_) return {};
       document_ = &contents_.documents[path_];
       document_->clear();
-      bytes_ += path_.size();
+      bytes_ += path_.size() + entry_overhead_bytes;
     }
     *document_ += piece;
     bytes_ += piece.size();
@@ -79,7 +80,7 @@ class ArchiveImport::Look final : public Pass {
  private:
   Result<> check_size() const {
     if (bytes_ <= contents_bytes_max) return {};
-    return fail(ErrorCode::too_large, "the archive has too many manifests");
+    return fail(ErrorCode::too_large, "the archive has too many manifests or links");
   }
 
   ArchiveImport& import_;

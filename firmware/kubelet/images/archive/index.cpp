@@ -11,6 +11,8 @@ namespace tripod::kubelet {
 namespace {
 
 constexpr int links_max = 8;  // one after the other
+constexpr std::size_t images_max = 512;
+constexpr std::size_t tags_max = 256;  // of one entry
 
 std::string blob_path(std::string_view digest) {
   std::string path = "blobs/" + std::string(digest);
@@ -70,6 +72,8 @@ Result<ArchivedImage> read_docker(const ArchiveContents& contents, const json::V
   }
   ArchivedImage out = TRY(read_image(contents, json::get_string(entry, "Config"), layers));
   if (const json::Array* tags = json::get_array(entry, "RepoTags")) {
+    if (tags->size() > tags_max)
+      return fail(ErrorCode::too_large, std::format("an image has more than {} tags", tags_max));
     for (const json::Value& each : *tags) {
       out.names.push_back(TRY(parse_reference(json::as_string(each))).key());
     }
@@ -144,6 +148,9 @@ Result<std::vector<ArchivedImage>> read_archive_index(const ArchiveContents& con
     const json::Array* entries = document.if_array();
     if (entries == nullptr) entries = json::get_array(document, "manifests");
     if (entries == nullptr) return fail(ErrorCode::invalid, std::format("{} has no images", file));
+    if (entries->size() > images_max)
+      return fail(ErrorCode::too_large,
+                  std::format("{} has more than {} images", file, images_max));
     for (const json::Value& each : *entries) take(read(contents, each));
   }
   if (out.empty()) return std::unexpected(std::move(wrong));

@@ -12,6 +12,7 @@ namespace {
 
 constexpr std::string_view default_registry = "docker.io";
 constexpr std::string_view default_place = "index.docker.io";  // as Docker's own file has it
+constexpr std::size_t matches_max = 32;  // each costs a request to the registry
 
 /// "https://index.docker.io/v1/" -> "index.docker.io"; "quay.io/team" stays.
 std::string place_of(std::string_view key) {
@@ -92,6 +93,7 @@ std::vector<Credentials> PullSecrets::matching(std::string_view repository) cons
   for (const Entry& each : entries_) {
     if (!fits(repository, each.place) && !(is_default && each.place == default_place)) continue;
     if (!std::ranges::contains(out, each.credentials)) out.push_back(each.credentials);
+    if (out.size() == matches_max) break;
   }
   return out;
 }

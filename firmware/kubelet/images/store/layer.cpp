@@ -50,6 +50,13 @@ Result<> Layer::on_member(archive::Member member) {
     }
     return tree_->hide(member.path.substr(0, begin) + std::string(hidden));
   }
+  // chown(2) takes this id as "leave it", so the file would belong to root.
+  if (constexpr auto invalid = archive::TarReader::invalid_id;
+      member.user == invalid || member.group == invalid) {
+    return fail(ErrorCode::invalid,
+                std::format("{} has an invalid owner: expected user and group ids from 0 to {}",
+                            member.path, invalid - 1));
+  }
   os::TreeEntry entry{.path = std::move(member.path),
                       .target = std::move(member.target),
                       .mode = member.mode,

@@ -124,5 +124,30 @@ TEST(TarReader, ignores_what_follows_the_end) {
   EXPECT_EQ(read("").error, "");
 }
 
+TEST(TarReader, bounds_what_it_holds_for_one_member) {
+  const std::string longest(TarReader::path_bytes_max, 'x');
+  EXPECT_EQ(read(TarArchive().pax("path", longest).folder("a").bytes()).error, "");
+  for (const std::string_view key : {"path", "linkpath"}) {
+    EXPECT_EQ(read(TarArchive().pax(key, longest + "x").link("a", "b").bytes()).error,
+              "broken tar archive: a path is longer than 4096 bytes");
+  }
+  EXPECT_TRUE(read(TarArchive().add('L', "long", longest + "x").folder("a").bytes())
+                  .error.contains("longer than 4096"));
+  TarArchive one_member, many_members;
+  for (int i = 0; i < 20; ++i) {
+    one_member.pax("SCHILY.xattr.user.a", Bytes(60'000, 'v'));
+    many_members.pax("SCHILY.xattr.user.a", Bytes(60'000, 'v')).file("a", "");
+  }
+  EXPECT_TRUE(read(one_member.file("a", "").bytes()).error.contains("attributes"));
+  EXPECT_EQ(read(many_members.bytes()).error, "");
+}
+
+TEST(TarReader, does_not_wrap_an_id_around_to_root) {
+  Bytes header = TarArchive().file("a", "").bytes().substr(0, 512);
+  header.replace(108, 8, BytesView("\x80\0\0\x01\0\0\0\0", 8));  // 2^32
+  TarArchive::sign(header);
+  EXPECT_EQ(read(header).last.user, TarReader::invalid_id);
+}
+
 }  // namespace
 }  // namespace tripod::archive

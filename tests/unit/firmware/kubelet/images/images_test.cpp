@@ -314,5 +314,28 @@ TEST_F(ImagesTest, the_longest_unused_images_go_when_the_disk_is_full) {
   EXPECT_EQ(list(), "docker.io/library/b:latest 1000, ");
 }
 
+TEST_F(ImagesTest, a_file_whose_owner_is_minus_one_is_refused) {
+  const Bytes layer = TarArchive().pax("uid", "4294967295").add('0', "su", "x", {}, 04755).bytes();
+  const std::string outcome = import(docker_archive({{"web", {layer}}}));
+  EXPECT_TRUE(outcome.contains("su has an invalid owner")) << outcome;
+}
+
+TEST_F(ImagesTest, an_archive_lists_a_bounded_number_of_images) {
+  const json::Array entries(513, json::Object{{"Config", "c"}});
+  const std::string outcome =
+      import(TarArchive().file("manifest.json", json::serialize(entries)).bytes());
+  EXPECT_TRUE(outcome.contains("more than 512 images")) << outcome;
+}
+
+TEST(ImageConfiguration, keeps_only_what_containers_need_and_only_so_much) {
+  json::Value document = json::parse(configuration({"web", {}})).value();
+  json::set(document, {"config", "Labels", "a"}, json::Value(std::string(600'000, 'x')));
+  EXPECT_LT(json::serialize(read_configuration(document).value().container).size(), 1000U);
+  json::set(document, {"config", "Env"}, json::Array(10'000, json::Value("")));
+  const auto refused = read_configuration(document);
+  ASSERT_FALSE(refused);
+  EXPECT_EQ(refused.error(), ErrorCode::too_large);
+}
+
 }  // namespace
 }  // namespace tripod::kubelet

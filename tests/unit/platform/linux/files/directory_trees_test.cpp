@@ -302,5 +302,23 @@ TEST_F(DirectoryTreesTest, overlays_may_have_users_of_their_own) {
   EXPECT_EQ(names(), std::vector<std::string>{"tree"});
 }
 
+TEST_F(DirectoryTreesTest, remembers_the_times_of_folders_within_a_bound) {
+  const auto tree = begin("tree");
+  std::string deep;
+  for (int i = 0; i < 15; ++i) deep += std::string(250, 'd') + "/";
+  ASSERT_TRUE(tree->add({.kind = directory, .path = "first", .mode = 0755, .changed_s = 1000}));
+  for (int i = 0; i < 2500; ++i)
+    ASSERT_TRUE(tree->add({.kind = directory, .path = deep, .mode = 0755, .changed_s = 1000}));
+  ASSERT_TRUE(tree->add({.kind = directory, .path = "last", .mode = 0755, .changed_s = 1000}));
+  ASSERT_TRUE(tree->finish());
+  const auto changed = [&](std::string_view name) {
+    struct stat facts{};
+    EXPECT_EQ(::stat(path(name).c_str(), &facts), 0);
+    return facts.st_mtime;
+  };
+  EXPECT_EQ(changed("tree/first"), 1000);
+  EXPECT_NE(changed("tree/last"), 1000) << "9 MB of paths were kept";
+}
+
 }  // namespace
 }  // namespace tripod::linux_os
