@@ -74,6 +74,28 @@ Result<Descriptor> open_below(int folder, const std::string& path, std::uint64_t
   return file;
 }
 
+/// Opens for reading what `found`, an O_PATH descriptor, stands for. Only a regular file: opening
+/// a FIFO blocks, and opening a device can act on it.
+Result<Descriptor> reopen_regular(const Descriptor& found, const std::string& path) {
+  struct stat facts{};
+  if (::fstat(found.get(), &facts) != 0) return os_failure("looking at " + path);
+  if (!S_ISREG(facts.st_mode)) return fail(ErrorCode::invalid, path + " is not a regular file");
+  // O_NONBLOCK: a process that holds a lease on the file must not delay this one.
+  return open_file(std::format("/proc/self/fd/{}", found.get()), O_RDONLY | O_NONBLOCK);
+}
+
+/// A name beside `path` that nothing has. It is short, because that of `path` may be as long as
+/// names can be. Kubernetes allows no key or item of a volume to begin with "..", but a deeper
+/// component may.
+std::string free_temporary_name(const std::string& path) {
+  const std::string folder = path.substr(0, path.rfind('/') + 1);
+  for (std::uint64_t number = fnv1a(path);; ++number) {
+    std::string name = std::format("{}..tmp-{:016x}", folder, number);
+    struct stat facts{};
+    if (::lstat(name.c_str(), &facts) != 0) return name;
+  }
+}
+
 /// Makes the folders of `path` that are missing, without following links.
 Result<> make_below(int folder, const std::string& path) {
   for (std::size_t end = 0; end != std::string::npos;) {
@@ -157,22 +179,25 @@ Result<> PodGround::bind_part(const std::string& folder, const std::string& part
 
 Result<> PodGround::write_file(const std::string& path, BytesView content, unsigned mode,
                                os::FileOwner owner) {
-  const std::string beside = path + ".new";
-  {
-    Descriptor file = TRY(open_file(beside, O_WRONLY | O_CREAT | O_TRUNC, mode));
-    TRY(write_at(file.get(), 0, content));
-  }
-  TRY(own(beside, mode, owner));
-  if (::rename(beside.c_str(), path.c_str()) != 0) return os_failure("writing " + path);
-  return {};
+  const std::string temporary = free_temporary_name(path);
+  // O_EXCL: neither a link nor a FIFO that has appeared there since is opened.
+  const Descriptor file = TRY(open_file(temporary, O_WRONLY | O_CREAT | O_EXCL, 0600));
+  Result<> done = write_at(file.get(), 0, content);
+  if (done && (::fchown(file.get(), owner.user, owner.group) != 0 ||
+               ::fchmod(file.get(), mode) != 0 || ::rename(temporary.c_str(), path.c_str()) != 0))
+    done = os_failure("writing " + path);
+  if (!done) ::unlink(temporary.c_str());
+  return done;
 }
 
 Result<> PodGround::link(const std::string& target, const std::string& path) {
-  const std::string beside = path + ".new";
-  ::unlink(beside.c_str());
-  if (::symlink(target.c_str(), beside.c_str()) != 0 || ::rename(beside.c_str(), path.c_str()) != 0)
-    return os_failure("linking " + path);
-  return {};
+  const std::string temporary = free_temporary_name(path);
+  if (::symlink(target.c_str(), temporary.c_str()) == 0 &&
+      ::rename(temporary.c_str(), path.c_str()) == 0)
+    return {};
+  const Result<> failure = os_failure("linking " + path);
+  ::unlink(temporary.c_str());
+  return failure;
 }
 
 std::vector<std::string> PodGround::names_in(const std::string& folder) {
@@ -186,13 +211,18 @@ Result<> PodGround::remove_tree(const std::string& path) {
 Result<Bytes> PodGround::read_inside(const std::string& root, const std::string& path,
                                      std::size_t bytes_max) {
   Descriptor folder = TRY(open_file(root, O_PATH | O_DIRECTORY));
-  Descriptor file = TRY(open_below(folder.get(), path, O_RDONLY | O_NONBLOCK, RESOLVE_IN_ROOT));
-  return read_text(std::format("/proc/self/fd/{}", file.get()), bytes_max);
+  const Descriptor found = TRY(open_below(folder.get(), path, O_PATH, RESOLVE_IN_ROOT));
+  const Descriptor file = TRY(reopen_regular(found, path));
+  struct stat facts{};
+  if (::fstat(file.get(), &facts) != 0) return os_failure("looking at " + path);
+  const auto size = std::min<std::uint64_t>(bytes_max, static_cast<std::uint64_t>(facts.st_size));
+  return read_at(file.get(), 0, static_cast<std::size_t>(size));
 }
 
 Result<os::FilePiece> PodGround::read_piece(const std::string& path, std::uint64_t offset,
                                             std::size_t bytes_max) {
-  Descriptor file = TRY(open_file(path, O_RDONLY));
+  const Descriptor found = TRY(open_file(path, O_PATH));
+  const Descriptor file = TRY(reopen_regular(found, path));
   struct stat facts{};
   if (::fstat(file.get(), &facts) != 0) return os_failure("looking at " + path);
   os::FilePiece piece;

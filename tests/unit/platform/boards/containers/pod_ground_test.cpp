@@ -107,5 +107,43 @@ TEST_F(PodGroundTest, binds_a_part_in_place_of_the_one_before) {
   EXPECT_FALSE(ground_.bind_part(path("precious"), "out/ssh", point));
 }
 
+TEST_F(PodGroundTest, reads_only_regular_files) {
+  ASSERT_EQ(::mkfifo(path("precious/fifo").c_str(), 0600), 0);
+  // With a writer that has said something, code that opens the FIFO fails here instead of hanging.
+  const Descriptor writer = open_file(path("precious/fifo"), O_RDWR).value();
+  ASSERT_EQ(::write(writer.get(), "text", 4), 4);
+  fs::create_symlink("/fifo", path("precious/to-fifo"));
+  fs::create_symlink("/file", path("precious/to-file"));
+  for (const char* name : {"fifo", "to-fifo", "."}) {
+    const auto read = ground_.read_inside(path("precious"), name, 4);
+    ASSERT_FALSE(read) << name;
+    EXPECT_EQ(read.error().message, std::string(name) + " is not a regular file");
+  }
+  EXPECT_EQ(ground_.read_inside(path("precious"), "to-file", 3).value_or(""), "min");
+  EXPECT_FALSE(ground_.read_piece(path("precious/fifo"), 0, 4));
+  EXPECT_FALSE(ground_.read_piece("/dev/null", 0, 4));
+}
+
+TEST_F(PodGroundTest, writes_and_links_without_touching_other_names) {
+  fs::create_symlink(path("precious/file"), path("data/pod/b.new"));
+  const std::string longest(255, 'x');
+  for (const std::string& name : std::vector<std::string>{"a.new", "a", "b", longest}) {
+    ASSERT_TRUE(ground_.write_file(path("data/pod/" + name), name, 0644, {})) << name;
+    ASSERT_TRUE(ground_.link("../" + name, path("data/pod/volumes/" + name))) << name;
+  }
+  EXPECT_EQ(content("data/pod/volumes/a.new"), "a.new");
+  EXPECT_EQ(content("data/pod/volumes/a"), "a");
+  EXPECT_EQ(content("precious/file"), "mine");
+  EXPECT_EQ(ground_.names_in(path("data/pod/volumes")).size(), 4U);
+}
+
+TEST_F(PodGroundTest, removes_a_folder_with_more_names_than_are_listed_at_a_time) {
+  put("data/pod/volumes/0", "");
+  for (int i = 1; i < 5000; ++i)
+    fs::create_hard_link(path("data/pod/volumes/0"), path("data/pod/volumes/" + std::to_string(i)));
+  EXPECT_TRUE(ground_.remove_tree(path("data/pod")));
+  EXPECT_FALSE(fs::exists(path("disk/pod")));
+}
+
 }  // namespace
 }  // namespace tripod::boards
