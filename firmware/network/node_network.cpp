@@ -20,6 +20,7 @@ constexpr Duration failure_pause = std::chrono::seconds(1);
 constexpr Duration check_period = std::chrono::seconds(10);
 constexpr Duration settle_timeout = std::chrono::seconds(20);
 constexpr std::size_t services_per_turn = 50;
+constexpr std::uint64_t large_service_steps = 1024;  // such a Service has a turn of its own
 constexpr std::size_t documents_open_max = 64;
 /// A pod's start asks once; a node may start all its pods at a time.
 constexpr int requests_burst = 1000;
@@ -71,6 +72,8 @@ NodeNetwork::NodeNetwork(http::Transport& api, http::Transport& node_api, os::Wo
             [this] { return is_synced_ && namespaces_.has_synced(); }},
            world, machine.datagrams, metrics),
       node_api_(node_api, world.clock, {.user_agent = "tripod/load-balancer", .may_write = {}}),
+      events_api_(node_api, world.clock, {.user_agent = "tripod/network", .may_write = {}}),
+      events_(events_api_, log_.named("events"), "node-network", options_.node_name),
       address_holder_({options_.node_name, {options_.node_ips.front(), options_.kubelet_port}},
                       {node_api_, services_.store(), slices_.store(), nodes_.store(),
                        [this] { return is_synced_; }},
@@ -188,6 +191,7 @@ Task<Result<std::vector<std::string>>> NodeNetwork::name_servers() {
 void NodeNetwork::place(const json::Value& pod, const std::vector<kube::Cidr>& ips) {
   const std::string uid(kube::uid_of(pod));
   pods_[uid] = policy_pod(pod, ips);
+  budget_.set(kube::namespace_of(pod), host_port_owner(uid), host_port_units(pod));
   pending_.host_ports[host_port_owner(uid)] =
       host_ports_of(pod, ips, options_.reserved_ports).value_or(std::vector<Frontend>());
   pending_.node_rules = true;
@@ -206,6 +210,17 @@ void NodeNetwork::update(const kube::ObjectPtr& pod) {
   if (known == pods_.end()) return;
   known->second = policy_pod(*pod, known->second->ips);
   touch(&Pending::policies);
+}
+
+Result<> NodeNetwork::check_host_ports(const json::Value& pod) const {
+  const std::uint64_t units = host_port_units(pod);
+  const std::uint64_t allowance =
+      budget_.allowance(kube::namespace_of(pod), host_port_owner(kube::uid_of(pod)));
+  if (units <= allowance) return {};
+  return fail(ErrorCode::too_large,
+              std::format("the pod has too many hostPorts: they need {} units of the node's packet "
+                          "filter, and {} are available",
+                          units, allowance));
 }
 
 Task<Result<>> NodeNetwork::wire(kube::ObjectPtr pod, std::string namespace_file) {
@@ -240,6 +255,7 @@ Task<Result<std::vector<std::string>>> NodeNetwork::attach(kube::ObjectPtr pod,
     touch(&Pending::routes);
     CO_TRY(co_await settle());
   }
+  CO_TRY(check_host_ports(*pod));
   if (plugins.is_null()) {
     CO_TRY(co_await wire(pod, namespace_file));
   } else {
@@ -259,7 +275,9 @@ Task<Result<>> NodeNetwork::detach(std::string uid, std::string namespace_file) 
   CO_TRY(co_await cni_.remove(uid));
   CO_TRY(co_await async::run_on(machine_.lane,
                                 [&] { return machine_.links.remove_wire(namespace_file); }));
-  if (pods_.erase(uid) == 0) co_return Result<>();
+  const auto gone = pods_.extract(uid);
+  if (!gone) co_return Result<>();
+  budget_.set(gone.mapped()->name_space, host_port_owner(uid), 0);
   pending_.host_ports[host_port_owner(uid)].clear();
   pending_.node_rules = true;
   touch(&Pending::policies);
@@ -323,7 +341,54 @@ NodeRulesInput NodeNetwork::node_rules_input() const {
   return input;
 }
 
+ServiceFrontends NodeNetwork::fit_service(const std::string& key, const NodeView& view) {
+  const std::string_view name_space = kube::split_key(key).first;
+  const std::uint64_t allowance = budget_.allowance(name_space, key);
+  const kube::ObjectPtr service = services_.store().get(key);
+  ServiceFrontends found;
+  const auto rules = kube::Work::on("service proxy", kube::resources::services, key);
+  if (kube::is_quarantined(options_.quarantine, rules)) {
+    pending_.services.insert(key);  // for the next sync, at most check_period from now
+  } else if (service) {
+    const kube::RecordedWork recorded(options_.quarantine, rules);
+    found = frontends_of(*service, slices_.store().by_index(by_service, key), view, allowance);
+  }
+  budget_.set(name_space, key, found.units);
+  if (found.left_out.empty()) {
+    limited_services_.erase(key);
+  } else if (std::exchange(limited_services_[key], {allowance, found.left_out}).left_out !=
+             found.left_out) {
+    events_.record(
+        kube::resources::services, *service, kube::EventType::warning, "ServiceTooLarge",
+        std::format("Node {} leaves out {}: ports times addresses times endpoints need more than "
+                    "the {} units of its packet filter that are available to this Service",
+                    options_.node_name, found.left_out, allowance));
+  }
+  return found;
+}
+
+void NodeNetwork::report_large_policies(const std::vector<kube::ObjectPtr>& policies) {
+  const std::set<std::string> before = std::exchange(large_policies_, {});
+  for (const kube::ObjectPtr& policy : policies) {
+    const std::string version =
+        std::format("{}/{}", kube::uid_of(*policy), kube::generation_of(*policy));
+    if (!large_policies_.insert(version).second || before.contains(version)) continue;
+    events_.record(
+        network_policies, *policy, kube::EventType::warning, "PolicyTooLarge",
+        std::format(
+            "On node {} this policy isolates its pods but does not allow what it lists: its "
+            "rules, or its peers times the pods, exceed what a policy or a namespace may "
+            "take of the packet filter",
+            options_.node_name));
+  }
+}
+
 Task<void> NodeNetwork::add_services(Pending* work, Tables::Update* update) {
+  if (work->check) {
+    for (const auto& [key, limited] : limited_services_)
+      if (budget_.allowance(kube::split_key(key).first, key) > limited.allowance)
+        work->services.insert(key);
+  }
   for (const std::string& node : work->peers) {
     update->retry_unanswered = update->retry_unanswered || !peers_.alive(node);
     if (!options_.services) continue;
@@ -338,18 +403,10 @@ Task<void> NodeNetwork::add_services(Pending* work, Tables::Update* update) {
   view.name_servers = dns_addresses();
   std::size_t count = 0;
   for (const std::string& key : work->services) {
-    const kube::ObjectPtr service = services_.store().get(key);
-    ServiceFrontends found;
-    const auto rules = kube::Work::on("service proxy", kube::resources::services, key);
-    if (kube::is_quarantined(options_.quarantine, rules)) {
-      pending_.services.insert(key);  // for the next sync, at most check_period from now
-    } else if (service) {
-      const kube::RecordedWork recorded(options_.quarantine, rules);
-      found = frontends_of(*service, slices_.store().by_index(by_service, key), view);
-    }
+    ServiceFrontends found = fit_service(key, view);
     health_checks_.set(key, found.health_check_port, found.local_endpoints);
     update->frontends[key] = std::move(found.frontends);
-    if (++count % services_per_turn == 0)
+    if (++count % services_per_turn == 0 || found.steps + found.units > large_service_steps)
       std::ignore = co_await async::sleep_for(world_.clock, Duration(1));
   }
 }
@@ -396,8 +453,13 @@ Task<Result<>> NodeNetwork::sync(Pending* work) {
   keep_own_host_ports(update.frontends, own);
   if (update.node) sync_dns(*update.node, update);
   co_await add_services(work, &update);
-  const Result<> applied =
-      co_await async::run_on(machine_.lane, [&] { return tables_.apply(update); });
+  std::vector<kube::ObjectPtr> large_policies;
+  const Result<> applied = co_await async::run_on(machine_.lane, [&] {
+    Result<> outcome = tables_.apply(update);
+    large_policies = tables_.take_large_policies();
+    return outcome;
+  });
+  if (update.policies) report_large_policies(large_policies);
   if (!work->check)
     sync_seconds_.observe(std::chrono::duration<double>(world_.clock.now() - began).count());
   report("rules of the packet filter", applied, rules_failure_);
@@ -455,6 +517,7 @@ Task<void> NodeNetwork::run() {
   if (options_.services) scope.spawn(service_ranges_.run());
   if (options_.policies) scope.spawn(policies_.run());
   if (options_.dns) scope.spawn(namespaces_.run());
+  scope.spawn(events_.run());
   scope.spawn(dns_.run());
   scope.spawn(address_holder_.run());
   scope.spawn(peers_.run());

@@ -8,6 +8,7 @@
 //
 // Loop thread only. What is given outlives it.
 
+#include "firmware/kube/client/event_recorder.h"
 #include "firmware/network/dns/server.h"
 #include "firmware/network/load_balancer/address_holder.h"
 #include "firmware/network/peers.h"
@@ -65,6 +66,8 @@ class NodeNetwork final : public PodNetwork {
   void touch(bool Pending::* what);
   void touch_service(std::string key);
   void place(const json::Value& pod, const std::vector<kube::Cidr>& ips);
+  /// Fails if they exceed the pod's allowance.
+  Result<> check_host_ports(const json::Value& pod) const;
   Task<Result<>> wire(kube::ObjectPtr pod, std::string namespace_file);
 
   Task<void> keep_kernel();
@@ -75,6 +78,9 @@ class NodeNetwork final : public PodNetwork {
   Task<Result<>> sync(Pending* work);
   Task<void> sync_routes();
   Task<void> add_services(Pending* work, Tables::Update* update);
+  /// Within its allowance. Tells what is left out.
+  ServiceFrontends fit_service(const std::string& key, const NodeView& view);
+  void report_large_policies(const std::vector<kube::ObjectPtr>& policies);
   NodeRulesInput node_rules_input() const;
   std::vector<kube::Cidr> own_ranges() const;
   std::vector<kube::Cidr> service_ranges() const;
@@ -96,6 +102,8 @@ class NodeNetwork final : public PodNetwork {
   kube::Informer namespaces_;
   DnsServer dns_;
   kube::Client node_api_;
+  kube::Client events_api_;  // its own, so that events never delay the leases of addresses
+  kube::EventRecorder events_;
   AddressHolder address_holder_;
   PolicySources policies_;
   Peers peers_;
@@ -109,6 +117,13 @@ class NodeNetwork final : public PodNetwork {
   NodeRecords node_records_;
   PodAddresses addresses_;
   std::map<std::string, PolicyPodPtr> pods_;  // that are attached, by uid
+  RuleBudget budget_;                         // of Services and host ports
+  struct LimitedService {
+    std::uint64_t allowance = 0;  // when its frontends were made
+    std::string left_out;
+  };
+  std::map<std::string, LimitedService> limited_services_;  // by key
+  std::set<std::string> large_policies_;                    // those reported: "uid/generation"
   std::vector<os::LocalNetwork> networks_;
   os::PodRouting routing_;
   bool by_plugins_ = false;  // CNI has taken over

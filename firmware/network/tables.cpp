@@ -16,6 +16,7 @@ filter::Change replace(filter::Family family, Ruleset& held, std::optional<Rules
 
 Result<> Tables::apply(const Update& update) {
   std::vector<filter::Change> changes;
+  large_policies_.clear();
   for (Table& table : tables_) {
     const filter::Family family = table.family;
     for (const auto& [owner, frontends] : update.frontends) table.services.set(owner, frontends);
@@ -28,8 +29,8 @@ Result<> Tables::apply(const Update& update) {
         update.node.transform([family](const auto& input) { return node_rules(family, input); }),
         anew && table.used);
     filter::Change policies =
-        replace(family, table.policies, update.policies.transform([family](const auto& input) {
-          return policy_rules(family, input);
+        replace(family, table.policies, update.policies.transform([&](const auto& input) {
+          return policy_rules(family, input, &large_policies_);
         }),
                 anew && table.used);
     if (!table.used) continue;

@@ -30,6 +30,8 @@ class Tables {
   Result<> apply(const Update& update);
   /// After apply(): lets flows follow what has changed. `own`: the addresses of this machine.
   Result<> move_flows(const Update& update, std::span<const Bytes> own);
+  /// The policies that the last apply() has found too large.
+  std::vector<kube::ObjectPtr> take_large_policies() { return std::exchange(large_policies_, {}); }
 
  private:
   struct Table {
@@ -44,6 +46,7 @@ class Tables {
   };
 
   os::PacketFilter& kernel_;
+  std::vector<kube::ObjectPtr> large_policies_;
   Table tables_[2] = {Table(filter::Family::ipv4), Table(filter::Family::ipv6)};
 };
 

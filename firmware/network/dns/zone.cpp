@@ -19,6 +19,8 @@ constexpr std::string_view by_address = "dns-address";
 constexpr std::string_view headless_label = "service.kubernetes.io/headless";
 constexpr int aliases_max = 8;             // ExternalNames that point to one another
 constexpr std::size_t records_max = 4096;  // more than fit into a message
+/// SRV records that are made for one answer, repeated ones included.
+constexpr std::size_t attempts_max = 4 * records_max;
 constexpr std::uint16_t srv_weight = 100;
 
 std::vector<kube::Cidr> cluster_ips(const json::Value& service) {
@@ -107,6 +109,8 @@ std::vector<std::uint16_t> ports_named(std::span<const json::Value> ports,
     }
     numbers.push_back(static_cast<std::uint16_t>(json::get_int(port, "port").value_or(0)));
   }
+  std::ranges::sort(numbers);
+  numbers.erase(std::ranges::unique(numbers).begin(), numbers.end());
   return numbers;
 }
 
@@ -132,9 +136,10 @@ struct ClusterZone::Lookup {
   std::string alias = {};  // the name is a CNAME for this one
   /// An endpoint may be in two slices, and a host has an address in each family.
   std::set<Bytes> seen = {};
+  std::size_t attempts = 0;
 
   bool wants(Type asked) const { return type == asked || type == Type::any; }
-  bool is_full() const { return seen.size() >= records_max; }
+  bool is_full() const { return seen.size() >= records_max || attempts >= attempts_max; }
   void add(dns::Record one) {
     if (is_full()) return;
     if (wants(one.type) && seen.insert(one.data).second) out.answers.push_back(std::move(one));
@@ -143,6 +148,8 @@ struct ClusterZone::Lookup {
                    const kube::Cidr& ip) {
     if (type != Type::srv || ports.empty() || is_full() || !dns::is_valid_name(target)) return;
     for (const std::uint16_t port : ports) {
+      if (is_full()) break;
+      ++attempts;
       add(record(name, Type::srv, dns::service_data(0, srv_weight, port, target)));
     }
     dns::Record address = address_record(target, ip);
@@ -195,6 +202,7 @@ std::optional<ZoneAnswer> ClusterZone::answer(const dns::Question& question) con
     const std::size_t before = out.answers.size();
     Lookup lookup{.name = std::move(name), .type = question.type, .out = out};
     if (!find(lookup)) out.rcode = dns::Rcode::name_error;
+    out.endpoints += lookup.attempts;
     if (out.answers.size() == before) out.authorities.push_back(soa());
     if (lookup.alias.empty()) return out;
     name = std::move(lookup.alias);
@@ -273,6 +281,7 @@ bool ClusterZone::find_ports(Lookup& lookup, const json::Value& service, Labels 
   const std::string name = name_of_service(service);
   const bool has_records = labels.size() != 1;  // "_tcp.web" only has names below it
   if (const std::vector<kube::Cidr> ips = cluster_ips(service); !ips.empty()) {
+    lookup.out.endpoints += json::items_of(service, "spec", "ports").size();
     const auto ports = ports_named(json::items_of(service, "spec", "ports"), labels);
     for (const kube::Cidr& ip : ips) {
       if (has_records) lookup.add_service(name, ports, ip);
@@ -281,6 +290,7 @@ bool ClusterZone::find_ports(Lookup& lookup, const json::Value& service, Labels 
   }
   bool exists = false;
   for (const kube::ObjectPtr& slice : slices_.by_index(by_service, kube::key_of(service))) {
+    lookup.out.endpoints += json::items_of(*slice, "ports").size();
     auto ports = ports_named(json::items_of(*slice, "ports"), labels);
     // Members of a StatefulSet find their peers this way, also when the Service has no port.
     if (ports.empty() && labels.empty()) ports = {0};

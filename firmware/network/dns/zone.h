@@ -20,7 +20,7 @@ struct ZoneAnswer {
   std::vector<dns::Record> additionals;
   /// The answers end with a CNAME to this name outside the cluster. The caller asks for the rest.
   std::string continues_at;
-  /// How many endpoints were looked at: what the answer has cost.
+  /// How many endpoints, ports and pairs of them were looked at: what the answer has cost.
   std::size_t endpoints = 0;
 };
 

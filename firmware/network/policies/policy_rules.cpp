@@ -5,6 +5,7 @@
 
 #include "firmware/kube/client/quarantine.h"
 #include "firmware/kube/match/selector.h"
+#include "firmware/network/filter/rule_budget.h"
 
 namespace tripod::network {
 namespace {
@@ -14,6 +15,12 @@ using filter::Field;
 using kube::LabelSelector;
 
 constexpr std::size_t name_bytes_shown = 100;  // of a policy, in the name of its chain
+
+// What a policy costs, in steps. One step compares one term of a selector with one pod.
+constexpr std::uint64_t steps_per_unit = 128;  // of a RuleBudget
+constexpr std::uint64_t element_steps = steps_per_unit / 2;
+constexpr std::uint64_t rule_steps = 2 * steps_per_unit;
+constexpr std::uint64_t set_steps = 8 * steps_per_unit;  // or a chain
 
 struct Direction {
   std::string_view type;   // in spec.policyTypes
@@ -31,7 +38,8 @@ LabelSelector selector_at(const json::Value* object) {
   return LabelSelector::from_object(object).value_or(LabelSelector::nothing());
 }
 
-bool selects(const LabelSelector& selector, const kube::Labels& labels) {
+template <typename Labels>
+bool selects(const LabelSelector& selector, const Labels& labels) {
   return selector.matches_by([&labels](std::string_view key) { return labels.get(key); });
 }
 
@@ -41,14 +49,20 @@ bool is_given(const json::Value* value) {
 
 class Compiler {
  public:
-  Compiler(filter::Family family, const PolicyInput& input) : family_(family), input_(input) {}
+  Compiler(filter::Family family, const PolicyInput& input, std::vector<kube::ObjectPtr>* too_large)
+      : family_(family), input_(input), too_large_(too_large) {
+    for (const auto* pods : {&input.local_pods, &input.other_pods})
+      for (const PolicyPodPtr& pod : *pods)
+        pods_by_namespace_[pod->name_space].push_back(pod.get());
+  }
 
   Ruleset compile() && {
     for (const Direction& direction : directions) {
       std::map<Bytes, std::vector<filter::Rule>> isolated;  // by address: jumps to policies
       for (const kube::ObjectPtr& policy : input_.policies) {
         const kube::RecordedWork recorded(input_.quarantine, policy_work(*policy));
-        add_policy(*policy, direction, isolated);
+        if (add_policy(*policy, direction, isolated) || too_large_ == nullptr) continue;
+        too_large_->push_back(policy);
       }
       if (!isolated.empty()) add_hook(direction, std::move(isolated));
     }
@@ -56,32 +70,56 @@ class Compiler {
   }
 
  private:
-  void add_policy(const json::Value& policy, const Direction& direction,
+  using NamedPorts =
+      std::multimap<std::string_view, std::pair<const PolicyPod*, const PolicyPod::NamedPort*>>;
+
+  /// False: the policy that is being compiled has used up its steps.
+  bool spend(std::uint64_t steps) {
+    steps_ += steps;
+    return steps_ <= steps_max_;
+  }
+
+  /// False: it is too large.
+  bool add_policy(const json::Value& policy, const Direction& direction,
                   std::map<Bytes, std::vector<filter::Rule>>& isolated) {
     if (!std::ranges::contains(items_of(policy, "spec", "policyTypes"), direction.type,
                                json::as_string))
-      return;
+      return true;
     const json::Value* pods = json::find(policy, "spec", "podSelector");
     const LabelSelector selector = is_given(pods) ? selector_at(pods) : LabelSelector();
+    const std::string_view name_space = kube::namespace_of(policy);
+    std::vector<Bytes> selected;
+    for (const PolicyPodPtr& pod : input_.local_pods) {
+      if (pod->name_space == name_space && selects(selector, pod->labels))
+        std::ranges::move(addresses_of(*pod), std::back_inserter(selected));
+    }
+    if (selected.empty()) return true;
+    for (const Bytes& address : selected) isolated[address];
     const std::string key = kube::key_of(policy);
     std::string chain = std::format("{}/{}", direction.rules, key.substr(0, name_bytes_shown));
     if (key.size() > name_bytes_shown) chain += std::format("/{}", kube::uid_of(policy));
-    bool used = false;
-    for (const PolicyPodPtr& pod : input_.local_pods) {
-      if (pod->name_space != kube::namespace_of(policy) || !selects(selector, pod->labels))
-        continue;
-      for (const Bytes& address : addresses_of(*pod)) {
-        isolated[address].push_back({filter::Jump{chain}});
-        used = true;
-      }
-    }
-    if (!used) return;
-    std::vector<filter::Rule> rules;
+    draft_ = {};
+    steps_ = set_steps + selected.size() * steps_per_unit;
+    steps_max_ = budget_.allowance(name_space, chain) * steps_per_unit;
+    std::vector<filter::Rule>& rules = draft_.chains[chain].rules;
     int number = 0;
-    for (const json::Value& rule : items_of(policy, "spec", direction.rules))
-      add_rule(rule, kube::namespace_of(policy), direction, std::format("{}/_{}", chain, ++number),
-               rules);
-    out_.chains[chain].rules = std::move(rules);
+    for (const json::Value& rule : items_of(policy, "spec", direction.rules)) {
+      if (!spend(rule_steps)) break;
+      add_rule(rule, name_space, direction, std::format("{}/_{}", chain, ++number), rules);
+    }
+    // The work of one that does not fit counts, too.
+    budget_.set(name_space, chain, std::min(steps_, steps_max_) / steps_per_unit);
+    if (steps_ > steps_max_) return false;
+    out_.chains.merge(draft_.chains);
+    out_.sets.merge(draft_.sets);
+    for (const Bytes& address : selected) isolated[address].push_back({filter::Jump{chain}});
+    return true;
+  }
+
+  /// Null: there is one of that name already, or no step is left.
+  filter::Set* new_set(const std::string& name, const filter::Key& key) {
+    if (out_.sets.contains(name) || draft_.sets.contains(name) || !spend(set_steps)) return nullptr;
+    return &(draft_.sets[name] = {.key = key});
   }
 
   /// A rule for each peer, which jumps to the chain `name` of the ports if there are any.
@@ -90,9 +128,11 @@ class Compiler {
     filter::Statement allow = Do::accept;
     if (const auto ports = items_of(rule, "ports"); !ports.empty()) {
       allow = filter::Jump{name};
-      for (const json::Value& port : ports) out_.chains[name].rules.push_back(port_rule(port));
+      if (!spend(set_steps + ports.size() * rule_steps)) return;
+      for (const json::Value& port : ports) draft_.chains[name].rules.push_back(port_rule(port));
     }
     const auto peers = items_of(rule, direction.peers);
+    if (!spend(peers.size() * rule_steps)) return;
     if (peers.empty()) rules.push_back({allow});
     int number = 0;
     for (const json::Value& peer : peers) {
@@ -109,8 +149,10 @@ class Compiler {
                  const std::string& name, std::vector<filter::Rule>& rules) {
     const auto range = kube::parse_cidr(json::get_string(block, "cidr"));
     if (!range || family_of(*range) != family_) return;
+    const auto excepted = items_of(block, "except");
+    if (!excepted.empty() && !spend(set_steps + excepted.size() * rule_steps)) return;
     std::vector<filter::Rule> exceptions;
-    for (const json::Value& text : items_of(block, "except")) {
+    for (const json::Value& text : excepted) {
       const auto except = kube::parse_cidr(json::as_string(text));
       if (!except) return;  // rather nobody than one too many
       if (family_of(*except) == family_)
@@ -118,7 +160,7 @@ class Compiler {
     }
     if (exceptions.empty()) return rules.push_back({in_range(field, *range), allow});
     exceptions.push_back({allow});
-    out_.chains[name].rules = std::move(exceptions);
+    draft_.chains[name].rules = std::move(exceptions);
     rules.push_back({in_range(field, *range), filter::Jump{name}});
   }
 
@@ -136,18 +178,36 @@ class Compiler {
   /// A name means the port that the destination pod calls so.
   std::string set_of_ports(std::string_view port_name) {
     const std::string name = std::format("ports/{}", port_name);
-    const auto [set, is_new] = out_.sets.try_emplace(name, filter::Set{.key = port_key_});
-    if (!is_new) return name;
-    for (const auto* pods : {&input_.local_pods, &input_.other_pods}) {
-      for (const PolicyPodPtr& pod : *pods) {
-        for (const PolicyPod::NamedPort& port : pod->ports) {
-          if (port.name != port_name) continue;
-          for (const Bytes& address : addresses_of(*pod))
-            set->second.elements[key_of(address, port.protocol, port.number)];
-        }
-      }
+    filter::Set* set = new_set(name, port_key_);
+    if (set == nullptr) return name;
+    for (auto [at, end] = named_ports().equal_range(port_name); at != end && spend(element_steps);
+         ++at) {
+      const auto& [pod, port] = at->second;
+      for (const Bytes& address : addresses_of(*pod))
+        set->elements[key_of(address, port->protocol, port->number)];
     }
     return name;
+  }
+
+  const NamedPorts& named_ports() {
+    if (named_ports_) return *named_ports_;
+    NamedPorts& all = named_ports_.emplace();
+    // Only names that a policy has: pods may have many more.
+    std::set<std::string_view> wanted;
+    for (const kube::ObjectPtr& policy : input_.policies) {
+      for (const Direction& direction : directions) {
+        for (const json::Value& rule : items_of(*policy, "spec", direction.rules))
+          for (const json::Value& port : items_of(rule, "ports"))
+            wanted.insert(json::get_string(port, "port"));
+      }
+    }
+    for (const auto& [name_space, pods] : pods_by_namespace_) {
+      for (const PolicyPod* pod : pods) {
+        for (const PolicyPod::NamedPort& port : pod->ports)
+          if (wanted.contains(port.name)) all.emplace(port.name, std::pair(pod, &port));
+      }
+    }
+    return all;
   }
 
   /// Peers that say the same share one set.
@@ -156,24 +216,33 @@ class Compiler {
     const json::Value* by_namespace = json::find(peer, "namespaceSelector");
     const std::string name =
         std::format("peers/{}/{:016x}", name_space, fnv1a(json::serialize(peer)));
-    const auto [set, is_new] = out_.sets.try_emplace(name, filter::Set{.key = {Field::source}});
-    if (!is_new || (!is_given(by_pod) && !is_given(by_namespace))) return name;
-    std::set<std::string_view> namespaces;
-    if (is_given(by_namespace)) {
-      const LabelSelector selector = selector_at(by_namespace);
-      for (const auto& [each, labels] : input_.namespaces)
-        if (selects(selector, labels)) namespaces.insert(each);
-    } else {
-      namespaces.insert(name_space);
-    }
+    filter::Set* set = new_set(name, {Field::source});
+    if (set == nullptr || (!is_given(by_pod) && !is_given(by_namespace))) return name;
     const LabelSelector selector = is_given(by_pod) ? selector_at(by_pod) : LabelSelector();
-    for (const auto* pods : {&input_.local_pods, &input_.other_pods}) {
-      for (const PolicyPodPtr& pod : *pods) {
-        if (!namespaces.contains(pod->name_space) || !selects(selector, pod->labels)) continue;
-        for (const Bytes& address : addresses_of(*pod)) set->second.elements[address];
-      }
+    if (!is_given(by_namespace)) {
+      add_peers(name_space, selector, *set);
+      return name;
     }
+    const LabelSelector namespaces = selector_at(by_namespace);
+    if (!spend(steps_of(namespaces) * input_.namespaces.size())) return name;
+    for (const auto& [each, labels] : input_.namespaces)
+      if (selects(namespaces, labels)) add_peers(each, selector, *set);
     return name;
+  }
+
+  static std::uint64_t steps_of(const LabelSelector& selector) {
+    return selector.requirements().size() + 1;
+  }
+
+  void add_peers(std::string_view name_space, const LabelSelector& selector, filter::Set& set) {
+    const auto pods = pods_by_namespace_.find(name_space);
+    if (pods == pods_by_namespace_.end() || !spend(steps_of(selector) * pods->second.size()))
+      return;
+    for (const PolicyPod* pod : pods->second) {
+      if (!selects(selector, pod->labels)) continue;
+      if (!spend(element_steps)) return;
+      for (const Bytes& address : addresses_of(*pod)) set.elements[address];
+    }
   }
 
   /// The chain that the kernel calls, and one for each isolated pod.
@@ -204,14 +273,39 @@ class Compiler {
   const filter::Key port_key_{Field::destination, Field::protocol, Field::port};
   filter::Family family_;
   const PolicyInput& input_;
+  std::vector<kube::ObjectPtr>* too_large_;
+  std::map<std::string_view, std::vector<const PolicyPod*>> pods_by_namespace_;
+  std::optional<NamedPorts> named_ports_;  // made when a policy first names a port
+  RuleBudget budget_;
   Ruleset out_;
+  // Of the policy that is being compiled:
+  Ruleset draft_;
+  std::uint64_t steps_ = 0;
+  std::uint64_t steps_max_ = 0;
 };
 
 }  // namespace
 
+PodLabels::PodLabels(const json::Object* labels) {
+  if (labels == nullptr) return;
+  for (const auto& [key, value] : *labels) {
+    starts_.push_back(static_cast<std::uint32_t>(text_.size()));
+    text_.append(key).append(1, '\0').append(json::as_string(value)).append(1, '\0');
+  }
+  std::ranges::sort(starts_, {},
+                    [this](std::uint32_t start) { return std::string_view(&text_[start]); });
+}
+
+std::optional<std::string_view> PodLabels::get(std::string_view key) const {
+  const auto text_at = [this](std::size_t start) { return std::string_view(&text_[start]); };
+  const auto found = std::ranges::lower_bound(starts_, key, {}, text_at);
+  if (found == starts_.end() || text_at(*found) != key) return std::nullopt;
+  return text_at(*found + key.size() + 1);
+}
+
 PolicyPodPtr policy_pod(const json::Value& pod, std::vector<kube::Cidr> ips) {
   PolicyPod out{.name_space = std::string(kube::namespace_of(pod)),
-                .labels = kube::Labels(json::get_object(pod, "metadata", "labels")),
+                .labels = PodLabels(json::get_object(pod, "metadata", "labels")),
                 .ips = std::move(ips)};
   for (const std::string_view list : {"initContainers", "containers"}) {
     for (const json::Value& container : items_of(pod, "spec", list)) {
@@ -238,8 +332,9 @@ kube::Work policy_work(const json::Value& policy) {
   return kube::Work::on_object("packet filter", policies, policy);
 }
 
-Ruleset policy_rules(filter::Family family, const PolicyInput& input) {
-  return Compiler(family, input).compile();
+Ruleset policy_rules(filter::Family family, const PolicyInput& input,
+                     std::vector<kube::ObjectPtr>* too_large) {
+  return Compiler(family, input, too_large).compile();
 }
 
 }  // namespace tripod::network

@@ -17,6 +17,18 @@ struct Work;
 
 namespace tripod::network {
 
+/// The labels of a pod, sorted: a pod may have as many as a selector has terms.
+class PodLabels {
+ public:
+  PodLabels() = default;
+  explicit PodLabels(const json::Object* labels);
+  std::optional<std::string_view> get(std::string_view key) const;
+
+ private:
+  std::string text_;                   // key, 0, value, 0, and so on
+  std::vector<std::uint32_t> starts_;  // of the keys, in their order
+};
+
 /// A pod, as far as policies care.
 struct PolicyPod {
   struct NamedPort {
@@ -25,7 +37,7 @@ struct PolicyPod {
     std::uint16_t number = 0;
   };
   std::string name_space;
-  kube::Labels labels;
+  PodLabels labels;
   std::vector<kube::Cidr> ips;
   std::vector<NamedPort> ports;
 };
@@ -47,7 +59,10 @@ struct PolicyInput {
 /// Making the rules of this policy, as the quarantine names it.
 kube::Work policy_work(const json::Value& policy);
 
-/// Empty when no policy selects a local pod.
-Ruleset policy_rules(filter::Family family, const PolicyInput& input);
+/// Empty when no policy selects a local pod. Rules, and peers times pods, are bounded by a
+/// RuleBudget. A policy beyond it still isolates its pods, but allows nothing in that direction; it
+/// is added to `too_large`.
+Ruleset policy_rules(filter::Family family, const PolicyInput& input,
+                     std::vector<kube::ObjectPtr>* too_large = nullptr);
 
 }  // namespace tripod::network

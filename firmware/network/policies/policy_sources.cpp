@@ -6,9 +6,6 @@
 namespace tripod::network {
 namespace {
 
-constexpr kube::Resource network_policies{"networking.k8s.io", "v1", "networkpolicies",
-                                          "NetworkPolicy"};
-
 /// Of the pods and namespaces, only what the handlers take out is read again.
 constexpr std::size_t documents_open_max = 16;
 

@@ -8,6 +8,9 @@
 
 namespace tripod::network {
 
+inline constexpr kube::Resource network_policies{"networking.k8s.io", "v1", "networkpolicies",
+                                                 "NetworkPolicy"};
+
 class PolicySources {
  public:
   /// `changed`: input() would give something else now.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <format>
+#include <map>
 #include <set>
 
 #include "platform/base/text.h"
@@ -12,11 +13,19 @@ namespace {
 constexpr std::uint16_t dns_port = 53;
 constexpr std::int64_t affinity_seconds_default = 10'800;
 
+// In units of a RuleBudget.
+constexpr std::uint64_t frontend_units = 3;
+constexpr std::uint64_t endpoint_units = 1;
+constexpr std::uint64_t affinity_endpoint_units = 10;  // with a set and two rules of its own
+constexpr std::uint64_t source_range_units = 2;
+constexpr std::uint64_t one_host_port_units = 16;
+/// Ports times endpoints that are looked at for one Service.
+constexpr std::size_t candidates_max = 131'072;
+
 /// An endpoint as its slice describes it.
 struct Candidate {
   Endpoint endpoint;
-  bool ready = false;
-  bool draining = false;  // serving, and terminating
+  bool ready = false;  // else it is terminating, and still serves
   bool local = false;
   bool alive = true;
   /// Nothing: it has no such hint.
@@ -38,35 +47,66 @@ std::optional<bool> hints_at(const json::Value& endpoint, std::string_view hint,
       hints, [name](const json::Value& one) { return json::get_string(one, "name") == name; });
 }
 
-Candidates candidates_of(const json::Value& port, int family,
-                         std::span<const kube::ObjectPtr> slices, const NodeView& node) {
+/// The endpoints of one slice, without ports.
+Candidates candidates_of(const json::Value& slice, int family, const NodeView& node) {
   Candidates all;
-  for (const kube::ObjectPtr& slice : slices) {
-    const auto ports = items_of(*slice, "ports");
-    const auto target = std::ranges::find_if(ports, [&port](const json::Value& one) {
-      return json::get_string(one, "name") == json::get_string(port, "name") &&
-             protocol_of(one) == protocol_of(port) && port_number(one, "port") != 0;
-    });
-    if (target == ports.end()) continue;
-    for (const json::Value& endpoint : items_of(*slice, "endpoints")) {
-      const auto addresses = items_of(endpoint, "addresses");
-      const auto ip =
-          addresses.empty() ? std::nullopt : kube::parse_ip(json::as_string(addresses.front()));
-      if (!ip || ip->family != family) continue;
-      const std::string_view at = json::get_string(endpoint, "nodeName");
-      const bool ready = condition_of(endpoint, "ready", true);
-      all.push_back({.endpoint = {bytes_of(*ip), port_number(*target, "port")},
-                     .ready = ready,
-                     .draining = condition_of(endpoint, "serving", ready) &&
-                                 condition_of(endpoint, "terminating", false),
-                     .local = at == node.name,
-                     .alive = at.empty() || !node.is_alive || node.is_alive(at),
-                     .for_this_node = hints_at(endpoint, "forNodes", node.name),
-                     .for_this_zone = hints_at(endpoint, "forZones", node.zone)});
-    }
+  for (const json::Value& endpoint : items_of(slice, "endpoints")) {
+    const auto addresses = items_of(endpoint, "addresses");
+    const auto ip =
+        addresses.empty() ? std::nullopt : kube::parse_ip(json::as_string(addresses.front()));
+    if (!ip || ip->family != family) continue;
+    const std::string_view at = json::get_string(endpoint, "nodeName");
+    const bool ready = condition_of(endpoint, "ready", true);
+    const bool draining =
+        condition_of(endpoint, "serving", ready) && condition_of(endpoint, "terminating", false);
+    if (!ready && !draining) continue;
+    all.push_back({.endpoint = {bytes_of(*ip)},
+                   .ready = ready,
+                   .local = at == node.name,
+                   .alive = at.empty() || !node.is_alive || node.is_alive(at),
+                   .for_this_node = hints_at(endpoint, "forNodes", node.name),
+                   .for_this_zone = hints_at(endpoint, "forZones", node.zone)});
   }
   return all;
 }
+
+/// The slices of a Service in one family, each read once. It borrows from them.
+class SliceIndex {
+ public:
+  SliceIndex(std::span<const kube::ObjectPtr> slices, int family, const NodeView& node) {
+    for (const kube::ObjectPtr& slice : slices) {
+      const std::size_t index = slices_.size();
+      if (slices_.emplace_back(candidates_of(*slice, family, node)).empty()) continue;
+      for (const json::Value& port : items_of(*slice, "ports")) {
+        if (const std::uint16_t number = port_number(port, "port"))
+          targets_[key_of_port(port)].try_emplace(index, number);
+      }
+    }
+  }
+
+  /// The first `count_max` endpoints of a port of the Service.
+  Candidates find(const json::Value& port, std::size_t count_max) const {
+    Candidates all;
+    const auto targets = targets_.find(key_of_port(port));
+    if (targets == targets_.end()) return all;
+    for (const auto& [slice, number] : targets->second) {
+      for (const Candidate& one : slices_[slice]) {
+        if (all.size() == count_max) return all;
+        all.emplace_back(one).endpoint.port = number;
+      }
+    }
+    return all;
+  }
+
+ private:
+  using PortKey = std::pair<std::string_view, std::uint8_t>;
+  static PortKey key_of_port(const json::Value& port) {
+    return {json::get_string(port, "name"), protocol_of(port)};
+  }
+
+  std::vector<Candidates> slices_;
+  std::map<PortKey, std::map<std::size_t, std::uint16_t>> targets_;  // the port's number, by slice
+};
 
 /// Keeps those that have the property, unless none has it.
 void prefer(Candidates& candidates, bool Candidate::* property) {
@@ -84,7 +124,6 @@ bool follow_hint(Candidates& candidates, std::optional<bool> Candidate::* hint) 
 }
 
 Backends choose(Candidates candidates, bool local_only) {
-  std::erase_if(candidates, [](const Candidate& one) { return !one.ready && !one.draining; });
   Backends backends;
   const bool any = !candidates.empty();
   if (local_only) std::erase_if(candidates, [](const Candidate& one) { return !one.local; });
@@ -111,34 +150,83 @@ std::optional<std::vector<kube::Cidr>> source_ranges_of(const json::Value& servi
   return ranges;
 }
 
-/// Makes the frontends of one port of a Service in one family.
-class PortFrontends {
+/// Makes the frontends of a Service in one family, within a number of units.
+class FamilyFrontends {
  public:
-  PortFrontends(const json::Value& service, const json::Value& port, const kube::Cidr& cluster_ip,
-                Candidates candidates, std::vector<Frontend>& out)
+  FamilyFrontends(const json::Value& service, const kube::Cidr& cluster_ip, const NodeView& node,
+                  ServiceFrontends& out)
       : service_(service),
-        port_(port),
         cluster_ip_(cluster_ip),
-        candidates_(std::move(candidates)),
-        out_(out) {}
-
-  void add_all(const NodeView& node) {
-    const std::uint16_t number = port_number(port_, "port");
-    add(Clients::all, bytes_of(cluster_ip_), number, is_local("internalTrafficPolicy"));
-    if (const std::uint16_t node_port = port_number(port_, "nodePort")) add_external({}, node_port);
-    origin_ = Origin::load_balancer;
-    for (const json::Value& ingress : items_of(service_, "status", "loadBalancer", "ingress")) {
-      const auto ip = in_family(json::get_string(ingress, "ip"));
-      if (!ip || json::get_string(ingress, "ipMode") == "Proxy") continue;
-      add_external(*ip, number);
-      out_.back().backends.source_ranges = source_ranges_of(service_, cluster_ip_.family);
+        node_(node),
+        out_(out),
+        ports_(items_of(service, "spec", "ports")),
+        source_ranges_(source_ranges_of(service, cluster_ip.family)) {
+    for (const json::Value& ingress : items_of(service, "status", "loadBalancer", "ingress")) {
+      if (json::get_string(ingress, "ipMode") != "Proxy")
+        add_address(json::get_string(ingress, "ip"), balanced_);
     }
-    origin_ = Origin::user;
-    const bool reserved =
-        protocol_of(port_) == tcp && std::ranges::contains(node.reserved_ports, number);
-    for (const json::Value& text : items_of(service_, "spec", "externalIPs"))
-      if (const auto ip = in_family(json::as_string(text)); ip && !reserved)
-        add_external(*ip, number);
+    for (const json::Value& text : items_of(service, "spec", "externalIPs"))
+      add_address(json::as_string(text), external_);
+    if (json::get_string(service, "spec", "sessionAffinity") == "ClientIP") {
+      affinity_ = std::chrono::seconds(
+          json::get_int(service, "spec", "sessionAffinityConfig", "clientIP", "timeoutSeconds")
+              .value_or(affinity_seconds_default));
+    }
+  }
+
+  /// Leaves out addresses and ports until one endpoint for each frontend fits, and shares the rest
+  /// of the units among the frontends.
+  void fit(std::uint64_t units_max) {
+    const auto fits = [&] { return fixed_units() + count() * units_per_endpoint() <= units_max; };
+    if (!fits() && !std::exchange(external_, {}).empty()) leave_out("its external IPs");
+    if (!fits() && !std::exchange(balanced_, {}).empty()) leave_out("its load balancer addresses");
+    if (!fits()) {
+      const std::uint64_t each = (1 + per_address()) * (frontend_units + units_per_endpoint());
+      ports_ = ports_.first(std::min(ports_.size(), static_cast<std::size_t>(units_max / each)));
+      leave_out(std::format("all but its first {} ports", ports_.size()));
+    }
+    if (ports_.empty()) return;
+    endpoints_max_ =
+        static_cast<std::size_t>((units_max - fixed_units()) / (count() * units_per_endpoint()));
+    out_.units += fixed_units();
+  }
+
+  std::span<const json::Value> ports() const { return ports_; }
+
+  void leave_out(std::string_view what) {
+    if (!out_.left_out.contains(what))
+      out_.left_out += std::format("{}{}", out_.left_out.empty() ? "" : ", ", what);
+  }
+
+  void add_port(const json::Value& port, const Candidates& candidates) {
+    const bool any_local = is_local("internalTrafficPolicy") || is_local("externalTrafficPolicy");
+    const Backends all = backends_of(candidates, false);
+    const Backends local = any_local ? backends_of(candidates, true) : Backends();
+    const auto add = [&](Clients clients, const Bytes& address, std::uint16_t number,
+                         const Backends& backends, Origin origin) {
+      out_.frontends.push_back(
+          {{family_of(cluster_ip_), clients, address, protocol_of(port), number},
+           backends,
+           origin});
+      out_.units += backends.endpoints.size() * units_per_endpoint();
+    };
+    // The frontend for all clients comes last. Pods and the node itself reach every endpoint,
+    // whatever the external policy is.
+    const auto add_external = [&](const Bytes& address, std::uint16_t number, Origin origin) {
+      if (is_local("externalTrafficPolicy")) add(Clients::outside, address, number, local, origin);
+      add(Clients::all, address, number, all, origin);
+    };
+    const std::uint16_t number = port_number(port, "port");
+    add(Clients::all, bytes_of(cluster_ip_), number,
+        is_local("internalTrafficPolicy") ? local : all, Origin::api_server);
+    if (const std::uint16_t node_port = port_number(port, "nodePort"))
+      add_external({}, node_port, Origin::api_server);
+    for (const Bytes& address : balanced_) {
+      add_external(address, number, Origin::load_balancer);
+      out_.frontends.back().backends.source_ranges = source_ranges_;
+    }
+    if (protocol_of(port) == tcp && std::ranges::contains(node_.reserved_ports, number)) return;
+    for (const Bytes& address : external_) add_external(address, number, Origin::user);
   }
 
  private:
@@ -146,42 +234,53 @@ class PortFrontends {
     return json::get_string(service_, "spec", policy) == "Local";
   }
 
-  std::optional<Bytes> in_family(std::string_view text) const {
+  void add_address(std::string_view text, std::vector<Bytes>& addresses) const {
     const auto ip = kube::parse_ip(text);
-    if (!ip || ip->family != cluster_ip_.family) return std::nullopt;
-    return bytes_of(*ip);
+    if (ip && ip->family == cluster_ip_.family) addresses.push_back(bytes_of(*ip));
   }
 
-  /// The frontend for all clients comes last. Pods and the node itself reach every endpoint,
-  /// whatever the external policy is.
-  void add_external(const Bytes& address, std::uint16_t number) {
-    if (is_local("externalTrafficPolicy")) add(Clients::outside, address, number, true);
-    add(Clients::all, address, number, false);
+  /// Frontends of a node port or an external address.
+  std::uint64_t per_address() const { return is_local("externalTrafficPolicy") ? 2 : 1; }
+  std::uint64_t units_per_endpoint() const {
+    return affinity_.count() == 0 ? endpoint_units : affinity_endpoint_units;
+  }
+  /// Of frontends.
+  std::uint64_t count() const {
+    const std::uint64_t ports = ports_.size();
+    const auto node_ports = static_cast<std::uint64_t>(std::ranges::count_if(
+        ports_, [](const json::Value& port) { return port_number(port, "nodePort") != 0; }));
+    return ports + per_address() * (node_ports + ports * (balanced_.size() + external_.size()));
+  }
+  /// Of all but endpoints.
+  std::uint64_t fixed_units() const {
+    const std::uint64_t rules = source_ranges_ ? source_ranges_->size() + 1 : 0;
+    return count() * frontend_units + rules * ports_.size() * balanced_.size() * source_range_units;
   }
 
-  void add(Clients clients, Bytes address, std::uint16_t number, bool local_only) {
-    Backends backends = choose(candidates_, local_only);
-    if (json::get_string(service_, "spec", "sessionAffinity") == "ClientIP") {
-      backends.affinity = std::chrono::seconds(
-          json::get_int(service_, "spec", "sessionAffinityConfig", "clientIP", "timeoutSeconds")
-              .value_or(affinity_seconds_default));
+  Backends backends_of(const Candidates& candidates, bool local_only) {
+    Backends backends = choose(candidates, local_only);
+    backends.affinity = affinity_;
+    if (backends.endpoints.size() > endpoints_max_) {
+      backends.endpoints.resize(endpoints_max_);
+      leave_out(std::format("all but {} endpoints of a port", endpoints_max_));
     }
-    out_.push_back(
-        {{family_of(cluster_ip_), clients, std::move(address), protocol_of(port_), number},
-         std::move(backends),
-         origin_});
+    return backends;
   }
 
   const json::Value& service_;
-  const json::Value& port_;
   kube::Cidr cluster_ip_;
-  Candidates candidates_;
-  Origin origin_ = Origin::api_server;  // of those that are added now
-  std::vector<Frontend>& out_;
+  const NodeView& node_;
+  ServiceFrontends& out_;
+  std::span<const json::Value> ports_;
+  std::optional<std::vector<kube::Cidr>> source_ranges_;
+  std::vector<Bytes> balanced_;  // addresses of load balancers
+  std::vector<Bytes> external_;
+  std::chrono::seconds affinity_{0};
+  std::size_t endpoints_max_ = 0;  // of one frontend
 };
 
 void stand_in_for_dns(Candidates& candidates, int family, const NodeView& node) {
-  if (!choose(candidates, false).endpoints.empty()) return;
+  if (!candidates.empty()) return;
   for (const kube::Cidr& server : node.name_servers) {
     if (server.family == family)
       candidates.push_back(
@@ -207,27 +306,45 @@ void add_host_port(const json::Value& port, const kube::Cidr& pod_ip, std::vecto
 }  // namespace
 
 ServiceFrontends frontends_of(const json::Value& service, std::span<const kube::ObjectPtr> slices,
-                              const NodeView& node) {
+                              const NodeView& node, std::uint64_t units_max) {
   ServiceFrontends out;
   if (json::find(service, "metadata", "labels", "service.kubernetes.io/service-proxy-name"))
     return out;
   const bool is_dns = kube::key_of(service) == "kube-system/kube-dns";
-  for (const json::Value& text : items_of(service, "spec", "clusterIPs")) {
+  const auto cluster_ips = items_of(service, "spec", "clusterIPs");
+  for (const json::Value& text : cluster_ips) {
     const auto cluster_ip = kube::parse_ip(json::as_string(text));
     if (!cluster_ip) continue;  // "None"
+    FamilyFrontends family(service, *cluster_ip, node, out);
+    family.fit(units_max / cluster_ips.size());
+    const SliceIndex index(slices, cluster_ip->family, node);
     std::set<Bytes> local;
-    for (const json::Value& port : items_of(service, "spec", "ports")) {
-      Candidates candidates = candidates_of(port, cluster_ip->family, slices, node);
+    for (const json::Value& port : family.ports()) {
+      const std::size_t count_max = candidates_max / family.ports().size();
+      Candidates candidates = index.find(port, count_max + 1);
+      if (candidates.size() > count_max) family.leave_out("some of its endpoints");
+      out.steps += candidates.size() + 1;
       for (const Candidate& one : candidates)
         if (one.local && one.ready) local.insert(one.endpoint.address);
       if (is_dns && port_number(port, "port") == dns_port)
         stand_in_for_dns(candidates, cluster_ip->family, node);
-      PortFrontends(service, port, *cluster_ip, std::move(candidates), out.frontends).add_all(node);
+      family.add_port(port, candidates);
     }
     out.local_endpoints = std::max(out.local_endpoints, local.size());
     out.health_check_port = port_number(*json::find(service, "spec"), "healthCheckNodePort");
   }
   return out;
+}
+
+std::uint64_t host_port_units(const json::Value& pod) {
+  std::uint64_t units = 0;
+  for (const std::string_view list : {"initContainers", "containers"}) {
+    for (const json::Value& container : items_of(pod, "spec", list)) {
+      for (const json::Value& port : items_of(container, "ports"))
+        if (port_number(port, "hostPort") != 0) units += one_host_port_units;
+    }
+  }
+  return units;
 }
 
 Result<std::vector<Frontend>> host_ports_of(const json::Value& pod, std::span<const kube::Cidr> ips,

@@ -6,6 +6,7 @@
 #include <functional>
 
 #include "firmware/kube/client/objects.h"
+#include "firmware/network/filter/rule_budget.h"
 #include "firmware/network/filter/ruleset.h"
 
 namespace tripod::network {
@@ -74,11 +75,20 @@ struct ServiceFrontends {
   std::vector<Frontend> frontends;
   std::uint16_t health_check_port = 0;
   std::size_t local_endpoints = 0;  // that are ready
+  std::uint64_t units = 0;          // of a RuleBudget
+  std::uint64_t steps = 0;          // endpoints and ports that were looked at
+  std::string left_out = {};        // for an event: "its external IPs"; empty: it is served in full
 };
 
-/// `slices`: all EndpointSlices of the Service.
+/// `slices`: all EndpointSlices of the Service. Ports times addresses times endpoints can be more
+/// than `units_max`. Then each port gets fewer endpoints; if one each is still too much, external
+/// IPs are left out, then load balancer addresses, then the last ports.
 ServiceFrontends frontends_of(const json::Value& service, std::span<const kube::ObjectPtr> slices,
-                              const NodeView& node);
+                              const NodeView& node,
+                              std::uint64_t units_max = RuleBudget::object_units_max);
+
+/// What a pod's hostPorts take of a RuleBudget.
+std::uint64_t host_port_units(const json::Value& pod);
 
 /// Of a pod's hostPorts. Fails on one of the reserved ports.
 Result<std::vector<Frontend>> host_ports_of(const json::Value& pod, std::span<const kube::Cidr> ips,

@@ -141,6 +141,14 @@ struct NodeNetworkTest : testing::Test {
   }
   std::set<std::string> ends_of_pod() { return ends(pod_here, "10.96.0.5", 80); }
 
+  /// The message of the first event with that reason.
+  std::string event(std::string_view reason) {
+    for (const json::Value& one : api.list("events"))
+      if (json::get_string(one, "reason") == reason)
+        return std::string(json::get_string(one, "message"));
+    return "none";
+  }
+
   const std::string here = endpoint("10.244.1.5", "a");
   const std::string there = endpoint("10.244.2.5", "b");
   test::VirtualLoop loop;
@@ -473,6 +481,123 @@ TEST_F(NodeNetworkTest, cni_plugins_take_over_and_hear_of_pods_that_a_power_cut_
       std::span(calls).last(4),
       ElementsAre("CNI_COMMAND=ADD /opt/cni/bin/one", "CNI_COMMAND=ADD /opt/cni/bin/two +",
                   "CNI_COMMAND=DEL /opt/cni/bin/two +", "CNI_COMMAND=DEL /opt/cni/bin/one +"));
+}
+
+/// "a,b,c": `pattern` for each number from 1 to `count`. {0} is the number, {1}.{2} its two bytes.
+std::string list_of(int count, std::string_view pattern) {
+  std::vector<std::string> all;
+  for (int number = 1; number <= count; ++number) {
+    const int high = number / 256, low = number % 256;
+    all.push_back(std::vformat(pattern, std::make_format_args(number, high, low)));
+  }
+  return join(all, ",");
+}
+
+TEST_F(NodeNetworkTest, a_service_with_too_many_addresses_keeps_its_cluster_ip_and_harms_no_other) {
+  kernel.written = 0;
+  service(
+      {here},
+      std::format(
+          R"({{"metadata":{{"name":"big"}},"spec":{{"clusterIPs":["10.96.0.6"],"ports":[{}],"externalIPs":[{}]}}}})",
+          list_of(150, R"({{"port":{0}}})"), list_of(150, R"("10.200.{1}.{2}")")));
+  EXPECT_LT(kernel.written, 1000U);
+  EXPECT_EQ(send(pod_here, "10.96.0.6", 150), "10.244.1.5:8080");
+  EXPECT_THAT(event("ServiceTooLarge"), HasSubstr("Node a leaves out its external IPs"));
+  service({there});
+  EXPECT_THAT(ends_of_pod(), ElementsAre("10.244.2.5:8080"));
+}
+
+TEST_F(NodeNetworkTest, a_pod_with_too_many_host_ports_gets_no_address) {
+  EXPECT_THAT(attach("web", std::format(R"({{"spec":{{"containers":[{{"ports":[{}]}}]}}}})",
+                                        list_of(2049, R"({{"containerPort":80,"hostPort":{0}}})"))),
+              HasSubstr("too many hostPorts"));
+  EXPECT_TRUE(links.wires.empty());
+}
+
+TEST_F(NodeNetworkTest, a_policy_that_is_too_large_isolates_its_pods_and_others_still_allow) {
+  api.put(
+      "networkpolicies",
+      document(std::format(
+          R"({{"metadata":{{"name":"big","namespace":"default"}},"spec":{{"policyTypes":["Ingress"],"ingress":[{{"ports":[{}]}}]}}}})",
+          list_of(3500, R"({{"port":"p{0}"}})"))));
+  api.put("networkpolicies", document(only_friends));
+  api.put("pods", *pod("friend", R"({"status":{"podIPs":[{"ip":"10.244.2.8"}]}})"));
+  kernel.written = 0;
+  const std::string web = attach("web");
+  const std::string other = attach("other");
+  settle();
+  EXPECT_LT(kernel.written, 1000U);
+  EXPECT_EQ(send("10.244.2.8", web, 80), web + ":80");
+  EXPECT_EQ(send("10.244.2.8", other, 80), "dropped");
+  EXPECT_THAT(event("PolicyTooLarge"), HasSubstr("isolates its pods"));
+}
+
+TEST(PolicyRules, peers_times_pods_are_bounded) {
+  PolicyInput input;
+  for (int i = 0; i < 300; ++i) {
+    input.local_pods.push_back(
+        policy_pod(document(R"({"metadata":{"namespace":"n"}})"),
+                   {*kube::parse_ip(std::format("10.244.{}.{}", i / 256, i % 256))}));
+  }
+  input.policies.push_back(std::make_shared<const json::Value>(document(std::format(
+      R"({{"metadata":{{"name":"p","namespace":"n"}},"spec":{{"policyTypes":["Egress"],"egress":[{{"to":[{}]}}]}}}})",
+      list_of(
+          300,
+          R"({{"podSelector":{{"matchExpressions":[{{"key":"k{0}","operator":"DoesNotExist"}}]}}}})")))));
+  std::vector<kube::ObjectPtr> too_large;
+  EXPECT_EQ(policy_rules(filter::Family::ipv4, input, &too_large).sets.size(), 1U)
+      << "that of the isolated pods";
+  EXPECT_EQ(too_large, input.policies);
+}
+
+TEST(Frontends, stay_within_their_units_whatever_multiplies_them) {
+  const std::vector slices{std::make_shared<const json::Value>(
+      document(std::format(R"({{"ports":[{{"port":8080}}],"endpoints":[{}]}})",
+                           list_of(40, R"({{"addresses":["10.244.{1}.{2}"]}})"))))};
+  const auto fit = [&](std::string_view more, std::uint64_t units_max) {
+    json::Value service =
+        document(std::format(R"({{"spec":{{"clusterIPs":["10.96.0.5"],"ports":[{}]}}}})",
+                             list_of(10, R"({{"port":{0}}})")));
+    json::merge_over(service, document(more));
+    const ServiceFrontends found = frontends_of(service, slices, {.name = "a"}, units_max);
+    EXPECT_LE(found.units, units_max);
+    return std::format(
+        "{} x {}: {}", found.frontends.size(),
+        found.frontends.empty() ? 0 : found.frontends.back().backends.endpoints.size(),
+        found.left_out);
+  };
+  EXPECT_EQ(fit("{}", 430), "10 x 40: ");
+  EXPECT_EQ(fit("{}", 230), "10 x 20: all but 20 endpoints of a port");
+  EXPECT_EQ(fit(R"({"spec":{"sessionAffinity":"ClientIP"}})", 430),
+            "10 x 4: all but 4 endpoints of a port");
+  EXPECT_EQ(
+      fit(std::format(
+              R"({{"spec":{{"loadBalancerSourceRanges":[{}]}},"status":{{"loadBalancer":{{"ingress":[{{"ip":"10.0.0.1"}}]}}}}}})",
+              list_of(50, R"("10.{1}.{2}.0/24")")),
+          1000),
+      "10 x 40: its load balancer addresses");
+  EXPECT_THAT(fit("{}", 24), HasSubstr("3 x 5: all but its first 3 ports"));
+  EXPECT_THAT(fit("{}", 0), HasSubstr("0 x 0"));
+}
+
+TEST(RuleBudget, leaves_room_for_small_objects_and_for_other_namespaces) {
+  RuleBudget budget;
+  const auto take_all = [&](std::string_view name_space, int objects) {
+    std::uint64_t taken = 0;
+    for (int i = 0; i < objects; ++i) {
+      const std::string owner = std::format("{}/{}", name_space, i);
+      budget.set(name_space, owner, budget.allowance(name_space, owner));
+      taken += budget.units_of(owner);
+    }
+    return taken;
+  };
+  EXPECT_EQ(take_all("a", 2), RuleBudget::namespace_units_max / 4 * 3);
+  EXPECT_EQ(budget.allowance("a", "a/new"), RuleBudget::small_units_max);
+  EXPECT_EQ(take_all("a", 100), RuleBudget::namespace_units_max);
+  EXPECT_EQ(take_all("b", 200), RuleBudget::namespace_units_max);
+  EXPECT_EQ(take_all("c", 200), RuleBudget::guaranteed_units);
+  budget.set("a", "a/0", 0);
+  EXPECT_GT(budget.allowance("c", "c/new"), 0U);
 }
 
 TEST(PodAddresses, each_has_its_turn) {

@@ -144,5 +144,20 @@ TEST_F(ZoneTest, follows_the_stores) {
   EXPECT_EQ(ask("5.0.96.10.in-addr.arpa", ptr), "forwarded");
 }
 
+TEST_F(ZoneTest, ports_times_endpoints_that_repeat_one_name_are_bounded_and_charged) {
+  std::string ports, endpoints;
+  for (int i = 1; i <= 200; ++i) {
+    const char* comma = i == 1 ? "" : ",";
+    ports += std::format(R"({}{{"name":"p{}","protocol":"TCP","port":{}}})", comma, i, i);
+    endpoints += std::format(R"({}{{"addresses":["10.244.9.{}"],"hostname":"same"}})", comma, i);
+  }
+  slice("empty-1", "empty", true,
+        std::format(R"("ports":[{}],"endpoints":[{}])", ports, endpoints));
+  const auto answer = zone.answer({"empty.shop.svc.cluster.local", srv});
+  EXPECT_EQ(answer->answers.size(), 200U);
+  EXPECT_GT(answer->endpoints, 16'000U);
+  EXPECT_LT(answer->endpoints, 20'000U) << "of 40,000 pairs";
+}
+
 }  // namespace
 }  // namespace tripod::network
