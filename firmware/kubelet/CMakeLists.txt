@@ -11,10 +11,11 @@ tripod_library(kubelet COLD
     commons.cpp doors/access.cpp doors/door.cpp doors/image_upload.cpp doors/logs.cpp kubelet.cpp
     making/bundle.cpp making/environment.cpp making/names.cpp making/references.cpp making/resources.cpp
     making/seccomp.cpp making/signals.cpp making/user.cpp
-    guard/eviction.cpp guard/guard.cpp guard/write_limits.cpp node/node_object.cpp
+    guard/eviction.cpp guard/guard.cpp guard/memory_budget.cpp guard/write_limits.cpp node/node_object.cpp
     remains.cpp sandbox/pause.cpp sandbox/users.cpp static/manifest.cpp static/static_pods.cpp
     usage/meter.cpp usage/pages.cpp volumes/csi/csi.cpp volumes/csi/drivers.cpp volumes/csi/messages.cpp volumes/nfs.cpp
     pod_worker.cpp pods/admission.cpp pods/records.cpp pods/status.cpp pods/steps.cpp
     probing/checker.cpp starter.cpp status_writer.cpp volumes/files.cpp volumes/jobs.cpp volumes/volumes.cpp
+    volumes/file_volumes.cpp volumes/object_reader.cpp
   DEPS tripod_kubelet_images tripod_kubelet_node tripod_kubelet_streams tripod_kube_client tripod_kube tripod_async
        tripod_dns tripod_grpc tripod_http tripod_json tripod_yaml tripod_base)

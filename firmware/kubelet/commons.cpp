@@ -40,18 +40,9 @@ Result<> Commons::bound_pod(const json::Value& pod) const {
   return ground.bound_group(group_of(pod), pod_limits(pod, options, machine));
 }
 
-Task<Result<Objects>> read_objects(Commons* commons, std::string name_space, Objects wanted) {
-  for (auto& [key, object] : wanted) {
-    const kube::Resource resource =
-        key.first == Holder::secret ? kube::resources::secrets : kube::resources::config_maps;
-    auto read = co_await commons->api.get(resource, name_space, key.second);
-    if (read) {
-      object = std::make_shared<const json::Value>(std::move(*read));
-    } else if (!read.error().is_not_found()) {
-      co_return fail(ErrorCode::unavailable, read.error().message);
-    }
-  }
-  co_return wanted;
+Result<> Commons::reserve_memory(const json::Value& pod, const MemoryBudget::Item& item,
+                                 std::uint64_t bytes) {
+  return memory_budget.reserve(pod, item, bytes, pod_limits(pod, options, machine).memory_bytes);
 }
 
 }  // namespace tripod::kubelet

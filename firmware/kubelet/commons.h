@@ -5,9 +5,11 @@
 
 #include "firmware/kube/client/client.h"
 #include "firmware/kube/client/event_recorder.h"
+#include "firmware/kubelet/guard/memory_budget.h"
 #include "firmware/kubelet/images/images.h"
 #include "firmware/kubelet/making/references.h"
 #include "firmware/kubelet/options.h"
+#include "firmware/kubelet/volumes/object_reader.h"
 #include "firmware/network/pod_network.h"
 #include "platform/os/containers.h"
 #include "platform/os/volume_helper.h"
@@ -34,6 +36,8 @@ struct Commons {
   json::Value allocatable = {};  // of the node
   /// Those that the variables of a pod in this namespace name; `all`: not `kubernetes` alone.
   std::function<std::vector<kube::ObjectPtr>(std::string_view name_space, bool all)> services = {};
+  ObjectReader objects{api};
+  MemoryBudget memory_budget{};
 
   /// Work with the ground, beside the loop.
   template <typename Work>
@@ -58,9 +62,9 @@ struct Commons {
   std::string group_of(const json::Value& pod) const;
   /// On the lane: makes the pod's control group, with its limits.
   Result<> bound_pod(const json::Value& pod) const;
+  /// MemoryBudget::reserve(), with the pod's own memory limit.
+  Result<> reserve_memory(const json::Value& pod, const MemoryBudget::Item& item,
+                          std::uint64_t bytes);
 };
-
-/// Reads the objects whose keys are in `wanted`. What is not there stays null.
-Task<Result<Objects>> read_objects(Commons* commons, std::string name_space, Objects wanted);
 
 }  // namespace tripod::kubelet

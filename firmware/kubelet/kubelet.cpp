@@ -15,7 +15,7 @@
 namespace tripod::kubelet {
 namespace {
 
-constexpr std::size_t record_bytes_max = 2 * 1024 * 1024;
+constexpr std::size_t record_bytes_max = 8 * 1024 * 1024;  // holds the largest pod
 constexpr Duration first_image_look = std::chrono::seconds(10);
 constexpr Duration static_period = std::chrono::seconds(2);
 constexpr Duration sweep_pause = std::chrono::seconds(5);
@@ -25,7 +25,7 @@ constexpr Duration image_period = std::chrono::minutes(5);
 json::Value read_json(os::PodGround& ground, const std::string& file) {
   auto piece = ground.read_piece(file, 0, record_bytes_max);
   if (!piece) return nullptr;
-  return json::parse(piece->bytes).value_or(json::Value());
+  return json::parse(piece->bytes, {.bytes_max = record_bytes_max}).value_or(json::Value());
 }
 
 }  // namespace
@@ -130,6 +130,7 @@ Task<Result<>> Kubelet::prepare() {
     return ground.make_folder(options_.run_folder + "/containers", 0700, {});
   });
   commons_.machine = facts_.machine;
+  commons_.memory_budget = MemoryBudget(facts_.machine.memory_bytes);
   if (!made) facts_.trouble = made.error().message;
   co_return made;
 }

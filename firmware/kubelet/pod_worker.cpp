@@ -4,10 +4,12 @@
 #include <format>
 #include <ranges>
 
+#include "firmware/kube/values/seconds.h"
 #include "firmware/kubelet/doors/logs.h"
 #include "firmware/kubelet/making/names.h"
 #include "firmware/kubelet/making/resources.h"
 #include "firmware/kubelet/making/signals.h"
+#include "firmware/kubelet/pods/admission.h"
 #include "firmware/kubelet/pods/records.h"
 #include "firmware/kubelet/pods/status.h"
 #include "firmware/kubelet/probing/count.h"
@@ -29,7 +31,6 @@ constexpr std::size_t host_file_bytes_max = 64 * 1024;
 constexpr std::uint64_t folder_bytes_max = 64 * 1024 * 1024;
 constexpr Duration grace_min = std::chrono::seconds(2);
 constexpr std::int64_t grace_by_default_s = 30;
-constexpr std::int64_t grace_max_s = 1'000'000'000;
 constexpr Duration kill_patience = std::chrono::seconds(30);
 constexpr Duration image_pause = std::chrono::seconds(5);
 constexpr Duration failure_pause = std::chrono::milliseconds(500);
@@ -50,7 +51,7 @@ bool has_probe(const json::Value& container, std::string_view which) {
 }
 
 Duration grace_of(std::int64_t seconds) {
-  return std::max<Duration>(std::chrono::seconds(std::min(seconds, grace_max_s)), grace_min);
+  return std::max<Duration>(kube::saturating_seconds(seconds), grace_min);
 }
 
 /// The end of a log, as it was said.
@@ -198,7 +199,8 @@ bool PodWorker::within_deadline() {
   const auto seconds = json::get_int(*pod_, "spec", "activeDeadlineSeconds");
   if (!seconds) return true;
   const WallTime since = kube::time_at(*pod_, {"status", "startTime"}).value_or(since_);
-  const Duration left = since + std::chrono::seconds(*seconds) - commons_.world.clock.wall_now();
+  const Duration left = kube::time_between(commons_.world.clock.wall_now(),
+                                           since + kube::saturating_seconds(*seconds));
   if (left > Duration()) {
     try_again(left);
     return true;
@@ -267,6 +269,10 @@ Task<void> PodWorker::sync() {
     try_again(failure_pause * (1 << failures_));
     report();
   };
+  if (!view_.placed) {
+    if (const Result<> fits = check_counts(*pod); !fits)
+      co_return failed("FailedCreatePodSandBox", fits.error());
+  }
   if (!volumes_ready_) {
     auto there = co_await make_folder();
     if (there) there = co_await volumes_.prepare(pod);
@@ -467,14 +473,16 @@ Task<void> PodWorker::start(std::string container) {
                                 full_name(*pod)));
       co_return try_again(*wait);
     }
-    attempt = own.latest->attempt + 1;
+    attempt = std::min(own.latest->attempt, INT32_MAX - 1) + 1;
   }
   auto run = co_await starter_.start(
       {.pod = pod, .container = container, .attempt = attempt, .ips = view_.ips, .view = &view_});
   ContainerView& own = view_.containers[container];
   if (!run) {
+    // Each report costs as much as the pod is large, and every container may fail again and again.
+    const bool is_new = !own.waiting || own.waiting->reason != run.error().reason;
     own.waiting = run.error();
-    report();
+    if (is_new) report();
     co_return try_again(image_pause);
   }
   std::string forgotten;
@@ -729,6 +737,7 @@ Task<void> PodWorker::finish() {
     co_return try_again(std::chrono::seconds(1));
   }
   finished_ = true;
+  commons_.memory_budget.release_pod(uid);
   // What had ended before this program knew of it is told already.
   if (!std::exchange(view_.placed, false) && kube::is_pod_finished(*pod_)) co_return;
   report(true);

@@ -38,9 +38,11 @@ Task<void> remove_run(Commons* commons, std::string pod_uid, std::string id) {
   const std::string root = Starter::root_folder(*commons, pod_uid, id);
   std::ignore = co_await commons->images.remove_root(root);
   std::ignore = co_await commons->on_lane([&] {
+    std::ignore = commons->ground.remove_tree(commons->container_folder(id) + "/config.json");
     std::ignore = commons->ground.remove_tree(reachable_folder(*commons, pod_uid, id));
     return commons->ground.remove_tree(root);
   });
+  commons->memory_budget.release(pod_uid, {MemoryBudget::Use::container, id});
 }
 
 Task<void> sweep_roots(Commons* commons, std::set<std::string> living) {

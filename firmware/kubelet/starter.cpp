@@ -9,11 +9,14 @@
 #include "firmware/kubelet/sandbox/pause.h"
 #include "firmware/kubelet/sandbox/users.h"
 #include "firmware/kubelet/volumes/jobs.h"
+#include "platform/json/items.h"
 
 namespace tripod::kubelet {
 namespace {
 
 constexpr std::size_t user_file_bytes_max = 1024 * 1024;
+constexpr std::size_t pull_secrets_max = 64;
+constexpr std::size_t pull_secrets_bytes_max = 256 * 1024;
 constexpr std::string_view usual_path =
     "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 constexpr int code_not_started = 128;
@@ -33,6 +36,18 @@ std::string_view propagation_of(const json::Value& mount) {
 int stop_signal_of(const json::Value& container, const ImageConfig& image) {
   const std::string_view own = json::get_string(container, "lifecycle", "stopSignal");
   return signal_number(own.empty() ? std::string_view(image.stop_signal) : own);
+}
+
+/// /etc/passwd or /etc/group of an image. Empty if it has none.
+Result<Bytes> read_user_file(os::PodGround& ground, const std::string& root,
+                             const std::string& path) {
+  auto text = ground.read_inside(root, path, user_file_bytes_max + 1);
+  if (!text && text.error() == ErrorCode::invalid) return wrap("reading the image", text.error());
+  if (text && text->size() > user_file_bytes_max) {
+    return fail(ErrorCode::too_large, std::format("reading the image: {} is larger than {} bytes",
+                                                  path, user_file_bytes_max));
+  }
+  return std::move(text).value_or("");
 }
 
 /// The runtime hangs while it mounts a volume whose server does not answer. So when the scope is
@@ -82,20 +97,33 @@ std::string Starter::make_id() {
 
 Task<PullSecrets> Starter::pull_secrets(kube::ObjectPtr pod) {
   PullSecrets secrets;
-  const json::Array* named = json::get_array(*pod, "spec", "imagePullSecrets");
-  for (std::size_t i = 0; named != nullptr && i < named->size(); ++i) {
-    const std::string name(json::get_string((*named)[i], "name"));
-    auto read = co_await commons_.api.get(kube::resources::secrets,
-                                          std::string(kube::namespace_of(*pod)), name);
-    if (!read) {
+  std::set<std::string> seen;
+  std::size_t bytes = 0;
+  for (const json::Value& entry : json::items_of(*pod, "spec", "imagePullSecrets")) {
+    const std::string name(json::get_string(entry, "name"));
+    if (!seen.insert(name).second) continue;
+    Objects wanted;
+    wanted.try_emplace({Holder::secret, name});
+    const auto read =
+        co_await commons_.objects.read(std::string(kube::namespace_of(*pod)), std::move(wanted));
+    const kube::ObjectPtr secret = read ? read->objects.begin()->second : nullptr;
+    if (!secret) {
       commons_.note(*pod, kube::EventType::warning, "FailedToRetrieveImagePullSecret",
                     std::format("Unable to retrieve some image pull secrets ({}); attempting to "
                                 "pull the image may not succeed.",
                                 name));
-      continue;
     }
-    for (const auto& [key, value] : values_in(*read, Holder::secret)) {
-      if (key == ".dockerconfigjson" || key == ".dockercfg") std::ignore = secrets.add(value);
+    for (const std::string_view key : {".dockercfg", ".dockerconfigjson"}) {
+      const auto value = secret ? value_in(*secret, Holder::secret, key) : std::nullopt;
+      bytes += value ? value->size() : 0;
+      if (bytes > pull_secrets_bytes_max || seen.size() > pull_secrets_max) {
+        commons_.note(*pod, kube::EventType::warning, "FailedToRetrieveImagePullSecret",
+                      std::format("The image pull secrets from {} on are not used: a pod may have "
+                                  "{} with {} KiB together.",
+                                  name, pull_secrets_max, pull_secrets_bytes_max / 1024));
+        co_return secrets;
+      }
+      if (value) std::ignore = secrets.add(*value);
     }
   }
   co_return secrets;
@@ -205,8 +233,14 @@ Task<Result<>> Starter::add_sandbox(const Order* order, std::string id, BundleFa
 }
 
 Task<Result<Variables>> Starter::variables(const Order* order, const Member* member,
-                                           const Image* image, const User* user) {
+                                           const Image* image, const User* user,
+                                           const std::string* id) {
   const json::Value& pod = *order->pod;
+  // First: nothing large is held while it waits.
+  Objects wanted;
+  add_references(member->spec, wanted);
+  const LoadedObjects loaded = CO_TRY(
+      co_await commons_.objects.read(std::string(kube::namespace_of(pod)), std::move(wanted)));
   Variables variables;
   variables.set("PATH", std::string(usual_path));
   variables.set("HOSTNAME", json::get_bool(pod, "spec", "hostNetwork")
@@ -220,16 +254,14 @@ Task<Result<Variables>> Starter::variables(const Order* order, const Member* mem
   const json::Value* links = json::find(pod, "spec", "enableServiceLinks");
   const bool all = links == nullptr || !links->is_bool() || links->get_bool();
   if (commons_.services) add_services(commons_.services(kube::namespace_of(pod), all), variables);
-  Objects objects;
-  add_references(member->spec, objects);
-  objects = CO_TRY(
-      co_await read_objects(&commons_, std::string(kube::namespace_of(pod)), std::move(objects)));
   const PodFacts facts{.pod = pod,
                        .ips = order->ips,
                        .host_ips = commons_.options.node_ips,
                        .allocatable = &commons_.allocatable};
-  CO_TRY(add_own(member->spec, facts, objects, variables));
+  CO_TRY(add_own(member->spec, facts, loaded.objects, variables));
   if (variables.find("HOME") == nullptr) variables.set("HOME", user->home);
+  CO_TRY(
+      commons_.reserve_memory(pod, {MemoryBudget::Use::container, *id}, variables.memory_bytes()));
   co_return variables;
 }
 
@@ -293,6 +325,7 @@ Task<Result<Starter::Made>> Starter::make(const Order* order, const Member* memb
   const std::string id = make_id();
   auto made = co_await fill(order, member, image, &id);
   if (!made) {
+    commons_.memory_budget.release(kube::uid_of(*order->pod), {MemoryBudget::Use::container, id});
     const std::string root = root_folder(commons_, kube::uid_of(*order->pod), id);
     std::ignore = co_await commons_.images.remove_root(root);
     std::ignore = co_await commons_.on_lane([&]() -> Result<> {
@@ -314,15 +347,12 @@ Task<Result<Starter::Made>> Starter::fill(const Order* order, const Member* memb
   CO_TRY(co_await commons_.on_lane([&] { return commons_.ground.make_folder(root, 0700, {}); }));
   CO_TRY(co_await commons_.images.make_root(image->id, root, users_file(commons_, pod)));
   const std::string files = root + "/rootfs";
-  const User user = CO_TRY(co_await commons_.on_lane([&] {
-    const auto read = [&](const char* path) {
-      return commons_.ground.read_inside(files, path, user_file_bytes_max).value_or("");
-    };
-    const Bytes passwd = read("etc/passwd");
-    const Bytes groups = read("etc/group");
+  const User user = CO_TRY(co_await commons_.on_lane([&]() -> Result<User> {
+    const Bytes passwd = TRY(read_user_file(commons_.ground, files, "etc/passwd"));
+    const Bytes groups = TRY(read_user_file(commons_.ground, files, "etc/group"));
     return find_user(pod, member->spec, image->config.user, {passwd, groups});
   }));
-  const Variables variables = CO_TRY(co_await this->variables(order, member, image, &user));
+  const Variables variables = CO_TRY(co_await this->variables(order, member, image, &user, &id));
   BundleFacts facts{.pod = pod,
                     .container = member->spec,
                     .image = image->config,
@@ -341,10 +371,10 @@ Task<Result<Starter::Made>> Starter::fill(const Order* order, const Member* memb
                     .image_id = image->reference(),
                     .stop_signal = stop_signal_of(member->spec, image->config),
                     .started = commons_.world.clock.wall_now(),
-                    .end = {}},
-            .bundle = CO_TRY(make_bundle(facts))};
+                    .end = {}}};
   const std::string record = json::serialize(to_json(made.run, kube::uid_of(pod)));
-  const std::string config = json::serialize(made.bundle);
+  const std::string config = json::serialize(CO_TRY(make_bundle(facts)));
+  CO_TRY(commons_.reserve_memory(pod, {MemoryBudget::Use::container, id}, config.size()));
   const std::string log = log_file(commons_, pod, order->container, order->attempt);
   const std::string link = log_link(commons_, pod, order->container, id);
   CO_TRY(co_await commons_.on_lane([&]() -> Result<> {

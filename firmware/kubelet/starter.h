@@ -42,7 +42,6 @@ class Starter {
  private:
   struct Made {
     Run run;
-    json::Value bundle;
   };
   Task<std::expected<EnsuredImage, Reason>> find_image(const Order* order, std::string image,
                                                        std::string_view policy);
@@ -57,7 +56,7 @@ class Starter {
   Task<Result<Made>> fill(const Order* order, const Member* member, const Image* image,
                           const std::string* chosen);
   Task<Result<Variables>> variables(const Order* order, const Member* member, const Image* image,
-                                    const User* user);
+                                    const User* user, const std::string* id);
   Task<Result<std::vector<Mount>>> mounts(const Order* order, const Member* member,
                                           const Variables* variables, const std::string* id);
   std::string make_id();

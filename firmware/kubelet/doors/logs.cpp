@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "firmware/kube/values/seconds.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
 
@@ -23,7 +24,7 @@ struct Wishes {
 Wishes read_wishes(const Query& query, WallTime now) {
   Wishes wishes;
   if (const auto seconds = to_number<std::int64_t>(find(query, "sinceSeconds")))
-    wishes.since = now - std::chrono::seconds(*seconds);
+    wishes.since = now - kube::saturating_seconds(*seconds);
   if (const auto time = parse_rfc3339(find(query, "sinceTime"))) wishes.since = *time;
   wishes.tail_lines = to_number<std::uint64_t>(find(query, "tailLines"));
   if (const auto limit = to_number<std::uint64_t>(find(query, "limitBytes")))

@@ -7,6 +7,7 @@
 #include "firmware/kubelet/making/resources.h"
 #include "firmware/kubelet/making/seccomp.h"
 #include "platform/base/text.h"
+#include "platform/json/items.h"
 
 namespace tripod::kubelet {
 namespace {
@@ -81,36 +82,44 @@ std::vector<std::string> command_of(const BundleFacts& facts) {
   return command;
 }
 
-/// With the prefix that the kernel's names have.
+/// In upper case, with the prefix that the kernel's names have.
 std::string full_name(std::string_view capability) {
-  return capability.starts_with("CAP_") ? std::string(capability)
-                                        : std::format("CAP_{}", capability);
+  std::string name(capability);
+  for (char& c : name)
+    if (c >= 'a' && c <= 'z') c = static_cast<char>(c - 'a' + 'A');
+  return name.starts_with("CAP_") ? name : "CAP_" + name;
 }
 
+/// As containerd reads `add` and `drop`: names in any case; first ALL, then single names, and in
+/// each of the two steps `drop` after `add`. A privileged container has all, whatever it drops.
+/// Unknown names give nothing, so the runtime sees only names that Pod Security knows, too.
 std::vector<std::string> capabilities_of(const BundleFacts& facts) {
-  std::set<std::string> allowed;
-  for (std::string_view name : split(usual_capabilities, ' ')) allowed.insert(full_name(name));
+  const bool privileged = is_privileged(facts.container);
   const auto listed = [&](std::string_view list) {
-    std::vector<std::string> names;
-    const json::Array* given =
-        json::get_array(facts.container, "securityContext", "capabilities", list);
-    for (std::size_t i = 0; given != nullptr && i < given->size(); ++i)
-      names.push_back(full_name(json::as_string((*given)[i])));
+    std::set<std::string> names;
+    for (const json::Value& name :
+         json::items_of(facts.container, "securityContext", "capabilities", list))
+      names.insert(full_name(json::as_string(name)));
     return names;
   };
   const auto added = listed("add");
   const auto dropped = listed("drop");
-  if (is_privileged(facts.container) || std::ranges::contains(added, "CAP_ALL")) {
-    // All that the node has: it may be a container itself.
-    int number = 0;
-    for (std::string_view name : split(all_capabilities, ' '))
-      if ((facts.machine.capabilities >> number++ & 1) != 0) allowed.insert(full_name(name));
+  const auto usual = split(usual_capabilities, ' ');
+  std::vector<std::string> allowed;
+  int number = 0;
+  for (const std::string_view each : split(all_capabilities, ' ')) {
+    std::string name = full_name(each);
+    // "All" is what the node has: it may be a container itself.
+    const bool of_node = (facts.machine.capabilities >> number++ & 1) != 0;
+    bool has = std::ranges::contains(usual, each) ||
+               (of_node && (privileged || added.contains("CAP_ALL")));
+    if (!privileged)
+      has = ((has && !dropped.contains("CAP_ALL")) || added.contains(name)) &&
+            !dropped.contains(name);
+    if (has) allowed.push_back(std::move(name));
   }
-  if (std::ranges::contains(dropped, "CAP_ALL")) allowed.clear();
-  for (const std::string& name : added)
-    if (name != "CAP_ALL") allowed.insert(name);
-  for (const std::string& name : dropped) allowed.erase(name);
-  return {allowed.begin(), allowed.end()};
+  std::ranges::sort(allowed);
+  return allowed;
 }
 
 json::Object make_own_process(const BundleFacts& facts) {

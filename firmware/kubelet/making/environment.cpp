@@ -11,6 +11,8 @@ namespace tripod::kubelet {
 namespace {
 
 constexpr std::size_t word_bytes_max = 128 * 1024;  // Linux' MAX_ARG_STRLEN
+constexpr std::size_t work_bytes_max = 4 * words_bytes_max;
+constexpr std::size_t entry_overhead_bytes = 128;
 
 std::string upper(std::string_view name) {
   std::string out(name);
@@ -38,6 +40,14 @@ std::string lines_of(const json::Object* entries) {
   }
   std::ranges::sort(lines);
   return join(lines, "\n");
+}
+
+/// Zero for null and for what is no quantity.
+kube::Quantity quantity_of(const json::Value* value) {
+  if (value == nullptr) return {};
+  const std::string text =
+      value->is_string() ? std::string(json::as_string(*value)) : json::serialize(*value);
+  return kube::Quantity::parse(text).value_or(kube::Quantity());
 }
 
 /// Nothing: it is optional and not there.
@@ -88,9 +98,10 @@ Result<> add_whole_objects(const json::Value& container, const Objects& objects,
       const std::string name(json::get_string(*reference, "name"));
       const auto found = objects.find({holder, name});
       if (found != objects.end() && found->second) {
-        for (auto& [key, value] : values_in(*found->second, holder))
+        for (auto& [key, value] : values_in(*found->second, holder)) {
           variables.set(std::format("{}{}", prefix, key), std::move(value));
-        TRY(variables.check_size());
+          TRY(variables.check_size());
+        }
       } else if (!json::get_bool(*reference, "optional")) {
         return fail(ErrorCode::not_found,
                     std::format("{} \"{}\" not found", lower(kind_name(holder)), name));
@@ -107,6 +118,7 @@ void Variables::set(std::string_view name, std::string value) {
   if (is_new) entries_.emplace_back(name, "");
   std::string& own = entries_[place->second].second;
   bytes_ += (is_new ? name.size() : 0) + value.size() - own.size();
+  work_bytes_ += name.size() + value.size() + entry_overhead_bytes;
   own = std::move(value);
 }
 
@@ -116,8 +128,16 @@ const std::string* Variables::find(std::string_view name) const {
 }
 
 Result<> Variables::check_size() const {
-  if (bytes_ <= words_bytes_max) return {};
-  return fail(ErrorCode::too_large, "argument list too long");
+  if (bytes_ <= words_bytes_max && entries_.size() <= count_max && work_bytes_ <= work_bytes_max)
+    return {};
+  return fail(ErrorCode::too_large,
+              std::format("argument list too long: a container may have {} variables with {} MiB, "
+                          "those of Services included (see enableServiceLinks)",
+                          count_max, words_bytes_max / 1024 / 1024));
+}
+
+std::size_t Variables::memory_bytes() const {
+  return bytes_ + entries_.size() * entry_overhead_bytes;
 }
 
 std::vector<std::string> Variables::lines() const {
@@ -156,14 +176,10 @@ Result<std::string> resource_of(const PodFacts& facts, const json::Value& contai
   const std::string_view name = dot == std::string_view::npos ? "" : path.substr(dot + 1);
   if (name.empty() || (which != "limits" && which != "requests"))
     return fail(ErrorCode::invalid, std::format("unsupported container resource: {}", path));
-  const kube::Amounts own = kube::amounts_of(json::find(container, "resources", which));
-  const kube::Amounts all = kube::amounts_of(facts.allocatable);
-  kube::Quantity amount;
-  if (const auto found = own.find(name); found != own.end()) {
-    amount = found->second;
-  } else if (const auto most = all.find(name); which == "limits" && most != all.end()) {
-    amount = most->second;
-  }
+  const json::Value* stated = json::find(container, "resources", which, name);
+  if (stated == nullptr && which == "limits" && facts.allocatable != nullptr)
+    stated = json::find(*facts.allocatable, name);
+  const kube::Quantity amount = quantity_of(stated);
   kube::Quantity divisor = kube::Quantity::from_int(1);
   if (auto given = kube::Quantity::parse(json::get_string(reference, "divisor"));
       given && !given->is_zero())
@@ -213,6 +229,7 @@ void add_services(const std::vector<kube::ObjectPtr>& services, Variables& varia
     const std::string host = ip.contains(':') ? std::format("[{}]", ip) : std::string(ip);
     variables.set(name + "_SERVICE_HOST", std::string(ip));
     for (std::size_t i = 0; i < ports->size(); ++i) {
+      if (!variables.check_size()) return;
       const json::Value& port = (*ports)[i];
       const std::string number = std::to_string(json::get_int(port, "port").value_or(0));
       const std::string_view given = json::get_string(port, "protocol");
@@ -233,6 +250,7 @@ void add_services(const std::vector<kube::ObjectPtr>& services, Variables& varia
 
 Result<> add_own(const json::Value& container, const PodFacts& facts, const Objects& objects,
                  Variables& variables) {
+  TRY(variables.check_size());
   TRY(add_whole_objects(container, objects, variables));
   const json::Array* entries = json::get_array(container, "env");
   for (std::size_t i = 0; entries != nullptr && i < entries->size(); ++i) {

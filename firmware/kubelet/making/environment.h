@@ -21,13 +21,19 @@ class Variables {
   const std::string* find(std::string_view name) const;
   /// "NAME=value"
   std::vector<std::string> lines() const;
-  /// Fails with `too_large` above words_bytes_max.
+  /// Fails with `too_large` above words_bytes_max or count_max, and when so much was set and
+  /// replaced again that it took several times the work of these.
   Result<> check_size() const;
+  /// About what they take of this program's memory.
+  std::size_t memory_bytes() const;
+
+  static constexpr std::size_t count_max = 65'536;
 
  private:
   std::vector<std::pair<std::string, std::string>> entries_;
   std::map<std::string, std::size_t, std::less<>> places_;  // in `entries_`, by name
   std::size_t bytes_ = 0;
+  std::uint64_t work_bytes_ = 0;  // of all that was ever set
 };
 
 /// What fields of a pod may be asked for, beside what stands in it.
@@ -51,6 +57,7 @@ std::string expand(std::string_view text, const Variables& variables);
 
 /// For each service with an address that the pod may know of: WEB_SERVICE_HOST, WEB_SERVICE_PORT
 /// and the names that Docker had. `services`: those of the pod's namespace, and `kubernetes`.
+/// Stops when check_size() fails.
 void add_services(const std::vector<kube::ObjectPtr>& services, Variables& variables);
 
 /// What `container` says, added to `variables`. Fails with `not_found` on an object or a key that

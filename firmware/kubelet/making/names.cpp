@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <format>
+#include <map>
 
 #include "firmware/kube/object.h"
 #include "platform/base/text.h"
 #include "platform/dns/resolv_conf.h"
+#include "platform/json/items.h"
 
 namespace tripod::kubelet {
 namespace {
@@ -22,12 +24,18 @@ std::vector<std::string> strings(const json::Value& object, std::string_view lis
 }
 
 /// An option of the pod replaces one of the same name.
-void set_option(std::vector<std::string>& options, const json::Value& option) {
-  const std::string name(json::get_string(option, "name"));
-  const std::string_view value = json::get_string(option, "value");
-  std::erase_if(options,
-                [&](const std::string& one) { return one == name || one.starts_with(name + ":"); });
-  options.push_back(value.empty() ? name : std::format("{}:{}", name, value));
+void set_options(std::vector<std::string>& options, std::span<const json::Value> own) {
+  std::map<std::string_view, const json::Value*> latest;  // by name
+  for (const json::Value& option : own) latest[json::get_string(option, "name")] = &option;
+  std::erase_if(options, [&](std::string_view one) {
+    return latest.contains(one) || latest.contains(one.substr(0, one.find(':')));
+  });
+  for (const json::Value& option : own) {
+    const std::string_view name = json::get_string(option, "name");
+    const std::string_view value = json::get_string(option, "value");
+    if (latest[name] == &option)
+      options.push_back(value.empty() ? std::string(name) : std::format("{}:{}", name, value));
+  }
 }
 
 }  // namespace
@@ -99,9 +107,7 @@ std::string resolver_text(const json::Value& pod, const std::vector<std::string>
   if (const json::Value* own = json::find(pod, "spec", "dnsConfig")) {
     dns::add_new(resolver.nameservers, strings(*own, "nameservers"));
     dns::add_new(resolver.searches, strings(*own, "searches"));
-    const json::Array* options = json::get_array(*own, "options");
-    for (std::size_t i = 0; options != nullptr && i < options->size(); ++i)
-      set_option(resolver.options, (*options)[i]);
+    set_options(resolver.options, json::items_of(*own, "options"));
   }
   resolver.searches.resize(std::min(resolver.searches.size(), searches_max));
   return resolver.to_text();

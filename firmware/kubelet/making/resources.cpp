@@ -11,6 +11,8 @@ namespace {
 
 constexpr std::int64_t period_us = 100'000;
 constexpr std::int64_t quota_min_us = 1'000;
+/// More than any machine has. The kernel takes the quota that follows from it.
+constexpr std::int64_t cpu_milli_max = 100'000'000;
 constexpr std::int64_t shares_min = 2;
 constexpr std::int64_t shares_max = 262'144;
 constexpr std::uint64_t all_pods_shares = 256;  // a fourth of what the server has
@@ -26,11 +28,15 @@ kube::Quantity amount(const json::Value& container, std::string_view which, std:
   return found == all.end() ? kube::Quantity() : found->second;
 }
 
+std::int64_t cpu_milli(const kube::Quantity& cpu) {
+  return std::clamp<std::int64_t>(cpu.milli_value(), 0, cpu_milli_max);
+}
+
 }  // namespace
 
 json::Object make_resources(const json::Value& container) {
-  const std::int64_t limit = amount(container, "limits", "cpu").milli_value();
-  std::int64_t request = amount(container, "requests", "cpu").milli_value();
+  const std::int64_t limit = cpu_milli(amount(container, "limits", "cpu"));
+  std::int64_t request = cpu_milli(amount(container, "requests", "cpu"));
   if (request == 0) request = limit;
   json::Object cpu;
   cpu["shares"] = std::clamp(request * 1024 / 1000, shares_min, shares_max);
@@ -66,7 +72,7 @@ os::GroupLimits pod_limits(const json::Value& pod, const Options& options,
   const json::Value& spec = *json::find(pod, "spec");
   const kube::Amounts requests = kube::pod_amounts(spec, "requests");
   const auto cpu = requests.find("cpu");
-  const std::int64_t milli = cpu == requests.end() ? 0 : cpu->second.milli_value();
+  const std::int64_t milli = cpu == requests.end() ? 0 : cpu_milli(cpu->second);
   os::GroupLimits limits{.cpu_shares = static_cast<std::uint64_t>(
                              std::clamp(milli * 1024 / 1000, shares_min, shares_max)),
                          .processes = std::min(machine.threads_max / 4, pod_processes_max)};
@@ -92,7 +98,8 @@ int out_of_memory_score(const json::Value& pod, const json::Value& container,
   if (quality == "Guaranteed" || priority >= critical_priority) return guaranteed_score;
   if (quality == "BestEffort" || machine_bytes == 0) return 1000;
   const auto request = static_cast<double>(amount(container, "requests", "memory").value());
-  const int score = 1000 - static_cast<int>(1000 * request / static_cast<double>(machine_bytes));
+  const double share = std::clamp(1000 * request / static_cast<double>(machine_bytes), 0.0, 1000.0);
+  const int score = 1000 - static_cast<int>(share);
   return std::clamp(score, 1000 + guaranteed_score, 999);
 }
 

@@ -25,7 +25,8 @@ struct UserFiles {
 };
 
 /// `image_user`: "", "101", "nginx", "101:101", "nginx:nginx". Fails with `invalid` on a name that
-/// the image does not have, and where the pod refuses to run as root.
+/// the image does not have, on an id outside 0 to 2^31 - 1, and where the pod refuses to run as
+/// root.
 Result<User> find_user(const json::Value& pod, const json::Value& container,
                        std::string_view image_user, const UserFiles& files);
 

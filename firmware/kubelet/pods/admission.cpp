@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <format>
+#include <set>
+#include <tuple>
 
 #include "platform/json/items.h"
 
@@ -50,23 +52,51 @@ std::vector<const json::Value*> host_ports_of(const json::Value& pod) {
   return found;
 }
 
-bool is_same_port(const json::Value& one, const json::Value& other) {
-  const std::string_view ips[] = {json::get_string(one, "hostIP"),
-                                  json::get_string(other, "hostIP")};
-  return json::get_int(one, "hostPort") == json::get_int(other, "hostPort") &&
-         json::get_string(one, "protocol") == json::get_string(other, "protocol") &&
-         (ips[0] == ips[1] || std::ranges::contains(ips, "") ||
-          std::ranges::contains(ips, "0.0.0.0"));
+/// Number and protocol.
+std::pair<std::int64_t, std::string_view> key_of_port(const json::Value& port) {
+  return {json::get_int(port, "hostPort").value_or(0), json::get_string(port, "protocol")};
+}
+
+/// Empty: all addresses.
+std::string_view host_ip_of(const json::Value& port) {
+  const std::string_view ip = json::get_string(port, "hostIP");
+  return ip == "0.0.0.0" ? "" : ip;
 }
 
 }  // namespace
 
 bool share_host_port(const json::Value& pod, const json::Value& other) {
-  for (const json::Value* own : host_ports_of(pod)) {
-    for (const json::Value* others : host_ports_of(other))
-      if (is_same_port(*own, *others)) return true;
+  std::map<std::pair<std::int64_t, std::string_view>, std::set<std::string_view>> taken;
+  for (const json::Value* port : host_ports_of(other))
+    taken[key_of_port(*port)].insert(host_ip_of(*port));
+  return !taken.empty() && std::ranges::any_of(host_ports_of(pod), [&](const json::Value* port) {
+    const auto ips = taken.find(key_of_port(*port));
+    const std::string_view ip = host_ip_of(*port);
+    return ips != taken.end() &&
+           (ip.empty() || ips->second.contains("") || ips->second.contains(ip));
+  });
+}
+
+Result<> check_counts(const json::Value& pod) {
+  std::size_t containers = 0;
+  std::size_t mounts = 0;
+  for (const std::string_view list : {"initContainers", "containers", "ephemeralContainers"}) {
+    for (const json::Value& container : json::items_of(pod, "spec", list)) {
+      ++containers;
+      mounts += json::items_of(container, "volumeMounts").size();
+    }
   }
-  return false;
+  for (const auto& [what, count, most] :
+       {std::tuple("containers", containers, containers_max),
+        std::tuple("volumes", json::items_of(pod, "spec", "volumes").size(), volumes_max),
+        std::tuple("volume mounts", mounts, mounts_max)}) {
+    if (count > most) {
+      return fail(
+          ErrorCode::too_large,
+          std::format("the pod has {} {}; this node runs pods with at most {}", count, what, most));
+    }
+  }
+  return {};
 }
 
 Reason port_refusal() {

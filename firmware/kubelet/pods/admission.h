@@ -18,4 +18,12 @@ bool share_host_port(const json::Value& pod, const json::Value& other);
 /// What the later one of two such pods is told.
 Reason port_refusal();
 
+inline constexpr std::size_t containers_max = 256;
+inline constexpr std::size_t volumes_max = 512;
+inline constexpr std::size_t mounts_max = 2048;  // of all containers together
+
+/// Fails with `too_large` above one of these. Such a pod waits and is not rejected: its controller
+/// would replace a rejected one at once, again and again.
+Result<> check_counts(const json::Value& pod);
+
 }  // namespace tripod::kubelet

@@ -4,6 +4,7 @@
 #include <format>
 
 #include "firmware/kube/object.h"
+#include "platform/base/encoding/utf8.h"
 #include "platform/base/text.h"
 
 namespace tripod::kubelet {
@@ -12,6 +13,9 @@ namespace {
 using Kind = Member::Kind;
 
 constexpr std::string_view id_prefix = "crun://";
+/// Of the messages of all containers together, as in the original.
+constexpr std::size_t messages_bytes_max = 12 * 1024;
+constexpr std::size_t gates_named_max = 32;
 
 json::Object terminated(const RunEnd& end, WallTime started, std::string_view id) {
   json::Object out;
@@ -71,6 +75,21 @@ json::Object container_status(const json::Value& pod, const Member& member,
   }
   status["lastState"] = std::move(last);
   return status;
+}
+
+/// A status that is too large cannot be written, and the pod would never be seen to end.
+void shorten_messages(json::Value& status, std::size_t containers) {
+  constexpr std::size_t waiting_bytes_max = 1024;
+  const std::size_t share = messages_bytes_max / containers;
+  for (const auto& [state, kind, most] :
+       {std::tuple("state", "terminated", share), std::tuple("lastState", "terminated", share),
+        std::tuple("state", "waiting", waiting_bytes_max)}) {
+    const std::string_view text = json::get_string(status, state, kind, "message");
+    if (text.size() <= most) continue;
+    std::size_t end = most;
+    while (end > 0 && !begins_character(text[end])) --end;
+    json::set(status, {state, kind, "message"}, json::Value(text.substr(0, end)));
+  }
 }
 
 struct Counts {
@@ -178,6 +197,7 @@ Condition pod_ready(const json::Value& pod, Condition containers) {
   if (!containers.value || gates == nullptr) return containers;
   std::vector<std::string> missing;
   for (const json::Value& gate : *gates) {
+    if (missing.size() == gates_named_max) break;
     const std::string_view type = json::get_string(gate, "conditionType");
     const std::string_view status = kube::condition_status(pod, type);
     if (status.empty()) {
@@ -286,8 +306,9 @@ json::Value make_status(const json::Value& pod, const PodView& view, const Statu
     const std::string_view list = init                             ? "initContainerStatuses"
                                   : member.kind == Kind::ephemeral ? "ephemeralContainerStatuses"
                                                                    : "containerStatuses";
-    json::ensure_array(status, {list})
-        .push_back(container_status(pod, member, view.of(member.name)));
+    json::Value own = container_status(pod, member, view.of(member.name));
+    shorten_messages(own, members.size());
+    json::ensure_array(status, {list}).push_back(std::move(own));
   }
   return status;
 }

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "firmware/kube/values/seconds.h"
+
 namespace tripod::kubelet {
 namespace {
 
@@ -125,8 +127,9 @@ Steps next_steps(const json::Value& pod, const PodView& view) {
 }
 
 std::optional<Duration> RestartPause::take(WallTime ended, WallTime now) {
-  const bool counts = pause_ > Duration() && ended - counted_ <= 2 * pause_max;
-  const Duration since = std::max<Duration>(now - ended, Duration());  // clocks are put right
+  const bool counts = pause_ > Duration() && kube::time_between(counted_, ended) <= 2 * pause_max;
+  const Duration since =
+      std::max(kube::time_between(ended, now), Duration());  // clocks are put right
   if (counts && since < pause_) return pause_ - since;
   pause_ = counts ? std::min(2 * pause_, pause_max) : pause_first;
   counted_ = now;

@@ -2,6 +2,7 @@
 
 #include <format>
 
+#include "firmware/kube/values/seconds.h"
 #include "firmware/kubelet/making/bundle.h"
 #include "firmware/kubelet/probing/count.h"
 #include "platform/async/sync.h"
@@ -16,6 +17,7 @@ namespace {
 constexpr std::size_t said_bytes_max = 1024;
 constexpr std::size_t body_bytes_max = 1024 * 1024;
 constexpr std::size_t bundle_bytes_max = 1024 * 1024;
+constexpr std::size_t headers_max = 256;
 constexpr int redirects_max = 10;
 
 /// Collects what a command says.
@@ -42,11 +44,13 @@ Bytes health_request(std::string_view service) {
   Bytes message;
   if (!service.empty()) {
     message += '\x0a';
-    message += static_cast<char>(service.size());
+    std::size_t size = service.size();  // as a varint
+    for (; size >= 0x80; size >>= 7) message += static_cast<char>(size | 0x80);
+    message += static_cast<char>(size);
     message += service;
   }
   Bytes framed(5, '\0');
-  framed[4] = static_cast<char>(message.size());
+  for (std::size_t i = 0; i < 4; ++i) framed[4 - i] = static_cast<char>(message.size() >> 8 * i);
   return framed + message;
 }
 
@@ -56,7 +60,7 @@ ProbeTimes times_of(const json::Value& probe) {
   ProbeTimes times;
   const auto seconds = [&](std::string_view field, Duration otherwise) -> Duration {
     const auto given = json::get_int(probe, field);
-    return given && *given > 0 ? std::chrono::seconds(*given) : otherwise;
+    return given && *given > 0 ? kube::saturating_seconds(*given) : otherwise;
   };
   times.delay = seconds("initialDelaySeconds", times.delay);
   times.period = seconds("periodSeconds", times.period);
@@ -89,7 +93,7 @@ Task<Result<>> Checker::check_now(const json::Value* action, const CheckedContai
   if (json::find(*action, "httpGet") != nullptr) co_return co_await ask_web(action, container);
   if (json::find(*action, "grpc") != nullptr) co_return co_await ask_health(action, container);
   if (const auto seconds = json::get_int(*action, "sleep", "seconds"))
-    co_return co_await async::sleep_for(commons_.world.clock, std::chrono::seconds(*seconds));
+    co_return co_await async::sleep_for(commons_.world.clock, kube::saturating_seconds(*seconds));
   const json::Value* port = json::find(*action, "tcpSocket", "port");
   if (port == nullptr) co_return fail(ErrorCode::unsupported, "no action that this node knows");
   std::string host(json::get_string(*action, "tcpSocket", "host"));
@@ -140,6 +144,9 @@ Task<Result<>> Checker::ask_web(const json::Value* action, const CheckedContaine
                          .headers = {{"user-agent", "kube-probe/1.36"}, {"accept", "*/*"}}};
   set_target(head, json::get_string(get, "path"));
   const json::Array* fields = json::get_array(get, "httpHeaders");
+  if (fields != nullptr && fields->size() > headers_max) {
+    co_return fail(ErrorCode::too_large, std::format("more than {} httpHeaders", headers_max));
+  }
   for (std::size_t i = 0; fields != nullptr && i < fields->size(); ++i) {
     const std::string name = lower(json::get_string((*fields)[i], "name"));
     const std::string value(json::get_string((*fields)[i], "value"));

@@ -29,6 +29,8 @@ void measure_pod(const Commons& commons, PodSample& sample, Measures what) {
   os::PodGround& ground = commons.ground;
   if (what.groups) {
     sample.use = ground.group_use(sample.group).value_or(os::GroupUse());
+    sample.use.memory_bytes += sample.file_memory_bytes;
+    sample.use.memory_with_cache_bytes += sample.file_memory_bytes;
     for (ContainerSample& container : sample.containers) {
       if (!container.id.empty())
         container.use = ground.group_use(container.group).value_or(os::GroupUse());
@@ -44,6 +46,7 @@ void measure_pod(const Commons& commons, PodSample& sample, Measures what) {
 
 PodSample empty_sample(const Commons& commons, kube::ObjectPtr pod, const PodView& view) {
   PodSample sample{.pod = pod, .group = commons.group_of(*pod)};
+  sample.file_memory_bytes = commons.memory_budget.used_by(kube::uid_of(*pod));
   for (const auto& [name, own] : view.containers) {
     if (!own.latest) continue;
     sample.containers.push_back({.name = name,
@@ -55,7 +58,8 @@ PodSample empty_sample(const Commons& commons, kube::ObjectPtr pod, const PodVie
   const json::Array* volumes = json::get_array(*pod, "spec", "volumes");
   for (std::size_t i = 0; volumes != nullptr && i < volumes->size(); ++i) {
     const json::Value& volume = (*volumes)[i];
-    if (json::find(volume, "emptyDir") == nullptr) continue;
+    if (json::find(volume, "emptyDir") == nullptr && json::find(volume, "configMap") == nullptr)
+      continue;
     sample.volumes.push_back(
         {.name = std::string(json::get_string(volume, "name")),
          .in_memory = json::get_string(volume, "emptyDir", "medium") == "Memory"});

@@ -23,7 +23,7 @@ struct ContainerSample {
   os::FolderUse logs = {};
 };
 
-/// An emptyDir.
+/// An emptyDir, or a configMap volume.
 struct VolumeSample {
   std::string name;
   bool in_memory = false;
@@ -38,8 +38,9 @@ struct PodSample {
   std::vector<ContainerSample> containers = {};
   std::vector<VolumeSample> volumes = {};
   std::optional<os::PodTraffic> traffic = {};  // none in the machine's network
+  std::uint64_t file_memory_bytes = 0;         // of its MemoryBudget; a part of `use`
 
-  /// What Kubernetes calls ephemeral storage: roots, logs, and emptyDirs on the disk.
+  /// What Kubernetes calls ephemeral storage: roots, logs, and volumes on the disk.
   os::FolderUse storage() const {
     os::FolderUse all;
     const auto add = [&](const os::FolderUse& part) {

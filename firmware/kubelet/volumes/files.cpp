@@ -13,11 +13,12 @@ namespace {
 constexpr unsigned mode_by_default = 0644;
 constexpr std::int64_t lifetime_by_default_s = 3600;
 constexpr std::size_t files_bytes_max = 16 * 1024 * 1024;
+constexpr std::size_t file_overhead_bytes = 256;
 
 /// A volume may have one key many times over: it must not fill the server's memory.
 struct Files {
   Result<> add(std::string path, std::string_view content, unsigned mode) {
-    bytes += content.size();
+    bytes += path.size() + content.size() + file_overhead_bytes;
     if (bytes > files_bytes_max) {
       return fail(ErrorCode::too_large,
                   std::format("its files have more than {} bytes together", files_bytes_max));
@@ -73,18 +74,16 @@ Result<> add_object(const Reference& reference, std::string_view name_space, uns
         ErrorCode::not_found,
         std::format("{} \"{}\" not found", lower(kind_name(reference.holder)), reference.name));
   }
-  auto values = values_in(*found->second, reference.holder);
   const json::Array* items = json::get_array(*reference.source, "items");
   if (items == nullptr || items->empty()) {
-    for (const auto& [key, value] : values) TRY(files.add(key, value, mode));
+    for (const auto& [key, value] : values_in(*found->second, reference.holder))
+      TRY(files.add(key, value, mode));
     return {};
   }
   for (const json::Value& item : *items) {
     const std::string key(json::get_string(item, "key"));
-    const auto value = values.find(key);
-    if (value != values.end()) {
-      TRY(files.add(std::string(json::get_string(item, "path")), value->second,
-                    mode_of(item, mode)));
+    if (const auto value = value_in(*found->second, reference.holder, key)) {
+      TRY(files.add(std::string(json::get_string(item, "path")), *value, mode_of(item, mode)));
     } else if (!optional) {
       return fail(ErrorCode::not_found,
                   std::format("references non-existent {} key: {}/{}: {}",
@@ -95,7 +94,10 @@ Result<> add_object(const Reference& reference, std::string_view name_space, uns
   return {};
 }
 
-Result<> add_fields(const json::Value& source, const PodFacts& facts, unsigned mode, Files& files) {
+using Containers = std::map<std::string_view, const json::Value*>;  // by name
+
+Result<> add_fields(const json::Value& source, const PodFacts& facts, const Containers& containers,
+                    unsigned mode, Files& files) {
   const json::Array* items = json::get_array(source, "items");
   for (std::size_t i = 0; items != nullptr && i < items->size(); ++i) {
     const json::Value& item = (*items)[i];
@@ -104,9 +106,8 @@ Result<> add_fields(const json::Value& source, const PodFacts& facts, unsigned m
       content = TRY(field_of(facts, json::get_string(*field, "fieldPath")));
     } else if (const json::Value* amount = json::find(item, "resourceFieldRef")) {
       const std::string_view container = json::get_string(*amount, "containerName");
-      for (const Member& member : members_of(facts.pod)) {
-        if (member.name == container) content = TRY(resource_of(facts, member.spec, *amount));
-      }
+      if (const auto found = containers.find(container); found != containers.end())
+        content = TRY(resource_of(facts, *found->second, *amount));
     }
     TRY(files.add(std::string(json::get_string(item, "path")), content, mode_of(item, mode)));
   }
@@ -133,6 +134,8 @@ void add_references(const json::Value& volume, Objects& objects, Tokens& tokens)
 Result<std::vector<VolumeFile>> files_of(const json::Value& volume, const PodFacts& facts,
                                          const Objects& objects, const Tokens& tokens) {
   Files files;
+  Containers containers;
+  for (const Member& member : members_of(facts.pod)) containers[member.name] = &member.spec;
   unsigned mode = mode_by_default;
   for (std::string_view kind : {"configMap", "secret", "downwardAPI", "projected"}) {
     if (const auto given = json::get_int(volume, kind, "defaultMode"))
@@ -142,7 +145,7 @@ Result<std::vector<VolumeFile>> files_of(const json::Value& volume, const PodFac
     if (const Reference reference = reference_of(*part); reference.source != nullptr) {
       TRY(add_object(reference, kube::namespace_of(facts.pod), mode, objects, files));
     } else if (const json::Value* fields = json::find(*part, "downwardAPI")) {
-      TRY(add_fields(*fields, facts, mode, files));
+      TRY(add_fields(*fields, facts, containers, mode, files));
     } else if (const json::Value* token = json::find(*part, "serviceAccountToken")) {
       const auto found = tokens.find(wish_of(*token));
       if (found == tokens.end()) return fail(ErrorCode::unavailable, "the token is not there yet");
@@ -153,6 +156,18 @@ Result<std::vector<VolumeFile>> files_of(const json::Value& volume, const PodFac
     }
   }
   return std::move(files.all);
+}
+
+std::uint64_t stored_bytes(const std::vector<VolumeFile>& files) {
+  constexpr std::uint64_t block_bytes = 4096;
+  constexpr std::uint64_t inode_bytes = 1024;
+  std::uint64_t bytes = block_bytes;
+  for (const VolumeFile& file : files) {
+    const auto folders = static_cast<std::uint64_t>(std::ranges::count(file.path, '/'));
+    const std::uint64_t blocks = (file.content.size() + block_bytes - 1) / block_bytes;
+    bytes += (blocks + folders) * block_bytes + 2 * inode_bytes;  // the file, and a link to it
+  }
+  return bytes;
 }
 
 }  // namespace tripod::kubelet

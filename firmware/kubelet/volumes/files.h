@@ -26,5 +26,7 @@ void add_references(const json::Value& volume, Objects& objects, Tokens& tokens)
 /// Fails as add_own() of environment.h.
 Result<std::vector<VolumeFile>> files_of(const json::Value& volume, const PodFacts& facts,
                                          const Objects& objects, const Tokens& tokens);
+/// About what they take of a file system: whole blocks, folders and inodes.
+std::uint64_t stored_bytes(const std::vector<VolumeFile>& files);
 
 }  // namespace tripod::kubelet

@@ -11,52 +11,7 @@
 namespace tripod::kubelet {
 namespace {
 
-/// Where a pod's files are: the new ones beside the old ones, and one link that leads to those that
-/// count. The containers see all of them change at once.
-constexpr std::string_view current = "..data";
-
 constexpr Duration server_patience = std::chrono::seconds(5);
-
-os::FileOwner owner_of(const json::Value& pod) {
-  const auto group = json::get_int(pod, "spec", "securityContext", "fsGroup");
-  return {.user = 0, .group = static_cast<std::uint32_t>(group.value_or(0))};
-}
-
-std::uint64_t hash_of(const std::vector<VolumeFile>& files) {
-  std::uint64_t hash = fnv1a("");
-  for (const VolumeFile& file : files)
-    hash = fnv1a(
-        std::format("{}\n{}\n{}\n{}", file.path, file.mode, file.content.size(), file.content),
-        hash);
-  return hash;
-}
-
-Result<> write_files(os::PodGround& ground, const std::string& folder, std::uint64_t hash,
-                     const std::vector<VolumeFile>& files, os::FileOwner owner) {
-  const std::string version = std::format("..{:016x}", hash);
-  const std::string inside = std::format("{}/{}", folder, version);
-  TRY(ground.make_folder(folder, owner.group != 0 ? 02755 : 0755, owner));
-  TRY(ground.make_folder(inside, 0755, owner));
-  for (const VolumeFile& file : files) {
-    if (const std::size_t slash = file.path.rfind('/'); slash != std::string::npos) {
-      TRY(ground.make_folder(std::format("{}/{}", inside, file.path.substr(0, slash)), 0755,
-                             owner));
-    }
-    const unsigned mode = file.mode | (owner.group != 0 ? 0440U : 0U);
-    TRY(ground.write_file(std::format("{}/{}", inside, file.path), file.content, mode, owner));
-  }
-  TRY(ground.link(version, std::format("{}/{}", folder, current)));
-  std::set<std::string> names;
-  for (const VolumeFile& file : files) names.insert(file.path.substr(0, file.path.find('/')));
-  for (const std::string& name : names) {
-    TRY(ground.link(std::format("{}/{}", current, name), std::format("{}/{}", folder, name)));
-  }
-  for (const std::string& name : ground.names_in(folder)) {
-    if (name != current && name != version && !names.contains(name))
-      TRY(ground.remove_tree(std::format("{}/{}", folder, name)));
-  }
-  return {};
-}
 
 /// What a hostPath asks to be there, and may ask to be made.
 Task<Result<>> check_host_path(Commons* commons, std::string path, std::string type) {
@@ -107,24 +62,15 @@ Task<Result<>> mount_first(Commons* commons, std::vector<os::FileSystem> version
 
 std::string PodVolumes::path_of(std::string_view volume) const {
   const auto found = paths_.find(volume);
-  return found == paths_.end() ? "" : found->second;
+  return found == paths_.end() ? files_.path_of(volume) : found->second;
 }
 
 Task<Result<>> PodVolumes::prepare(kube::ObjectPtr pod) {
   const json::Array* volumes = json::get_array(*pod, "spec", "volumes");
   if (volumes == nullptr) co_return Result<>{};
-  Objects objects;
-  Tokens tokens;
+  CO_TRY(co_await files_.update(pod));
   for (const json::Value& volume : *volumes) {
-    if (!comes_from_api(volume)) continue;
-    add_references(volume, objects, tokens);
-    may_change_ = true;
-  }
-  objects = CO_TRY(
-      co_await read_objects(&commons_, std::string(kube::namespace_of(*pod)), std::move(objects)));
-  CO_TRY(co_await fill_tokens(pod, &tokens));
-  for (const json::Value& volume : *volumes) {
-    auto there = co_await prepare_one(pod, &volume, &objects, &tokens);
+    auto there = co_await prepare_one(pod, &volume);
     if (!there) {
       co_return fail(there.error().code,
                      std::format("MountVolume.SetUp failed for volume \"{}\" : {}",
@@ -134,15 +80,10 @@ Task<Result<>> PodVolumes::prepare(kube::ObjectPtr pod) {
   co_return Result<>{};
 }
 
-Task<Result<>> PodVolumes::prepare_one(kube::ObjectPtr pod, const json::Value* volume,
-                                       const Objects* objects, const Tokens* tokens) {
+Task<Result<>> PodVolumes::prepare_one(kube::ObjectPtr pod, const json::Value* volume) {
   std::string name(json::get_string(*volume, "name"));
-  if (comes_from_api(*volume)) {
-    const PodFacts facts{
-        .pod = *pod, .ips = {}, .host_ips = {}, .allocatable = &commons_.allocatable};
-    auto files = CO_TRY(files_of(*volume, facts, *objects, *tokens));
-    co_return co_await write(pod, std::move(name), std::move(files));
-  }
+  // As in the original. This program writes there as root, so no container may put links there.
+  if (comes_from_api(*volume)) read_only_.insert(name);
   if (!path_of(name).empty()) co_return Result<>{};
   if (json::find(*volume, "emptyDir") != nullptr) co_return co_await make_empty(pod, volume);
   if (json::find(*volume, "hostPath") != nullptr) co_return co_await find_on_host(volume);
@@ -161,50 +102,6 @@ Task<Result<>> PodVolumes::prepare_one(kube::ObjectPtr pod, const json::Value* v
   co_return fail(ErrorCode::unsupported, "this kind of volume is not supported by this node");
 }
 
-/// Tokens are renewed when a fifth of their time is left.
-Task<Result<>> PodVolumes::fill_tokens(kube::ObjectPtr pod, Tokens* tokens) {
-  for (auto& [wish, text] : *tokens) {
-    Token& own = tokens_[wish];
-    const WallTime now = commons_.world.clock.wall_now();
-    if (own.text.empty() || now >= own.renew_at) {
-      json::Value request = json::Object();
-      if (!wish.audience.empty())
-        json::set(request, {"spec", "audiences"}, json::Array{json::String(wish.audience)});
-      json::set(request, {"spec", "expirationSeconds"}, json::Value(wish.lifetime_s));
-      json::set(request, {"spec", "boundObjectRef"},
-                json::Object{{"apiVersion", "v1"},
-                             {"kind", "Pod"},
-                             {"name", kube::name_of(*pod)},
-                             {"uid", kube::uid_of(*pod)}});
-      std::string account(json::get_string(*pod, "spec", "serviceAccountName"));
-      if (account.empty()) account = "default";
-      auto made = co_await commons_.api.create_subresource(
-          kube::resources::service_accounts, std::string(kube::namespace_of(*pod)),
-          std::move(account), "token", std::move(request));
-      if (!made) co_return fail(ErrorCode::unavailable, made.error().message);
-      own.text = json::get_string(*made, "status", "token");
-      const auto ends = parse_rfc3339(json::get_string(*made, "status", "expirationTimestamp"));
-      own.renew_at = now + (ends.value_or(now) - now) * 4 / 5;
-    }
-    text = own.text;
-  }
-  co_return Result<>{};
-}
-
-Task<Result<>> PodVolumes::write(kube::ObjectPtr pod, std::string name,
-                                 std::vector<VolumeFile> files) {
-  const std::uint64_t hash = co_await commons_.on_lane([&] { return hash_of(files); });
-  if (const auto before = written_.find(name); before != written_.end() && before->second == hash)
-    co_return Result<>{};
-  const std::string folder =
-      std::format("{}/volumes/{}", commons_.run_folder(kube::uid_of(*pod)), name);
-  CO_TRY(co_await commons_.on_lane(
-      [&] { return write_files(commons_.ground, folder, hash, files, owner_of(*pod)); }));
-  written_[name] = hash;
-  paths_[name] = folder;
-  co_return Result<>{};
-}
-
 Task<Result<>> PodVolumes::make_empty(kube::ObjectPtr pod, const json::Value* volume) {
   const std::string name(json::get_string(*volume, "name"));
   const std::string folder =
@@ -212,7 +109,7 @@ Task<Result<>> PodVolumes::make_empty(kube::ObjectPtr pod, const json::Value* vo
   const bool in_memory = json::get_string(*volume, "emptyDir", "medium") == "Memory";
   const auto size = kube::Quantity::parse(json::get_string(*volume, "emptyDir", "sizeLimit"));
   const std::uint64_t bytes_max = size ? static_cast<std::uint64_t>(size->value()) : 0;
-  const os::FileOwner owner = owner_of(*pod);
+  const os::FileOwner owner = volume_owner(*pod);
   CO_TRY(co_await commons_.on_lane([&]() -> Result<> {
     TRY(commons_.ground.make_folder(folder, 0777, {}));
     if (in_memory) TRY(commons_.ground.mount_memory(folder, bytes_max));
@@ -294,7 +191,7 @@ Task<Result<>> PodVolumes::find_claimed(kube::ObjectPtr pod, std::string name, s
                                "node",
                                volume));
   }
-  const os::FileOwner owner = owner_of(*pod);
+  const os::FileOwner owner = volume_owner(*pod);
   const std::string kind = CO_TRY(co_await run_job(&commons_, {JobVerb::kind_of, path}));
   if (kind.empty()) co_return fail(ErrorCode::not_found, path + " does not exist");
   if (owner.group != 0 && kind == "directory") {

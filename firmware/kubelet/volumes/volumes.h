@@ -4,13 +4,13 @@
 
 #include "firmware/kubelet/commons.h"
 #include "firmware/kubelet/pods/view.h"
-#include "firmware/kubelet/volumes/files.h"
+#include "firmware/kubelet/volumes/file_volumes.h"
 
 namespace tripod::kubelet {
 
 class PodVolumes {
  public:
-  explicit PodVolumes(Commons& commons) : commons_(commons) {}
+  explicit PodVolumes(Commons& commons) : commons_(commons), files_(commons) {}
 
   /// May be called again, and then takes what has changed. Fails with a word on the first volume
   /// that cannot be there.
@@ -20,18 +20,10 @@ class PodVolumes {
   /// Its source says so, whatever its mounts say.
   bool is_read_only(std::string_view volume) const { return read_only_.contains(volume); }
   /// It has volumes whose objects may change.
-  bool may_change() const { return may_change_; }
+  bool may_change() const { return !files_.empty(); }
 
  private:
-  struct Token {
-    std::string text;
-    WallTime renew_at{};
-  };
-
-  Task<Result<>> prepare_one(kube::ObjectPtr pod, const json::Value* volume, const Objects* objects,
-                             const Tokens* tokens);
-  Task<Result<>> fill_tokens(kube::ObjectPtr pod, Tokens* tokens);
-  Task<Result<>> write(kube::ObjectPtr pod, std::string name, std::vector<VolumeFile> files);
+  Task<Result<>> prepare_one(kube::ObjectPtr pod, const json::Value* volume);
   Task<Result<>> make_empty(kube::ObjectPtr pod, const json::Value* volume);
   Task<Result<>> find_on_host(const json::Value* volume);
   Task<Result<>> find_claimed(kube::ObjectPtr pod, std::string name, std::string claim);
@@ -42,11 +34,9 @@ class PodVolumes {
                            const json::Value* persistent);
 
   Commons& commons_;
-  std::map<std::string, std::string, std::less<>> paths_;  // by volume
-  std::map<std::string, std::uint64_t> written_;           // hash of the files, by volume
+  FileVolumes files_;
+  std::map<std::string, std::string, std::less<>> paths_;  // of the other volumes, by name
   std::set<std::string, std::less<>> read_only_;
-  std::map<TokenWish, Token> tokens_;
-  bool may_change_ = false;
 };
 
 }  // namespace tripod::kubelet

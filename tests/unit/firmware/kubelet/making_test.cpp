@@ -2,10 +2,15 @@
 
 #include <chrono>
 
+#include "firmware/kube/values/seconds.h"
+#include "firmware/kubelet/guard/memory_budget.h"
 #include "firmware/kubelet/making/bundle.h"
 #include "firmware/kubelet/making/names.h"
 #include "firmware/kubelet/making/resources.h"
 #include "firmware/kubelet/making/signals.h"
+#include "firmware/kubelet/pods/admission.h"
+#include "firmware/kubelet/pods/status.h"
+#include "firmware/kubelet/probing/count.h"
 #include "firmware/kubelet/volumes/files.h"
 
 namespace tripod::kubelet {
@@ -252,6 +257,144 @@ TEST(VolumeFiles, are_refused_when_they_are_too_large_together) {
                               {{{Holder::config_map, "big"}, big}}, {});
   ASSERT_FALSE(files);
   EXPECT_EQ(files.error(), ErrorCode::too_large);
+}
+
+TEST(User, with_an_id_that_the_kernel_would_take_for_another_is_refused) {
+  const auto outcome = [](std::string_view context, std::string_view image_user,
+                          UserFiles files = {}) {
+    const json::Value pod =
+        parse(std::format(R"({{"spec":{{"securityContext":{{{}}}}}}})", context));
+    const auto found = find_user(pod, json::Object(), image_user, files);
+    return found ? std::format("{}:{}", found->id, found->group) : found.error().message;
+  };
+  for (const std::string id :
+       {"4294967295", "4294967296", "2147483648", "-1", "18446744073709551616"}) {
+    const std::vector<std::string> outcomes{
+        outcome(R"("runAsNonRoot":true)", id),
+        outcome("", id),
+        outcome("", "5:" + id),
+        outcome("", "web", {"web:x:" + id + ":1::/:/bin/sh", ""}),
+        outcome("", "5", {"web:x:5:" + id + "::/:/bin/sh", ""}),
+        outcome("", "5:g", {"", "g:x:" + id + ":"}),
+        outcome("", "web", {passwd, "g:x:" + id + ":web"}),
+        outcome(R"("runAsUser":)" + id, ""),
+        outcome(R"("runAsGroup":)" + id, ""),
+        outcome(R"("fsGroup":)" + id, ""),
+        outcome(R"("supplementalGroups":[)" + id + "]", "")};
+    for (const std::string& one : outcomes)
+      EXPECT_TRUE(one.ends_with("expected a number from 0 to 2147483647")) << id << ": " << one;
+  }
+  EXPECT_TRUE(outcome("", "web", {"web:x:none:1::/:", ""}).starts_with("invalid user id"));
+  EXPECT_EQ(outcome(R"("runAsNonRoot":true)", "2147483647:2147483647"), "2147483647:2147483647");
+  EXPECT_EQ(outcome(R"("runAsUser":7)", "4294967295:4294967295"), "7:0");
+}
+
+TEST_F(BundleTest, reads_capabilities_in_any_case) {
+  const auto bounding = [&](std::string_view context) {
+    const json::Value made =
+        make("{}", std::format(R"({{"securityContext":{}}})", context)).value();
+    return json::serialize(*json::find(made, "process", "capabilities", "bounding"));
+  };
+  EXPECT_EQ(bounding(R"({"capabilities":{"drop":["all"]}})"), "[]");
+  EXPECT_EQ(bounding(R"({"capabilities":{"drop":["All"],"add":["net_admin","21","cap_kill"]}})"),
+            R"(["CAP_KILL","CAP_NET_ADMIN"])");
+  EXPECT_EQ(bounding(R"({"capabilities":{"drop":["ALL"],"add":["all"]}})"), "[]");
+  EXPECT_FALSE(bounding(R"({"capabilities":{"drop":["net_raw"]}})").contains("NET_RAW"));
+  const std::string most = bounding(R"({"capabilities":{"add":["all"],"drop":["chown"]}})");
+  EXPECT_TRUE(most.contains("SYS_ADMIN") && !most.contains("CHOWN")) << most;
+  EXPECT_TRUE(
+      bounding(R"({"privileged":true,"capabilities":{"drop":["all"]}})").contains("SYS_ADMIN"));
+}
+
+TEST(Variables, stop_at_the_limit_when_a_prefix_or_a_repeated_source_multiplies_them) {
+  json::Object data;
+  for (int i = 0; i < 200; ++i) data[std::format("k{}", i)] = std::string(1000, 'v');
+  const Objects objects{{{Holder::config_map, "c"},
+                         std::make_shared<const json::Value>(json::Object{{"data", data}})}};
+  const json::Value pod = json::Object();
+  for (const auto& [prefix_bytes, sources] : {std::pair(100'000U, 1U), std::pair(0U, 100U)}) {
+    const json::Object source{{"prefix", std::string(prefix_bytes, 'p')},
+                              {"configMapRef", json::Object{{"name", "c"}}}};
+    Variables variables;
+    EXPECT_FALSE(add_own(json::Object{{"envFrom", json::Array(sources, source)}},
+                         {.pod = pod, .ips = {}, .host_ips = {}}, objects, variables));
+    EXPECT_LT(variables.memory_bytes(), words_bytes_max + 200'000);
+  }
+}
+
+TEST(Variables, of_services_stop_at_the_limit) {
+  json::Value service = parse(R"({"spec":{"clusterIP":"10.96.0.7"}})");
+  json::set(service, {"metadata", "name"}, json::Value(std::string(10'000, 's')));  // for few steps
+  for (int port = 1; port <= 500; ++port)
+    json::ensure_array(service, {"spec", "ports"}).push_back(json::Object{{"port", port}});
+  Variables variables;
+  add_services({std::make_shared<const json::Value>(service)}, variables);
+  EXPECT_LT(variables.memory_bytes(), words_bytes_max + 200'000);
+  const json::Value none = json::Object();
+  EXPECT_FALSE(add_own(none, {.pod = none, .ips = {}, .host_ips = {}}, {}, variables));
+}
+
+TEST(Numbers, at_their_limits_do_not_overflow) {
+  const json::Value container =
+      parse(R"({"resources":{"limits":{"cpu":"9e18"},"requests":{"memory":"9e18"}}})");
+  EXPECT_EQ(json::serialize(make_resources(container)),
+            R"({"cpu":{"shares":262144,"period":100000,"quota":10000000000}})");
+  EXPECT_EQ(out_of_memory_score(json::Object(), container, 1024), 3);
+  EXPECT_EQ(times_of(parse(R"({"periodSeconds":10000000000000})")).period, kube::duration_max);
+  for (const char* name : {"RTMIN+200", "0", "-9", "65"})
+    EXPECT_EQ(signal_number(name), 15) << name;
+  EXPECT_EQ(signal_number("SIGRTMAX-1"), 63);
+}
+
+TEST(Status, shares_12_kib_among_the_messages_of_containers) {
+  json::Value pod = parse(R"({"spec":{"restartPolicy":"Never"}})");
+  PodView view;
+  std::string message = "x";
+  for (int i = 0; i < 2000; ++i) message += "\u00e4";
+  for (int i = 0; i < 12; ++i) {
+    json::ensure_array(pod, {"spec", "containers"})
+        .push_back(json::Object{{"name", std::to_string(i)}});
+    view.containers[std::to_string(i)].latest = kubelet::Run{.end = RunEnd{.message = message}};
+  }
+  const json::Value status = make_status(pod, view, {});
+  EXPECT_EQ(json::get_string(json::get_array(status, "containerStatuses")->back(), "state",
+                             "terminated", "message"),
+            message.substr(0, 1023));
+}
+
+TEST(HostPorts, are_shared_by_number_protocol_and_address) {
+  const auto share = [](std::string_view one, std::string_view other) {
+    const auto pod = [](std::string_view more) {
+      return parse(
+          std::format(R"({{"spec":{{"containers":[{{"ports":[{{"hostPort":80{}}}]}}]}}}})", more));
+    };
+    return share_host_port(pod(one), pod(other));
+  };
+  EXPECT_TRUE(share("", R"(,"hostIP":"10.0.0.1")"));
+  EXPECT_TRUE(share(R"(,"hostIP":"10.0.0.1")", R"(,"hostIP":"0.0.0.0")"));
+  EXPECT_FALSE(share(R"(,"hostIP":"10.0.0.1")", R"(,"hostIP":"10.0.0.2")"));
+  EXPECT_FALSE(share("", R"(,"protocol":"UDP")"));
+}
+
+TEST(MemoryBudget, bounds_pod_namespace_and_node_and_leaves_a_little_to_everybody) {
+  constexpr std::uint64_t mebibyte = 1024 * 1024;
+  using enum MemoryBudget::Use;
+  MemoryBudget budget(1024 * mebibyte);
+  const auto reserve = [&](std::string_view name_space, std::string_view uid, MemoryBudget::Use use,
+                           std::uint64_t bytes) {
+    const json::Value pod =
+        json::Object{{"metadata", json::Object{{"namespace", name_space}, {"uid", uid}}}};
+    const Result<> done = budget.reserve(pod, {use, "x"}, bytes, 0);
+    return done ? "" : done.error().message;
+  };
+  EXPECT_TRUE(reserve("a", "1", volume, 17 * mebibyte).contains("of the pod"));
+  for (const char* uid : {"1", "2"}) EXPECT_EQ(reserve("a", uid, volume, 16 * mebibyte), "");
+  EXPECT_TRUE(reserve("a", "3", volume, mebibyte).contains("namespace"));
+  for (const char* uid : {"4", "5"}) EXPECT_EQ(reserve("b", uid, volume, 16 * mebibyte), "");
+  EXPECT_TRUE(reserve("c", "6", volume, mebibyte).contains("all pods"));
+  for (const auto use : {token_volume, container}) EXPECT_EQ(reserve("a", "1", use, 30'000), "");
+  budget.release_pod("5");
+  EXPECT_EQ(reserve("c", "6", volume, mebibyte), "");
 }
 
 }  // namespace
