@@ -18,6 +18,7 @@ class Judge {
     bool allowed = false;
     bool denied = false;  // whatever others would say
     std::string reason = {};
+    std::string error = {};  // why a webhook gave no answer, unless the request is allowed
   };
   struct Proof {
     Caller caller = {};

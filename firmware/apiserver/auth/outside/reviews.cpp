@@ -4,6 +4,7 @@
 #include <format>
 
 #include "firmware/apiserver/request/texts.h"
+#include "firmware/kube/match/selector.h"
 
 namespace tripod::apiserver {
 
@@ -34,6 +35,35 @@ void put_text(json::Object& object, std::string_view key, const std::string& val
   if (!value.empty()) object[key] = value;
 }
 
+std::string_view name_of(kube::SelectorOperator op) {
+  using Operator = kube::SelectorOperator;
+  if (op == Operator::in || op == Operator::equals) return "In";
+  if (op == Operator::not_in || op == Operator::not_equals) return "NotIn";
+  return op == Operator::exists ? "Exists" : op == Operator::not_exists ? "DoesNotExist" : "";
+}
+
+/// What cannot be parsed or expressed is left out, which asks for the wider right.
+void put_selectors(json::Object& attributes, const Query& query) {
+  json::Array fields, labels;
+  if (const auto selector = kube::FieldSelector::parse(query.get("fieldSelector"))) {
+    for (const kube::FieldSelector::Term& term : selector->terms()) {
+      fields.push_back(json::Object{{"key", term.field},
+                                    {"operator", term.equals ? "In" : "NotIn"},
+                                    {"values", json::Array(1, json::String(term.value))}});
+    }
+  }
+  if (const auto selector = kube::LabelSelector::parse(query.get("labelSelector"))) {
+    for (const kube::Requirement& term : selector->requirements()) {
+      if (name_of(term.op).empty()) continue;
+      json::Object requirement{{"key", term.key}, {"operator", name_of(term.op)}};
+      if (!term.values.empty()) requirement["values"] = to_array(term.values);
+      labels.push_back(std::move(requirement));
+    }
+  }
+  if (!fields.empty()) attributes["fieldSelector"] = json::Object{{"requirements", fields}};
+  if (!labels.empty()) attributes["labelSelector"] = json::Object{{"requirements", labels}};
+}
+
 json::Value attributes_of(const RequestInfo& asked) {
   if (!asked.is_resource) return json::Object{{"path", asked.path}, {"verb", asked.verb}};
   json::Object out;
@@ -44,6 +74,10 @@ json::Value attributes_of(const RequestInfo& asked) {
   put_text(out, "resource", asked.resource);
   put_text(out, "subresource", asked.subresource);
   put_text(out, "name", asked.name);
+  // Other requests ignore selectors in their query. The checks of expressions are of version "*".
+  if (asked.verb == "list" || asked.verb == "watch" || asked.verb == "deletecollection" ||
+      asked.version == "*")
+    put_selectors(out, asked.query);
   return out;
 }
 
@@ -104,7 +138,7 @@ Task<AccessReviews::Answer> AccessReviews::may(const Caller* caller, const Reque
       review_of("authorization.k8s.io", options_.version, "SubjectAccessReview", std::move(spec)));
   if (!review) {
     log_.warn("no answer about a right", LogField("why", review.error().message));
-    co_return Answer{};
+    co_return Answer{.error = review.error().message};
   }
   Answer answer = answer_in(*review);
   const bool allowed = answer.verdict == Verdict::allowed;

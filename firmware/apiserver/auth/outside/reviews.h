@@ -1,7 +1,6 @@
 #pragma once
 // What a webhook is asked about callers, and how long its answers count: whose token that is
-// (TokenReview), and whether somebody may do something (SubjectAccessReview). Selectors of a list
-// are not told.
+// (TokenReview), and whether somebody may do something (SubjectAccessReview).
 //
 // Loop thread only.
 
@@ -43,6 +42,7 @@ class AccessReviews {
   struct Answer {
     Verdict verdict = Verdict::no_opinion;
     std::string reason = {};
+    std::string error = {};  // why the service did not answer
   };
 
   AccessReviews(AccessWebhookOptions options, https::Client& client, os::World world)
