@@ -22,6 +22,14 @@ tripod_dependency(zlib z)
 tripod_dependency(yaml yaml)
 tripod_dependency(zstd zstd)
 tripod_dependency(nftnl nftnl mnl)
+set(abseil
+  base city debugging_internal decode_rust_punycode demangle_internal demangle_rust examine_stack graphcycles_internal
+  hash int128 kernel_timeout_internal log_globals log_internal_format log_internal_globals log_internal_log_sink_set
+  log_internal_message log_internal_proto log_sink low_level_hash malloc_internal raw_hash_set raw_logging_internal
+  spinlock_wait stacktrace str_format_internal strerror string_view strings symbolize synchronization throw_delegate
+  time time_zone utf8_for_code_point)
+list(TRANSFORM abseil PREPEND absl_)
+tripod_dependency(re2 re2 ${abseil})  # the parts of Abseil that RE2 needs; lld takes them in any order
 target_link_libraries(dep_sqlite INTERFACE m)
 if(TRIPOD_TESTS)
   tripod_dependency(gtest gmock gtest_main gtest)

@@ -46,7 +46,8 @@ add_custom_command(
 # What expressions know of the object model.
 tripod_library(kube_values
   SOURCES
-    field_error.cpp names.cpp structural/formats.cpp structural/schema.cpp structural/sources.cpp structural/walk.cpp
+    field_error.cpp names.cpp structural/budget.cpp
+    structural/formats.cpp structural/schema.cpp structural/sources.cpp structural/walk.cpp
     values/cidr.cpp values/quantity.cpp values/semver.cpp values/syntax.cpp values/time_zone.cpp
     ${CMAKE_CURRENT_BINARY_DIR}/time_zone_table.cpp
   DEPS tripod_json tripod_regex tripod_base)
@@ -56,7 +57,7 @@ tripod_library(cel COLD
     cel/evaluate.cpp cel/names.cpp cel/notation.cpp cel/program.cpp cel/value.cpp
     cel/compile/checker.cpp cel/compile/estimate.cpp cel/compile/lexer.cpp cel/compile/macros.cpp
     cel/compile/parser.cpp cel/compile/review.cpp cel/compile/type.cpp
-    cel/functions/conversions.cpp cel/functions/formatting.cpp
+    cel/functions/authorization.cpp cel/functions/conversions.cpp cel/functions/formatting.cpp
     cel/functions/library.cpp cel/functions/lists.cpp cel/functions/networks.cpp
     cel/functions/operators.cpp cel/functions/optionals.cpp cel/functions/quantities.cpp
     cel/functions/texts.cpp cel/functions/times.cpp cel/functions/url.cpp

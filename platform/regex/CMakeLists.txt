@@ -1,3 +1,3 @@
 tripod_library(regex COLD
-  SOURCES parser.cpp regex.cpp
-  DEPS tripod_base)
+  SOURCES cache.cpp regex.cpp survey.cpp
+  DEPS tripod_base dep_re2)

@@ -1,76 +1,59 @@
 #pragma once
-// Regular expressions in the syntax of Go's regexp (RE2): no back references, no look-around.
-// Matching walks through the text once, with all states of the expression side by side, so that no
-// expression and no text make it take long.
+// Regular expressions in the syntax of Go's regexp, compiled by RE2: no back references, no
+// look-around. Pattern and text may both come from outside: memory is limited, and the work is
+// reported in steps, so that the caller can limit it. A step takes some tens of nanoseconds.
 //
-// Letters of other scripts are compared as they are: (?i) knows ASCII, and \p{...} takes every
-// character beyond ASCII for a member of the classes of letters.
+// A Regex may be used by several threads at once.
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string_view>
-#include <vector>
 
 #include "platform/base/result.h"
 
+namespace re2 {
+class RE2;
+}
+
 namespace tripod::regex {
 
-/// Code points, both ends included.
-struct Range {
-  char32_t first;
-  char32_t last;
-};
-
-struct Step {
-  enum class Op : std::uint8_t {
-    take,        // one character of `ranges`
-    split,       // goes on at `next` and at `other`, rather at `next`
-    text_begin,  // the rest take nothing and say where they may be passed
-    text_end,
-    line_begin,
-    line_end,
-    word_edge,
-    no_word_edge,
-    matched,
-  };
-  Op op = Op::matched;
-  std::uint32_t next = 0;
-  std::uint32_t other = 0;
-  std::uint32_t range_first = 0;  // in Program::ranges
-  std::uint32_t range_count = 0;
-};
-
-struct Program {
-  std::vector<Step> steps;
-  std::vector<Range> ranges;
-  std::uint32_t start = 0;
-};
+/// What the texts that are searched consist of. A repeated Unicode class, as in \pL{1,256}, takes
+/// megabytes for UTF-8 and a few kilobytes for ASCII.
+enum class Alphabet : std::uint8_t { utf8, ascii };
+Alphabet alphabet_of(std::string_view text);
 
 class Regex {
  public:
-  /// Fails in Go's words: "error parsing regexp: missing closing ): `(a`".
+  /// Fails in Go's words: "error parsing regexp: missing closing ): `(a`". Adds the work done to
+  /// `steps`, also when it fails.
+  static Result<Regex> parse(std::string_view pattern, Alphabet alphabet, std::uint64_t& steps);
   static Result<Regex> parse(std::string_view pattern);
 
-  /// Anywhere in the text, unless the expression has ^ and $. `text` is UTF-8.
+  Regex(Regex&& other) noexcept;
+  Regex& operator=(Regex&& other) noexcept;
+  ~Regex();
+
+  /// Anywhere in the text, unless the pattern has ^ and $.
   bool matches(std::string_view text) const;
 
   struct Match {
     std::size_t begin, end;
   };
-  /// The first match that begins at `from` or behind it; of those that begin there, the one that
-  /// Go would take.
+  /// The first match that begins at `from` or later; of those that begin there, the one that Go
+  /// would take.
   std::optional<Match> find(std::string_view text, std::size_t from = 0) const;
 
-  /// Matching takes at most so many steps for each character.
-  std::size_t size() const { return program_.steps.size(); }
+  /// The most that a search through so many bytes takes.
+  std::uint64_t search_steps_max(std::size_t text_bytes) const;
+  /// The most that the compiled program and the states of its searches occupy.
+  std::size_t bytes_max() const;
 
  private:
-  explicit Regex(Program program) : program_(std::move(program)) {}
+  explicit Regex(std::unique_ptr<const re2::RE2> compiled);
 
-  Program program_;
+  std::unique_ptr<const re2::RE2> compiled_;
+  std::uint32_t width_;
 };
-
-/// Used by Regex::parse.
-Result<Program> compile(std::string_view pattern);
 
 }  // namespace tripod::regex

@@ -26,6 +26,18 @@ void shape(const structural::Schema& schema, json::Value& object) {
   structural::fill_defaults(schema, object);
 }
 
+/// The small program for ASCII texts agrees with the general one.
+void match(std::string_view pattern, std::string_view text) {
+  constexpr std::uint64_t steps_max = 1'000'000;
+  structural::Budget budget(steps_max);
+  const auto fitted = budget.pattern_for(pattern, text);
+  if (!fitted) return;
+  const bool matches = (*fitted)->matches(text);
+  CHECK((*fitted)->find(text).has_value() == matches, pattern);
+  if (const auto general = budget.pattern_for(pattern, "\u00e4"))
+    CHECK((*general)->matches(text) == matches, pattern);
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -34,7 +46,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const auto schema = json::parse(take_line(rest), small);
   auto object = json::parse(take_line(rest), small);
   const std::string_view text = take_line(rest);
-  if (auto pattern = regex::Regex::parse(text)) (void)pattern->matches(text);
+  match(text, json::serialize(object.value_or(nullptr)));
   if (object) (void)find_by_path(*object, text);
   if (!schema || !object) return 0;
   FieldErrors errors;

@@ -103,6 +103,7 @@ LIBRARIES = {
     "boost_json": (r"boost/", {"platform/json"}),
     "yaml": (r"yaml\.h", {"platform/yaml"}),
     "nettle": (r"nettle/", {"platform/tls"}),
+    "re2": (r"re2/|absl/", {"platform/regex"}),
     "snappy": (r"snappy\.h", {"platform/snappy"}),
     "zstd": (r"zstd\.h", {"platform/archive"}),
     "nftnl": (r"libnftnl/|libmnl/", {"platform/boards"}),

@@ -7,6 +7,7 @@
 
 #include "firmware/kube/cel/functions/library.h"
 #include "firmware/kube/cel/program.h"
+#include "platform/base/encoding/utf8.h"
 
 namespace tripod::kube::cel {
 
@@ -14,10 +15,11 @@ namespace {
 
 using Op = Node::Op;
 
-constexpr std::string_view cancelled = "operation cancelled: actual cost limit exceeded";
 constexpr std::uint64_t list_cost = 10;
 constexpr std::uint64_t map_cost = 30;
 constexpr std::uint64_t object_cost = 40;
+constexpr std::uint64_t lookup_steps = 64;
+constexpr std::uint32_t error_bytes_max = 2048;  // errors quote values, and end in responses
 
 bool is_index(const Node& node) {
   return node.op == Op::call && (node.text == "_[_]" || node.text == "_[?_]");
@@ -106,12 +108,14 @@ class Evaluator {
       if (which.kind != Kind::boolean) return which.is_error() ? which : run_.no_overload();
       return resolve(*node.parts[which.boolean ? 1 : 2], questions);
     }
+    run_.take_steps(1);
     const Question question{node, questions};
     return resolve(*node.parts[0], &question);
   }
 
   Value variable(std::string_view name) {
     for (Frame* frame = frame_; frame; frame = frame->above) {
+      if (frame != frame_) run_.take_steps(1 + name.size() / 64);
       if (frame->fold.value.text() == name) return made_by(*frame);
       if (frame->is_over) continue;
       if (frame->fold.text == name) return frame->first;
@@ -186,9 +190,11 @@ class Evaluator {
     for (std::size_t i = 0; i < count; ++i) {
       given[i] = value_of(*node.parts[i]);
       if (!given[i].is_error()) continue;
-      if (i + 1 == count) charge(node, arguments, given[i]);
+      if (i + 1 == count && run_.take_reading(arguments)) charge(node, arguments, given[i]);
       return given[i];
     }
+    // Kubernetes charges nothing for the length of most arguments.
+    if (!run_.take_reading(arguments)) return of_text(cancelled, Kind::error);
     const Function* meant = function_for(node, arguments);
     Value result;
     if (!meant) {
@@ -209,7 +215,7 @@ class Evaluator {
     const auto meant = std::ranges::find_if(node.functions, is_meant);
     if (meant != node.functions.end()) return meant->function;
     const bool is_operator = node.text[0] == '_' || node.text == "@in" || node.text == "size";
-    if (!is_operator) return nullptr;
+    if (!is_operator || !run_.take_steps(lookup_steps)) return nullptr;
     const std::vector<Overload> all = find_functions(node.text);
     const auto other = std::ranges::find_if(all, is_meant);
     return other == all.end() ? nullptr : other->function;
@@ -231,6 +237,7 @@ class Evaluator {
   Value junction(const Node& node, bool decisive) {
     Value problem;
     for (const Node* part : node.parts) {
+      if (run_.is_over()) return of_text(cancelled, Kind::error);
       const Value value = value_of(*part);
       if (value.kind == Kind::boolean && value.boolean == decisive) return value;
       if (value.kind != Kind::boolean && !problem.is_error())
@@ -242,7 +249,7 @@ class Evaluator {
   Value aggregate(const Node& node) {
     run_.charge(node.op == Op::list ? list_cost : node.op == Op::map ? map_cost : object_cost);
     std::vector<Value> values;
-    values.reserve(node.parts.size());
+    values.reserve(std::min<std::size_t>(node.parts.size(), 64));
     for (std::size_t i = 0; i < node.parts.size(); ++i) {
       Value key;
       if (node.op != Op::list) key = value_of(*node.parts[i++]);
@@ -312,16 +319,22 @@ class Evaluator {
   Frame* frame_ = nullptr;
 };
 
+Value outcome_of(Value value, const Run& run) {
+  if (run.is_over()) return of_text(cancelled, Kind::error);
+  if (!value.is_error() || value.size <= error_bytes_max) return value;
+  value.size = error_bytes_max;
+  while (value.size > 0 && !begins_character(value.characters[value.size])) --value.size;
+  return value;
+}
+
 }  // namespace
 
 Value evaluate(const Node& node, Run& run) {
-  const Value value = Evaluator({}, run).value_of(node);
-  return run.is_over() ? of_text(cancelled, Kind::error) : value;
+  return outcome_of(Evaluator({}, run).value_of(node), run);
 }
 
 Value evaluate(const Program& program, std::span<const Variable> variables, Run& run) {
-  const Value value = Evaluator(variables, run).value_of(program.root());
-  return run.is_over() ? of_text(cancelled, Kind::error) : value;
+  return outcome_of(Evaluator(variables, run).value_of(program.root()), run);
 }
 
 }  // namespace tripod::kube::cel

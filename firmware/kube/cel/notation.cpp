@@ -82,6 +82,11 @@ std::string_view name_of(Kind kind) {
       "net.CIDR",
       "kubernetes.Quantity",
       "kubernetes.NamedFormat",
+      "kubernetes.authorization.Authorizer",
+      "kubernetes.authorization.PathCheck",
+      "kubernetes.authorization.GroupCheck",
+      "kubernetes.authorization.ResourceCheck",
+      "kubernetes.authorization.Decision",
       "kubernetes.Semver",
       "dyn",
       "object",
@@ -113,6 +118,11 @@ std::string to_string(const Value& value) {
     case Kind::map:
     case Kind::optional:
     case Kind::format:
+    case Kind::authorizer:
+    case Kind::path_check:
+    case Kind::group_check:
+    case Kind::resource_check:
+    case Kind::decision:
     case Kind::dyn:
     case Kind::object:
     case Kind::variable: break;

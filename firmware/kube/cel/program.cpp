@@ -36,15 +36,28 @@ bool is_quick(const Value& element) {
 }  // namespace
 
 std::expected<std::unique_ptr<const Program>, std::string> Program::compile(
-    std::string_view text, std::span<const Declaration> variables, bool makes_patches) {
+    std::string_view text, std::span<const Declaration> variables, bool makes_patches,
+    Budget* budget) {
+  constexpr std::uint64_t steps_per_byte = 8;
+  const auto too_complex = [] {
+    return std::unexpected(
+        "compilation failed: the expressions of this object take too many steps to compile");
+  };
+  Budget own;
+  if (!budget) budget = &own;
+  if (!budget->take(text.size() * steps_per_byte)) return too_complex();
   auto program = std::make_unique<Program>();
   Mistakes mistakes;
   Node* root = parse(*program, text, mistakes);
-  if (root) check(*program, *root, variables, makes_patches, mistakes);
+  if (root) check(*program, *root, variables, makes_patches, mistakes, *budget);
+  if (budget->is_spent()) return too_complex();
   if (!mistakes.empty())
     return std::unexpected("compilation failed: " + describe(text, std::move(mistakes)));
-  if (const std::string problem = program->fold(*root); !problem.empty())
-    return std::unexpected("instantiation failed: " + problem);
+  program->constants_.share(budget);
+  const std::string problem = program->fold(*root);
+  program->constants_.share(nullptr);
+  if (budget->is_spent()) return too_complex();
+  if (!problem.empty()) return std::unexpected("instantiation failed: " + problem);
   program->root_ = root;
   return std::unique_ptr<const Program>(std::move(program));
 }
@@ -104,7 +117,7 @@ std::string Program::fold(Node& node) {
 std::string Program::fold_call(Node& node) {
   const bool is_search = node.text == "find" || node.text == "findAll" || node.text == "matches";
   if (is_search && is_constant(node.parts[1]) && node.parts[1]->value.kind == Kind::text) {
-    const auto pattern = regex::Regex::parse(node.parts[1]->value.text());
+    const auto pattern = constants_.pattern_for(node.parts[1]->value.text(), {});
     return pattern ? std::string() : pattern.error().message;
   }
   const bool is_index = node.text == "_[_]" || node.text == "_[?_]";

@@ -61,11 +61,12 @@ struct Node {
   std::span<const Overload> functions;  // those that a call may mean
 };
 
-/// A variable that an expression may use. Without a schema it can be anything.
+/// A variable that an expression may use. Without a schema it is of `kind`.
 struct Declaration {
   std::string_view name;
   const Schema* schema = nullptr;
   bool is_optional = false;
+  Kind kind = Kind::dyn;
 };
 
 class Program {
@@ -74,8 +75,10 @@ class Program {
 
   /// Fails with what is wrong, where, in the words of Kubernetes; a line or more for each mistake.
   /// `makes_patches`: the expression may make objects and JSON patches, as mutations do.
+  /// `budget` is what the expressions of one object share; null: it has one of its own.
   static std::expected<std::unique_ptr<const Program>, std::string> compile(
-      std::string_view text, std::span<const Declaration> variables, bool makes_patches = false);
+      std::string_view text, std::span<const Declaration> variables, bool makes_patches = false,
+      Budget* budget = nullptr);
 
   const Node& root() const { return *root_; }
   /// What it makes; dyn when only an evaluation can tell.
@@ -114,6 +117,9 @@ struct Variable {
   std::string_view name;
   Value value;
 };
+
+/// The error of an evaluation that has reached a limit of its Run.
+inline constexpr std::string_view cancelled = "operation cancelled: actual cost limit exceeded";
 
 /// Pure. An error when it cannot be evaluated, or when `run` has nothing left to spend; its text
 /// says why. What the value consists of lives as long as the run, the program and the variables.

@@ -14,9 +14,8 @@ namespace tripod::kube::cel {
 
 namespace {
 
-constexpr std::uint64_t steps_max = 50'000'000;        // well under a second of a small board
 constexpr std::uint64_t bytes_max = 16 * 1024 * 1024;  // of one Run
-constexpr std::size_t patterns_max = 64;
+constexpr std::int16_t depth_max = 256;                // of values that an expression makes
 
 constexpr Schema text_schema{.type = structural::Type::string};
 constexpr structural::Rules name_rules{.length_max = 253};
@@ -70,12 +69,17 @@ std::optional<bool> equal_lists(Run& run, const Value& left, const Value& right)
   if (size != size_of(right)) return false;
   if (has_order(left)) return equal_in_order(run, left, right);
   std::vector<bool> taken(size);
+  std::size_t first_free = 0;
   for (std::size_t i = 0; i < size; ++i) {
     const Value wanted = element(run, left, i);
-    std::size_t at = 0;
-    while (at < size && (taken[at] || !equal(run, wanted, element(run, right, at)))) ++at;
+    std::size_t at = first_free;
+    while (at < size && (taken[at] || !equal(run, wanted, element(run, right, at)))) {
+      if (!run.take_steps(1)) return false;
+      ++at;
+    }
     if (at == size) return false;
     taken[at] = true;
+    while (first_free < size && taken[first_free]) ++first_free;
   }
   return true;
 }
@@ -127,8 +131,7 @@ Value of_text(std::string_view text, Kind kind) {
 }
 
 bool Run::take_steps(std::uint64_t count) {
-  steps_ += std::min(count, steps_max);
-  exhausted_ = exhausted_ || steps_ > steps_max;
+  exhausted_ = exhausted_ || !budget().take(count);
   return !exhausted_;
 }
 
@@ -141,7 +144,10 @@ bool Run::take_bytes(std::uint64_t count) {
 bool Run::take_reading(std::span<const Value> texts) {
   constexpr std::uint64_t bytes_at_once = 16;
   std::uint64_t bytes = 0;
-  for (const Value& text : texts) {
+  for (Value text : texts) {
+    for (; text.kind == Kind::optional && text.elements; bytes += bytes_at_once)
+      text = *text.elements;
+    if (text.kind == Kind::semver) bytes += text.as<Semver>().prerelease.size() * bytes_at_once;
     const bool is_text =
         text.kind == Kind::text || text.kind == Kind::bytes || text.kind == Kind::url;
     if (is_text) bytes += text.size;
@@ -165,6 +171,7 @@ Value Run::list(std::span<const Value> elements) {
   Value made{.kind = Kind::list, .made = true, .size = static_cast<std::uint32_t>(elements.size())};
   made.elements = nullptr;
   if (elements.empty()) return made;
+  made.depth = depth_above(elements);
   if (!take_bytes(elements.size_bytes())) return of_text({}, Kind::error);
   auto* to = static_cast<Value*>(memory_.allocate(elements.size_bytes(), alignof(Value)));
   std::ranges::uninitialized_copy(elements, std::span(to, elements.size()));
@@ -190,6 +197,7 @@ Value Run::extend(const Value& list, std::span<const Value> added) {
   std::ranges::uninitialized_copy(added, std::span(room.values + before, added.size()));
   room.size = wanted;
   Value made{.kind = list.kind, .made = true, .size = wanted / parts};
+  made.depth = std::max(list.depth, depth_above(added));
   made.elements = room.values;
   return made;
 }
@@ -205,18 +213,28 @@ Value Run::map(std::span<const Value> entries) {
 Value Run::optional(const Value* value) {
   Value made{.kind = Kind::optional};
   made.elements = nullptr;
-  if (value) made.elements = list({value, 1}).elements;
+  if (!value) return made;
+  const Value one = list({value, 1});
+  if (one.is_error()) return one;
+  made.depth = one.depth;
+  made.elements = one.elements;
   return made;
 }
 
-const regex::Regex* Run::find_pattern(std::string_view text) {
-  const auto known = std::ranges::find(patterns_, text, &Pattern::text);
-  if (known != patterns_.end()) return &known->compiled;
-  if (!take_steps(text.size() * 64)) return nullptr;
-  auto parsed = regex::Regex::parse(text);
-  if (!parsed) return nullptr;
-  if (patterns_.size() == patterns_max) patterns_.pop_front();
-  return &patterns_.emplace_back(std::string(text), std::move(*parsed)).compiled;
+std::int16_t Run::depth_above(std::span<const Value> parts) {
+  std::int16_t deepest = 0;
+  for (const Value& part : parts) {
+    if (part.made || part.kind == Kind::optional) deepest = std::max(deepest, part.depth);
+  }
+  if (deepest < depth_max) return static_cast<std::int16_t>(deepest + 1);
+  exhausted_ = true;
+  return depth_max;
+}
+
+Result<const regex::Regex*> Run::pattern_for(std::string_view pattern, std::string_view text) {
+  auto found = budget().pattern_for(pattern, text);
+  exhausted_ = exhausted_ || budget().is_spent();
+  return found;
 }
 
 const Schema* member_schema(const Schema& object, std::string_view name) {
@@ -233,6 +251,9 @@ Value text_of_json(Run& run, std::string_view text, const Schema* schema) {
   const std::string_view format =
       schema && schema->type == structural::Type::string && schema->rules ? schema->rules->format
                                                                           : std::string_view();
+  if (format.empty()) return of_text(text);
+  const bool is_parsed = format == "byte" || format == "duration" || format.starts_with("date");
+  if (is_parsed && !run.take_steps(text.size() / 4)) return of_text({}, Kind::error);
   if (format == "byte") {
     const auto bytes = from_base64(text);
     return bytes ? run.text(*bytes, Kind::bytes)
@@ -321,6 +342,10 @@ Value of_json(Run& run, const json::Value& value, const Schema* schema) {
 }
 
 json::Value to_json(Run& run, const Value& value) {
+  // Values share their parts, and JSON does not.
+  const bool is_text = value.kind == Kind::text || value.kind == Kind::bytes ||
+                       value.kind == Kind::url || value.is_error();
+  if (!run.take_bytes(2 * sizeof(Value) + (is_text ? value.size : 0))) return nullptr;
   if (value.kind == Kind::null) return nullptr;
   if (value.kind == Kind::boolean) return value.boolean;
   if (value.kind == Kind::integer) return value.integer;
@@ -337,7 +362,8 @@ json::Value to_json(Run& run, const Value& value) {
   json::Object map;
   for (std::size_t i = 0; i < size && run.take_steps(1); ++i) {
     const Entry one = entry(run, value, i);
-    map[to_string(one.key)] = to_json(run, one.value);
+    const std::string key = to_string(one.key);
+    if (run.take_bytes(key.size())) map[key] = to_json(run, one.value);
   }
   return map;
 }
@@ -358,6 +384,7 @@ Entry entry(Run& run, const Value& map, std::size_t index) {
   const auto at = map.object->begin() + static_cast<std::ptrdiff_t>(index);
   const std::string_view key = at->key();
   const Schema* schema = map.schema ? member_schema(*map.schema, key) : nullptr;
+  run.take_steps(is_object(map.schema) ? key.size() / 2 : 0);
   const std::string escaped = is_object(map.schema) ? escape_name(key) : std::string();
   const bool is_plain = escaped.empty() || escaped == key;
   return {is_plain ? of_text(key) : run.text(escaped), of_json(run, at->value(), schema)};
@@ -381,6 +408,7 @@ std::optional<Value> find(Run& run, const Value& map, const Value& key) {
   if (map.made) return find_made(run, map, key);
   if (key.kind != Kind::text) return map.schema ? std::optional(run.no_overload()) : std::nullopt;
   std::string_view name = key.text();
+  if (!run.take_steps(name.size() / 8)) return std::nullopt;
   std::string plain;
   if (is_object(map.schema) && name.contains("__")) {
     auto unescaped = unescape_name(name);
@@ -426,6 +454,11 @@ std::partial_ordering compare(const Value& left, const Value& right) {
     case Kind::duration: return left.integer <=> right.integer;
     case Kind::type: return left.type <=> right.type;
     case Kind::format:
+    case Kind::authorizer:
+    case Kind::path_check:
+    case Kind::group_check:
+    case Kind::resource_check:
+    case Kind::decision:
     case Kind::optional:
       return left.opaque == right.opaque ? std::partial_ordering::equivalent : none;
     case Kind::ip:

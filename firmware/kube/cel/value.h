@@ -8,7 +8,6 @@
 #include <algorithm>
 #include <compare>
 #include <cstdint>
-#include <list>
 #include <memory>
 #include <memory_resource>
 #include <optional>
@@ -18,12 +17,13 @@
 #include <type_traits>
 #include <vector>
 
+#include "firmware/kube/structural/budget.h"
 #include "firmware/kube/structural/schema.h"
 #include "platform/json/json.h"
-#include "platform/regex/regex.h"
 
 namespace tripod::kube::cel {
 
+using structural::Budget;
 using structural::Schema;
 
 enum class Kind : std::uint8_t {
@@ -47,6 +47,11 @@ enum class Kind : std::uint8_t {
   cidr,
   quantity,
   format,
+  authorizer,
+  path_check,
+  group_check,
+  resource_check,
+  decision,
   semver,
   // What only the type of an expression may be (type.h).
   dyn,
@@ -56,8 +61,11 @@ enum class Kind : std::uint8_t {
 
 struct Value {
   Kind kind = Kind::null;
-  bool made = false;                // a list or map of the Run's memory; others are JSON
-  std::int16_t offset_minutes = 0;  // from UTC, as a timestamp was written
+  bool made = false;  // a list or map of the Run's memory; others are JSON
+  union {
+    std::int16_t offset_minutes = 0;  // from UTC, as a timestamp was written
+    std::int16_t depth;  // of a made list, map or optional: of the values in each other
+  };
   /// Of a text in bytes, of what was made in elements; nanoseconds of a time.
   std::uint32_t size = 0;
   union {
@@ -110,7 +118,9 @@ struct Room {
 class Run {
  public:
   /// `cost_max` is in the units that Kubernetes counts; time and memory have limits of their own.
-  explicit Run(std::uint64_t cost_max) : cost_max_(cost_max) {}
+  /// Steps are taken from `shared`, which outlives the evaluations; without it, from the Run's own.
+  explicit Run(std::uint64_t cost_max, Budget* shared = nullptr)
+      : cost_max_(cost_max), shared_(shared) {}
   Run(const Run&) = delete;
   Run& operator=(const Run&) = delete;
 
@@ -126,6 +136,7 @@ class Run {
   /// Reading texts takes steps, whatever Kubernetes charges for it.
   bool take_reading(std::span<const Value> texts);
   bool is_over() const { return cost_ > cost_max_ || exhausted_; }
+  void share(Budget* shared) { shared_ = shared; }
 
   Value fail(std::string_view why);
   Value no_overload() { return fail("no such overload"); }
@@ -140,33 +151,33 @@ class Run {
   template <typename T>
   Value opaque(Kind kind, const T& value) {
     static_assert(std::is_trivially_destructible_v<T>);
+    take_bytes(sizeof(T));
     Value made{.kind = kind};
     made.opaque =
         std::construct_at(static_cast<T*>(memory_.allocate(sizeof(T), alignof(T))), value);
     return made;
   }
-  /// Compiled once for all its uses; null when it is none.
-  const regex::Regex* find_pattern(std::string_view text);
+  /// As Budget::pattern_for.
+  Result<const regex::Regex*> pattern_for(std::string_view pattern, std::string_view text);
 
  private:
-  struct Pattern {
-    std::string text;
-    regex::Regex compiled;
-  };
+  Budget& budget() { return shared_ ? *shared_ : own_; }
+  /// One more than that of the deepest. Ends the run when functions could not recurse so deep.
+  std::int16_t depth_above(std::span<const Value> parts);
 
   std::uint64_t cost_ = 0;
   std::uint64_t cost_max_;
-  std::uint64_t steps_ = 0;
+  Budget* shared_;
+  Budget own_;
   std::uint64_t bytes_ = 0;
   bool exhausted_ = false;
   Room* room_ = nullptr;
   std::pmr::monotonic_buffer_resource memory_;
-  std::list<Pattern> patterns_;
 };
 
 /// A value of a document, as its schema says that it is to be read: a text may be a time.
 Value of_json(Run& run, const json::Value& value, const Schema* schema);
-/// Texts, numbers, lists and maps; others as their text.
+/// Texts, numbers, lists and maps; others as their text. Incomplete when the run is over after it.
 json::Value to_json(Run& run, const Value& value);
 
 /// What is known of a member of an object: also of those that every resource has.

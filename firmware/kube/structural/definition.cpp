@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <format>
 #include <set>
+#include <utility>
 
 #include "firmware/kube/names.h"
 #include "firmware/kube/structural/formats.h"
@@ -39,7 +40,7 @@ enum class Level : std::uint8_t { root, item, field };
 /// What makes a schema structural.
 class StructureJudge {
  public:
-  explicit StructureJudge(FieldErrors& errors) : errors_(errors) {}
+  StructureJudge(FieldErrors& errors, Budget& budget) : errors_(errors), budget_(budget) {}
 
   void check(const json::Value& schema, const FieldPath& path, Level level) {
     if (errors_.size() >= errors_max || !schema.is_object()) return;
@@ -74,7 +75,9 @@ class StructureJudge {
   }
 
  private:
-  void add(FieldError error) { errors_.push_back(std::move(error)); }
+  void add(FieldError error) {
+    if (errors_.size() < errors_max) errors_.push_back(std::move(error));
+  }
 
   void complete_part(const json::Value& part, const json::Value* schema, const FieldPath& path,
                      const FieldPath& from) {
@@ -104,7 +107,10 @@ class StructureJudge {
     if (const json::Value* unwanted = below(&schema, "not"))
       narrow(*unwanted, path.child("not"), false);
     const std::string_view pattern = json::get_string(schema, "pattern");
-    if (auto parsed = regex::Regex::parse(pattern); !parsed) {
+    if (pattern.empty() || budget_.is_spent()) return;
+    if (const auto parsed = budget_.pattern_for(pattern, {}); !parsed && budget_.is_spent()) {
+      add(forbidden(path.child("pattern"), "the patterns of the schema take too long to compile"));
+    } else if (!parsed) {
       add(invalid(path.child("pattern"), pattern,
                   std::format("must be a valid regular expression, but isn't: {}",
                               parsed.error().message)));
@@ -210,6 +216,7 @@ class StructureJudge {
   }
 
   FieldErrors& errors_;
+  Budget& budget_;
 };
 
 /// What no schema of a custom kind may say, wherever it stands.
@@ -254,7 +261,9 @@ class KeyJudge {
   }
 
  private:
-  void add(FieldError error) { errors_.push_back(std::move(error)); }
+  void add(FieldError error) {
+    if (errors_.size() < errors_max) errors_.push_back(std::move(error));
+  }
 
   void check_keys(const json::Value& schema, const FieldPath& path, const Place& place) {
     for (std::string_view key : unsupported_keys) {
@@ -357,15 +366,17 @@ class KeyJudge {
       add(invalid(path.child("items").child("type"), type,
                   "must be object if parent array's x-kubernetes-list-type is map"));
     }
-    std::set<std::string_view> seen;
-    const json::Array& needed = elements_of(*items, "required");
+    std::set<std::string_view> seen, needed;
+    for (const json::Value& one : elements_of(*items, "required"))
+      needed.insert(json::as_string(one));
+    bool has_duplicate = false, has_unknown = false;  // each error holds all keys
     for (const json::Value& one : keys) {
       const std::string_view key = json::as_string(one);
-      if (!seen.insert(key).second && has_objects)
+      if (!seen.insert(key).second && has_objects && !std::exchange(has_duplicate, true))
         add(invalid(of_keys, json::Value(keys), "must not contain duplicate entries"));
       const json::Value* property = below(below(items, "properties"), key);
       if (!property) {
-        if (has_objects) {
+        if (has_objects && !std::exchange(has_unknown, true)) {
           add(invalid(of_keys, json::Value(keys), "entries must all be names of item properties"));
         }
         continue;
@@ -376,7 +387,7 @@ class KeyJudge {
         add(invalid(here.child("type"), type,
                     "must be a scalar type if parent array's x-kubernetes-list-type is map"));
       }
-      if (std::ranges::find(needed, one) == needed.end() && !json::find(*property, "default")) {
+      if (!needed.contains(key) && !json::find(*property, "default")) {
         add(required(here.child("default"),
                      "this property is in x-kubernetes-list-map-keys, so it must have a default or "
                      "be a required property"));
@@ -438,10 +449,20 @@ void check_root(const json::Value& schema, const FieldPath& path, FieldErrors& e
       "the root of the schema if the status subresource is enabled"));
 }
 
+/// A default gets the defaults of the schemas below it, and these may multiply.
+void check_expansion(const Schema& schema, const FieldPath& path, FieldErrors& errors,
+                     Budget& budget) {
+  if (!schema.fallback->is_structured()) return;
+  json::Value filled = *schema.fallback;
+  if (fill_defaults(schema, filled) && budget.take(text_bytes_min(filled) * 4)) return;
+  errors.push_back(forbidden(path, "is too large with the defaults of the fields within it"));
+  budget.take(Budget::object_steps_max);
+}
+
 /// Each default is a value that its own schema allows.
 void check_defaults(const Schema& schema, const FieldPath& path, CheckResources check_resources,
-                    FieldErrors& errors) {
-  if (errors.size() >= errors_max) return;
+                    FieldErrors& errors, Budget& budget) {
+  if (errors.size() >= errors_max || budget.is_spent()) return;
   if (schema.fallback) {
     const FieldPath here = path.child("default");
     json::Value pruned = *schema.fallback;
@@ -454,31 +475,40 @@ void check_defaults(const Schema& schema, const FieldPath& path, CheckResources 
     FieldErrors inner;
     const json::Trail above{};
     check_resources(schema, *schema.fallback, {.above = &above, .key = here.text()}, inner);
-    if (inner.empty()) check_values(schema, *schema.fallback, nullptr, here.text(), errors);
+    if (inner.empty()) check_values(schema, *schema.fallback, nullptr, here.text(), errors, budget);
     errors.insert(errors.end(), inner.begin(), inner.end());
+    if (!budget.is_spent()) check_expansion(schema, here, errors, budget);
   }
   for (const Property& property : schema.properties) {
     check_defaults(*property.schema, path.child("properties").key(property.name), check_resources,
-                   errors);
+                   errors, budget);
   }
-  if (schema.items) check_defaults(*schema.items, path.child("items"), check_resources, errors);
+  if (schema.items)
+    check_defaults(*schema.items, path.child("items"), check_resources, errors, budget);
 }
 
 }  // namespace
 
 bool check_definition(const json::Value& schema, const FieldPath& path, bool has_status,
                       CheckResources check_resources, FieldErrors& errors) {
+  if (!has_short_paths(schema)) {
+    errors.push_back(forbidden(path, std::format("the path of a field within the schema must have "
+                                                 "at most {} bytes",
+                                                 path_bytes_max)));
+    return false;
+  }
   if (has_status) check_root(schema, path, errors);
   if (is_set(schema, "nullable"))
     errors.push_back(forbidden(path.child("nullable"), "nullable cannot be true at the root"));
   const std::size_t before_structure = errors.size();
   bool is_structural = false;
   if (is_readable(schema)) {  // of others it is only said why
-    StructureJudge judge(errors);
+    Budget budget;
+    StructureJudge judge(errors, budget);
     judge.check(schema, path, Level::root);
     judge.complete(schema, schema, path, path);
     is_structural = errors.size() == before_structure;
-    if (is_structural) check_defaults(Tree(schema).root(), path, check_resources, errors);
+    if (is_structural) check_defaults(Tree(schema).root(), path, check_resources, errors, budget);
   }
   KeyJudge(errors).check(schema, path, {.is_root = true});
   return is_structural;
@@ -486,7 +516,9 @@ bool check_definition(const json::Value& schema, const FieldPath& path, bool has
 
 void add_warnings(const json::Value& schema, std::vector<std::string>& warnings) {
   const auto add = [&warnings](std::string text) {
-    if (std::ranges::find(warnings, text) == warnings.end()) warnings.push_back(std::move(text));
+    constexpr std::size_t warnings_max = 64;
+    if (warnings.size() < warnings_max && !std::ranges::contains(warnings, text))
+      warnings.push_back(std::move(text));
   };
   each_schema(schema, [&add](const json::Value& one) {
     const std::string_view format = json::get_string(one, "format");

@@ -86,11 +86,11 @@ bool is_date_time(std::string_view text) {
   return parse_rfc3339(text).has_value();
 }
 bool is_host_name(std::string_view text) {
-  if (text.size() > 255 ||
-      !matches<"^([\\p{S}\\p{L}0-9](-?[\\p{S}\\p{L}0-9]{0,62})?|"
-               "([\\p{S}\\p{L}0-9]([-\\p{S}\\p{L}0-9]{0,61}[\\p{S}\\p{L}0-9])?\\.)+"
-               "\\p{L}{2,63})$">(text))
+  if (text.size() > 255 || !matches<"^([\\p{S}\\p{L}0-9](-?[\\p{S}\\p{L}0-9]*)|"
+                                    "([\\p{S}\\p{L}0-9]([-\\p{S}\\p{L}0-9]*[\\p{S}\\p{L}0-9])?\\.)+"
+                                    "\\p{L}{2,})$">(text))
     return false;
+  // The lengths are not in the pattern: a repeated Unicode class takes megabytes.
   for (; text.size() > 63; text.remove_prefix(text.find('.') + 1)) {
     if (text.find('.') > 63) return false;
   }

@@ -56,6 +56,7 @@ schema::ListType list_type_of(const json::Value& source) {
 std::string meaning_of_leaf(const json::Value& source) {
   const json::Object* members = source.if_object();
   if (!members || json::get_string(source, "type") == "object") return {};
+  constexpr std::size_t meaning_bytes_max = 4096;  // nested anyOf would be kept once per level
   std::string meaning = "{";
   for (const auto& [name, value] : *members) {
     const std::string_view key = name;
@@ -63,11 +64,43 @@ std::string meaning_of_leaf(const json::Value& source) {
     if (key == "properties" || key == "additionalProperties" || key == "items") return {};
     json::serialize_string_to(meaning, key);
     json::serialize_to(meaning, value);
+    if (meaning.size() > meaning_bytes_max) return {};
   }
   return meaning;
 }
 
+std::uint32_t required_bytes_of(const Schema& object, std::span<const std::string_view> required) {
+  std::uint64_t sum = 0;
+  for (std::string_view name : required) {
+    const bool is_implied =
+        object.is_resource && (name == "apiVersion" || name == "kind" || name == "metadata");
+    const Schema* member = object.find(name);
+    const std::uint64_t bytes = is_implied                    ? 2
+                                : member && !member->fallback ? bytes_min(*member)
+                                                              : 0;
+    if (bytes > 0) sum += name.size() + bytes + 4;
+  }
+  return static_cast<std::uint32_t>(std::min<std::uint64_t>(sum, UINT32_MAX));
+}
+
 }  // namespace
+
+std::uint64_t bytes_min(const Schema& schema) {
+  const std::string_view format = schema.rules ? schema.rules->format : std::string_view();
+  switch (schema.type) {
+    case Type::any: return 0;
+    case Type::int_or_string:
+    case Type::integer:
+    case Type::number: return 1;
+    case Type::boolean: return 4;
+    case Type::array: return schema.items && bytes_min(*schema.items) > 0 ? 2 : 0;
+    case Type::string:
+      return format == "duration" ? 3 : format == "date" ? 12 : format == "date-time" ? 21 : 2;
+    case Type::object: break;
+  }
+  if (schema.others) return bytes_min(*schema.others) > 0 ? 2 : 0;
+  return std::uint64_t{2} + (schema.rules ? schema.rules->required_bytes : 0);
+}
 
 std::string_view name_of(Type type) {
   return type_names[static_cast<std::size_t>(type)];
@@ -80,10 +113,8 @@ const Schema* Schema::find(std::string_view name) const {
 }
 
 Tree::Tree(const json::Value& source) {
-  Schema* root = read_anew(source);
+  root_ = read_anew(source, true);
   leaves_.clear();
-  root->is_resource = true;
-  root_ = root;
 }
 
 void* Tree::allocate(std::size_t bytes, std::size_t alignment) {
@@ -144,7 +175,13 @@ void Tree::read_members(const json::Value& source, Schema& into) {
     for (const auto& [name, member] : *members) properties.push_back({keep(name), read(member)});
   }
   std::ranges::sort(properties, {}, &Property::name);
-  into.properties = keep(properties);
+  const std::size_t count = properties.size();
+  for (std::size_t i = 0; i < count; ++i) {
+    if (const Property property = properties[i]; property.schema->fallback)
+      properties.push_back(property);
+  }
+  into.properties = keep(properties).first(count);
+  into.default_count = static_cast<std::uint32_t>(properties.size() - count);
   if (const json::Value* others = json::find(source, "additionalProperties")) {
     into.takes_any_key = !others->is_null();
     into.refuses_keys = others->is_bool() && !others->get_bool();
@@ -170,7 +207,7 @@ const Schema* Tree::read(const json::Value& source) {
   return known;
 }
 
-Schema* Tree::read_anew(const json::Value& source) {
+Schema* Tree::read_anew(const json::Value& source, bool is_root) {
   auto* schema = make<Schema>();
   const std::string_view type = json::get_string(source, "type");
   const auto known = std::ranges::find(type_names, type);
@@ -189,11 +226,12 @@ Schema* Tree::read_anew(const json::Value& source) {
       fallback && !fallback->is_null()) {
     schema->fallback = &values_.emplace_back(*fallback, json::Storage());
   }
-  schema->rules = read_rules(source, schema->type);
+  schema->is_resource = schema->is_resource || is_root;
+  schema->rules = read_rules(source, *schema);
   return schema;
 }
 
-const Rules* Tree::read_rules(const json::Value& source, Type type) {
+const Rules* Tree::read_rules(const json::Value& source, const Schema& schema) {
   static constexpr std::string_view keys[] = {
       "format",        "minimum",       "maximum", "multipleOf", "minLength", "maxLength",
       "minItems",      "maxItems",      "pattern", "required",   "enum",      "allOf",
@@ -203,7 +241,7 @@ const Rules* Tree::read_rules(const json::Value& source, Type type) {
     return nullptr;
   auto* rules = make<Rules>();
   if (const std::string_view format = json::get_string(source, "format");
-      is_checked(type, format)) {
+      is_checked(schema.type, format)) {
     rules->format = keep(format);
   }
   rules->minimum = bound_of(source, "minimum", "exclusiveMinimum");
@@ -216,13 +254,15 @@ const Rules* Tree::read_rules(const json::Value& source, Type type) {
   rules->members_min = json::get_int(source, "minProperties");
   rules->members_max = json::get_int(source, "maxProperties");
   rules->pattern_text = keep(json::get_string(source, "pattern"));
-  if (!rules->pattern_text.empty()) {
-    if (auto pattern = regex::Regex::parse(rules->pattern_text))
-      rules->pattern = &patterns_.emplace_back(std::move(*pattern));
-  }
   rules->required = texts_of(source, "required");
-  if (const json::Array* values = json::get_array(source, "enum"))
+  rules->required_bytes = required_bytes_of(schema, rules->required);
+  if (const json::Array* values = json::get_array(source, "enum")) {
     rules->values = &values_.emplace_back(*values, json::Storage()).get_array();
+    for (const json::Value& value : *values) {
+      const auto bytes = static_cast<std::uint32_t>(json::as_string(value).size());
+      rules->longest_value = std::max(rules->longest_value, bytes);
+    }
+  }
   rules->all_of = schemas_of(source, "allOf");
   rules->any_of = schemas_of(source, "anyOf");
   rules->one_of = schemas_of(source, "oneOf");

@@ -18,7 +18,6 @@
 #include "firmware/kube/schema/schema.h"
 #include "platform/base/bytes.h"
 #include "platform/json/json.h"
-#include "platform/regex/regex.h"
 
 namespace tripod::kube::cel {
 class RuleTree;
@@ -61,12 +60,13 @@ struct Rules {
   std::optional<std::int64_t> length_min, length_max;
   std::optional<std::int64_t> items_min, items_max;
   std::optional<std::int64_t> members_min, members_max;
-  std::string_view pattern_text;
-  const regex::Regex* pattern = nullptr;
+  std::string_view pattern_text;  // compiled while an object is checked (budget.h)
   std::span<const std::string_view> required;
   const json::Array* values = nullptr;  // the only ones that are allowed
   std::span<const Schema* const> all_of, any_of, one_of;
   const Schema* none_of = nullptr;
+  std::uint32_t required_bytes = 0;  // of the required members, as the shortest JSON
+  std::uint32_t longest_value = 0;   // of the strings among `values`, in bytes
 };
 
 struct Schema {
@@ -79,6 +79,7 @@ struct Schema {
   bool refuses_keys = false;                        // additionalProperties: false
   bool has_keyed_lists = false;                     // of type set or map, here or below
   bool has_resources = false;                       // x-kubernetes-embedded-resource, here or below
+  std::uint32_t default_count = 0;                  // of defaulted()
   std::span<const Property> properties;             // by name
   const Schema* others = nullptr;                   // additionalProperties, of these values
   const Schema* items = nullptr;                    // of an array
@@ -88,7 +89,14 @@ struct Schema {
 
   /// Of the member `name`; null when nothing is known of it.
   const Schema* find(std::string_view name) const;
+  /// The properties that have a default. A Tree keeps them once more, behind all of them.
+  std::span<const Property> defaulted() const {
+    return {properties.data() + properties.size(), default_count};
+  }
 };
+
+/// The shortest JSON of such a value, as Kubernetes counts; zero when expressions do not see it.
+std::uint64_t bytes_min(const Schema& schema);
 
 /// What the type of a custom kind points at, for one version of it.
 struct Structure {
@@ -127,16 +135,15 @@ class Tree {
   std::span<const std::string_view> texts_of(const json::Value& source, std::string_view key);
   std::span<const Schema* const> schemas_of(const json::Value& source, std::string_view key);
   const Schema* read(const json::Value& source);
-  Schema* read_anew(const json::Value& source);
+  Schema* read_anew(const json::Value& source, bool is_root = false);
   void read_members(const json::Value& source, Schema& into);
-  const Rules* read_rules(const json::Value& source, Type type);
+  const Rules* read_rules(const json::Value& source, const Schema& schema);
 
   // Small blocks of one size: of blocks that grow, a third of the memory stays unused.
   std::vector<std::unique_ptr<char[]>> blocks_;
   void* room_ = nullptr;  // what is left of one of them
   std::size_t room_bytes_ = 0;
   std::list<json::Value> values_;
-  std::list<regex::Regex> patterns_;
   std::map<std::string, const Schema*> leaves_;  // by what they say; empty once the tree is made
   const Schema* root_;
 };

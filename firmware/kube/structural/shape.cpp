@@ -1,8 +1,10 @@
 #include "firmware/kube/structural/shape.h"
 
+#include <algorithm>
 #include <format>
 
 #include "firmware/kube/names.h"
+#include "firmware/kube/structural/budget.h"
 
 namespace tripod::kube::structural {
 
@@ -71,6 +73,40 @@ class Pruner {
   const ReadMetadata& read_metadata_;
 };
 
+/// Defaults within defaults multiply, and so do defaults of the elements of a list.
+class Defaulter {
+ public:
+  void fill(const Schema& schema, json::Value& value) {
+    if (json::Object* object = value.if_object()) {
+      for (const Property& property : schema.defaulted()) {
+        if (is_full()) return;
+        if (object->contains(property.name)) continue;
+        object->emplace(property.name, *property.schema->fallback);
+        added_bytes_ += property.name.size() + 3 + text_bytes_min(*property.schema->fallback);
+      }
+      for (auto& [key, member] : *object) {
+        if (const Schema* known = schema.find(key)) fill_member(*known, member);
+      }
+    } else if (json::Array* list = value.if_array(); list && schema.items) {
+      for (json::Value& element : *list) fill_member(*schema.items, element);
+    }
+  }
+
+  bool is_full() const { return added_bytes_ > defaults_bytes_max; }
+
+ private:
+  void fill_member(const Schema& schema, json::Value& member) {
+    if (is_full()) return;
+    if (is_empty_null(member, &schema) && schema.fallback) {
+      member = *schema.fallback;
+      added_bytes_ += std::max<std::size_t>(text_bytes_min(member), 4) - 4;  // instead of "null"
+    }
+    fill(schema, member);
+  }
+
+  std::size_t added_bytes_ = 0;
+};
+
 }  // namespace
 
 Result<> prune(const Schema& schema, json::Value& object, std::vector<std::string>* unknown,
@@ -78,22 +114,10 @@ Result<> prune(const Schema& schema, json::Value& object, std::vector<std::strin
   return Pruner(unknown, read_metadata).value(&schema, object, json::Trail{}, false);
 }
 
-void fill_defaults(const Schema& schema, json::Value& value) {
-  const auto fill = [](const Schema& of, json::Value& member) {
-    if (is_empty_null(member, &of) && of.fallback) member = *of.fallback;
-    fill_defaults(of, member);
-  };
-  if (json::Object* object = value.if_object()) {
-    for (const Property& property : schema.properties) {
-      if (property.schema->fallback && !object->contains(property.name))
-        object->emplace(property.name, *property.schema->fallback);
-    }
-    for (auto& [key, member] : *object) {
-      if (const Schema* known = schema.find(key)) fill(*known, member);
-    }
-  } else if (json::Array* list = value.if_array(); list && schema.items) {
-    for (json::Value& element : *list) fill(*schema.items, element);
-  }
+bool fill_defaults(const Schema& schema, json::Value& value) {
+  Defaulter defaulter;
+  defaulter.fill(schema, value);
+  return !defaulter.is_full();
 }
 
 }  // namespace tripod::kube::structural

@@ -19,6 +19,10 @@ using ReadMetadata = std::function<Result<>(json::Value& metadata, const json::T
 Result<> prune(const Schema& schema, json::Value& object, std::vector<std::string>* unknown,
                const ReadMetadata& read_metadata);
 
-void fill_defaults(const Schema& schema, json::Value& value);
+/// An object that gets more is too large for etcd, whose default limit on a request is 1.5 MiB.
+inline constexpr std::size_t defaults_bytes_max = std::size_t{2} * 1024 * 1024;
+
+/// Stops, and returns false, when it has added more than defaults_bytes_max of JSON.
+bool fill_defaults(const Schema& schema, json::Value& value);
 
 }  // namespace tripod::kube::structural

@@ -29,6 +29,24 @@ bool is_set(const json::Value& schema, std::string_view key) {
   return true;
 }
 
+bool has_short_paths(const json::Value& schema, std::size_t above_bytes) {
+  constexpr std::size_t step_bytes = 13;  // ".properties[]"
+  if (above_bytes > path_bytes_max) return false;
+  const std::size_t bytes = above_bytes + step_bytes;
+  for (const auto& [name, member] : members_of(schema, "properties")) {
+    if (!has_short_paths(member, bytes + name.size())) return false;
+  }
+  for (std::string_view key : {"items", "additionalProperties", "not"}) {
+    const json::Value* one = below(&schema, key);
+    if (one && !has_short_paths(*one, bytes)) return false;
+  }
+  return std::ranges::all_of(junctors, [&](std::string_view key) {
+    return std::ranges::all_of(elements_of(schema, key), [bytes](const json::Value& one) {
+      return has_short_paths(one, bytes);
+    });
+  });
+}
+
 bool is_readable(const json::Value& schema) {
   constexpr std::string_view keeps = "x-kubernetes-preserve-unknown-fields";
   bool readable = true;

@@ -35,6 +35,10 @@ void each_schema(const json::Value& schema, const Visit& visit) {
   }
 }
 
+/// Validation spells out the path of every field, so a long name above many fields would multiply.
+inline constexpr std::size_t path_bytes_max = 4096;
+bool has_short_paths(const json::Value& schema, std::size_t above_bytes = 0);
+
 /// Whether upstream's own form has room for it and all below.
 bool is_readable(const json::Value& schema);
 

@@ -17,7 +17,8 @@ namespace tripod::kube::structural {
 
 namespace {
 
-constexpr std::size_t errors_max = 256;
+constexpr std::uint64_t steps_per_value = 4;
+constexpr std::uint64_t steps_per_error = 64;
 
 std::string_view found_type(const json::Value& value) {
   switch (value.kind()) {
@@ -78,14 +79,15 @@ std::int64_t to_whole(double number) {
 
 class Judge {
  public:
-  Judge(std::string_view prefix, FieldErrors& errors) : prefix_(prefix), errors_(errors) {}
+  Judge(std::string_view prefix, FieldErrors& errors, Budget& budget)
+      : prefix_(prefix), errors_(errors), budget_(budget) {}
 
   /// Returns how many checks went well, as kube-openapi counts them: of alternatives that all fail,
   /// the one that came closest is told.
   int value(const Schema& schema, const json::Value& value, const json::Value* old,
             const json::Trail& trail) {
     const std::size_t before = errors_.size();
-    if (before >= errors_max) return 0;
+    if (errors_.is_full() || !budget_.take(steps_per_value)) return 0;
     int passed = type(schema, value, trail);
     const Rules* rules = schema.rules;
     if (!value.is_null()) {
@@ -99,7 +101,7 @@ class Judge {
     }
     if (rules && rules->values) one_of(*rules->values, value, trail);
     if (old && errors_.size() > before && is_unchanged(schema, value, *old))
-      errors_.erase(errors_.begin() + static_cast<std::ptrdiff_t>(before), errors_.end());
+      errors_.shorten(before);
     return passed;
   }
 
@@ -108,7 +110,8 @@ class Judge {
     if (trail.above) return FieldPath(prefix_).child(trail.text());
     return prefix_.empty() ? FieldPath("<nil>") : FieldPath(prefix_);
   }
-  void add(FieldError error) { errors_.push_back(std::move(error)); }
+  void add(FieldError error) { budget_.take(steps_per_error + errors_.add(std::move(error)) / 4); }
+  bool must_stop() const { return errors_.is_full() || budget_.is_spent(); }
   void refuse(const json::Trail& trail, const json::Value& value, std::string_view why) {
     add(invalid(path_of(trail), value, std::format("{} in body {}", name_of(trail), why)));
   }
@@ -150,7 +153,7 @@ class Judge {
   };
   Outcome outcome_of(const Schema& schema, const json::Value& value, const json::Trail& trail) {
     Outcome outcome;
-    outcome.passed = Judge(prefix_, outcome.errors).value(schema, value, nullptr, trail);
+    outcome.passed = Judge(prefix_, outcome.errors, budget_).value(schema, value, nullptr, trail);
     return outcome;
   }
   int take(Outcome outcome) {
@@ -166,6 +169,7 @@ class Judge {
       std::size_t valid = 0;
       told.passed = -1;
       for (const Schema* one : schemas) {
+        if (must_stop()) break;
         Outcome outcome = outcome_of(*one, value, trail);
         const bool is_valid = outcome.errors.empty();
         if (is_valid ? valid == 0 : valid == 0 && outcome.passed > told.passed)
@@ -175,51 +179,65 @@ class Judge {
       return valid;
     };
     Outcome told;
-    const std::string name = go_quote(name_of(trail));
+    const auto name = [&trail] { return go_quote(name_of(trail)); };
     if (!rules.any_of.empty()) {
       if (count_valid(rules.any_of, 1, told) == 0)
-        refuse_whole(std::format("{} must validate at least one schema (anyOf)", name));
+        refuse_whole(std::format("{} must validate at least one schema (anyOf)", name()));
       passed += take(std::move(told));
     }
     if (!rules.one_of.empty()) {
       const std::size_t valid = count_valid(rules.one_of, rules.one_of.size(), told = {});
       if (valid != 1) {
         refuse_whole(
-            std::format("{} must validate one and only one schema (oneOf). Found {}", name,
+            std::format("{} must validate one and only one schema (oneOf). Found {}", name(),
                         valid == 0 ? "none valid" : std::format("{} valid alternatives", valid)));
       }
       if (valid < 2) passed += take(std::move(told));
     }
     std::size_t broken = 0;
     for (const Schema* one : rules.all_of) {
+      if (must_stop()) break;
       Outcome outcome = outcome_of(*one, value, trail);
       broken += outcome.errors.empty() ? 0 : 1;
       passed += take(std::move(outcome));
     }
     if (broken > 0) {
-      refuse_whole(std::format("{} must validate all the schemas (allOf){}", name,
+      refuse_whole(std::format("{} must validate all the schemas (allOf){}", name(),
                                broken == rules.all_of.size() ? ". None validated" : ""));
     }
     if (rules.none_of && outcome_of(*rules.none_of, value, trail).errors.empty())
-      refuse_whole(std::format("{} must not validate the schema (not)", name));
+      refuse_whole(std::format("{} must not validate the schema (not)", name()));
     return passed;
   }
 
   int text(const Rules* rules, std::string_view text, const json::Trail& trail) {
-    if (!rules) return 1;
-    const json::Value value = json::String(text);
+    if (!rules || !budget_.take_bytes(text.size())) return 1;
     const auto length = static_cast<std::int64_t>(count_characters(text));
     if (rules->length_max && length > *rules->length_max) {
       add(too_long(path_of(trail), static_cast<std::size_t>(*rules->length_max)));
     } else if (rules->length_min && length < *rules->length_min) {
-      refuse(trail, value, std::format("should be at least {} chars long", *rules->length_min));
-    } else if (rules->pattern && !rules->pattern->matches(text)) {
-      refuse(trail, value, std::format("should match '{}'", rules->pattern_text));
+      refuse(trail, json::String(text),
+             std::format("should be at least {} chars long", *rules->length_min));
+    } else if (!rules->pattern_text.empty()) {
+      pattern(rules->pattern_text, text, trail);
     }
+    if (!rules->format.empty() && !budget_.take(steps_per_value + text.size() / 2)) return 1;
     const Fits fits = rules->format.empty() ? nullptr : find_format(rules->format);
     const bool is_nothing = text.empty() && rules->format == "byte";  // elsewhere that is right
     if (fits && (is_nothing || !fits(text))) refuse_type(trail, rules->format, text);
     return fits ? 2 : 1;
+  }
+
+  void pattern(std::string_view pattern, std::string_view text, const json::Trail& trail) {
+    const auto compiled = budget_.pattern_for(pattern, text);
+    if (compiled && !(*compiled)->matches(text))
+      refuse(trail, json::String(text), std::format("should match '{}'", pattern));
+    // A pattern that does not compile at all is in a definition that an earlier release stored.
+    if (compiled || !budget_.pattern_for(pattern, {})) return;
+    refuse(trail, json::String(text),
+           std::format("cannot be checked: the pattern '{}' is too large for characters beyond "
+                       "ASCII; limit the length by maxLength instead of a repeat count",
+                       pattern));
   }
 
   /// Whether a number, which may be a bound, has room in the type. `what` is how it is called.
@@ -281,11 +299,15 @@ class Judge {
   }
 
   void one_of(const json::Array& values, const json::Value& value, const json::Trail& trail) {
-    std::vector<std::string> texts;
+    constexpr std::size_t bytes_per_step = 32;
+    const std::size_t bytes = text_bytes_min(value);
+    const std::uint64_t each = 1 + (value.is_structured() ? bytes : bytes / bytes_per_step);
     for (const json::Value& one : values) {
-      if (!value.is_null() && json::equal(one, value)) return;
-      texts.push_back(one.is_string() ? std::string(json::as_string(one)) : json::serialize(one));
+      if (!budget_.take(each) || (!value.is_null() && json::equal(one, value))) return;
     }
+    std::vector<std::string> texts;
+    for (const json::Value& one : values)
+      texts.push_back(one.is_string() ? std::string(json::as_string(one)) : json::serialize(one));
     add(not_supported(path_of(trail), value,
                       std::vector<std::string_view>(texts.begin(), texts.end())));
   }
@@ -295,7 +317,7 @@ class Judge {
     int passed = 2;
     if (schema.items) {
       const Elements before(schema, old);
-      for (std::size_t i = 0; i < list.size(); ++i) {
+      for (std::size_t i = 0; i < list.size() && !must_stop(); ++i) {
         passed += value(*schema.items, list[i], before.find(list[i]),
                         {.above = &trail, .index = static_cast<std::ptrdiff_t>(i)});
       }
@@ -319,6 +341,7 @@ class Judge {
     if (rules && rules->members_max && size > *rules->members_max)
       add(too_many(path_of(trail), members.size(), static_cast<std::size_t>(*rules->members_max)));
     for (const auto& [key, member] : members) {
+      if (errors_.is_full() || !budget_.take(2)) break;
       const Schema* known = schema.find(key);
       const json::Trail here{.above = &trail, .key = key, .is_map_key = known == schema.others};
       if (known) {
@@ -331,17 +354,19 @@ class Judge {
     }
     if (!rules) return passed;
     for (std::string_view key : rules->required) {
+      if (errors_.is_full() || !budget_.take(1 + key.size() / 16)) break;
       if (!members.contains(key)) add(required(path_of({.above = &trail, .key = key})));
     }
     return passed;
   }
 
   std::string_view prefix_;
-  FieldErrors& errors_;
+  ErrorList errors_;
+  Budget& budget_;
 };
 
 void check_list(const Schema& schema, const json::Array& list, const json::Trail& trail,
-                FieldErrors& errors) {
+                ErrorList& errors, Budget& budget) {
   const bool is_map = schema.list_type == schema::ListType::map;
   if (!is_map && schema.list_type != schema::ListType::set) return;
   const auto path_at = [&trail](std::size_t i) {
@@ -349,55 +374,82 @@ void check_list(const Schema& schema, const json::Array& list, const json::Trail
   };
   for (std::size_t i = 0; is_map && i < list.size(); ++i) {
     if (list[i].is_object() || list[i].is_null()) continue;
-    errors.push_back(
-        invalid(path_at(i), list[i], "must be an object for an array of list-type map"));
+    errors.add(invalid(path_at(i), list[i], "must be an object for an array of list-type map"));
     return;
   }
   std::map<std::string, int> seen;
-  for (std::size_t i = 0; i < list.size(); ++i) {
+  for (std::size_t i = 0; i < list.size() && !errors.is_full(); ++i) {
     json::Object keys;
     for (std::string_view key : schema.list_map_keys) {
+      if (!budget.take(1 + key.size() / 16)) return;
       if (const json::Value* value = json::find(list[i], key)) keys[key] = *value;
     }
     const json::Value identity = is_map ? json::Value(std::move(keys)) : list[i];
     std::string text;
     json::append_canonical(text, identity);
-    if (++seen[text] == 2) errors.push_back(duplicate(path_at(i), identity));
+    if (++seen[text] == 2) errors.add(duplicate(path_at(i), identity));
   }
 }
 
 void check_lists_below(const Schema& schema, const json::Value& value, const json::Trail& trail,
-                       FieldErrors& errors) {
-  if (!schema.has_keyed_lists || errors.size() >= errors_max) return;
+                       ErrorList& errors, Budget& budget) {
+  if (!schema.has_keyed_lists || errors.is_full() || budget.is_spent()) return;
   if (const json::Object* members = value.if_object()) {
     for (const auto& [key, member] : *members) {
       const Schema* known = schema.find(key);
       const json::Trail here{.above = &trail, .key = key, .is_map_key = known == schema.others};
-      if (known) check_lists_below(*known, member, here, errors);
+      if (known) check_lists_below(*known, member, here, errors, budget);
     }
   } else if (const json::Array* list = value.if_array()) {
-    check_list(schema, *list, trail, errors);
+    check_list(schema, *list, trail, errors, budget);
     std::ptrdiff_t index = 0;
     for (const json::Value& element : *list) {
       const json::Trail here{.above = &trail, .index = index++};
-      if (schema.items) check_lists_below(*schema.items, element, here, errors);
+      if (schema.items) check_lists_below(*schema.items, element, here, errors, budget);
     }
   }
+}
+
+FieldError too_much_work(std::string_view prefix) {
+  return forbidden(prefix.empty() ? "<nil>" : prefix,
+                   "validation against the schema takes too many steps; make the object smaller, "
+                   "or simplify the schema's allOf, anyOf, oneOf, enum and pattern");
+}
+
+FieldErrors list_errors_of(const Schema& root, const json::Value& object) {
+  FieldErrors found;
+  ErrorList list(found);
+  Budget budget;
+  check_lists_below(root, object, json::Trail{}, list, budget);
+  if (budget.is_spent()) found.push_back(too_much_work({}));
+  return found;
 }
 
 }  // namespace
 
 void check_values(const Schema& schema, const json::Value& value, const json::Value* old,
+                  std::string_view prefix, FieldErrors& errors, Budget& budget) {
+  const std::size_t before = errors.size();
+  Judge(prefix, errors, budget).value(schema, value, old, json::Trail{});
+  if (!budget.is_spent()) return;
+  // Alternatives that were not looked at to their end may have been taken for valid.
+  errors.resize(before);
+  const bool is_root = prefix.empty();
+  if (is_root ? !changes_only_metadata(value, old) : !old || !json::equal(value, *old))
+    errors.push_back(too_much_work(prefix));
+}
+
+void check_values(const Schema& schema, const json::Value& value, const json::Value* old,
                   std::string_view prefix, FieldErrors& errors) {
-  Judge(prefix, errors).value(schema, value, old, json::Trail{});
+  Budget budget;
+  check_values(schema, value, old, prefix, errors, budget);
 }
 
 void check_lists(const Schema& root, const json::Value& object, const json::Value* old,
                  FieldErrors& errors) {
-  FieldErrors found, known;
-  check_lists_below(root, object, json::Trail{}, found);
-  if (!found.empty() && old) check_lists_below(root, *old, json::Trail{}, known);
-  if (known.empty()) errors.insert(errors.end(), found.begin(), found.end());
+  const FieldErrors found = list_errors_of(root, object);
+  if (found.empty() || (old && !list_errors_of(root, *old).empty())) return;
+  errors.insert(errors.end(), found.begin(), found.end());
 }
 
 }  // namespace tripod::kube::structural

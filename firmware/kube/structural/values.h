@@ -3,6 +3,7 @@
 //   spec.replicas: Invalid value: "string": spec.replicas in body must be of type integer: "string"
 
 #include "firmware/kube/field_error.h"
+#include "firmware/kube/structural/budget.h"
 #include "firmware/kube/structural/schema.h"
 
 namespace tripod::kube::structural {
@@ -12,6 +13,9 @@ namespace tripod::kube::structural {
 /// "status", or nothing.
 void check_values(const Schema& schema, const json::Value& value, const json::Value* old,
                   std::string_view prefix, FieldErrors& errors);
+/// The same within a budget of the caller's. A value that exceeds the budget is refused.
+void check_values(const Schema& schema, const json::Value& value, const json::Value* old,
+                  std::string_view prefix, FieldErrors& errors, Budget& budget);
 
 /// Refuses what occurs twice in lists of type set and map, unless the stored object does that, too.
 void check_lists(const Schema& root, const json::Value& object, const json::Value* old,

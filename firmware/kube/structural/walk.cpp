@@ -3,15 +3,22 @@
 #include <algorithm>
 #include <optional>
 
+#include "platform/base/encoding/utf8.h"
+
 namespace tripod::kube::structural {
 
 namespace {
+
+constexpr std::size_t key_bytes_max = 320;  // the longest key of a label fits
 
 FieldPath place(const json::Trail& trail) {
   if (!trail.above) return {};
   const FieldPath above = place(*trail.above);
   if (trail.index >= 0) return above.index(static_cast<std::size_t>(trail.index));
-  return trail.is_map_key ? above.key(trail.key) : above.child(trail.key);
+  // A path is made for each of the values below a key, which may be as long as a request.
+  std::string key(trail.key.substr(0, key_bytes_max));
+  if (key.size() < trail.key.size()) key = to_utf8(key) + "...";
+  return trail.is_map_key ? above.key(key) : above.child(key);
 }
 
 /// Nothing when a key is missing, or no scalar.
@@ -67,6 +74,16 @@ bool is_unchanged(const Schema& schema, const json::Value& now, const json::Valu
            });
   }
   return json::equal(now, before);
+}
+
+bool changes_only_metadata(const json::Value& object, const json::Value* old) {
+  const json::Object* members = object.if_object();
+  const json::Object* before = old ? old->if_object() : nullptr;
+  return members && before && members->size() == before->size() &&
+         std::ranges::all_of(*members, [before](const auto& member) {
+           const json::Value* value = before->if_contains(member.key());
+           return value && (member.key() == "metadata" || json::equal(member.value(), *value));
+         });
 }
 
 }  // namespace tripod::kube::structural

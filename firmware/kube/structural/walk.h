@@ -31,4 +31,8 @@ class Elements {
 /// schema does not know counts as changed.
 bool is_unchanged(const Schema& schema, const json::Value& now, const json::Value& before);
 
+/// Whether it is an update of labels, finalizers and the like. Such an update passes limits that
+/// the stored object exceeds, so that the object can be deleted.
+bool changes_only_metadata(const json::Value& object, const json::Value* old);
+
 }  // namespace tripod::kube::structural

@@ -315,6 +315,17 @@ bool keeps_its_pods(const GroupKind& kind, const ValidationRequest& request) {
   return spec && before && json::equal(*spec, *before);
 }
 
+/// A stored definition may have a pattern or a size that is refused in a new one.
+bool keeps_its_schemas(const ValidationRequest& request) {
+  const json::Array* versions = json::get_array(request.object, "spec", "versions");
+  const json::Array* before =
+      request.old ? json::get_array(*request.old, "spec", "versions") : nullptr;
+  return versions && before &&
+         std::ranges::equal(*versions, *before, [](const json::Value& now, const json::Value& old) {
+           return json::equal_semantic(json::find(now, "schema"), json::find(old, "schema"));
+         });
+}
+
 /// Rules rely on an object of the right shape.
 void check_rules(const cel::RuleTree& rules, const ValidationRequest& request,
                  FieldErrors& errors) {
@@ -358,7 +369,7 @@ FieldErrors validate(const ValidationRequest& request) {
   if (is_status) return errors;
   if (request.old && !done && rules->check_update) rules->check_update(object, *request.old);
   // In a definition, one mistake of a schema keeps all its rules from being looked at.
-  const bool forgives = kind.group != "apiextensions.k8s.io";
+  const bool forgives = kind.group != "apiextensions.k8s.io" || keeps_its_schemas(request);
   if (rules->check && !keeps_its_pods(kind, request))
     validation::check_what_is_new(object, forgives ? request.old : nullptr, rules->check);
   if (!request.old && rules->check_create) rules->check_create(object);

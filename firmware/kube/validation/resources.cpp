@@ -4,6 +4,7 @@
 #include <format>
 
 #include "firmware/kube/structural/walk.h"
+#include "firmware/kube/validation/rules.h"
 #include "firmware/kube/validation/validation.h"
 #include "firmware/kube/values/syntax.h"
 #include "platform/base/text.h"
@@ -48,7 +49,7 @@ void check_resource(const json::Value& resource, const FieldPath& path, FieldErr
 
 void check_resources(const structural::Schema& schema, const json::Value& value,
                      const json::Trail& trail, FieldErrors& errors) {
-  if (!schema.has_resources && !schema.is_resource) return;
+  if ((!schema.has_resources && !schema.is_resource) || errors.size() >= errors_max) return;
   if (const json::Object* members = value.if_object()) {
     if (schema.is_resource && trail.above)
       check_resource(value, structural::path_of(trail), errors);

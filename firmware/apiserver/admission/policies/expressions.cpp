@@ -15,7 +15,8 @@ Expressions::Compiled Expressions::find(std::string_view text, bool makes_patche
   key += text;
   if (const auto known = known_.find(key); known != known_.end()) return known->second;
   if (known_.size() >= known_max) known_.clear();
-  auto program = kube::cel::compile_for_requests(text, makes_patches);
+  auto program = kube::cel::compile_for_requests(
+      text, makes_patches ? kube::cel::Purpose::patch : kube::cel::Purpose::value);
   Compiled compiled = program ? Compiled(ProgramRef(std::move(*program)))
                               : Compiled(std::unexpected(std::move(program.error())));
   return known_.emplace(std::move(key), std::move(compiled)).first->second;

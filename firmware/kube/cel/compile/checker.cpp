@@ -12,11 +12,13 @@ namespace {
 
 using Op = Node::Op;
 
-/// "a.b" of the names and selections that a node consists of; empty when it has others.
-std::string qualified_name(const Node& node) {
+/// "a.b" of the names and selections that a node consists of; empty when it has others, or is
+/// longer than the name of any type, function or variable.
+std::string qualified_name(const Node& node, std::size_t bytes_max = 32) {
+  if (node.text.size() >= bytes_max) return {};
   if (node.op == Op::name) return std::string(node.text);
   if (node.op != Op::select) return {};
-  const std::string above = qualified_name(*node.parts[0]);
+  const std::string above = qualified_name(*node.parts[0], bytes_max - node.text.size() - 1);
   return above.empty() ? above : std::format("{}.{}", above, node.text);
 }
 
@@ -38,11 +40,16 @@ constexpr std::string_view patch_name = "JSONPatch";
 class Checker {
  public:
   Checker(Program& program, std::span<const Declaration> variables, bool makes_patches,
-          Mistakes& mistakes)
-      : program_(program), makes_patches_(makes_patches), mistakes_(mistakes) {
+          Mistakes& mistakes, Budget& budget)
+      : program_(program),
+        makes_patches_(makes_patches),
+        mistakes_(mistakes),
+        budget_(budget),
+        types_(budget),
+        declared_(variables.size()) {
     for (const Declaration& variable : variables) {
       const Type* type = variable.schema ? types_.of_schema(*variable.schema) : nullptr;
-      if (!type) type = &plain(Kind::dyn);
+      if (!type) type = &plain(variable.kind);
       if (variable.is_optional) type = &types_.optional(*type);
       scope_.push_back({variable.name, type});
     }
@@ -51,7 +58,13 @@ class Checker {
   void check(Node& root, const Schema* self) {
     type_of(root);
     for (auto& [node, type] : found_) type = &types_.settle(*type);
-    if (mistakes_.empty()) review(root, found_, mistakes_);
+    if (types_.is_too_complex()) {
+      mistakes_ = {{too_complex_at_.value_or(root.position),
+                    std::format("expression is too complex: it has too many types, or a type of "
+                                "more than {} parts",
+                                Types::size_max)}};
+    }
+    if (mistakes_.empty()) review(root, found_, mistakes_, budget_);
     if (!mistakes_.empty()) return;
     const Type& result = *found_.at(&root);
     program_.result_ = result.kind;
@@ -70,6 +83,8 @@ class Checker {
   const Type& type_of(Node& node) {
     const Type& type = judge(node);
     found_[&node] = &type;
+    budget_.take(node.op == Op::call ? 64 : 16);
+    if (types_.is_too_complex() && !too_complex_at_) too_complex_at_ = node.position;
     return type;
   }
 
@@ -94,7 +109,7 @@ class Checker {
   }
 
   const Type& wrong(const Node& node, std::string text) {
-    mistakes_.push_back({node.position, std::move(text)});
+    add_mistake(mistakes_, node.position, std::move(text));
     return plain(Kind::error);
   }
   const Type& undeclared(const Node& node, std::string_view name) {
@@ -111,7 +126,8 @@ class Checker {
   /// "found no matching overload for 'f' applied to 'string.(int)'"
   const Type& no_overload(const Node& node, const TypeList& arguments) {
     std::string target, others;
-    for (std::size_t i = 0; i < arguments.size(); ++i) {
+    constexpr std::size_t told_bytes_max = 1024;
+    for (std::size_t i = 0; i < arguments.size() && others.size() < told_bytes_max; ++i) {
       const std::string name = name_of(types_.settle(*arguments[i]));
       if (node.is_member && i == 0) {
         target = name + ".";
@@ -152,11 +168,23 @@ class Checker {
     return undeclared(node, node.text);
   }
 
+  /// A variable or a type with a dot in its name; null when the selection is none.
+  const Type* dotted_name(Node& node) {
+    const std::string whole = qualified_name(node);
+    if (whole.empty()) return nullptr;
+    const std::string_view first = std::string_view(whole).substr(0, whole.find('.'));
+    if (std::ranges::contains(std::span(scope_).subspan(declared_), first, &Name::name))
+      return nullptr;
+    const Type* variable = find(whole);
+    if (!variable) return find(first) ? nullptr : type_name(node, whole);
+    node.op = Op::name;
+    node.text = program_.keep(whole);
+    node.parts = {};
+    return variable;
+  }
+
   const Type& select(Node& node) {
-    if (const std::string whole = qualified_name(node);
-        !whole.empty() && !find(whole.substr(0, whole.find('.')))) {
-      if (const Type* type = type_name(node, whole)) return *type;
-    }
+    if (const Type* type = dotted_name(node)) return *type;
     const Type* of = &types_.resolve(type_of(*node.parts[0]));
     const bool is_optional = of->kind == Kind::optional || node.op == Op::optional_select;
     if (of->kind == Kind::optional) of = of->first;
@@ -184,8 +212,8 @@ class Checker {
     }
     if (!object.schema) return plain(Kind::dyn);
     const auto name = unescape_name(text);
-    const Schema* schema =
-        name && escape_name(*name) == text ? member_schema(*object.schema, *name) : nullptr;
+    const bool is_field_name = name && (is_reserved(text) || escape_name(*name) == text);
+    const Schema* schema = is_field_name ? member_schema(*object.schema, *name) : nullptr;
     const Type* type = schema ? types_.of_schema(*schema) : nullptr;
     return type ? *type : undefined(node, text);
   }
@@ -346,14 +374,17 @@ class Checker {
   Program& program_;
   bool makes_patches_;
   Mistakes& mistakes_;
+  Budget& budget_;
   Types types_;
+  std::optional<std::uint32_t> too_complex_at_;
+  std::size_t declared_;  // how many of scope_ are the expression's variables
   std::vector<Name> scope_;
   NodeTypes found_;
 };
 
 void check(Program& program, Node& root, std::span<const Declaration> variables, bool makes_patches,
-           Mistakes& mistakes) {
-  Checker(program, variables, makes_patches, mistakes)
+           Mistakes& mistakes, Budget& budget) {
+  Checker(program, variables, makes_patches, mistakes, budget)
       .check(root, variables.empty() ? nullptr : variables[0].schema);
 }
 

@@ -9,9 +9,9 @@ namespace tripod::kube::cel {
 
 /// Tells the program what it makes and what it may cost, unless there are mistakes.
 void check(Program& program, Node& root, std::span<const Declaration> variables, bool makes_patches,
-           Mistakes& mistakes);
+           Mistakes& mistakes, Budget& budget);
 
 /// What no type forbids, but is always wrong: texts that are no times, lists of this and that.
-void review(const Node& root, const NodeTypes& types, Mistakes& mistakes);
+void review(const Node& root, const NodeTypes& types, Mistakes& mistakes, Budget& budget);
 
 }  // namespace tripod::kube::cel

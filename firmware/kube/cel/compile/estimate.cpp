@@ -34,31 +34,6 @@ std::uint64_t divide(std::uint64_t size, std::uint64_t by) {
   return scale(1, static_cast<double>(size) / static_cast<double>(by));
 }
 
-/// The shortest JSON of such a value; zero when expressions do not see it.
-std::uint64_t bytes_min(const Schema& schema) {
-  const std::string_view format = schema.rules ? schema.rules->format : std::string_view();
-  switch (schema.type) {
-    case structural::Type::any: return 0;
-    case structural::Type::int_or_string:
-    case structural::Type::integer:
-    case structural::Type::number: return 1;
-    case structural::Type::boolean: return 4;
-    case structural::Type::array: return schema.items && bytes_min(*schema.items) > 0 ? 2 : 0;
-    case structural::Type::string:
-      return format == "duration" ? 3 : format == "date" ? 12 : format == "date-time" ? 21 : 2;
-    case structural::Type::object: break;
-  }
-  if (schema.others) return bytes_min(*schema.others) > 0 ? 2 : 0;
-  std::uint64_t sum = 2;
-  if (!schema.rules) return sum;
-  for (std::string_view name : schema.rules->required) {
-    const Schema* member = member_schema(schema, name);
-    const std::uint64_t bytes = member && !member->fallback ? bytes_min(*member) : 0;
-    if (bytes > 0) sum += name.size() + bytes + 4;
-  }
-  return sum;
-}
-
 std::uint64_t text_size_max(const Schema& schema) {
   constexpr structural::Rules none{};
   const structural::Rules& rules = schema.rules ? *schema.rules : none;
@@ -71,11 +46,7 @@ std::uint64_t text_size_max(const Schema& schema) {
     return is_bytes ? length : 4 * length;  // characters may have four bytes
   }
   if (!rules.values || rules.values->empty() || !is_text || is_bytes) return request_bytes - 2;
-  std::uint64_t longest = 0;
-  for (const json::Value& one : *rules.values) {
-    if (one.is_string()) longest = std::max<std::uint64_t>(longest, json::as_string(one).size());
-  }
-  return longest;
+  return rules.longest_value;
 }
 
 struct Size {
@@ -91,8 +62,7 @@ constexpr Size exactly(std::uint64_t size) {
 
 /// Where in the schema a value comes from. Of what has no place, the parts count from the root.
 struct Place {
-  const Place* above;
-  std::string_view name;
+  const Schema* schema;  // null: nothing is known
 };
 
 /// What is in a list or a map.
@@ -163,7 +133,7 @@ class Estimator {
   }
 
   const Place* below(const Place* above, std::string_view name) {
-    return &places_.emplace_back(Place{above, name});
+    return &places_.emplace_back(Place{above ? schema_below(above->schema, name) : self_});
   }
   const Place* place_of(const Node& node) {
     const Local* local = find(node);
@@ -171,24 +141,22 @@ class Estimator {
   }
 
   /// Of what is there; null when nothing is known.
-  const Schema* schema_at(const Place& place) const {
+  static const Schema* schema_below(const Schema* above, std::string_view step) {
     static constexpr Schema key{.type = structural::Type::boolean};
-    if (!place.above) return self_;
-    const Schema* above = schema_at(*place.above);
     if (!above) return nullptr;
     const bool is_map = above->type == structural::Type::object && above->others;
-    if (place.name == "@items" || place.name == "@values")
+    if (step == "@items" || step == "@values")
       return above->type == structural::Type::array ? above->items
              : is_map                               ? above->others
                                                     : nullptr;
-    if (place.name == "@keys") return is_map ? &key : nullptr;
-    const auto name = unescape_name(place.name);
+    if (step == "@keys") return is_map ? &key : nullptr;
+    const auto name = unescape_name(step);
     if (!name || is_map || above->type != structural::Type::object) return nullptr;
     const Schema* found = member_schema(*above, *name);
     return found && bytes_min(*found) > 0 ? found : nullptr;
   }
-  std::optional<Size> size_at(const Place* place) const {
-    const Schema* schema = place && self_ ? schema_at(*place) : nullptr;
+  static std::optional<Size> size_at(const Place* place) {
+    const Schema* schema = place ? place->schema : nullptr;
     return schema ? std::optional(Size{0, size_max(*schema)}) : std::nullopt;
   }
 
@@ -319,6 +287,8 @@ class Estimator {
       case Cost::range: return {add_up(7, reads_text ? scale(second.max, per_byte) : 0)};
       case Cost::format: return {multiply(scale(second.max, per_byte), 32)};
       case Cost::equality: return {equality(*part(0), *part(1), first, second)};
+      case Cost::check: return {check_cost};
+      case Cost::selector: return {selector_cost(second.max)};
       case Cost::begin: return {scale(second.max, per_byte)};
       case Cost::smaller: {
         const bool reads = signature[0] == 'A' || signature[0] == 's' || signature[0] == 'y';

@@ -11,6 +11,8 @@ namespace tripod::kube::cel {
 
 namespace {
 
+constexpr std::size_t mistakes_max = 100;
+
 constexpr std::string_view symbols[] = {"==", "!=", "<=", ">=", "&&", "||", "<", ">",
                                         "[",  "]",  "{",  "}",  "(",  ")",  ".", ",",
                                         "-",  "!",  "?",  ":",  "+",  "*",  "/", "%"};
@@ -211,12 +213,19 @@ Token next_token(std::string_view text, std::size_t& at) {
   return Lexer(text, at).next();
 }
 
+void add_mistake(Mistakes& mistakes, std::uint32_t position, std::string text) {
+  const bool is_kept = mistakes.size() < 2 * mistakes_max;
+  mistakes.push_back(is_kept ? Mistake{position, std::move(text)} : Mistake{UINT32_MAX, {}});
+}
+
 std::string describe(std::string_view text, Mistakes mistakes) {
-  constexpr std::size_t mistakes_max = 100;
+  constexpr std::size_t described_bytes_max = 8192;  // each mistake repeats its line
   constexpr std::size_t line_max = 16384;
   std::ranges::stable_sort(mistakes, {}, &Mistake::position);
   std::string described;
-  for (std::size_t i = 0; i < std::min(mistakes.size(), mistakes_max); ++i) {
+  std::size_t i = 0;
+  for (; i < std::min(mistakes.size(), mistakes_max) && described.size() < described_bytes_max;
+       ++i) {
     const std::size_t at = std::min<std::size_t>(mistakes[i].position, text.size());
     const std::string_view before = text.substr(0, at);
     const std::size_t begin = before.rfind('\n') + 1;  // npos + 1 is 0
@@ -233,8 +242,8 @@ std::string describe(std::string_view text, Mistakes mistakes) {
     }
     described += at < text.size() && (text[at] & 0x80) != 0 ? "＾" : "^";
   }
-  if (mistakes.size() > mistakes_max)
-    described += std::format("\n{} more errors were truncated", mistakes.size() - mistakes_max);
+  if (mistakes.size() > i)
+    described += std::format("\n{} more errors were truncated", mistakes.size() - i);
   return described;
 }
 

@@ -14,6 +14,7 @@ namespace {
 
 constexpr std::uint16_t depth_max = 250;
 constexpr std::size_t length_max = 100'000;
+constexpr std::size_t type_name_bytes_max = 1024;
 
 struct Operator {
   std::string_view symbol;
@@ -200,7 +201,9 @@ class Parser {
         node = call(optional ? "_[?_]" : "_[_]", position, {node, index});
       } else if (is("{") && may_be_type(*node)) {
         advance();
-        node = make(Op::object, position, fields(), type_name(*node));
+        const std::string name = type_name(*node);
+        if (name.size() > type_name_bytes_max) return refuse(position, "type name is too long");
+        node = make(Op::object, position, fields(), name);
       } else {
         break;
       }

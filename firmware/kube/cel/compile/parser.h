@@ -12,6 +12,8 @@ struct Mistake {
   std::string text;
 };
 using Mistakes = std::vector<Mistake>;
+/// Keeps the texts of the first ones; the others are only counted.
+void add_mistake(Mistakes& mistakes, std::uint32_t position, std::string text);
 
 struct Token {
   enum class Kind : std::uint8_t {

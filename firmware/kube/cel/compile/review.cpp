@@ -14,7 +14,8 @@ using Op = Node::Op;
 
 class Reviewer {
  public:
-  Reviewer(const NodeTypes& types, Mistakes& mistakes) : types_(types), mistakes_(mistakes) {}
+  Reviewer(const NodeTypes& types, Mistakes& mistakes, Budget& budget)
+      : types_(types), mistakes_(mistakes), budget_(budget) {}
 
   void look(const Node& node, bool is_formatted) {
     if (node.op == Op::list && !is_formatted) check_list(node);
@@ -31,7 +32,7 @@ class Reviewer {
   const Type& type_of(const Node& node) const { return *types_.at(&node); }
 
   void wrong(const Node& node, std::string text) {
-    mistakes_.push_back({node.position, std::move(text)});
+    add_mistake(mistakes_, node.position, std::move(text));
   }
 
   bool is_like(const Node& first, const Node& node) {
@@ -58,9 +59,10 @@ class Reviewer {
     if (argument.op != Op::constant || argument.value.kind == Kind::type) return;
     bool good = true;
     if (node.text == "matches") {
-      good = regex::Regex::parse(argument.value.text()).has_value();
+      good = argument.value.kind != Kind::text ||
+             budget_.pattern_for(argument.value.text(), {}).has_value();
     } else if (node.text == "duration" || node.text == "timestamp") {
-      Run run(Program::constants_cost_max);
+      Run run(Program::constants_cost_max, &budget_);
       good = !evaluate(node, run).is_error();
     }
     if (!good) wrong(argument, std::format("invalid {} argument", node.text));
@@ -103,12 +105,13 @@ class Reviewer {
 
   const NodeTypes& types_;
   Mistakes& mistakes_;
+  Budget& budget_;
 };
 
 }  // namespace
 
-void review(const Node& root, const NodeTypes& types, Mistakes& mistakes) {
-  Reviewer(types, mistakes).look(root, false);
+void review(const Node& root, const NodeTypes& types, Mistakes& mistakes, Budget& budget) {
+  Reviewer(types, mistakes, budget).look(root, false);
 }
 
 }  // namespace tripod::kube::cel

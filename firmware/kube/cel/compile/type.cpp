@@ -7,6 +7,9 @@ namespace tripod::kube::cel {
 
 namespace {
 
+constexpr std::size_t types_max = 250'000;  // of one compilation
+constexpr std::size_t name_bytes_max = 256;
+
 bool is_any(const Type& type) {
   return type.kind == Kind::dyn || type.kind == Kind::error;
 }
@@ -27,7 +30,48 @@ bool says_less(const Type& one, const Type& other) {
          (!one.second || !other.second || says_less(*one.second, *other.second));
 }
 
+void append_name(std::string& name, const Type& type) {
+  if (name.size() > name_bytes_max) return;
+  if (type.kind == Kind::variable) {
+    name += std::format("_var{}", type.number);
+    return;
+  }
+  name += type.kind == Kind::null        ? "null"
+          : type.kind == Kind::timestamp ? "timestamp"
+          : type.kind == Kind::duration  ? "duration"
+          : type.name.empty()            ? name_of(type.kind)
+                                         : type.name.substr(0, name_bytes_max + 1);
+  if (!type.first) return;
+  name += '(';
+  append_name(name, *type.first);
+  if (type.second) {
+    name += ", ";
+    append_name(name, *type.second);
+  }
+  name += ')';
+}
+
 }  // namespace
+
+class Types::Level {
+ public:
+  Level(Types& types, std::uint64_t steps) : types_(types) {
+    if (++types_.depth_ > size_max || !types_.budget_.take(steps)) types_.is_too_complex_ = true;
+  }
+  Level(const Level&) = delete;
+  Level& operator=(const Level&) = delete;
+  ~Level() { --types_.depth_; }
+
+ private:
+  Types& types_;
+};
+
+const Type& Types::make(Type type) {
+  type.size = 1 + (type.first ? type.first->size : 0) + (type.second ? type.second->size : 0);
+  if (type.size > size_max || types_.size() >= types_max || !budget_.take(2))
+    is_too_complex_ = true;
+  return is_too_complex_ ? plain(Kind::error) : types_.emplace_back(type);
+}
 
 const Type& plain(Kind kind) {
   static constexpr auto types = [] {
@@ -91,6 +135,8 @@ bool Types::keep(bool fits, std::size_t before) {
 }
 
 bool Types::unify(const Type& left, const Type& right) {
+  const Level level(*this, 1);
+  if (is_too_complex_) return true;
   if (right.kind == Kind::variable) {
     const Bound bound = bind(left, right);
     if (bound == Bound::now || bound == Bound::already) return true;
@@ -111,6 +157,7 @@ bool Types::unify(const Type& left, const Type& right) {
 }
 
 Types::Bound Types::bind(const Type& type, const Type& variable) {
+  budget_.take(type.size / 4);
   if (are_same(type, variable)) return Bound::already;
   const Type* known = bound_[variable.number];
   if (!known) {
@@ -131,8 +178,9 @@ void Types::set(const Type& variable, const Type& type) {
 }
 
 /// A type that is a part of itself would have no end.
-bool Types::is_free_of(const Type& variable, const Type& type) const {
-  if (are_same(variable, type)) return false;
+bool Types::is_free_of(const Type& variable, const Type& type) {
+  const Level level(*this, 1);
+  if (is_too_complex_ || are_same(variable, type)) return false;
   if (type.kind == Kind::variable) {
     const Type* known = bound_[type.number];
     return !known || is_free_of(variable, *known);
@@ -142,6 +190,8 @@ bool Types::is_free_of(const Type& variable, const Type& type) const {
 }
 
 const Type& Types::replace(const Type& type, bool settles) {
+  const Level level(*this, 1);
+  if (is_too_complex_) return plain(Kind::error);
   if (type.kind == Kind::variable) {
     const Type* known = bound_[type.number];
     if (known) return replace(*known, settles);
@@ -155,15 +205,9 @@ const Type& Types::replace(const Type& type, bool settles) {
 }
 
 std::string name_of(const Type& type) {
-  if (type.kind == Kind::null) return "null";
-  if (type.kind == Kind::timestamp) return "timestamp";
-  if (type.kind == Kind::duration) return "duration";
-  if (type.kind == Kind::variable) return std::format("_var{}", type.number);
-  if (!type.name.empty()) return std::string(type.name);
-  std::string name(name_of(type.kind));
-  if (type.second)
-    return std::format("{}({}, {})", name, name_of(*type.first), name_of(*type.second));
-  return type.first ? std::format("{}({})", name, name_of(*type.first)) : name;
+  std::string name;
+  append_name(name, type);
+  return name.size() > name_bytes_max ? name.substr(0, name_bytes_max) + "..." : name;
 }
 
 bool are_same(const Type& left, const Type& right) {

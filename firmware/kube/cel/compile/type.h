@@ -19,12 +19,20 @@ struct Type {
   const Schema* schema = nullptr;  // of an object of a document
   std::string_view name = {};      // of an object that an expression makes: "Object.spec"
   std::uint32_t number = 0;        // of a variable
+  std::uint32_t size = 1;          // how many types it consists of, shared ones counted each time
 };
 
-/// Keeps the types of one compilation, and what its variables stand for.
+/// Keeps the types of one compilation, and what its variables stand for. Types share their parts,
+/// so each step of an expression may double one. Once a limit is reached, is_too_complex() holds,
+/// the types that are made are errors, and all types fit.
 class Types {
  public:
-  const Type& make(const Type& type) { return types_.emplace_back(type); }
+  static constexpr std::uint32_t size_max = 1000;  // of one type
+
+  explicit Types(Budget& budget) : budget_(budget) {}
+
+  bool is_too_complex() const { return is_too_complex_; }
+  const Type& make(Type type);
   const Type& list(const Type& elements) { return make({.kind = Kind::list, .first = &elements}); }
   const Type& optional(const Type& type) { return make({.kind = Kind::optional, .first = &type}); }
   const Type& variable();
@@ -45,14 +53,20 @@ class Types {
     const Type* before;
   };
 
+  /// One level of a walk through a type and what its variables stand for.
+  class Level;
+
   bool unify(const Type& left, const Type& right);
   enum class Bound : std::uint8_t { no, now, already, otherwise };
   Bound bind(const Type& type, const Type& variable);
-  bool is_free_of(const Type& variable, const Type& type) const;
+  bool is_free_of(const Type& variable, const Type& type);
   void set(const Type& variable, const Type& type);
   bool keep(bool fits, std::size_t before);
   const Type& replace(const Type& type, bool settles);
 
+  Budget& budget_;
+  bool is_too_complex_ = false;
+  std::uint32_t depth_ = 0;
   std::deque<Type> types_;
   std::vector<const Type*> bound_;  // by the variables' numbers
   std::vector<Change> changes_;
@@ -60,7 +74,7 @@ class Types {
 
 /// Without parts: a number, a text, dyn.
 const Type& plain(Kind kind);
-/// "map(string, list(int))"
+/// "map(string, list(int))"; a long one ends in "...".
 std::string name_of(const Type& type);
 bool are_same(const Type& left, const Type& right);
 /// Of two that fit each other, the one that says less.

@@ -92,7 +92,7 @@ Text plain(Run& run, const Value& value) {
     const Text key = is_list ? Text() : inner_key(run, one.key);
     const Text text = inner(run, one.value);
     if (!key || !text) return key ? text : key;
-    if (!run.take_bytes(text->size())) break;
+    if (!run.take_bytes(sizeof(std::string) + key->size() + text->size())) break;
     parts.push_back(is_list ? *text : std::format("{}:{}", *key, *text));
   }
   if (!is_list) std::ranges::sort(parts);

@@ -15,11 +15,15 @@ struct Letter {
   Kind kind;
 };
 constexpr Letter letters[] = {
-    {'n', Kind::null},     {'b', Kind::boolean}, {'i', Kind::integer},  {'u', Kind::uinteger},
-    {'d', Kind::real},     {'s', Kind::text},    {'y', Kind::bytes},    {'t', Kind::timestamp},
-    {'D', Kind::duration}, {'T', Kind::type},    {'?', Kind::dyn},      {'U', Kind::url},
-    {'I', Kind::ip},       {'C', Kind::cidr},    {'Q', Kind::quantity}, {'F', Kind::format},
-    {'V', Kind::semver},   {'L', Kind::list},    {'M', Kind::map},      {'O', Kind::optional},
+    {'n', Kind::null},       {'b', Kind::boolean},     {'i', Kind::integer},
+    {'u', Kind::uinteger},   {'d', Kind::real},        {'s', Kind::text},
+    {'y', Kind::bytes},      {'t', Kind::timestamp},   {'D', Kind::duration},
+    {'T', Kind::type},       {'?', Kind::dyn},         {'U', Kind::url},
+    {'I', Kind::ip},         {'C', Kind::cidr},        {'Q', Kind::quantity},
+    {'F', Kind::format},     {'V', Kind::semver},      {'L', Kind::list},
+    {'M', Kind::map},        {'O', Kind::optional},    {'Z', Kind::authorizer},
+    {'P', Kind::path_check}, {'G', Kind::group_check}, {'R', Kind::resource_check},
+    {'E', Kind::decision},
 };
 
 Kind kind_of(char letter) {
@@ -174,6 +178,9 @@ std::uint64_t cost_of(Run& run, std::span<const Overload> meant, std::span<const
       case Cost::equality:
         if (arguments[0].kind >= Kind::url && arguments[0].kind <= Kind::semver) return 1;
         return part_of(std::min(first, second), per_byte);
+      case Cost::check: return check_cost;
+      case Cost::selector:
+        return static_cast<double>(selector_cost(static_cast<std::uint64_t>(second)));
       case Cost::begin: return part_of(second, per_byte);
       case Cost::smaller: return part_of(std::min(first, second), per_byte);
       case Cost::both:
@@ -194,8 +201,8 @@ std::uint64_t cost_of(Run& run, std::span<const Overload> meant, std::span<const
 
 std::vector<Overload> find_functions(std::string_view name) {
   std::vector<Overload> found;
-  for (const auto table :
-       {operators, conversions, lists, texts, times, optionals, networks, quantities}) {
+  for (const auto table : {operators, conversions, lists, texts, times, optionals, networks,
+                           quantities, authorization}) {
     for (const Function& function : table()) {
       if (function.name != name) continue;
       std::string_view rest = function.signatures;

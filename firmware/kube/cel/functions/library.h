@@ -8,6 +8,7 @@
 //
 //   n null  b bool  i int  u uint  d double  s string  y bytes  t timestamp  D duration
 //   ? anything  U URL  I IP  C CIDR  Q quantity  F format  V version
+//   Z authorizer  P path check  G group check  R resource check  E decision
 //   L, M, O, T: a list, a map, an optional, a type; what is in it follows: "Ls", "Msi"
 //   A, B: the same type wherever the letter stands
 
@@ -35,6 +36,8 @@ enum class Cost : std::uint8_t {
   range,         // and their lengths
   format,        // the second by the regular expression of the first
   equality,
+  check,     // the authorizer is asked
+  selector,  // the second is parsed as a selector
   // Those below cost one when it is not known before which signature is meant.
   copy,       // the first argument is read once
   begin,      // the second
@@ -77,6 +80,11 @@ const Type* result_of(const Overload& overload, std::span<const Type* const> arg
 /// The length of the regular expression by which Kubernetes charges for a named format.
 std::uint32_t pattern_size(const Value& format);
 
+/// Of Cost::check: an expression may make two.
+inline constexpr std::uint64_t check_cost = 350'000;
+/// Of Cost::selector.
+std::uint64_t selector_cost(std::uint64_t characters);
+
 // The tables, by what they are about.
 std::span<const Function> operators();
 std::span<const Function> conversions();
@@ -86,5 +94,6 @@ std::span<const Function> times();
 std::span<const Function> optionals();
 std::span<const Function> networks();
 std::span<const Function> quantities();
+std::span<const Function> authorization();
 
 }  // namespace tripod::kube::cel

@@ -51,7 +51,7 @@ Value query_of(Run& run, Arguments a) {
   for (const auto& [key, value] : split_query(url.query)) {
     std::size_t at = 0;
     while (at < pairs.size() && pairs[at].first != key) ++at;
-    if (!run.take_steps(at)) return run.no_overload();
+    if (!run.take_steps(std::uint64_t{at} * (1 + key.size() / 64))) return run.no_overload();
     if (at == pairs.size()) pairs.emplace_back(key, std::vector<Value>());
     pairs[at].second.push_back(run.text(value));
   }

@@ -20,6 +20,7 @@ bool is_same_element(Run& run, const Schema& list, const Value& left, const Valu
   if (list.list_type != schema::ListType::map || left.kind != Kind::map || right.kind != Kind::map)
     return equal(run, left, right);
   return std::ranges::all_of(list.list_map_keys, [&](std::string_view key) {
+    if (!run.take_steps(1)) return true;
     const auto one = find(run, left, of_text(key)), other = find(run, right, of_text(key));
     return one && other ? equal(run, *one, *other) : one.has_value() == other.has_value();
   });
@@ -152,7 +153,7 @@ Value is_in(Run& run, Arguments a) {
     return found && found->is_error() ? *found : of_bool(found.has_value());
   }
   bool is_known = true;
-  for (std::size_t i = 0; i < size_of(a[1]); ++i) {
+  for (std::size_t i = 0; i < size_of(a[1]) && !run.is_over(); ++i) {
     const auto same = are_equal(run, element(run, a[1], i), a[0]);
     if (same == true) return of_bool(true);
     is_known = is_known && same;

@@ -50,7 +50,7 @@ Value outermost(Run& run, Arguments a) {
 
 Value unwrap(Run& run, Arguments a) {
   std::vector<Value> values;
-  for (std::size_t i = 0; i < size_of(a[0]); ++i) {
+  for (std::size_t i = 0; i < size_of(a[0]) && run.take_steps(1); ++i) {
     const Value one = element(run, a[0], i);
     if (one.kind != Kind::optional)
       return run.fail(std::format("value {} is not optional", to_string(one)));

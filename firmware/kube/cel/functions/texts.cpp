@@ -37,7 +37,7 @@ Value out_of_range(Run& run, std::int64_t index) {
 /// A search takes up to the one size times the other.
 bool may_search(Run& run, std::string_view text, std::string_view part) {
   constexpr std::size_t compared_at_once = 64;
-  return run.take_steps(text.size() * part.size() / compared_at_once);
+  return run.take_steps(std::uint64_t{text.size()} * part.size() / compared_at_once);
 }
 
 Value contains(Run& run, Arguments a) {
@@ -149,13 +149,13 @@ Value substring(Run& run, Arguments a) {
   return of_text(text.substr(*begin, *end - *begin));
 }
 
-Value trimmed(Run&, Arguments a) {
+Value trimmed(Run& run, Arguments a) {
   constexpr std::string_view blanks[] = {
       " ",      "\t",     "\n",     "\v",     "\f",     "\r",     "\u0085", "\u00a0", "\u1680",
       "\u2000", "\u2001", "\u2002", "\u2003", "\u2004", "\u2005", "\u2006", "\u2007", "\u2008",
       "\u2009", "\u200a", "\u2028", "\u2029", "\u202f", "\u205f", "\u3000"};
   std::string_view text = a[0].text();
-  for (bool again = true; again;) {
+  for (bool again = true; again && run.take_steps(4);) {
     again = false;
     for (std::string_view blank : blanks) {
       const bool front = text.starts_with(blank), back = text.ends_with(blank);
@@ -174,7 +174,8 @@ Value join(Run& run, Arguments a) {
     if (part.kind != Kind::text)
       return run.fail(std::format("join: invalid input: {}", to_string(part)));
     const std::string_view separator = i > 0 && a.size() > 1 ? a[1].text() : std::string_view();
-    if (!run.take_bytes(part.size + separator.size())) return run.no_overload();
+    if (!run.take_steps(1) || !run.take_bytes(part.size + separator.size()))
+      return run.no_overload();
     joined += separator;
     joined += part.text();
   }
@@ -183,42 +184,33 @@ Value join(Run& run, Arguments a) {
 
 constexpr std::string_view illegal = "Illegal regex: ";
 
-/// Null when there is no such expression, or no time for it.
-const regex::Regex* pattern_for(Run& run, std::string_view text, std::string_view pattern) {
-  constexpr std::size_t steps_at_once = 4;
-  const regex::Regex* found = run.find_pattern(pattern);
-  const bool in_time = found && run.take_steps((text.size() + 1) * found->size() / steps_at_once);
-  return in_time ? found : nullptr;
-}
-Value no_pattern(Run& run, std::string_view begin, std::string_view pattern) {
-  const auto parsed = regex::Regex::parse(pattern);
-  return parsed ? run.no_overload() : run.fail(std::format("{}{}", begin, parsed.error().message));
-}
-
 Value matches(Run& run, Arguments a) {
-  const regex::Regex* compiled = pattern_for(run, a[0].text(), a[1].text());
-  return compiled ? of_bool(compiled->matches(a[0].text())) : no_pattern(run, {}, a[1].text());
+  const auto compiled = run.pattern_for(a[1].text(), a[0].text());
+  return compiled ? of_bool((*compiled)->matches(a[0].text())) : run.fail(compiled.error().message);
 }
 
 Value find_first(Run& run, Arguments a) {
   const std::string_view text = a[0].text();
-  const regex::Regex* compiled = pattern_for(run, text, a[1].text());
-  if (!compiled) return no_pattern(run, illegal, a[1].text());
-  const auto found = compiled->find(text);
+  const auto compiled = run.pattern_for(a[1].text(), text);
+  if (!compiled) return run.fail(std::format("{}{}", illegal, compiled.error().message));
+  const auto found = (*compiled)->find(text);
   return of_text(found ? text.substr(found->begin, found->end - found->begin) : std::string_view());
 }
 
 Value find_all(Run& run, Arguments a) {
+  constexpr std::uint64_t steps_per_match = 8;
   const std::string_view text = a[0].text();
   const std::int64_t count_max = a.size() > 2 && a[2].integer >= 0 ? a[2].integer : INT64_MAX;
+  const auto compiled = run.pattern_for(a[1].text(), text);
+  if (!compiled) return run.fail(std::format("{}{}", illegal, compiled.error().message));
   std::vector<Value> all;
   std::size_t at = 0;
   std::size_t last_end = text.npos;
   while (at <= text.size() && static_cast<std::int64_t>(all.size()) < count_max) {
     // Each search may go through the whole text again.
-    const regex::Regex* compiled = pattern_for(run, text.substr(at), a[1].text());
-    if (!compiled) return no_pattern(run, illegal, a[1].text());
-    const auto found = compiled->find(text, at);
+    if (!run.take_steps(steps_per_match + (*compiled)->search_steps_max(text.size() - at)))
+      return run.no_overload();
+    const auto found = (*compiled)->find(text, at);
     if (!found) break;
     const bool is_empty = found->end == at;
     const bool counts = !is_empty || found->begin != last_end;

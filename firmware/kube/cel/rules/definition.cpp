@@ -15,6 +15,7 @@ namespace tripod::kube::cel {
 namespace {
 
 constexpr std::string_view key_of_rules = "x-kubernetes-validations";
+constexpr std::size_t errors_max = 256;
 
 bool has_line_ends(std::string_view text) {
   return text.find_first_of("\r\n") != text.npos;
@@ -69,7 +70,7 @@ std::optional<std::string> read_path(std::string_view text, const Schema& root) 
 }
 
 /// What a rule says of itself, beside its expressions.
-void check_texts(const json::Value& rule, const json::Value& source, const Schema& schema,
+void check_texts(const json::Value& rule, bool is_readable, const Schema& schema,
                  const FieldPath& path, FieldErrors& errors) {
   const std::string_view text = trim(json::get_string(rule, "rule"));
   const std::string_view message = json::get_string(rule, "message");
@@ -100,7 +101,7 @@ void check_texts(const json::Value& rule, const json::Value& source, const Schem
     errors.push_back(invalid(path.child("fieldPath"), field, "must be non-empty if specified"));
   if (has_line_ends(field))
     errors.push_back(invalid(path.child("fieldPath"), field, "must not contain line breaks"));
-  if (!field.empty() && structural::is_readable(source) && !read_path(field, schema))
+  if (!field.empty() && is_readable && !read_path(field, schema))
     errors.push_back(invalid(path.child("fieldPath"), field, "must be a valid path"));
 }
 
@@ -123,12 +124,12 @@ struct Compiled {
   std::string problem;
 };
 
-Compiled compile_one(std::string_view text, Kind wanted, const Schema& schema,
-                     bool old_is_optional) {
+Compiled compile_one(std::string_view text, Kind wanted, const Schema& schema, bool old_is_optional,
+                     Budget& budget) {
   const Declaration variables[] = {
       {.name = "self", .schema = &schema},
       {.name = "oldSelf", .schema = &schema, .is_optional = old_is_optional}};
-  auto program = Program::compile(text, variables);
+  auto program = Program::compile(text, variables, false, &budget);
   if (!program) return {nullptr, program.error()};
   if ((*program)->result() != wanted) {
     return {nullptr, wanted == Kind::boolean ? "cel expression must evaluate to a bool"
@@ -177,7 +178,7 @@ class RuleChecker {
   void check(const json::Value& source, const Schema& schema, const Place& place) {
     const json::Array* rules = json::get_array(source, key_of_rules);
     if (rules && !concern(std::span(errors_).first(known_), place.path)) {
-      for (std::size_t i = 0; i < rules->size(); ++i)
+      for (std::size_t i = 0; i < rules->size() && !must_stop(); ++i)
         check_rule((*rules)[i], schema, place, place.path.child(key_of_rules).index(i));
     }
     if (const json::Object* members = json::get_object(source, "properties")) {
@@ -223,6 +224,8 @@ class RuleChecker {
     std::uint64_t cost;
   };
 
+  bool must_stop() const { return errors_.size() >= errors_max || budget_.is_spent(); }
+
   static Place below(const Place& place, FieldPath path, std::optional<std::int64_t> count) {
     Place inner{.path = std::move(path), .loose = place.loose, .count = std::nullopt};
     if (place.count && count)
@@ -240,7 +243,7 @@ class RuleChecker {
 
   void check_rule(const json::Value& source, const Schema& schema, const Place& place,
                   const FieldPath& path) {
-    const Rule rule = compile_rule(source, schema);
+    const Rule rule = compile_rule(source, schema, budget_);
     if (!rule.program) {
       errors_.push_back(invalid(path.child("rule"), shown(source), rule.problem));
       return;
@@ -275,6 +278,7 @@ class RuleChecker {
 
   FieldErrors& errors_;
   std::size_t known_;
+  Budget budget_;  // as much as the rules have when the kind is served
   std::uint64_t total_ = 0;
   std::vector<Expensive> expensive_;
 };
@@ -309,12 +313,12 @@ void each_schema(const json::Value& source, const Schema& schema, const FieldPat
 
 /// A default, which lies at `here`, is a value that its rules allow.
 void check_default(const json::Value& source, const Schema& schema, const FieldPath& here,
-                   FieldErrors& errors) {
-  const auto tree = RuleTree::compile(source, schema);
+                   FieldErrors& errors, Budget& budget) {
+  const auto tree = RuleTree::compile(source, schema, budget);
   if (!tree) return;
   FieldErrors found;
-  tree->check(*schema.fallback, schema.fallback, found);
-  if (found.empty()) tree->check(*schema.fallback, nullptr, found);
+  tree->check(*schema.fallback, schema.fallback, found, budget);
+  if (found.empty()) tree->check(*schema.fallback, nullptr, found, budget);
   for (FieldError& error : found) {
     error.field = error.field == "<nil>"         ? here.text()
                   : error.field.starts_with('[') ? here.text() + error.field
@@ -326,40 +330,43 @@ void check_default(const json::Value& source, const Schema& schema, const FieldP
 /// Of a schema and all below it, but for the values of maps, which have none. False when one of
 /// them does not fit, whoever found that.
 bool check_defaults(const json::Value& source, const Schema& schema, const FieldPath& path,
-                    FieldErrors& errors) {
+                    FieldErrors& errors, Budget& budget) {
+  if (errors.size() >= errors_max) return false;
   bool all_fit = true;
   if (schema.fallback) {
     const FieldPath here = path.child("default");
-    if (!concern(errors, here)) check_default(source, schema, here, errors);
+    if (!concern(errors, here)) check_default(source, schema, here, errors, budget);
     all_fit = !concern(errors, here);
   }
   for (const structural::Property& property : schema.properties) {
     const json::Value& member = *json::find(source, "properties", property.name);
     const FieldPath there = path.child("properties").key(property.name);
-    all_fit = check_defaults(member, *property.schema, there, errors) && all_fit;
+    all_fit = check_defaults(member, *property.schema, there, errors, budget) && all_fit;
   }
   if (!schema.items) return all_fit;
-  return check_defaults(*json::find(source, "items"), *schema.items, path.child("items"), errors) &&
+  return check_defaults(*json::find(source, "items"), *schema.items, path.child("items"), errors,
+                        budget) &&
          all_fit;
 }
 
 }  // namespace
 
-Rule compile_rule(const json::Value& source, const Schema& schema) {
+Rule compile_rule(const json::Value& source, const Schema& schema, Budget& budget) {
   Rule rule;
   rule.text = json::get_string(source, "rule");
+  rule.is_blank = trim(rule.text).empty();
   rule.message = json::get_string(source, "message");
   rule.reason = json::get_string(source, "reason");
   rule.old_is_optional = json::get_bool(source, "optionalOldSelf");
   rule.field_path = read_path(json::get_string(source, "fieldPath"), schema).value_or("");
-  Compiled compiled = compile_one(rule.text, Kind::boolean, schema, rule.old_is_optional);
+  Compiled compiled = compile_one(rule.text, Kind::boolean, schema, rule.old_is_optional, budget);
   rule.program = std::move(compiled.program);
   rule.problem = std::move(compiled.problem);
   if (rule.problem.starts_with("instantiation")) rule.problem.insert(0, "program ");
   if (!rule.program) return rule;
   rule.uses_old = rule.program->uses("oldSelf");
   if (const std::string_view text = json::get_string(source, "messageExpression"); !text.empty()) {
-    compiled = compile_one(text, Kind::text, schema, rule.old_is_optional);
+    compiled = compile_one(text, Kind::text, schema, rule.old_is_optional, budget);
     rule.message_program = std::move(compiled.program);
     rule.problem = std::move(compiled.problem);
   }
@@ -368,14 +375,19 @@ Rule compile_rule(const json::Value& source, const Schema& schema) {
 
 void check_rules(const json::Value& source, const Schema& schema, const FieldPath& path,
                  bool is_structural, FieldErrors& errors) {
+  if (!structural::has_short_paths(source)) return;  // check_definition says so
   each_schema(source, schema, path,
               [&errors](const json::Value& one, const Schema& known, const FieldPath& at) {
                 const json::Array* rules = json::get_array(one, key_of_rules);
-                for (std::size_t i = 0; rules && i < rules->size(); ++i)
-                  check_texts((*rules)[i], one, known, at.child(key_of_rules).index(i), errors);
+                if (!rules) return;
+                const bool is_readable = structural::is_readable(one);
+                for (std::size_t i = 0; i < rules->size() && errors.size() < errors_max; ++i)
+                  check_texts((*rules)[i], is_readable, known, at.child(key_of_rules).index(i),
+                              errors);
               });
   if (!is_structural) return;
-  if (!check_defaults(source, schema, path, errors)) return;
+  Budget of_defaults;
+  if (!check_defaults(source, schema, path, errors, of_defaults)) return;
   RuleChecker checker(errors);
   checker.check(source, schema, {.path = path});
   checker.end(path);

@@ -60,9 +60,10 @@ Value read_capacity(Run& run, const json::Value& capacity) {
 }  // namespace
 
 std::expected<std::unique_ptr<const DeviceSelector>, std::string> DeviceSelector::compile(
-    std::string_view expression) {
+    std::string_view expression, Budget* budget) {
   static constexpr Declaration variables[] = {{.name = "device", .schema = &device_schema}};
-  auto program = Program::compile(expression, variables);
+  Budget own(object_steps_max);
+  auto program = Program::compile(expression, variables, false, budget ? budget : &own);
   if (!program) return std::unexpected(program.error());
   const Kind result = (*program)->result();
   if (result != Kind::boolean && result != Kind::dyn) {
@@ -100,12 +101,17 @@ Value DeviceSelector::by_domain(Run& run, std::string_view driver, const json::V
 }
 
 std::expected<bool, std::string> DeviceSelector::selects(std::string_view driver,
-                                                         const json::Value& device) const {
-  Run run(cost_max);
+                                                         const json::Value& device,
+                                                         std::uint64_t* steps) const {
+  constexpr std::uint64_t steps_per_text = 16;
+  Budget budget(selection_steps_max);
+  Run run(cost_max, &budget);
+  run.take_steps(texts_.size() * steps_per_text);
   const Value attributes = by_domain(run, driver, json::find(device, "attributes"), read_attribute);
   const Value capacity = by_domain(run, driver, json::find(device, "capacity"), read_capacity);
   for (const Value& part : {attributes, capacity}) {
-    if (part.is_error()) return std::unexpected(std::string(part.text()));
+    if (part.is_error())
+      return std::unexpected(std::string(run.is_over() ? cancelled : part.text()));
   }
   const Value entries[] = {of_text("driver"),
                            of_text(driver),
@@ -117,6 +123,7 @@ std::expected<bool, std::string> DeviceSelector::selects(std::string_view driver
                            capacity};
   const Variable variables[] = {{"device", run.map(entries)}};
   const Value result = evaluate(*program_, variables, run);
+  if (steps) *steps += budget.steps();
   if (result.kind == Kind::boolean) return result.boolean;
   if (!result.is_error())
     return std::unexpected(

@@ -14,13 +14,19 @@ namespace tripod::kube::cel {
 
 class DeviceSelector {
  public:
-  /// Fails with what is wrong, in the words of Kubernetes.
-  static std::expected<std::unique_ptr<const DeviceSelector>, std::string> compile(
-      std::string_view expression);
+  /// For compiling all selectors of one claim or class.
+  static constexpr std::uint64_t object_steps_max = 5'000'000;
+  /// For one selector and one device.
+  static constexpr std::uint64_t selection_steps_max = 500'000;
 
-  /// Whether it selects the device of that driver, or why that cannot be told.
-  std::expected<bool, std::string> selects(std::string_view driver,
-                                           const json::Value& device) const;
+  /// Fails with what is wrong, in the words of Kubernetes. `budget` is the object's; null: its own.
+  static std::expected<std::unique_ptr<const DeviceSelector>, std::string> compile(
+      std::string_view expression, Budget* budget = nullptr);
+
+  /// Whether it selects the device of that driver, or why that cannot be told. Adds its work to
+  /// `steps`.
+  std::expected<bool, std::string> selects(std::string_view driver, const json::Value& device,
+                                           std::uint64_t* steps = nullptr) const;
 
  private:
   DeviceSelector() = default;

@@ -26,8 +26,11 @@ std::string shown(std::initializer_list<Kind> kinds) {
 }
 
 void check_expression(std::string_view text, const Place& place, const FieldPath& path,
-                      FieldErrors& errors) {
-  const auto program = compile_for_requests(text, !place.patch.empty());
+                      FieldErrors& errors, Budget& budget) {
+  const Purpose purpose = !place.patch.empty()               ? Purpose::patch
+                          : place.key == "messageExpression" ? Purpose::message
+                                                             : Purpose::value;
+  const auto program = compile_for_requests(text, purpose, &budget);
   if (!program) {
     errors.push_back(invalid(path, text, program.error()));
     return;
@@ -50,11 +53,18 @@ void check_expression(std::string_view text, const Place& place, const FieldPath
 }  // namespace
 
 std::expected<std::unique_ptr<const Program>, std::string> compile_for_requests(
-    std::string_view text, bool makes_patches) {
-  static constexpr Declaration variables[] = {{.name = "object"},          {.name = "oldObject"},
-                                              {.name = "request"},         {.name = "params"},
-                                              {.name = "namespaceObject"}, {.name = "variables"}};
-  return Program::compile(text, variables, makes_patches);
+    std::string_view text, Purpose purpose, Budget* budget) {
+  static constexpr Declaration variables[] = {
+      {.name = "object"},
+      {.name = "oldObject"},
+      {.name = "request"},
+      {.name = "params"},
+      {.name = "namespaceObject"},
+      {.name = "variables"},
+      {.name = "authorizer", .kind = Kind::authorizer},
+      {.name = "authorizer.requestResource", .kind = Kind::resource_check}};
+  const std::size_t count = std::size(variables) - (purpose == Purpose::message ? 2 : 0);
+  return Program::compile(text, {variables, count}, purpose == Purpose::patch, budget);
 }
 
 std::string_view message_in(const Value& made) {
@@ -64,6 +74,13 @@ std::string_view message_in(const Value& made) {
 }
 
 void check_policy(const json::Value& owner, const FieldPath& path, FieldErrors& errors) {
+  Budget budget;
+  check_policy(owner, path, errors, budget);
+}
+
+void check_policy(const json::Value& owner, const FieldPath& path, FieldErrors& errors,
+                  Budget& budget) {
+  constexpr std::size_t errors_max = 256;
   const Place places[] = {{"variables", "expression"},
                           {"matchConditions", "expression", {Kind::boolean}},
                           {"validations", "expression", {Kind::boolean}},
@@ -74,12 +91,13 @@ void check_policy(const json::Value& owner, const FieldPath& path, FieldErrors& 
   for (const Place& place : places) {
     const json::Array* list = json::get_array(owner, place.list);
     for (std::size_t i = 0; list && i < list->size(); ++i) {
+      if (errors.size() >= errors_max || budget.is_spent()) return;
       const bool is_inner = !place.patch.empty();
       const std::string_view text = is_inner ? json::get_string((*list)[i], place.key, "expression")
                                              : json::get_string((*list)[i], place.key);
       const FieldPath at = path.child(place.list).index(i).child(place.key);
       if (!text.empty())
-        check_expression(text, place, is_inner ? at.child("expression") : at, errors);
+        check_expression(text, place, is_inner ? at.child("expression") : at, errors, budget);
     }
   }
 }

@@ -11,9 +11,16 @@
 
 namespace tripod::kube::cel {
 
-/// One that may use object, oldObject, request, namespaceObject, params and variables.
+enum class Purpose : std::uint8_t {
+  value,    // a condition, a validation, a variable or an annotation
+  message,  // may not ask the authorizer
+  patch,    // may make objects and JSON patches
+};
+
+/// One that may use object, oldObject, request, namespaceObject, params, variables, authorizer and
+/// authorizer.requestResource. `budget`: as for Program::compile.
 std::expected<std::unique_ptr<const Program>, std::string> compile_for_requests(
-    std::string_view text, bool makes_patches = false);
+    std::string_view text, Purpose purpose = Purpose::value, Budget* budget = nullptr);
 
 /// What a messageExpression made, if it can be told: one line of at most 5 KiB. Otherwise empty.
 std::string_view message_in(const Value& made);
@@ -24,5 +31,8 @@ inline constexpr std::string_view out_of_budget =
 /// Whether the expressions of `owner`, the spec of an admission policy or a webhook, can be
 /// evaluated.
 void check_policy(const json::Value& owner, const FieldPath& path, FieldErrors& errors);
+/// The same for one of several webhooks, which share the budget.
+void check_policy(const json::Value& owner, const FieldPath& path, FieldErrors& errors,
+                  Budget& budget);
 
 }  // namespace tripod::kube::cel

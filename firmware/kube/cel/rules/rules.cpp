@@ -14,6 +14,7 @@ namespace {
 
 constexpr std::uint64_t call_cost_max = 1'000'000;    // of one rule
 constexpr std::int64_t object_cost_max = 10'000'000;  // of all rules for one object
+constexpr std::uint64_t steps_per_rule = 4;
 
 /// The closest value above a rule that can be compared with what was there before.
 struct Before {
@@ -37,7 +38,10 @@ std::string_view name_of(const Rule& rule) {
 
 class RuleJudge {
  public:
-  explicit RuleJudge(FieldErrors& errors) : errors_(errors) {}
+  /// `is_lenient`: the update changes only metadata, and passes rules that cannot be evaluated for
+  /// a limit which the stored object or its definition exceeds.
+  RuleJudge(FieldErrors& errors, Budget& steps, bool is_lenient)
+      : errors_(errors), steps_(steps), is_lenient_(is_lenient) {}
 
   /// `above`: null when nothing was there before.
   void value(const RuleTree& tree, const json::Value& value, const json::Value* old,
@@ -60,8 +64,9 @@ class RuleJudge {
 
  private:
   static const RuleTree* member_rules(const RuleTree& tree, std::string_view key) {
-    const auto found = std::ranges::find(tree.properties_, key, &RuleTree::Member::name);
-    return found == tree.properties_.end() ? tree.others_.get() : found->tree.get();
+    const auto found = std::ranges::lower_bound(tree.properties_, key, {}, &RuleTree::Member::name);
+    const bool is_known = found != tree.properties_.end() && found->name == key;
+    return is_known ? found->tree.get() : tree.others_.get();
   }
 
   void elements(const RuleTree& tree, const json::Array& list, const json::Value* old,
@@ -76,10 +81,16 @@ class RuleJudge {
   void rules(const RuleTree& tree, const json::Value& value, const json::Value* old,
              const json::Trail& trail, Before* above) {
     for (const Rule& rule : tree.rules_) {
+      if (errors_.is_full()) budget_ = -1;
       if (budget_ < 0) return;
+      if (!steps_.take(steps_per_rule)) {
+        if (!is_lenient_) refuse(tree, trail, std::string(out_of_budget));
+        budget_ = -1;
+        return;
+      }
       const bool is_asked =
           rule.uses_old ? old || rule.old_is_optional : !above || !above->is_unchanged();
-      if (!is_asked || trim(rule.text).empty()) continue;
+      if (!is_asked || rule.is_blank || (is_lenient_ && !rule.program)) continue;
       if (budget_ == 0) {
         give_up(tree, trail, std::string(out_of_budget));
       } else if (!rule.program) {
@@ -92,12 +103,13 @@ class RuleJudge {
 
   void ask(const RuleTree& tree, const Rule& rule, const json::Value& value, const json::Value* old,
            const json::Trail& trail) {
-    Run run(call_cost_max);
+    Run run(call_cost_max, &steps_);
     const Value self = of_json(run, value, tree.schema_);
     Value before = old ? of_json(run, *old, tree.schema_) : Value();
     if (rule.old_is_optional) before = run.optional(old ? &before : nullptr);
     const Variable variables[] = {{"self", self}, {"oldSelf", before}};
     const Value result = evaluate(*rule.program, variables, run);
+    if (is_lenient_ && steps_.is_spent()) return;
     if (result.is_error()) {
       const std::string_view why = result.text();
       if (run.is_over()) {
@@ -117,12 +129,12 @@ class RuleJudge {
     budget_ -= static_cast<std::int64_t>(run.cost());
     if (budget_ < 0 && !run.is_over()) give_up(tree, trail, std::string(out_of_budget));
     if (budget_ < 0 || result.is_error() || result.is_true()) return;
-    errors_.push_back(error_of(rule, value, message_of(rule, variables), trail));
+    errors_.add(error_of(rule, value, message_of(rule, variables), trail));
   }
 
   std::string message_of(const Rule& rule, std::span<const Variable> variables) {
     if (rule.message_program) {
-      Run run(call_cost_max);
+      Run run(call_cost_max, &steps_);
       const Value made = evaluate(*rule.message_program, variables, run);
       budget_ -= static_cast<std::int64_t>(run.cost());
       if (const std::string_view message = message_in(made); !message.empty())
@@ -154,7 +166,7 @@ class RuleJudge {
   void refuse(const RuleTree& tree, const json::Trail& trail, const std::string& why) {
     const structural::Type type = tree.schema_->type;
     const bool is_typed = type != structural::Type::int_or_string;
-    errors_.push_back(
+    errors_.add(
         invalid(path_of(trail), is_typed ? structural::name_of(type) : std::string_view(), why));
   }
   void give_up(const RuleTree& tree, const json::Trail& trail, const std::string& why) {
@@ -162,35 +174,52 @@ class RuleJudge {
     budget_ = -1;
   }
 
-  FieldErrors& errors_;
+  structural::ErrorList errors_;
+  Budget& steps_;
+  bool is_lenient_;
   std::int64_t budget_ = object_cost_max;
 };
 
 std::unique_ptr<const RuleTree> RuleTree::compile(const json::Value& source, const Schema& schema) {
+  Budget budget;
+  return compile(source, schema, budget);
+}
+
+std::unique_ptr<const RuleTree> RuleTree::compile(const json::Value& source, const Schema& schema,
+                                                  Budget& budget) {
   auto tree = std::make_unique<RuleTree>();
   tree->schema_ = &schema;
   if (const json::Array* rules = json::get_array(source, "x-kubernetes-validations")) {
-    for (const json::Value& rule : *rules) tree->rules_.push_back(compile_rule(rule, schema));
+    for (const json::Value& rule : *rules)
+      tree->rules_.push_back(compile_rule(rule, schema, budget));
   }
   if (const json::Object* members = json::get_object(source, "properties")) {
     for (const auto& [name, member] : *members) {
       const Schema* known = schema.find(name);
-      auto below = known ? compile(member, *known) : nullptr;
+      auto below = known ? compile(member, *known, budget) : nullptr;
       if (below) tree->properties_.push_back({std::string(name), std::move(below)});
     }
+    std::ranges::sort(tree->properties_, {}, &Member::name);
   }
   if (const json::Value* items = json::find(source, "items"); items && schema.items)
-    tree->items_ = compile(*items, *schema.items);
+    tree->items_ = compile(*items, *schema.items, budget);
   if (const json::Value* others = json::find(source, "additionalProperties");
       others && schema.others)
-    tree->others_ = compile(*others, *schema.others);
+    tree->others_ = compile(*others, *schema.others, budget);
   const bool has_rules =
       !tree->rules_.empty() || !tree->properties_.empty() || tree->items_ || tree->others_;
   return has_rules ? std::move(tree) : nullptr;
 }
 
 void RuleTree::check(const json::Value& object, const json::Value* old, FieldErrors& errors) const {
-  RuleJudge(errors).value(*this, object, old, json::Trail{});
+  Budget budget;
+  const bool is_lenient = schema_->is_resource && structural::changes_only_metadata(object, old);
+  RuleJudge(errors, budget, is_lenient).value(*this, object, old, json::Trail{});
+}
+
+void RuleTree::check(const json::Value& object, const json::Value* old, FieldErrors& errors,
+                     Budget& budget) const {
+  RuleJudge(errors, budget, false).value(*this, object, old, json::Trail{});
 }
 
 }  // namespace tripod::kube::cel

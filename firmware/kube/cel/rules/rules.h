@@ -20,6 +20,7 @@ struct Rule {
   std::string problem;     // why it is not compiled
   std::unique_ptr<const Program> program;
   std::unique_ptr<const Program> message_program;
+  bool is_blank = false;
   bool uses_old = false;
   bool old_is_optional = false;  // then it is also asked about what is new
 };
@@ -30,10 +31,14 @@ class RuleTree {
   /// Of an openAPIV3Schema, which `schema` was made of and which must outlive the tree. Null when
   /// it has no rules.
   static std::unique_ptr<const RuleTree> compile(const json::Value& source, const Schema& schema);
+  static std::unique_ptr<const RuleTree> compile(const json::Value& source, const Schema& schema,
+                                                 Budget& budget);
 
   /// `old` is the stored object, or null. What has not changed is not judged again, but by rules
   /// that compare the two.
   void check(const json::Value& object, const json::Value* old, FieldErrors& errors) const;
+  void check(const json::Value& object, const json::Value* old, FieldErrors& errors,
+             Budget& budget) const;
 
  private:
   friend class RuleJudge;
@@ -45,13 +50,13 @@ class RuleTree {
 
   const Schema* schema_ = nullptr;
   std::vector<Rule> rules_;
-  std::vector<Member> properties_;
+  std::vector<Member> properties_;  // by name
   std::unique_ptr<const RuleTree> items_;
   std::unique_ptr<const RuleTree> others_;
 };
 
 /// One element of x-kubernetes-validations, for values of that schema.
-Rule compile_rule(const json::Value& source, const Schema& schema);
+Rule compile_rule(const json::Value& source, const Schema& schema, Budget& budget);
 
 /// Whether the rules of a schema that lies at `path` can be served. `errors` has what is wrong with
 /// the schema itself; rules are compiled only when it `is_structural` and its defaults fit.

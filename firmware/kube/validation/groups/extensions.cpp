@@ -147,7 +147,8 @@ void check_full_name(const Scope& object, std::string_view key) {
 
 void check_webhooks(const Scope& object) {
   std::set<std::string_view> names;
-  object.each("webhooks", [&names](const Scope& webhook, std::size_t) {
+  cel::Budget budget;
+  object.each("webhooks", [&names, &budget](const Scope& webhook, std::size_t) {
     check_full_name(webhook, "name");
     const std::string_view name = webhook.text("name");
     if (!name.empty() && !names.insert(name).second)
@@ -155,7 +156,7 @@ void check_webhooks(const Scope& object) {
     webhook.each("rules", [](const Scope& rule, std::size_t) { check_operation_rule(rule); });
     check_client(webhook, "clientConfig");
     check_review_versions(webhook, "admissionReviewVersions", "must specify one of v1, v1beta1");
-    cel::check_policy(webhook.value, webhook.path, webhook.errors);
+    cel::check_policy(webhook.value, webhook.path, webhook.errors, budget);
   });
 }
 

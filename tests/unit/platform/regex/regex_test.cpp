@@ -4,13 +4,24 @@
 
 #include <format>
 
+#include "platform/regex/cache.h"
+
 namespace tripod::regex {
 namespace {
 
 bool matches(std::string_view pattern, std::string_view text) {
   auto regex = Regex::parse(pattern);
   EXPECT_TRUE(regex.has_value()) << pattern << ": " << regex.error().message;
+  std::uint64_t steps = 0;
+  const auto fitted = Regex::parse(pattern, alphabet_of(text), steps);
+  EXPECT_TRUE(regex && fitted && fitted->matches(text) == regex->matches(text)) << pattern;
   return regex && regex->matches(text);
+}
+
+std::string repeated(std::string_view text, int count) {
+  std::string all;
+  for (int i = 0; i < count; ++i) all += text;
+  return all;
 }
 
 std::string refusal(std::string_view pattern) {
@@ -59,7 +70,11 @@ TEST(Regex, refuses_in_the_words_of_go) {
   EXPECT_EQ(refusal("(?=a)"), "error parsing regexp: invalid or unsupported Perl syntax: `(?=`");
   EXPECT_EQ(refusal(R"(\y)"), R"(error parsing regexp: invalid escape sequence: `\y`)");
   EXPECT_EQ(refusal("a{1001}"), "error parsing regexp: invalid repeat count: `{1001}`");
-  EXPECT_EQ(refusal("((a{1000}){1000}){1000}"), "error parsing regexp: expression too large");
+  EXPECT_EQ(refusal("(a{100}){100}"), "error parsing regexp: invalid repeat count: `{100}`");
+  EXPECT_EQ(refusal(R"(\C)"), R"(error parsing regexp: invalid escape sequence: `\C`)");
+  EXPECT_EQ(refusal(R"(\\C\Q\C\E)"), "accepted");
+  EXPECT_EQ(refusal(R"(\p{Foo})"),
+            R"(error parsing regexp: invalid character class range: `\p{Foo}`)");
   EXPECT_NE(refusal(std::string(100'000, '(')), "accepted");
 }
 
@@ -84,18 +99,61 @@ TEST(Regex, finds_what_go_would_find) {
   EXPECT_FALSE(word->find("one", 1).has_value());
 }
 
-TEST(Regex, bounds_what_a_repeated_class_holds) {
-  std::string members;
-  for (char first = '!'; first <= '+'; ++first) members += std::string(100, first);
-  EXPECT_EQ(refusal("[" + members + "]{1000}"), "error parsing regexp: expression too large");
+TEST(Regex, knows_unicode_classes_and_cases) {
+  EXPECT_TRUE(matches(R"(^[^\p{Z}]+$)", "Grüße"));
+  EXPECT_FALSE(matches(R"(^[^\p{Z}]+$)", "a\u2003b"));
+  EXPECT_FALSE(matches(R"(^\p{L}+$)", "€"));
+  EXPECT_TRUE(matches(R"(^\p{Sc}$)", "€"));
+  EXPECT_FALSE(matches(R"(^\p{Nd}+$)", "é"));
+  EXPECT_TRUE(matches(R"(^\p{Greek}+\P{Greek}$)", "αβa"));
+  EXPECT_FALSE(matches(R"(\p{Lu})", "äb"));
+  EXPECT_TRUE(matches("(?i)^ÄΣ$", "äς"));
+  EXPECT_TRUE(matches(R"((?i)^\x{212a}\p{Lu}$)", "ka")) << "the Kelvin sign folds to k";
+  EXPECT_TRUE(matches("^ä?b$", "b")) << "the repetition is of the character, not of its last byte";
+  EXPECT_TRUE(matches(R"(^\777?b$)", "b"));
+  EXPECT_FALSE(matches(R"(\w|\d|\s)", "ä٣\u2003")) << "these are ASCII in Go";
+}
+
+TEST(Regex, compiles_a_repeated_unicode_class_small_for_ascii) {
+  std::uint64_t steps = 0;
+  const auto tag = Regex::parse(R"(^[\p{L}\p{Z}\p{N}_.:/=+\-@]{1,1000}$)", Alphabet::ascii, steps);
+  ASSERT_TRUE(tag.has_value());
+  EXPECT_TRUE(tag->matches("a b"));
+  EXPECT_FALSE(tag->matches("a;b"));
+  EXPECT_LE(tag->bytes_max(), 256U * 1024);
+  EXPECT_LT(tag->search_steps_max(1000), 20'000U);
+  EXPECT_GT(Regex::parse("a[ab]{1000}c")->search_steps_max(1000), 200'000U);
+}
+
+TEST(Regex, refuses_what_takes_long_to_compile) {
+  for (const std::string& pattern :
+       {repeated("a{0,1000}", 30), repeated("a{0,1000}", 3000), repeated(R"(\pL)", 10'000),
+        repeated("a", 40'000), std::string(R"(\pL{1,1000})")})
+    EXPECT_EQ(refusal(pattern), "error parsing regexp: expression too large") << pattern.size();
 }
 
 TEST(Regex, takes_no_longer_for_what_makes_others_slow) {
   EXPECT_FALSE(matches("^(a+)+$", std::string(20'000, 'a') + "b"));
   EXPECT_FALSE(matches("^(a|a)*(a?){50}b$", std::string(5'000, 'a')));
-  std::string nothing = "()";
-  for (int i = 0; i < 8; ++i) nothing = std::format("({}{{1000}})", nothing);
-  EXPECT_EQ(refusal(nothing), "error parsing regexp: expression too large");
+}
+
+TEST(Cache, compiles_once_and_stays_within_its_memory) {
+  Cache cache;
+  const auto steps_of = [&cache](std::string_view pattern) {
+    std::uint64_t steps = 0;
+    (void)cache.find(pattern, Alphabet::ascii, steps);
+    return steps;
+  };
+  for (std::string_view pattern : {"^a+$", "(a"}) {
+    EXPECT_GT(steps_of(pattern), 100U);
+    EXPECT_LT(steps_of(pattern), 10U);
+  }
+  for (int i = 0; i < 200; ++i) {
+    steps_of(std::format("^a{}$", i));
+    EXPECT_LT(steps_of("^a+$"), 10U) << "the most recently used ones stay";
+    ASSERT_LE(cache.bytes(), Cache::bytes_max);
+  }
+  EXPECT_GT(steps_of("^a0$"), 100U);
 }
 
 }  // namespace

@@ -282,8 +282,8 @@ TEST(Mistakes, are_told_with_their_place) {
   };
   EXPECT_EQ(mistakes("self.nam == 'a'"),
             "ERROR: <input>:1:5: undefined field 'nam'\n | self.nam == 'a'\n | ....^");
-  EXPECT_EQ(mistakes("self.namespace == 'a'"),
-            "ERROR: <input>:1:5: undefined field 'namespace'\n | self.namespace == 'a'\n | ....^");
+  EXPECT_EQ(mistakes("self.package == 'a'"),
+            "ERROR: <input>:1:5: undefined field 'package'\n | self.package == 'a'\n | ....^");
   EXPECT_EQ(
       mistakes("self.size == 'a'"),
       "ERROR: <input>:1:11: found no matching overload for '_==_' applied to '(int, string)'\n"
@@ -350,7 +350,8 @@ TEST(Hostile, expressions_end_at_their_budget) {
   EXPECT_EQ(result_of("lists.range(100000).map(x, 'a').join().replace('a', "
                       "lists.range(100000).map(x, 'b').join())"),
             cancelled);
-  EXPECT_EQ(result_of("lists.range(20000).map(x, 'a').join().matches('(a{0,500}){0,40}b')"),
+  EXPECT_EQ(result_of("lists.range(20000).map(x, 'a').join().matches(lists.range(12).map(x, "
+                      "'[ab]{1000}').join())"),
             cancelled);
   // Also those that Kubernetes charges little for.
   EXPECT_EQ(result_of("lists.range(200000).distinct()"), cancelled);

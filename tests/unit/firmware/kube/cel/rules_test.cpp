@@ -53,6 +53,26 @@ std::string mistakes(std::string_view rules) {
   return errors.empty() ? "" : join(errors);
 }
 
+TEST(Rules, name_fields_by_reserved_words_with_or_without_escapes) {
+  for (std::string_view word :
+       {"as", "break", "const", "continue", "else", "for", "function", "if", "import", "let",
+        "loop", "package", "namespace", "return", "var", "void", "while"}) {
+    const json::Value source = parsed(std::format(
+        R"({{"type":"object","properties":{{"{0}":{{"type":"string","maxLength":9}}}},)"
+        R"("x-kubernetes-validations":[{{"message":"no x","rule":"!has(self.{0}) || self.{0} != 'x'"}},)"
+        R"x({{"rule":"self.?{0} == self.?__{0}__ && self.{0}.contains(self.{0})"}}]}})x",
+        word));
+    const structural::Tree schema(source);
+    FieldErrors errors;
+    check_rules(source, schema.root(), "schema", true, errors);
+    const auto tree = RuleTree::compile(source, schema.root());
+    tree->check(json::Object{{word, "y"}}, nullptr, errors);
+    EXPECT_EQ(join(errors), "") << word;
+    tree->check(json::Object{{word, "x"}}, nullptr, errors);
+    EXPECT_EQ(join(errors), "<nil>: Invalid value: no x") << word;
+  }
+}
+
 TEST(Rules, judge_objects) {
   constexpr std::string_view rule = R"({"rule":"self.min <= self.max"})";
   EXPECT_EQ(refused(rule, R"({"min":1,"max":2})"), "");
