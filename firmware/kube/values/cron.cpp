@@ -1,10 +1,12 @@
 #include "firmware/kube/values/cron.h"
 
+#include <bit>
 #include <format>
 #include <span>
 #include <vector>
 
 #include "firmware/kube/names.h"
+#include "platform/base/check.h"
 #include "platform/base/text.h"
 
 namespace tripod::kube {
@@ -144,6 +146,20 @@ bool fires_on(const CronSchedule& schedule, std::chrono::sys_days day) {
   return both ? by_day && by_weekday : by_day || by_weekday;
 }
 
+/// The first day in [day, end] on which it fires.
+std::optional<std::chrono::sys_days> first_day(const CronSchedule& schedule,
+                                               std::chrono::sys_days day,
+                                               std::chrono::sys_days end) {
+  while (day <= end) {
+    if (fires_on(schedule, day)) return day;
+    const std::chrono::year_month_day date(day);
+    if (!fires(schedule.months, unsigned(date.month())))
+      day = date.year() / date.month() / std::chrono::last;
+    day += std::chrono::days(1);
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 Result<CronSchedule> parse_cron(std::string_view text) {
@@ -179,29 +195,60 @@ Result<CronSchedule> parse_cron(std::string_view text) {
 
 std::optional<WallTime> next_time(const CronSchedule& schedule, WallTime after,
                                   const TimeZone* zone) {
+  using std::chrono::days;
   using std::chrono::minutes;
+  constexpr int steps_max = 2000;  // about 50 for each day on which it may fire
   if (schedule.every_seconds != 0)
     return std::chrono::floor<std::chrono::seconds>(after) +
            std::chrono::seconds(schedule.every_seconds);
+  const std::uint64_t minute_bits = schedule.minutes & ~CronSchedule::any;
+  if (minute_bits == 0 || schedule.hours == 0) return std::nullopt;  // the field is ","
   WallTime at = std::chrono::floor<minutes>(after) + minutes(1);
   const WallTime end = at + std::chrono::years(5);
-  while (at < end) {
+  for (int step = 0; at < end; ++step) {
+    CHECK(step < steps_max);
     const WallTime local = at + (zone ? zone->offset_at(at) : std::chrono::seconds(0));
-    const auto day = std::chrono::floor<std::chrono::days>(local);
+    const auto day = std::chrono::floor<days>(local);
     const std::int64_t minute = std::chrono::floor<minutes>(local - day).count();
     const std::int64_t next_hour = 60 - minute % 60;
-    if (!fires_on(schedule, day)) {
-      // Not quite to midnight: clocks may change on the way.
-      at += minutes(std::max(next_hour, 24 * 60 - minute - 60));
-    } else if (!fires(schedule.hours, minute / 60)) {
+    const auto wanted = first_day(schedule, day, std::chrono::floor<days>(end) + days(1));
+    if (!wanted) return std::nullopt;
+    const std::uint64_t later_minutes = minute_bits >> static_cast<unsigned>(minute % 60);
+    if (*wanted != day) {
+      // Not all the way to that day: clocks may change before it.
+      const minutes distance = *wanted - day - minutes(minute);
+      const minutes margin = std::chrono::hours(distance > days(2) ? 26 : 2);
+      at += std::max(minutes(next_hour), distance - margin);
+    } else if (!fires(schedule.hours, minute / 60) || later_minutes == 0) {
       at += minutes(next_hour);
-    } else if (!fires(schedule.minutes, minute % 60)) {
-      at += minutes(1);
+    } else if (!fires(later_minutes, 0)) {
+      at += minutes(std::countr_zero(later_minutes));
     } else {
       return at;
     }
   }
   return std::nullopt;
+}
+
+std::optional<WallTime> last_time(const CronSchedule& schedule, WallTime after, WallTime until,
+                                  const TimeZone* zone) {
+  std::optional<WallTime> last = next_time(schedule, after, zone);
+  if (!last || *last > until) return std::nullopt;
+  if (schedule.every_seconds != 0) {
+    const std::chrono::seconds every(schedule.every_seconds);
+    return *last + (until - *last) / every * every;
+  }
+  // Bisection. It does not fire in (quiet_from, until].
+  for (WallTime quiet_from = until; *last < quiet_from;) {
+    const WallTime middle = *last + (quiet_from - *last) / 2;
+    const auto next = next_time(schedule, middle, zone);
+    if (next && *next <= until) {
+      last = next;
+    } else {
+      quiet_from = std::chrono::floor<std::chrono::minutes>(middle);
+    }
+  }
+  return last;
 }
 
 }  // namespace tripod::kube

@@ -31,4 +31,8 @@ Result<CronSchedule> parse_cron(std::string_view text);
 std::optional<WallTime> next_time(const CronSchedule& schedule, WallTime after,
                                   const TimeZone* zone);
 
+/// The last time in (after, until] at which it fires. The cost is logarithmic in that span.
+std::optional<WallTime> last_time(const CronSchedule& schedule, WallTime after, WallTime until,
+                                  const TimeZone* zone);
+
 }  // namespace tripod::kube
