@@ -2,6 +2,7 @@
 
 #include "firmware/kube/values/quantity.h"
 #include "platform/base/check.h"
+#include "platform/json/prune.h"
 
 namespace tripod::scheduler {
 namespace {
@@ -161,14 +162,9 @@ std::vector<Taint> parse_taints(const json::Value& node) {
   return taints;
 }
 
-void keep_only(json::Value* object, std::initializer_list<std::string_view> fields) {
-  if (!object || !object->is_object()) return;
-  json::Object kept;
-  for (std::string_view field : fields) {
-    if (json::Value* value = object->get_object().if_contains(field))
-      kept[field] = std::move(*value);
-  }
-  *object = std::move(kept);
+void prune_metadata(json::Value& object) {
+  for (const std::string_view field : {"managedFields", "annotations"})
+    json::drop_field(json::find(object, "metadata"), field);
 }
 
 }  // namespace
@@ -337,51 +333,45 @@ const json::Value& unread_of_pods() {
 }
 
 void prune_pod(json::Value& pod) {
-  json::erase(pod, {"metadata", "managedFields"});
-  json::erase(pod, {"metadata", "annotations"});
-  keep_only(json::find(pod, "spec"),
-            {"nodeName", "schedulerName", "schedulingGates", "priority", "nodeSelector", "affinity",
-             "tolerations", "containers", "initContainers", "overhead", "resources", "hostNetwork",
-             "topologySpreadConstraints", "preemptionPolicy", "volumes", "resourceClaims"});
-  json::Value* volumes = json::find(pod, "spec", "volumes");
-  if (volumes && volumes->is_array()) {
-    json::Array kept;
-    for (json::Value& each : volumes->get_array()) {
-      const auto is_its = [&each](const auto& kind) {
-        return json::find(each, kind.first) != nullptr;
-      };
-      if (json::find(each, "persistentVolumeClaim") || json::find(each, "ephemeral") ||
-          std::ranges::any_of(disk_kinds, is_its))
-        kept.push_back(std::move(each));
-    }
-    *volumes = std::move(kept);
-  }
-  keep_only(json::find(pod, "status"),
-            {"phase", "conditions", "startTime", "nominatedNodeName", "resourceClaimStatuses",
-             "containerStatuses", "initContainerStatuses", "resources", "allocatedResources"});
+  prune_metadata(pod);
+  json::keep_fields(
+      json::find(pod, "spec"),
+      {"nodeName", "schedulerName", "schedulingGates", "priority", "nodeSelector", "affinity",
+       "tolerations", "containers", "initContainers", "overhead", "resources", "hostNetwork",
+       "topologySpreadConstraints", "preemptionPolicy", "volumes", "resourceClaims"});
+  const auto has_storage = [](const json::Value& volume) {
+    const auto is_its = [&volume](const auto& kind) {
+      return json::find(volume, kind.first) != nullptr;
+    };
+    return json::find(volume, "persistentVolumeClaim") || json::find(volume, "ephemeral") ||
+           std::ranges::any_of(disk_kinds, is_its);
+  };
+  json::keep_elements(json::find(pod, "spec", "volumes"), has_storage,
+                      {"name", "persistentVolumeClaim", "ephemeral", "gcePersistentDisk",
+                       "awsElasticBlockStore", "iscsi", "rbd"});
+  json::keep_fields(
+      json::find(pod, "status"),
+      {"phase", "conditions", "startTime", "nominatedNodeName", "resourceClaimStatuses",
+       "containerStatuses", "initContainerStatuses", "resources", "allocatedResources"});
   for (json::Value* containers :
        {json::find(pod, "spec", "containers"), json::find(pod, "spec", "initContainers"),
         json::find(pod, "status", "containerStatuses"),
         json::find(pod, "status", "initContainerStatuses")}) {
     if (!containers || !containers->is_array()) continue;
     for (json::Value& each : containers->get_array())
-      keep_only(&each,
-                {"name", "resources", "allocatedResources", "ports", "restartPolicy", "image"});
+      json::keep_fields(
+          &each, {"name", "resources", "allocatedResources", "ports", "restartPolicy", "image"});
   }
-  json::Value* conditions = json::find(pod, "status", "conditions");
-  if (!conditions || !conditions->is_array()) return;
-  json::Array kept;
-  for (json::Value& each : conditions->get_array()) {
-    const std::string_view type = json::get_string(each, "type");
-    if (type == "PodScheduled" || type == "PodResizePending") kept.push_back(std::move(each));
-  }
-  *conditions = std::move(kept);
+  const auto is_read = [](const json::Value& condition) {
+    const std::string_view type = json::get_string(condition, "type");
+    return type == "PodScheduled" || type == "PodResizePending";
+  };
+  json::keep_elements(json::find(pod, "status", "conditions"), is_read, {"type"});
 }
 
 void prune_node(json::Value& node) {
-  json::erase(node, {"metadata", "managedFields"});
-  json::erase(node, {"metadata", "annotations"});
-  keep_only(json::find(node, "status"), {"allocatable", "capacity", "images"});
+  prune_metadata(node);
+  json::keep_fields(json::find(node, "status"), {"allocatable", "capacity", "images"});
 }
 
 }  // namespace tripod::scheduler

@@ -9,6 +9,7 @@
 
 #include "platform/base/check.h"
 #include "platform/base/text.h"
+#include "platform/json/prune.h"
 
 namespace boost {
 
@@ -91,7 +92,10 @@ V* walk(V& root, Path path) {
     auto* object = at->if_object();
     if (!object) return nullptr;
     at = member_of(*object, key);
-    if (!at) return nullptr;
+    if (at) continue;
+    if (!object->empty() && is_prune_marker(object->begin()->key()))
+      check_not_pruned(object->begin()->value(), key);
+    return nullptr;
   }
   return at;
 }

@@ -9,6 +9,7 @@
 #include "platform/base/shrink.h"
 #include "platform/json/json.h"
 #include "platform/json/plain.h"
+#include "platform/json/prune.h"
 
 namespace tripod::json {
 
@@ -150,6 +151,7 @@ void append_value(Output& out, const Value& value) {
     case boost::json::kind::object: {
       char separator = '{';
       for (const auto& [key, member] : value.get_object()) {
+        if (is_prune_marker(key)) continue;
         out.put(std::exchange(separator, ','));
         append_string(out, {key.data(), key.size()});
         out.put(':');

@@ -1,7 +1,9 @@
 #include "firmware/kube/client/client.h"
 
+#include "firmware/kube/schema/schema.h"
 #include "platform/async/sync.h"
 #include "platform/base/check.h"
+#include "platform/base/test_build.h"
 #include "platform/json/skim.h"
 
 namespace tripod::kube {
@@ -17,6 +19,15 @@ void add_parameter(std::string& query, std::string_view key, std::string_view va
   if (value.empty()) return;
   if (!query.empty()) query += '&';
   query.append(key).append("=").append(http::percent_encode(value));
+}
+
+/// Test builds have the server refuse unknown fields, so that a misspelled one fails a test. The
+/// product does not: during an update it writes objects to a server of another release, which may
+/// not know all their fields. A custom object may hold fields that its schema has since lost.
+std::string write_query(const Resource& resource) {
+  const bool strict = is_test_build() &&
+                      schema::find_type(resource.group, resource.version, resource.kind) != nullptr;
+  return strict ? "fieldValidation=Strict" : "";
 }
 
 std::string_view content_type_of(PatchType type) {
@@ -74,6 +85,8 @@ struct Client::Request {
   std::string_view accept = accept_json;
   std::string_view content_type = accept_json;
   std::optional<json::Value> body;
+  std::size_t bytes_max = response_bytes_max;  // of the answer
+  const json::Value* unread = nullptr;         // in the items of the answer
 };
 
 WatchStream::WatchStream(std::unique_ptr<http::Call> call, os::Clock& clock, Duration silence_max)
@@ -168,14 +181,19 @@ Task<ApiResult<json::Value>> Client::send(Request request) {
   const MonotonicTime begun = clock_.now();
   http::RequestHead head = head_of(request);
   Bytes body = request.body ? json::serialize(*request.body) : Bytes();
+  request.body.reset();  // the call may take long
   auto response = co_await async::with_timeout(
       clock_, options_.timeout,
-      http::fetch(transport_, std::move(head), std::move(body), response_bytes_max));
+      http::fetch(transport_, std::move(head), std::move(body), request.bytes_max));
   count(request.method, response ? response->head.status : 0, begun);
   if (!response) co_return std::unexpected(from_transport(response.error()));
   if (response->head.status < 200 || response->head.status > 299) {
     co_return std::unexpected(from_response(
         response->head.status, response->head.headers.get("retry-after"), response->body));
+  }
+  if (request.unread != nullptr) {
+    if (auto shorter = json::without(response->body, *request.unread, "items"))
+      response->body = std::move(*shorter);
   }
   auto document = json::parse(response->body, document_limits);
   if (!document) co_return std::unexpected(from_transport(document.error()));
@@ -202,13 +220,15 @@ Task<ApiResult<json::Value>> Client::list(Resource resource, std::string ns, Lis
   add_parameter(request.query, "continue", options.continue_token);
   add_parameter(request.query, "resourceVersion", options.resource_version);
   if (options.metadata_only) request.accept = accept_metadata_list;
+  if (options.bytes_max > 0) request.bytes_max = options.bytes_max;
+  request.unread = options.unread;
   co_return co_await send(std::move(request));
 }
 
 Task<ApiResult<json::Value>> Client::create(Resource resource, std::string ns, json::Value object) {
   co_return co_await send({.method = "POST",
                            .path = path_of(resource, ns, {}, {}),
-                           .query = {},
+                           .query = write_query(resource),
                            .body = std::move(object)});
 }
 
@@ -217,15 +237,17 @@ Task<ApiResult<json::Value>> Client::create_subresource(Resource resource, std::
                                                         json::Value object) {
   co_return co_await send({.method = "POST",
                            .path = path_of(resource, ns, name, subresource),
-                           .query = {},
+                           .query = write_query(resource),
                            .body = std::move(object)});
 }
 
 Task<ApiResult<json::Value>> Client::update(Resource resource, json::Value object,
                                             std::string subresource) {
   std::string path = path_of(resource, namespace_of(object), name_of(object), subresource);
-  co_return co_await send(
-      {.method = "PUT", .path = std::move(path), .query = {}, .body = std::move(object)});
+  co_return co_await send({.method = "PUT",
+                           .path = std::move(path),
+                           .query = write_query(resource),
+                           .body = std::move(object)});
 }
 
 Task<ApiResult<json::Value>> Client::update_status(Resource resource, json::Value object) {
@@ -237,7 +259,7 @@ Task<ApiResult<json::Value>> Client::patch(Resource resource, std::string ns, st
                                            std::string subresource) {
   co_return co_await send({.method = "PATCH",
                            .path = path_of(resource, ns, name, subresource),
-                           .query = {},
+                           .query = write_query(resource),
                            .content_type = content_type_of(type),
                            .body = std::move(body)});
 }
@@ -255,13 +277,15 @@ Task<ApiResult<>> Client::remove_collection(Resource resource, std::string ns,
                                             DeleteOptions options) {
   constexpr std::string_view page_size = "500";
   CHECK(!resource.namespaced || !ns.empty());
+  static const json::Value unread = *json::parse(R"({"metadata":null})");
   std::string token;
   do {
     Request request{.method = "DELETE",
                     .path = path_of(resource, ns, {}, {}),
                     .query = {},
                     .accept = accept_metadata_list,
-                    .body = to_json(options)};
+                    .body = to_json(options),
+                    .unread = &unread};
     add_parameter(request.query, "limit", page_size);
     add_parameter(request.query, "continue", token);
     const auto removed = CO_TRY(co_await send(std::move(request)));

@@ -31,6 +31,10 @@ struct ListOptions {
   std::string continue_token;
   std::string resource_version;  // empty: the most recent state, by quorum
   bool metadata_only = false;    // PartialObjectMetadataList
+  /// A larger answer fails with the reason "too_large" before it is parsed. 0: the client's limit.
+  std::size_t bytes_max = 0;
+  /// What the items may lack, as of json::without(). Outlives the call.
+  const json::Value* unread = nullptr;
 };
 
 struct WatchOptions {
@@ -99,7 +103,7 @@ class Client {
   Client(http::Transport& transport, os::Clock& clock, Options options);
 
   Task<ApiResult<json::Value>> get(Resource resource, std::string ns, std::string name);
-  /// One page: the whole List object.
+  /// One page: the whole List object. Use a Pager (pager.h) for what users can make large.
   Task<ApiResult<json::Value>> list(Resource resource, std::string ns, ListOptions options = {});
   /// `ns` is empty for cluster-scoped kinds. `subresource` "binding", "eviction", ... posts to an
   /// object by name.

@@ -1,19 +1,14 @@
 #include "firmware/kube/client/informer.h"
 
+#include "firmware/kube/client/pager.h"
 #include "firmware/kube/client/quarantine.h"
-#include "platform/base/text.h"
 
 namespace tripod::kube {
 namespace {
 
 constexpr Backoff retry{
     .base = std::chrono::milliseconds(200), .max = std::chrono::seconds(10), .jitter = 1.0};
-constexpr int pages_max = 10'000;
 constexpr std::size_t turn_objects = 50;  // of a list, in one turn of the loop
-
-std::uint64_t to_revision(std::string_view text) {
-  return to_number<std::uint64_t>(text).value_or(0);
-}
 
 }  // namespace
 
@@ -67,37 +62,32 @@ Task<void> Informer::run() {
 // Not inlined: its frame would be part of that of run(), which lives for ever.
 [[gnu::noinline]] Task<ApiResult<>> Informer::list() {
   std::set<std::string> keys;
-  ListOptions options{.label_selector = options_.label_selector,
-                      .field_selector = options_.field_selector,
-                      .limit = options_.page_size,
-                      .continue_token = {},
-                      .resource_version = {},
-                      .metadata_only = options_.metadata_only};
-  std::uint64_t revision = 0;
-  for (int page = 0; page < pages_max; ++page) {
-    auto answer = CO_TRY(co_await client_.list(resource_, options_.ns, options));
-    revision = to_revision(json::get_string(answer, "metadata", "resourceVersion"));
-    if (json::Value* items = json::find(answer, "items"); items && items->is_array()) {
-      for (json::Value& item : items->get_array()) {
-        if (name_of(item).empty()) continue;  // whatever it is, nothing could be asked of it
-        {
-          const RecordedWork recorded(client_.quarantine(),
-                                      Work::on_object(informer_task, resource_, item));
-          SharedBytes text = text_of(item);
-          if (options_.prune) options_.prune(item);
-          keys.insert(key_of(item));
-          // A copy, so that it owns no more than it holds.
-          store_.put_listed(json::Value(item), std::move(text));
-        }
-        if (keys.size() % turn_objects == 0)
-          (void)co_await async::sleep_for(client_.clock(), Duration::zero());
+  Pager pager(client_, resource_, options_.ns,
+              {.label_selector = options_.label_selector,
+               .field_selector = options_.field_selector,
+               .limit = options_.page_size,
+               .metadata_only = options_.metadata_only,
+               .unread = options_.unread});
+  while (true) {
+    const bool has_page = CO_TRY(co_await pager.next());
+    if (!has_page) break;
+    for (json::Value& item : pager.items()) {
+      if (name_of(item).empty()) continue;  // whatever it is, nothing could be asked of it
+      {
+        const RecordedWork recorded(client_.quarantine(),
+                                    Work::on_object(informer_task, resource_, item));
+        SharedBytes text = text_of(item);
+        if (options_.prune) options_.prune(item);
+        keys.insert(key_of(item));
+        // A copy, so that it owns no more than it holds.
+        store_.put_listed(json::Value(item), std::move(text));
       }
+      if (keys.size() % turn_objects == 0)
+        (void)co_await async::sleep_for(client_.clock(), Duration::zero());
     }
-    options.continue_token = json::get_string(answer, "metadata", "continue");
-    if (options.continue_token.empty()) break;
   }
-  store_.keep_listed(keys, revision);
-  revision_ = revision;
+  store_.keep_listed(keys, pager.revision());
+  revision_ = pager.revision();
   must_list_ = false;
   if (!std::exchange(synced_, true)) now_synced_.notify();
   co_return ApiResult<>{};

@@ -1,7 +1,9 @@
 #include "firmware/kube/client/objects.h"
 
+#include "firmware/kube/values/seconds.h"
 #include "platform/base/concat.h"
 #include "platform/base/text.h"
+#include "platform/json/prune.h"
 
 namespace tripod::kube {
 
@@ -38,8 +40,8 @@ bool is_pod_available(const json::Value& pod, std::chrono::seconds min_ready, Wa
   if (min_ready.count() == 0) return true;
   auto since = time_at(*condition(pod, "Ready"), {"lastTransitionTime"});
   if (!since) return false;
-  if (*since + min_ready <= now) return true;
-  const Duration left = *since + min_ready - now;
+  const Duration left = time_between(now, add_seconds(*since, min_ready.count()));
+  if (left <= Duration::zero()) return true;
   if (wait && (!*wait || left < **wait)) *wait = left;
   return false;
 }
@@ -61,7 +63,7 @@ const json::Value& unread_metadata() {
 }
 
 void prune_metadata(json::Value& object) {
-  json::erase(object, {"metadata", "managedFields"});
+  json::drop_field(json::find(object, "metadata"), "managedFields");
 }
 
 }  // namespace tripod::kube

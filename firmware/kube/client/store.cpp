@@ -1,8 +1,23 @@
 #include "firmware/kube/client/store.h"
 
 #include "platform/base/check.h"
+#include "platform/base/test_build.h"
+#include "platform/json/memory.h"
 
 namespace tripod::kube {
+namespace {
+
+/// Of the documents that stay open in one store. The one asked for last always stays.
+constexpr std::size_t open_bytes_max = std::size_t{16} << 20U;
+
+/// Large documents count four times, because there are dozens of stores and a user can fill each.
+std::size_t cost_of(const json::Value& document) {
+  constexpr std::size_t large_bytes = std::size_t{64} << 10U;
+  const std::size_t bytes = json::memory_bytes(document);
+  return bytes < large_bytes ? bytes : 4 * bytes;
+}
+
+}  // namespace
 
 void Store::keep_briefly() {
   CHECK(objects_.empty() && indexes_.empty());
@@ -18,13 +33,16 @@ void Store::add_index(std::string name, Indexer indexer) {
 void Store::add_handler(Handler handler, std::source_location where) {
   if (wrap_handler_) handler = wrap_handler_(where.file_name(), std::move(handler));
   for (const auto& [key, entry] : objects_) handler({nullptr, open(entry)});
-  briefs_.each({}, [&](ObjectPtr object) { handler({nullptr, std::move(object)}); });
+  briefs_.each({}, [&](ObjectPtr object) { handler({nullptr, with_markers(std::move(object))}); });
   handlers_.push_back(std::move(handler));
 }
 
 void Store::hold(const Entry& entry, ObjectPtr object) const {
   if (documents_max_ == 0) return;
-  if (open_.size() >= documents_max_) close(*open_.back());
+  entry.cost_bytes = cost_of(*object);
+  open_bytes_ += entry.cost_bytes;
+  while (!open_.empty() && (open_.size() >= documents_max_ || open_bytes_ > open_bytes_max))
+    close(*open_.back());
   entry.object = std::move(object);
   entry.place = open_.insert(open_.begin(), &entry);
 }
@@ -32,6 +50,7 @@ void Store::hold(const Entry& entry, ObjectPtr object) const {
 void Store::close(const Entry& entry) const {
   if (!entry.object) return;
   open_.erase(entry.place);
+  open_bytes_ -= entry.cost_bytes;
   entry.object.reset();
 }
 
@@ -48,7 +67,8 @@ ObjectPtr Store::open(const Entry& entry) const {
     open_.splice(open_.begin(), open_, entry.place);
     return entry.object;
   }
-  const bool prunes = entry.is_whole && prune_;
+  // The text of a pruned object lacks the markers of test builds.
+  const bool prunes = prune_ && (entry.is_whole || is_test_build());
   json::Value document = prunes ? entry.text.open_without(unread_) : entry.text.open();
   if (prunes) prune_(document);
   auto object = std::make_shared<const json::Value>(std::move(document));
@@ -56,8 +76,15 @@ ObjectPtr Store::open(const Entry& entry) const {
   return object;
 }
 
+ObjectPtr Store::with_markers(ObjectPtr brief) const {
+  if (!brief || !prune_ || !is_test_build()) return brief;
+  json::Value marked = *brief;
+  prune_(marked);
+  return std::make_shared<const json::Value>(std::move(marked));
+}
+
 ObjectPtr Store::get(std::string_view key) const {
-  if (is_brief_) return briefs_.get(key);
+  if (is_brief_) return with_markers(briefs_.get(key));
   auto found = objects_.find(key);
   return found == objects_.end() ? nullptr : open(found->second);
 }
@@ -66,7 +93,7 @@ std::vector<ObjectPtr> Store::list() const {
   std::vector<ObjectPtr> all;
   all.reserve(objects_.size());
   for (const auto& [key, entry] : objects_) all.push_back(open(entry));
-  briefs_.each({}, [&](ObjectPtr object) { all.push_back(std::move(object)); });
+  briefs_.each({}, [&](ObjectPtr object) { all.push_back(with_markers(std::move(object))); });
   return all;
 }
 
@@ -84,7 +111,7 @@ std::vector<ObjectPtr> Store::list_namespace(std::string_view ns,
     if (selects(selector, each->second)) all.push_back(open(each->second));
   }
   briefs_.each(prefix, [&](ObjectPtr object) {
-    if (selector.matches(labels_of(*object))) all.push_back(std::move(object));
+    if (selector.matches(labels_of(*object))) all.push_back(with_markers(std::move(object)));
   });
   return all;
 }
@@ -104,6 +131,35 @@ std::vector<ObjectPtr> Store::by_index(std::string_view index, std::string_view 
   for (std::string_view key : keys->second) {
     const Entry& entry = objects_.find(key)->second;
     if (selects(selector, entry)) all.push_back(open(entry));
+  }
+  return all;
+}
+
+std::vector<std::string> Store::keys_with_prefix(std::string_view prefix) const {
+  std::vector<std::string> all;
+  for (auto each = objects_.lower_bound(prefix);
+       each != objects_.end() && each->first.starts_with(prefix); ++each)
+    all.push_back(each->first);
+  briefs_.each(prefix, [&](const ObjectPtr& object) { all.push_back(key_of(*object)); });
+  return all;
+}
+
+std::vector<std::string> Store::keys() const {
+  return keys_with_prefix({});
+}
+
+std::vector<std::string> Store::keys_in_namespace(std::string_view ns) const {
+  return keys_with_prefix(std::string(ns) + "/");
+}
+
+std::vector<std::string> Store::keys_by_index(std::string_view index, std::string_view value,
+                                              const LabelSelector& selector) const {
+  const Index& from = must_find(index);
+  std::vector<std::string> all;
+  const auto found = from.keys.find(value);
+  if (found == from.keys.end()) return all;
+  for (const std::string_view key : found->second) {
+    if (selects(selector, objects_.find(key)->second)) all.emplace_back(key);
   }
   return all;
 }
@@ -137,7 +193,7 @@ void Store::announce(const Change& change) {
 void Store::put(json::Value object, SharedBytes text) {
   auto now = std::make_shared<const json::Value>(std::move(object));
   if (is_brief_) {
-    const ObjectPtr before = briefs_.get(key_of(*now));
+    const ObjectPtr before = get(key_of(*now));
     briefs_.put(*now);
     return announce({before, now});
   }
@@ -162,7 +218,7 @@ void Store::share(std::string_view key, SharedBytes text) {
 }
 
 void Store::remove(std::string_view key) {
-  if (const ObjectPtr before = is_brief_ ? briefs_.get(key) : nullptr) {
+  if (const ObjectPtr before = is_brief_ ? get(key) : nullptr) {
     briefs_.remove(key);
     return announce({before, nullptr});
   }

@@ -3,7 +3,8 @@
 // immutable.
 //
 // They are kept as text, where possible the very bytes that an API server in this process has, and
-// read when one is asked for. The last ones asked for stay open for a while. What a store gives
+// read when one is asked for. The last ones asked for stay open for a while, limited in number
+// and in bytes. What a store gives
 // lives as long as the pointer to it, so keep that.
 //
 // Loop thread only. Handlers are called after the store has changed and must not change it.
@@ -37,7 +38,8 @@ class Store {
   /// The values under which an object is found; usually none or one.
   using Indexer = std::function<void(const json::Value&, std::vector<std::string>&)>;
 
-  /// Shrinks an object to what its readers need, which is never its managedFields.
+  /// Shrinks an object to what its readers need, which is never its managedFields. It uses
+  /// platform/json/prune.h, and does not change an object that was pruned before.
   using Prune = std::function<void(json::Value&)>;
 
   /// `documents_max`: how many are open at most. `prune`: for what is opened from a shared text;
@@ -68,6 +70,12 @@ class Store {
                                         const LabelSelector& selector = {}) const;
   std::vector<ObjectPtr> by_index(std::string_view index, std::string_view value,
                                   const LabelSelector& selector = {}) const;
+  /// The keys of what list(), list_namespace() and by_index() return. A caller that get()s them one
+  /// by one never holds more than one large object.
+  std::vector<std::string> keys() const;
+  std::vector<std::string> keys_in_namespace(std::string_view ns) const;
+  std::vector<std::string> keys_by_index(std::string_view index, std::string_view value,
+                                         const LabelSelector& selector = {}) const;
   /// The values of an index, each with the number of its objects.
   std::map<std::string, std::size_t> count_index(std::string_view index) const;
   std::size_t size() const { return objects_.size() + briefs_.size(); }
@@ -93,6 +101,7 @@ class Store {
     mutable bool is_used = false;  // since close_unused()
     // While it is open:
     mutable ObjectPtr object;
+    mutable std::size_t cost_bytes = 0;  // its share of open_bytes_
     mutable std::list<const Entry*>::iterator place;
   };
   struct Index {
@@ -103,6 +112,8 @@ class Store {
   void hold(const Entry& entry, ObjectPtr object) const;
   void close(const Entry& entry) const;
   ObjectPtr open(const Entry& entry) const;
+  ObjectPtr with_markers(ObjectPtr brief) const;
+  std::vector<std::string> keys_with_prefix(std::string_view prefix) const;
   static bool selects(const LabelSelector& selector, const Entry& entry);
   void index(std::string_view key, const ObjectPtr& object, bool add);
   void announce(const Change& change);
@@ -117,6 +128,7 @@ class Store {
   std::vector<Handler> handlers_;
   WrapHandler wrap_handler_;
   mutable std::list<const Entry*> open_;  // the one asked for last comes first
+  mutable std::size_t open_bytes_ = 0;
 };
 
 /// Index by uid of the controlling owner.

@@ -1,3 +1,3 @@
 tripod_test(kube_client_test LABEL unit
-  SOURCES client_test.cpp
+  SOURCES caches_test.cpp client_test.cpp
   DEPS tripod_kube_client tripod_test_support)

@@ -1,8 +1,12 @@
 #include "tests/unit/firmware/support/memory_api.h"
 
 #include "firmware/kube/client/objects.h"
+#include "firmware/kube/client/resource.h"
+#include "firmware/kube/decode/decode.h"
 #include "firmware/kube/match/selector.h"
 #include "firmware/kube/validation/parts.h"
+#include "platform/base/text.h"
+#include "platform/json/edit.h"
 
 namespace tripod::test {
 namespace {
@@ -23,6 +27,40 @@ void insist_on_job_status(const json::Value& job, const json::Value& old) {
   kube::FieldErrors errors;
   kube::validation::check_job_status({job, kube::FieldPath(), errors}, old);
   CHECK(errors.empty(), kube::join(errors));
+}
+
+/// Removes the directives of a strategic merge patch.
+void remove_directives(json::Value& patch) {
+  if (json::Array* list = patch.if_array()) {
+    for (json::Value& element : *list) remove_directives(element);
+  } else if (json::Object* object = patch.if_object()) {
+    json::erase_if(*object,
+                   [](std::string_view key, const json::Value&) { return key.starts_with('$'); });
+    for (auto& member : *object) remove_directives(member.value());
+  }
+}
+
+/// A patch does not name its kind, nor do the objects that tests put here.
+const kube::schema::Type* patched_type(std::string_view plural) {
+  namespace known = kube::resources;
+  for (const kube::Resource& each :
+       {known::pods, known::nodes, known::events, known::services, known::claims, known::volumes,
+        known::replica_sets, known::jobs, known::controller_revisions}) {
+    if (each.plural == plural) return kube::schema::find_type(each.group, each.version, each.kind);
+  }
+  return nullptr;
+}
+
+/// fieldValidation=Strict. A CHECK, because some writers ignore a refusal.
+void insist_on_known_fields(const http::RequestHead& head, json::Value body,
+                            std::string_view plural) {
+  const kube::schema::Type* type = kube::schema::find_type(kube::kind_of(body));
+  if (!type) type = patched_type(plural);
+  if (!type || body.is_array()) return;
+  if (head.method == "PATCH") remove_directives(body);
+  std::vector<std::string> unknown;
+  (void)kube::conform(*type, body, unknown);
+  CHECK(unknown.empty(), std::format("{} {}: {}", head.method, head.path, join(unknown, ", ")));
 }
 
 class ReadyCall final : public http::Call {
@@ -253,6 +291,8 @@ MemoryApi::Answer MemoryApi::handle(const http::RequestHead& head, const Bytes& 
   auto document =
       body.empty() ? Result<json::Value>(json::Value(json::Object())) : json::parse(body);
   if (!document) return {400, status_of(400, "BadRequest", document.error().message)};
+  if (query_value(head, "fieldValidation") == "Strict")
+    insist_on_known_fields(head, *document, target.type);
   if (head.method != "GET") writes.push_back(head.method + " " + head.path);
   if (head.method == "GET" && target.name.empty()) return list_of(target, head);
   if (head.method == "POST" && target.subresource == "binding") return bind(target, *document);
