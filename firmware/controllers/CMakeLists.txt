@@ -5,13 +5,13 @@ tripod_library(controllers COLD
     autoscaling/autoscaler.cpp autoscaling/behavior.cpp autoscaling/metrics.cpp autoscaling/replicas.cpp
     credentials/bootstrap_tokens.cpp credentials/certificates.cpp credentials/legacy_tokens.cpp
     credentials/service_account.cpp devices/device_taints.cpp devices/resource_claims.cpp
-    endpoints/endpoints.cpp endpoints/mirroring.cpp endpoints/zone_hints.cpp
+    endpoints/endpoints.cpp endpoints/mirroring.cpp endpoints/ports.cpp endpoints/zone_hints.cpp
     garbage/garbage_collector.cpp garbage/namespace.cpp garbage/pod_gc.cpp
     limits/disruption_budget.cpp limits/resource_quota.cpp manager.cpp migration/decisions.cpp migration/migrator.cpp
     nodes/node_health.cpp
     nodes/cache_ttl.cpp nodes/node_lifecycle.cpp nodes/pod_ranges.cpp nodes/zones.cpp
     ownership/adoption.cpp ownership/names.cpp queue_keys.cpp shell/controller.cpp shell/decision.cpp
-    shell/discovery.cpp shell/hub.cpp shell/numbers.cpp
+    shell/discovery.cpp shell/hub.cpp shell/numbers.cpp shell/pod_memory.cpp
     storage/attachments.cpp storage/binding.cpp storage/local_volumes.cpp storage/protection.cpp storage/volumes.cpp
     workloads/daemon_set/daemon_set.cpp workloads/daemon_set/rolling.cpp
     workloads/deployment/deployment.cpp workloads/deployment/plan.cpp workloads/deployment/revision.cpp

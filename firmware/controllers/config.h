@@ -3,6 +3,7 @@
 // kube-controller-manager.
 
 #include <chrono>
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -38,6 +39,8 @@ struct Config {
   std::string local_volume_dir = "/var/lib/tripod/volumes";
   bool migrates_storage = false;             // the API server serves StorageVersionMigrations
   const kube::SharedTexts* texts = nullptr;  // of an API server in this process; outlives its user
+  /// For the cached pods of one owner, and for all large pods together (shell/pod_memory.h).
+  std::uint64_t pod_memory_bytes_max = UINT64_MAX;
   double requests_per_second = 100;
   int burst = 200;
   std::string

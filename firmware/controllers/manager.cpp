@@ -75,6 +75,7 @@ class ControllerManager::Session {
     for (const kube::Resource& resource :
          {kube::resources::jobs, kube::resources::controller_revisions})
       add_ownership_indexes(hub_.informer(resource).store());
+    hub_.limit_pod_memory(config.pod_memory_bytes_max);
     names_.emplace(hub_.informer(kube::resources::pods).store());
     add<ReplicaSetController>(kube::resources::replica_sets, *names_);
     add<ReplicaSetController>(kube::resources::replication_controllers, *names_);

@@ -1,7 +1,9 @@
 #include "firmware/controllers/autoscaling/autoscaler.h"
 
 #include "firmware/controllers/autoscaling/metrics.h"
+#include "firmware/kube/client/pager.h"
 #include "platform/json/items.h"
+#include "platform/json/prune.h"
 
 namespace tripod::controllers {
 namespace {
@@ -22,6 +24,35 @@ void set(json::Value& object, std::string_view type, bool status, std::string_vi
       object,
       {.type = type, .status = status ? "True" : "False", .reason = reason, .message = message},
       now);
+}
+
+/// Keeps what metrics.h and the selectors of other autoscalers read.
+void prune_for_scaling(json::Value& pod) {
+  json::keep_fields(json::find(pod, "metadata"), {"name", "labels", "deletionTimestamp"});
+  json::keep_fields(json::find(pod, "spec"), {"resources", "containers", "initContainers"});
+  json::keep_fields(json::find(pod, "status"), {"phase", "startTime", "conditions"});
+  for (const std::string_view list : {"containers", "initContainers"}) {
+    json::Value* all = json::find(pod, "spec", list);
+    if (all == nullptr || !all->is_array()) continue;
+    for (json::Value& container : all->get_array())
+      json::keep_fields(&container, {"name", "restartPolicy", "resources"});
+  }
+}
+
+/// A list of the pods that `selector` matches, pruned page by page.
+Task<kube::ApiResult<json::Value>> list_pods(kube::Client* client, std::string ns,
+                                             std::string selector) {
+  kube::Pager pager(*client, kube::resources::pods, std::move(ns),
+                    {.label_selector = std::move(selector), .unread = &kube::unread_metadata()});
+  json::Value list = json::Object();
+  while (true) {
+    const bool has_page = CO_TRY(co_await pager.next());
+    if (!has_page) co_return list;
+    for (json::Value& pod : pager.items()) {
+      prune_for_scaling(pod);
+      json::ensure_array(list, {"items"}).push_back(std::move(pod));
+    }
+  }
 }
 
 }  // namespace
@@ -164,9 +195,8 @@ Task<void> AutoscalerController::measure(Look* look) {
   if (!histories_.contains(look->key) && autoscalers_.contains(look->key))
     histories_[look->key].wanted.push_back({look->now, look->replicas()});
   if (look->replicas() == 0) co_return;
-  const kube::ListOptions selected{.label_selector = std::string(look->selector())};
   if (!look->selector().empty()) {
-    if (auto pods = co_await client.list(kube::resources::pods, ns, selected))
+    if (auto pods = co_await list_pods(&client, ns, std::string(look->selector())))
       look->pods = std::move(*pods);
   }
   if (!has_own_pods(*look)) co_return;

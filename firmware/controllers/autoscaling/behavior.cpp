@@ -4,6 +4,8 @@
 #include <cmath>
 #include <optional>
 
+#include "firmware/kube/values/seconds.h"
+
 namespace tripod::controllers::autoscaling {
 namespace {
 
@@ -28,7 +30,7 @@ Rules rules_of(const json::Value& autoscaler, bool up) {
       json::find(autoscaler, "spec", "behavior", up ? "scaleUp" : "scaleDown");
   if (given) {
     if (const auto window = json::get_int(*given, "stabilizationWindowSeconds"))
-      rules.window = std::chrono::seconds(*window);
+      rules.window = kube::saturating_seconds(*window);
     if (const auto select = json::get_string(*given, "selectPolicy"); !select.empty())
       rules.select = select;
     const json::Array* policies = json::get_array(*given, "policies");
@@ -37,7 +39,7 @@ Rules rules_of(const json::Value& autoscaler, bool up) {
       rules.policies.push_back(
           {.percent = json::get_string(each, "type") == "Percent",
            .value = json::get_int(each, "value").value_or(0),
-           .period = std::chrono::seconds(json::get_int(each, "periodSeconds").value_or(15))});
+           .period = kube::saturating_seconds(json::get_int(each, "periodSeconds").value_or(15))});
     }
   }
   if (rules.policies.empty()) {

@@ -101,12 +101,12 @@ bool is_starting(const json::Value& pod, const json::Value& item, WallTime now) 
   return !is_ready || kube::time_at(item, {"timestamp"}).value_or(now) < *since + window_of(item);
 }
 
-const json::Value* find_item(const json::Value& answer, std::string_view field,
-                             std::string_view name) {
-  for (const json::Value& item : json::items_of(answer, "items")) {
-    if (json::get_string(item, field, "name") == name) return &item;
-  }
-  return nullptr;
+std::map<std::string_view, const json::Value*> items_by_name(const json::Value& answer,
+                                                             std::string_view field) {
+  std::map<std::string_view, const json::Value*> items;
+  for (const json::Value& item : json::items_of(answer, "items"))
+    items.emplace(json::get_string(item, field, "name"), &item);
+  return items;
 }
 
 Result<std::vector<Sample>> samples_of(const json::Value& metric, const json::Value& answer,
@@ -116,13 +116,14 @@ Result<std::vector<Sample>> samples_of(const json::Value& metric, const json::Va
   const bool is_resource = source.field != "pods";
   const std::string_view resource = json::get_string(metric, source.field, "name");
   const std::string_view container = json::get_string(metric, source.field, "container");
+  const auto items = items_by_name(answer, is_resource ? "metadata" : "describedObject");
   std::vector<Sample> samples;
   for (const json::Value& pod : pods) {
     if (kube::is_deleting(pod) || kube::is_pod_finished(pod)) continue;
     Sample sample;
     if (is_percent) sample.request = TRY(request_of(pod, container, resource));
-    const json::Value* item =
-        find_item(answer, is_resource ? "metadata" : "describedObject", kube::name_of(pod));
+    const auto found = items.find(kube::name_of(pod));
+    const json::Value* item = found == items.end() ? nullptr : found->second;
     if (item) {
       sample.usage =
           is_resource ? usage_of(*item, container, resource) : milli_of(json::find(*item, "value"));

@@ -28,7 +28,7 @@ Decision reconcile_tokens(const std::vector<kube::ObjectPtr>& secrets,
       decision.writes.push_back(remove(kube::resources::secrets, *secret));
       continue;
     }
-    if (facts->expiration) decision.look_again_in(*facts->expiration - now);
+    if (facts->expiration) decision.look_again_in(time_until(*facts->expiration, now));
     if (cluster_info != nullptr && facts->usage_signing) kube::add_signature(wanted, facts->token);
   }
   const bool changed =

@@ -1,5 +1,6 @@
 #include "firmware/controllers/credentials/legacy_tokens.h"
 
+#include "firmware/kube/client/pager.h"
 #include "platform/json/items.h"
 
 namespace tripod::controllers {
@@ -19,12 +20,18 @@ bool is_day(std::string_view text) {
 }
 
 /// Anywhere in a spec: a doubt keeps the token.
-bool is_named_by(const json::Value& pods, std::string_view name) {
+Task<kube::ApiResult<bool>> is_named_by_pod(kube::Client* client, std::string ns,
+                                            std::string name) {
   const std::string quoted = std::format("\"{}\"", name);
-  return std::ranges::any_of(json::items_of(pods, "items"), [&](const json::Value& pod) {
-    const json::Value* spec = json::find(pod, "spec");
-    return spec && json::serialize(*spec).contains(quoted);
-  });
+  kube::Pager pods(*client, kube::resources::pods, std::move(ns));
+  while (true) {
+    const bool has_page = CO_TRY(co_await pods.next());
+    if (!has_page) co_return false;
+    for (const json::Value& pod : pods.items()) {
+      const json::Value* spec = json::find(pod, "spec");
+      if (spec && json::serialize(*spec).contains(quoted)) co_return true;
+    }
+  }
 }
 
 }  // namespace
@@ -79,22 +86,27 @@ Task<kube::ApiResult<std::string>> LegacyTokenCleaner::tracked_since() {
 
 Task<kube::ApiResult<>> LegacyTokenCleaner::sync(std::string key) {
   kube::Client& client = hub().client();
-  const kube::ListOptions tokens{.field_selector = "type=kubernetes.io/service-account-token"};
-  const json::Value secrets = CO_TRY(co_await client.list(kube::resources::secrets, "", tokens));
+  kube::Pager secrets(client, kube::resources::secrets, "",
+                      {.field_selector = "type=kubernetes.io/service-account-token"});
   std::string since;
-  for (const json::Value& secret : json::items_of(secrets, "items")) {
-    const std::string ns(kube::namespace_of(secret));
-    const kube::ObjectPtr account = accounts_.get(
-        kube::make_key(ns, kube::annotation(secret, "kubernetes.io/service-account.name")));
-    if (!account || !is_generated_token(secret, *account)) continue;
-    if (since.empty()) since = CO_TRY(co_await tracked_since());
-    auto write = retire_token(secret, since, hub().clock().wall_now());
-    if (!write) continue;
-    const json::Value pods = CO_TRY(co_await client.list(kube::resources::pods, ns));
-    if (is_named_by(pods, kube::name_of(secret))) continue;
-    Decision decision;
-    decision.writes.push_back(std::move(*write));
-    CO_TRY(co_await hub().execute(std::move(decision), component()));
+  while (true) {
+    const bool has_page = CO_TRY(co_await secrets.next());
+    if (!has_page) break;
+    for (const json::Value& secret : secrets.items()) {
+      const std::string ns(kube::namespace_of(secret));
+      const kube::ObjectPtr account = accounts_.get(
+          kube::make_key(ns, kube::annotation(secret, "kubernetes.io/service-account.name")));
+      if (!account || !is_generated_token(secret, *account)) continue;
+      if (since.empty()) since = CO_TRY(co_await tracked_since());
+      auto write = retire_token(secret, since, hub().clock().wall_now());
+      if (!write) continue;
+      const bool is_named =
+          CO_TRY(co_await is_named_by_pod(&client, ns, std::string(kube::name_of(secret))));
+      if (is_named) continue;
+      Decision decision;
+      decision.writes.push_back(std::move(*write));
+      CO_TRY(co_await hub().execute(std::move(decision), component()));
+    }
   }
   queue().add_after(key, std::chrono::hours(24));
   co_return kube::ApiResult<>{};

@@ -1,6 +1,7 @@
 #include "firmware/controllers/devices/device_taints.h"
 
 #include "firmware/controllers/devices/resource_claims.h"
+#include "firmware/kube/values/seconds.h"
 #include "platform/json/items.h"
 
 namespace tripod::controllers {
@@ -9,7 +10,6 @@ namespace {
 constexpr kube::Resource resource_slices{"resource.k8s.io", "v1", "resourceslices", "ResourceSlice",
                                          false};
 constexpr std::string_view by_pool = "pool";
-constexpr std::int64_t toleration_seconds_max = 3'000'000'000;  // a century
 
 std::string pool_of(const json::Value& slice) {
   return kube::make_key(json::get_string(slice, "spec", "driver"),
@@ -44,9 +44,8 @@ std::optional<WallTime> end_of_patience(const json::Value& result, const json::V
     if (!seconds) return std::nullopt;
     shortest = std::min(*seconds, shortest.value_or(*seconds));
   }
-  return kube::time_at(taint, {"timeAdded"}).value_or(now) +
-         std::chrono::seconds(
-             std::clamp<std::int64_t>(shortest.value_or(0), 0, toleration_seconds_max));
+  return kube::add_seconds(kube::time_at(taint, {"timeAdded"}).value_or(now),
+                           std::max<std::int64_t>(shortest.value_or(0), 0));
 }
 
 void keep_earlier(std::optional<WallTime>& first, std::optional<WallTime> other) {

@@ -2,6 +2,7 @@
 
 #include "firmware/controllers/ownership/adoption.h"
 #include "firmware/controllers/ownership/names.h"
+#include "firmware/controllers/shell/write_budget.h"
 #include "platform/json/items.h"
 
 namespace tripod::controllers {
@@ -13,6 +14,7 @@ constexpr std::string_view by_claim = "resource-claim";
 constexpr std::string_view by_template = "resource-claim-template";
 constexpr std::string_view finalizer = "resource.kubernetes.io/delete-protection";
 constexpr std::string_view made_for = "resource.kubernetes.io/pod-claim-name";
+constexpr std::size_t notes_max = 25;  // the event recorder drops more about one object
 
 template <typename Visit>
 void each_claim(const json::Value& pod, const Visit& visit) {
@@ -20,13 +22,13 @@ void each_claim(const json::Value& pod, const Visit& visit) {
   for (std::size_t i = 0; claims && i < claims->size(); ++i) visit((*claims)[i], i);
 }
 
-/// What the pod's status says of one of its claims; null: nothing yet.
-const json::Value* status_of(const json::Value& pod, std::string_view name) {
-  const json::Array* statuses = json::get_array(pod, "status", "resourceClaimStatuses");
-  for (std::size_t i = 0; statuses && i < statuses->size(); ++i) {
-    if (json::get_string((*statuses)[i], "name") == name) return &(*statuses)[i];
-  }
-  return nullptr;
+/// The names of the ResourceClaims that the pod's status lists, by their names in the pod. Empty:
+/// none is needed.
+std::map<std::string_view, std::string_view> generated_names(const json::Value& pod) {
+  std::map<std::string_view, std::string_view> names;
+  for (const json::Value& status : json::items_of(pod, "status", "resourceClaimStatuses"))
+    names.emplace(json::get_string(status, "name"), json::get_string(status, "resourceClaimName"));
+  return names;
 }
 
 json::Value from_template(const json::Value& pod, std::string_view name, std::size_t slot,
@@ -50,10 +52,11 @@ json::Value from_template(const json::Value& pod, std::string_view name, std::si
 
 std::vector<std::string> resource_claims_of(const json::Value& pod) {
   std::vector<std::string> names;
+  const auto generated = generated_names(pod);
   each_claim(pod, [&](const json::Value& claim, std::size_t) {
     std::string_view name = json::get_string(claim, "resourceClaimName");
-    const json::Value* status = status_of(pod, json::get_string(claim, "name"));
-    if (name.empty() && status) name = json::get_string(*status, "resourceClaimName");
+    const auto status = generated.find(json::get_string(claim, "name"));
+    if (name.empty() && status != generated.end()) name = status->second;
     if (!name.empty()) names.emplace_back(name);
   });
   // The scheduler makes this one, for extended resources that a DeviceClass stands for.
@@ -67,18 +70,21 @@ Decision make_resource_claims(const json::Value& pod, const kube::Store& templat
                               const kube::Store& claims) {
   Decision decision;
   json::Value body = json::Object();
+  const auto generated = generated_names(pod);
+  WriteBudget budget;  // the patch of the status puts the pod in the queue for the rest
   each_claim(pod, [&](const json::Value& wanted, std::size_t slot) {
     const std::string_view name = json::get_string(wanted, "name");
     const std::string_view template_name = json::get_string(wanted, "resourceClaimTemplateName");
-    if (template_name.empty()) return;
-    if (const json::Value* status = status_of(pod, name)) {
-      const std::string_view known = json::get_string(*status, "resourceClaimName");
+    if (template_name.empty() || budget.is_spent()) return;
+    if (const auto status = generated.find(name); status != generated.end()) {
+      const std::string_view known = status->second;
       // None is needed, or it is there.
       if (known.empty() || claims.contains(kube::make_key(kube::namespace_of(pod), known))) return;
     }
     const kube::ObjectPtr claim_template =
         templates.get(kube::make_key(kube::namespace_of(pod), template_name));
     if (!claim_template) {
+      if (decision.notes.size() == notes_max) return;
       decision.notes.push_back(
           note(kube::resources::pods, pod, kube::EventType::warning, "FailedResourceClaimCreation",
                std::format("PodResourceClaim {}: resource claim template \"{}\": "
@@ -92,7 +98,7 @@ Decision make_resource_claims(const json::Value& pod, const kube::Store& templat
              std::format("PodResourceClaim {}: ", name));
     json::ensure_array(body, {"status", "resourceClaimStatuses"})
         .push_back(json::Object{{"name", name}, {"resourceClaimName", made.name}});
-    decision.writes.push_back(std::move(made));
+    budget.add(decision.writes, std::move(made));
   });
   if (decision.writes.empty()) return decision;
   Write status = patch(kube::resources::pods, pod, std::move(body));
@@ -190,10 +196,16 @@ Decision ResourceClaimController::reconcile(const std::string& key, WallTime) {
   const kube::ObjectPtr pod = pods_.get(std::string_view(key).substr(pod_prefix.size()));
   if (!pod || kube::is_deleting(*pod) || kube::is_pod_finished(*pod)) return {};
   Decision decision = make_resource_claims(*pod, templates_, claims_);
-  for (const std::string& name : resource_claims_of(*pod)) {
+  WriteBudget budget;
+  const std::vector<std::string> names = resource_claims_of(*pod);
+  for (const std::string& name : std::set<std::string>(names.begin(), names.end())) {
+    if (budget.is_spent()) {
+      decision.look_again_in(Duration::zero());
+      break;
+    }
     const kube::ObjectPtr claim = claims_.get(kube::make_key(kube::namespace_of(*pod), name));
     if (auto reserved = claim ? reserve_claim(*claim, *pod) : std::nullopt)
-      decision.writes.push_back(std::move(*reserved));
+      budget.add(decision.writes, std::move(*reserved));
   }
   return decision;
 }

@@ -1,8 +1,10 @@
 #include "firmware/controllers/endpoints/endpoints.h"
 
+#include "firmware/controllers/endpoints/ports.h"
 #include "firmware/controllers/ownership/adoption.h"
 #include "firmware/controllers/ownership/names.h"
 #include "platform/json/items.h"
+#include "platform/json/memory.h"
 
 namespace tripod::controllers {
 namespace {
@@ -12,6 +14,8 @@ constexpr std::string_view managed_by_label = "endpointslice.kubernetes.io/manag
 constexpr std::string_view manager = "endpointslice-controller.k8s.io";
 constexpr std::string_view headless_label = "service.kubernetes.io/headless";
 constexpr std::size_t addresses_max = 1000;
+/// Of the parsed ports of all subsets of one Endpoints object, which etcd has to accept.
+constexpr std::size_t subset_ports_bytes_max = std::size_t{2} << 20U;
 
 const json::Object* selector_of(const json::Value& service) {
   const json::Object* selector = json::get_object(service, "spec", "selector");
@@ -28,48 +32,6 @@ bool publishes_not_ready(const json::Value& service) {
   return json::get_bool(service, "spec", "publishNotReadyAddresses");
 }
 
-/// The number behind targetPort: itself, the container port of that name, or the service's port.
-/// Nothing if the pod has none.
-std::optional<std::int64_t> target_port(const json::Value& port, const json::Value& pod) {
-  const json::Value* target = json::find(port, "targetPort");
-  if (!target || target->is_null()) return json::get_int(port, "port");
-  if (auto number = json::as_int(*target))
-    return *number == 0 ? json::get_int(port, "port") : number;
-  const json::Array* containers = json::get_array(pod, "spec", "containers");
-  for (std::size_t i = 0; containers && i < containers->size(); ++i) {
-    const json::Array* ports = json::get_array((*containers)[i], "ports");
-    for (std::size_t j = 0; ports && j < ports->size(); ++j) {
-      const json::Value& each = (*ports)[j];
-      std::string_view protocol = json::get_string(each, "protocol");
-      std::string_view wanted = json::get_string(port, "protocol");
-      if (json::get_string(each, "name") == json::as_string(*target) &&
-          (protocol.empty() ? "TCP" : protocol) == (wanted.empty() ? "TCP" : wanted)) {
-        return json::get_int(each, "containerPort");
-      }
-    }
-  }
-  return std::nullopt;
-}
-
-json::Array ports_for(const json::Value& service, const json::Value& pod) {
-  json::Array ports;
-  const json::Array* all = json::get_array(service, "spec", "ports");
-  for (std::size_t i = 0; all && i < all->size(); ++i) {
-    const json::Value& each = (*all)[i];
-    auto number = target_port(each, pod);
-    if (!number) continue;
-    json::Object port;
-    if (std::string_view name = json::get_string(each, "name"); !name.empty()) port["name"] = name;
-    port["port"] = *number;
-    std::string_view protocol = json::get_string(each, "protocol");
-    port["protocol"] = protocol.empty() ? "TCP" : protocol;
-    if (std::string_view app = json::get_string(each, "appProtocol"); !app.empty())
-      port["appProtocol"] = app;
-    ports.push_back(std::move(port));
-  }
-  return ports;
-}
-
 json::Value target_ref(const json::Value& pod) {
   json::Object reference;
   reference["kind"] = "Pod";
@@ -80,7 +42,6 @@ json::Value target_ref(const json::Value& pod) {
 }
 
 struct Subset {
-  json::Array ports;
   std::map<std::string, json::Value> ready;  // by ip
   std::map<std::string, json::Value> not_ready;
 };
@@ -212,6 +173,25 @@ void share_among_zones(const ServiceView& view, std::vector<json::Value>& slices
 
 }  // namespace
 
+bool SliceBudget::admit(const json::Value& slice) {
+  if (bytes_ >= bytes_max) {
+    is_exceeded_ = true;
+    return false;
+  }
+  bytes_ += json::memory_bytes(slice) - json::memory_bytes(*json::find(slice, "endpoints"));
+  return true;
+}
+
+void SliceBudget::report(const kube::Resource& resource, const json::Value& source,
+                         Decision& decision) const {
+  if (!is_exceeded_) return;
+  decision.notes.push_back(
+      note(resource, source, kube::EventType::warning, "TooManyEndpointSlices",
+           std::format("Some endpoints were left out: the ports, labels and annotations of all "
+                       "EndpointSlices together would take more than {} MiB",
+                       bytes_max >> 20U)));
+}
+
 void write_difference(const kube::Resource& resource, const kube::ObjectPtr& current,
                       json::Value wanted, std::initializer_list<std::string_view> fields,
                       Decision& decision) {
@@ -237,17 +217,14 @@ void write_difference(const kube::Resource& resource, const kube::ObjectPtr& cur
 }
 
 json::Value make_endpoints(const json::Value& service, const std::vector<kube::ObjectPtr>& pods) {
-  std::map<std::string, Subset> subsets;  // by their ports
+  const TargetPorts targets(service);
+  std::map<TargetPorts::Resolution, Subset> subsets;
   std::size_t count = 0;
   for (const kube::ObjectPtr& pod : pods) {
     const std::string_view ip = ip_of(*pod, families_of(service).front());
     const bool terminating = kube::is_deleting(*pod) && !publishes_not_ready(service);
     if (ip.empty() || terminating || kube::is_pod_finished(*pod) || ++count > addresses_max)
       continue;
-    json::Array ports = ports_for(service, *pod);
-    const bool has_ports = json::get_array(service, "spec", "ports") &&
-                           !json::get_array(service, "spec", "ports")->empty();
-    if (has_ports && ports.empty()) continue;
     json::Object address;
     address["ip"] = ip;
     if (const std::string_view host = host_name(service, *pod); !host.empty())
@@ -255,8 +232,7 @@ json::Value make_endpoints(const json::Value& service, const std::vector<kube::O
     if (std::string_view node = json::get_string(*pod, "spec", "nodeName"); !node.empty())
       address["nodeName"] = node;
     address["targetRef"] = target_ref(*pod);
-    Subset& subset = subsets[json::serialize(ports)];
-    subset.ports = std::move(ports);
+    Subset& subset = subsets[targets.resolve(*pod)];
     const bool ready = publishes_not_ready(service) || kube::is_pod_ready(*pod);
     (ready ? subset.ready : subset.not_ready)[std::string(ip)] = std::move(address);
   }
@@ -266,12 +242,18 @@ json::Value make_endpoints(const json::Value& service, const std::vector<kube::O
   copy_labels(service, endpoints);
   kube::set_label(endpoints, "endpoints.kubernetes.io/managed-by", "endpoint-controller");
   json::Array all;
-  for (auto& [key, subset] : subsets) {
+  std::size_t ports_bytes = 0;
+  for (auto& [resolution, subset] : subsets) {
+    if (ports_bytes >= subset_ports_bytes_max) break;
+    json::Value ports = targets.ports(resolution);
+    const bool has_ports = !ports.get_array().empty();
+    if (!has_ports && !json::items_of(service, "spec", "ports").empty()) continue;
+    ports_bytes += json::memory_bytes(ports);
     json::Object one;
     if (!subset.ready.empty()) one["addresses"] = values_of(std::move(subset.ready));
     if (!subset.not_ready.empty())
       one["notReadyAddresses"] = values_of(std::move(subset.not_ready));
-    if (!subset.ports.empty()) one["ports"] = std::move(subset.ports);
+    if (has_ports) one["ports"] = std::move(ports);
     all.push_back(std::move(one));
   }
   if (!all.empty()) endpoints.as_object()["subsets"] = std::move(all);
@@ -280,37 +262,38 @@ json::Value make_endpoints(const json::Value& service, const std::vector<kube::O
 
 std::vector<json::Value> make_endpoint_slices(const json::Value& service,
                                               const std::vector<kube::ObjectPtr>& pods,
-                                              const ZoneOf& zone_of, std::size_t endpoints_max) {
-  struct Group {
-    json::Array ports;
-    std::map<std::string, json::Value> endpoints;  // by ip
+                                              const ZoneOf& zone_of, std::size_t endpoints_max,
+                                              SliceBudget* budget) {
+  using Group = std::map<std::string, json::Value>;  // endpoints by ip
+  const TargetPorts targets(service);
+  std::vector<std::string_view> families = families_of(service);
+  std::ranges::sort(families);
+  std::vector<json::Value> slices;
+  const auto add = [&](std::string_view family, json::Array ports, json::Array endpoints) {
+    json::Value slice =
+        make_slice(service, family, std::move(ports), std::move(endpoints), slices.size());
+    if (budget != nullptr && !budget->admit(slice)) return false;
+    slices.push_back(std::move(slice));
+    return true;
   };
-  std::map<std::pair<std::string, std::string>, Group> groups;  // by family and ports
-  for (const std::string_view family : families_of(service)) {
-    const std::size_t before = groups.size();
+  for (const std::string_view family : families) {
+    std::map<TargetPorts::Resolution, Group> groups;
     for (const kube::ObjectPtr& pod : pods) {
       const std::string_view ip = ip_of(*pod, family);
       if (ip.empty() || kube::is_pod_finished(*pod)) continue;
-      json::Array ports = ports_for(service, *pod);
-      Group& group = groups[{std::string(family), json::serialize(ports)}];
-      group.ports = std::move(ports);
-      group.endpoints[std::string(ip)] = slice_endpoint(service, *pod, ip, zone_of);
+      groups[targets.resolve(*pod)][std::string(ip)] = slice_endpoint(service, *pod, ip, zone_of);
     }
-    // One empty slice says that there is nothing.
-    if (groups.size() == before) groups[{std::string(family), "[]"}] = {};
-  }
-  std::vector<json::Value> slices;
-  for (auto& [key, group] : groups) {
-    json::Array endpoints;
-    auto flush = [&] {
-      slices.push_back(
-          make_slice(service, key.first, group.ports, std::exchange(endpoints, {}), slices.size()));
-    };
-    for (auto& [ip, endpoint] : group.endpoints) {
-      endpoints.push_back(std::move(endpoint));
-      if (endpoints.size() == endpoints_max) flush();
+    if (groups.empty()) add(family, {}, {});  // one empty slice says that there is nothing
+    for (auto& [resolution, group] : groups) {
+      const json::Array ports = targets.ports(resolution);
+      json::Array endpoints;
+      std::size_t left = group.size();
+      for (auto& [ip, endpoint] : group) {
+        endpoints.push_back(std::move(endpoint));
+        if (--left > 0 && endpoints.size() < endpoints_max) continue;
+        if (!add(family, ports, std::exchange(endpoints, {}))) return slices;
+      }
     }
-    if (!endpoints.empty() || group.endpoints.empty()) flush();
   }
   return slices;
 }
@@ -332,7 +315,10 @@ Decision reconcile_endpoints(const ServiceView& view, std::size_t endpoints_max)
                    make_endpoints(*view.service, view.pods), {"subsets"}, decision);
   std::map<std::string_view, kube::ObjectPtr> known;
   for (const kube::ObjectPtr& slice : view.slices) known[kube::name_of(*slice)] = slice;
-  auto slices = make_endpoint_slices(*view.service, view.pods, view.zone_of, endpoints_max);
+  SliceBudget budget;
+  auto slices =
+      make_endpoint_slices(*view.service, view.pods, view.zone_of, endpoints_max, &budget);
+  budget.report(kube::resources::services, *view.service, decision);
   if (wants_zone_hints(*view.service)) share_among_zones(view, slices, decision);
   for (json::Value& slice : slices) {
     auto current = known.extract(kube::name_of(slice));
@@ -395,8 +381,8 @@ void EndpointsController::on_node(const kube::Change& change) {
   if (!moved && share(change.before) == share(change.now)) return;
   // Without shares, no service has asked for them since the last change.
   if (!std::exchange(zones_, std::nullopt) && !moved) return;
-  for (const kube::ObjectPtr& service : services_.list()) {
-    if (moved || wants_zone_hints(*service)) queue().add(kube::key_of(*service));
+  for (const std::string& key : services_.keys()) {
+    if (moved || wants_zone_hints(*services_.get(key))) queue().add(key);
   }
 }
 

@@ -10,13 +10,30 @@ namespace tripod::controllers {
 /// The zone of a node, or empty.
 using ZoneOf = std::function<std::string(std::string_view node)>;
 
+/// Limits what the slices of one Service repeat. Each slice has its own copy of the ports, labels
+/// and annotations, and users choose both their size and the number of slices.
+class SliceBudget {
+ public:
+  static constexpr std::size_t bytes_max = std::size_t{8} << 20U;  // parsed
+
+  /// Charges `slice`. False if it has to be left out.
+  bool admit(const json::Value& slice);
+  /// Adds a warning about `source` if a slice was left out.
+  void report(const kube::Resource& resource, const json::Value& source, Decision& decision) const;
+
+ private:
+  std::size_t bytes_ = 0;
+  bool is_exceeded_ = false;
+};
+
 /// status-free Endpoints object as it should be; `pods` are those the selector matches.
 json::Value make_endpoints(const json::Value& service, const std::vector<kube::ObjectPtr>& pods);
 /// The slices as they should be, named by service and place in the list. What the service says of
 /// trafficDistribution becomes hints to proxies.
 std::vector<json::Value> make_endpoint_slices(const json::Value& service,
                                               const std::vector<kube::ObjectPtr>& pods,
-                                              const ZoneOf& zone_of, std::size_t endpoints_max);
+                                              const ZoneOf& zone_of, std::size_t endpoints_max,
+                                              SliceBudget* budget = nullptr);
 
 /// Writes `current` with its labels and these fields as `wanted` has them, or makes it; nothing if
 /// they are the same.

@@ -56,7 +56,8 @@ json::Value make_slice(const json::Value& endpoints, std::string_view family,
   return slice;
 }
 
-std::vector<json::Value> make_slices(const json::Value& endpoints, std::size_t endpoints_max) {
+std::vector<json::Value> make_slices(const json::Value& endpoints, std::size_t endpoints_max,
+                                     SliceBudget& budget) {
   std::vector<json::Value> slices;
   const json::Array* subsets = json::get_array(endpoints, "subsets");
   for (std::size_t i = 0; subsets && i < subsets->size(); ++i) {
@@ -75,9 +76,11 @@ std::vector<json::Value> make_slices(const json::Value& endpoints, std::size_t e
       for (std::size_t from = 0; from < addresses.size(); from += endpoints_max) {
         const auto begin = addresses.begin() + static_cast<std::ptrdiff_t>(from);
         const auto size = std::min(endpoints_max, addresses.size() - from);
-        slices.push_back(make_slice(endpoints, family, json::find(subset, "ports"),
-                                    json::Array(begin, begin + static_cast<std::ptrdiff_t>(size)),
-                                    slices.size()));
+        json::Value slice = make_slice(
+            endpoints, family, json::find(subset, "ports"),
+            json::Array(begin, begin + static_cast<std::ptrdiff_t>(size)), slices.size());
+        if (!budget.admit(slice)) return slices;
+        slices.push_back(std::move(slice));
       }
     }
   }
@@ -91,7 +94,11 @@ Decision mirror_endpoints(const MirrorView& view, std::size_t endpoints_max) {
   std::map<std::string_view, kube::ObjectPtr> known;
   for (const kube::ObjectPtr& slice : view.slices) known[kube::name_of(*slice)] = slice;
   std::vector<json::Value> wanted;
-  if (is_mirrored(view)) wanted = make_slices(*view.endpoints, endpoints_max);
+  if (is_mirrored(view)) {
+    SliceBudget budget;
+    wanted = make_slices(*view.endpoints, endpoints_max, budget);
+    budget.report(kube::resources::endpoints, *view.endpoints, decision);
+  }
   for (json::Value& slice : wanted) {
     const auto found = known.find(kube::name_of(slice));
     const kube::ObjectPtr current = found == known.end() ? nullptr : found->second;

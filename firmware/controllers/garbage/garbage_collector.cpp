@@ -2,6 +2,7 @@
 
 #include "platform/async/child_scope.h"
 #include "platform/async/sync.h"
+#include "platform/json/prune.h"
 
 namespace tripod::controllers {
 namespace {
@@ -73,12 +74,10 @@ json::Array owners_without(const json::Value& object, const std::set<std::string
 }  // namespace
 
 void prune_to_ownership(json::Value& object) {
-  json::Object metadata;
-  for (std::string_view field : {"name", "namespace", "uid", "resourceVersion", "ownerReferences",
-                                 "finalizers", "deletionTimestamp"}) {
-    if (const json::Value* value = json::find(object, "metadata", field)) metadata[field] = *value;
-  }
-  object = json::Object{{"metadata", std::move(metadata)}};
+  json::keep_fields(&object, {"metadata"});
+  json::keep_fields(json::find(object, "metadata"),
+                    {"name", "namespace", "uid", "resourceVersion", "ownerReferences", "finalizers",
+                     "deletionTimestamp"});
 }
 
 GarbageCollector::GarbageCollector(Hub& hub)
@@ -310,13 +309,27 @@ Task<ApiResult<>> GarbageCollector::look_at_owners(kube::Resource resource, json
   Owners owners;
   const json::Array* references = json::get_array(object, "metadata", "ownerReferences");
   if (!references || references->empty()) co_return ApiResult<>{};
+  // By apiVersion, kind and name. Thousands of references may name one large object.
+  std::map<std::string, json::Value> found;
   for (std::size_t i = 0; i < references->size(); ++i) {
     const json::Value reference = (*references)[i];
     const std::string uid(json::get_string(reference, "uid"));
-    auto owner = CO_TRY(co_await live_owner(std::string(kube::namespace_of(object)), reference));
-    if (!owner) {
+    const std::string name =
+        std::format("{} {} {}", json::get_string(reference, "apiVersion"),
+                    json::get_string(reference, "kind"), json::get_string(reference, "name"));
+    if (!found.contains(name)) {
+      auto live = CO_TRY(co_await live_owner(std::string(kube::namespace_of(object)), reference));
+      if (live) {
+        json::keep_fields(&*live, {"metadata"});
+        json::keep_fields(json::find(*live, "metadata"),
+                          {"uid", "deletionTimestamp", "finalizers"});
+        found.emplace(name, std::move(*live));
+      }
+    }
+    const auto owner = found.find(name);
+    if (owner == found.end() || kube::uid_of(owner->second) != uid) {
       owners.absent.insert(uid);
-    } else if (waits_for_children(*owner)) {
+    } else if (waits_for_children(owner->second)) {
       owners.waiting.insert(uid);
     } else {
       owners.solid.push_back(uid);
@@ -353,8 +366,8 @@ Task<ApiResult<>> GarbageCollector::look_at_owners(kube::Resource resource, json
   co_return ApiResult<>{};
 }
 
-/// Nothing when there is no such owner, or another one of that name. A kind that the server does
-/// not know proves nothing.
+/// The object of that name, whatever its uid; nothing when there is none. A kind that the server
+/// does not know proves nothing.
 Task<ApiResult<std::optional<json::Value>>> GarbageCollector::live_owner(std::string ns,
                                                                          json::Value reference) {
   const std::string uid(json::get_string(reference, "uid"));
@@ -376,7 +389,6 @@ Task<ApiResult<std::optional<json::Value>>> GarbageCollector::live_owner(std::st
   if (!live && live.error().is_not_found() && (was_seen_going || !live.error().is_unserved()))
     co_return std::optional<json::Value>();
   if (!live) co_return std::unexpected(live.error());
-  if (kube::uid_of(*live) != uid) co_return std::optional<json::Value>();
   co_return std::optional(std::move(*live));
 }
 

@@ -1,5 +1,6 @@
 #include "firmware/controllers/garbage/namespace.h"
 
+#include "firmware/kube/client/pager.h"
 #include "platform/base/text.h"
 
 namespace tripod::controllers {
@@ -60,17 +61,15 @@ Task<NamespaceController::Emptied> NamespaceController::empty(std::string ns,
       if (!removed && !removed.error().is_not_found())
         result.failures.push_back(removed.error().message);
     }
-    auto left =
-        co_await hub().client().list(kind.resource, ns, {.limit = 500, .metadata_only = true});
+    kube::Pager pager(hub().client(), kind.resource, ns, {.limit = 500, .metadata_only = true});
+    const auto left = co_await pager.next();  // the first page is enough
     if (!left) {
       if (!left.error().is_not_found()) result.failures.push_back(left.error().message);
       continue;
     }
-    const json::Array* items = json::get_array(*left, "items");
-    if (!items || items->empty()) continue;
-    result.remaining[kind.resource.group_resource()] = static_cast<int>(items->size());
-    for (std::size_t i = 0; i < items->size(); ++i) {
-      const json::Value& item = (*items)[i];
+    if (pager.items().empty()) continue;
+    result.remaining[kind.resource.group_resource()] = static_cast<int>(pager.items().size());
+    for (const json::Value& item : pager.items()) {
       if (!kind.can("deletecollection") && !kube::is_deleting(item)) {
         (void)co_await hub().client().remove(kind.resource, ns, std::string(kube::name_of(item)),
                                              {.uid = std::string(kube::uid_of(item))});

@@ -23,10 +23,13 @@ struct Counts {
 /// The sum of what the controllers of the pods want.
 std::int64_t expected_scale(const BudgetView& view, Counts& counts, Decision& decision) {
   std::map<std::string, std::int64_t> scales;
+  std::set<std::string_view> asked;  // an owner may be large, and have many pods
   bool unmanaged = false;
   for (const kube::ObjectPtr& pod : view.pods) {
     if (kube::controller_uid(*pod).empty()) {
       unmanaged = true;
+    } else if (!asked.insert(kube::controller_uid(*pod)).second) {
+      continue;
     } else if (const auto scale = view.scale_of(*pod)) {
       scales[scale->uid] = scale->replicas;
     } else if (counts.problem.empty()) {
@@ -44,7 +47,7 @@ std::int64_t expected_scale(const BudgetView& view, Counts& counts, Decision& de
   }
   std::int64_t total = 0;
   for (const auto& [uid, replicas] : scales) total += replicas;
-  return total;
+  return std::min<std::int64_t>(total, INT32_MAX);  // what status.expectedPods can hold
 }
 
 Counts count_wanted(const BudgetView& view, Decision& decision) {
@@ -152,16 +155,14 @@ DisruptionController::DisruptionController(Hub& hub)
         kube::resources::replication_controllers, kube::resources::stateful_sets})
     owners_[std::string(each.kind)] = &hub.informer(each).store();
   budgets_.add_handler([this](const kube::Change& change) {
-    if (change.now) queue().add(kube::key_of(*change.now));
+    std::string key = kube::key_of(change.latest());
+    if (!change.now) return selectors_.erase(key);
+    selectors_.set(key, pods_of(*change.now));
+    queue().add(std::move(key));
   });
   pods_.add_handler([this](const kube::Change& change) {
-    for (const kube::ObjectPtr& budget :
-         budgets_.list_namespace(kube::namespace_of(change.latest()))) {
-      const kube::LabelSelector selector = pods_of(*budget);
-      if ((change.before && selector.matches(kube::labels_of(*change.before))) ||
-          (change.now && selector.matches(kube::labels_of(*change.now))))
-        queue().add(kube::key_of(*budget));
-    }
+    if (change.before) selectors_.enqueue_matching(*change.before, queue());
+    if (change.now) selectors_.enqueue_matching(*change.now, queue());
   });
 }
 

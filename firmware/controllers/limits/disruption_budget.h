@@ -3,6 +3,7 @@
 // status that is kept here. The decision is pure.
 
 #include "firmware/controllers/shell/controller.h"
+#include "firmware/controllers/shell/selector_index.h"
 #include "firmware/kube/client/store.h"
 
 namespace tripod::controllers {
@@ -33,6 +34,7 @@ class DisruptionController final : public Controller {
 
   kube::Store& budgets_;
   kube::Store& pods_;
+  SelectorIndex selectors_;                                  // of the budgets
   std::map<std::string, kube::Store*, std::less<>> owners_;  // by kind
 };
 

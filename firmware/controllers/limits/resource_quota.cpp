@@ -1,5 +1,7 @@
 #include "firmware/controllers/limits/resource_quota.h"
 
+#include "firmware/kube/client/pager.h"
+
 namespace tripod::controllers {
 namespace {
 
@@ -19,6 +21,16 @@ kube::GroupResource kind_of(const kube::Resource& of) {
 
 kube::Amounts hard_of(const json::Value& quota) {
   return kube::amounts_of(json::find(quota, "spec", "hard"));
+}
+
+/// Bulky fields that no quota depends on, for json::without().
+const json::Value& uncounted() {
+  static const json::Value fields = *json::parse(R"({
+    "metadata": {"managedFields": null, "labels": null},
+    "spec": {"tolerations": null, "volumes": null,
+             "containers": {"command": null, "args": null, "env": null, "volumeMounts": null},
+             "initContainers": {"command": null, "args": null, "env": null}}})");
+  return fields;
 }
 
 void count(const json::Value& quota, const kube::GroupResource& kind, const json::Value& object,
@@ -71,8 +83,15 @@ std::vector<const kube::Informer*> ResourceQuotaController::caches_for(const kub
 kube::Amounts ResourceQuotaController::count_cached(const json::Value& quota, WallTime now) {
   kube::Amounts used;
   for (const kube::Informer* cache : caches_for(hard_of(quota))) {
-    for (const kube::ObjectPtr& object : cache->store().list_namespace(kube::namespace_of(quota)))
-      count(quota, kind_of(cache->resource()), *object, now, used);
+    const kube::GroupResource kind = kind_of(cache->resource());
+    const std::vector<std::string> keys =
+        cache->store().keys_in_namespace(kube::namespace_of(quota));
+    const json::Value any = json::Object();  // of most kinds it matters only that they are there
+    for (const std::string& key : keys) {
+      const kube::ObjectPtr object =
+          kube::is_charged_for_changes(kind) ? cache->store().get(key) : nullptr;
+      count(quota, kind, object ? *object : any, now, used);
+    }
   }
   return used;
 }
@@ -83,16 +102,16 @@ Task<kube::ApiResult<kube::Amounts>> ResourceQuotaController::count_listed(kube:
                                                                            WallTime now) {
   const kube::GroupResource kind = kind_of(listed);
   // Of most kinds it matters only that they are there.
-  const kube::ListOptions options{.metadata_only = !kube::is_charged_for_changes(kind)};
-  const auto list =
-      co_await hub().client().list(listed, std::string(kube::namespace_of(*quota)), options);
+  kube::Pager pager(hub().client(), listed, std::string(kube::namespace_of(*quota)),
+                    {.metadata_only = !kube::is_charged_for_changes(kind), .unread = &uncounted()});
   kube::Amounts used;
-  if (!list && list.error().is_unserved()) co_return used;  // a custom kind that went
-  if (!list) co_return std::unexpected(list.error());
-  const json::Array* items = json::get_array(*list, "items");
-  for (std::size_t i = 0; items && i < items->size(); ++i)
-    count(*quota, kind, (*items)[i], now, used);
-  co_return used;
+  while (true) {
+    const auto has_page = co_await pager.next();
+    if (!has_page && has_page.error().is_unserved()) co_return used;  // a custom kind that went
+    if (!has_page) co_return std::unexpected(has_page.error());
+    if (!*has_page) co_return used;
+    for (const json::Value& object : pager.items()) count(*quota, kind, object, now, used);
+  }
 }
 
 /// A cache may lag behind the quota, which the API server has charged for what the cache lacks. So

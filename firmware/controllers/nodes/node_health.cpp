@@ -1,6 +1,7 @@
 #include "firmware/controllers/nodes/node_health.h"
 
 #include "firmware/kube/match/node_fit.h"
+#include "firmware/kube/values/seconds.h"
 
 namespace tripod::controllers {
 namespace {
@@ -140,9 +141,8 @@ std::optional<Duration> tolerated_for(const json::Value& pod, const json::Value&
     auto seconds = json::get_int(*toleration, "tolerationSeconds");
     if (!seconds) continue;
     const WallTime since = kube::time_at(taint, {"timeAdded"}).value_or(now);
-    const WallTime end =
-        since + std::chrono::seconds(std::clamp<std::int64_t>(*seconds, 0, 1'000'000'000));
-    const Duration left = std::max<Duration>(end - now, Duration::zero());
+    const WallTime end = kube::add_seconds(since, std::max<std::int64_t>(*seconds, 0));
+    const Duration left = std::max(kube::time_between(now, end), Duration::zero());
     if (!shortest || left < *shortest) shortest = left;
   }
   return shortest;

@@ -150,8 +150,8 @@ Task<void> NodeLifecycleController::mark_pods_not_ready(std::string node) {
     json::ensure_array(body, {"status", "conditions"}).push_back(std::move(condition));
     Write write = patch(kube::resources::pods, *pod, std::move(body));
     write.subresource = "status";
-    write.on_success = Note{kube::resources::pods, *pod, kube::EventType::warning, "NodeNotReady",
-                            "Node is not ready"};
+    write.on_success = note(kube::resources::pods, *pod, kube::EventType::warning, "NodeNotReady",
+                            "Node is not ready");
     Decision decision;
     decision.writes.push_back(std::move(write));
     (void)co_await hub().execute(std::move(decision), "node-controller");
@@ -183,8 +183,8 @@ Decision NodeLifecycleController::reconcile(const std::string& key, WallTime now
   why.subresource = "status";
   decision.writes.push_back(std::move(why));
   Write write = remove(kube::resources::pods, *pod);
-  write.on_success = Note{kube::resources::pods, *pod, kube::EventType::normal,
-                          "TaintManagerEviction", std::format("Marking for deletion Pod {}", key)};
+  write.on_success = note(kube::resources::pods, *pod, kube::EventType::normal,
+                          "TaintManagerEviction", std::format("Marking for deletion Pod {}", key));
   decision.writes.push_back(std::move(write));
   return decision;
 }

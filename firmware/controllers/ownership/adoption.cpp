@@ -1,5 +1,9 @@
 #include "firmware/controllers/ownership/adoption.h"
 
+#include "firmware/controllers/shell/selector_index.h"
+#include "firmware/controllers/shell/write_budget.h"
+#include "platform/json/prune.h"
+
 namespace tripod::controllers {
 namespace {
 
@@ -25,6 +29,20 @@ void add_owner(const json::Value& owned, std::string_view kind, kube::WorkQueue&
   const auto owner = kube::controller_of(owned);
   if (owner && owner->kind == kind)
     queue.add(kube::make_key(kube::namespace_of(owned), owner->name));
+}
+
+json::Value copy_without(const json::Value& value, std::span<const std::string_view> path) {
+  if (!value.is_object()) return value;
+  json::Value copy = json::Object();
+  for (const auto& [key, member] : value.get_object()) {
+    if (key != path.front()) {
+      copy.get_object().emplace(key, member);
+    } else if (path.size() > 1) {
+      copy.get_object().emplace(key, copy_without(member, path.subspan(1)));
+    }
+  }
+  if (path.size() == 1) json::drop_field(&copy, path.front());  // so that test builds check it
+  return copy;
 }
 
 }  // namespace
@@ -59,21 +77,23 @@ Claim claim(const kube::Resource& owner_resource, const json::Value& owner,
             const std::vector<kube::ObjectPtr>& candidates) {
   Claim result;
   bool checked = false;
+  WriteBudget budget;
   for (const kube::ObjectPtr& object : candidates) {
     std::string_view holder = kube::controller_uid(*object);
     const bool matches = selector.matches(kube::labels_of(*object));
     if (holder == kube::uid_of(owner)) {
       if (matches) {
         result.owned.push_back(object);
-      } else if (!kube::is_deleting(owner)) {
-        result.writes.push_back(release(resource, *object, kube::uid_of(owner)));
+      } else if (!kube::is_deleting(owner) && !budget.is_spent()) {
+        budget.add(result.writes, release(resource, *object, kube::uid_of(owner)));
       }
       continue;
     }
     if (!holder.empty() || !matches || kube::is_deleting(owner) || kube::is_deleting(*object))
       continue;
+    if (budget.is_spent()) continue;
     if (!std::exchange(checked, true)) result.writes.push_back(check_owner(owner_resource, owner));
-    result.writes.push_back(adopt(owner_resource, owner, resource, *object));
+    budget.add(result.writes, adopt(owner_resource, owner, resource, *object));
   }
   return result;
 }
@@ -84,18 +104,22 @@ void index_orphans(const json::Value& object, std::vector<std::string>& out) {
 
 void follow(kube::Store& owners, kube::Store& owned, const kube::Resource& owner_resource,
             kube::WorkQueue& queue) {
-  owners.add_handler([&queue](const kube::Change& change) {
-    if (change.now) queue.add(kube::key_of(*change.now));
+  // Each change of an orphan needs the selectors, and the owners may be large.
+  const auto selectors = std::make_shared<SelectorIndex>();
+  owners.add_handler([selectors, &queue, owner_resource](const kube::Change& change) {
+    std::string key = kube::key_of(change.latest());
+    if (!change.now) return selectors->erase(key);
+    if (!change.before || !json::equal_semantic(json::find(*change.before, "spec", "selector"),
+                                                json::find(*change.now, "spec", "selector")))
+      selectors->set(key, selector_of(owner_resource, *change.now));
+    queue.add(std::move(key));
   });
-  owned.add_handler([&owners, &queue, owner_resource](const kube::Change& change) {
+  owned.add_handler([selectors, &queue, owner_resource](const kube::Change& change) {
     if (change.before) add_owner(*change.before, owner_resource.kind, queue);
     if (!change.now) return;
     add_owner(*change.now, owner_resource.kind, queue);
     if (!kube::controller_uid(*change.now).empty()) return;
-    for (const kube::ObjectPtr& owner : owners.list_namespace(kube::namespace_of(*change.now))) {
-      if (selector_of(owner_resource, *owner).matches(kube::labels_of(*change.now)))
-        queue.add(kube::key_of(*owner));
-    }
+    selectors->enqueue_matching(*change.now, queue);
   });
 }
 
@@ -104,22 +128,28 @@ void add_ownership_indexes(kube::Store& store) {
   store.add_index("orphans", index_orphans);
 }
 
-std::vector<kube::ObjectPtr> controlled_by(const kube::Store& store, const json::Value& owner) {
-  std::vector<kube::ObjectPtr> all = store.by_index("owner", kube::uid_of(owner));
-  const std::string_view name_space = kube::namespace_of(owner);
-  std::erase_if(all, [name_space](const kube::ObjectPtr& object) {
-    return kube::namespace_of(*object) != name_space;
-  });
+kube::ObjectPtr without_field(const json::Value& object, json::Path path) {
+  CHECK(path.size() > 0);
+  return std::make_shared<const json::Value>(copy_without(object, {path.begin(), path.size()}));
+}
+
+std::vector<kube::ObjectPtr> controlled_by(const kube::Store& store, const json::Value& owner,
+                                           const Reduce& reduce) {
+  std::vector<kube::ObjectPtr> all;
+  for (const std::string& key : store.keys_by_index("owner", kube::uid_of(owner))) {
+    if (kube::split_key(key).first != kube::namespace_of(owner)) continue;
+    all.push_back(reduce ? reduce(store.get(key)) : store.get(key));
+  }
   return all;
 }
 
 std::vector<kube::ObjectPtr> claim_candidates(const kube::Store& store,
                                               const kube::Resource& owner_resource,
-                                              const json::Value& owner) {
-  std::vector<kube::ObjectPtr> all = controlled_by(store, owner);
-  std::ranges::copy(
-      store.by_index("orphans", kube::namespace_of(owner), selector_of(owner_resource, owner)),
-      std::back_inserter(all));
+                                              const json::Value& owner, const Reduce& reduce) {
+  std::vector<kube::ObjectPtr> all = controlled_by(store, owner, reduce);
+  for (const std::string& key : store.keys_by_index("orphans", kube::namespace_of(owner),
+                                                    selector_of(owner_resource, owner)))
+    all.push_back(reduce ? reduce(store.get(key)) : store.get(key));
   return all;
 }
 

@@ -27,7 +27,8 @@ kube::LabelSelector selector_of(const kube::Resource& owner_resource, const json
 /// it; a stored object that is otherwise would get pods for ever.
 bool selects_template(const kube::LabelSelector& selector, const json::Value& owner);
 
-/// `candidates`: what the owner controls, and the orphans of its namespace.
+/// `candidates`: what the owner controls, and the orphans of its namespace. The writes are within a
+/// WriteBudget; the rest follows in the next decision.
 Claim claim(const kube::Resource& owner_resource, const json::Value& owner,
             const kube::LabelSelector& selector, const kube::Resource& resource,
             const std::vector<kube::ObjectPtr>& candidates);
@@ -37,13 +38,21 @@ void index_orphans(const json::Value& object, std::vector<std::string>& out);
 
 /// An informer's indexes "owner" and "orphans".
 void add_ownership_indexes(kube::Store& store);
+
+/// Replaces an object by what a decision needs of it, before the next one is parsed. An owner may
+/// have many objects that each hold a large template.
+using Reduce = std::function<kube::ObjectPtr(kube::ObjectPtr object)>;
+/// A copy of `object` without the field at `path`, for a Reduce. It must not be written back.
+kube::ObjectPtr without_field(const json::Value& object, json::Path path);
+
 /// The objects that `owner` controls. An owner reference counts only in the owner's namespace:
 /// users of any other namespace can write its uid, too.
-std::vector<kube::ObjectPtr> controlled_by(const kube::Store& store, const json::Value& owner);
+std::vector<kube::ObjectPtr> controlled_by(const kube::Store& store, const json::Value& owner,
+                                           const Reduce& reduce = {});
 /// What `owner` controls, then the orphans of its namespace that its selector matches.
 std::vector<kube::ObjectPtr> claim_candidates(const kube::Store& store,
                                               const kube::Resource& owner_resource,
-                                              const json::Value& owner);
+                                              const json::Value& owner, const Reduce& reduce = {});
 
 /// Adds an owner's key to the queue when it changes, when something in `owned` changes that it
 /// controls, and when an orphan comes that its selector matches.

@@ -1,5 +1,7 @@
 #include "firmware/controllers/shell/decision.h"
 
+#include "firmware/kube/values/seconds.h"
+
 namespace tripod::controllers {
 namespace {
 
@@ -15,8 +17,7 @@ Write about(Write::Verb verb, const kube::Resource& resource, const json::Value&
 }  // namespace
 
 Duration time_until(WallTime when, WallTime now) {
-  constexpr std::chrono::microseconds most = std::chrono::years(100);
-  return std::clamp<std::chrono::microseconds>(when - now, -most, most);
+  return kube::time_between(now, when);
 }
 
 Note note(const kube::Resource& resource, const json::Value& about, kube::EventType type,

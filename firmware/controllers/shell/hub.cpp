@@ -39,6 +39,11 @@ kube::Informer* Hub::find_informer(std::string_view group_resource) {
   return found == informers_.end() ? nullptr : found->second.informer.get();
 }
 
+void Hub::limit_pod_memory(std::uint64_t bytes_max) {
+  CHECK(!pod_memory_);
+  pod_memory_.emplace(informer(kube::resources::pods).store(), bytes_max);
+}
+
 void Hub::start(Scope& scope) {
   for (auto& [name, running] : informers_) {
     if (std::exchange(running.started, true)) continue;
@@ -107,9 +112,10 @@ Task<ApiResult<>> Hub::execute_parallel(std::vector<Write> writes, std::string c
 
 Task<ApiResult<>> Hub::execute_one(Write write, std::string component) {
   if (write.verb == Write::Verb::check) co_return co_await check(std::move(write));
-  auto answer = co_await send(write);
+  std::string owner_uid(kube::controller_uid(write.body));
+  auto answer = co_await send(&write);
   if (!answer && write.verb == Write::Verb::create && answer.error().already_exists()) {
-    answer = co_await settle_existing(write, answer.error());
+    answer = co_await settle_existing(&write, std::move(owner_uid), answer.error());
   }
   const bool vanished = !answer && answer.error().is_not_found();
   if (vanished && write.verb == Write::Verb::remove) {
@@ -127,21 +133,25 @@ Task<ApiResult<>> Hub::execute_one(Write write, std::string component) {
   co_return ApiResult<>{};
 }
 
-Task<ApiResult<json::Value>> Hub::send(Write write) {
+/// Takes the body and the options out of `write`.
+Task<ApiResult<json::Value>> Hub::send(Write* write) {
   kube::Client& client = parts_.client;
-  switch (write.verb) {
+  switch (write->verb) {
     case Write::Verb::create:
-      co_return co_await client.create(write.resource, write.name_space, std::move(write.body));
+      if (pod_memory_ && write->resource == kube::resources::pods) {
+        CO_TRY(pod_memory_->admit(write->body));
+      }
+      co_return co_await client.create(write->resource, write->name_space, std::move(write->body));
     case Write::Verb::update:
     case Write::Verb::update_status:
-      co_return co_await client.update(write.resource, std::move(write.body), write.subresource);
+      co_return co_await client.update(write->resource, std::move(write->body), write->subresource);
     case Write::Verb::patch:
-      co_return co_await client.patch(write.resource, write.name_space, write.name,
-                                      kube::PatchType::strategic, std::move(write.body),
-                                      write.subresource);
+      co_return co_await client.patch(write->resource, write->name_space, write->name,
+                                      kube::PatchType::strategic, std::move(write->body),
+                                      write->subresource);
     case Write::Verb::remove:
-      co_return co_await client.remove(write.resource, write.name_space, write.name,
-                                       std::move(write.options));
+      co_return co_await client.remove(write->resource, write->name_space, write->name,
+                                       std::move(write->options));
     case Write::Verb::check: break;
   }
   CHECK(false);
@@ -149,12 +159,12 @@ Task<ApiResult<json::Value>> Hub::send(Write write) {
 
 /// The name is taken: by ourselves, when an answer was lost or another leader made it, or by a
 /// stranger.
-Task<ApiResult<json::Value>> Hub::settle_existing(Write write, ApiError error) {
-  auto live = co_await parts_.client.get(write.resource, write.name_space, write.name);
+Task<ApiResult<json::Value>> Hub::settle_existing(const Write* write, std::string owner_uid,
+                                                  ApiError error) {
+  auto live = co_await parts_.client.get(write->resource, write->name_space, write->name);
   if (!live) co_return std::unexpected(std::move(error));
-  std::string_view wanted = kube::controller_uid(write.body);
-  if (!wanted.empty() && kube::controller_uid(*live) == wanted) co_return std::move(*live);
-  observe(write, std::move(*live));
+  if (!owner_uid.empty() && kube::controller_uid(*live) == owner_uid) co_return std::move(*live);
+  observe(*write, std::move(*live));
   co_return std::unexpected(std::move(error));
 }
 

@@ -11,6 +11,7 @@
 
 #include "firmware/controllers/shell/decision.h"
 #include "firmware/controllers/shell/discovery.h"
+#include "firmware/controllers/shell/pod_memory.h"
 #include "firmware/kube/client/informer.h"
 #include "platform/base/metrics.h"
 
@@ -40,6 +41,8 @@ class Hub {
       if (key.find_first_of("@?") == key.npos) visit(*running.informer);
     }
   }
+  /// From now on execute() refuses to create pods beyond this (pod_memory.h). Call it once.
+  void limit_pod_memory(std::uint64_t bytes_max);
   /// Starts the informers that are not running yet, in `scope`.
   void start(Scope& scope);
   Task<Result<>> wait_for_sync();
@@ -59,9 +62,10 @@ class Hub {
  private:
   struct Batch;
   Task<kube::ApiResult<>> execute_one(Write write, std::string component);
-  Task<kube::ApiResult<json::Value>> send(Write write);
+  Task<kube::ApiResult<json::Value>> send(Write* write);
   Task<kube::ApiResult<>> check(Write write);
-  Task<kube::ApiResult<json::Value>> settle_existing(Write write, kube::ApiError error);
+  Task<kube::ApiResult<json::Value>> settle_existing(const Write* write, std::string owner_uid,
+                                                     kube::ApiError error);
   Task<kube::ApiResult<>> execute_parallel(std::vector<Write> writes, std::string component);
   static Task<void> run_in_batch(Hub* hub, Batch* batch, Write write, std::string component);
   void observe(const Write& write, json::Value answer);
@@ -72,6 +76,7 @@ class Hub {
   };
   Parts parts_;
   NamePool names_;
+  std::optional<PodMemory> pod_memory_;
   std::map<std::string, Running, std::less<>> informers_;
 };
 

@@ -3,79 +3,64 @@
 #include "firmware/controllers/ownership/adoption.h"
 #include "firmware/controllers/ownership/names.h"
 #include "platform/base/bytes.h"
+#include "platform/json/prune.h"
 
 namespace tripod::controllers {
 namespace {
 
-/// The volumes that claims stand behind: who removes claims asks for them.
-json::Array claim_volumes(const json::Value& spec) {
-  json::Array kept;
-  const json::Array* volumes = json::get_array(spec, "volumes");
-  for (std::size_t i = 0; volumes && i < volumes->size(); ++i) {
-    const json::Value& volume = (*volumes)[i];
-    if (const json::Value* claim = json::find(volume, "persistentVolumeClaim", "claimName")) {
-      kept.push_back(json::Object{{"persistentVolumeClaim", json::Object{{"claimName", *claim}}}});
-    } else if (json::find(volume, "ephemeral")) {
-      kept.push_back(volume);
-    }
-  }
-  return kept;
+std::span<json::Value> elements_of(json::Value* array) {
+  if (array == nullptr || !array->is_array()) return {};
+  return {array->get_array().data(), array->get_array().size()};
+}
+
+/// Keeps the volumes that have claims.
+void prune_volumes(json::Value* all) {
+  const auto has_claim = [](const json::Value& volume) {
+    return json::find(volume, "persistentVolumeClaim") != nullptr ||
+           json::find(volume, "ephemeral") != nullptr;
+  };
+  json::keep_elements(all, has_claim, {"name", "persistentVolumeClaim", "ephemeral"});
+  for (json::Value& volume : elements_of(all))
+    json::keep_fields(json::find(volume, "persistentVolumeClaim"), {"claimName"});
 }
 
 void prune_spec(json::Value& pod, json::Value& spec) {
-  json::Object kept;
-  for (std::string_view field : {"nodeName", "tolerations", "hostNetwork", "hostname", "subdomain",
-                                 "schedulerName", "resourceClaims"}) {
-    if (json::Value* value = spec.get_object().if_contains(field)) kept[field] = std::move(*value);
-  }
+  json::keep_fields(
+      &spec, {"nodeName", "tolerations", "hostNetwork", "hostname", "subdomain", "schedulerName",
+              "resourceClaims", "affinity", "volumes", "containers", "initContainers"});
   // Until it is bound, only its affinity tells for which node a daemon's pod is.
   const auto owner = kube::controller_of(pod);
-  if (!kept.contains("nodeName") && owner && owner->kind == "DaemonSet") {
-    if (json::Value* value = spec.get_object().if_contains("affinity"))
-      kept["affinity"] = std::move(*value);
+  if (json::find(spec, "nodeName") != nullptr || !owner || owner->kind != "DaemonSet")
+    json::drop_field(&spec, "affinity");
+  prune_volumes(json::find(spec, "volumes"));
+  for (const std::string_view list : {"containers", "initContainers"}) {
+    for (json::Value& container : elements_of(json::find(spec, list)))
+      json::keep_fields(&container, {"name", "ports", "restartPolicy"});
   }
-  if (json::Array volumes = claim_volumes(spec); !volumes.empty())
-    kept["volumes"] = std::move(volumes);
-  json::Array containers;
-  if (const json::Array* all = json::get_array(spec, "containers")) {
-    for (const json::Value& each : *all) {
-      json::Object container;
-      container["name"] = json::get_string(each, "name");
-      if (const json::Value* ports = json::find(each, "ports")) container["ports"] = *ports;
-      containers.push_back(std::move(container));
-    }
-  }
-  kept["containers"] = std::move(containers);
-  spec = std::move(kept);
 }
 
 /// How often they started, and how they ended.
 void prune_container_statuses(json::Value* all) {
-  if (!all || !all->is_array()) return;
-  for (json::Value& each : all->get_array()) {
-    json::Object kept{{"restartCount", json::get_int(each, "restartCount").value_or(0)}};
-    if (const json::Value* ended = json::find(each, "state", "terminated")) {
-      kept["name"] = json::get_string(each, "name");
-      json::Object state{{"exitCode", json::get_int(*ended, "exitCode").value_or(0)}};
-      state["finishedAt"] = json::get_string(*ended, "finishedAt");
-      kept["state"] = json::Object{{"terminated", std::move(state)}};
+  for (json::Value& each : elements_of(all)) {
+    json::Value* state = json::find(each, "state");
+    json::keep_fields(state, {"terminated"});
+    if (json::Value* ended = state != nullptr ? json::find(*state, "terminated") : nullptr) {
+      json::keep_fields(ended, {"exitCode", "finishedAt"});
+      json::keep_fields(&each, {"restartCount", "name", "state"});
+    } else {
+      json::keep_fields(&each, {"restartCount", "state"});
     }
-    each = std::move(kept);
   }
 }
 
 /// What holds; and since when it is ready.
 void prune_conditions(json::Value* all) {
-  if (!all || !all->is_array()) return;
-  for (json::Value& each : all->get_array()) {
-    json::Object kept;
-    for (std::string_view field : {"type", "status", "lastTransitionTime"}) {
-      const json::Value* value = json::find(each, field);
-      const bool matters =
-          field != "lastTransitionTime" || json::get_string(each, "type") == "Ready";
-      if (value && matters) kept[field] = *value;
+  for (json::Value& each : elements_of(all)) {
+    if (json::get_string(each, "type") == "Ready") {
+      json::keep_fields(&each, {"type", "status", "lastTransitionTime"});
+    } else {
+      json::keep_fields(&each, {"type", "status"});
     }
-    each = std::move(kept);
   }
 }
 
@@ -134,8 +119,10 @@ const json::Value& unread_of_pods() {
   static const json::Value unread = *json::parse(R"({
     "metadata": {"managedFields": null,
                  "annotations": {"kubectl.kubernetes.io/last-applied-configuration": null}},
-    "spec": {"initContainers": null, "securityContext": null, "topologySpreadConstraints": null,
+    "spec": {"securityContext": null, "topologySpreadConstraints": null,
              "volumes": {"projected": null, "configMap": null, "secret": null},
+             "initContainers": {"image": null, "command": null, "args": null, "env": null,
+                                "resources": null, "volumeMounts": null, "securityContext": null},
              "containers": {"image": null, "command": null, "args": null, "env": null,
                             "envFrom": null, "resources": null, "volumeMounts": null,
                             "livenessProbe": null, "readinessProbe": null, "startupProbe": null,
@@ -147,13 +134,14 @@ const json::Value& unread_of_pods() {
 
 void prune_pod(json::Value& pod) {
   kube::prune_metadata(pod);
-  json::erase(pod, {"metadata", "annotations", "kubectl.kubernetes.io/last-applied-configuration"});
+  json::drop_field(json::find(pod, "metadata", "annotations"),
+                   "kubectl.kubernetes.io/last-applied-configuration");
   if (json::Value* spec = json::find(pod, "spec"); spec && spec->is_object())
     prune_spec(pod, *spec);
   json::Value* status = json::find(pod, "status");
   if (!status || !status->is_object()) return;
   for (std::string_view field : {"ephemeralContainerStatuses", "hostIPs"})
-    json::erase(status->get_object(), field);
+    json::drop_field(status, field);
   prune_conditions(json::find(pod, "status", "conditions"));
   prune_container_statuses(json::find(pod, "status", "containerStatuses"));
   prune_container_statuses(json::find(pod, "status", "initContainerStatuses"));

@@ -1,7 +1,9 @@
 #include "firmware/controllers/workloads/replica_set.h"
 
 #include "firmware/controllers/shell/numbers.h"
+#include "firmware/controllers/shell/write_budget.h"
 #include "firmware/controllers/workloads/pod_ranking.h"
+#include "firmware/kube/values/seconds.h"
 
 namespace tripod::controllers {
 namespace {
@@ -9,12 +11,14 @@ namespace {
 void create_pods(const ReplicaView& view, std::int64_t count, Decision& decision) {
   const json::Value& owner = *view.owner;
   decision.writes.push_back(check_owner(view.resource, owner));
-  for (std::uint64_t slot = 0; count > 0; --count) {
+  WriteBudget budget;
+  for (std::uint64_t slot = 0; count > 0 && !budget.is_spent(); --count) {
     const std::string name =
         free_name(kube::name_of(owner), kube::uid_of(owner), slot, view.name_taken);
-    decision.writes.push_back(create_pod(
-        view.resource, owner,
-        pod_from_template(view.resource, owner, json::find(owner, "spec", "template"), name)));
+    budget.add(decision.writes,
+               create_pod(view.resource, owner,
+                          pod_from_template(view.resource, owner,
+                                            json::find(owner, "spec", "template"), name)));
   }
 }
 
@@ -37,8 +41,8 @@ void decide_status(const ReplicaView& view, const std::vector<kube::ObjectPtr>& 
                    std::int64_t terminating, std::int64_t missing, WallTime now,
                    Decision& decision) {
   json::Value updated = *view.owner;
-  const std::chrono::seconds min_ready(
-      json::get_int(updated, "spec", "minReadySeconds").value_or(0));
+  const std::chrono::seconds min_ready =
+      kube::saturating_seconds(json::get_int(updated, "spec", "minReadySeconds").value_or(0));
   const json::Object* labels =
       json::get_object(*view.owner, "spec", "template", "metadata", "labels");
   std::int64_t labeled = 0, ready = 0, available = 0;
@@ -100,7 +104,7 @@ Decision reconcile_replicas(const ReplicaView& view, WallTime now) {
   decide_status(view, active, terminating, missing, now, decision);
   if (kube::is_deleting(owner)) return decision;
   if (missing > 0) {
-    create_pods(view, std::min(missing, burst_max), decision);
+    create_pods(view, missing, decision);
   } else if (missing < 0) {
     delete_pods(view, std::move(active), std::min(-missing, burst_max), now, decision);
   }
@@ -124,7 +128,8 @@ std::vector<kube::ObjectPtr> ReplicaSetController::related_pods(const json::Valu
   std::string_view controller = kube::controller_uid(owner);
   if (controller.empty()) return controlled_by(pods_, owner);
   std::vector<kube::ObjectPtr> all;
-  for (const kube::ObjectPtr& sibling : owners_.by_index("owner", controller)) {
+  for (const std::string& key : owners_.keys_by_index("owner", controller)) {
+    const kube::ObjectPtr sibling = owners_.get(key);
     if (kube::namespace_of(*sibling) != kube::namespace_of(owner)) continue;
     std::ranges::copy(controlled_by(pods_, *sibling), std::back_inserter(all));
   }
@@ -134,13 +139,17 @@ std::vector<kube::ObjectPtr> ReplicaSetController::related_pods(const json::Valu
 Decision ReplicaSetController::reconcile(const std::string& key, WallTime now) {
   kube::ObjectPtr owner = owners_.get(key);
   if (!owner) return {};
-  return reconcile_replicas({.resource = resource_,
-                             .owner = owner,
-                             .candidates = claim_candidates(pods_, resource_, *owner),
-                             .related = related_pods(*owner),
-                             .name_taken = names_.in_namespace(kube::namespace_of(*owner)),
-                             .failure = failure(key)},
-                            now);
+  std::vector<kube::ObjectPtr> candidates = claim_candidates(pods_, resource_, *owner);
+  const bool may_delete =
+      std::ssize(candidates) > json::get_int(*owner, "spec", "replicas").value_or(1);
+  return reconcile_replicas(
+      {.resource = resource_,
+       .owner = owner,
+       .candidates = std::move(candidates),
+       .related = may_delete ? related_pods(*owner) : std::vector<kube::ObjectPtr>(),
+       .name_taken = names_.in_namespace(kube::namespace_of(*owner)),
+       .failure = failure(key)},
+      now);
 }
 
 }  // namespace tripod::controllers

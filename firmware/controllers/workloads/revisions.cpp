@@ -11,7 +11,7 @@ namespace {
 constexpr std::string_view hash_label = "controller.kubernetes.io/hash";
 
 std::int64_t number_of(const json::Value& revision) {
-  return json::get_int(revision, "revision").value_or(0);
+  return std::min<std::int64_t>(json::get_int(revision, "revision").value_or(0), INT64_MAX - 1);
 }
 
 /// A patch that gives its owner that template back.
@@ -76,6 +76,19 @@ json::Value new_revision(const kube::Resource& resource, const json::Value& owne
 }
 
 }  // namespace
+
+std::vector<kube::ObjectPtr> revision_candidates(const kube::Store& revisions,
+                                                 const kube::Resource& resource,
+                                                 const json::Value& owner) {
+  const json::Value data = data_of(owner);
+  const std::string_view current = json::get_string(owner, "status", "currentRevision");
+  return claim_candidates(revisions, resource, owner, [&](kube::ObjectPtr revision) {
+    if (kube::name_of(*revision) == current ||
+        json::equal_semantic(json::find(*revision, "data"), &data))
+      return revision;
+    return without_field(*revision, {"data", "spec"});
+  });
+}
 
 Revisions sort_revisions(const kube::Resource& resource, const json::Value& owner,
                          std::vector<kube::ObjectPtr> owned, const NameTaken& taken) {

@@ -18,6 +18,12 @@ struct Revisions {
   std::vector<Write> writes;
 };
 
+/// The revisions that `owner` controls or may adopt. Only those that pods can be made from keep
+/// their `data`: the ones with the owner's template, and status.currentRevision.
+std::vector<kube::ObjectPtr> revision_candidates(const kube::Store& revisions,
+                                                 const kube::Resource& resource,
+                                                 const json::Value& owner);
+
 /// `owned` are the revisions that the owner controls.
 Revisions sort_revisions(const kube::Resource& resource, const json::Value& owner,
                          std::vector<kube::ObjectPtr> owned, const NameTaken& taken);

@@ -1,6 +1,7 @@
 #include "firmware/controllers/workloads/daemon_set/daemon_set.h"
 
 #include "firmware/controllers/shell/numbers.h"
+#include "firmware/controllers/shell/write_budget.h"
 #include "firmware/controllers/workloads/daemon_set/plan.h"
 #include "firmware/controllers/workloads/revisions.h"
 #include "firmware/kube/match/node_fit.h"
@@ -135,15 +136,17 @@ void write_pods(Plan& plan) {
         delete_pod(kube::resources::daemon_sets, owner, *plan.ending[i]));
   if (plan.starting.empty()) return;
   plan.decision.writes.push_back(check_owner(kube::resources::daemon_sets, owner));
-  for (std::size_t i = 0; i < std::min(plan.starting.size(), most); ++i) {
-    const std::string& node = plan.starting[i];
+  WriteBudget budget;
+  for (const std::string& node : plan.starting) {
+    if (budget.is_spent()) break;
     std::uint64_t slot = 0;
     const std::string name =
         free_name(kube::name_of(owner), std::format("{}/{}", kube::uid_of(owner), node), slot,
                   plan.view.pod_taken);
     json::Value pod = pod_from_template(kube::resources::daemon_sets, owner, &plan.daemon, name);
     send_to(pod, node);
-    plan.decision.writes.push_back(create_pod(kube::resources::daemon_sets, owner, std::move(pod)));
+    budget.add(plan.decision.writes,
+               create_pod(kube::resources::daemon_sets, owner, std::move(pod)));
   }
 }
 
@@ -223,7 +226,7 @@ DaemonSetController::DaemonSetController(Hub& hub, const PodNames& names)
                                   json::find(*change.now, part, field));
     };
     if (change.before && change.now && same("metadata", "labels") && same("spec", "taints")) return;
-    for (const kube::ObjectPtr& owner : owners_.list()) queue().add(kube::key_of(*owner));
+    for (std::string& key : owners_.keys()) queue().add(std::move(key));
   });
 }
 
@@ -256,7 +259,7 @@ Decision DaemonSetController::reconcile(const std::string& key, WallTime now) {
   return reconcile_daemon_set(
       {.owner = owner,
        .pods = claim_candidates(pods_, kube::resources::daemon_sets, *owner),
-       .revisions = claim_candidates(revisions_, kube::resources::daemon_sets, *owner),
+       .revisions = revision_candidates(revisions_, kube::resources::daemon_sets, *owner),
        .nodes = nodes_.list(),
        .pod_taken = names_.in_namespace(ns),
        .revision_taken =

@@ -2,6 +2,7 @@
 
 #include "firmware/controllers/shell/numbers.h"
 #include "firmware/controllers/workloads/daemon_set/plan.h"
+#include "firmware/kube/values/seconds.h"
 
 namespace tripod::controllers::daemons {
 namespace {
@@ -162,7 +163,8 @@ bool Plan::is_new(const json::Value& pod) const {
 
 bool Plan::is_available(const json::Value& pod) {
   std::optional<Duration> wait;
-  const std::chrono::seconds min_ready(json::get_int(owner, "spec", "minReadySeconds").value_or(0));
+  const std::chrono::seconds min_ready =
+      kube::saturating_seconds(json::get_int(owner, "spec", "minReadySeconds").value_or(0));
   const bool available = kube::is_pod_available(pod, min_ready, now, &wait);
   if (wait) decision.look_again_in(*wait + std::chrono::milliseconds(10));
   return available;

@@ -8,6 +8,11 @@ namespace {
 using deployment::Plan;
 using deployment::Set;
 
+/// Sorts the oldest set first.
+std::pair<WallTime, std::string_view> age_of(const kube::ObjectPtr& set) {
+  return {kube::created_at(*set).value_or(WallTime{}), kube::name_of(*set)};
+}
+
 /// True if an old set still has a pod that has not finished.
 bool old_pods_run(const Plan& plan, const std::vector<kube::ObjectPtr>& pods) {
   std::string_view newest =
@@ -60,6 +65,24 @@ void decide(Plan& plan, const std::vector<kube::ObjectPtr>& pods) {
   decide_status(plan, true);
 }
 
+/// The sets that the deployment controls or may adopt. An old set without replicas is only ever
+/// deleted, so its pod spec is left out. The latest set is whole, because a paused deployment may
+/// scale it up.
+std::vector<kube::ObjectPtr> sets_of(const kube::Store& sets, const json::Value& object) {
+  const json::Value wanted = deployment::without_hash(json::find(object, "spec", "template"));
+  std::vector<kube::ObjectPtr> all =
+      claim_candidates(sets, kube::resources::deployments, object, [&](kube::ObjectPtr set) {
+        const bool is_active = json::get_int(*set, "spec", "replicas").value_or(1) > 0;
+        if (is_active || deployment::has_template(*set, wanted)) return set;
+        return without_field(*set, {"spec", "template", "spec"});
+      });
+  const auto latest = std::ranges::max_element(all, {}, [](const kube::ObjectPtr& set) {
+    return std::pair(!kube::controller_uid(*set).empty(), age_of(set));
+  });
+  if (latest != all.end()) *latest = sets.get(kube::key_of(**latest));
+  return all;
+}
+
 }  // namespace
 
 Decision reconcile_deployment(const DeploymentView& view, WallTime now) {
@@ -78,9 +101,7 @@ Decision reconcile_deployment(const DeploymentView& view, WallTime now) {
     plan.decision.writes = std::move(claimed.writes);
     return std::move(plan.decision);
   }
-  std::ranges::stable_sort(claimed.owned, {}, [](const kube::ObjectPtr& set) {
-    return std::pair(kube::created_at(*set).value_or(WallTime{}), std::string(kube::name_of(*set)));
-  });
+  std::ranges::stable_sort(claimed.owned, {}, age_of);
   for (const kube::ObjectPtr& set : claimed.owned) {
     plan.sets.push_back({*set, {}, json::get_int(*set, "spec", "replicas").value_or(1)});
   }
@@ -114,9 +135,7 @@ void DeploymentController::on_pod(const kube::Change& change) {
 Decision DeploymentController::reconcile(const std::string& key, WallTime now) {
   kube::ObjectPtr object = deployments_.get(key);
   if (!object) return {};
-  DeploymentView view{.object = object,
-                      .sets = claim_candidates(sets_, kube::resources::deployments, *object),
-                      .pods = {}};
+  DeploymentView view{.object = object, .sets = sets_of(sets_, *object), .pods = {}};
   const bool recreates = json::get_string(*object, "spec", "strategy", "type") == "Recreate";
   for (const kube::ObjectPtr& set : view.sets) {
     if (!recreates || kube::controller_uid(*set) != kube::uid_of(*object)) continue;

@@ -1,6 +1,7 @@
 #include "firmware/controllers/workloads/deployment/plan.h"
 
 #include "firmware/controllers/shell/numbers.h"
+#include "firmware/kube/values/seconds.h"
 #include "platform/base/text.h"
 
 namespace tripod::controllers::deployment {
@@ -15,7 +16,8 @@ std::int64_t resolve(const json::Value* field, std::int64_t replicas, bool round
 }  // namespace
 
 std::int64_t Set::revision() const {
-  return to_number<std::int64_t>(kube::annotation(object, revision_annotation)).value_or(0);
+  const auto number = to_number<std::int64_t>(kube::annotation(object, revision_annotation));
+  return std::min<std::int64_t>(number.value_or(0), INT64_MAX - 1);  // there is a next one
 }
 
 bool Plan::has_deadline() const {
@@ -24,7 +26,7 @@ bool Plan::has_deadline() const {
 }
 
 std::chrono::seconds Plan::deadline() const {
-  return std::chrono::seconds(
+  return kube::saturating_seconds(
       json::get_int(object, "spec", "progressDeadlineSeconds").value_or(600));
 }
 
@@ -63,12 +65,13 @@ std::int64_t Plan::status_total(std::string_view field) const {
 }
 
 void Plan::note(kube::EventType type, std::string reason, std::string message) {
-  decision.notes.push_back(
-      {kube::resources::deployments, object, type, std::move(reason), std::move(message)});
+  decision.notes.push_back(controllers::note(kube::resources::deployments, object, type,
+                                             std::move(reason), std::move(message)));
 }
 
 bool Plan::scale(Set& set, std::int64_t to) {
   const std::int64_t from = set.wanted();
+  to = std::min<std::int64_t>(to, INT32_MAX);  // replicas plus maxSurge may be more
   const std::string desired = std::to_string(replicas());
   const std::string max = std::to_string(replicas() + max_surge());
   const bool annotated = kube::annotation(set.object, desired_annotation) == desired &&
@@ -79,10 +82,10 @@ bool Plan::scale(Set& set, std::int64_t to) {
   json::set(set.object, {"spec", "replicas"}, json::Value(to));
   Write write = update(kube::resources::replica_sets, set.object);
   if (set.stored != to) {
-    write.on_success =
-        Note{kube::resources::deployments, object, kube::EventType::normal, "ScalingReplicaSet",
-             std::format("Scaled {} replica set {} from {} to {}", to > set.stored ? "up" : "down",
-                         set.name(), set.stored, to)};
+    write.on_success = controllers::note(
+        kube::resources::deployments, object, kube::EventType::normal, "ScalingReplicaSet",
+        std::format("Scaled {} replica set {} from {} to {}", to > set.stored ? "up" : "down",
+                    set.name(), set.stored, to));
   }
   if (!set.pending) {
     set.pending = decision.writes.size();

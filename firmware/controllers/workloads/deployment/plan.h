@@ -68,6 +68,11 @@ struct Plan {
   bool scale(Set& set, std::int64_t to);
 };
 
+/// The template of a deployment or a replica set, as far as it tells them apart.
+json::Value without_hash(const json::Value* pod_template);
+/// Whether `set` has `pod_template`, which is a result of without_hash().
+bool has_template(const json::Value& set, const json::Value& pod_template);
+
 /// Finds the set of the current template; makes it if `make`. Moves the revision annotations.
 /// False: the set is made or annotated first, stop here for now.
 bool sync_revision(Plan& plan, bool make);

@@ -9,19 +9,6 @@
 namespace tripod::controllers::deployment {
 namespace {
 
-json::Value without_hash(const json::Value* pod_template) {
-  json::Value copy = pod_template ? *pod_template : json::Value(json::Object());
-  json::erase(copy, {"metadata", "labels", hash_label});
-  json::erase(copy, {"metadata", "creationTimestamp"});
-  return copy;
-}
-
-bool same_template(const json::Value& left, const json::Value& right) {
-  const json::Value a = without_hash(json::find(left, "spec", "template"));
-  const json::Value b = without_hash(json::find(right, "spec", "template"));
-  return json::equal_semantic(&a, &b);
-}
-
 bool is_own_annotation(std::string_view key) {
   return key == last_applied_annotation || key == revision_annotation ||
          key == revision_history_annotation || key == desired_annotation || key == max_annotation ||
@@ -109,13 +96,13 @@ void make_new_set(Plan& plan, std::int64_t revision) {
   Write write = create(kube::resources::replica_sets, made.object);
   const std::string name(made.name());
   if (replicas > 0) {
-    write.on_success = Note{kube::resources::deployments, plan.object, kube::EventType::normal,
+    write.on_success = note(kube::resources::deployments, plan.object, kube::EventType::normal,
                             "ScalingReplicaSet",
-                            std::format("Scaled up replica set {} from 0 to {}", name, replicas)};
+                            std::format("Scaled up replica set {} from 0 to {}", name, replicas));
   }
   write.on_failure =
-      Note{kube::resources::deployments, plan.object, kube::EventType::warning,
-           "ReplicaSetCreateError", std::format("Failed to create new replica set \"{}\": ", name)};
+      note(kube::resources::deployments, plan.object, kube::EventType::warning,
+           "ReplicaSetCreateError", std::format("Failed to create new replica set \"{}\": ", name));
   plan.decision.writes.push_back(check_owner(kube::resources::deployments, plan.object));
   plan.decision.writes.push_back(std::move(write));
   if (plan.has_deadline()) {
@@ -127,10 +114,23 @@ void make_new_set(Plan& plan, std::int64_t revision) {
 
 }  // namespace
 
+json::Value without_hash(const json::Value* pod_template) {
+  json::Value copy = pod_template ? *pod_template : json::Value(json::Object());
+  json::erase(copy, {"metadata", "labels", hash_label});
+  json::erase(copy, {"metadata", "creationTimestamp"});
+  return copy;
+}
+
+bool has_template(const json::Value& set, const json::Value& pod_template) {
+  const json::Value own = without_hash(json::find(set, "spec", "template"));
+  return json::equal_semantic(&own, &pod_template);
+}
+
 bool sync_revision(Plan& plan, bool make) {
   plan.newest = -1;
+  const json::Value wanted = without_hash(json::find(plan.object, "spec", "template"));
   for (std::size_t i = 0; i < plan.sets.size() && plan.newest < 0; ++i) {
-    if (same_template(plan.sets[i].object, plan.object)) plan.newest = static_cast<int>(i);
+    if (has_template(plan.sets[i].object, wanted)) plan.newest = static_cast<int>(i);
   }
   std::int64_t revision = 0;
   for (Set* set : plan.old_sets()) revision = std::max(revision, set->revision());

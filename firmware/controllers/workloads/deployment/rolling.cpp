@@ -73,7 +73,8 @@ std::int64_t proportion_of(const Plan& plan, const Set& set, std::int64_t to_add
     const double size = static_cast<double>(set.wanted()) *
                         static_cast<double>(plan.replicas() + plan.max_surge()) /
                         static_cast<double>(before);
-    change = static_cast<std::int64_t>(std::llround(size)) - set.wanted();
+    change = static_cast<std::int64_t>(std::llround(std::clamp<double>(size, 0, INT32_MAX))) -
+             set.wanted();
   }
   const std::int64_t allowed = to_add - added;
   return to_add > 0 ? std::min(change, allowed) : std::max(change, allowed);

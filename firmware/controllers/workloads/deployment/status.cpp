@@ -24,7 +24,7 @@ json::Value calculate_counts(const Plan& plan) {
   set_count(fields, "availableReplicas", available);
   fields["terminatingReplicas"] = plan.status_total("terminatingReplicas");
   set_count(fields, "unavailableReplicas",
-            std::max<std::int64_t>(0, plan.wanted_total() - available));
+            std::clamp<std::int64_t>(plan.wanted_total() - available, 0, INT32_MAX));
   return status;
 }
 
@@ -114,7 +114,7 @@ void watch_deadline(Plan& plan) {
   if (json::get_string(*condition, "reason") == "ProgressDeadlineExceeded") return;
   auto since = kube::time_at(*condition, {"lastUpdateTime"});
   if (!since) return;
-  const Duration left = *since + plan.deadline() - plan.now;
+  const Duration left = time_until(*since + plan.deadline(), plan.now);
   plan.decision.look_again_in(std::max<Duration>(left, Duration::zero()) + std::chrono::seconds(1));
 }
 

@@ -2,6 +2,7 @@
 
 #include "firmware/controllers/shell/numbers.h"
 #include "firmware/controllers/workloads/jobs/plan.h"
+#include "firmware/kube/values/seconds.h"
 #include "platform/base/text.h"
 
 namespace tripod::controllers::jobs {
@@ -158,7 +159,7 @@ WallTime finished_at(const json::Value& pod) {
   }
   if (const auto deleted = kube::time_at(pod, {"metadata", "deletionTimestamp"})) {
     const auto grace = json::get_int(pod, "metadata", "deletionGracePeriodSeconds").value_or(0);
-    return *deleted - std::chrono::seconds(std::clamp<std::int64_t>(grace, 0, INT32_MAX));
+    return kube::subtract_seconds(*deleted, std::max<std::int64_t>(grace, 0));
   }
   return kube::created_at(pod).value_or(WallTime{});
 }

@@ -3,6 +3,7 @@
 #include "firmware/controllers/ownership/adoption.h"
 #include "firmware/controllers/workloads/jobs/job.h"
 #include "firmware/kube/values/cron.h"
+#include "firmware/kube/values/seconds.h"
 
 namespace tripod::controllers {
 namespace {
@@ -42,46 +43,43 @@ json::Value reference_to(const json::Value& job) {
                       {"resourceVersion", kube::resource_version_of(job)}};
 }
 
-bool take_out(json::Array& active, std::string_view uid) {
-  const auto found = std::ranges::find_if(
-      active, [&](const json::Value& each) { return json::get_string(each, "uid") == uid; });
-  if (found == active.end()) return false;
-  active.erase(found);
-  return true;
-}
-
 /// Status follows the jobs: which are active, when the last one started and succeeded.
 void follow_jobs(Plan& plan) {
   std::set<std::string_view> present;
-  json::Array active = std::move(plan.active());
+  std::set<std::string_view> ended;
+  std::set<std::string, std::less<>> known;
+  json::Array active = std::exchange(plan.active(), {});
+  for (const json::Value& each : active) known.emplace(json::get_string(each, "uid"));
   for (const kube::ObjectPtr& job : plan.jobs) {
     const std::string_view uid = kube::uid_of(*job);
     const std::string_view result = job_result(*job);
     present.insert(uid);
     plan.raise("lastScheduleTime",
                kube::time_at(*job, {"metadata", "annotations", scheduled_annotation}));
-    const bool listed = std::ranges::any_of(
-        active, [&](const json::Value& each) { return json::get_string(each, "uid") == uid; });
+    const bool listed = known.contains(uid);
     if (result.empty() && !listed && !kube::annotation(*job, scheduled_annotation).empty()) {
       active.push_back(reference_to(*job));
     } else if (result.empty() && !listed) {
       plan.warn("UnexpectedJob", std::format("Saw a job that the controller did not create or "
                                              "forgot: {}",
                                              kube::name_of(*job)));
-    } else if (!result.empty() && take_out(active, uid)) {
+    } else if (!result.empty() && listed) {
+      ended.insert(uid);
       plan.tell(kube::EventType::normal, "SawCompletedJob",
                 std::format("Saw completed job: {}, condition: {}", kube::name_of(*job), result));
     }
     if (result == "Complete")
       plan.raise("lastSuccessfulTime", kube::time_at(*job, {"status", "completionTime"}));
   }
-  for (std::size_t i = active.size(); i-- > 0;) {
-    if (present.contains(json::get_string(active[i], "uid"))) continue;
-    plan.tell(kube::EventType::normal, "MissingJob",
-              std::format("Active job went missing: {}", json::get_string(active[i], "name")));
-    active.erase(active.begin() + static_cast<std::ptrdiff_t>(i));
+  for (json::Value& each : active) {
+    const std::string_view uid = json::get_string(each, "uid");
+    if (!present.contains(uid)) {
+      plan.tell(kube::EventType::normal, "MissingJob",
+                std::format("Active job went missing: {}", json::get_string(each, "name")));
+    } else if (!ended.contains(uid)) {
+      plan.active().push_back(std::move(each));
+    }
   }
-  plan.active() = std::move(active);
 }
 
 void delete_job(Plan& plan, const json::Value& job) {
@@ -117,21 +115,16 @@ std::optional<WallTime> due_time(Plan& plan, const kube::CronSchedule& schedule,
   const auto last = kube::time_at(plan.object, {"status", "lastScheduleTime"});
   WallTime from = last ? *last : kube::created_at(plan.owner).value_or(plan.now);
   if (const auto deadline = json::get_int(plan.owner, "spec", "startingDeadlineSeconds"))
-    from = std::max(from, plan.now - std::chrono::seconds(*deadline));
-  std::optional<WallTime> due;
-  auto next = kube::next_time(schedule, from, zone);
-  for (int missed = 0; next && *next <= plan.now; ++missed) {
-    due = next;
-    next = kube::next_time(schedule, *due, zone);
-    if (missed < many) continue;
-    if (missed == many) {
-      plan.warn("TooManyMissedTimes",
-                "too many missed start times. Set or decrease .spec.startingDeadlineSeconds or "
-                "check clock skew");
-    }
-    // Half the way to now, again and again, rather than every step of it.
-    const auto later = kube::next_time(schedule, *due + (plan.now - *due) / 2, zone);
-    if (later && *later <= plan.now) next = later;
+    from = std::max(from, kube::subtract_seconds(plan.now, *deadline));
+  const auto due = kube::last_time(schedule, from, plan.now, zone);
+  if (!due) return due;
+  int missed = 0;
+  for (std::optional<WallTime> at = from; at && *at < *due && missed <= many; ++missed)
+    at = kube::next_time(schedule, *at, zone);
+  if (missed > many) {
+    plan.warn("TooManyMissedTimes",
+              "too many missed start times. Set or decrease .spec.startingDeadlineSeconds or "
+              "check clock skew");
   }
   return due;
 }
@@ -238,7 +231,10 @@ CronJobController::CronJobController(Hub& hub)
 Decision CronJobController::reconcile(const std::string& key, WallTime now) {
   const kube::ObjectPtr owner = owners_.get(key);
   if (!owner) return {};
-  return reconcile_cron_job(*owner, controlled_by(jobs_, *owner), now);
+  const auto without_spec = [](const kube::ObjectPtr& job) {
+    return without_field(*job, {"spec"});
+  };
+  return reconcile_cron_job(*owner, controlled_by(jobs_, *owner, without_spec), now);
 }
 
 }  // namespace tripod::controllers

@@ -1,6 +1,7 @@
 // Whether a job is to end, and how. The order in which the reasons are asked for is upstream's.
 
 #include "firmware/controllers/workloads/jobs/plan.h"
+#include "firmware/kube/values/seconds.h"
 
 namespace tripod::controllers::jobs {
 namespace {
@@ -53,7 +54,7 @@ std::optional<Ending> fail_by_limit(Plan& plan) {
   const auto deadline = plan.number("activeDeadlineSeconds");
   const auto started = kube::time_at(plan.object, {"status", "startTime"});
   if (!deadline || !started || plan.suspended()) return std::nullopt;
-  const Duration left = time_until(*started + std::chrono::seconds(*deadline), plan.now);
+  const Duration left = time_until(kube::add_seconds(*started, *deadline), plan.now);
   if (left <= Duration::zero()) {
     return Ending{.reason = "DeadlineExceeded",
                   .message = "Job was active longer than specified deadline"};

@@ -2,6 +2,7 @@
 
 #include "firmware/controllers/shell/numbers.h"
 #include "firmware/controllers/workloads/jobs/plan.h"
+#include "firmware/kube/values/seconds.h"
 
 namespace tripod::controllers {
 namespace jobs {
@@ -160,11 +161,14 @@ void decide(Plan& plan) {
         json::get_array(plan.object, "status", "uncountedTerminatedPods", "succeeded")->empty() &&
         json::get_array(plan.object, "status", "uncountedTerminatedPods", "failed")->empty();
     write_ending(plan, all_counted);
-    for (const kube::ObjectPtr& pod : plan.active)
+    const std::int64_t leaving = std::min(active, burst_max);
+    for (const kube::ObjectPtr& pod :
+         std::span(plan.active).first(static_cast<std::size_t>(leaving))) {
       plan.pod_writes.push_back(delete_pod(kube::resources::jobs, plan.job, *pod));
-    plan.terminating += active;
-    plan.ready = 0;
-    active = 0;
+      plan.ready -= kube::is_pod_ready(*pod);
+    }
+    plan.terminating += leaving;
+    active -= leaving;
   } else if (!kube::is_deleting(plan.job)) {
     // Those who have ended are counted first: their successors follow with the next look.
     if (counted.empty()) {
@@ -183,7 +187,7 @@ Decision remove_in_time(const json::Value& job, WallTime now) {
   const json::Value* end = kube::condition(job, job_result(job));
   const auto ended = end ? kube::time_at(*end, {"lastTransitionTime"}) : std::nullopt;
   if (!ttl || !ended || kube::is_deleting(job)) return decision;
-  const Duration left = time_until(*ended + std::chrono::seconds(*ttl), now);
+  const Duration left = time_until(kube::add_seconds(*ended, *ttl), now);
   if (left > Duration::zero()) {
     decision.look_again_in(left);
     return decision;

@@ -1,5 +1,6 @@
 // How many pods of a job are to run at a time, and which.
 
+#include "firmware/controllers/shell/write_budget.h"
 #include "firmware/controllers/workloads/jobs/plan.h"
 #include "firmware/controllers/workloads/pod_ranking.h"
 
@@ -197,13 +198,15 @@ std::int64_t manage(Plan& plan) {
   }
   if (missing > 0) plan.pod_writes.push_back(check_owner(kube::resources::jobs, plan.job));
   std::uint64_t slot = 0;
-  for (std::int64_t i = 0; i < missing; ++i) {
+  WriteBudget budget;
+  std::int64_t made = 0;
+  for (; made < missing && !budget.is_spent(); ++made) {
     const auto index =
-        plan.indexed() ? std::optional(indexes[static_cast<std::size_t>(i)]) : std::nullopt;
-    plan.pod_writes.push_back(
-        create_pod(kube::resources::jobs, plan.job, make_pod(plan, index, slot)));
+        plan.indexed() ? std::optional(indexes[static_cast<std::size_t>(made)]) : std::nullopt;
+    budget.add(plan.pod_writes,
+               create_pod(kube::resources::jobs, plan.job, make_pod(plan, index, slot)));
   }
-  return active + missing;
+  return active + made;
 }
 
 }  // namespace tripod::controllers::jobs

@@ -81,6 +81,7 @@ bool make_claims(Plan& plan, std::int64_t ordinal) {
       if (kube::is_deleting(*present)) return false;
       continue;
     }
+    if (plan.budget.is_spent()) return false;
     Write write = create(kube::resources::claims, claim_from(plan, (*templates)[i], ordinal));
     const std::string_view set = kube::name_of(plan.owner);
     const std::string about =
@@ -90,12 +91,12 @@ bool make_claims(Plan& plan, std::int64_t ordinal) {
     write.on_failure = note(kube::resources::stateful_sets, plan.owner, kube::EventType::warning,
                             "FailedCreate", about + "failed error: ");
     write.parallel = true;
-    plan.claims.push_back(std::move(write));
+    plan.budget.add(plan.claims, std::move(write));
   }
   return true;
 }
 
-void settle_claims(Plan& plan, std::int64_t ordinal, const json::Value& pod) {
+bool settle_claims(Plan& plan, std::int64_t ordinal, const json::Value& pod) {
   const json::Array* templates = claim_templates(plan);
   const Owners wanted = wanted_owners(plan, ordinal);
   for (std::size_t i = 0; templates && i < templates->size(); ++i) {
@@ -104,8 +105,11 @@ void settle_claims(Plan& plan, std::int64_t ordinal, const json::Value& pod) {
     json::Value claim = *present;
     const bool by_set = set_owner(claim, kube::resources::stateful_sets, plan.owner, wanted.set);
     const bool by_pod = set_owner(claim, kube::resources::pods, pod, wanted.pod);
-    if (by_set || by_pod) plan.writes.push_back(update(kube::resources::claims, std::move(claim)));
+    if (!by_set && !by_pod) continue;
+    if (plan.budget.is_spent()) return false;
+    plan.budget.add(plan.writes, update(kube::resources::claims, std::move(claim)));
   }
+  return true;
 }
 
 json::Value pod_at(const Plan& plan, std::int64_t ordinal) {

@@ -5,6 +5,7 @@
 #include <map>
 #include <string>
 
+#include "firmware/controllers/shell/write_budget.h"
 #include "firmware/controllers/workloads/stateful_set/stateful_set.h"
 
 namespace tripod::controllers::stateful {
@@ -21,6 +22,7 @@ struct Plan {
   std::vector<Write> claims;                     // to make before the pods
   std::vector<Write> writes;
   Decision decision;
+  WriteBudget budget{};  // of `claims` and `writes`
 
   std::int64_t start() const {
     return std::max<std::int64_t>(0, json::get_int(owner, "spec", "ordinals", "start").value_or(0));
@@ -39,11 +41,12 @@ struct Plan {
 /// The ordinal in "web-2" for a set called "web"; -1 when the name is no such name.
 std::int64_t ordinal_of(std::string_view set, std::string_view pod);
 
-/// Makes the claims of a pod that are missing. False: one is being deleted, the pod has to wait.
+/// Makes the claims of a pod that are missing. False: the pod has to wait, because one
+/// is being deleted or the budget is spent.
 bool make_claims(Plan& plan, std::int64_t ordinal);
 /// Who owns the claims of a pod follows from spec.persistentVolumeClaimRetentionPolicy: whatever
-/// they are to go with.
-void settle_claims(Plan& plan, std::int64_t ordinal, const json::Value& pod);
+/// they are to go with. False: the budget was spent before all were settled.
+bool settle_claims(Plan& plan, std::int64_t ordinal, const json::Value& pod);
 /// The pod for that place, with its claims as volumes.
 json::Value pod_at(const Plan& plan, std::int64_t ordinal);
 

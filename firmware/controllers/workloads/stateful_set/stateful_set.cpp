@@ -3,6 +3,7 @@
 #include "firmware/controllers/shell/numbers.h"
 #include "firmware/controllers/workloads/revisions.h"
 #include "firmware/controllers/workloads/stateful_set/plan.h"
+#include "firmware/kube/values/seconds.h"
 
 namespace tripod::controllers {
 namespace stateful {
@@ -15,7 +16,8 @@ std::int64_t Plan::end() const {
 
 bool Plan::is_available(const json::Value& pod) {
   std::optional<Duration> wait;
-  const std::chrono::seconds min_ready(json::get_int(owner, "spec", "minReadySeconds").value_or(0));
+  const std::chrono::seconds min_ready =
+      kube::saturating_seconds(json::get_int(owner, "spec", "minReadySeconds").value_or(0));
   const bool available = json::get_string(pod, "status", "phase") == "Running" &&
                          kube::is_pod_available(pod, min_ready, now, &wait);
   if (wait) decision.look_again_in(*wait + std::chrono::milliseconds(10));
@@ -45,8 +47,8 @@ Write with_notes(const Plan& plan, Write write, std::string_view verb, std::stri
 }
 
 void delete_at(Plan& plan, const json::Value& pod) {
-  plan.writes.push_back(
-      with_notes(plan, remove(kube::resources::pods, pod), "delete", "Delete", kube::name_of(pod)));
+  plan.budget.add(plan.writes, with_notes(plan, remove(kube::resources::pods, pod), "delete",
+                                          "Delete", kube::name_of(pod)));
 }
 
 void create_at(Plan& plan, std::int64_t ordinal) {
@@ -56,8 +58,8 @@ void create_at(Plan& plan, std::int64_t ordinal) {
   }
   json::Value pod = pod_at(plan, ordinal);
   const std::string name(kube::name_of(pod));
-  plan.writes.push_back(
-      with_notes(plan, create(kube::resources::pods, std::move(pod)), "create", "Create", name));
+  plan.budget.add(plan.writes, with_notes(plan, create(kube::resources::pods, std::move(pod)),
+                                          "create", "Create", name));
 }
 
 /// An adopted pod learns who it is.
@@ -66,7 +68,7 @@ void label_name(Plan& plan, const json::Value& pod) {
   if (kube::label(pod, label) == kube::name_of(pod)) return;
   json::Value body = json::Object();
   kube::set_label(body, label, kube::name_of(pod));
-  plan.writes.push_back(patch(kube::resources::pods, pod, std::move(body)));
+  plan.budget.add(plan.writes, patch(kube::resources::pods, pod, std::move(body)));
 }
 
 /// Looks after one place that is to be filled. True: those behind it have to wait.
@@ -94,7 +96,7 @@ bool fill_all(Plan& plan) {
   for (std::int64_t ordinal = plan.start(); ordinal < plan.end(); ++ordinal) {
     if (!plan.pods.contains(ordinal) && ++empty > burst_max) return true;
     if (fill(plan, ordinal)) return true;
-    if (std::ssize(plan.writes) >= burst_max) return true;
+    if (plan.budget.is_spent()) return true;
   }
   return !plan.writes.empty();
 }
@@ -112,7 +114,7 @@ bool empty_rest(Plan& plan) {
     if (plan.wants(each->first)) continue;
     left = true;
     if (!kube::is_deleting(pod)) {
-      settle_claims(plan, each->first, pod);
+      if (plan.budget.is_spent() || !settle_claims(plan, each->first, pod)) return true;
       const bool may_recover = !kube::is_pod_finished(pod) && &pod != first_unwell;
       if (plan.ordered() && !plan.is_available(pod) && may_recover) return true;
       delete_at(plan, pod);
@@ -133,7 +135,7 @@ void roll(Plan& plan) {
              .value_or(1));
   for (auto each = plan.pods.rbegin(); each != plan.pods.rend() && budget > 0; ++each) {
     if (!plan.wants(each->first)) continue;
-    if (each->first < plan.start() + partition) return;
+    if (each->first < plan.start() + partition || plan.budget.is_spent()) return;
     const json::Value& pod = *each->second;
     if (revision_of_pod(pod) != plan.updated && !kube::is_deleting(pod)) {
       delete_at(plan, pod);
@@ -187,6 +189,8 @@ void write_all(Plan& plan) {
   if (!plan.claims.empty())
     writes.push_back(check_owner(kube::resources::stateful_sets, plan.owner));
   std::ranges::move(plan.writes, std::back_inserter(writes));
+  // Writes to claims do not put the set in the queue.
+  if (plan.budget.is_spent()) plan.decision.look_again_in(Duration::zero());
 }
 
 }  // namespace
@@ -276,7 +280,7 @@ Decision StatefulSetController::reconcile(const std::string& key, WallTime now) 
   return reconcile_stateful_set(
       {.owner = owner,
        .pods = claim_candidates(pods_, kube::resources::stateful_sets, *owner),
-       .revisions = claim_candidates(revisions_, kube::resources::stateful_sets, *owner),
+       .revisions = revision_candidates(revisions_, kube::resources::stateful_sets, *owner),
        .claim = [&](const std::string& name) { return claims_.get(kube::make_key(ns, name)); },
        .revision_taken =
            [&](const std::string& name) {

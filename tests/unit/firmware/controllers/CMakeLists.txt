@@ -1,6 +1,6 @@
 tripod_test(controllers_test LABEL unit
   SOURCES addresses/load_balancers_test.cpp addresses/service_ranges_test.cpp admission/policy_types_test.cpp
-          autoscaling/autoscaler_test.cpp credentials/bootstrap_tokens_test.cpp
+          autoscaling/autoscaler_test.cpp bounded_work_test.cpp credentials/bootstrap_tokens_test.cpp
           credentials/certificates_test.cpp credentials/legacy_tokens_test.cpp devices/resource_claims_test.cpp
           endpoints/endpoints_test.cpp
           garbage/garbage_test.cpp hostile_test.cpp limits/disruption_budget_test.cpp limits/resource_quota_test.cpp

@@ -40,6 +40,21 @@ struct EndpointsTest : ClusterTest {
   }
 };
 
+TEST_F(EndpointsTest, a_target_port_may_name_a_port_of_a_sidecar) {
+  service();
+  api.put("pods", parse(R"({"metadata":{"name":"a","namespace":"default","labels":{"app":"web"}},
+    "spec":{"containers":[{"name":"c"}],"initContainers":[
+      {"name":"once","ports":[{"name":"web","containerPort":1}]},
+      {"name":"proxy","restartPolicy":"Always","ports":[{"name":"web","containerPort":8443}]}]},
+    "status":{"phase":"Running","podIP":"10.0.0.1",
+              "conditions":[{"type":"Ready","status":"True"}]}})"));
+  start();
+  ASSERT_TRUE(loop.run_until([&] { return api.list("endpointslices").size() == 1; }, 30s));
+  EXPECT_EQ(addresses("addresses"), "10.0.0.1:8443 ");
+  EXPECT_EQ(json::serialize(*json::find(api.list("endpointslices")[0], "ports")),
+            R"([{"name":"http","port":8443,"protocol":"TCP"}])");
+}
+
 TEST_F(EndpointsTest, follow_the_pods_of_the_service) {
   service();
   pod("a", "10.0.0.1", true);

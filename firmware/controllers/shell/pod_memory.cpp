@@ -1,0 +1,68 @@
+#include "firmware/controllers/shell/pod_memory.h"
+
+#include "platform/json/items.h"
+#include "platform/json/memory.h"
+
+namespace tripod::controllers {
+namespace {
+
+/// Of a new pod, without the bulk of what neither controllers nor scheduler keep.
+std::uint64_t cached_bytes_of(const json::Value& pod) {
+  std::size_t bytes = json::memory_bytes(pod);
+  for (const std::string_view list : {"containers", "initContainers"}) {
+    for (const json::Value& container : json::items_of(pod, "spec", list)) {
+      for (const std::string_view field : {"args", "command", "env", "envFrom", "volumeMounts"}) {
+        if (const json::Value* value = json::find(container, field))
+          bytes -= json::memory_bytes(*value);
+      }
+    }
+  }
+  return bytes;
+}
+
+}  // namespace
+
+PodMemory::PodMemory(kube::Store& pods, std::uint64_t bytes_max) : bytes_max_(bytes_max) {
+  pods.add_handler([this](const kube::Change& change) { on_pod(change); });
+}
+
+void PodMemory::update(Owners::iterator owner, std::uint64_t pods, std::uint64_t pod_bytes) {
+  const auto large_bytes_of = [](const Owner& of) {
+    return of.pod_bytes < large_pod_bytes ? 0 : of.pods * of.pod_bytes;
+  };
+  large_bytes_ -= large_bytes_of(owner->second);
+  owner->second = {.pods = pods, .pod_bytes = std::max(owner->second.pod_bytes, pod_bytes)};
+  large_bytes_ += large_bytes_of(owner->second);
+  if (pods == 0) owners_.erase(owner);
+}
+
+void PodMemory::on_pod(const kube::Change& change) {
+  const std::string_view before = change.before ? kube::controller_uid(*change.before) : "";
+  const std::string_view now = change.now ? kube::controller_uid(*change.now) : "";
+  if (before == now) return;
+  if (const auto owner = owners_.find(before); owner != owners_.end())
+    update(owner, owner->second.pods - 1, 0);
+  if (now.empty()) return;
+  const auto owner = owners_.try_emplace(std::string(now)).first;
+  update(owner, owner->second.pods + 1, json::memory_bytes(*change.now));
+}
+
+kube::ApiResult<> PodMemory::admit(const json::Value& pod) {
+  const auto owner = owners_.find(kube::controller_uid(pod));
+  if (owner == owners_.end()) return {};
+  const std::uint64_t bytes = cached_bytes_of(pod);
+  update(owner, owner->second.pods, bytes);
+  const bool is_large = bytes >= large_pod_bytes;
+  const std::uint64_t used = is_large ? large_bytes_ : owner->second.pods * owner->second.pod_bytes;
+  if (used + bytes <= bytes_max_) return {};
+  return std::unexpected(kube::ApiError{
+      .code = 507,
+      .reason = "InsufficientStorage",
+      .message = std::format(
+          "the board's memory has no room for more {}: the limit is {} MiB; use fewer replicas or "
+          "a smaller pod template",
+          is_large ? "large pods" : "pods of this owner", bytes_max_ >> 20U),
+      .retry_after = {}});
+}
+
+}  // namespace tripod::controllers
