@@ -7,6 +7,7 @@ tripod_library(admission COLD
     admission/plugins/service_account.cpp admission/plugins/storage.cpp
     admission/pod_security/checks.cpp admission/pod_security/plugin.cpp
     admission/rule.cpp
+    admission/policies/access_checks.cpp
     admission/policies/evaluator.cpp admission/policies/expressions.cpp admission/policies/match.cpp
     admission/policies/mutations.cpp admission/policies/plugin.cpp
     admission/webhooks/forms.cpp admission/webhooks/hook.cpp admission/webhooks/hooks.cpp

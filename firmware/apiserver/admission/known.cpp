@@ -45,6 +45,7 @@ Task<kube::Outcome<>> Known::learn() {
   if (claims_) claims_->changes.clear();
   for (auto& [what, asked] : std::exchange(open_rights_, {}))
     rights_[what] = (co_await parts_.access.may(caller_, asked)).allowed;
+  co_await access_checks_.resolve(&parts_.access, &caller_);
   for (const Lacking& lacking : std::exchange(lacking_, {})) {
     if (lacking.name.empty()) {
       CO_TRY(co_await parts_.caches.wait_for(cache_of(*lacking.row), 0));

@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 
+#include "firmware/apiserver/admission/policies/access_checks.h"
 #include "firmware/apiserver/admission/write.h"
 #include "firmware/apiserver/auth/access.h"
 #include "firmware/apiserver/registry/store.h"
@@ -34,7 +35,9 @@ class Known final : public Cluster {
   void begin(Claims& claims) { claims_ = &claims; }
 
   /// Something was asked for that only etcd knows, or whoever judges rights.
-  bool lacks() const override { return !lacking_.empty() || !open_rights_.empty(); }
+  bool lacks() const override {
+    return !lacking_.empty() || !open_rights_.empty() || access_checks_.has_pending();
+  }
   /// Asks them. What was to be written along is forgotten, for the plugin is asked again.
   Task<kube::Outcome<>> learn();
 
@@ -52,6 +55,7 @@ class Known final : public Cluster {
   void write_along(const kube::GroupResource& resource, json::Value object) override;
   bool may_in(std::string_view name_space, std::string_view verb,
               const kube::GroupResource& resource, std::string_view name) override;
+  AccessChecks& access_checks() override { return access_checks_; }
   std::string generate_name(std::string_view prefix) override;
 
  private:
@@ -81,6 +85,7 @@ class Known final : public Cluster {
   std::vector<Lacking> lacking_;
   std::map<std::string, bool> rights_;  // of the caller, by what they are for
   std::map<std::string, RequestInfo> open_rights_;
+  AccessChecks access_checks_;
 };
 
 }  // namespace tripod::apiserver::admission

@@ -14,6 +14,8 @@
 
 namespace tripod::apiserver::admission {
 
+class AccessChecks;
+
 /// Other objects, as this server's caches know them. What a plugin misses there is read from etcd
 /// when it has returned, and then it is called again: so it asks first, and changes its object
 /// after that. What is handed out lives until it returns.
@@ -44,6 +46,8 @@ class Cluster {
   bool may(std::string_view verb, const kube::GroupResource& resource, std::string_view name) {
     return may_in({}, verb, resource, name);
   }
+  /// Those of expressions. One that is pending counts as lacking.
+  virtual AccessChecks& access_checks() = 0;
   /// `prefix` and five random characters.
   virtual std::string generate_name(std::string_view prefix) = 0;
   /// Some of what was asked for is yet to be read: the plugin will be called again.

@@ -168,6 +168,7 @@ Task<kube::Outcome<Caller>> Access::act_as(Caller peer, const http::Headers* hea
 /// Mode by mode, for a webhook may refuse what those after it would allow.
 Task<Judge::Opinion> Access::judge(const Caller* caller, const RequestInfo* info) {
   std::string said;
+  std::string error;
   std::span<const Mode> rest = options_.modes;
   while (true) {
     const auto webhook = std::ranges::find(rest, Mode::webhook);
@@ -177,9 +178,11 @@ Task<Judge::Opinion> Access::judge(const Caller* caller, const RequestInfo* info
     if (opinion.allowed) co_return opinion;
     if (!said.empty() && !opinion.reason.empty()) said += '\n';
     said += opinion.reason;
-    if (webhook == rest.end()) co_return Opinion{.reason = std::move(said)};
+    if (webhook == rest.end())
+      co_return Opinion{.reason = std::move(said), .error = std::move(error)};
     auto answer = co_await access_reviews_->may(caller, info);
     said = std::move(answer.reason);
+    error = std::move(answer.error);
     if (answer.verdict != AccessReviews::Verdict::no_opinion) {
       const bool allowed = answer.verdict == AccessReviews::Verdict::allowed;
       co_return Opinion{.allowed = allowed, .denied = !allowed, .reason = std::move(said)};

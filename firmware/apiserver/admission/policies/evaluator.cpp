@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/apiserver/admission/policies/access_checks.h"
 #include "firmware/apiserver/admission/policies/match.h"
 #include "firmware/apiserver/kinds/strategies.h"
+#include "firmware/kube/cel/authorizer.h"
 #include "firmware/kube/cel/rules/policies.h"
 #include "firmware/kube/object.h"
 #include "platform/base/text.h"
@@ -20,11 +22,40 @@ constexpr std::int64_t conditions_cost_max = 2'500'000;
 constexpr std::int64_t policy_cost_max = 10'000'000;
 constexpr std::size_t remark_bytes_max = 10 * 1024;
 
+/// Answers from the decisions that the write has so far.
+class WriteAuthorizer final : public cel::Authorizer {
+ public:
+  explicit WriteAuthorizer(AccessChecks& checks) : checks_(checks) {}
+
+  std::expected<cel::AccessDecision, std::string_view> check(
+      const cel::AccessCheck& check) override {
+    const auto opinion = checks_.find(check);
+    if (!opinion) return std::unexpected(opinion.error());
+    return cel::AccessDecision{(*opinion)->allowed, (*opinion)->reason, (*opinion)->error};
+  }
+
+ private:
+  AccessChecks& checks_;
+};
+
+/// What authorizer.requestResource is about.
+cel::AccessCheck resource_of(const Write& write) {
+  const std::string_view name = write.object_name();
+  return {.group = write.row.kind.group,
+          .resource = write.row.plural,
+          .subresource = write.context.subresource,
+          .name_space = write.row.is_scope ? name : write.name_space,
+          .name = name};
+}
+
 class PolicyEvaluator {
  public:
   PolicyEvaluator(const json::Value& spec, Write& write, const json::Value& request,
-                  const json::Value* parameter)
-      : spec_(spec), write_(write), run_(expression_cost_max) {
+                  const json::Value* parameter, cel::Budget* steps)
+      : spec_(spec),
+        write_(write),
+        authorizer_(write.cluster.access_checks()),
+        run_(expression_cost_max, steps) {
     const bool is_scale = write.context.subresource == "scale";
     const auto form_of = [&write](const json::Value* object) {
       return object && !object->is_null() ? kinds::scale_of(write.row, *object) : json::Value();
@@ -41,6 +72,9 @@ class PolicyEvaluator {
                   {"request", seen(&request)},
                   {"namespaceObject", seen(scope)},
                   {"params", seen(parameter)},
+                  {"authorizer", cel::of_authorizer(run_, authorizer_)},
+                  {"authorizer.requestResource",
+                   cel::of_resource_check(run_, authorizer_, resource_of(write))},
                   {"variables", run_.map({})}};
   }
 
@@ -62,9 +96,11 @@ class PolicyEvaluator {
   std::expected<json::Value, std::string> make_patch(std::string_view expression) {
     budget_ = policy_cost_max;
     define_variables();
-    const cel::Value value = ask(expression, true);
+    const cel::Value value = ask(expression, cel::Purpose::patch);
     if (value.is_error()) return std::unexpected(std::string(value.text()));
-    return cel::to_json(run_, value);
+    json::Value patch = cel::to_json(run_, value);
+    if (run_.is_over()) return std::unexpected("the result of the expression is too large");
+    return patch;
   }
 
   std::expected<bool, std::string> meets_conditions() {
@@ -93,9 +129,9 @@ class PolicyEvaluator {
   }
 
   /// An error says what is wrong with the expression.
-  cel::Value ask(std::string_view text, bool makes_patches = false) {
+  cel::Value ask(std::string_view text, cel::Purpose purpose = cel::Purpose::value) {
     if (budget_ < 0) return run_.fail(cel::out_of_budget);
-    const auto program = write_.expressions->find(text, makes_patches);
+    const auto program = write_.expressions->find(text, purpose);
     if (!program) return run_.fail("compilation error: " + program.error());
     programs_.push_back(*program);  // values point into it
     run_.forget_cost();
@@ -113,11 +149,14 @@ class PolicyEvaluator {
 
   /// Each sees those before it. One that fails does so where it is used.
   void define_variables() {
-    std::vector<cel::Value> entries;
+    cel::Room room;
+    cel::Value& defined = variables_.back().value;
     each("variables", [&](const json::Value& variable, std::size_t) {
-      entries.push_back(cel::of_text(json::get_string(variable, "name")));
-      entries.push_back(ask(json::get_string(variable, "expression")));
-      variables_.back().value = run_.map(entries);
+      const cel::Value entry[] = {cel::of_text(json::get_string(variable, "name")),
+                                  ask(json::get_string(variable, "expression"))};
+      run_.grow_in(&room);
+      if (!defined.is_error()) defined = run_.extend(defined, entry);
+      run_.grow_in(nullptr);
     });
   }
 
@@ -137,7 +176,8 @@ class PolicyEvaluator {
 
   /// Empty when it makes no message.
   std::string told(std::string_view expression) {
-    return std::string(expression.empty() ? "" : cel::message_in(ask(expression)));
+    return std::string(
+        expression.empty() ? "" : cel::message_in(ask(expression, cel::Purpose::message)));
   }
 
   void remark(const json::Value& annotation, Judgement& judgement) {
@@ -153,6 +193,7 @@ class PolicyEvaluator {
 
   const json::Value& spec_;
   Write& write_;
+  WriteAuthorizer authorizer_;
   cel::Run run_;
   std::int64_t budget_ = 0;
   std::pair<json::Value, json::Value> scales_;  // now and before, of that subresource
@@ -187,20 +228,22 @@ json::Value request_of(const Write& write) {
 
 std::expected<bool, std::string> meets_conditions(const json::Value& owner, Write& write,
                                                   const json::Value& request,
-                                                  const json::Value* parameter) {
-  return PolicyEvaluator(owner, write, request, parameter).meets_conditions();
+                                                  const json::Value* parameter,
+                                                  cel::Budget* steps) {
+  return PolicyEvaluator(owner, write, request, parameter, steps).meets_conditions();
 }
 
 std::expected<json::Value, std::string> make_patch(const json::Value& spec, Write& write,
                                                    const json::Value* parameter,
-                                                   std::string_view expression) {
+                                                   std::string_view expression,
+                                                   cel::Budget& steps) {
   const json::Value request = request_of(write);
-  return PolicyEvaluator(spec, write, request, parameter).make_patch(expression);
+  return PolicyEvaluator(spec, write, request, parameter, &steps).make_patch(expression);
 }
 
 Judgement judge(const json::Value& spec, Write& write, const json::Value& request,
-                const json::Value* parameter) {
-  return PolicyEvaluator(spec, write, request, parameter).judge();
+                const json::Value* parameter, cel::Budget& steps) {
+  return PolicyEvaluator(spec, write, request, parameter, &steps).judge();
 }
 
 }  // namespace tripod::apiserver::admission

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "firmware/kube/cel/program.h"
+#include "firmware/kube/cel/rules/policies.h"
 
 namespace tripod::apiserver::admission {
 
@@ -16,11 +16,12 @@ class Expressions {
   using ProgramRef = std::shared_ptr<const kube::cel::Program>;
   using Compiled = std::expected<ProgramRef, std::string>;
 
-  /// Fails with what is wrong with it. `makes_patches`: it is a mutation.
-  Compiled find(std::string_view text, bool makes_patches = false);
+  /// Fails with what is wrong with it.
+  Compiled find(std::string_view text, kube::cel::Purpose purpose);
 
  private:
   std::map<std::string, Compiled, std::less<>> known_;
+  std::size_t text_bytes_ = 0;
 };
 
 }  // namespace tripod::apiserver::admission

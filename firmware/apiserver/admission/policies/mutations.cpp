@@ -110,10 +110,26 @@ class Changer {
       calls_.push_back({&policy, &binding, parameter});
   }
 
+  /// Leaves the write as it was when an access decision is pending: all calls are made again.
   kube::Outcome<> change() {
+    if (calls_.empty()) return make_all();
+    json::Value object = write_.object;
+    Replays replays = replays_;
+    auto changed = make_all();
+    if (!write_.cluster.lacks()) return changed;
+    write_.object = std::move(object);
+    replays_ = std::move(replays);
+    return {};
+  }
+
+ private:
+  kube::Outcome<> make_all() {
     if (replays_.is_second && !json::equal_semantic(&replays_.left, &write_.object)) call_again();
+    const json::Value* binding = nullptr;
     for (const Call& call : calls_) {
+      if (std::exchange(binding, call.binding) != call.binding) steps_ = kube::cel::Budget();
       const auto done = make(call);
+      if (write_.cluster.lacks()) return {};
       const bool may_fail = json::get_string(*call.policy, "spec", "failurePolicy") == "Ignore";
       if (!done && !may_fail) return refuse(call, done.error());
     }
@@ -121,13 +137,12 @@ class Changer {
     return {};
   }
 
- private:
   void call_again() { replays_.due.merge(std::exchange(replays_.asked, {})); }
 
   Changed make(const Call& call) {
     if (!call.problem.empty()) return failed("failed to configure binding", call.problem);
     const json::Value& spec = *json::find(*call.policy, "spec");
-    const auto meets = meets_conditions(spec, write_, request_of(write_), call.parameter);
+    const auto meets = meets_conditions(spec, write_, request_of(write_), call.parameter, &steps_);
     if (!meets) return std::unexpected(meets.error());
     const std::string identity = call.identity();
     if (!*meets || (replays_.is_second && !replays_.due.contains(identity))) return {};
@@ -149,7 +164,7 @@ class Changer {
     const bool is_patch = json::get_string(mutation, "patchType") == "JSONPatch";
     const std::string_view expression =
         json::get_string(mutation, is_patch ? "jsonPatch" : "applyConfiguration", "expression");
-    auto made = make_patch(spec, write_, call.parameter, expression);
+    auto made = make_patch(spec, write_, call.parameter, expression, steps_);
     if (!made) return std::unexpected(made.error());
     const VersionedAttributes attributes = tell(write_, write_.row);
     if (is_patch && made->is_array()) return apply_patch(write_, attributes, *made);
@@ -176,6 +191,7 @@ class Changer {
   Write& write_;
   Replays& replays_;
   std::vector<Call> calls_;
+  kube::cel::Budget steps_;  // of one binding
 };
 
 }  // namespace

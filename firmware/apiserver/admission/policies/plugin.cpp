@@ -37,8 +37,9 @@ class Session {
       return;
     }
     const json::Value* spec = json::find(policy, "spec");
+    kube::cel::Budget steps;
     for (const json::Value* parameter : *parameters) {
-      const Judgement judgement = judge(*spec, write_, request_, parameter);
+      const Judgement judgement = judge(*spec, write_, request_, parameter, steps);
       for (const Objection& objection : judgement.objections) act(policy, binding, objection);
       for (const auto& [key, value] : judgement.remarks)
         remark(std::format("{}/{}", kube::name_of(policy), key), value);
@@ -46,7 +47,11 @@ class Session {
   }
 
   kube::Outcome<> end() {
+    if (write_.cluster.lacks()) return {};  // all is asked again, and nothing said so far counts
     if (!failures_.empty()) remark(std::string(failure_remark), json::serialize(failures_));
+    for (std::string& warning : said_.warnings) write_.request->warn(std::move(warning));
+    for (auto& [key, value] : said_.remarks)
+      write_.request->remarks.insert_or_assign(key, std::move(value));
     if (denial_.message.empty()) return {};
     auto refused = write_.refuse(denial_.message);
     json::Value& status = refused.error().status;
@@ -66,7 +71,7 @@ class Session {
       const std::string_view name = json::as_string(action);
       if (name == "Deny") deny(policy, binding, objection);
       if (name == "Warn") {
-        write_.request->warn(std::format(
+        said_.warn(std::format(
             "Validation failed for ValidatingAdmissionPolicy '{}' with binding '{}': {}",
             kube::name_of(policy), kube::name_of(binding), objection.message));
       }
@@ -90,11 +95,12 @@ class Session {
   }
 
   void remark(std::string key, std::string value) {
-    write_.request->remarks.insert_or_assign(std::move(key), std::move(value));
+    said_.remarks.insert_or_assign(std::move(key), std::move(value));
   }
 
   Write& write_;
   json::Value request_;
+  Consultation said_;
   json::Array failures_;
   Objection denial_{};
 };

@@ -28,6 +28,27 @@ class Policies : public ApiServerTest {
         R"("resources":["configmaps"]}}]}},{}}}}})",
         spec);
   }
+  /// Binds a ClusterRole in the namespace "default". `subject` continues one of the binding.
+  void grant(std::string_view name, std::string_view role, std::string_view subject) {
+    make("/apis/rbac.authorization.k8s.io/v1/namespaces/default/rolebindings",
+         std::format(R"({{"metadata":{{"name":"{}"}},"roleRef":{{"kind":"ClusterRole",)"
+                     R"("name":"{}"}},"subjects":[{{"name":"{}",{}}}]}})",
+                     name, role, name, subject));
+  }
+  /// Lets ann create ConfigMaps, and update the one called "a".
+  void allow_ann() {
+    make("/apis/rbac.authorization.k8s.io/v1/clusterroles",
+         R"({"metadata":{"name":"maps"},"rules":[)"
+         R"({"apiGroups":[""],"resources":["configmaps"],"verbs":["create"]},{"apiGroups":[""],)"
+         R"("resources":["configmaps","pods/log"],"resourceNames":["a"],"verbs":["update"]}]})");
+    grant("ann", "maps", R"("kind":"User")");
+  }
+  Answer map_of_ann(std::string_view name) {
+    return send({.method = "POST",
+                 .path = maps,
+                 .body = std::format(R"({{"metadata":{{"name":"{}"}},"data":{{"x":"1"}}}})", name),
+                 .as = "ann"});
+  }
   Answer map(std::string_view name, std::string_view data, std::string_view labels = "{}") {
     return post(maps, std::format(R"({{"metadata":{{"name":"{}","labels":{}}},"data":{}}})", name,
                                   labels, data));
@@ -148,6 +169,71 @@ TEST_F(Policies, are_refused_when_they_make_no_sense) {
 }
 
 /// MutatingAdmissionPolicy: what policies make of a write.
+TEST_F(Policies, ask_the_authorizer_about_the_user) {
+  allow_ann();
+  enact(R"("validations":[{"expression":)"
+        R"x("authorizer.group('').resource('nodes').check('delete').allowed()"}])x",
+        R"("validationActions":["Deny","Audit"])");
+  EXPECT_EQ(map("a", "{}").code, 201);
+  const Answer refused = map_of_ann("b");
+  EXPECT_EQ(refused.code, 422);
+  EXPECT_TRUE(refused.message().contains("failed expression")) << refused.text;
+}
+
+TEST_F(Policies, have_the_whole_authorizer_library) {
+  allow_ann();
+  grant("robot", "maps", R"("kind":"ServiceAccount","namespace":"default")");
+  std::string validations;
+  for (std::string_view holds :
+       {"variables.own.allowed() && variables.own.reason().contains('RoleBinding')",
+        "!variables.own.errored() && variables.own.error() == ''",
+        "!authorizer.requestResource.name('b').check('update').allowed()",
+        "!authorizer.requestResource.namespace('other').check('update').allowed()",
+        "variables.pod.subresource('log').check('update').allowed()",
+        "!variables.pod.check('update').allowed()",
+        "authorizer.path('/version').check('get').allowed()",
+        "!authorizer.path('/metrics').check('get').allowed()",
+        "authorizer.serviceAccount('default', 'robot').group('').resource('configmaps')"
+        ".namespace('default').check('create').allowed()",
+        "!authorizer.serviceAccount('default', 'other').group('').resource('configmaps')"
+        ".namespace('default').check('create').allowed()",
+        "!variables.pod.fieldSelector('a=b').labelSelector('(').check('list').allowed()",
+        "authorizer.requestResource.check(variables.own.allowed() ? 'create' : 'x').allowed()"})
+    validations += std::format(R"({{"expression":"{}"}},)", holds);
+  enact(
+      R"x("variables":[{"name":"own","expression":"authorizer.requestResource.check('update')"},)x"
+      R"({"name":"pod","expression":)"
+      R"x("authorizer.group('').resource('pods').namespace('default').name('a')"}],)x"
+      R"("validations":[)" +
+          validations + R"({"expression":"false","message":"last"}])",
+      R"("validationActions":["Warn"])");
+  const Answer made = map_of_ann("a");
+  EXPECT_EQ(made.code, 201) << made.text;
+  EXPECT_TRUE(made.headers.get("warning").contains("binding 'b': last"))
+      << "no warning comes before it: " << made.headers.get("warning");
+}
+
+TEST_F(Policies, refuse_wrong_and_expensive_access_checks) {
+  const Answer in_message =
+      post(std::format("{}/validatingadmissionpolicies", group),
+           policy(R"("validations":[{"expression":"true","messageExpression":)"
+                  R"x("authorizer.path('/').check('get').reason()"}])x"));
+  EXPECT_TRUE(in_message.message().contains("undeclared reference to 'authorizer'"));
+  enact(R"("validations":[{"expression":"object.data.verbs.split(',').all(verb,)"
+        R"( authorizer.serviceAccount('default', object.data.account).path(object.data.path))"
+        R"x(.check(verb).error() == '')"}])x");
+  const auto message = [this](std::string_view verbs, std::string_view account,
+                              std::string_view path) {
+    return std::string(map("a", std::format(R"({{"verbs":"{}","account":"{}","path":"{}"}})", verbs,
+                                            account, path))
+                           .message());
+  };
+  EXPECT_TRUE(message("a,b,c", "x", "/").ends_with("actual cost limit exceeded"));
+  EXPECT_TRUE(message("a", "X", "/").ends_with("Invalid service account name"));
+  EXPECT_TRUE(message("a", "x", " ").ends_with("path must not be empty"));
+  EXPECT_EQ(message("a,b", "x", "/"), "");
+}
+
 class Mutations : public Policies {
  protected:
   static std::string changer(std::string_view name, std::string_view kind,
@@ -175,6 +261,19 @@ TEST_F(Mutations, set_what_they_name) {
   ASSERT_EQ(made.code, 201) << made.text;
   EXPECT_TRUE(made.text.contains(R"("labels":{"own":"yes","of":"a"})")) << made.text;
   EXPECT_TRUE(made.text.contains(R"("x":"1")")) << made.text;
+}
+
+TEST_F(Mutations, apply_once_when_they_wait_for_the_authorizer) {
+  allow_ann();
+  change("p", "jsonPatch",
+         "[JSONPatch{op: 'replace', path: '/data/x', value: object.data.x + 'p'}]");
+  change("q", "applyConfiguration",
+         "Object{data: {'may': string(authorizer.requestResource.check('update').allowed())}}",
+         R"("reinvocationPolicy":"Never","failurePolicy":"Ignore","matchConditions":[{"name":"c",)"
+         R"x("expression":"!authorizer.path('/metrics').check('get').allowed()"}])x");
+  EXPECT_TRUE(map_of_ann("a").text.contains(R"({"x":"1p","may":"true"})"));
+  EXPECT_TRUE(map_of_ann("b").text.contains(R"({"x":"1p","may":"false"})"));
+  EXPECT_TRUE(map("c", R"({"x":"1"})").text.contains(R"({"x":"1p"})"));
 }
 
 TEST_F(Mutations, make_json_patches) {

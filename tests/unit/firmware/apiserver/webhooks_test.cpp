@@ -167,6 +167,15 @@ TEST_F(Webhooks, are_asked_when_their_conditions_hold) {
   EXPECT_TRUE(unknown.message().ends_with("no such key: data")) << unknown.message();
 }
 
+TEST_F(Webhooks, have_conditions_that_ask_the_authorizer) {
+  configure("Validating",
+            R"(,"matchConditions":[{"name":"c","expression":"(object.metadata.name == 'a' ? )"
+            R"(authorizer : authorizer.serviceAccount('default', 'x')).path('/metrics'))"
+            R"x(.check('get').allowed()"}])x");
+  EXPECT_EQ(create("a").code, 500) << "the webhook is called, and nobody answers";
+  EXPECT_EQ(create("b").code, 201);
+}
+
 TEST_F(Webhooks, leave_other_namespaces_alone) {
   configure("Validating", R"(,"namespaceSelector":{"matchLabels":{"guarded":"yes"}})");
   EXPECT_EQ(create("a").code, 201);
