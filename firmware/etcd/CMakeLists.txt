@@ -7,13 +7,16 @@ add_subdirectory(raft)
 add_subdirectory(remote)
 add_subdirectory(rpc)
 tripod_library(etcd
-  SELDOM join member_start server/authentication server/membership server/origin/ server/passwords server/snapshots/
+  SELDOM join member_start server/authentication server/history/epoch server/history/report
+         server/membership server/origin/ server/passwords server/snapshots/
          server/upkeep/
   SOURCES join.cpp local_client.cpp member.cpp member_parts.cpp member_start.cpp
           server/authentication.cpp server/leases.cpp server/membership.cpp server/passwords.cpp
           server/consensus/consensus.cpp server/consensus/gathering.cpp server/consensus/member_changes.cpp
           server/consensus/observers.cpp server/consensus/proposals.cpp server/consensus/reads.cpp
-          server/consensus/replica.cpp server/origin/bootstrap.cpp server/origin/origin.cpp
+          server/consensus/replica.cpp server/history/epoch.cpp server/history/history_guard.cpp
+          server/history/report.cpp server/origin/bootstrap.cpp server/origin/force_new_cluster.cpp
+          server/origin/origin.cpp
           server/snapshots/scheduled_snapshots.cpp
           server/snapshots/snapshot_exchange.cpp server/snapshots/snapshot_schedule.cpp
           server/snapshots/snapshot_transfer.cpp server/snapshots/snapshots.cpp

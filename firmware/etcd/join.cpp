@@ -4,6 +4,7 @@
 
 #include "firmware/etcd/peer/discover.h"
 #include "firmware/etcd/server/origin/bootstrap.h"
+#include "firmware/etcd/server/origin/force_new_cluster.h"
 #include "platform/async/sync.h"
 
 namespace tripod::etcd {
@@ -45,6 +46,7 @@ Task<Found> ask_all(os::World world, Options options, PeerTls tls, ClusterPlan p
 }  // namespace
 
 Task<Found> find_cluster(os::World world, Options options, PeerTls tls, Duration patience) {
+  CO_TRY(co_await skip_force_with_quorum(world, options, tls));
   if (options.initial_cluster_state != "existing") co_return nullptr;
   const ClusterDescription nobody{};
   auto origin = find_origin(world, options, &nobody);

@@ -23,7 +23,8 @@ Result<bool> knows_its_place(const os::World& world, const std::string& data_dir
 
 /// Null when the files of this member know, or the cluster is new. Asks until a member answers with
 /// a list that this member has its place in; `invalid` when all that answer have another one,
-/// `unavailable` when nobody answers within `patience`.
+/// `unavailable` when nobody answers within `patience`. With force-new-cluster it first asks
+/// whether a majority is still there (server/origin/force_new_cluster.h).
 Task<Result<std::shared_ptr<const ClusterDescription>>> find_cluster(
     os::World world, Options options, PeerTls tls, Duration patience = std::chrono::seconds(60));
 

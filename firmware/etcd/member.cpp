@@ -364,6 +364,15 @@ bool Member::is_learner() const {
 bool Member::removed() const {
   return implementation_->parts->membership.removed();
 }
+std::uint64_t Member::history_id() const {
+  return implementation_->history.id();
+}
+std::string Member::history_problem() const {
+  return implementation_->history.problem();
+}
+bool Member::lost_data() const {
+  return !implementation_->history.data_loss().empty();
+}
 std::uint64_t Member::installed_snapshots() const {
   return implementation_->parts->exchange.installed_count();
 }
@@ -413,6 +422,10 @@ std::unique_ptr<os::Operation> Member::observe_leadership(std::function<void()> 
 }
 std::unique_ptr<os::Operation> Member::observe_removal(std::function<void()> removed) {
   return implementation_->parts->membership.removal_observers().add(std::move(removed));
+}
+
+std::unique_ptr<os::Operation> Member::observe_data_loss(std::function<void()> lost) {
+  return implementation_->history.data_loss_observers().add(std::move(lost));
 }
 
 }  // namespace tripod::etcd

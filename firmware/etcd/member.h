@@ -133,6 +133,12 @@ class Member {
   bool is_learner() const;
   /// From the cluster, for ever: it can only be stopped.
   bool removed() const;
+  /// Random for each founding, restore and forced new cluster; 0 until it is committed.
+  std::uint64_t history_id() const;
+  /// Why this member refuses a peer or founds no cluster, with the way out; empty: it does not.
+  std::string history_problem() const;
+  /// Its files lack entries that it once had: it can only be stopped. history_problem() says more.
+  bool lost_data() const;
   /// Taken in since the start: this member was behind the start of the leader's log.
   std::uint64_t installed_snapshots() const;
   std::uint64_t term() const;
@@ -165,6 +171,8 @@ class Member {
   [[nodiscard]] std::unique_ptr<os::Operation> observe_leadership(std::function<void()> changed);
   /// The same for removed().
   [[nodiscard]] std::unique_ptr<os::Operation> observe_removal(std::function<void()> removed);
+  /// The same for lost_data().
+  [[nodiscard]] std::unique_ptr<os::Operation> observe_data_loss(std::function<void()> lost);
 
  private:
   struct Implementation;

@@ -21,7 +21,7 @@ Task<Result<std::shared_ptr<sqlite::ScratchWal>>> commit_state(Ground* ground,
 }  // namespace
 
 MemberParts::MemberParts(Ground& ground, Consensus& consensus, Housekeeper& housekeeper,
-                         peer::Transport& transport)
+                         peer::Transport& transport, HistoryGuard& history)
     : authentication(ground, consensus),
       leases(ground, consensus),
       membership(ground, consensus, transport),
@@ -30,7 +30,11 @@ MemberParts::MemberParts(Ground& ground, Consensus& consensus, Housekeeper& hous
       comparison(ground, consensus, transport, upkeep, alarms),
       snapshots(ground.world, ground.state_path(),
                 [&ground, &housekeeper] { return commit_state(&ground, &housekeeper); }),
-      exchange(ground, consensus, housekeeper, snapshots, [this] { membership.follow(); }),
+      exchange(ground, consensus, housekeeper, snapshots,
+               [this, &history] {
+                 membership.follow();
+                 history.after_apply();
+               }),
       schedule(ground, snapshots) {}
 
 // --- from the log ---
@@ -69,6 +73,7 @@ bool Member::Implementation::apply_slice() {
 void Member::Implementation::after_apply() {
   ground.store->watches().flush();
   parts->membership.after_apply();
+  history.after_apply();
   consensus.requests().reads.applied({ground.store->applied_index()});
   parts->leases.follow_leadership();
   parts->alarms.after_apply();
@@ -89,6 +94,12 @@ void Member::Implementation::on_snapshot_message(const raft::Message& message) {
   parts->exchange.on_message(message);
 }
 
+bool Member::Implementation::may_send(const raft::Message& message) {
+  const HistoryGuard::Delivery delivery = history.before_sending(message);
+  if (delivery == HistoryGuard::Delivery::send_snapshot) parts->exchange.send_to(message.to);
+  return delivery == HistoryGuard::Delivery::send;
+}
+
 // --- from other members ---
 
 void Member::Implementation::on_message(MemberId from, BytesView bytes) {
@@ -103,7 +114,7 @@ void Member::Implementation::on_message(MemberId from, BytesView bytes) {
     trouble = std::format("no sequence of elections leads from term {} to term {}",
                           core.term().value, message->term.value);
   }
-  if (trouble.empty()) return consensus.replica().step(raft::Receive{std::move(*message)});
+  if (trouble.empty()) return history.receive(std::move(*message));
   ground.log.warn("dropped a message", LogField("peer", std::format("{:x}", from)),
                   LogField("reason", trouble));
 }
@@ -117,7 +128,7 @@ Task<Bytes> Member::Implementation::on_request(MemberId, Bytes request) {
 }
 
 Bytes Member::Implementation::describe_cluster() {
-  return parts->membership.describe();
+  return history.describe(parts->membership.describe());
 }
 
 bool Member::Implementation::was_removed(MemberId member) {

@@ -5,6 +5,7 @@
 #include "firmware/etcd/member.h"
 #include "firmware/etcd/server/authentication.h"
 #include "firmware/etcd/server/consensus/consensus.h"
+#include "firmware/etcd/server/history/history_guard.h"
 #include "firmware/etcd/server/leases.h"
 #include "firmware/etcd/server/membership.h"
 #include "firmware/etcd/server/snapshots/snapshot_exchange.h"
@@ -19,7 +20,7 @@ namespace tripod::etcd {
 /// In the order they are made: each may use those before it.
 struct MemberParts {
   MemberParts(Ground& ground, Consensus& consensus, Housekeeper& housekeeper,
-              peer::Transport& transport);
+              peer::Transport& transport, HistoryGuard& history);
 
   Authentication authentication;
   Leases leases;
@@ -42,7 +43,8 @@ struct Member::Implementation final : ReplicaHost, peer::Receiver {
   /// What the files of a new member, or of one whose quorum is lost, begin with.
   Result<> begin_list(const raft::Recovered& recovered);
   Result<> begin_log(raft::LogStore& log_store);
-  Result<> force_new_cluster(raft::LogStore& log_store);
+  /// The last index of the log, if the setting acted.
+  Result<std::optional<std::uint64_t>> force_new_cluster(raft::LogStore& log_store);
   Result<raft::LogStore> open_log();
   Result<> open_state();
   Result<raft::Raft> make_core(const raft::LogStore& log_store);
@@ -58,6 +60,7 @@ struct Member::Implementation final : ReplicaHost, peer::Receiver {
   void on_leadership(const raft::Leadership& leadership) override;
   void on_snapshot_wanted(raft::NodeId to) override;
   void on_snapshot_message(const raft::Message& message) override;
+  bool may_send(const raft::Message& message) override;
   /// Goes on with the entry that is being applied, for a moment; true: it is done.
   bool apply_slice();
 
@@ -77,6 +80,7 @@ struct Member::Implementation final : ReplicaHost, peer::Receiver {
   Ground ground;
   raft::Limits raft_limits;
   Consensus consensus;
+  HistoryGuard history;
   std::unique_ptr<Housekeeper> housekeeper;
   std::unique_ptr<peer::Transport> transport;
   std::unique_ptr<MemberParts> parts;

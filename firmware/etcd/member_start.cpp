@@ -3,12 +3,15 @@
 #include <format>
 
 #include "firmware/etcd/member_parts.h"
+#include "firmware/etcd/server/origin/force_new_cluster.h"
 
 namespace tripod::etcd {
 
 Member::Implementation::Implementation(const os::World& world, Options options, Origin origin,
                                        metrics::Registry& metrics)
-    : ground(world, std::move(options), std::move(origin), metrics), consensus(ground) {
+    : ground(world, std::move(options), std::move(origin), metrics),
+      consensus(ground),
+      history(ground, consensus) {
   raft_limits.entry_bytes_max = ground.options.max_request_bytes + 64 * 1024;
 }
 
@@ -17,6 +20,10 @@ Member::Implementation::~Implementation() {
 }
 
 namespace {
+
+/// After a power cut a member knows all but so many of its committed entries to be committed, and
+/// defends them against a leader that lacks them.
+constexpr std::uint64_t commit_stored_every = 16;
 
 /// Facts of state.db that say whose it is.
 Result<> check_owner(StateDb& db, const Origin& origin, const std::string& path) {
@@ -89,12 +96,24 @@ Result<> Member::Implementation::begin_log(raft::LogStore& log_store) {
   return {};
 }
 
-Result<> Member::Implementation::force_new_cluster(raft::LogStore& log_store) {
-  if (!ground.options.force_new_cluster) return {};
+Result<std::optional<std::uint64_t>> Member::Implementation::force_new_cluster(
+    raft::LogStore& log_store) {
+  if (!force_is_pending(ground.world, ground.options)) {
+    TRY(review_force(ground.world, ground.options));
+    return std::nullopt;
+  }
   const raft::Recovered& recovered = log_store.recovered();
   raft::LogIndex last = recovered.last;  // as it will be once Raft has started
   if (const auto facts = installed_snapshot(ground.store->db())) {
     if (const auto place = meta_of(*facts).last; recovered.lacks(place)) last = place.index;
+  }
+  if (last.value == 0) {
+    // Left over from before the directory was emptied or restored.
+    ground.log.warn(
+        "force-new-cluster is ignored: this member has no log to go on with. To run "
+        "alone, list only this member in initial-cluster");
+    TRY(mark_force_used(ground.world, ground.options));
+    return std::nullopt;
   }
   const raft::LogIndex index =
       std::max({last, recovered.conf_state.index, raft::LogIndex{ground.store->members().index()}});
@@ -111,7 +130,8 @@ Result<> Member::Implementation::force_new_cluster(raft::LogStore& log_store) {
   auto replaced = log_store.replace_configuration(
       {.index = index, .voters = {{ground.self()}}, .learners = {}});
   if (!replaced) return wrap("etcd log", replaced.error());
-  return {};
+  TRY(mark_force_used(ground.world, ground.options));
+  return last.value;
 }
 
 Result<raft::LogStore> Member::Implementation::open_log() {
@@ -163,7 +183,9 @@ Result<raft::Raft> Member::Implementation::make_core(const raft::LogStore& log_s
                     .limits = raft_limits,
                     .recovered = log_store.recovered(),
                     .applied = {ground.store->applied_index()},
-                    .snapshot = snapshot};
+                    .snapshot = snapshot,
+                    .hooks = history.hooks(),
+                    .commit_stored_every = commit_stored_every};
   auto core =
       raft::Raft::create(std::move(setup), {ground.world.clock.now(), ground.world.entropy.next()});
   if (core) return core;
@@ -176,8 +198,12 @@ Result<> Member::Implementation::open(PeerTls tls) {
   TRY(open_state());
   TRY(begin_list(log_store.recovered()));
   TRY(begin_log(log_store));
-  TRY(force_new_cluster(log_store));
+  // A cloned card must not go on alone under the name of another member.
+  if (ground.options.force_new_cluster)
+    TRY(check_name(ground.store->members(), ground.origin, ground.options));
+  const auto forced_at = TRY(force_new_cluster(log_store));
   TRY(check_place(ground.store->members(), ground.origin, ground.options));
+  TRY(history.open(log_store, forced_at));
   auto core = TRY(make_core(log_store));
   consensus.begin(std::move(core), std::move(log_store), *this);
   auto keeper = Housekeeper::open(ground.world, ground.options, ground.state_path(), *ground.store,
@@ -189,10 +215,12 @@ Result<> Member::Implementation::open(PeerTls tls) {
                                         peer::Transport::Setup{.cluster = ground.origin.cluster,
                                                                .self = ground.self(),
                                                                .peers = {},
-                                                               .tls = std::move(tls)},
+                                                               .tls = std::move(tls),
+                                                               .history = &history},
                                         *this, ground.metrics);
   consensus.connect(*transport);
-  parts = std::make_unique<MemberParts>(ground, consensus, *housekeeper, *transport);
+  history.connect(*transport);
+  parts = std::make_unique<MemberParts>(ground, consensus, *housekeeper, *transport, history);
   return {};
 }
 
@@ -210,6 +238,7 @@ Result<> Member::Implementation::listen() {
 }
 
 void Member::Implementation::start() {
+  history.after_apply();
   transport->start();
   housekeeper->start();
   parts->leases.start();

@@ -115,6 +115,7 @@ struct Node::Parts {
 
   std::unique_ptr<etcd::Member> member;
   std::unique_ptr<os::Operation> removal;
+  std::unique_ptr<os::Operation> data_loss;
   std::unique_ptr<etcd::LocalClient> local_etcd;
   std::unique_ptr<etcd::RemoteClient> remote_etcd;
   std::unique_ptr<etcd::PrefixedClient> prefixed_etcd;
@@ -269,6 +270,7 @@ Task<Result<>> Node::start_etcd() {
   auto existing = CO_TRY(co_await etcd::find_cluster(p.world, options, peer));
   p.member = CO_TRY(etcd::Member::start(p.world, options, peer, p.metrics, std::move(existing)));
   p.removal = p.member->observe_removal([this] { end_for_removal(); });
+  p.data_loss = p.member->observe_data_loss([&p] { fatal_data_lost(p.member->history_problem()); });
   if (p.config.joins()) {
     CO_TRY(co_await become_voter());
   }
@@ -549,8 +551,11 @@ Result<> Node::ready() const {
   if (p.member && p.member->removed()) {
     return fail(ErrorCode::unavailable, "the etcd member was removed from the cluster");
   }
-  if (p.member && p.member->leader() == 0)
-    return fail(ErrorCode::unavailable, "etcd has no leader");
+  if (p.member && p.member->leader() == 0) {
+    const std::string problem = p.member->history_problem();
+    return fail(ErrorCode::unavailable,
+                "etcd has no leader" + (problem.empty() ? "" : ": " + problem));
+  }
   if (p.config.has(Role::apiserver) && (!p.api || !p.api->ready())) {
     return fail(ErrorCode::unavailable, "the API server is not ready");
   }
@@ -562,6 +567,9 @@ boards::Heartbeat Node::health() const {
   if (!p.started && !p.waits_for.empty()) return {boards::Health::waiting, p.waits_for};
   if (!p.started) return {boards::Health::starting, "starting"};
   if (p.member && p.member->leader() == 0) {
+    if (auto problem = p.member->history_problem(); !problem.empty()) {
+      return {boards::Health::waiting, std::move(problem)};
+    }
     return {boards::Health::waiting, "etcd has no leader: too few other boards are there"};
   }
   // An etcd elsewhere may be gone; one of our own has a leader, so that nothing is missing.

@@ -81,7 +81,7 @@ DOORS = {
 ROOMS = {
     "firmware/etcd": ("api", "auth", "raft", "mvcc", "version.h", "options.h", "client.h", "join.h", "peer", "remote", "server", ".",
                       "backup", "rpc"),
-    "firmware/etcd/server": ("origin", "ground.h", "consensus", "upkeep", "snapshots", "."),
+    "firmware/etcd/server": ("origin", "ground.h", "consensus", "history", "upkeep", "snapshots", "."),
     "firmware/apiserver": ("request", "catalog", "watch_cache", "webhooks", "answer", "printers", "kinds", "registry", "auth", "admission",
                            "resources", "custom", "discovery", "doors", "usage", "aggregation", "audit", "fairness", "."),
     "firmware/kube": (".", "values", "match", "schema", "structural", "cel", "decode", "protobuf", "patch", "fields", "defaults", "quota",

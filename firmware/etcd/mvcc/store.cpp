@@ -122,6 +122,11 @@ void Store::advance(std::uint64_t index, std::uint64_t term) {
   applied_term_ = term;
 }
 
+void Store::forget_origin(MemberId origin) {
+  once_.forget(origin);
+  db_.erase_blob(std::format("once/{:016x}", origin));
+}
+
 void Store::commit() {
   CHECK(!applying(), "a commit holds whole entries");
   if (!db_.in_transaction()) return;

@@ -71,6 +71,9 @@ class Store {
   StateDb& db() { return db_; }
   MemberBook& members() { return members_; }
   const MemberBook& members() const { return members_; }
+  const AppliedOnce& once() const { return once_; }
+  /// As AppliedOnce::forget(), in the file too.
+  void forget_origin(MemberId origin);
 
  private:
   explicit Store(StateDb db) : db_(std::move(db)) {}

@@ -4,6 +4,7 @@
 
 #include "firmware/etcd/api/wire.h"
 #include "firmware/etcd/peer/certificate.h"
+#include "firmware/etcd/peer/discover.h"
 #include "platform/async/sync.h"
 #include "platform/snappy/snappy.h"
 
@@ -44,6 +45,7 @@ struct Hello {
   MemberId from = 0;
   MemberId to = 0;
   Unpacks unpacks = Unpacks::nothing;
+  BytesView report;  // empty: an earlier release
 };
 
 Result<Hello> read_hello(BytesView payload) {
@@ -56,6 +58,7 @@ Result<Hello> read_hello(BytesView payload) {
     if (field.number == 3) hello.from = field.value;
     if (field.number == 4) hello.to = field.value;
     if (field.number == 5) hello.unpacks = Unpacks{field.value};
+    if (field.number == 6) hello.report = field.bytes;
   }
   if (!reader.ok()) return fail(ErrorCode::corrupt, "malformed hello");
   return hello;
@@ -75,6 +78,8 @@ struct Transport::Outgoing {
   std::string last_trouble;  // logged once, until it changes
   MonotonicTime connected_at;
   Unpacks unpacks = Unpacks::nothing;  // as its last hello said
+  bool reports = false;                // its last hello had a history report
+  bool refused = false;                // it answered the last hello so
   bool leaving = false;
   std::unique_ptr<Scope> scope;  // dials in it
   metrics::Counter* sent_bytes = nullptr;
@@ -164,6 +169,24 @@ void Transport::close_incoming(MemberId from) {
     }
   }
   greeted_.erase(first, last);
+}
+
+void Transport::send_reports() {
+  for (const auto& [id, peer] : outgoing_) {
+    if (peer->link == nullptr || !peer->reports) continue;
+    if (!peer->link->send(FrameType::history, setup_.history->report_for(id), true)) {
+      peer->link->close({ErrorCode::exhausted, "no room for a history report"});
+    }
+  }
+}
+
+void Transport::disconnect(MemberId id, const Error& reason) {
+  const auto found = outgoing_.find(id);
+  if (found != outgoing_.end() && found->second->link) found->second->link->close(reason);
+  const auto [first, last] = greeted_.equal_range(id);
+  for (auto one = first; one != last; ++one) {
+    if (auto link = one->second.lock()) link->close(reason);
+  }
 }
 
 Transport::~Transport() {
@@ -272,6 +295,7 @@ Bytes Transport::hello(MemberId to) const {
   wire::append_number(out, 3, setup_.self);
   wire::append_number(out, 4, to);
   wire::append_number(out, 5, std::to_underlying(Unpacks::entries));
+  if (setup_.history != nullptr) wire::append_bytes(out, 6, setup_.history->report_for(to));
   return out;
 }
 
@@ -283,7 +307,9 @@ Result<MemberId> Transport::check_hello(BytesView payload) const {
   if (hello.cluster != setup_.cluster) {
     return fail(
         ErrorCode::denied,
-        std::format("cluster ID mismatch: member {:x} belongs to cluster {:x}, this one to {:x}",
+        std::format("cluster ID mismatch: member {:x} belongs to cluster {:x}, this one to {:x}. "
+                    "Both keep their data: restore all boards with one --initial-cluster-token, or "
+                    "empty the wrong one and add it anew",
                     hello.from, hello.cluster, setup_.cluster));
   }
   if (hello.to != setup_.self) {
@@ -305,6 +331,9 @@ Task<void> Transport::dial(Outgoing* peer) {
   for (std::size_t attempt = 0; !stopping_ && !peer->scope->cancelled(); ++attempt) {
     const os::Address address = peer->peer.addresses[attempt % peer->peer.addresses.size()];
     auto link = co_await async::with_timeout(world_.clock, greeting_limit, open(address, peer));
+    if (setup_.history != nullptr && !stopping_ && !peer->scope->cancelled()) {
+      setup_.history->on_dialed(peer->peer.id, link.transform([](const auto&) {}));
+    }
     if (link) {
       backoff = backoff_min;
       peer->last_trouble.clear();
@@ -338,17 +367,31 @@ Task<Result<std::shared_ptr<Link>>> Transport::open(os::Address address, Outgoin
   }
   auto link = std::make_shared<Link>(world_.executor, std::move(*stream), Link::Limits{});
   peer->greeted = {};
+  peer->refused = false;
   link->start(
       [this, peer](FrameType type, BytesView payload) { on_outgoing(*peer, type, payload); },
       [peer](const Error& reason) { peer->greeted.fail(reason); });
   link->send(FrameType::hello, hello(peer->peer.id), true);
   auto greeted = peer->greeted;
   auto met = co_await greeted;
+  if (met && !peer->reports) met = co_await check_description(address, peer->peer.id, false);
   if (!met) {
     link->close(met.error());
+    if (peer->refused) (void)co_await check_description(address, peer->peer.id, true);
     co_return std::unexpected(met.error());
   }
   co_return link;
+}
+
+/// For a peer without a history report. One that does not answer is not held against it.
+Task<Result<>> Transport::check_description(os::Address address, MemberId id, bool refused) {
+  if (setup_.history == nullptr || !setup_.history->wants_description(id, refused)) {
+    co_return Result<>{};
+  }
+  const auto description = co_await ask_cluster(world_, setup_.tls, address);
+  if (description) co_return setup_.history->check_description(id, *description, refused);
+  if (description.error() == ErrorCode::cancelled) co_return std::unexpected(description.error());
+  co_return Result<>{};
 }
 
 void Transport::on_outgoing(Outgoing& peer, FrameType type, BytesView payload) {
@@ -359,15 +402,22 @@ void Transport::on_outgoing(Outgoing& peer, FrameType type, BytesView payload) {
       if (from && *from != peer.peer.id) {
         from = fail(ErrorCode::denied, std::format("member {:x} answers there", *from));
       }
-      if (from) {
-        peer.unpacks = read_hello(payload)->unpacks;
-        peer.greeted.set();
-      } else {
-        peer.greeted.fail(from.error());
+      if (!from) return peer.greeted.fail(from.error());
+      const Hello said = *read_hello(payload);
+      peer.unpacks = said.unpacks;
+      peer.reports = setup_.history != nullptr && !said.report.empty();
+      if (setup_.history != nullptr) {
+        auto same = setup_.history->check_report(*from, said.report);
+        if (!same) return peer.greeted.fail(same.error());
       }
+      peer.greeted.set();
       return;
     }
+    case FrameType::conflict:
+      peer.greeted.fail({ErrorCode::conflict, Bytes(payload.substr(0, 300))});
+      return;
     case FrameType::refused:
+      peer.refused = true;
       peer.greeted.fail(
           {ErrorCode::denied, "refused by the peer: " + Bytes(payload.substr(0, 300))});
       return;
@@ -390,6 +440,7 @@ void Transport::on_outgoing(Outgoing& peer, FrameType type, BytesView payload) {
     case FrameType::request:
     case FrameType::who:
     case FrameType::cluster:
+    case FrameType::history:
     case FrameType::ping: return;  // nothing that an answering side says
   }
 }
@@ -399,6 +450,9 @@ Task<Result<>> Transport::converse(std::shared_ptr<Link> link, Outgoing* peer) {
   log_.info("connected to a peer", LogField("peer", hex(peer->peer.id)),
             LogField("address", link->remote().to_string()));
   peer->link = link;
+  // The history may have changed since the hello.
+  if (peer->reports)
+    link->send(FrameType::history, setup_.history->report_for(peer->peer.id), true);
   peer->connected_at = peer->heard_at = world_.clock.now();
   peer->active->set(1);
   connected_.notify();
@@ -502,6 +556,9 @@ void Transport::on_incoming(const std::shared_ptr<Link>& link, Incoming& state, 
     const auto message = snappy_unpack(payload, Link::Limits{}.frame_bytes_max);
     if (!message) return link->close(message.error());
     receiver_.on_message(state.from, *message);
+  } else if (type == FrameType::history && setup_.history != nullptr) {
+    auto same = setup_.history->check_report(state.from, payload);
+    if (!same) disconnect(state.from, same.error());
   } else if (type == FrameType::ping) {
     link->send(FrameType::pong, {}, true);
   } else if (type == FrameType::request && payload.size() >= 8 && state.answering < calls_max &&
@@ -526,7 +583,31 @@ Result<MemberId> Transport::check_first(const Incoming& state, FrameType type,
   const MemberId from = TRY(check_hello(payload));
   if (state.certificate)
     TRY(check_names(*state.certificate, outgoing_.at(from)->peer, receiver_.name_of(from)));
+  if (setup_.history != nullptr)
+    TRY(setup_.history->check_report(from, read_hello(payload)->report));
   return from;
+}
+
+void Transport::refuse(Link& link, const Incoming& state, BytesView payload, const Error& reason) {
+  if (refusals_.next(link.remote().ip, world_.clock.now())) {
+    log_.warn("refused a peer", LogField("remote", link.remote().to_string()),
+              LogField("reason", reason.message));
+  }
+  FrameType answer = reason == ErrorCode::conflict ? FrameType::conflict : FrameType::refused;
+  const auto said = read_hello(payload);
+  if (said && said->cluster == setup_.cluster && answer == FrameType::refused) {
+    const bool is_member = !state.certificate || check_serves(*state.certificate).has_value();
+    const bool removed = receiver_.was_removed(said->from);
+    const bool unknown = removed || !outgoing_.contains(said->from);
+    bool same_history = true;
+    if (setup_.history != nullptr && is_member && unknown) {
+      same_history = setup_.history->check_non_member(said->from, said->to, said->report);
+    }
+    if (removed) answer = FrameType::removed;
+    if (!same_history) answer = FrameType::conflict;
+  }
+  link.send(answer, reason.message, true);
+  link.finish();
 }
 
 /// The first frame of a connection.
@@ -538,17 +619,7 @@ void Transport::greet(const std::shared_ptr<Link>& link, Incoming& state, FrameT
     link->finish();
     return;
   }
-  if (!from) {
-    if (refusals_.next(link->remote().ip, world_.clock.now())) {
-      log_.warn("refused a peer", LogField("remote", link->remote().to_string()),
-                LogField("reason", from.error().message));
-    }
-    const auto said = read_hello(payload);
-    const bool gone = said && said->cluster == setup_.cluster && receiver_.was_removed(said->from);
-    link->send(gone ? FrameType::removed : FrameType::refused, from.error().message, true);
-    link->finish();
-    return;
-  }
+  if (!from) return refuse(*link, state, payload, from.error());
   state.from = *from;
   link->set_frame_max(Link::Limits{}.frame_bytes_max);
   state.received_bytes = &metrics_.counter("etcd_network_peer_received_bytes_total",

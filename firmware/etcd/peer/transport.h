@@ -3,7 +3,7 @@
 // on what it dialled; what the others dialled brings their messages. A connection begins with both
 // sides saying who they are (hello): another cluster, another member than expected, or a stranger
 // is refused, and says so in the log. So is one that shows another member's certificate, or a
-// client's (certificate.h).
+// client's (certificate.h), or that has another history (history_check.h).
 //
 // Messages may be lost, never reordered within their class, never repeated. Nothing is queued for a
 // peer that is not connected.
@@ -17,6 +17,7 @@
 
 #include "firmware/etcd/api/messages.h"
 #include "firmware/etcd/options.h"
+#include "firmware/etcd/peer/history_check.h"
 #include "firmware/etcd/peer/link.h"
 #include "platform/async/sync.h"
 #include "platform/base/metrics.h"
@@ -56,6 +57,7 @@ class Transport {
     MemberId self = 0;
     std::vector<Peer> peers;  // without this member
     PeerTls tls;
+    HistoryCheck* history = nullptr;  // outlives the transport; null: nothing is checked
   };
   static constexpr Duration connect_limit = std::chrono::seconds(3);
   static constexpr Duration backoff_min = Milliseconds(50);
@@ -79,6 +81,11 @@ class Transport {
   /// The members as they are now, without this one. A new one is dialled; one that moved is dialled
   /// anew; one that is gone is let go of after `farewell`, so that it hears of it.
   void set_peers(const std::vector<Peer>& peers);
+
+  /// Sends each connected peer this member's history report, ahead of later messages.
+  void send_reports();
+  /// Closes both connections; the peer is dialed again later.
+  void disconnect(MemberId id, const Error& reason);
 
   /// False: dropped. `is_packed`: it is of no use to compress it.
   bool send(MemberId to, Bytes message, bool urgent, bool is_packed = false);
@@ -104,6 +111,8 @@ class Transport {
   void greet(const std::shared_ptr<Link>& link, Incoming& state, FrameType type, BytesView payload);
   Task<void> dial(Outgoing* peer);
   Task<Result<std::shared_ptr<Link>>> open(os::Address address, Outgoing* peer);
+  Task<Result<>> check_description(os::Address address, MemberId id, bool refused);
+  void refuse(Link& link, const Incoming& state, BytesView payload, const Error& reason);
   Task<Result<>> converse(std::shared_ptr<Link> link, Outgoing* peer);
   Task<void> serve(std::unique_ptr<os::Stream> stream);
   Task<void> secure_and_serve(std::unique_ptr<os::Stream> stream);

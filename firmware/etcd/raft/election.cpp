@@ -35,7 +35,9 @@ void Raft::become_leader() {
   sync_progress();
   heartbeat_deadline_ = moment_.now + timing_.heartbeat_interval;
   // Thesis section 3.6.2: older entries are committed only through one of the new term.
-  append(EntryType::normal, nullptr);
+  const LogPosition position{log_.last().index.next(), term_};
+  append(EntryType::normal,
+         hooks_.first_entry ? hooks_.first_entry(position, moment_.random) : nullptr);
 }
 
 /// The lease ran out with nobody to take over: proposals are refused rather than sent into the
@@ -51,6 +53,10 @@ bool Raft::promotable() const {
   // A configuration that is committed but not yet applied may have made this member's majorities
   // wrong.
   return voter(id_) && !log_.conf_change_within(conf_.index, log_.committed());
+}
+
+bool Raft::may_elect(NodeId candidate, LogPosition last) const {
+  return !hooks_.may_elect || hooks_.may_elect(candidate, last);
 }
 
 bool Raft::lease_holds() const {
@@ -143,7 +149,7 @@ void Raft::count_votes() {
 
 void Raft::handle(NodeId from, Term term, const PreVote& body) {
   bool free_to_vote = term > term_ || vote_ == from || (vote_ == nobody && leader_ == nobody);
-  if (free_to_vote && !lease_holds() && log_.up_to_date(body.last)) {
+  if (free_to_vote && !lease_holds() && log_.up_to_date(body.last) && may_elect(from, body.last)) {
     send(from, term, PreVoteResponse{.granted = true});
   } else {
     send(from, PreVoteResponse{});
@@ -160,7 +166,8 @@ void Raft::handle(NodeId from, Term term, const PreVoteResponse& body) {
 void Raft::handle(NodeId from, Term term, const Vote& body) {
   CHECK(term == term_);
   bool free_to_vote = vote_ == from || (vote_ == nobody && leader_ == nobody);
-  if (!free_to_vote || !log_.up_to_date(body.last)) {
+  if (!free_to_vote || !log_.up_to_date(body.last) ||
+      (!body.transfer && !may_elect(from, body.last))) {
     send(from, VoteResponse{});
     return;
   }

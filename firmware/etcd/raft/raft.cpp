@@ -62,6 +62,8 @@ Raft::Raft(Setup setup, const Moment& moment)
     : id_(setup.id),
       timing_(setup.timing),
       limits_(setup.limits),
+      hooks_(std::move(setup.hooks)),
+      commit_stored_every_(setup.commit_stored_every),
       moment_(moment),
       term_(setup.recovered.hard_state.term),
       vote_(setup.recovered.hard_state.vote),
@@ -139,11 +141,15 @@ void Raft::on(Tick) {
   }
   retry_reads();
   if (moment_.now < election_deadline_) return;
-  if (promotable()) {
+  if (promotable() && may_elect(id_, log_.last())) {
     campaign(false);
   } else {
     if (!lease_holds()) leader_gone();
     reset_election_deadline();
+    // A lone voter has no rival to be spread out from.
+    if (promotable() && conf_.voters.size() == 1) {
+      election_deadline_ = moment_.now + timing_.heartbeat_interval;
+    }
   }
 }
 
@@ -224,7 +230,9 @@ void Raft::collect_persist() {
       batch.entries, [](const Entry& entry) { return entry.type == EntryType::conf_change; });
   HardState now{term_, vote_, log_.committed()};
   bool promised = now.term != hard_handed_out_.term || now.vote != hard_handed_out_.vote;
-  if (promised || with_change || batch.conf_state || batch.reset) {
+  const bool commit_due = commit_stored_every_ > 0 && !batch.entries.empty() &&
+                          now.commit.value >= hard_handed_out_.commit.value + commit_stored_every_;
+  if (promised || with_change || commit_due || batch.conf_state || batch.reset) {
     CHECK(now.term > hard_handed_out_.term || hard_handed_out_.vote == nobody ||
               now.vote == hard_handed_out_.vote,
           "two votes in one term");

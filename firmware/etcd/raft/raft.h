@@ -20,6 +20,15 @@
 
 namespace tripod::etcd::raft {
 
+/// Two questions that the core asks while it takes an event. Either may be empty.
+struct Hooks {
+  /// The data of a new leader's first entry, which will stand at that position.
+  std::function<SharedBytes(LogPosition position, std::uint64_t random)> first_entry;
+  /// False withholds this member's vote from a candidate whose log ends at `last`, and keeps this
+  /// member from campaigning if it is the candidate.
+  std::function<bool(NodeId candidate, LogPosition last)> may_elect;
+};
+
 struct Setup {
   NodeId id;
   Timing timing;
@@ -29,6 +38,9 @@ struct Setup {
   /// The last snapshot installed in the state machine, if any: it may be ahead of the log after a
   /// power cut.
   std::optional<SnapshotMeta> snapshot;
+  Hooks hooks = {};
+  /// A batch of entries also stores the commit index when that has advanced by so much; 0: never.
+  std::uint64_t commit_stored_every = 0;
 };
 
 /// For status calls, metrics and tests.
@@ -53,7 +65,7 @@ class Raft {
   static Result<Raft> create(Setup setup, const Moment& moment);
   Raft(Raft&&) = default;
 
-  /// Takes one event in; never calls out. Cheap: sending and persisting are decided in
+  /// Takes one event in; calls nothing but the Hooks. Cheap: sending and persisting are decided in
   /// take_actions().
   void step(const Moment& moment, Event event);
   /// Everything to do since the last call. Call once per loop turn, after the turn's events;
@@ -79,6 +91,7 @@ class Raft {
     return term <= term_max && term.value <= term_.value + terms_missed_max;
   }
   LogIndex committed() const { return log_.committed(); }
+  LogPosition last() const { return log_.last(); }
   /// Whether a state machine that has applied so much may be made durable: this disk has those
   /// entries, and the configuration that they made. After a start they are not handed out again.
   bool has_logged(LogIndex applied) const {
@@ -131,6 +144,7 @@ class Raft {
   void count_votes();
   void count_own_vote();
   bool promotable() const;
+  bool may_elect(NodeId candidate, LogPosition last) const;
   bool lease_holds() const;
   void reset_election_deadline();
   void handle(NodeId from, Term term, const PreVote& body);
@@ -179,6 +193,8 @@ class Raft {
   NodeId id_;
   Timing timing_;
   Limits limits_;
+  Hooks hooks_;
+  std::uint64_t commit_stored_every_;
   Moment moment_;  // of the event being handled
 
   Role role_ = Role::follower;

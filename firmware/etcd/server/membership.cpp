@@ -73,7 +73,8 @@ void Membership::follow() {
 void Membership::say_removed(std::string_view who) {
   if (std::exchange(removed_, true) || ground_.stopping) return;
   ground_.log.error(
-      "the member has been permanently removed from the cluster; its data are of no use any more",
+      "the member has been permanently removed from the cluster; its data are kept, but it can "
+      "only be added anew with an empty data directory",
       LogField("member", std::format("{:x}", ground_.self())), LogField("said-by", who),
       LogField("data-dir", ground_.options.data_dir));
   consensus_.stop();  // nobody answers it any more: each request would wait out its patience
@@ -155,7 +156,9 @@ Task<void> Membership::publish() {
       co_return;
     }
     // One that joins has to learn first that it is in the list.
-    if (consensus_.leader() != 0 && known != nullptr) co_await consensus_.propose(mine);
+    // Once this is committed, an empty log means lost data: so the log must have an entry first.
+    const bool has_log = consensus_.replica().raft().status().durable.value > 0;
+    if (consensus_.leader() != 0 && known != nullptr && has_log) co_await consensus_.propose(mine);
     if (!co_await async::sleep_for(ground_.world.clock, publish_pause)) co_return;
   }
 }

@@ -18,6 +18,9 @@ tripod_test(etcd_sim_test LABEL sim
 tripod_test(etcd_changing_test LABEL sim
   SOURCES changing_test.cpp
   DEPS etcd_sim_cluster)
+tripod_test(etcd_mistakes_test LABEL sim
+  SOURCES cards.cpp mistakes.cpp mistakes_test.cpp
+  DEPS etcd_sim_cluster tripod_etcd_backup)
 tripod_test(etcd_regression_test LABEL sim
   SOURCES regression_test.cpp
   DEPS etcd_sim_cluster)

@@ -188,6 +188,15 @@ Result<> SimCluster::try_start(std::size_t index, const Change& change) {
   return begin(index, std::move(wanted), nullptr);
 }
 
+Result<> SimCluster::boot(std::size_t index, const Change& change) {
+  Options wanted = options(index);
+  change(wanted);
+  Node& node = nodes_[index];
+  node.network = std::make_shared<BoardNetwork>(node.board->world().network);
+  auto found = TRY(wait(find_cluster(world_of(node), wanted, {})));
+  return begin(index, std::move(wanted), std::move(found));
+}
+
 Result<> SimCluster::begin(std::size_t index, Options wanted,
                            std::shared_ptr<const ClusterDescription> existing) {
   Node& node = nodes_[index];

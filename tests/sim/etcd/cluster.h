@@ -30,6 +30,8 @@ class SimCluster {
   void start(std::size_t node);
   /// Start that may be refused.
   Result<> try_start(std::size_t node, const Change& change);
+  /// The same after find_cluster(), as a board starts.
+  Result<> boot(std::size_t node, const Change& change);
   /// As a power cut: what was not synced is lost.
   void crash(std::size_t node);
   /// As kill -9: what was written is there, synced or not.

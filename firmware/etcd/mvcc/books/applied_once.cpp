@@ -57,4 +57,22 @@ void AppliedOnce::restore(MemberId member, BytesView stored) {
   origins_[member] = std::move(origin);
 }
 
+std::optional<std::uint64_t> AppliedOnce::life_of(MemberId origin) const {
+  const auto found = origins_.find(origin);
+  return found == origins_.end() ? std::nullopt : std::optional(found->second.life);
+}
+
+std::vector<MemberId> AppliedOnce::origins_within(MemberId first, MemberId end) const {
+  std::vector<MemberId> origins;
+  for (auto each = origins_.lower_bound(first); each != origins_.lower_bound(end); ++each) {
+    origins.push_back(each->first);
+  }
+  return origins;
+}
+
+void AppliedOnce::forget(MemberId origin) {
+  origins_.erase(origin);
+  changed_.erase(origin);
+}
+
 }  // namespace tripod::etcd

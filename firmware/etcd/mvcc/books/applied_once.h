@@ -7,6 +7,7 @@
 // and the gaps below it; a new life of the member ends the former ones, whose callers are gone.
 
 #include <map>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -25,6 +26,13 @@ class AppliedOnce {
   /// What changed since the last call, by origin: to be stored under that name.
   std::vector<std::pair<MemberId, Bytes>> take_changes();
   void restore(MemberId origin, BytesView stored);
+
+  /// The life of the last command of that origin.
+  std::optional<std::uint64_t> life_of(MemberId origin) const;
+  /// Those from `first` up to, but without, `end`.
+  std::vector<MemberId> origins_within(MemberId first, MemberId end) const;
+  /// Only for an origin that no later command has.
+  void forget(MemberId origin);
 
  private:
   struct Origin {

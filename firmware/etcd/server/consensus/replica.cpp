@@ -185,6 +185,7 @@ void Replica::send(const raft::Message& message) {
   const std::size_t packed = packed_bytes(message);
   if (packed > 0 && !transport_->takes_packed_entries(message.to.value))
     return send(unpacked(message));
+  if (!host_.may_send(message)) return;
   Bytes bytes = raft::encode(message);
   const bool is_mostly_packed = packed > bytes.size() / 2;
   transport_->send(message.to.value, std::move(bytes), !is_bulk(message.body), is_mostly_packed);

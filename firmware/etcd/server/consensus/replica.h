@@ -33,6 +33,8 @@ class ReplicaHost {
   virtual void on_snapshot_wanted(raft::NodeId to) = 0;
   /// A piece of a snapshot or the answer to one, from whom the term allows it.
   virtual void on_snapshot_message(const raft::Message& message) = 0;
+  /// False: the message is dropped.
+  virtual bool may_send(const raft::Message& message) = 0;
 };
 
 /// The loop was held by something huge, or by the machine.

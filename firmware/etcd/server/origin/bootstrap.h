@@ -61,6 +61,9 @@ struct Origin {
 Result<Origin> find_origin(const os::World& world, const Options& options,
                            const ClusterDescription* existing);
 
+/// Fails with `invalid` when the options have the name of another member than the files'.
+Result<> check_name(const MemberBook& members, const Origin& origin, const Options& options);
+
 /// Nobody else's files: fails with `invalid` when `members`, from them, contradict the options.
 Result<> check_place(const MemberBook& members, const Origin& origin, const Options& options);
 

@@ -145,14 +145,7 @@ Result<Origin> find_origin(const os::World& world, const Options& options,
   return origin;
 }
 
-Result<> check_place(const MemberBook& members, const Origin& origin, const Options& options) {
-  if (members.removed(origin.self)) {
-    return fail(
-        ErrorCode::denied,
-        std::format("member {:x} has been permanently removed from the cluster; the data in "
-                    "{} are of no use any more: remove them and add the member anew",
-                    origin.self, options.data_dir));
-  }
+Result<> check_name(const MemberBook& members, const Origin& origin, const Options& options) {
   const MemberInfo* own = members.find(origin.self);
   for (const auto& [id, member] : members.all()) {
     if (id == origin.self || member.name != options.name) continue;
@@ -161,6 +154,18 @@ Result<> check_place(const MemberBook& members, const Origin& origin, const Opti
         std::format("{}: the data belong to member {:x} ({}), this is \"{}\"", options.data_dir,
                     origin.self, own == nullptr ? "" : own->name, options.name));
   }
+  return {};
+}
+
+Result<> check_place(const MemberBook& members, const Origin& origin, const Options& options) {
+  if (members.removed(origin.self)) {
+    return fail(
+        ErrorCode::denied,
+        std::format("member {:x} has been permanently removed from the cluster; the data in "
+                    "{} are of no use any more: remove them and add the member anew",
+                    origin.self, options.data_dir));
+  }
+  TRY(check_name(members, origin, options));
   // Whoever joined has a list of its own; that of the founders names at least one who is known.
   if (options.initial_cluster.empty() || options.initial_cluster_state != "new") return {};
   auto plan = TRY(plan_cluster(options));

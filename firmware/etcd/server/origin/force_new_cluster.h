@@ -1,0 +1,28 @@
+#pragma once
+// When force-new-cluster acts: once. The setting often stays in a card's file, and acting again
+// would split the cluster that has grown since. A file in the data directory records that it was
+// used; a start without the setting deletes the file.
+
+#include <optional>
+#include <string_view>
+
+#include "firmware/etcd/options.h"
+#include "platform/async/task.h"
+#include "platform/os/board.h"
+
+namespace tripod::etcd {
+
+/// Whether the setting is on and not used yet.
+bool force_is_pending(const os::World& world, const Options& options);
+
+/// Records that the setting was used, durably.
+Result<> mark_force_used(const os::World& world, const Options& options);
+
+/// At each start at which the setting does not act: warns of a used one, or makes it usable again.
+Result<> review_force(const os::World& world, const Options& options);
+
+/// Uses a pending setting up, without acting, if a majority of the members still answers. This
+/// also covers a setting on which an earlier release has acted.
+Task<Result<>> skip_force_with_quorum(os::World world, Options options, PeerTls tls);
+
+}  // namespace tripod::etcd
