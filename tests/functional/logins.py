@@ -159,6 +159,42 @@ def test_a_webhook_judges_before_the_roles(t):
     outside.out_of_order, outside.rights = False, {}
 
 
+def test_a_policy_asks_the_webhook_authorizer(t):
+    outside = services(t)
+    ns = t.namespace()
+    group = "/apis/admissionregistration.k8s.io/v1"
+    check = ("authorizer.serviceAccount('a', object.metadata.name).group('').resource('pods')"
+             ".fieldSelector('spec.nodeName=n').labelSelector('tier!=db').check('list')")
+    policy = {"matchConstraints": {"namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": ns}}, "resourceRules": [
+                  {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["secrets"]}]},
+              "variables": [{"name": "decision", "expression": check}],
+              "validations": [{"expression": "!variables.decision.errored()", "message": "no answer"},
+                              {"expression": "variables.decision.allowed()", "messageExpression": "'no: ' + variables.decision.reason()"}]}
+    for plural, spec in (("validatingadmissionpolicies", policy),
+                         ("validatingadmissionpolicybindings", {"policyName": ns, "validationActions": ["Deny"]})):
+        status, answer = t.api().request("POST", f"{group}/{plural}", {"metadata": {"name": ns}, "spec": spec})
+        assert status == 201, answer
+
+    def refusal(name):
+        _, made = t.api().request("POST", f"/api/v1/namespaces/{ns}/secrets?dryRun=All", {"metadata": {"name": name}})
+        return made.get("message", "")
+
+    outside.rights = {"system:serviceaccount:a:good": {"allowed": True},
+                      "system:serviceaccount:a:bad": {"allowed": False, "denied": True, "reason": "not today"}}
+    try:
+        t.eventually("the policy is in force", lambda: refusal("bad").endswith("no: not today"))
+        assert refusal("good") == ""
+        asked = next(review["spec"]["resourceAttributes"] for path, review in outside.asked
+                     if path == "/access" and review["spec"].get("user") == "system:serviceaccount:a:good")
+        assert asked["fieldSelector"] == {"requirements": [{"key": "spec.nodeName", "operator": "In", "values": ["n"]}]}, asked
+        assert asked["labelSelector"] == {"requirements": [{"key": "tier", "operator": "NotIn", "values": ["db"]}]}, asked
+        outside.out_of_order = True
+        assert refusal("other").endswith("no answer")
+    finally:
+        outside.out_of_order, outside.rights = False, {}
+        t.api().request("DELETE", f"{group}/validatingadmissionpolicybindings/{ns}")
+
+
 def wait_refused(t, conf, ns):
     done = t.kubectl("--kubeconfig", conf, "get", "pods", "-n", ns, check=False)
     return done.err if done.code != 0 else None

@@ -94,18 +94,6 @@ std::string plural_of(std::string_view kind) {
   return name + "ies";
 }
 
-const schema::Type* find_kind(std::string_view group, std::string_view version,
-                              std::string_view plural) {
-  for (const schema::Package& package : schema::all_packages()) {
-    if (package.group != group || package.version != version) continue;
-    for (const schema::Type& type :
-         schema::all_types().subspan(package.type_first, package.type_count)) {
-      if (type.is_kind && plural_of(type.name) == plural) return &type;
-    }
-  }
-  return nullptr;
-}
-
 /// By group, version and name.
 using Kinds = std::map<std::array<std::string_view, 3>, const schema::Type*>;
 
@@ -122,17 +110,21 @@ void add_kinds(const json::Value& rule, Kinds& kinds) {
   const auto groups = names_in(rule, "apiGroups"), versions = names_in(rule, "apiVersions");
   const auto is_open = [](std::string_view name) { return name.contains('*'); };
   if (std::ranges::any_of(groups, is_open) || std::ranges::any_of(versions, is_open)) return;
-  std::size_t count = 0;
-  for (std::string_view group : groups) {
-    for (std::string_view version : versions) {
-      for (std::string_view plural : names_in(rule, "resources")) {
-        const schema::Type* type = find_kind(group, version, plural);
-        if (!type || count == kinds_max) continue;
-        kinds[{group, version, type->name}] = type;
-        ++count;
-      }
+  const auto resources = names_in(rule, "resources");
+  Kinds named;
+  for (const schema::Package& package : schema::all_packages()) {
+    if (!std::ranges::binary_search(groups, package.group) ||
+        !std::ranges::binary_search(versions, package.version))
+      continue;
+    for (const schema::Type& type :
+         schema::all_types().subspan(package.type_first, package.type_count)) {
+      if (type.is_kind &&
+          std::ranges::binary_search(resources, std::string_view(plural_of(type.name))))
+        named[{package.group, package.version, type.name}] = &type;
     }
   }
+  while (named.size() > kinds_max) named.erase(std::prev(named.end()));
+  kinds.merge(named);
 }
 
 class PolicyChecker {
@@ -148,10 +140,11 @@ class PolicyChecker {
     if (type) parameters_ = &schemas_.of(*type);
   }
 
-  /// What is wrong with it for each kind.
+  /// What is wrong with it for each kind. Nothing once the policy has had enough work or warnings.
   std::string warning(std::string_view expression) {
     std::vector<std::string> all;
     for (const auto& [name, type] : kinds_) {
+      if (budget_.is_spent() || warning_bytes_ > warning_bytes_max) break;
       const Schema& object = schemas_.of(*type);
       const kube::cel::Declaration variables[] = {{.name = "object", .schema = &object},
                                                   {.name = "oldObject", .schema = &object},
@@ -160,16 +153,21 @@ class PolicyChecker {
                                                   {.name = "namespaceObject"},
                                                   {.name = "variables"},
                                                   {.name = "authorizer"}};
-      const auto program = kube::cel::Program::compile(expression, variables);
+      const auto program = kube::cel::Program::compile(expression, variables, false, &budget_);
       constexpr std::string_view begin = "compilation failed: ";
-      if (program || !program.error().starts_with(begin)) continue;
+      if (program || budget_.is_spent() || !program.error().starts_with(begin)) continue;
       all.push_back(std::format("{}/{}, Kind={}: {}\n", name[0], name[1], name[2],
                                 program.error().substr(begin.size())));
+      warning_bytes_ += all.back().size();
     }
     return join(all, "\n");
   }
 
  private:
+  static constexpr std::size_t warning_bytes_max = std::size_t{128} * 1024;
+
+  kube::cel::Budget budget_;
+  std::size_t warning_bytes_ = 0;
   Schemas schemas_;
   Kinds kinds_;
   const Schema* parameters_ = nullptr;

@@ -32,6 +32,15 @@ TEST(PolicyTypes, are_compared_with_each_kind) {
   EXPECT_TRUE(both.contains("\n\napps/v1, Kind=StatefulSet: ")) << both;
 }
 
+TEST(PolicyTypes, give_no_more_warnings_than_a_status_can_hold) {
+  const json::Object wrong{{"expression", "object." + std::string(1000, 'x')}};
+  const Decision decision = check_types(policy(json::serialize(json::Array(200, wrong))));
+  ASSERT_EQ(decision.writes.size(), 1U);
+  const std::size_t bytes = json::serialize(*json::find(decision.writes[0].body, "status")).size();
+  EXPECT_GT(bytes, 100'000U);
+  EXPECT_LT(bytes, 150'000U);
+}
+
 TEST(PolicyTypes, are_left_alone_until_the_policy_changes) {
   json::Value seen = policy("[]");
   json::set(seen, {"status", "observedGeneration"}, 2);
