@@ -79,6 +79,17 @@ groups:
             Worn or cheap cards become slow before they die. Give the board another card, better a disk: remove it, and let it join
             anew.
 
+      - alert: DifferentHistories
+        expr: tripod_etcd_history_conflicts > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} refuses a member that has another history"
+          description: >-
+            Cards were flashed again, rolled back or restored, and the boards hold different data. Nothing was overwritten. The
+            board's log names the way out.
+
       - alert: DiskNearlyFull
         expr: tripod_disk_free_bytes < 256 * 1024 * 1024
         for: 5m

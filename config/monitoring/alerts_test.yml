@@ -91,6 +91,8 @@ tests:
         values: 0+60x30
       - series: tripod_disk_free_bytes{instance="board-1", cluster="home"}
         values: 100000000x30
+      - series: tripod_etcd_history_conflicts{instance="board-1", cluster="home"}
+        values: 1x30
       - series: etcd_mvcc_db_total_size_in_bytes{instance="board-1", cluster="home"}
         values: 2100000000x30
       - series: etcd_server_quota_backend_bytes{instance="board-1", cluster="home"}
@@ -115,6 +117,7 @@ tests:
           - {labels: '{alertname="FrequentLeaderChanges"}', value: 1}
           - {labels: '{alertname="MemberBehind", instance="board-2"}', value: 1}
           - {labels: '{alertname="SlowDisk", instance="board-1"}', value: 1}
+          - {labels: '{alertname="DifferentHistories", instance="board-1"}', value: 1}
           - {labels: '{alertname="DiskNearlyFull", instance="board-1"}', value: 1}
           - {labels: '{alertname="DatabaseNearlyFull", instance="board-1"}', value: 1}
           - {labels: '{alertname="CertificateEnds", instance="board-1"}', value: 1}

@@ -20,14 +20,14 @@ class OlderReleaseError(Exception):
     pass
 
 
-def sources():
+def sources(commit=COMMIT):
     """The folder of its sources, taken from the history when it is not there."""
-    folder = RELEASES / COMMIT
+    folder = RELEASES / commit
     if folder.exists():
         return folder
-    archive = subprocess.run(["git", "-C", ROOT, "archive", COMMIT], capture_output=True)
+    archive = subprocess.run(["git", "-C", ROOT, "archive", commit], capture_output=True)
     if archive.returncode != 0:
-        raise OlderReleaseError(f"the history here does not reach back to {VERSION} ({COMMIT}); `git fetch --unshallow` brings it: "
+        raise OlderReleaseError(f"the history here does not reach back to {commit}; `git fetch --unshallow` brings it: "
                                 f"{archive.stderr.decode().strip()}")
     RELEASES.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=RELEASES) as place:
@@ -38,8 +38,8 @@ def sources():
     return folder
 
 
-def program(preset):
-    folder = sources()
+def program(preset, commit=COMMIT):
+    folder = sources(commit)
     binary = folder / "build" / preset / "firmware/tripod"
     if not binary.exists():
         done = subprocess.run([folder / "tools/build", preset, "tripod"], stdout=sys.stderr)
