@@ -14,10 +14,11 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 CTEST_LABELS = ["unit", "scenario", "sim", "fuzz-smoke", "vectors", "oracle", "lint"]
 # Three emulated boards want a machine of their own; the oracle is built with Go, which takes minutes the first time; a real
-# kube-apiserver is large.
-ON_REQUEST = ["qemu", "oracle", "original"]
-LABELS = [*CTEST_LABELS, "functional", "cross", "qemu", "original"]
+# kube-apiserver is large; armhf compiles the whole product once more.
+ON_REQUEST = ["armhf", "qemu", "oracle", "original"]
+LABELS = [*CTEST_LABELS, "functional", "aarch64", "armhf", "qemu", "original"]
 EMULATORS = {"aarch64": "qemu-aarch64-static", "armhf": "qemu-arm-static"}
+GROUPS = {"cross": list(EMULATORS), "all": LABELS}
 
 
 class Lane:
@@ -92,9 +93,9 @@ def run_qemu(lane):
         run_stories(lane, "qemu")
 
 
-def run_cross(lane):
+def run_cross(lane, chosen):
     for preset, emulator in EMULATORS.items():
-        if not lane.build(preset, "tripod", "hollow-node"):
+        if preset not in chosen or not lane.build(preset, "tripod", "hollow-node"):
             continue
         done = subprocess.run([emulator, ROOT / f"build/{preset}/firmware/tripod", "version"], capture_output=True, text=True,
                               timeout=60)
@@ -105,14 +106,14 @@ def run_cross(lane):
 def compute(lane, chosen):
     if ctest := [label for label in CTEST_LABELS if label in chosen]:
         run_ctest(lane, ctest)
-    if "cross" in chosen:
-        run_cross(lane)
+    run_cross(lane, chosen)
 
 
 def main(labels):
+    labels = [each for label in labels for each in GROUPS.get(label, [label])]
     unknown = set(labels) - set(LABELS)
     if unknown:
-        sys.exit(f"tools/test: no label {', '.join(sorted(unknown))}; there are {', '.join(LABELS)}")
+        sys.exit(f"tools/test: no label {', '.join(sorted(unknown))}; there are {', '.join([*LABELS, *GROUPS])}")
     chosen = labels or [label for label in LABELS if label not in ON_REQUEST]
     begin, front, back = time.monotonic(), Lane(), Lane(behind="functional" in chosen)
     # Stories wait most of the time: their program is built first, everything else while they run.
