@@ -168,8 +168,10 @@ bool is_capacity_of_own_class(const Question& q) {
 
 bool shares_claim(const Question& q) {
   const PodInfo& other = q.event.pod ? *q.event.pod : *q.event.pod_before;
-  return other.name_space() == q.pod.name_space() &&
-         std::ranges::find_first_of(other.claims, q.pod.claims) != other.claims.end();
+  if (other.name_space() != q.pod.name_space()) return false;
+  const std::set<std::string_view> own(q.pod.claims.begin(), q.pod.claims.end());
+  return std::ranges::any_of(other.claims,
+                             [&own](const std::string& name) { return own.contains(name); });
 }
 
 bool has_claims(const Question& q) {

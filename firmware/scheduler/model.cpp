@@ -1,7 +1,9 @@
 #include "firmware/scheduler/model.h"
 
 #include "firmware/kube/values/quantity.h"
+#include "platform/base/bytes.h"
 #include "platform/base/check.h"
+#include "platform/json/items.h"
 #include "platform/json/prune.h"
 
 namespace tripod::scheduler {
@@ -92,12 +94,16 @@ constexpr std::pair<std::string_view, std::string_view> disk_kinds[] = {
     {"iscsi", "iqn"},
     {"rbd", "image"}};
 
+constexpr std::size_t disk_id_bytes_max = 128;
+
 void parse_disks(const json::Value& volume, PodInfo& info) {
   for (const auto& [kind, field] : disk_kinds) {
     const json::Value* source = json::find(volume, kind);
     if (!source || !source->is_object()) continue;
-    const std::string id = std::format("{} {} {} ", kind, json::get_string(*source, "pool"),
-                                       json::get_string(*source, field));
+    std::string id = std::format("{} {} {} ", kind, json::get_string(*source, "pool"),
+                                 json::get_string(*source, field));
+    // It is repeated for each monitor.
+    if (id.size() > disk_id_bytes_max) id = std::format("{:x} {} ", fnv1a(id), id.size());
     const bool read_only = kind != "awsElasticBlockStore" && json::get_bool(*source, "readOnly");
     // Two images of Ceph are the same if they have a monitor in common.
     const json::Array* monitors = json::get_array(*source, "monitors");
@@ -109,10 +115,11 @@ void parse_disks(const json::Value& volume, PodInfo& info) {
 
 void parse_claims(const json::Value& pod, PodInfo& info) {
   const json::Array* volumes = json::get_array(pod, "spec", "volumes");
+  std::set<std::string_view> named;
   for (std::size_t i = 0; volumes && i < volumes->size(); ++i) {
     const json::Value& volume = (*volumes)[i];
     const auto name = json::get_string(volume, "persistentVolumeClaim", "claimName");
-    if (!name.empty()) info.claims.emplace_back(name);
+    if (!name.empty() && named.insert(name).second) info.claims.emplace_back(name);
     if (json::get_object(volume, "ephemeral")) {
       info.claims.push_back(
           std::format("{}-{}", kube::name_of(pod), json::get_string(volume, "name")));
@@ -124,21 +131,21 @@ void parse_claims(const json::Value& pod, PodInfo& info) {
 
 void parse_device_claims(const json::Value& pod, PodInfo& info) {
   const json::Array* claims = json::get_array(pod, "spec", "resourceClaims");
-  const json::Array* made = json::get_array(pod, "status", "resourceClaimStatuses");
+  std::map<std::string_view, std::string_view> made;
+  for (const json::Value& each : json::items_of(pod, "status", "resourceClaimStatuses"))
+    made[json::get_string(each, "name")] = json::get_string(each, "resourceClaimName");
   for (std::size_t i = 0; claims && i < claims->size(); ++i) {
     const json::Value& claim = (*claims)[i];
     if (const auto name = json::get_string(claim, "resourceClaimName"); !name.empty()) {
       info.device_claims.push_back({.name = std::string(name)});
       continue;
     }
-    PodClaim generated{.name = {}, .is_generated = true};
-    bool is_needed = true;
-    for (std::size_t j = 0; made && j < made->size(); ++j) {
-      if (json::get_string((*made)[j], "name") != json::get_string(claim, "name")) continue;
-      generated.name = json::get_string((*made)[j], "resourceClaimName");
-      is_needed = !generated.name.empty();
+    const auto status = made.find(json::get_string(claim, "name"));
+    if (status == made.end()) {
+      info.device_claims.push_back({.name = {}, .is_generated = true});
+    } else if (!status->second.empty()) {  // a status without a name: no claim is needed
+      info.device_claims.push_back({.name = std::string(status->second), .is_generated = true});
     }
-    if (is_needed) info.device_claims.push_back(std::move(generated));
   }
 }
 
@@ -183,12 +190,13 @@ bool HostPort::conflicts(const HostPort& other) const {
 }
 
 bool conflict(const std::vector<Disk>& used, const std::vector<Disk>& wanted) {
-  for (const Disk& one : wanted) {
-    for (const Disk& other : used) {
-      if (one.id == other.id && !(one.read_only && other.read_only)) return true;
-    }
-  }
-  return false;
+  if (used.empty()) return false;
+  std::map<std::string_view, bool> written;
+  for (const Disk& one : wanted) written[one.id] |= !one.read_only;
+  return std::ranges::any_of(used, [&](const Disk& other) {
+    const auto found = written.find(other.id);
+    return found != written.end() && (found->second || !other.read_only);
+  });
 }
 
 bool PodInfo::tolerates(const Taint& taint) const {
@@ -295,13 +303,12 @@ void NodeInfo::unplace(const PodPtr& resident) {
   requested -= pod.requests;
   scoring_requested -= pod.scoring_requests;
   CHECK(--pods >= 0);
-  for (const HostPort& port : pod.host_ports) {
-    auto same = std::ranges::find_if(host_ports, [&](const HostPort& each) {
-      return each.port == port.port && each.protocol == port.protocol && each.ip == port.ip;
-    });
-    CHECK(same != host_ports.end());
-    host_ports.erase(same);
-  }
+  // The node has the ports of its residents in their order.
+  auto first = host_ports.begin();
+  for (auto each = residents.begin(); each != known; ++each)
+    first += std::ssize((*each)->host_ports);
+  CHECK(host_ports.end() - first >= std::ssize(pod.host_ports));
+  host_ports.erase(first, first + std::ssize(pod.host_ports));
   if (!pod.controller_uid.empty() && !pod.deleting) {
     auto count = by_controller.find(pod.controller_uid);
     CHECK(count != by_controller.end());

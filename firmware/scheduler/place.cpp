@@ -197,6 +197,12 @@ std::string Placement::message() const {
   std::vector<std::string> parts;
   for (const auto& [reason, count] : reasons) parts.push_back(std::format("{} {}", count, reason));
   std::ranges::sort(parts);
+  // A pod may lack thousands of resources, and this text goes into its status.
+  constexpr std::size_t reasons_max = 32;
+  if (const std::size_t count = parts.size(); count > reasons_max) {
+    parts.resize(reasons_max);
+    parts.push_back(std::format("and {} more reasons", count - reasons_max));
+  }
   std::string text = std::format("0/{} nodes are available: ", nodes);
   for (std::size_t i = 0; i < parts.size(); ++i) text += (i > 0 ? ", " : "") + parts[i];
   return text + ".";

@@ -2,6 +2,7 @@
 
 #include "firmware/kube/object.h"
 #include "firmware/kube/values/quantity.h"
+#include "platform/json/items.h"
 
 namespace tripod::scheduler {
 namespace {
@@ -24,11 +25,11 @@ bool is_resize_infeasible(const json::Value& pod) {
 
 /// Of a container or a whole pod. During a resize it is the most of what the spec asks for, what
 /// the kubelet has granted and what is in force.
-Resources held_by(const json::Value& pod, const json::Value& spec, const json::Value* status,
+Resources held_by(const json::Value& spec, const json::Value* status, bool infeasible,
                   bool with_defaults) {
   const json::Value* lists[3] = {json::find(spec, "resources", "requests")};
   if (status && json::get_object(*status, "resources")) {
-    if (is_resize_infeasible(pod)) lists[0] = nullptr;
+    if (infeasible) lists[0] = nullptr;
     lists[1] = json::find(*status, "resources", "requests");
     lists[2] = json::find(*status, "allocatedResources");
   }
@@ -46,45 +47,64 @@ Resources held_by(const json::Value& pod, const json::Value& spec, const json::V
   return held;
 }
 
-const json::Value* status_of(const json::Value& pod, std::string_view list,
-                             const json::Value& container) {
-  const json::Array* all = json::get_array(pod, "status", list);
-  for (std::size_t i = 0; all && i < all->size(); ++i) {
-    if (json::get_string((*all)[i], "name") == json::get_string(container, "name"))
-      return &(*all)[i];
+using Statuses = std::map<std::string_view, const json::Value*>;
+
+Statuses statuses_of(const json::Value& pod, std::string_view list) {
+  Statuses statuses;
+  for (const json::Value& each : json::items_of(pod, "status", list))
+    statuses.emplace(json::get_string(each, "name"), &each);
+  return statuses;
+}
+
+const json::Value* status_of(const Statuses& statuses, const json::Value& container) {
+  const auto found = statuses.find(json::get_string(container, "name"));
+  return found == statuses.end() ? nullptr : found->second;
+}
+
+/// Adds the sidecars that run beside an init container. An extended resource that the container
+/// does not name is left out: the pod's total covers the sidecars anyway.
+void add_sidecars(Resources& own, const Resources& sidecars) {
+  own.cpu_milli += sidecars.cpu_milli;
+  own.memory_bytes += sidecars.memory_bytes;
+  own.ephemeral_bytes += sidecars.ephemeral_bytes;
+  for (auto& [name, amount] : own.extended) {
+    if (const auto found = sidecars.extended.find(name); found != sidecars.extended.end())
+      amount += found->second;
   }
-  return nullptr;
+}
+
+/// No sum of a pod's containers is so large that the pods of a node could overflow.
+Resources bounded(Resources sum) {
+  for (std::int64_t* amount : {&sum.cpu_milli, &sum.memory_bytes, &sum.ephemeral_bytes})
+    *amount = bounded(*amount);
+  for (auto& [name, amount] : sum.extended) amount = bounded(amount);
+  return sum;
 }
 
 Resources count(const json::Value& pod, bool with_defaults) {
+  const bool infeasible = is_resize_infeasible(pod);
   Resources total;
   Resources sidecars;
   Resources init_peak;
-  if (const json::Array* containers = json::get_array(pod, "spec", "containers")) {
-    for (const json::Value& each : *containers)
-      total += held_by(pod, each, status_of(pod, "containerStatuses", each), with_defaults);
-  }
-  if (const json::Array* containers = json::get_array(pod, "spec", "initContainers")) {
-    for (const json::Value& each : *containers) {
-      const bool is_sidecar = json::get_string(each, "restartPolicy") == "Always";
-      const json::Value* status =
-          is_sidecar ? status_of(pod, "initContainerStatuses", each) : nullptr;
-      Resources one = held_by(pod, each, status, with_defaults);
-      if (is_sidecar) {
-        sidecars += one;
-        init_peak.raise_to(sidecars);
-      } else {
-        one += sidecars;
-        init_peak.raise_to(one);
-      }
+  const Statuses statuses = statuses_of(pod, "containerStatuses");
+  for (const json::Value& each : json::items_of(pod, "spec", "containers"))
+    total += held_by(each, status_of(statuses, each), infeasible, with_defaults);
+  const Statuses init_statuses = statuses_of(pod, "initContainerStatuses");
+  for (const json::Value& each : json::items_of(pod, "spec", "initContainers")) {
+    if (json::get_string(each, "restartPolicy") == "Always") {
+      sidecars += held_by(each, status_of(init_statuses, each), infeasible, with_defaults);
+      continue;
     }
+    Resources one = held_by(each, nullptr, infeasible, with_defaults);
+    add_sidecars(one, sidecars);
+    init_peak.raise_to(one);
   }
   total += sidecars;
   total.raise_to(init_peak);
   // What the pod asks for as a whole counts instead.
   if (const json::Value* own = json::find(pod, "spec", "resources", "requests")) {
     const Resources whole =
-        held_by(pod, *json::find(pod, "spec"), json::find(pod, "status"), false);
+        held_by(*json::find(pod, "spec"), json::find(pod, "status"), infeasible, false);
     if (json::find(*own, "cpu")) total.cpu_milli = whole.cpu_milli;
     if (json::find(*own, "memory")) total.memory_bytes = whole.memory_bytes;
     for (const auto& [name, amount] : whole.extended) {
@@ -92,7 +112,7 @@ Resources count(const json::Value& pod, bool with_defaults) {
     }
   }
   total += parse_resources(json::find(pod, "spec", "overhead"));
-  return total;
+  return bounded(std::move(total));
 }
 
 }  // namespace
@@ -109,7 +129,10 @@ Resources& Resources::operator-=(const Resources& other) {
   cpu_milli -= other.cpu_milli;
   memory_bytes -= other.memory_bytes;
   ephemeral_bytes -= other.ephemeral_bytes;
-  for (const auto& [name, amount] : other.extended) extended[name] -= amount;
+  for (const auto& [name, amount] : other.extended) {
+    // Else a node would keep every name that a pod has ever asked for.
+    if ((extended[name] -= amount) == 0) extended.erase(name);
+  }
   return *this;
 }
 

@@ -42,6 +42,8 @@ std::vector<std::string> names_of(const Config& config) {
 }
 
 constexpr std::size_t pod_documents_max = 100;  // each is looked at once or twice
+/// Pods that fit nowhere are all retried at once, and etcd needs the event loop meanwhile.
+constexpr std::size_t attempts_per_turn = 8;
 
 bool wants_devices(const PodInfo& pod) {
   return !pod.device_claims.empty() || !pod.device_resources.empty();
@@ -396,7 +398,11 @@ Task<void> Scheduler::Session::loop(Scope* scope) {
     if (!co_await each->wait_for_sync()) co_return;
   }
   while (!scope->cancelled()) {
-    while (binding_ < parts_.config.bindings_max) {
+    for (std::size_t attempts = 1; binding_ < parts_.config.bindings_max; ++attempts) {
+      if (attempts % attempts_per_turn == 0) {
+        parts_.series.show(queue_);
+        if (!co_await async::sleep_for(parts_.world.clock, Duration::zero())) co_return;
+      }
       auto key = queue_.pop(now());
       if (!key) break;
       const auto work = kube::Work::on("scheduler", resources::pods, *key);

@@ -42,11 +42,17 @@ Amounts pod_amounts(const json::Value& spec, std::string_view which) {
   if (const json::Array* containers = json::get_array(spec, "initContainers")) {
     for (const json::Value& one : *containers) {
       Amounts own = amounts_of(json::find(one, "resources", which));
-      const bool stays = json::get_string(one, "restartPolicy") == "Always";
-      if (stays) add(all, own);
-      if (stays) add(staying, own);
-      if (!stays) add(own, staying);
-      raise(starting, stays ? staying : own);
+      if (json::get_string(one, "restartPolicy") == "Always") {
+        add(all, own);
+        add(staying, own);
+        continue;
+      }
+      // For a resource that this container does not name, `all` covers the sidecars already.
+      for (auto& [name, amount] : own) {
+        if (const auto beside = staying.find(name); beside != staying.end())
+          amount += beside->second;
+      }
+      raise(starting, own);
     }
   }
   raise(all, starting);

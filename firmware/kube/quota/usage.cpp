@@ -62,7 +62,8 @@ bool is_running(const json::Value& pod, WallTime now) {
   if (is_pod_finished(pod)) return false;
   const auto ends = time_at(pod, {"metadata", "deletionTimestamp"});
   const auto grace = json::get_int(pod, "metadata", "deletionGracePeriodSeconds");
-  return !ends || !grace || now <= *ends + std::chrono::seconds(*grace);
+  // In seconds: the grace period may be too long for any finer unit.
+  return !ends || !grace || std::chrono::ceil<std::chrono::seconds>(now - *ends).count() <= *grace;
 }
 
 /// The spec with the larger of what each container asks for and what it has: after a resize, a
@@ -72,16 +73,18 @@ json::Value with_held_amounts(const json::Value& pod, json::Value spec) {
                                            {"initContainers", "initContainerStatuses"}};
   for (const auto& [list, statuses] : lists) {
     if (!json::get_array(spec, list)) continue;
+    std::map<std::string_view, const json::Value*> by_name;
+    for (const json::Value& status : json::items_of(pod, "status", statuses))
+      by_name.emplace(json::get_string(status, "name"), &status);
     for (json::Value& container : json::ensure_array(spec, {list})) {
-      for (const json::Value& status : json::items_of(pod, "status", statuses)) {
-        if (json::get_string(status, "name") != json::get_string(container, "name")) continue;
-        for (const std::string_view which : {"requests", "limits"}) {
-          Amounts most = amounts_of(json::find(container, "resources", which));
-          raise(most, amounts_of(json::find(status, "resources", which)));
-          if (which == "requests")
-            raise(most, amounts_of(json::find(status, "allocatedResources")));
-          json::set(container, {"resources", which}, to_json(most));
-        }
+      const auto found = by_name.find(json::get_string(container, "name"));
+      if (found == by_name.end()) continue;
+      const json::Value& status = *found->second;
+      for (const std::string_view which : {"requests", "limits"}) {
+        Amounts most = amounts_of(json::find(container, "resources", which));
+        raise(most, amounts_of(json::find(status, "resources", which)));
+        if (which == "requests") raise(most, amounts_of(json::find(status, "allocatedResources")));
+        json::set(container, {"resources", which}, to_json(most));
       }
     }
   }

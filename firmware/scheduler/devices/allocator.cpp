@@ -12,6 +12,10 @@ namespace {
 constexpr std::size_t results_max = 32;       // of one claim, as the API has it
 constexpr std::int64_t alternatives_max = 8;  // of one request, likewise
 constexpr std::size_t attempts_max = 20'000;  // for one pod and node
+/// Likewise. An attempt compares each constraint's names with each device that is chosen so far.
+constexpr std::size_t comparisons_max = 500'000;
+constexpr std::uint64_t selector_steps_max = 10'000'000;  // likewise
+constexpr std::string_view timed_out = "timed out trying to allocate devices";
 
 /// A request, or one of the alternatives of a request.
 struct Option {
@@ -195,6 +199,9 @@ class Search {
     int index = 0;
     each(owner, path, [&](const json::Value& selector) {
       const int number = index++;
+      if (market_.selectors.steps() - steps_before_ > selector_steps_max)
+        fail(std::string(timed_out));
+      selected = selected && problem_.empty();
       if (!selected) return;
       const auto answer =
           market_.selectors.select(json::get_string(selector, "cel", "expression"), device);
@@ -202,6 +209,16 @@ class Search {
       selected = answer && *answer;
     });
     return selected;
+  }
+
+  /// Backtracking asks again and again, and a selector may be kilobytes long.
+  bool suits(const Claim& claim, const Option& option, const Device& device) {
+    const auto [known, is_new] = suitable_.try_emplace({&option, &device});
+    if (is_new) {
+      known->second = (option.all || is_selected(claim, option, device)) &&
+                      is_welcome(device, *option.spec) && is_large_enough(device, *option.spec);
+    }
+    return known->second;
   }
 
   bool is_selected(const Claim& claim, const Option& option, const Device& device) {
@@ -272,11 +289,13 @@ class Search {
   }
 
   /// Devices that must have an attribute in common, or must not.
-  bool goes_with_others(const Claim& claim, const Request& request, const Device& device) const {
+  bool goes_with_others(const Claim& claim, const Request& request, const Device& device) {
     bool fits = true;
     each(*claim.object, {"spec", "devices", "constraints"}, [&](const json::Value& constraint) {
       const json::Array* names = json::get_array(constraint, "requests");
-      if (!fits || !request.is_named(names)) return;
+      if (!fits) return;
+      comparisons_ += (1 + claim.given.size()) * (1 + (names ? names->size() : 0));
+      if (!request.is_named(names)) return;
       const std::string_view same = json::get_string(constraint, "matchAttribute");
       const std::string_view name =
           same.empty() ? json::get_string(constraint, "distinctAttribute") : same;
@@ -304,11 +323,12 @@ class Search {
   /// Adds the device to what the claim is given, if it may have it.
   bool take(Claim& claim, const Request& request, const Device& device) {
     const Option& option = request.option();
+    if (const json::Object* wanted = json::get_object(*option.spec, "capacity", "requests"))
+      comparisons_ += wanted->size();
     std::optional<json::Value> share =
         is_shared(device) ? share_of(*device.spec, *option.spec) : json::Value();
     const bool may = share && is_free(claim, option, device, *share) &&
-                     (option.all || is_selected(claim, option, device)) && problem_.empty() &&
-                     is_welcome(device, *option.spec) && is_large_enough(device, *option.spec) &&
+                     suits(claim, option, device) && problem_.empty() &&
                      goes_with_others(claim, request, device);
     if (!may) return false;
     claim.given.push_back({&device, &request, std::move(*share)});
@@ -341,8 +361,8 @@ class Search {
     if (claim.given.size() + option.count - got > results_max) return false;
     const std::vector<const Device*>& candidates = option.all ? option.every : devices_;
     for (std::size_t i = start; i < candidates.size() && problem_.empty(); ++i) {
-      if (++attempts_ > attempts_max) {
-        fail("timed out trying to allocate devices");
+      if (++attempts_ > attempts_max || comparisons_ > comparisons_max) {
+        fail(std::string(timed_out));
         return false;
       }
       if (take(claim, request, *candidates[i])) {
@@ -456,7 +476,10 @@ class Search {
   std::vector<const Device*> devices_;
   std::vector<Claim> claims_;
   std::vector<const Device*> taking_;  // by this search
+  std::map<std::pair<const Option*, const Device*>, bool> suitable_;
   std::size_t attempts_ = 0;
+  std::size_t comparisons_ = 0;
+  std::uint64_t steps_before_ = market_.selectors.steps();
   std::string problem_;
 };
 

@@ -84,15 +84,16 @@ std::expected<bool, std::string> Selectors::select(std::string_view expression,
   }
   auto known = compiled_.find(expression);
   if (known == compiled_.end()) {
-    known =
-        compiled_.emplace(std::string(expression), kube::cel::DeviceSelector::compile(expression))
-            .first;
+    kube::cel::Budget budget(kube::cel::DeviceSelector::object_steps_max);
+    Compiled compiled = kube::cel::DeviceSelector::compile(expression, &budget);
+    steps_ += budget.steps();
+    known = compiled_.emplace(std::string(expression), std::move(compiled)).first;
   }
   const Compiled& selector = known->second;
   if (!selector) return std::unexpected("CEL compile error: " + selector.error());
   const auto asked = answers_.find({&selector, &device});
   if (asked != answers_.end()) return asked->second;
-  auto answer = (*selector)->selects(device.pool->driver, *device.spec);
+  auto answer = (*selector)->selects(device.pool->driver, *device.spec, &steps_);
   if (!answer)
     answer = std::unexpected(
         std::format("on device {}: CEL runtime error: {}", device.id, answer.error()));

@@ -59,6 +59,8 @@ class Selectors {
  public:
   /// Whether the expression selects the device. An error says why nobody can tell.
   std::expected<bool, std::string> select(std::string_view expression, const Device& device);
+  /// Of all compiling and evaluating so far.
+  std::uint64_t steps() const { return steps_; }
   /// Devices have changed.
   void forget_devices() { answers_.clear(); }
 
@@ -66,6 +68,7 @@ class Selectors {
   using Compiled = std::expected<std::unique_ptr<const kube::cel::DeviceSelector>, std::string>;
   std::map<std::string, Compiled, std::less<>> compiled_;
   std::map<std::pair<const Compiled*, const Device*>, std::expected<bool, std::string>> answers_;
+  std::uint64_t steps_ = 0;
 };
 
 }  // namespace tripod::scheduler

@@ -4,9 +4,22 @@
 #include <format>
 
 #include "platform/base/check.h"
+#include "platform/json/items.h"
 
 namespace tripod::scheduler {
 namespace {
+
+/// The status of an extended resource claim maps each init container to the containers after it.
+constexpr std::size_t extended_containers_max = 256;
+
+bool has_too_many_containers(const json::Value& object, const PodInfo& pod, const NodeInfo& node) {
+  const std::size_t count = json::items_of(object, "spec", "containers").size() +
+                            json::items_of(object, "spec", "initContainers").size();
+  return count > extended_containers_max &&
+         std::ranges::any_of(pod.device_resources, [&node](const std::string& resource) {
+           return node.allocatable_of(resource) == 0;
+         });
+}
 
 const json::Value* allocation_of(const json::Value& claim) {
   const json::Value* found = json::find(claim, "status", "allocation");
@@ -88,6 +101,7 @@ DeviceSearch::DeviceSearch(const DeviceSources& sources, const PodInfo& pod,
 }
 
 std::string DeviceSearch::find_claims() {
+  std::set<std::string_view> seen;
   for (const PodClaim& wanted : pod_.device_claims) {
     if (wanted.name.empty())
       return std::format("pod \"{}\": ResourceClaim not created yet", pod_.key);
@@ -99,8 +113,7 @@ std::string DeviceSearch::find_claims() {
     if (wanted.is_generated && kube::controller_uid(*claim) != pod_.uid)
       return not_its_own(*claim, pod_);
     // A pod may name a claim twice.
-    if (std::ranges::contains(allocated_, claim) || std::ranges::contains(unallocated_, claim))
-      continue;
+    if (!seen.insert(wanted.name).second) continue;
     if (allocation_of(*claim)) {
       allocated_.push_back(std::move(claim));
       continue;
@@ -151,8 +164,11 @@ DeviceSearch::Answer DeviceSearch::ask(const NodeInfo& node) {
   std::vector<kube::ObjectPtr> allocated = allocated_;
   std::vector<kube::ObjectPtr> unallocated = unallocated_;
   ExtendedClaim wanted;
-  if (!pod_.device_resources.empty())
+  if (!pod_.device_resources.empty()) {
+    if (has_too_many_containers(*object_, pod_, node))
+      return {"too many containers for an extended resource claim", {}};
     wanted = extended_claim(*object_, pod_, node, sources_.classes);
+  }
   if (extended_ &&
       !json::equal_semantic(json::find(*extended_, "spec"), json::find(wanted.claim, "spec"))) {
     elsewhere_ = extended_;

@@ -62,8 +62,21 @@ bool has_untolerated_taint(const NodeInfo& node, const PodInfo& pod) {
 }
 
 bool conflict(const std::vector<HostPort>& used, const std::vector<HostPort>& wanted) {
-  return std::ranges::any_of(wanted, [&](const HostPort& one) {
-    return std::ranges::any_of(used, [&](const HostPort& other) { return other.conflicts(one); });
+  if (used.empty() || wanted.empty()) return false;
+  const auto key = [](const HostPort* one) {
+    const std::string_view ip = one->ip == "0.0.0.0" ? std::string_view() : one->ip;
+    return std::tuple(one->port, std::string_view(one->protocol), ip);
+  };
+  std::vector<const HostPort*> sorted;
+  for (const HostPort& one : wanted) sorted.push_back(&one);
+  std::ranges::sort(sorted, {}, key);
+  return std::ranges::any_of(used, [&](const HostPort& other) {
+    // Of the entries for a port, the one for all addresses is the first.
+    const auto first = std::ranges::lower_bound(
+        sorted, std::tuple(other.port, std::string_view(other.protocol), std::string_view()), {},
+        key);
+    return first != sorted.end() &&
+           ((*first)->conflicts(other) || std::ranges::binary_search(sorted, key(&other), {}, key));
   });
 }
 

@@ -105,7 +105,7 @@ const json::Value* claim_reference(const json::Value& volume) {
 /// The volume that is kept for the claim, wherever it is. Else the smallest free one that the node
 /// reaches and that no other claim of the pod has `chosen`.
 kube::ObjectPtr find_volume(const Volumes& stores, const json::Value& claim, const NodeInfo& node,
-                            const std::vector<VolumeChoice>& chosen) {
+                            const std::set<std::string_view>& chosen) {
   const json::Value* labels = json::find(claim, "spec", "selector");
   const auto selector = labels && !labels->is_null() ? kube::LabelSelector::from_object(labels)
                                                      : kube::LabelSelector();
@@ -120,14 +120,10 @@ kube::ObjectPtr find_volume(const Volumes& stores, const json::Value& claim, con
       if (promise->second == kube::key_of(claim)) return volume;
       continue;
     }
-    const auto has_it = [name](const VolumeChoice& each) {
-      return each.volume && kube::name_of(*each.volume) == name;
-    };
     const bool fits = json::get_string(*volume, "status", "phase") == "Available" &&
                       kube::storage_class_of(*volume) == kube::storage_class_of(claim) &&
-                      std::ranges::none_of(chosen, has_it) && can_serve(*volume, claim) &&
-                      selector && selector->matches(kube::labels_of(*volume)) &&
-                      reaches(*volume, node);
+                      !chosen.contains(name) && can_serve(*volume, claim) && selector &&
+                      selector->matches(kube::labels_of(*volume)) && reaches(*volume, node);
     if (fits && (!best || size_of_volume(*volume) < size_of_volume(*best))) best = volume;
   }
   return best;
@@ -192,18 +188,17 @@ bool has_volume_unfit(const Volumes& stores, const PodInfo& pod, const NodeInfo&
   });
 }
 
-bool is_used_on(const NodeInfo& node, const PodInfo& pod, const std::string& claim) {
-  return std::ranges::any_of(node.residents, [&](const PodPtr& resident) {
-    return resident->name_space() == pod.name_space() &&
-           std::ranges::find(resident->claims, claim) != resident->claims.end();
-  });
-}
-
-/// One pod of the whole cluster may use such a claim.
-bool is_taken(const Volumes& stores, const PodInfo& pod, const std::string& claim,
+/// Another pod of the cluster uses one of the claims. `node` stands for the node of its name.
+bool is_taken(const Volumes& stores, const PodInfo& pod, const std::set<std::string_view>& claims,
               const NodeInfo& node) {
-  return is_used_on(node, pod, claim) || std::ranges::any_of(stores.nodes, [&](const auto& each) {
-           return each.first != node.name && is_used_on(each.second, pod, claim);
+  const auto uses_one = [&](const PodPtr& resident) {
+    return resident->name_space() == pod.name_space() &&
+           std::ranges::any_of(resident->claims,
+                               [&](const std::string& name) { return claims.contains(name); });
+  };
+  return std::ranges::any_of(node.residents, uses_one) ||
+         std::ranges::any_of(stores.nodes, [&](const auto& each) {
+           return each.first != node.name && std::ranges::any_of(each.second.residents, uses_one);
          });
 }
 
@@ -259,9 +254,10 @@ bool exceeds_limits(const Volumes& stores, const PodInfo& pod, const NodeInfo& n
 
 std::string missing_claims(const Volumes& stores, const PodInfo& pod) {
   if (!stores.profile.may_refuse(Plugin::volume_binding)) return {};
+  const std::set<std::string_view> own(pod.own_claims.begin(), pod.own_claims.end());
   for (const std::string& name : pod.claims) {
     const kube::ObjectPtr claim = find_claim(stores, pod, name);
-    const bool is_own = std::ranges::contains(pod.own_claims, name);
+    const bool is_own = own.contains(name);
     if (!claim && is_own) {
       return std::format(
           "waiting for ephemeral volume controller to create the persistentvolumeclaim \"{}\"",
@@ -291,19 +287,23 @@ std::string missing_claims(const Volumes& stores, const PodInfo& pod) {
 
 Refusal refuse_volumes(const Volumes& stores, const PodInfo& pod, const NodeInfo& node) {
   const auto asks = [&stores](Plugin plugin) { return stores.profile.may_refuse(plugin); };
+  std::vector<Disk> used;
   for (const PodPtr& resident : node.residents) {
-    if (conflict(resident->disks, pod.disks) && asks(Plugin::volume_restrictions))
-      return {Plugin::volume_restrictions, "node(s) had no available disk", true};
+    if (!pod.disks.empty()) used.insert(used.end(), resident->disks.begin(), resident->disks.end());
   }
+  if (asks(Plugin::volume_restrictions) && conflict(used, pod.disks))
+    return {Plugin::volume_restrictions, "node(s) had no available disk", true};
+  std::set<std::string_view> exclusive;
   for (const std::string& name : pod.claims) {
     const kube::ObjectPtr claim = find_claim(stores, pod, name);
-    if (!claim || !asks(Plugin::volume_restrictions)) continue;
-    if (has_mode(*claim, "ReadWriteOncePod") && is_taken(stores, pod, name, node)) {
-      return {Plugin::volume_restrictions,
-              "node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod access mode "
-              "already in-use by another pod",
-              true};
-    }
+    if (claim && has_mode(*claim, "ReadWriteOncePod")) exclusive.insert(name);
+  }
+  if (asks(Plugin::volume_restrictions) && !exclusive.empty() &&
+      is_taken(stores, pod, exclusive, node)) {
+    return {Plugin::volume_restrictions,
+            "node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod access mode "
+            "already in-use by another pod",
+            true};
   }
   if (asks(Plugin::node_volume_limits) && exceeds_limits(stores, pod, node))
     return {Plugin::node_volume_limits, "node(s) exceed max volume count", true};
@@ -322,21 +322,19 @@ std::vector<VolumeChoice> choose_volumes(const Volumes& stores, const PodInfo& p
                                          const NodeInfo& node) {
   std::vector<VolumeChoice> choices;
   if (!stores.profile.may_refuse(Plugin::volume_binding)) return choices;
+  std::set<std::string_view> seen;
+  std::multimap<kube::Quantity, kube::ObjectPtr> by_size;  // the smallest claim chooses first
   for (const std::string& name : pod.claims) {
     const kube::ObjectPtr claim = find_claim(stores, pod, name);
-    const auto is_it = [&name](const VolumeChoice& each) {
-      return kube::name_of(*each.claim) == name;
-    };
-    if (!claim || is_bound(*claim) || std::ranges::any_of(choices, is_it)) continue;
-    // The smallest claim chooses first.
-    const auto larger = std::ranges::find_if(choices, [&](const VolumeChoice& each) {
-      return size_of_claim(*each.claim) > size_of_claim(*claim);
-    });
-    choices.insert(larger, {claim, nullptr});
+    if (claim && !is_bound(*claim) && seen.insert(name).second)
+      by_size.emplace(size_of_claim(*claim), claim);
   }
-  for (VolumeChoice& each : choices) {
-    if (kube::annotation(*each.claim, selected_node).empty())
-      each.volume = find_volume(stores, *each.claim, node, choices);
+  std::set<std::string_view> chosen;
+  for (const auto& [size, claim] : by_size) {
+    VolumeChoice& choice = choices.emplace_back(claim, nullptr);
+    if (kube::annotation(*claim, selected_node).empty())
+      choice.volume = find_volume(stores, *claim, node, chosen);
+    if (choice.volume) chosen.insert(kube::name_of(*choice.volume));
   }
   return choices;
 }

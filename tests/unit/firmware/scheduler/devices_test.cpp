@@ -95,6 +95,20 @@ TEST_F(Devices, are_chosen_by_class_and_selector) {
                                "runtime error: no such key: model"));
 }
 
+TEST_F(Devices, selectors_of_a_pod_share_one_budget_of_steps) {
+  slice("p", std::vector<std::string_view>(128, small));
+  const auto with_loops = [&](int depth) {
+    std::string expression = "device.driver != 'other'";
+    for (int level = 0; level < depth; ++level)
+      expression = std::format("[0,1,2,3,4,5,6,7,8,9].all(i{}, {})", level, expression);
+    return allocate(std::format(R"({{"requests":[{{"name":"r","exactly":{{"deviceClassName":"any",
+      "selectors":[{{"cel":{{"expression":"!{}"}}}}]}}}}]}})",
+                                expression));
+  };
+  EXPECT_EQ(with_loops(1), "none");
+  EXPECT_EQ(with_loops(4), "timed out trying to allocate devices");
+}
+
 TEST_F(Devices, are_given_once_but_for_those_who_only_look) {
   slice("p", {small, small, small});
   taken = {"gpu.example.com/p/d0"};

@@ -174,6 +174,24 @@ TEST(PodInfo, holds_the_ports_of_sidecars_but_not_of_other_init_containers) {
   EXPECT_EQ(pod.host_ports[0].port, 2);
 }
 
+TEST_F(SchedulerTest, gives_the_loop_to_others_between_many_attempts) {
+  constexpr int count = 40;
+  const auto count_bound = [&] {
+    return std::ranges::count_if(api.list("pods"), [](const json::Value& one) {
+      return json::find(one, "spec", "nodeName") != nullptr;
+    });
+  };
+  for (int i = 0; i < count; ++i) pod(std::format("p{}", i), "1m");
+  loop.run_for(std::chrono::seconds(30));
+  node("n1", 4);
+  std::ptrdiff_t bound_at_timer = count;
+  const auto timer = loop.call_at(loop.now(), [&] { bound_at_timer = count_bound(); });
+  loop.run_for(std::chrono::seconds(5));
+  EXPECT_GT(bound_at_timer, 0);
+  EXPECT_LT(bound_at_timer, count);
+  EXPECT_EQ(count_bound(), count);
+}
+
 TEST_F(SchedulerTest, a_pod_that_shrinks_frees_its_room_when_the_kubelet_says_so) {
   node("node-1", 2);
   api.put("pods", parse(R"({"metadata":{"name":"old","namespace":"default"},"spec":{
