@@ -51,6 +51,16 @@ Wording wording_of(FieldErrorType type) {
   return {};
 }
 
+/// A response repeats each of up to 256 errors twice, and a value may be megabytes long.
+std::string abbreviated(std::string text) {
+  constexpr std::size_t bytes_max = 8192;
+  const std::size_t size = text.size();
+  if (size <= bytes_max) return text;
+  std::size_t end = bytes_max;
+  while (end > 0 && (static_cast<unsigned char>(text[end]) & 0xc0U) == 0x80U) --end;  // UTF-8
+  return std::format("{}... ({} more bytes)", std::string_view(text).substr(0, end), size - end);
+}
+
 }  // namespace
 
 std::string FieldError::body() const {
@@ -58,9 +68,10 @@ std::string FieldError::body() const {
   std::string text(wording.text);
   if (wording.shows_value) {
     text += ": ";
-    text += value.is_string() ? go_quote(json::as_string(value)) : json::serialize(value);
+    text +=
+        abbreviated(value.is_string() ? go_quote(json::as_string(value)) : json::serialize(value));
   }
-  if (!detail.empty()) text += std::format(": {}", detail);
+  if (!detail.empty()) text += std::format(": {}", abbreviated(detail));
   return text;
 }
 

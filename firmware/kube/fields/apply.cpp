@@ -18,6 +18,8 @@ constexpr std::string_view last_applied = "kubectl.kubernetes.io/last-applied-co
 constexpr std::size_t annotations_bytes_max = 256 * 1024;
 // Of an object that others than appliers write: its own content comes first.
 constexpr std::size_t managers_bytes_max = 256 * 1024;
+// Of the conflicts that one response lists.
+constexpr std::size_t conflicts_bytes_max = 128 * 1024;
 
 std::string api_version_of(const schema::Type& type) {
   return type.gvk().group_version().to_string();
@@ -53,7 +55,7 @@ class Writing {
 
   const std::string& api_version() const { return api_version_; }
 
-  std::optional<Versioned> in(Versioned object, std::string_view api_version) const {
+  std::optional<Versioned> in(const Versioned& object, std::string_view api_version) const {
     if (api_version_of(*object.type) == api_version) return object;
     if (!writer_.convert) return std::nullopt;
     return writer_.convert(object, api_version);
@@ -71,21 +73,25 @@ class Writing {
   /// object to that, so `conflicts` tells of it. `own`: as of changes().
   void settle(Managers& managers, const json::Value& old, const json::Value& now,
               const Changes& own, const std::string& writer, Managers& conflicts) const {
-    std::map<std::string, std::optional<Changes>, std::less<>> in_others;
+    // Made once for each version: there may be thousands of managers, and of invented versions.
+    std::map<std::string, std::optional<Effect>, std::less<>> effects;
+    std::optional<std::pair<Versioned, Versioned>> objects;
     for (Manager& manager : managers) {
       if (!writer.empty() && manager.identity() == writer) continue;
-      const Changes* changed = &own;
-      if (manager.api_version != api_version_) {
-        const auto [other, is_new] = in_others.try_emplace(manager.api_version);
-        if (is_new) other->second = changes_in(manager.api_version, old, now);
-        changed = other->second ? &*other->second : nullptr;
+      const auto [known, is_new] = effects.try_emplace(manager.api_version);
+      std::optional<Effect>& effect = known->second;
+      if (is_new && manager.api_version == api_version_) {
+        effect = Effect{own.set(), own.removed};
+      } else if (is_new) {
+        if (!objects) objects.emplace(Versioned{&writer_.type, old}, Versioned{&writer_.type, now});
+        effect = effect_in(manager.api_version, objects->first, objects->second);
       }
-      if (!changed) {
+      if (!effect) {
         manager.fields = {};
         continue;
       }
-      Set touched = manager.fields & changed->set();
-      manager.fields = std::move(manager.fields) - touched - changed->removed;
+      Set touched = manager.fields & effect->set;
+      manager.fields = std::move(manager.fields) - touched - effect->removed;
       if (touched.empty()) continue;
       conflicts.push_back(manager);
       conflicts.back().fields = std::move(touched);
@@ -96,18 +102,26 @@ class Writing {
   Set ours(Set set) const { return without_branches(std::move(set), writer_.ignored); }
 
  private:
+  /// Of the write, in one version.
+  struct Effect {
+    Set set;
+    Set removed;
+  };
+
   Changes ours(Changes changes) const {
     if (writer_.ignored.empty()) return changes;
     return {ours(std::move(changes.added)), ours(std::move(changes.modified)),
             ours(std::move(changes.removed)), std::move(changes.hidden)};
   }
 
-  std::optional<Changes> changes_in(const std::string& version, const json::Value& old,
-                                    const json::Value& now) const {
-    const auto before = in({&writer_.type, old}, version);
-    const auto after = in({&writer_.type, now}, version);
+  std::optional<Effect> effect_in(const std::string& version, const Versioned& old,
+                                  const Versioned& now) const {
+    const auto before = in(old, version);
+    const auto after = in(now, version);
     if (!before || !after) return std::nullopt;
-    return ours(compare(Shape::of(*before->type), before->object, after->object, Typed::both));
+    Changes changes =
+        ours(compare(Shape::of(*before->type), before->object, after->object, Typed::both));
+    return Effect{changes.set(), std::move(changes.removed)};
   }
 
   const Writer& writer_;
@@ -127,7 +141,7 @@ class Pruning {
     const Set last = with_parents(shape, last_.fields);
     Versioned pruned{in_last->type, without(shape, in_last->object, last)};
     for (const std::string& version : versions()) pruned = restore_owned(*in_last, pruned, version);
-    const auto back = writing_.in(std::move(pruned), last_.api_version);
+    const auto back = writing_.in(pruned, last_.api_version);
     if (!back) return merged.object;
     // What nobody owns, or only updates made, stays.
     const Set left = with_parents(shape, places_of(shape, back->object));
@@ -154,11 +168,12 @@ class Pruning {
     const auto rest = writing_.in(pruned, version);
     if (!whole || !rest) return pruned;
     const Shape shape = Shape::of(*whole->type);
-    Set kept = with_parents(shape, places_of(shape, rest->object));
+    std::vector<Node> owned;
     for (const Manager& manager : managers_) {
       if (manager.api_version == version)
-        kept = std::move(kept) | with_parents(shape, manager.fields);
+        std::ranges::copy(manager.fields.nodes(), std::back_inserter(owned));
     }
+    const Set kept = with_parents(shape, places_of(shape, rest->object) | Set(std::move(owned)));
     const Set all = with_parents(shape, places_of(shape, whole->object));
     return {whole->type, without(shape, whole->object, all - kept)};
   }
@@ -173,16 +188,21 @@ StatusError conflict_error(Managers conflicts) {
   json::Array causes;
   std::vector<std::string> lines;
   std::string only;
+  std::size_t bytes = 0;
   for (const Manager& manager : conflicts) {
+    if (bytes > conflicts_bytes_max) break;
     lines.push_back(std::format("conflicts with {}:", manager.shown()));
     for (const std::string& path : manager.fields.paths()) {
+      if (bytes > conflicts_bytes_max) break;
       std::string message = std::format("conflict with {}", manager.shown());
       only = std::format("{}: {}", message, path);
+      bytes += only.size();
       lines.push_back("- " + path);
       causes.push_back(json::Object{
           {"reason", "FieldManagerConflict"}, {"message", std::move(message)}, {"field", path}});
     }
   }
+  if (bytes > conflicts_bytes_max) lines.emplace_back("(further conflicts are not listed)");
   const std::size_t count = causes.size();
   auto error = errors::generic(409, "Conflict",
                                count == 1 ? std::format("Apply failed with 1 conflict: {}", only)

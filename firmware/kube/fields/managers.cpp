@@ -115,7 +115,8 @@ void cap_updates(Managers& managers) {
   if (oldest.size() <= updates_max) return;
   std::ranges::sort(oldest);
   std::size_t surplus = oldest.size() - updates_max;
-  std::map<std::string, std::size_t> first_of;  // by version
+  std::map<std::string, std::size_t> first_of;        // by version
+  std::map<std::size_t, std::vector<Node>> taken_in;  // by bucket
   for (const auto& [time, identity, place] : oldest) {
     if (surplus == 0) break;
     Manager& from = managers[place];
@@ -126,10 +127,13 @@ void cap_updates(Managers& managers) {
     Manager& into = managers[bucket];
     into.name = old_updates;
     into.subresource.clear();
-    into.fields = std::move(into.fields) | std::exchange(from.fields, {});
+    std::ranges::move(from.fields.nodes(), std::back_inserter(taken_in[bucket]));
+    from.fields = {};
     into.time = time;
     --surplus;
   }
+  for (auto& [bucket, nodes] : taken_in)
+    managers[bucket].fields = std::move(managers[bucket].fields) | Set(std::move(nodes));
   std::erase_if(managers, [](const Manager& manager) { return manager.fields.empty(); });
 }
 

@@ -15,6 +15,7 @@ namespace {
 // place there as a whole.
 constexpr int steps_max = 48;
 constexpr std::size_t usual_step_bytes = 64;
+constexpr std::size_t paths_bytes_max = 256 * 1024;
 
 /// Numbers come first, then texts, truth values and all else.
 int rank_of(const json::Value& value) {
@@ -103,13 +104,24 @@ void side_by_side(std::span<Left> left, std::span<Right> right, const Visit& vis
   }
 }
 
-void add_paths(const Set& set, const std::string& above, std::vector<std::string>& paths) {
+/// Each path repeats the steps above it, which may be long: `bytes_left` limits their sum.
+void add_paths(const Set& set, const std::string& above, std::vector<std::string>& paths,
+               std::size_t& bytes_left) {
   for (const Node& node : set.nodes()) {
-    if (node.is_member) paths.push_back(above + node.step.shown());
+    if (!node.is_member || bytes_left == 0) continue;
+    paths.push_back(above + node.step.shown());
+    bytes_left -= std::min(bytes_left, paths.back().size());
   }
   for (const Node& node : set.nodes()) {
-    if (!node.below.empty()) add_paths(node.below, above + node.step.shown(), paths);
+    if (!node.below.empty() && bytes_left > 0)
+      add_paths(node.below, above + node.step.shown(), paths, bytes_left);
   }
+}
+
+/// Whether looking up each node of `few` in `many` is quicker than one pass over both.
+bool is_much_smaller(const Set& few, const Set& many) {
+  constexpr std::size_t ratio = 16;
+  return few.nodes().size() * ratio < many.nodes().size();
 }
 
 }  // namespace
@@ -200,12 +212,21 @@ Set::Set(std::vector<Node> nodes) : nodes_(std::move(nodes)) {
   });
   std::vector<Node> joined;
   joined.reserve(nodes_.size());
-  for (Node* node : sorted) {
-    if (!joined.empty() && compare(joined.back().step, node->step) == 0) {
-      absorb(joined.back(), *node);
-    } else {
-      joined.push_back(std::move(*node));
+  for (auto first = sorted.begin(); first != sorted.end();) {
+    const auto end = std::find_if(first + 1, sorted.end(), [first](const Node* node) {
+      return compare((*first)->step, node->step) != 0;
+    });
+    Node& node = **first;
+    if (end - first > 1) {  // all at once: one union after another would take quadratic time
+      std::vector<Node> below;
+      for (Node* same : std::ranges::subrange(first, end)) {
+        node.is_member = node.is_member || same->is_member;
+        std::ranges::move(same->below.nodes_, std::back_inserter(below));
+      }
+      node.below = Set(std::move(below));
     }
+    joined.push_back(std::move(node));
+    first = end;
   }
   nodes_ = std::move(joined);
 }
@@ -273,7 +294,8 @@ bool Set::meets(const json::Value& fields_v1) const {
 
 std::vector<std::string> Set::paths() const {
   std::vector<std::string> paths;
-  add_paths(*this, {}, paths);
+  std::size_t bytes_left = paths_bytes_max;
+  add_paths(*this, {}, paths, bytes_left);
   return paths;
 }
 
@@ -291,23 +313,33 @@ Set operator|(Set left, Set right) {
 
 Set operator&(const Set& left, const Set& right) {
   Set both;
-  side_by_side(left.nodes(), right.nodes(), [&both](const Node* one, const Node* other) {
+  const auto intersect = [&both](const Node* one, const Node* other) {
     if (!one || !other) return;
     Node node{.step = one->step,
               .is_member = one->is_member && other->is_member,
               .below = one->below & other->below};
     if (!node.empty()) both.nodes_.push_back(std::move(node));
-  });
+  };
+  if (is_much_smaller(left, right)) {
+    for (const Node& node : left.nodes_) intersect(&node, right.find(node.step));
+  } else {
+    side_by_side(left.nodes(), right.nodes(), intersect);
+  }
   return both;
 }
 
 Set operator-(Set left, const Set& right) {
   if (left.empty() || right.empty()) return left;
-  side_by_side(left.nodes(), right.nodes(), [](Node* one, const Node* other) {
+  const auto subtract = [](Node* one, const Node* other) {
     if (!one || !other) return;
     one->is_member = one->is_member && !other->is_member;
     one->below = std::move(one->below) - other->below;
-  });
+  };
+  if (is_much_smaller(left, right)) {
+    for (Node& node : left.nodes_) subtract(&node, right.find(node.step));
+  } else {
+    side_by_side(left.nodes(), right.nodes(), subtract);
+  }
   std::erase_if(left.nodes_, [](const Node& node) { return node.empty(); });
   return left;
 }

@@ -2,9 +2,11 @@
 
 #include "firmware/kube/validation/scheduling.h"
 
+#include <format>
 #include <map>
 
 #include "platform/base/concat.h"
+#include "platform/json/items.h"
 
 namespace tripod::kube::validation {
 
@@ -170,6 +172,43 @@ void check_pod_affinity(const Scope& affinity) {
                 });
 }
 
+/// The scheduler compares each of them with each pod of the cluster, at each attempt.
+constexpr std::size_t pod_requirements_max = 1000;
+
+/// Of a pod affinity term or a topology spread constraint, which counts as one itself.
+std::size_t count_requirements(const json::Value& term) {
+  std::size_t count = 1;
+  for (const std::string_view selector : {"labelSelector", "namespaceSelector"}) {
+    if (const json::Object* labels = json::get_object(term, selector, "matchLabels"))
+      count += labels->size();
+    count += json::items_of(term, selector, "matchExpressions").size();
+  }
+  return count;
+}
+
+void check_requirement_count(const Scope& spec) {
+  std::size_t count = 0;
+  for (const std::string_view kind : {"podAffinity", "podAntiAffinity"}) {
+    const auto terms = [&](std::string_view list) {
+      return json::items_of(spec.value, "affinity", kind, list);
+    };
+    for (const json::Value& term : terms("requiredDuringSchedulingIgnoredDuringExecution"))
+      count += count_requirements(term);
+    for (const json::Value& weighted : terms("preferredDuringSchedulingIgnoredDuringExecution")) {
+      if (const json::Value* term = json::find(weighted, "podAffinityTerm"))
+        count += count_requirements(*term);
+    }
+  }
+  for (const json::Value& constraint : json::items_of(spec.value, "topologySpreadConstraints"))
+    count += count_requirements(constraint);
+  if (count <= pod_requirements_max) return;
+  // Without the count, so that a stored object that has more can still be changed.
+  spec.add(forbidden(spec.path,
+                     std::format("pod affinity, pod anti-affinity and topology spread constraints "
+                                 "may have at most {} terms and selector requirements in total",
+                                 pod_requirements_max)));
+}
+
 }  // namespace
 
 void check_spread(const Scope& constraint) {
@@ -200,6 +239,7 @@ void check_spread(const Scope& constraint) {
 
 void check_scheduling(const Scope& spec) {
   check_labels_of(spec, "nodeSelector");
+  check_requirement_count(spec);
   spec.each("tolerations",
             [](const Scope& toleration, std::size_t) { check_toleration(toleration); });
   spec.with("affinity", [](const Scope& affinity) {

@@ -13,19 +13,19 @@ namespace {
 
 constexpr std::string_view group = "resource.k8s.io";
 
-void check_selectors(const Scope& owner) {
-  owner.each("selectors", [](const Scope& selector, std::size_t) {
-    selector.with("cel", [](const Scope& cel) {
+void check_selectors(const Scope& owner, cel::Budget& budget) {
+  owner.each("selectors", [&budget](const Scope& selector, std::size_t) {
+    selector.with("cel", [&budget](const Scope& cel) {
       const std::string_view text = cel.text("expression");
       if (text.empty()) return;
-      if (const auto compiled = cel::DeviceSelector::compile(text); !compiled)
+      if (const auto compiled = cel::DeviceSelector::compile(text, &budget); !compiled)
         cel.add(invalid(cel.path.child("expression"), text, compiled.error()));
     });
   });
 }
 
 /// What a request asks for, or one of its alternatives.
-void check_option(const Scope& option) {
+void check_option(const Scope& option, cel::Budget& budget) {
   const std::int64_t count = json::get_int(option.value, "count").value_or(0);
   const bool all = option.text("allocationMode") == "All";
   if (all ? count != 0 : count <= 0) {
@@ -33,7 +33,7 @@ void check_option(const Scope& option) {
         option.path.child("count"), count,
         all ? "must not be specified when allocationMode is 'All'" : "must be greater than zero"));
   }
-  check_selectors(option);
+  check_selectors(option, budget);
 }
 
 /// Names of requests, and of their alternatives as "request/alternative".
@@ -41,7 +41,8 @@ using Names = std::set<std::string, std::less<>>;
 
 Names check_requests(const Scope& devices) {
   Names names;
-  devices.each("requests", [&names](const Scope& request, std::size_t) {
+  cel::Budget budget(cel::DeviceSelector::object_steps_max);
+  devices.each("requests", [&](const Scope& request, std::size_t) {
     const std::string name(request.text("name"));
     if (!names.insert(name).second) request.add(duplicate(request.path.child("name"), name));
     const json::Array* options = json::get_array(request.value, "firstAvailable");
@@ -55,12 +56,14 @@ Names check_requests(const Scope& devices) {
                           "exactly one of `exactly` or `firstAvailable` is required, but multiple "
                           "fields are set"));
     }
-    request.with("exactly", check_option);
+    request.with("exactly", [&budget](const Scope& option) { check_option(option, budget); });
     request.each("firstAvailable", [&](const Scope& option, std::size_t) {
       const std::string_view own = option.text("name");
-      if (!names.insert(std::format("{}/{}", name, own)).second)
+      // A longer name is refused anyway, and must not be copied for each alternative.
+      constexpr std::size_t name_bytes_max = 63;
+      if (!names.insert(std::format("{}/{}", name.substr(0, name_bytes_max), own)).second)
         option.add(duplicate(option.path.child("name"), own));
-      check_option(option);
+      check_option(option, budget);
     });
   });
   return names;
@@ -102,7 +105,8 @@ void check_new_template(const Scope& object) {
 }
 
 void check_new_class(const Scope& object) {
-  object.with("spec", check_selectors);
+  cel::Budget budget(cel::DeviceSelector::object_steps_max);
+  object.with("spec", [&budget](const Scope& spec) { check_selectors(spec, budget); });
 }
 
 /// What was stored was right when it came.

@@ -15,11 +15,9 @@ bool is_mirror(const json::Value& pod) {
   return !annotation(pod, "kubernetes.io/config.mirror").empty();
 }
 
-const json::Value* find_named(const json::Array* list, std::string_view name) {
-  for (std::size_t i = 0; list && i < list->size(); ++i) {
-    if (json::get_string((*list)[i], "name") == name) return &(*list)[i];
-  }
-  return nullptr;
+const json::Value* find_named(const Named& named, std::string_view name) {
+  const auto found = named.find(name);
+  return found == named.end() ? nullptr : found->second;
 }
 
 /// Such rules may start one container again, or all.
@@ -109,7 +107,7 @@ constexpr std::string_view unfit_fields[] = {"lifecycle",      "livenessProbe", 
                                              "readinessProbe", "resizePolicy",  "restartPolicy",
                                              "startupProbe"};
 
-void check_ephemeral(const Scope& spec, const Scope& container) {
+void check_ephemeral(const Named& targets, const Scope& container) {
   container.each("volumeMounts", [](const Scope& mount, std::size_t) {
     for (std::string_view key : {"subPath", "subPathExpr"}) {
       if (!mount.text(key).empty())
@@ -117,9 +115,7 @@ void check_ephemeral(const Scope& spec, const Scope& container) {
     }
   });
   const std::string_view target = container.text("targetContainerName");
-  const bool known = find_named(json::get_array(spec.value, "containers"), target) ||
-                     find_named(json::get_array(spec.value, "initContainers"), target);
-  if (!target.empty() && !known)
+  if (!target.empty() && !targets.contains(target))
     container.add(not_found(container.path.child("targetContainerName"), target));
   for (std::string_view field : unfit_fields) {
     if (container.has(field)) {
@@ -139,7 +135,7 @@ void check_ephemeral_update(const Scope& pod, const json::Value& old) {
     pod.add(forbidden("", "static pods do not support ephemeral containers"));
     return;
   }
-  const json::Array* now = json::get_array(pod.value, "spec", "ephemeralContainers");
+  const Named now = by_name(json::get_array(pod.value, "spec", "ephemeralContainers"));
   const json::Array* before = json::get_array(old, "spec", "ephemeralContainers");
   for (std::size_t i = 0; before && i < before->size(); ++i) {
     const std::string_view name = json::get_string((*before)[i], "name");
@@ -151,8 +147,10 @@ void check_ephemeral_update(const Scope& pod, const json::Value& old) {
   }
   check_what_is_new(pod, &old, [](const Scope& one) {
     one.with("spec", [](const Scope& spec) {
+      Named targets = by_name(json::get_array(spec.value, "containers"));
+      targets.merge(by_name(json::get_array(spec.value, "initContainers")));
       spec.each("ephemeralContainers",
-                [&](const Scope& container, std::size_t) { check_ephemeral(spec, container); });
+                [&](const Scope& container, std::size_t) { check_ephemeral(targets, container); });
     });
   });
 }
@@ -193,9 +191,9 @@ void check_resize(const Scope& pod, const json::Value& old) {
   pod.with("spec", [&old](const Scope& spec) {
     if (const json::Value* before = json::find(old, "spec")) check_resized(spec, *before);
     for (std::string_view list : {"initContainers", "containers"}) {
+      const Named stored = by_name(json::get_array(old, "spec", list));
       spec.each(list, [&](const Scope& container, std::size_t) {
-        const json::Value* before =
-            find_named(json::get_array(old, "spec", list), container.text("name"));
+        const json::Value* before = find_named(stored, container.text("name"));
         if (before) check_resized(container, *before);
       });
     }
