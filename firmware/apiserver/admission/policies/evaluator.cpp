@@ -20,6 +20,7 @@ namespace cel = kube::cel;
 constexpr std::uint64_t expression_cost_max = 1'000'000;
 constexpr std::int64_t conditions_cost_max = 2'500'000;
 constexpr std::int64_t policy_cost_max = 10'000'000;
+constexpr std::uint64_t steps_per_expression = 32;
 constexpr std::size_t remark_bytes_max = 10 * 1024;
 
 /// Answers from the decisions that the write has so far.
@@ -55,7 +56,8 @@ class PolicyEvaluator {
       : spec_(spec),
         write_(write),
         authorizer_(write.cluster.access_checks()),
-        run_(expression_cost_max, steps) {
+        steps_(steps ? *steps : own_steps_),
+        run_(expression_cost_max, &steps_) {
     const bool is_scale = write.context.subresource == "scale";
     const auto form_of = [&write](const json::Value* object) {
       return object && !object->is_null() ? kinds::scale_of(write.row, *object) : json::Value();
@@ -104,6 +106,7 @@ class PolicyEvaluator {
   }
 
   std::expected<bool, std::string> meets_conditions() {
+    if (steps_.is_spent()) return std::unexpected(std::string(cel::out_of_budget));
     budget_ = conditions_cost_max;
     std::vector<std::string> problems;
     bool meets = true;
@@ -130,8 +133,9 @@ class PolicyEvaluator {
 
   /// An error says what is wrong with the expression.
   cel::Value ask(std::string_view text, cel::Purpose purpose = cel::Purpose::value) {
-    if (budget_ < 0) return run_.fail(cel::out_of_budget);
-    const auto program = write_.expressions->find(text, purpose);
+    if (budget_ < 0 || !steps_.take(steps_per_expression + text.size() / 8))
+      return cel::of_text(cel::out_of_budget, cel::Kind::error);
+    const auto program = write_.expressions->find(text, purpose, steps_);
     if (!program) return run_.fail("compilation error: " + program.error());
     programs_.push_back(*program);  // values point into it
     run_.forget_cost();
@@ -194,6 +198,8 @@ class PolicyEvaluator {
   const json::Value& spec_;
   Write& write_;
   WriteAuthorizer authorizer_;
+  cel::Budget own_steps_;
+  cel::Budget& steps_;
   cel::Run run_;
   std::int64_t budget_ = 0;
   std::pair<json::Value, json::Value> scales_;  // now and before, of that subresource

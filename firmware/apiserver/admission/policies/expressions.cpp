@@ -9,7 +9,8 @@ constexpr std::size_t text_bytes_max = std::size_t{512} * 1024;  // a program is
 
 }  // namespace
 
-Expressions::Compiled Expressions::find(std::string_view text, kube::cel::Purpose purpose) {
+Expressions::Compiled Expressions::find(std::string_view text, kube::cel::Purpose purpose,
+                                        kube::cel::Budget& steps) {
   std::string key(1, static_cast<char>(purpose));
   key += text;
   if (const auto known = known_.find(key); known != known_.end()) return known->second;
@@ -18,7 +19,8 @@ Expressions::Compiled Expressions::find(std::string_view text, kube::cel::Purpos
     text_bytes_ = 0;
   }
   text_bytes_ += text.size();
-  auto program = kube::cel::compile_for_requests(text, purpose);
+  auto program = kube::cel::compile_for_requests(text, purpose, &steps);
+  if (steps.is_spent()) return std::unexpected(std::string(kube::cel::out_of_budget));  // this time
   Compiled compiled = program ? Compiled(ProgramRef(std::move(*program)))
                               : Compiled(std::unexpected(std::move(program.error())));
   return known_.emplace(std::move(key), std::move(compiled)).first->second;

@@ -17,7 +17,7 @@ class Expressions {
   using Compiled = std::expected<ProgramRef, std::string>;
 
   /// Fails with what is wrong with it.
-  Compiled find(std::string_view text, kube::cel::Purpose purpose);
+  Compiled find(std::string_view text, kube::cel::Purpose purpose, kube::cel::Budget& steps);
 
  private:
   std::map<std::string, Compiled, std::less<>> known_;

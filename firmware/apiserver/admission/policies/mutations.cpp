@@ -1,5 +1,6 @@
 // MutatingAdmissionPolicy: policies in CEL that change a write before webhooks hear of it.
 
+#include <algorithm>
 #include <format>
 
 #include "firmware/apiserver/admission/plugins/plugins.h"
@@ -9,6 +10,7 @@
 #include "firmware/kube/fields/places.h"
 #include "firmware/kube/object.h"
 #include "firmware/kube/patch/patch.h"
+#include "platform/base/check.h"
 #include "platform/base/text.h"
 
 namespace tripod::apiserver::admission {
@@ -58,6 +60,9 @@ std::unexpected<std::string> failed(std::string_view what, std::string_view why)
 }
 
 Changed put(Write& write, const VersionedAttributes& attributes, json::Value changed) {
+  // Each mutation may double the object.
+  if (kube::structural::text_bytes_min(changed) > json::Limits().bytes_max)
+    return failed("error applying patch", "the object becomes larger than a request may be");
   const auto done = put_back(write, attributes, std::move(changed));
   if (!done) return std::unexpected(std::string(done.error().message()));
   return {};
@@ -85,17 +90,28 @@ Changed apply_configuration(Write& write, const VersionedAttributes& attributes,
   return put(write, attributes, kube::fields::merge(shape, attributes.object, wanted));
 }
 
+/// The first operation that cannot be applied, of a patch that cannot.
+const json::Value& failing_operation(const json::Value& object, const json::Array& operations) {
+  const auto applies_up_to = [&](const json::Value& last) {
+    return kube::apply_json_patch(object, json::Array(operations.begin(), &last + 1)).has_value();
+  };
+  const auto found = std::ranges::partition_point(operations, applies_up_to);
+  CHECK(found != operations.end());
+  return *found;
+}
+
+/// As one patch, whose limits on copying hold for all operations together.
 Changed apply_patch(Write& write, const VersionedAttributes& attributes,
                     const json::Value& operations) {
-  json::Value object = attributes.object;
-  for (const json::Value& operation : operations.get_array()) {
-    auto patched = kube::apply_json_patch(std::move(object), json::Array{operation});
-    // A test that does not hold is no mistake: the object stays as it is.
-    if (!patched && json::get_string(operation, "op") == "test") return {};
-    if (!patched) return failed("JSON Patch", patched.error().message());
-    object = std::move(*patched);
-  }
-  return put(write, attributes, std::move(object));
+  auto patched = kube::apply_json_patch(attributes.object, operations);
+  if (patched) return put(write, attributes, std::move(*patched));
+  const json::Array& all = operations.get_array();
+  const auto is_test = [](const json::Value& one) { return json::get_string(one, "op") == "test"; };
+  // A test that does not hold is no mistake: the object stays as it is.
+  const bool may_be_test =
+      all.size() <= kube::PatchLimits().operations_max && std::ranges::any_of(all, is_test);
+  if (may_be_test && is_test(failing_operation(attributes.object, all))) return {};
+  return failed("JSON Patch", patched.error().message());
 }
 
 class Changer {
@@ -151,6 +167,7 @@ class Changer {
     Changed done;
     for (std::size_t i = 0; mutations && i < mutations->size(); ++i) {
       if (const auto one = mutate(call, spec, (*mutations)[i]); !one && done) done = one;
+      if (steps_.is_spent()) break;
     }
     if (!json::equal_semantic(&before, &write_.object)) {
       call_again();
@@ -164,6 +181,9 @@ class Changer {
     const bool is_patch = json::get_string(mutation, "patchType") == "JSONPatch";
     const std::string_view expression =
         json::get_string(mutation, is_patch ? "jsonPatch" : "applyConfiguration", "expression");
+    // The object is copied and compared several times.
+    if (!steps_.take(kube::structural::text_bytes_min(write_.object) / 2))
+      return std::unexpected(std::string(kube::cel::out_of_budget));
     auto made = make_patch(spec, write_, call.parameter, expression, steps_);
     if (!made) return std::unexpected(made.error());
     const VersionedAttributes attributes = tell(write_, write_.row);

@@ -276,6 +276,15 @@ TEST_F(Mutations, apply_once_when_they_wait_for_the_authorizer) {
   EXPECT_TRUE(map("c", R"({"x":"1"})").text.contains(R"({"x":"1p"})"));
 }
 
+TEST_F(Mutations, cannot_double_an_object_again_and_again) {
+  change("p", "jsonPatch",
+         "[JSONPatch{op: 'test', path: '/metadata/name', value: 'a'}] + lists.range(40).map(i, "
+         "JSONPatch{op: 'copy', from: '/data', path: '/data/k' + string(i)})");
+  const std::string data = std::format(R"({{"x":"{}"}})", std::string(100'000, 'x'));
+  EXPECT_TRUE(map("a", data).message().contains("denied request: JSON Patch: "));
+  EXPECT_EQ(map("b", data).code, 201) << "the test fails first";
+}
+
 TEST_F(Mutations, make_json_patches) {
   change("p", "jsonPatch",
          "[JSONPatch{op: 'test', path: '/data/x', value: '1'},"
