@@ -1,11 +1,13 @@
 """The boards themselves run pods: an image from a registry, its logs and programs, exit codes, restarts, probes, volumes and users."""
 
 import subprocess
+import tarfile
 import time
 from pathlib import Path
 
+import image_files
 from harness import run
-from pod_lab import IMAGE, Boards, apply, fresh_namespace, pod, status, wait_phase
+from pod_lab import IMAGE, Boards, apply, busybox_image, fresh_namespace, pod, status, wait_phase
 
 PLACE = Boards(1)
 
@@ -173,3 +175,27 @@ def test_pods_and_their_machine_keep_to_themselves(t):
     word, = Path("/run/tripod").glob(f"*/pods/{uid}/volumes/hidden/word")
     assert word.read_text() == "sesame"
     assert subprocess.run(["cat", word], user=65534, capture_output=True).returncode != 0
+
+
+def test_an_image_with_a_bad_user_or_a_fifo_as_passwd_is_refused_and_others_start(t):
+    name_space = fresh_namespace(t)
+    base = busybox_image().layers
+    fifo = image_files.tar([image_files.entry("etc/passwd", kind=tarfile.FIFOTYPE)])
+    for name, image, message in (("fifo", image_files.Image([*base, fifo]), "etc/passwd is not a regular file"),
+                                 ("minus", image_files.Image(base, {"User": "4294967295"}), "invalid user id of the image")):
+        t.cluster.import_image(image, f"example.com/{name}:1")
+        apply(t, name_space, pod(name, "true", container={"image": f"example.com/{name}:1", "imagePullPolicy": "Never"}))
+        t.eventually(f"{name} says why it waits", lambda: message in str(status(t, name_space, name)))
+    apply(t, name_space, pod("after", "true", restartPolicy="Never"))
+    wait_phase(t, name_space, "after", "Succeeded")
+
+
+def test_a_config_map_volume_is_read_only_and_takes_mounts_inside_it(t):
+    name_space = fresh_namespace(t)
+    t.kubectl("create", "configmap", "files", "-n", name_space, "--from-literal=a=1", "--from-literal=a.new=2")
+    mounts = [{"name": "files", "mountPath": "/v"}, {"name": "scratch", "mountPath": "/v/inner"}]
+    apply(t, name_space, pod("reads", "cat /v/a /v/a.new; touch /v/inner/x && ! touch /v/x 2>/dev/null", restartPolicy="Never",
+                             container={"volumeMounts": mounts},
+                             volumes=[{"name": "files", "configMap": {"name": "files"}}, {"name": "scratch", "emptyDir": {}}]))
+    wait_phase(t, name_space, "reads", "Succeeded")
+    assert t.kubectl("logs", "reads", "-n", name_space).out == "12"
