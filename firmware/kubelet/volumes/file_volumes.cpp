@@ -33,6 +33,10 @@ std::string version_prefix(std::uint64_t hash) {
   return std::format("..{:016x}", hash);
 }
 
+bool is_version(std::string_view name) {
+  return name.starts_with("..") && name != current;
+}
+
 std::set<std::string> top_names(const std::vector<VolumeFile>& files) {
   std::set<std::string> names;
   for (const VolumeFile& file : files) names.insert(file.path.substr(0, file.path.find('/')));
@@ -43,12 +47,27 @@ std::set<std::string> top_names(const std::vector<VolumeFile>& files) {
 /// a write that was interrupted does not count.
 bool has_files(os::PodGround& ground, const std::string& folder, std::uint64_t hash,
                const std::vector<VolumeFile>& files) {
-  std::vector<std::string> there = ground.names_in(folder);
-  const std::string prefix = version_prefix(hash);
-  const auto versions =
-      std::erase_if(there, [&](const std::string& name) { return name.starts_with(prefix); });
-  return versions == 1 && std::erase(there, current) == 1 &&
-         std::ranges::equal(there, top_names(files));
+  const std::vector<std::string> there = ground.names_in(folder);
+  const auto version = std::ranges::find_if(there, is_version);
+  return std::ranges::count_if(there, is_version) == 1 &&
+         version->starts_with(version_prefix(hash)) && std::ranges::contains(there, current) &&
+         std::ranges::includes(there, top_names(files));
+}
+
+/// Removes the other versions, and the links to what only they had. Other names stay: they are the
+/// mount points of volumes that a container has inside this one.
+Result<> remove_old_versions(os::PodGround& ground, const std::string& folder,
+                             const std::string& version, const std::set<std::string>& names) {
+  for (const std::string& old : ground.names_in(folder)) {
+    if (!is_version(old) || old == version) continue;
+    const std::string inside = std::format("{}/{}", folder, old);
+    for (const std::string& name : ground.names_in(inside)) {
+      if (!names.contains(name) && !name.starts_with(".."))
+        TRY(ground.remove_tree(std::format("{}/{}", folder, name)));
+    }
+    TRY(ground.remove_tree(inside));
+  }
+  return {};
 }
 
 /// `version` is a new name that nobody can have prepared a link or a FIFO under.
@@ -77,10 +96,7 @@ Result<> write_files(os::PodGround& ground, const std::string& folder, const std
     if (outcome)
       outcome =
           ground.link(std::format("{}/{}", current, name), std::format("{}/{}", folder, name));
-  for (const std::string& name : ground.names_in(folder)) {
-    if (name != current && name != version && !names.contains(name))
-      TRY(ground.remove_tree(std::format("{}/{}", folder, name)));
-  }
+  TRY(remove_old_versions(ground, folder, version, names));
   return outcome;
 }
 

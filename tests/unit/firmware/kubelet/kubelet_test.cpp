@@ -407,6 +407,21 @@ TEST_F(FileVolumesTest, config_maps_are_on_the_disk_read_only_and_count_as_ephem
   EXPECT_TRUE(becomes("limited", "Failed"));
 }
 
+TEST_F(FileVolumesTest, an_update_removes_old_keys_but_no_mount_point) {
+  with_volume("web", R"("configMap":{"name":"o"})");
+  ASSERT_TRUE(becomes("web", "Running"));
+  const std::string folder = std::format("/data/kubelet/pods/{}/volumes/v/",
+                                         kube::uid_of(*api.find("pods", "default/web")));
+  machine.files[folder + "inner/"];
+  ASSERT_TRUE(machine.files.contains(folder + "k"));
+  api.modify("configmaps", "default/o",
+             [](json::Value& object) { json::set(object, {"data"}, json::Object{{"f0", "new"}}); });
+  loop.run_for(70s);
+  EXPECT_EQ(files_below(folder).size(), 1U);
+  EXPECT_FALSE(machine.files.contains(folder + "k"));
+  EXPECT_TRUE(machine.files.contains(folder + "inner/"));
+}
+
 TEST_F(FileVolumesTest, secrets_stay_in_memory_within_the_pods_limit) {
   with_files("large", "secret", 4, 1, R"("memory":"1Mi")");
   EXPECT_TRUE(gets_event("of the pod would exceed 1024 KiB"));
