@@ -200,6 +200,7 @@ Result<std::unique_ptr<Node>> Node::create(os::World world, Config config, bool 
   auto credentials = TRY(load_credentials(config, world, prefer_chacha20));
   auto authorities = TRY(Authorities::load(config, world));
   config.apiserver.options.objects_bytes_max = objects_bytes_of(config, memory_bytes);
+  config.controller_manager.pod_memory_bytes_max = config.apiserver.options.objects_bytes_max / 2;
   auto parts = std::make_unique<Parts>(world, std::move(config), std::move(credentials),
                                        std::move(authorities), prefer_chacha20, memory_bytes);
   register_process_metrics(parts->metrics, world, memory_limit_of(parts->config, memory_bytes));

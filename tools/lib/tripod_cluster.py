@@ -54,6 +54,8 @@ def program(name, preset="release"):
               "etcd-load": "tools/etcd-load/etcd-load", "api-load": "tools/api-load/api-load",
               "balancer-load": "tools/balancer-load/balancer-load", "history_check": "tests/sim/etcd/history_check",
               "faulty_board": "tests/functional/faulty_board/faulty_board"}
+    if os.environ.get("TRIPOD_CHECKED"):  # the product with the checks of a test build
+        places["tripod"] = "tests/unit/firmware/support/tripod-checked"
     return ROOT / "build" / preset / places[name]
 
 
