@@ -36,7 +36,7 @@ void expect_linear(const std::function<json::Value(int)>& make,
     const json::Value input = make(count);
     return cost_of([&] { work(input); }).steps;
   };
-  work(make(1));  // initializes constants
+  work(make(2));  // initializes constants
   const std::int64_t small = steps(200);
   EXPECT_GT(small, 0);
   EXPECT_LT(steps(800), 7 * small);
