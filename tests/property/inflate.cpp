@@ -69,7 +69,7 @@ class Builder {
     }
     if (!value.is_string()) return value;
     const std::string_view text = json::as_string(value);
-    if (text == "#port") return json::Value(index % 65535 + 1);
+    if (text == "#port") return json::Value(static_cast<std::int64_t>(index % 65535 + 1));
     if (!text.starts_with('@')) return json::Value(numbered(text, index));
     const json::Value* referred = sample(text.substr(1));
     CHECK(referred != nullptr, text);
@@ -176,7 +176,17 @@ class Builder {
         for (const auto& [key, member] : one.get_object()) single = &(map[key] = member);
       }
     }
-    if (!grows) *single = scalar(field.kind, count, single == &value ? variant_ : variant_ / 4);
+    if (grows) return;
+    const std::size_t form = single == &value ? variant_ : variant_ / 4;
+    const auto patterns = json::items_of(data_, "patterns", qualified(owner, field));
+    if (patterns.empty()) {
+      *single = scalar(field.kind, count, form);
+      return;
+    }
+    const auto part = [&](std::size_t i) {
+      return json::as_string(patterns[form % patterns.size()].at(i));
+    };
+    *single = std::format("{}{}{}", part(0), repeated(part(1), count), part(2));
   }
 
   const json::Value& data_;
@@ -261,9 +271,9 @@ Result<Inflated> inflate(const json::Value& data, const Type& type, const json::
     Builder(data, field.variant, mistake).set(type, changed, field.path, count);
     return changed;
   };
-  TRY(valid_size(type, with(1)));
-
   const bool grows = Builder(data, field.variant).grows_collection(*leaf);
+  TRY(valid_size(type, with(grows ? 2 : 1)));  // the object may have one element already
+
   std::int64_t high = leaf->kind == Kind::int32 || leaf->kind == Kind::int_or_string
                           ? std::numeric_limits<std::int32_t>::max()
                           : std::numeric_limits<std::int64_t>::max();
