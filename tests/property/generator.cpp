@@ -75,6 +75,8 @@ class Generator::Draft {
     const auto object = std::ranges::find(objects_, name, &Object::name);
     if (object == objects_.end())
       return fail(ErrorCode::not_found, std::format("{} is not related to {}", name, subject_));
+    if (description_.contains(std::format("{}:{}~", name, field.path)))
+      return fail(ErrorCode::invalid, "the field is named twice");
     Inflated inflated =
         TRY(inflate(generator_.data(), generator_.type_of(name), object->valid, field, bytes_max));
     object->valid = std::move(inflated.valid);

@@ -41,7 +41,10 @@ class Run {
 
   Cluster::Response send(const Cluster::Request& request) {
     Cluster::Response response = cluster_.send(Cluster::Caller::editor, request);
-    if (response.status >= 500 && !response.body.contains("too large")) {
+    // Kubernetes answers with 500 for an object that etcd refuses, and for duplicate keys in an apply.
+    const bool is_expected = response.body.contains("request is too large") ||
+                             response.body.contains("failed to create typed patch object");
+    if (response.status >= 500 && !is_expected) {
       budget_.fail(std::format("{} {}: {}", request.method, request.path,
                                response.body.substr(0, message_bytes_max)));
     }
