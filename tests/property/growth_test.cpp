@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "firmware/kube/fields/apply.h"
+#include "firmware/kube/patch/patch.h"
 #include "firmware/kube/quota/usage.h"
 #include "firmware/kube/validation/validation.h"
 #include "firmware/scheduler/place.h"
@@ -203,6 +204,25 @@ TEST(Bounds, a_conflict_does_not_repeat_a_long_manager_name_for_each_field) {
   ASSERT_FALSE(applied.has_value());
   EXPECT_LT(json::serialize(applied.error().status).size(), 200'000U);
   EXPECT_TRUE(json::get_string(applied.error().status, "message").ends_with("are not listed)"));
+}
+
+TEST(Bounds, fields_that_cannot_be_stored_take_no_memory_for_their_managers) {
+  json::Value object = document(R"({"apiVersion":"v1","kind":"ConfigMap"})", {});
+  json::ensure_array(object, {"metadata", "finalizers"}) = json::Array(200'001, "a");
+  const json::Value live = document(R"({"metadata":{"finalizers":["b"]}})", {});
+  const kube::fields::Set nothing;
+  const kube::fields::Writer writer{
+      .type = core_type("ConfigMap"), .ignored = nothing, .manager = "m"};
+  const Cost cost = cost_of([&] {
+    const auto applied = kube::fields::apply(writer, live, object, true);
+    const auto patched = kube::apply_strategic_merge_patch(writer.type, live, object);
+    for (const auto* outcome : {&applied, &patched}) {
+      ASSERT_FALSE(outcome->has_value());
+      EXPECT_EQ(json::get_int(outcome->error().status, "code"), 413);
+    }
+    kube::fields::note_update(writer, live, object);
+  });
+  EXPECT_LT(cost.peak_bytes, 1'000'000);
 }
 
 TEST(Bounds, an_error_abbreviates_a_long_value) {

@@ -18,6 +18,11 @@ constexpr std::string_view last_applied = "kubectl.kubernetes.io/last-applied-co
 constexpr std::size_t annotations_bytes_max = 256 * 1024;
 // Of an object that others than appliers write: its own content comes first.
 constexpr std::size_t managers_bytes_max = 256 * 1024;
+// A place takes hundreds of bytes of memory while managers are computed, and 13 or more in the
+// stored object. So etcd, with its 1.5 MiB, would refuse an apply that has more places anyway.
+constexpr std::size_t applied_places_max = 128 * 1024;
+// An update that adds more places makes the managers longer than managers_bytes_max.
+constexpr std::size_t added_places_max = 32 * 1024;
 // Of the conflicts that one response lists.
 constexpr std::size_t conflicts_bytes_max = 128 * 1024;
 
@@ -374,6 +379,14 @@ bool is_too_long(const json::Value& entries) {
          json::serialize(entries).size() > managers_bytes_max;
 }
 
+bool adds_too_many_places(const Writer& writer, const json::Value& live,
+                          const json::Value& object) {
+  const Shape shape = Shape::of(writer.type);
+  constexpr std::size_t value_bytes_min = 32;  // of bytes_at_most(), which is the quicker walk
+  return bytes_at_most(object) > added_places_max * value_bytes_min &&
+         count_places(shape, object) > count_places(shape, live) + added_places_max;
+}
+
 /// managedFields: [{}] is how people ask that all is forgotten.
 bool forgets_all(const json::Value* managed_fields) {
   const json::Array* entries = managed_fields ? managed_fields->if_array() : nullptr;
@@ -393,6 +406,10 @@ Outcome<json::Value> apply(const Writer& writer, const json::Value& live, const 
   const json::Value* stated = json::find(wanted, "metadata", "managedFields");
   if (stated && !stated->is_null())
     return std::unexpected(errors::bad_request("metadata.managedFields must be nil"));
+  if (count_places(Shape::of(writer.type), wanted) > applied_places_max) {
+    return std::unexpected(errors::too_large(
+        std::format("the applied object has more than {} fields", applied_places_max)));
+  }
   auto managers = read_managers(json::find(live, "metadata", "managedFields"));
   if (!managers)
     return failed(std::format("failed to decode managed fields: {}", managers.error().message));
@@ -428,6 +445,7 @@ void note_update(const Writer& writer, const json::Value& live, json::Value& obj
   if (json::Value* stated = json::find(object, "metadata", "managedFields"))
     entries = std::move(*stated);
   json::erase(object, {"metadata", "managedFields"});
+  if (adds_too_many_places(writer, live, object)) return;
   const bool is_stored = stored && json::equal(entries, *stored);
   const bool counts =
       !is_stored && !entries.is_null() && writer.subresource.empty() && !is_too_long(entries);

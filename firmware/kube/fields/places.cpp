@@ -474,6 +474,20 @@ Set places_of(const Shape& shape, const json::Value& object) {
   return Set(std::move(places));
 }
 
+std::size_t count_places(const Shape& shape, const json::Value& object) {
+  if (shape.is_leaf(object)) return 0;
+  std::size_t count = 0;
+  if (shape.has_elements()) {
+    for (const json::Value& element : elements_in(object))
+      count += 1 + count_places(shape.element(), element);
+  }
+  for (const auto& [name, value] : members_in(object)) {
+    const auto member = value.is_structured() ? shape.member(name) : std::nullopt;
+    count += 1 + (member ? count_places(member->shape, value) : 0);
+  }
+  return count;
+}
+
 Changes compare(const Shape& shape, const json::Value& old, const json::Value& now, Typed typed) {
   Found found = Comparison(typed).places(shape, &old, &now);
   return {.added = Set(std::move(found.added.below)),

@@ -12,6 +12,9 @@ std::string complaints(const Shape& shape, const json::Value& object);
 /// All places that the object sets.
 Set places_of(const Shape& shape, const json::Value& object);
 
+/// About as many as places_of() has, without the memory for them.
+std::size_t count_places(const Shape& shape, const json::Value& object);
+
 struct Changes {
   Set added;
   Set modified;

@@ -21,6 +21,8 @@ constexpr std::string_view delete_prefix = "$deleteFromPrimitiveList/";
 constexpr std::string_view order_prefix = "$setElementOrder/";
 // A patch may name an element of a list again, and each time costs as much as the element is large.
 constexpr std::size_t repetitions_max = 16;
+// Of a list that is merged. Each element is indexed several times, and no stored list has more.
+constexpr std::size_t merged_elements_max = 200'000;
 
 std::unexpected<StatusError> malformed(std::string_view why) {
   return std::unexpected(errors::bad_request(why));
@@ -151,6 +153,10 @@ Outcome<json::Array> merge_keyed_list(json::Array original, const json::Array& p
 Outcome<json::Value> merge_list(json::Array original, const json::Array& patch,
                                 const schema::Field* field) {
   if (!field || !field->patch_merge) return json::Value(patch);
+  if (patch.size() > merged_elements_max) {
+    return std::unexpected(errors::too_large(
+        std::format("{} has more than {} elements", field->name, merged_elements_max)));
+  }
   const auto first = [](const json::Array& list) { return list.empty() ? nullptr : &list[0]; };
   const json::Value* sample = first(patch) ? first(patch) : first(original);
   if (!sample) return json::Value(std::move(original));
