@@ -17,7 +17,7 @@ target_precompile_headers(property_cases REUSE_FROM tripod_pch_json)
 
 # Not stripped, so that a debugger or a profiler names the function that exceeds a bound.
 add_executable(property_sim main.cpp)
-target_link_libraries(property_sim PRIVATE property_meter property_cases)
+target_link_libraries(property_sim PRIVATE property_meter property_cases tripod_test_build)
 target_compile_options(property_sim PRIVATE -Xclang -fno-pch-timestamp)
 target_precompile_headers(property_sim REUSE_FROM tripod_pch_json)
 
