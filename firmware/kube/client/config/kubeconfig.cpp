@@ -43,6 +43,8 @@ struct Definition {
 };
 
 Result<json::Value> parse_document(std::string_view text) {
+  // YAML has no escaped surrogate pairs, which JSON writers use.
+  if (auto document = json::parse(text); document && document->is_object()) return document;
   // Names and tokens may look like numbers or booleans.
   json::Value root =
       TRY(yaml::parse(text, {.bytes_max = kubeconfig_bytes_max}, yaml::Scalars::text)).value;
@@ -104,7 +106,8 @@ Result<> read_cluster(const Definition& cluster, Kubeconfig& config) {
   config.server_file = cluster.file->path;
   config.tls_server_name = cluster.text("tls-server-name");
   const auto insecure = yaml::parse(cluster.text("insecure-skip-tls-verify"));
-  config.insecure_skip_tls_verify = insecure && insecure->value == json::Value(true);
+  config.insecure_skip_tls_verify = json::get_bool(cluster.fields, "insecure-skip-tls-verify") ||
+                                    (insecure && insecure->value == json::Value(true));
   config.certificate_authority = cluster.path("certificate-authority");
   config.certificate_authority_data = TRY(cluster.data("certificate-authority-data"));
   return read_server(config);

@@ -239,11 +239,12 @@ users:
 
 constexpr std::string_view work_kubeconfig = R"({
 	"current-context": "",
-	"clusters": [{"name": "home", "cluster": {"server": "https://other", "tls-server-name": "x"}}],
+	"clusters": [{"name": "home", "cluster": {"server": "https://other", "tls-server-name": "x",
+		"insecure-skip-tls-verify": true}}],
 	"contexts": [{"name": "cloud", "context": {"cluster": "home", "user": "cloud"}},
 		{"name": "robot", "context": {"cluster": "home", "user": "robot"}},
 		{"name": "guest", "context": {"cluster": "home", "user": "guest"}}],
-	"users": [{"name": "cloud", "user": {"exec": {"command": "login"}}},
+	"users": [{"name": "cloud", "user": {"exec": {"command": "\ud83d\udd11"}}},
 		{"name": "robot", "user": {"tokenFile": "token"}},
 		{"name": "guest", "user": {"token": "t", "as": "guest"}}]})";
 
@@ -277,6 +278,7 @@ TEST_F(Files, the_first_kubeconfig_that_defines_a_name_wins) {
   const auto current = kubeconfig({work, home});
   ASSERT_EQ(error_of(current), "");
   EXPECT_EQ(current->server, "https://other");
+  EXPECT_TRUE(current->insecure_skip_tls_verify);
   EXPECT_EQ(current->client_key_data, "KEY");
 }
 
