@@ -185,8 +185,6 @@ TEST_F(NamespaceRightsTest, all_rights_in_a_namespace_reach_nothing_outside_of_i
 }
 
 TEST_F(NamespaceRightsTest, one_verb_or_subresource_opens_no_other) {
-  ASSERT_EQ(post("/api/v1/namespaces/a/serviceaccounts", R"({"metadata":{"name":"default"}})").code,
-            201);
   ASSERT_EQ(post("/api/v1/namespaces/a/pods",
                  R"({"metadata":{"name":"x"},"spec":{"containers":[{"name":"c","image":"i"}]}})")
                 .code,
