@@ -7,6 +7,7 @@
 #include "firmware/kube/fields/apply.h"
 #include "firmware/kube/object.h"
 #include "firmware/kube/validation/validation.h"
+#include "firmware/kube/values/seconds.h"
 #include "platform/base/text.h"
 
 namespace tripod::apiserver {
@@ -356,7 +357,7 @@ Decision delete_gracefully(const Resource& resource, const json::Value& current,
                            const DeleteOptions& options, const WriteContext& context) {
   const std::int64_t grace = resource.grace_seconds(current, options.grace_period_seconds);
   if (!kube::is_deleting(current)) {
-    mark_deleting(object, context.now + std::chrono::seconds(grace), grace);
+    mark_deleting(object, kube::add_seconds(context.now, grace), grace);
     if (grace == 0) return remove_or_mark(current, std::move(object), context);
     return {Decision::Action::write, std::move(object)};
   }
@@ -370,7 +371,10 @@ Decision delete_gracefully(const Resource& resource, const json::Value& current,
   const std::int64_t wanted = *options.grace_period_seconds;
   if (wanted == 0) return remove_or_mark(current, std::move(object), context);
   const auto ends = kube::time_at(current, {"metadata", "deletionTimestamp"}).value_or(context.now);
-  const WallTime sooner = ends - std::chrono::seconds(pending) + std::chrono::seconds(wanted);
+  // An end that was saturated does not tell when the deletion began.
+  const WallTime began =
+      ends < kube::timestamp_max ? kube::subtract_seconds(ends, pending) : context.now;
+  const WallTime sooner = kube::add_seconds(began, wanted);
   mark_deleting(object, std::max(sooner, context.now), sooner < context.now ? 1 : wanted);
   return {Decision::Action::write, std::move(object)};
 }

@@ -156,6 +156,18 @@ TEST_F(ApiServerTest, waits_for_the_kubelet_of_a_bound_pod) {
   EXPECT_EQ(get(path).code, 404);
 }
 
+TEST_F(ApiServerTest, a_huge_grace_period_ends_in_the_last_year) {
+  post(pods, pod_a);
+  post(std::string(pods) + "/a/binding", bind_to_n1);
+  const std::string path = std::string(pods) + "/a";
+  EXPECT_EQ(json::get_string(remove(path, R"({"gracePeriodSeconds":10000000000000})").body,
+                             "metadata", "deletionTimestamp"),
+            "9999-12-31T23:59:59Z");
+  EXPECT_EQ(json::get_int(remove(path, R"({"gracePeriodSeconds":5})").body, "metadata",
+                          "deletionGracePeriodSeconds"),
+            5);
+}
+
 TEST_F(ApiServerTest, removes_an_unscheduled_pod_at_once) {
   post(pods, pod_a);
   EXPECT_EQ(remove(std::string(pods) + "/a").code, 200);
