@@ -18,6 +18,7 @@ using Op = Node::Op;
 constexpr std::uint64_t list_cost = 10;
 constexpr std::uint64_t map_cost = 30;
 constexpr std::uint64_t object_cost = 40;
+constexpr std::uint64_t call_steps = 3;
 constexpr std::uint64_t lookup_steps = 64;
 constexpr std::uint32_t error_bytes_max = 2048;  // errors quote values, and end in responses
 
@@ -194,7 +195,8 @@ class Evaluator {
       return given[i];
     }
     // Kubernetes charges nothing for the length of most arguments.
-    if (!run_.take_reading(arguments)) return of_text(cancelled, Kind::error);
+    if (!run_.take_steps(call_steps) || !run_.take_reading(arguments))
+      return of_text(cancelled, Kind::error);
     const Function* meant = function_for(node, arguments);
     Value result;
     if (!meant) {

@@ -137,7 +137,8 @@ bool Run::take_steps(std::uint64_t count) {
 
 bool Run::take_bytes(std::uint64_t count) {
   bytes_ += std::min(count, bytes_max + 1);
-  exhausted_ = exhausted_ || bytes_ > bytes_max;
+  // Each Run has its own memory, but many may share a budget.
+  exhausted_ = exhausted_ || bytes_ > bytes_max || !budget().take_bytes(count);
   return !exhausted_;
 }
 

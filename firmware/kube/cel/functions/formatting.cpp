@@ -17,6 +17,7 @@ using Text = std::expected<std::string, std::string>;
 
 constexpr int decimals_default = 6;
 constexpr int decimals_max = 1000;
+constexpr std::uint64_t steps_per_element = 16;
 
 /// The kinds that a clause takes, a bit for each.
 constexpr std::uint32_t set_of(std::initializer_list<Kind> kinds) {
@@ -88,6 +89,7 @@ Text plain(Run& run, const Value& value) {
   const bool is_list = value.kind == Kind::list;
   std::vector<std::string> parts;
   for (std::size_t i = 0; i < size_of(value); ++i) {
+    if (!run.take_steps(steps_per_element)) break;
     const Entry one = is_list ? Entry{{}, element(run, value, i)} : entry(run, value, i);
     const Text key = is_list ? Text() : inner_key(run, one.key);
     const Text text = inner(run, one.value);
@@ -241,7 +243,8 @@ Value format_text(Run& run, std::span<const Value> arguments) {
     if (!clause) return run.fail(clause.error());
     const Text text = clause_text(run, *clause, element(run, arguments[1], index++));
     if (!text) return run.fail("error during formatting: " + text.error());
-    if (!run.take_bytes(text->size())) return run.no_overload();
+    if (!run.take_steps(steps_per_element + text->size()) || !run.take_bytes(text->size()))
+      return run.no_overload();
     formatted += *text;
   }
   return run.text(formatted);

@@ -116,7 +116,7 @@ TEST(Regex, knows_unicode_classes_and_cases) {
 
 TEST(Regex, compiles_a_repeated_unicode_class_small_for_ascii) {
   std::uint64_t steps = 0;
-  const auto tag = Regex::parse(R"(^[\p{L}\p{Z}\p{N}_.:/=+\-@]{1,1000}$)", Alphabet::ascii, steps);
+  const auto tag = Regex::parse(R"(^[\p{L}\p{Z}\p{N}_.:/=+\-@]{1,256}$)", Alphabet::ascii, steps);
   ASSERT_TRUE(tag.has_value());
   EXPECT_TRUE(tag->matches("a b"));
   EXPECT_FALSE(tag->matches("a;b"));

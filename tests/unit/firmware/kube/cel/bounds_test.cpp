@@ -156,6 +156,8 @@ FieldErrors errors_of(const json::Object& rule, std::size_t count) {
 TEST(Bounds, rules_times_values_are_limited) {
   EXPECT_TRUE(errors_of({{"rule", "true"}}, 2).empty());
   EXPECT_EQ(errors_of({{"rule", "true"}}, 100).size(), 1U) << "such a rule costs nothing";
+  const std::string square = std::format("'{0}'.replace('', '{0}') != ''", std::string(100, 'a'));
+  EXPECT_EQ(errors_of({{"rule", square}}, 1).size(), 1U) << "it makes more than it costs";
   EXPECT_EQ(errors_of({{"rule", "false"}}, 2).size(), 256U);
   EXPECT_LT(errors_of({{"rule", "false"}, {"message", json::String(100'000, 'x')}}, 1).size(), 12U);
 }

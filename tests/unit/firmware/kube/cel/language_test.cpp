@@ -15,7 +15,8 @@ std::string result_of(std::string_view text, std::span<const Declaration> declar
                       std::span<const Variable> variables = {}) {
   const auto program = Program::compile(text, declared);
   if (!program) return program.error();
-  Run run(plenty);
+  Budget steps(5 * plenty);  // a tenth of an object's, which keeps the tests quick
+  Run run(plenty, &steps);
   const Value value = evaluate(**program, variables, run);
   if (value.is_error()) return "error: " + to_string(value);
   return json::serialize(to_json(run, value));

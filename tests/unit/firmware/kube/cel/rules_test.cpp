@@ -60,7 +60,7 @@ TEST(Rules, name_fields_by_reserved_words_with_or_without_escapes) {
     const json::Value source = parsed(std::format(
         R"({{"type":"object","properties":{{"{0}":{{"type":"string","maxLength":9}}}},)"
         R"("x-kubernetes-validations":[{{"message":"no x","rule":"!has(self.{0}) || self.{0} != 'x'"}},)"
-        R"x({{"rule":"self.?{0} == self.?__{0}__ && self.{0}.contains(self.{0})"}}]}})x",
+        R"x({{"rule":"self.?{0}.hasValue() && self.{0} == self.__{0}__ && self.{0}.contains(self.{0})"}}]}})x",
         word));
     const structural::Tree schema(source);
     FieldErrors errors;
