@@ -29,8 +29,12 @@ class BytesReader final : public os::FileReader {
 }  // namespace
 
 Cards::Cards(std::uint64_t seed, std::size_t boards, SimCluster::Change change)
-    : cluster_(seed, {.size = boards, .change = std::move(change), .start = false}),
-      force_(boards, false) {}
+    : cluster_(seed, {.size = boards, .start = false}), force_(boards, false) {
+  cluster_.change_options([this, change = std::move(change)](Options& options) {
+    if (change) change(options);
+    options.force_new_cluster = force_.at(static_cast<std::size_t>(options.name.back() - '0'));
+  });
+}
 
 std::string Cards::founders() const {
   std::string text;
@@ -44,7 +48,6 @@ Result<> Cards::boot(std::size_t board) {
   return cluster_.boot(board, [&](Options& options) {
     options.initial_cluster = founders();
     options.initial_cluster_state = "new";
-    options.force_new_cluster = force_[board];
   });
 }
 

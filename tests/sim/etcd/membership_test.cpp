@@ -79,7 +79,7 @@ TEST_F(MembershipTest, a_fourth_member_joins_and_the_cluster_bears_the_loss_of_o
   ASSERT_TRUE(added) << added.error().message;
   EXPECT_EQ(added->members.size(), 4U);
   EXPECT_EQ(added->member.name, "");
-  auto joined = cluster_.join(fourth, 0);
+  auto joined = cluster_.join(fourth, 1);
   ASSERT_TRUE(joined) << joined.error().to_string();
   EXPECT_EQ(cluster_.member(fourth).id(), added->member.id);
   EXPECT_EQ(cluster_.member(fourth).cluster_id(), cluster_.member(0).cluster_id());

@@ -271,7 +271,9 @@ class Run {
     }
     pass(seconds(5));
     for (const std::size_t board : order) {
-      if (cards_.serves(board) && cards_.keys(board) == cards_.keys(survivor)) continue;
+      if (cards_.serves(board) && cluster_.running(survivor) &&
+          cards_.keys(board) == cards_.keys(survivor))
+        continue;
       violation(std::format("node{} differs in the repaired cluster", board));
     }
   }
