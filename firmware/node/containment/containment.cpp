@@ -205,6 +205,7 @@ Task<void> Containment::share() {
   if (!options_.shares) shared_ = "";
   if (shared_ == text) co_return;
   json::Value body = json::Object{{"apiVersion", "v1"}, {"kind", "ConfigMap"}};
+  json::set(body, {"metadata", "namespace"}, json::Value(shared_namespace));
   json::set(body, {"metadata", "name"}, json::Value(shared_name));
   json::set(body, {"data", options_.board}, text.empty() ? json::Value() : json::Value(text));
   auto written = co_await client_->patch(kube::resources::config_maps, shared_namespace,
