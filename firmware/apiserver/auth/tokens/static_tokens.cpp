@@ -35,7 +35,8 @@ Result<StaticTokens> StaticTokens::parse(std::string_view text) {
     const std::size_t end = std::min(text.find('\n'), text.size());
     const std::string_view line = trim(text.substr(0, end));
     text.remove_prefix(std::min(end + 1, text.size()));
-    if (line.empty()) continue;
+    // A spreadsheet saves an empty row as commas.
+    if (line.find_first_not_of(',') == std::string_view::npos) continue;
     std::vector<std::string> fields = fields_of(line);
     if (fields.size() < 3 || fields[0].empty() || fields[1].empty()) {
       return fail(ErrorCode::invalid,

@@ -144,14 +144,14 @@ TEST_F(Files, certificates_keys_and_tokens_may_have_a_byte_order_mark) {
     const std::string file = std::format("board-1/pki/{}", name);
     write(file, utf16(read(file)));
   }
-  const auto config =
-      board({"--apiserver.token-auth-file=" + write("tokens.csv", "\xEF\xBB\xBFsecret,ann,1\r\n"),
-             "--apiserver.oidc-ca-file=" + path("board-1/pki/ca.crt")});
+  const auto config = board(
+      {"--apiserver.token-auth-file=" + write("tokens.csv", "\xEF\xBB\xBFsecret,ann,1\r\n,,\r\n"),
+       "--apiserver.oidc-ca-file=" + path("board-1/pki/ca.crt")});
   ASSERT_EQ(error_of(config), "");
   EXPECT_EQ(error_of(node::check_files(*config, world())), "");
   const auto options = node::apiserver_options(*config, world(), {});
   ASSERT_EQ(error_of(options), "");
-  EXPECT_EQ(options->token_auth_csv, "secret,ann,1\r\n");
+  EXPECT_EQ(options->token_auth_csv, "secret,ann,1\r\n,,\r\n");
   EXPECT_EQ(options->oidc.authority_pem, authority);
 }
 
