@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <format>
 
+#include "platform/regex/class_names.h"
 #include "platform/regex/survey.h"
 
 namespace tripod::regex {
@@ -101,13 +102,15 @@ Regex& Regex::operator=(Regex&& other) noexcept = default;
 Regex::~Regex() = default;
 
 Result<Regex> Regex::parse(std::string_view pattern, Alphabet alphabet, std::uint64_t& steps) {
-  const Survey found = TRY(survey(pattern));
+  Survey found = TRY(survey(pattern));
+  const std::string rewritten = with_re2_class_names(pattern);
+  if (rewritten != pattern) found = TRY(survey(rewritten));
   // Latin-1 and UTF-8 agree on ASCII, and in Latin-1 every class is one instruction or a few.
   const auto encoding = alphabet == Alphabet::ascii && found.suits_latin1
                             ? RE2::Options::EncodingLatin1
                             : RE2::Options::EncodingUTF8;
   for (const std::int64_t bytes_max : {small_bytes_max, large_bytes_max}) {
-    auto compiled = compile(pattern, found, encoding, bytes_max, steps);
+    auto compiled = compile(rewritten, found, encoding, bytes_max, steps);
     if (compiled->ok()) return Regex(std::move(compiled));
     if (compiled->error_code() != RE2::ErrorPatternTooLarge)
       return syntax_error(text_of(compiled->error_code()), compiled->error_arg());

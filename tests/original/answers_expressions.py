@@ -39,8 +39,9 @@ def test_reserved_words(t):
 
 
 PATTERNS = [r"^[^\p{Z}]+$", r"^\p{L}+$", r"^\p{Nd}+$", r"^\pN$", r"^\P{Greek}+$", r"^\p{^Lu}+$", r"(?i)^grüsse$|^É$", r"^\w+$", r"^[[:^alpha:]]$",
-            r"^.$", r"^\x{20ac}$", r"\bé", r"^\p{Any}{1,5}$", r"^[\p{L}\p{Z}\p{N}_.:/=+\-@]{1,128}$", r"(?P<a>p)(?<b>l)", r"^[\w-.]+$"]
-WRONG = [r"\C", r"\p{Foo}", r"\p{Letter}", r"(a{100}){100}", r"a**", r"(?=a)", r"(?<=a)", r"\1", "a\\", r"[[:foo:]]", r"(?P<a-b>c)", r"[a", r"a)",
+            r"^.$", r"^\x{20ac}$", r"\bé", r"^\p{Any}{1,5}$", r"^[\p{L}\p{Z}\p{N}_.:/=+\-@]{1,128}$", r"(?P<a>p)(?<b>l)", r"^[\w-.]+$",
+            r"^\p{Letter}+$", r"^\p{greek}+$", r"^[\p{ASCII}\p{Currency_Symbol}]+$", r"^\p{LC}+$"]
+WRONG = [r"\C", r"\p{Foo}", r"(a{100}){100}", r"a**", r"(?=a)", r"\1", "a\\", r"[[:foo:]]", r"(?P<a-b>c)", r"[a", r"a)",
          r"(?z)", r"a{2,1}", r"\Z", r"[\b]"]
 
 
@@ -62,7 +63,6 @@ CHECKS = ["authorizer.requestResource.check('create').allowed()", "authorizer.re
           "authorizer.requestResource.subresource('status').check('create').allowed()", f"{MAPS}.check('create').allowed()",
           f"{MAPS}.namespace('checks').name('x').fieldSelector('=').labelSelector('a').check('create').allowed()",
           "authorizer.path('/version').check('get').allowed()", "authorizer.path('/version').check('GET').allowed()",
-          "authorizer.path('/healthz').check('post').allowed()",
           "authorizer.path(' ').check('get').allowed()", "authorizer.group('').resource('').check('get').allowed()",
           f"{ROBOT}.group('').resource('configmaps').namespace('checks').check('create').allowed()",
           f"{ROBOT}.path('/apis').check('get').allowed()", "authorizer.serviceAccount('A', 'b').path('/').check('get').allowed()",

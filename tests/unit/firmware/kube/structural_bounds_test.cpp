@@ -121,7 +121,7 @@ TEST(Patterns, have_unicode_classes) {
 }
 
 TEST(Patterns, that_an_earlier_release_stored_and_go_refuses_are_not_checked) {
-  const json::Value stored = json::Object{{"type", "string"}, {"pattern", R"(^\p{Letter}+$)"}};
+  const json::Value stored = json::Object{{"type", "string"}, {"pattern", R"(^\p{Alpha}+$)"}};
   EXPECT_TRUE(join(definition_errors_of(around(stored))).contains("invalid character class range"));
   EXPECT_EQ(join(errors_of(list_of(stored), json::Array(100, "ä"))), "");
 }

@@ -114,6 +114,15 @@ TEST(Regex, knows_unicode_classes_and_cases) {
   EXPECT_FALSE(matches(R"(\w|\d|\s)", "ä٣\u2003")) << "these are ASCII in Go";
 }
 
+TEST(Regex, knows_the_other_names_that_go_has_for_classes) {
+  EXPECT_TRUE(matches(R"(^\p{Letter}\p{decimal number}\P{^currency_symbol}\p{greek}$)", "ä٣€α"));
+  EXPECT_TRUE(matches(R"(^\p{ASCII}\P{ASCII}[]\p{ascii}][^[:digit:]\p{ASCII}]$)", "aä-ö"));
+  EXPECT_FALSE(matches(R"([^]\p{ASCII}])", "a]"));
+  EXPECT_TRUE(matches(R"(^\p{LC}\P{LC}[1\p{LC}]$)", "Äあb"));
+  EXPECT_TRUE(matches(R"(^\Q\p{Letter}\E\\p{x}$)", R"(\p{Letter}\p{x})"));
+  EXPECT_EQ(refusal(R"(\p{Old_Italic}\p{SignWriting}\p{Nko})"), "accepted");
+}
+
 TEST(Regex, compiles_a_repeated_unicode_class_small_for_ascii) {
   std::uint64_t steps = 0;
   const auto tag = Regex::parse(R"(^[\p{L}\p{Z}\p{N}_.:/=+\-@]{1,256}$)", Alphabet::ascii, steps);
