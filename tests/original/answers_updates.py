@@ -189,11 +189,12 @@ def ask_classes(pair):
     for name, change in (("vm", LABEL), ("vm", {"spec": {"priority": None, "preemptionPolicy": None}}), ("vm", {"spec": {"priority": 9}}),
                          ("plain", {"spec": {"tolerations": None}})):
         ask(pair, "PATCH", f"{HOME}/pods/{name}{DRY}", change, fields=[r"^spec.(priority|preemption|tolerations)"])
-    make(pair, f"{HOME}/persistentvolumeclaims", claim("1Gi"))
+    make(pair, f"{HOME}/persistentvolumeclaims", named("early", claim("1Gi")))
     make(pair, "/apis/storage.k8s.io/v1/storageclasses", {
         "metadata": {"name": "std", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}}, "provisioner": "x/y"})
     let_caches_fill()
-    ask(pair, "PATCH", f"{HOME}/persistentvolumeclaims/p", {"metadata": {"finalizers": None}}, fields=["^spec.storageClassName", "^metadata.final"])
+    ask(pair, "PATCH", f"{HOME}/persistentvolumeclaims/early", {"metadata": {"finalizers": None}},
+        fields=["^spec.storageClassName", "^metadata.final"])
 
 
 def ask_certificates(pair):
