@@ -18,7 +18,7 @@ NODE = {"Impersonate-User": "system:node:n1", "Impersonate-Group": "system:nodes
 DRY = "?dryRun=All"
 LABEL = {"metadata": {"labels": {"a": "b"}}}
 # Go appends the difference between two of its structures.
-GO_DIFFERENCE = re.compile(r"(status\.conditions|Forbidden: pod updates may not change fields|spec is immutable after creation).*", re.DOTALL)
+GO_DIFFERENCE = re.compile(r"(and status\.conditions|Forbidden: pod updates may not change fields|spec is immutable after creation).*", re.DOTALL)
 
 
 def ask(pair, method, path, body=None, headers=None, fields=()):
@@ -132,7 +132,9 @@ def ask_accounts(pair):
                     {"env": [{"name": "A", "valueFrom": {"secretKeyRef": {"name": secret, "key": "k"}}}]}):
             ask(pair, "POST", f"{HOME}/pods{DRY}", pod(robot, **use))
             ask(pair, "POST", f"{HOME}/pods{DRY}", pod({**robot, "initContainers": [{"name": "i", "image": "i", **use}]}))
-            ask(pair, "PATCH", f"{HOME}/pods/robot/ephemeralcontainers{DRY}", debugged(**use))
+            answers = pair.both("PATCH", f"{HOME}/pods/robot/ephemeralcontainers{DRY}", debugged(**use))
+            # The original refuses with 500 here, and tripod with 403.
+            pair.compare(f"ephemeral container with {use}", *([answer.body.get("message", "").split("forbidden: ")[-1]] for answer in answers))
     ask(pair, "POST", f"{HOME}/pods{DRY}", pod({**robot, "imagePullSecrets": [{"name": "z"}, {"name": "a"}]}))
     pair.both("DELETE", f"{HOME}/serviceaccounts/robot")
     let_caches_fill()
@@ -210,6 +212,11 @@ def ask_certificates(pair):
                                 ("/status", None), ("", "Approved")):
             change = {"status": {"conditions": [{"type": condition, "status": "True"}]}} if condition else LABEL
             ask(pair, "PATCH", f"{REQUESTS}/c{part}{DRY}", change, {"Impersonate-User": user}, [r"^status.conditions.*type"])
+    approved, denied = ({"type": name, "status": "True"} for name in ("Approved", "Denied"))
+    pair.both("PATCH", f"{REQUESTS}/c/approval", {"status": {"conditions": [approved]}})
+    for part, conditions in (("approval", None), ("status", None), ("approval", [approved, denied]), ("status", [{**approved, "reason": "Other"}]),
+                             ("approval", [{**approved, "status": "False"}])):
+        ask(pair, "PATCH", f"{REQUESTS}/c/{part}{DRY}", {"status": {"conditions": conditions}}, fields=[r"^status.conditions.*(type|reason)"])
 
 
 def test_updates(t):
@@ -226,11 +233,11 @@ MIRRORED = [{}, {"resourceClaims": [{"name": "a", "resourceClaimName": "r"}]}, {
                 {"csi": {"driver": "d"}}, {"configMap": {"name": "m"}}, {"persistentVolumeClaim": {"claimName": "p"}}, {"emptyDir": {}},
                 {"glusterfs": {"endpoints": "e", "path": "p"}}, {"ephemeral": {"volumeClaimTemplate": {"spec": claim("1")["spec"]}}},
                 {"projected": {"sources": [{"serviceAccountToken": {"path": "t"}}]}}, {"projected": {"sources": [{"downwardAPI": {}}]}}))]
-# group, resource, namespace, a name that is the node's and one that is not
+# group, resource, namespace, a name that is the node's and one that is not. Without events.k8s.io, which 1.34 keeps from nodes.
 OBJECTS = [("", "secrets", "home", "debug", "x"), ("", "configmaps", "home", "kube-root-ca.crt", "x"), ("", "pods", "home", "a", "far"),
            ("", "persistentvolumeclaims", "home", "p", "x"), ("", "persistentvolumes", "", "disk", "x"), ("", "nodes", "", "n1", "n2"),
            ("", "serviceaccounts", "home", "default", "x"), ("", "services", "home", "x", "y"), ("", "endpoints", "home", "x", "y"),
-           ("", "events", "home", "x", "y"), ("events.k8s.io", "events", "home", "x", "y"), ("", "namespaces", "", "home", "x"),
+           ("", "events", "home", "x", "y"), ("", "namespaces", "", "home", "x"),
            ("resource.k8s.io", "resourceclaims", "home", "generated", "x"), ("resource.k8s.io", "resourceslices", "", "n1", "n2"),
            ("storage.k8s.io", "volumeattachments", "", "n1", "n2"), ("storage.k8s.io", "csinodes", "", "n1", "n2"),
            ("storage.k8s.io", "csidrivers", "", "d", "x"), ("coordination.k8s.io", "leases", "kube-node-lease", "n1", "n2"),
@@ -270,6 +277,8 @@ def ask_node_authorizer(pair):
                 for name in (*names, ""):
                     if resource == "nodes" and verb in ("update", "patch") and name != "n1":
                         continue  # tripod refuses here what the original leaves to NodeRestriction
+                    if resource == "leases" and subresource:
+                        continue  # there is none
                     ask(pair, "POST", "/apis/authorization.k8s.io/v1/subjectaccessreviews", {"spec": {
                         "user": "system:node:n1", "groups": ["system:nodes"], "resourceAttributes": {
                             "group": group, "resource": resource, "subresource": subresource, "namespace": namespace, "name": name, "verb": verb}}},

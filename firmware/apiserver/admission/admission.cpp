@@ -24,7 +24,7 @@ struct Plugin {
 
 /// In upstream's order.
 constexpr Plugin rows[] = {
-    {.name = "NamespaceLifecycle", .mutate = enter_namespace},
+    {.name = "NamespaceLifecycle", .mutate = enter_namespace, .order = enter_namespace},
     {.name = "LimitRanger", .mutate = set_default_limits, .validate = check_limits},
     {.name = "ServiceAccount", .mutate = attach_account, .validate = check_account},
     {.name = "NodeRestriction",

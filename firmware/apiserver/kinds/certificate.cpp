@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <map>
 
 #include "firmware/apiserver/kinds/strategies.h"
 
@@ -6,37 +7,42 @@ namespace tripod::apiserver::kinds {
 
 namespace {
 
-bool is_approval(const json::Value& condition) {
-  const std::string_view type = json::get_string(condition, "type");
-  return type == "Approved" || type == "Denied";
-}
-
 const json::Array& conditions_of(const json::Value& request) {
   static const json::Array none;
   const json::Array* conditions = json::get_array(request, "status", "conditions");
   return conditions ? *conditions : none;
 }
 
-/// When one came to its status: then, if it had that one before.
-json::Value transition_time(const json::Value& condition, const json::Value& old, WallTime now) {
-  for (const json::Value& known : conditions_of(old)) {
-    if (json::get_string(known, "type") == json::get_string(condition, "type") &&
-        json::get_string(known, "status") == json::get_string(condition, "status") &&
-        known.as_object().contains("lastTransitionTime"))
-      return known.at("lastTransitionTime");
-  }
-  return json::String(to_rfc3339(now));
+/// When each condition came to its status, by type and status.
+using Transitions = std::map<std::pair<std::string_view, std::string_view>, const json::Value*>;
+
+Transitions::key_type state_of(const json::Value& condition) {
+  return {json::get_string(condition, "type"), json::get_string(condition, "status")};
 }
 
-/// Of the subresource approval all that the request has; of status the approvals stay as they are.
-json::Array wanted_conditions(const json::Value& request, const json::Value& old, bool approval) {
-  if (approval) return conditions_of(request);
-  json::Array merged;
-  std::ranges::copy_if(conditions_of(old), std::back_inserter(merged), is_approval);
+Transitions transitions_of(const json::Value& request) {
+  Transitions found;
   for (const json::Value& condition : conditions_of(request)) {
-    if (!is_approval(condition)) merged.push_back(condition);
+    if (const json::Value* time = json::find(condition, "lastTransitionTime"))
+      found.emplace(state_of(condition), time);
   }
-  return merged;
+  return found;
+}
+
+/// Gives the conditions of that type their stored content. Validation refuses a request that adds
+/// or removes one.
+void keep_conditions(json::Array& conditions, const json::Value& old, std::string_view type) {
+  const auto is_of_type = [type](const json::Value& condition) {
+    return json::get_string(condition, "type") == type;
+  };
+  const json::Array& stored = conditions_of(old);
+  const auto* next = stored.begin();
+  for (json::Value& condition : conditions) {
+    if (!is_of_type(condition)) continue;
+    next = std::find_if(next, stored.end(), is_of_type);
+    if (next == stored.end()) return;
+    condition = *next++;
+  }
 }
 
 }  // namespace
@@ -59,18 +65,29 @@ void update_signing_request(json::Value& request, const json::Value& old, const 
 void update_signing_status(json::Value& request, const json::Value& old,
                            const WriteContext& context) {
   const bool approval = context.subresource == "approval";
-  json::Array conditions = wanted_conditions(request, old, approval);
+  json::Array conditions = conditions_of(request);
+  if (!approval) {
+    for (const std::string_view type : {"Approved", "Denied"})
+      keep_conditions(conditions, old, type);
+  }
+  const Transitions transitions = transitions_of(old);
+  const json::Value now = json::String(to_rfc3339(context.now));
   for (json::Value& condition : conditions) {
     if (json::get_string(condition, "lastUpdateTime").empty())
-      json::set(condition, {"lastUpdateTime"}, json::Value(json::String(to_rfc3339(context.now))));
-    if (json::get_string(condition, "lastTransitionTime").empty())
-      json::set(condition, {"lastTransitionTime"}, transition_time(condition, old, context.now));
+      json::set(condition, {"lastUpdateTime"}, now);
+    if (!json::get_string(condition, "lastTransitionTime").empty()) continue;
+    const auto known = transitions.find(state_of(condition));
+    json::set(condition, {"lastTransitionTime"}, known == transitions.end() ? now : *known->second);
   }
   if (approval) {
     const json::Value* status = json::find(old, "status");
     json::set(request, {"status"}, status ? *status : json::Value(json::Object()));
   }
-  if (!conditions.empty()) json::set(request, {"status", "conditions"}, std::move(conditions));
+  if (conditions.empty()) {
+    json::erase(request, {"status", "conditions"});
+  } else {
+    json::set(request, {"status", "conditions"}, std::move(conditions));
+  }
 }
 
 }  // namespace tripod::apiserver::kinds

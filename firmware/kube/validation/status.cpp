@@ -107,6 +107,7 @@ void check_status(std::string_view kind, const Scope& object, const json::Value*
   if (kind == "Namespace") return check_phase(object);
   if (kind == "Node") return object.with("status", check_node_status);
   if (kind == "Job" && old) return check_job_status(object, *old);
+  if (kind == "CertificateSigningRequest" && old) return check_certificate_status(object, *old);
   if (kind == "ResourceClaim") return check_claim_status(object);
   const auto* rule = std::ranges::find(counts, kind, &Counts::kind);
   if (rule == std::end(counts)) return;

@@ -55,10 +55,16 @@ bool enters(const json::Value& quota, const Write& write) {
          kube::is_selected(quota, resource, write.object);
 }
 
-/// What a pod has to say because of the quota, and does not.
+/// What a pod has to say because of the quota, and does not: when it is created or resized, and
+/// when it changes its scopes.
 std::string lack_of(const json::Value& quota, const Write& write) {
   if (write.row.group_resource() != pods) return {};
-  if (write.old && write.context.subresource != "resize" && !enters(quota, write)) return {};
+  const auto has_deadline = [](const json::Value& pod) {
+    return json::get_int(pod, "spec", "activeDeadlineSeconds").has_value();
+  };
+  if (write.old && write.context.subresource != "resize" &&
+      has_deadline(*write.old) == has_deadline(write.object))
+    return {};
   const std::string missing = kube::missing_amounts(write.object, concerned_by(quota, write));
   if (missing.empty()) return {};
   return std::format("failed quota: {}: must specify {}", kube::name_of(quota), missing);

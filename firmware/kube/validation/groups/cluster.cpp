@@ -1,12 +1,15 @@
 // Priority classes, runtime classes, certificate requests, flow schemas, priority levels and
 // storage version migrations: what their tables of ../../schema cannot say.
 
+#include <algorithm>
 #include <cmath>
 #include <format>
 
+#include "firmware/kube/validation/parts.h"
 #include "firmware/kube/validation/pods/pods.h"
 #include "firmware/kube/validation/rules.h"
 #include "platform/base/encoding/base64.h"
+#include "platform/json/items.h"
 
 namespace tripod::kube::validation {
 
@@ -105,7 +108,42 @@ void check_certificate_request(const Scope& request) {
   });
 }
 
+constexpr std::string_view final_conditions[] = {"Approved", "Denied", "Failed"};
+
+std::ptrdiff_t count_conditions(const json::Value& request, std::string_view type) {
+  return std::ranges::count_if(
+      json::items_of(request, "status", "conditions"),
+      [type](const json::Value& condition) { return json::get_string(condition, "type") == type; });
+}
+
+void check_final_conditions(const Scope& request) {
+  request.with("status", [](const Scope& status) {
+    std::string_view decision;
+    status.each("conditions", [&](const Scope& condition, std::size_t) {
+      const std::string_view type = condition.text("type");
+      if (!std::ranges::contains(final_conditions, type)) return;
+      if (const auto value = condition.text("status"); !value.empty() && value != "True")
+        condition.add(not_supported(condition.path.child("status"), value, {"True"}));
+      if (type == "Failed") return;
+      if (decision.empty()) decision = type;
+      if (decision == type) return;
+      status.add(invalid(status.path.child("conditions"), type,
+                         "Approved and Denied conditions are mutually exclusive"));
+    });
+  });
+}
+
+void check_conditions_update(const Scope& request, const json::Value& old) {
+  check_what_is_new(request, &old, check_final_conditions);
+  for (const std::string_view type : final_conditions) {
+    if (count_conditions(request.value, type) >= count_conditions(old, type)) continue;
+    request.add(forbidden("status.conditions",
+                          std::format("updates may not remove a condition of type \"{}\"", type)));
+  }
+}
+
 void check_certificate_request_update(const Scope& request, const json::Value& old) {
+  check_conditions_update(request, old);
   const json::Value* before = json::find(old, "spec");
   request.with("spec", [before](const Scope& spec) {
     if (before && !json::equal_semantic(&spec.value, before))
@@ -266,6 +304,20 @@ constexpr KindRules rules[] = {
 };
 
 }  // namespace
+
+void check_certificate_status(const Scope& request, const json::Value& old) {
+  check_conditions_update(request, old);
+  for (const std::string_view type : {"Approved", "Denied"}) {
+    if (count_conditions(request.value, type) <= count_conditions(old, type)) continue;
+    request.add(forbidden("status.conditions",
+                          std::format("updates may not add a condition of type \"{}\"", type)));
+  }
+  const std::string_view issued = json::get_string(old, "status", "certificate");
+  if (!issued.empty() && json::get_string(request.value, "status", "certificate") != issued) {
+    request.add(
+        forbidden("status.certificate", "updates may not modify existing certificate content"));
+  }
+}
 
 std::span<const KindRules> cluster_rules() {
   return rules;

@@ -185,8 +185,8 @@ void check_resize(const Scope& pod, const json::Value& old) {
     return;
   }
   if (qos_class(pod.value) != qos_class(old)) {
-    pod.add(invalid("spec", qos_class(pod.value),
-                    "Pod QOS Class may not change as a result of resizing"));
+    pod.add(
+        invalid("spec", qos_class(old), "Pod QOS Class may not change as a result of resizing"));
   }
   pod.with("spec", [&old](const Scope& spec) {
     if (const json::Value* before = json::find(old, "spec")) check_resized(spec, *before);

@@ -52,6 +52,18 @@ TEST_F(AdmissionTest, namespaces_must_be_there) {
   EXPECT_EQ(missing.message(), "namespaces \"none\" not found");
 }
 
+TEST_F(AdmissionTest, a_terminating_namespace_takes_no_tokens_bindings_or_evictions) {
+  const std::string home = "/api/v1/namespaces/ending";
+  make("/api/v1/namespaces", named("ending"));
+  make(home + "/pods", pod("a"));
+  ASSERT_EQ(remove(home).code, 200);
+  settle();
+  EXPECT_EQ(post(home + "/serviceaccounts/default/token", R"({"spec":{}})").code, 403);
+  EXPECT_EQ(post(home + "/pods/a/binding", named("a", R"(,"target":{"name":"n"})")).code, 403);
+  EXPECT_EQ(post(home + "/pods/a/eviction", named("a")).code, 403);
+  EXPECT_EQ(remove(home + "/pods/a").code, 200);
+}
+
 TEST_F(AdmissionTest, limit_ranges_fill_in_and_bound) {
   make("/api/v1/namespaces/default/limitranges",
        named("l", R"(,"spec":{"limits":[{"type":"Container","default":{"cpu":"500m"},

@@ -73,6 +73,8 @@ TEST_F(ApiServerTest, approval_and_status_of_a_certificate_request_change_their_
   json::set(wanted, {"status", "conditions"},
             json::Array{json::Value{{"type", "Approved"}, {"status", "True"}, {"reason", "me"}}});
   json::set(wanted, {"status", "certificate"}, "eA==");
+  EXPECT_EQ(put(std::format("{}/r/status", requests), json::serialize(wanted)).code, 422)
+      << "a signer does not approve";
   const Answer approved = put(std::format("{}/r/approval", requests), json::serialize(wanted));
   ASSERT_EQ(approved.code, 200) << approved.text;
   EXPECT_EQ(json::get_array(approved.body, "status", "conditions")->size(), 1U);
@@ -82,13 +84,26 @@ TEST_F(ApiServerTest, approval_and_status_of_a_certificate_request_change_their_
       R"({"status":{"conditions":[{"type":"Approved","status":"True"},{"type":"Noted","status":"True"}]}})");
   EXPECT_EQ(json::get_array(noted.body, "status", "conditions")->size(), 2U) << noted.text;
 
-  wanted = noted.body;
-  json::set(wanted, {"status", "conditions"}, json::Array());
-  json::set(wanted, {"status", "certificate"}, "eA==");
-  const Answer issued = put(std::format("{}/r/status", requests), json::serialize(wanted));
+  const auto change = [&](std::string_view subresource, std::string_view status) {
+    return patch(std::format("{}/r/{}", requests, subresource), "merge-patch",
+                 std::format(R"({{"status":{}}})", status));
+  };
+  for (const char* subresource : {"status", "approval"}) {
+    EXPECT_EQ(change(subresource, R"({"conditions":null})").code, 422) << subresource;
+    EXPECT_EQ(change(subresource, R"({"conditions":[{"type":"Approved","status":"True"},
+                                                   {"type":"Denied","status":"True"}]})")
+                  .code,
+              422)
+        << subresource;
+  }
+  EXPECT_EQ(change("approval", R"({"conditions":[{"type":"Approved","status":"False"}]})").code,
+            422);
+  const Answer issued = change("status", R"({"certificate":"eA==",
+      "conditions":[{"type":"Approved","status":"True","reason":"other"}]})");
   ASSERT_EQ(issued.code, 200) << issued.text;
-  EXPECT_EQ(json::get_array(issued.body, "status", "conditions")->size(), 1U) << "still approved";
+  EXPECT_EQ(json::find_pointer(issued.body, "/status/conditions/0/reason"), nullptr);
   EXPECT_EQ(json::get_string(issued.body, "status", "certificate"), "eA==");
+  EXPECT_EQ(change("status", R"({"certificate":"eQ=="})").code, 422);
 }
 
 TEST_F(ApiServerTest, generation_counts_changes_of_what_the_row_names) {
