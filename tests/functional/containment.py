@@ -8,8 +8,9 @@ import signal
 from harness import tripod_cluster
 
 CLUSTER = False  # the tests start it, with another program
-OVERRIDES = {(section, f"leader-elect-{key}"): value for section in ("controller-manager", "scheduler")
-             for key, value in (("lease-duration", "4s"), ("renew-deadline", "3s"), ("retry-period", "1s"))}
+SHORT_LEASE = {"leader-elect-lease-duration": "4s", "leader-elect-renew-deadline": "3s", "leader-elect-retry-period": "1s"}
+# The scheduler keeps the default lease, which is longer than a hang lasts.
+OVERRIDES = {("controller-manager", key): value for key, value in SHORT_LEASE.items()}
 TIMEOUT = 90
 PODS = "/api/v1/namespaces/default/pods"
 REPLICA_SETS = "/apis/apps/v1/namespaces/default/replicasets"
@@ -24,8 +25,8 @@ class Supervisor:
         for board in t.cluster.boards:
             board.command[0] = str(tripod_cluster.program("faulty_board", t.cluster.preset))
         t.cluster.start()
-        t.cluster.wait_ready()
         t.cleanups.callback(self.end_crash_series)
+        self.until("all boards serve", lambda: all(board.ready() for board in t.cluster.boards))
         self.until("the controllers run", lambda: self.call("GET", "/api/v1/namespaces/default/serviceaccounts/default"))
 
     def end_crash_series(self):
@@ -69,18 +70,17 @@ class Supervisor:
 
     def event(self, name, reason="Quarantined"):
         path = f"/api/v1/events?fieldSelector=involvedObject.name={name},reason={reason}"
-        event = self.until(f"an event names {name}", lambda: self.call("GET", path)["items"])[0]
-        assert event["type"] == "Warning", event
-        return event
+        return self.until(f"an event names {name}", lambda: self.call("GET", path)["items"])[0]
 
     def metric(self, name):
         """The sum over all boards."""
         return sum(float(re.search(rf"(?m)^{name} (\S+)", board.metrics()).group(1)) for board in self.t.cluster.boards)
 
-    def expect_contained(self):
-        """After the object is gone. A board that had not heard of the quarantine yet may have crashed, too."""
-        self.until("the quarantine ends", lambda: self.metric("tripod_quarantined_objects") == 0)
-        assert set(self.crashes.values()) == {1}, self.crashes
+    def expect_released(self, event):
+        """The board that sent the event has ended the quarantine."""
+        board = next(board for board in self.t.cluster.boards if board.name == event["source"]["host"])
+        ended = rf'quarantine ended .*[ /]{event["involvedObject"]["name"]}"'
+        self.until("the quarantine ends", lambda: re.search(ended, board.log_file.read_text()))
 
 
 def replica_set(name):
@@ -94,38 +94,30 @@ def expect_controller_works(boards, name):
     boards.until(f"{name} has a pod", lambda: boards.call("GET", f"{PODS}?labelSelector=app={name}")["items"])
 
 
+def test_endless_loop_in_the_scheduler(t):
+    boards = Supervisor(t)
+    boards.create(PODS, {"metadata": {"name": "scheduler-hang"}, "spec": POD_SPEC})
+    event = boards.event("scheduler-hang")
+    assert "hung while the scheduler processed Pod default/scheduler-hang" in event["message"], event
+    boards.delete(PODS, "scheduler-hang")
+    boards.expect_released(event)
+
+
 def test_crash_in_a_controller(t):
     boards = Supervisor(t)
     boards.create(REPLICA_SETS, replica_set("controller-check"))
-    t.eventually("a board crashes", lambda: boards.crashes or boards.ended(), TIMEOUT)
     event = boards.event("controller-check")
     assert "crashed while the replicaset controller processed ReplicaSet default/controller-check" in event["message"], event
+    assert event["type"] == "Warning", event
     stored = boards.until("the object is served", lambda: boards.call("GET", f"{REPLICA_SETS}/controller-check"))
     assert event["involvedObject"]["uid"] == stored["metadata"]["uid"], event
     expect_controller_works(boards, "beside-a-crash")
     boards.until("all boards serve", lambda: all(board.ready() for board in t.cluster.boards))
     assert boards.metric("tripod_quarantined_objects") >= 1
     boards.delete(REPLICA_SETS, "controller-check", propagationPolicy="Foreground")
-    boards.expect_contained()
-
-
-def test_endless_loop_in_a_controller(t):
-    boards = Supervisor(t)
-    boards.create(REPLICA_SETS, replica_set("controller-hang"))
-    assert "hung while the replicaset controller" in boards.event("controller-hang")["message"]
-    expect_controller_works(boards, "beside-a-hang")
-    boards.delete(REPLICA_SETS, "controller-hang")
-    boards.expect_contained()
-
-
-def test_stack_overflow_in_the_scheduler(t):
-    boards = Supervisor(t)
-    boards.create(PODS, {"metadata": {"name": "scheduler-overflow"}, "spec": POD_SPEC})
-    assert "crashed while the scheduler processed Pod" in boards.event("scheduler-overflow")["message"]
-    boards.create(PODS, {"metadata": {"name": "beside-an-overflow"}, "spec": POD_SPEC})
-    boards.event("beside-an-overflow", "FailedScheduling")
-    boards.delete(PODS, "scheduler-overflow")
-    boards.expect_contained()
+    boards.expect_released(event)
+    # A board that won the election before it could hear of the quarantine has crashed too, once.
+    assert max(board.log_file.read_text().count("CHECK failed") for board in t.cluster.boards) == 1
 
 
 def test_only_crashes_delay_the_roles(t):

@@ -1,15 +1,14 @@
-"""As containment.py, on a single board that runs pods: faults in the kubelet and in an event handler of the network, and a board
-that the kernel kills for lack of memory."""
+"""As containment.py, on a single board that runs pods: faults in the kubelet, the scheduler and an event handler of the network,
+and a board that the kernel kills for lack of memory."""
 
 import os
 from pathlib import Path
 
-import containment
-from containment import PODS, REPLICA_SETS, Supervisor, expect_controller_works, replica_set
+from containment import PODS, REPLICA_SETS, SHORT_LEASE, Supervisor, expect_controller_works, replica_set
 from pod_lab import Boards, pod
 
 CLUSTER = False  # the tests start it, with another program
-OVERRIDES = containment.OVERRIDES
+OVERRIDES = {(section, key): value for section in ("controller-manager", "scheduler") for key, value in SHORT_LEASE.items()}
 PLACE = Boards(1)
 NODES_PATH = "/api/v1/nodes"
 MEMORY_BYTES_MAX = 128 << 20
@@ -20,23 +19,41 @@ def expect_pod_runs(boards, name):
     boards.until(f"{name} runs", lambda: boards.call("GET", f"{PODS}/{name}")["status"]["phase"] == "Running")
 
 
+def expect_one_crash(boards, event):
+    boards.expect_released(event)
+    assert boards.crashes == {1: 1}, boards.crashes
+
+
 def test_crash_in_the_kubelet(t):
     boards = Supervisor(t)
     PLACE.bring_up(t.cluster)
     boards.create(PODS, pod("kubelet-segfault", "sleep 1000"))
-    assert "crashed while the kubelet processed Pod" in boards.event("kubelet-segfault")["message"]
+    event = boards.event("kubelet-segfault")
+    assert "crashed while the kubelet processed Pod" in event["message"], event
     expect_pod_runs(boards, "beside-a-segfault")
     boards.delete(PODS, "kubelet-segfault")  # gracefully: the kubelet has to confirm it
-    boards.expect_contained()
+    expect_one_crash(boards, event)
+
+
+def test_stack_overflow_in_the_scheduler(t):
+    boards = Supervisor(t)
+    boards.create(PODS, pod("scheduler-overflow", "sleep 1000"))
+    event = boards.event("scheduler-overflow")
+    assert "crashed while the scheduler processed Pod" in event["message"], event
+    boards.create(PODS, pod("beside-an-overflow", "sleep 1000"))
+    boards.event("beside-an-overflow", "Scheduled")
+    boards.delete(PODS, "scheduler-overflow")
+    expect_one_crash(boards, event)
 
 
 def test_crash_in_an_event_handler(t):
     boards = Supervisor(t)
     boards.create(NODES_PATH, {"metadata": {"name": "handler-check"}})
-    assert "the event handler in node_network.cpp processed Node" in boards.event("handler-check")["message"]
+    event = boards.event("handler-check")
+    assert "the event handler in node_network.cpp processed Node" in event["message"], event
     expect_pod_runs(boards, "beside-a-handler")
     boards.delete(NODES_PATH, "handler-check")
-    boards.expect_contained()
+    expect_one_crash(boards, event)
 
 
 def test_out_of_memory(t):
@@ -51,7 +68,8 @@ def test_out_of_memory(t):
         swap.write_text("0")
     (group / "cgroup.procs").write_text(str(t.cluster.board(1).pid()))
     boards.create(REPLICA_SETS, replica_set("controller-memory"))
-    assert "ran out of memory while the replicaset controller" in boards.event("controller-memory")["message"]
+    event = boards.event("controller-memory")
+    assert "ran out of memory while the replicaset controller" in event["message"], event
     expect_controller_works(boards, "beside-no-memory")
     boards.delete(REPLICA_SETS, "controller-memory")
-    boards.expect_contained()
+    expect_one_crash(boards, event)

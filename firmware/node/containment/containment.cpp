@@ -144,13 +144,13 @@ Task<void> Containment::report_delay() {
 Task<void> Containment::watch_offenders() {
   const async::ScopeCore& scope = co_await async::current_scope();
   while (!scope.cancelled()) {
-    co_await share();  // first, because another board may be about to lead
     const std::vector<Offender> offenders = history_.offenders();
     for (const Offender& offender : offenders) {
       if (offender.active) co_await check(offender);
     }
     history_.expire(clock_.wall_now());
     apply();
+    co_await share();
     if (!quarantine_.work_ids.empty() || shared_ != "") {
       std::ignore = co_await async::sleep_for(clock_, check_interval);
     } else if (!history_.offenders().empty()) {
@@ -174,8 +174,9 @@ Task<void> Containment::check(Offender offender) {
     history_.observe(offender.work_id, fingerprint_of(live ? &*live : nullptr), clock_.wall_now());
     involved = reference_to(work, live ? kube::uid_of(*live) : "");
   }
-  if (!offender.reported &&
-      co_await send_warning(std::move(involved), "Quarantined", message_about(offender)))
+  if (offender.reported) co_return;
+  co_await share();  // before the event, because another board may be about to lead
+  if (co_await send_warning(std::move(involved), "Quarantined", message_about(offender)))
     history_.set_reported(offender.work_id);
 }
 
