@@ -108,8 +108,10 @@ Revisions sort_revisions(const kube::Resource& resource, const json::Value& owne
     json::set(newest, {"revision"}, json::Value(next));
     revisions.writes.push_back(update(kube::resources::controller_revisions, std::move(newest)));
   } else {
-    revisions.writes.push_back(create(kube::resources::controller_revisions,
-                                      new_revision(resource, owner, std::move(data), next, taken)));
+    json::Value made = new_revision(resource, owner, std::move(data), next, taken);
+    revisions.is_unselected = !selector_of(resource, owner).matches(kube::labels_of(made));
+    if (!revisions.is_unselected)
+      revisions.writes.push_back(create(kube::resources::controller_revisions, std::move(made)));
   }
   return revisions;
 }

@@ -16,6 +16,8 @@ struct Revisions {
   /// again then.
   kube::ObjectPtr latest;
   std::vector<Write> writes;
+  /// There is no latest one, and the owner's selector would not match it (unselected.h).
+  bool is_unselected = false;
 };
 
 /// The revisions that `owner` controls or may adopt. Only those that pods can be made from keep

@@ -24,7 +24,8 @@ void EventRecorder::record(const Resource& resource, const json::Value& about, E
                            std::string_view reason, std::string_view message,
                            std::string_view component) {
   if (component.empty()) component = component_;
-  if (!admit(uid_of(about), component)) return;
+  // Warnings have a budget of their own: many created pods must not hide the one that failed.
+  if (!admit(uid_of(about), std::format("{}/{}", component, type == EventType::normal))) return;
   const WallTime wall = client_.clock().wall_now();
   const std::string now = to_rfc3339(wall);
   const std::string_view ns = namespace_of(about).empty() ? "default" : namespace_of(about);

@@ -4,6 +4,7 @@
 #include "firmware/controllers/shell/write_budget.h"
 #include "firmware/controllers/workloads/daemon_set/plan.h"
 #include "firmware/controllers/workloads/revisions.h"
+#include "firmware/controllers/workloads/unselected.h"
 #include "firmware/kube/match/node_fit.h"
 
 namespace tripod::controllers {
@@ -180,6 +181,8 @@ Decision reconcile_daemon_set(const DaemonSetView& view, WallTime now) {
   Revisions revisions =
       sort_revisions(resource, owner, std::move(owned.owned), view.revision_taken);
   decision.writes = std::move(revisions.writes);
+  if (revisions.is_unselected)
+    return {.notes = {unselected_note(resource, owner, kube::resources::controller_revisions)}};
   if (!revisions.latest) return decision;
   const std::string hash(pod_label_of(*revisions.latest));
   Plan plan{.view = view,
@@ -192,6 +195,8 @@ Decision reconcile_daemon_set(const DaemonSetView& view, WallTime now) {
             .starting = {},
             .ending = {},
             .decision = {}};
+  if (!selector.matches(kube::labels_of(plan.daemon)))
+    return {.notes = {unselected_note(resource, owner, kube::resources::pods)}};
   for (const kube::ObjectPtr& node : view.nodes)
     plan.fits[std::string(kube::name_of(*node))] = fit_of(*node, plan.daemon);
   sort_pods(plan, pods.owned);

@@ -1,8 +1,10 @@
 // How many pods of a job are to run at a time, and which.
 
+#include "firmware/controllers/ownership/adoption.h"
 #include "firmware/controllers/shell/write_budget.h"
 #include "firmware/controllers/workloads/jobs/plan.h"
 #include "firmware/controllers/workloads/pod_ranking.h"
+#include "firmware/controllers/workloads/unselected.h"
 
 namespace tripod::controllers::jobs {
 namespace {
@@ -117,6 +119,27 @@ json::Value make_pod(const Plan& plan, std::optional<std::int64_t> index, std::u
   return pod;
 }
 
+/// Up to `count` pods; of an indexed job, for these `indexes`. Returns how many.
+std::int64_t create_pods(Plan& plan, std::int64_t count, const std::vector<std::int64_t>& indexes) {
+  constexpr const kube::Resource& resource = kube::resources::jobs;
+  const kube::LabelSelector selector = selector_of(resource, plan.job);
+  WriteBudget budget;
+  std::uint64_t slot = 0;
+  std::int64_t made = 0;
+  for (; made < count && !budget.is_spent(); ++made) {
+    const auto index =
+        plan.indexed() ? std::optional(indexes[static_cast<std::size_t>(made)]) : std::nullopt;
+    json::Value pod = make_pod(plan, index, slot);
+    if (index && !selector.matches(kube::labels_of(pod))) {
+      plan.decision.notes.push_back(unselected_note(resource, plan.job, kube::resources::pods));
+      break;
+    }
+    if (made == 0) plan.pod_writes.push_back(check_owner(resource, plan.job));
+    budget.add(plan.pod_writes, create_pod(resource, plan.job, std::move(pod)));
+  }
+  return made;
+}
+
 /// Pods without an index of this job, and all but one of each index.
 std::vector<kube::ObjectPtr> superfluous(const Plan& plan, std::vector<kube::ObjectPtr>& left) {
   std::vector<kube::ObjectPtr> wrong;
@@ -196,17 +219,7 @@ std::int64_t manage(Plan& plan) {
     indexes = ready_indexes(plan, missing);
     missing = std::ssize(indexes);
   }
-  if (missing > 0) plan.pod_writes.push_back(check_owner(kube::resources::jobs, plan.job));
-  std::uint64_t slot = 0;
-  WriteBudget budget;
-  std::int64_t made = 0;
-  for (; made < missing && !budget.is_spent(); ++made) {
-    const auto index =
-        plan.indexed() ? std::optional(indexes[static_cast<std::size_t>(made)]) : std::nullopt;
-    budget.add(plan.pod_writes,
-               create_pod(kube::resources::jobs, plan.job, make_pod(plan, index, slot)));
-  }
-  return active + made;
+  return active + create_pods(plan, missing, indexes);
 }
 
 }  // namespace tripod::controllers::jobs

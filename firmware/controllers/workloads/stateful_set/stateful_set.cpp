@@ -3,6 +3,7 @@
 #include "firmware/controllers/shell/numbers.h"
 #include "firmware/controllers/workloads/revisions.h"
 #include "firmware/controllers/workloads/stateful_set/plan.h"
+#include "firmware/controllers/workloads/unselected.h"
 #include "firmware/kube/values/seconds.h"
 
 namespace tripod::controllers {
@@ -239,6 +240,8 @@ Decision reconcile_stateful_set(const StatefulSetView& view, WallTime now) {
   } else {
     decision.writes = std::move(revisions.writes);
   }
+  if (revisions.is_unselected)
+    return {.notes = {unselected_note(resource, owner, kube::resources::controller_revisions)}};
   if (!revisions.latest) return decision;
   const json::Value& current = current_revision(owner, revisions);
   Plan plan{.view = view,

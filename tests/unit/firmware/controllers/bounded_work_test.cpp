@@ -176,6 +176,33 @@ TEST(BoundedDecision, old_revisions_are_held_without_their_templates) {
   EXPECT_EQ(bytes / large_bytes, 1U);
 }
 
+TEST(BoundedDecision, nothing_is_made_that_the_selector_excludes) {
+  const auto excluding = [](std::string_view label) {
+    json::Value owner = workload(R"({"completions":1,"completionMode":"Indexed"})", false);
+    json::ensure_array(owner, {"spec", "selector", "matchExpressions"})
+        .push_back(json::Object{{"key", label}, {"operator", "DoesNotExist"}});
+    return shared(std::move(owner));
+  };
+  const auto revised = excluding("controller.kubernetes.io/hash");
+  json::Value daemons = *excluding("pod-template-generation");
+  kube::set_annotation(daemons, "deprecated.daemonset.template.generation", "1");
+  for (const Decision& decision :
+       {reconcile_stateful_set({.owner = revised, .revision_taken = never_taken}, now),
+        reconcile_daemon_set({.owner = revised, .revision_taken = never_taken}, now),
+        reconcile_daemon_set({.owner = shared(daemons),
+                              .revisions = first_revision(kube::resources::daemon_sets, daemons)},
+                             now),
+        reconcile_job({.owner = excluding("batch.kubernetes.io/job-completion-index"),
+                       .pod_taken = never_taken},
+                      now)}) {
+    EXPECT_EQ(creations(decision, kube::resources::pods), 0U);
+    EXPECT_EQ(creations(decision, kube::resources::controller_revisions), 0U);
+    EXPECT_FALSE(decision.again_after);
+    ASSERT_EQ(decision.notes.size(), 1U);
+    EXPECT_EQ(decision.notes[0].reason, "FailedCreate");
+  }
+}
+
 TEST(HugeSeconds, a_job_is_far_from_its_deadline) {
   for (const std::int64_t seconds : {std::int64_t{10'000'000'000'000}, std::int64_t{INT64_MAX}}) {
     json::Value job = workload("{}", false);
@@ -211,12 +238,12 @@ struct BoundedWorkTest : ClusterTest {};
 
 TEST_F(BoundedWorkTest, later_decisions_make_the_rest) {
   json::Value set = workload(R"({"replicas":1,"podManagementPolicy":"Parallel"})", false);
-  constexpr std::size_t count = 9;  // they get the selector's label, so a budget does not hold them
-  json::set(set, {"spec", "selector", "matchLabels", "x"}, large_text());
-  json::set(set, {"spec", "template", "metadata", "labels", "x"}, large_text());
+  constexpr std::size_t count = large_per_decision + 2;
   for (std::size_t i = 0; i < count; ++i) {
-    json::ensure_array(set, {"spec", "volumeClaimTemplates"})
-        .push_back(kube::make_object({"", "v1", "PersistentVolumeClaim"}, "", std::to_string(i)));
+    json::Value claim =
+        kube::make_object({"", "v1", "PersistentVolumeClaim"}, "", std::to_string(i));
+    json::set(claim, {"metadata", "annotations", "x"}, large_text());
+    json::ensure_array(set, {"spec", "volumeClaimTemplates"}).push_back(std::move(claim));
   }
   api.put("statefulsets", set);
   std::size_t claims_before_pod = 0;

@@ -52,14 +52,21 @@ const kube::schema::Type* patched_type(std::string_view plural) {
 }
 
 /// fieldValidation=Strict. A CHECK, because some writers ignore a refusal.
+/// Fields that a test has put into the `stored` object do not count.
 void insist_on_known_fields(const http::RequestHead& head, json::Value body,
-                            std::string_view plural) {
+                            std::string_view plural, const json::Value* stored) {
   const kube::schema::Type* type = kube::schema::find_type(kube::kind_of(body));
   if (!type) type = patched_type(plural);
   if (!type || body.is_array()) return;
   if (head.method == "PATCH") remove_directives(body);
   std::vector<std::string> unknown;
   (void)kube::conform(*type, body, unknown);
+  if (!unknown.empty() && stored) {
+    json::Value before = *stored;
+    std::vector<std::string> planted;
+    (void)kube::conform(*type, before, planted);
+    std::erase_if(unknown, [&](const auto& each) { return std::ranges::contains(planted, each); });
+  }
   CHECK(unknown.empty(), std::format("{} {}: {}", head.method, head.path, join(unknown, ", ")));
 }
 
@@ -291,8 +298,10 @@ MemoryApi::Answer MemoryApi::handle(const http::RequestHead& head, const Bytes& 
   auto document =
       body.empty() ? Result<json::Value>(json::Value(json::Object())) : json::parse(body);
   if (!document) return {400, status_of(400, "BadRequest", document.error().message)};
-  if (query_value(head, "fieldValidation") == "Strict")
-    insist_on_known_fields(head, *document, target.type);
+  if (query_value(head, "fieldValidation") == "Strict") {
+    insist_on_known_fields(head, *document, target.type,
+                           find(target.type, kube::make_key(target.ns, target.name)));
+  }
   if (head.method != "GET") writes.push_back(head.method + " " + head.path);
   if (head.method == "GET" && target.name.empty()) return list_of(target, head);
   if (head.method == "POST" && target.subresource == "binding") return bind(target, *document);
