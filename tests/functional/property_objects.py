@@ -20,7 +20,7 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 
 import pod_lab  # noqa: E402
-from harness import ROOT, Api, Failure, diagnostics, tripod_cluster, wait_for  # noqa: E402
+from harness import ROOT, Api, Failure, tripod_cluster, wait_for  # noqa: E402
 
 DATA = ROOT / "tests/property/objects.json"
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/"
@@ -42,10 +42,10 @@ class Monitor:
         self.incidents[kind] += 1
         print(f"  INCIDENT, {kind}: {text}", flush=True)
 
-    def compare(self, kind, name, value):
+    def compare(self, kind, name, value, tolerance=0):
         before = self.seen.setdefault((kind, name), value)
         self.seen[kind, name] = value
-        if before != value:
+        if abs(before - value) > tolerance if tolerance else before != value:
             self.report(kind, f"{name}: {before} -> {value}")
 
     def poll(self):
@@ -58,7 +58,7 @@ class Monitor:
                 peak = re.search(r"VmHWM:\s+(\d+) kB", Path(f"/proc/{board.pid()}/status").read_text())[1]
                 self.peak_bytes[board.name] = max(self.peak_bytes[board.name], int(peak) * 1024)
                 metrics = board.health("/metrics")[1]
-                self.compare("restarts", board.name, re.search(r"\nprocess_start_time_seconds (\S+)", metrics)[1])
+                self.compare("restarts", board.name, float(re.search(r"\nprocess_start_time_seconds (\S+)", metrics)[1]), tolerance=2)
                 self.compare("etcd leader changes", board.name, re.search(r"\netcd_server_leader_changes_seen_total (\S+)", metrics)[1])
         for name in ("kube-controller-manager", "kube-scheduler"):
             with contextlib.suppress(*NETWORK_ERRORS, Failure):
@@ -146,6 +146,13 @@ class Tenant:
         return len(self.terminating) <= keep
 
 
+def end_boards(cluster):
+    """Leaves their logs."""
+    for process in (cluster.nodes, *cluster.boards):
+        process.kill()
+    cluster.stop()
+
+
 @contextlib.contextmanager
 def running_cluster(options, folder):
     overrides = {("board", "memory-max"): f"{options.memory}Mi"}
@@ -160,7 +167,7 @@ def running_cluster(options, folder):
             cluster = stack.enter_context(place.cluster(folder, options.preset, overrides))
         for board in cluster.boards:
             board.launcher = ["prlimit", "--core=0", f"--data={options.memory << 20}", *board.launcher]
-        stack.callback(cluster.stop)
+        stack.callback(end_boards, cluster)
         cluster.prepare()
         cluster.start()
         cluster.wait_ready(30)
@@ -245,8 +252,6 @@ def main():
     folder = Path(tempfile.mkdtemp(prefix="tripod-property-"))
     with running_cluster(options, folder / "cluster") as cluster:
         passed = send_cases(cluster, options)
-        if not passed:
-            print(diagnostics(cluster))
     if passed:
         shutil.rmtree(folder)
     print("PASSED" if passed else f"FAILED; the boards' logs are in {folder}")

@@ -225,6 +225,23 @@ TEST(Bounds, fields_that_cannot_be_stored_take_no_memory_for_their_managers) {
   EXPECT_LT(cost.peak_bytes, 1'000'000);
 }
 
+TEST(Bounds, a_new_object_leaves_room_for_its_status_within_the_limit_of_decoding) {
+  const auto with_secrets = [](std::size_t count) {
+    json::Value account =
+        document(R"({"metadata":{"name":"a","namespace":"n","resourceVersion":"1"}})", {});
+    json::ensure_array(account, {"secrets"}) = json::Array(count, json::Object());
+    return account;
+  };
+  const auto errors = [](const json::Value& object, const json::Value* old) {
+    return kube::join(
+        kube::validate({.type = core_type("ServiceAccount"), .object = object, .old = old}));
+  };
+  const json::Value stored = with_secrets(32'000);
+  EXPECT_EQ(errors(with_secrets(29'990), nullptr), "");
+  EXPECT_TRUE(errors(stored, nullptr).contains("more than 30000 nested objects"));
+  EXPECT_EQ(errors(stored, &stored), "");
+}
+
 TEST(Bounds, an_error_abbreviates_a_long_value) {
   const std::string body = kube::invalid("spec", std::string(100'000, 'a'), "is wrong").body();
   EXPECT_LT(body.size(), 9000U);

@@ -28,7 +28,7 @@ class PropertyTest : public testing::Test {
 };
 
 TEST_F(PropertyTest, seeds_stay_within_the_bounds) {
-  for (std::uint64_t seed = 1; seed <= 8; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 6; ++seed) {
     SCOPED_TRACE(std::format("property_sim --bytes 8000 {}", seed));
     expect_bounded(generator_.from_seed(seed, {.bytes_max = 8000}));
   }

@@ -41,7 +41,7 @@ class Run {
 
   Cluster::Response send(const Cluster::Request& request) {
     Cluster::Response response = cluster_.send(Cluster::Caller::editor, request);
-    // Kubernetes answers with 500 for an object that etcd refuses, and for duplicate keys in an apply.
+    // As in Kubernetes: an object that etcd refuses, or duplicate keys in an apply.
     const bool is_expected = response.body.contains("request is too large") ||
                              response.body.contains("failed to create typed patch object");
     if (response.status >= 500 && !is_expected) {

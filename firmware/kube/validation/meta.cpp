@@ -326,6 +326,31 @@ bool keeps_its_schemas(const ValidationRequest& request) {
          });
 }
 
+/// Nested objects, but for those that the server and controllers write.
+std::size_t count_parts(const json::Value& value) {
+  std::size_t count = 0;
+  if (const json::Array* elements = value.if_array()) {
+    for (const json::Value& element : *elements) count += count_parts(element);
+  } else if (const json::Object* members = value.if_object()) {
+    ++count;
+    for (const auto& [key, member] : *members) {
+      if (member.is_structured() && key != "status" && key != "managedFields")
+        count += count_parts(member);
+    }
+  }
+  return count;
+}
+
+/// Decoding accepts 32,768 parts. With its defaults an object has to stay below that, or else no
+/// later write could give it a status or remove its finalizers.
+void check_part_count(const Scope& object, const json::Value* old) {
+  constexpr std::size_t parts_max = 30'000;
+  if (count_parts(object.value) <= parts_max || (old && count_parts(*old) > parts_max)) return;
+  object.add(forbidden("<root>", std::format("may not have more than {} nested objects, with "
+                                             "defaults",
+                                             parts_max)));
+}
+
 /// Rules rely on an object of the right shape.
 void check_rules(const cel::RuleTree& rules, const ValidationRequest& request,
                  FieldErrors& errors) {
@@ -360,6 +385,8 @@ FieldErrors validate(const ValidationRequest& request) {
     if (structure.rules) check_rules(*structure.rules, request, errors);
     return errors;
   }
+  // Decoding does not count the properties of a schema.
+  if (!is_status && kind.group != "apiextensions.k8s.io") check_part_count(object, request.old);
   if (is_status) validation::check_status(kind.kind, object, request.old);
   const validation::KindRules* rules = rules_of(kind.group, kind.kind);
   if (!rules) return errors;
