@@ -20,10 +20,11 @@ std::string_view take_line(std::string_view& rest) {
   return line;
 }
 
-void shape(const structural::Schema& schema, json::Value& object) {
+/// False when the defaults are too large.
+bool shape(const structural::Schema& schema, json::Value& object) {
   (void)structural::prune(schema, object, nullptr,
                           [](json::Value&, const json::Trail&) { return Result<>(); });
-  structural::fill_defaults(schema, object);
+  return structural::fill_defaults(schema, object);
 }
 
 /// The small program for ASCII texts agrees with the general one.
@@ -54,7 +55,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const structural::Tree tree(*schema);
   structural::check_values(tree.root(), *object, nullptr, {}, errors);
   structural::check_lists(tree.root(), *object, nullptr, errors);
-  shape(tree.root(), *object);
+  if (!shape(tree.root(), *object)) return 0;
   json::Value again = *object;
   shape(tree.root(), again);
   CHECK(!errors.empty() || json::equal(again, *object), json::serialize(*object));
