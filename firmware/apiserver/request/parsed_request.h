@@ -32,7 +32,7 @@ struct ParsedRequest {
   bool below_namespace = false;
   /// False if there is no name, or if it comes from a field selector.
   bool name_in_path = false;
-  /// There is a doubled slash before the end of the subresource.
+  /// There is a doubled slash before the end of the subresource, other than an empty namespace.
   bool has_empty_segment = false;
   /// There are segments after the subresource.
   bool has_extra_segments = false;

@@ -148,7 +148,11 @@ Result<ParsedRequest> ParsedRequest::parse(std::string_view method, std::string_
 
   const std::string_view last = segments[segments.size() - extra.size() - 1];
   const std::size_t end = static_cast<std::size_t>(last.data() - info.path.data()) + last.size();
-  request.has_empty_segment = std::string_view(info.path).substr(0, end).contains("//");
+  // Clients list all namespaces by /namespaces//RESOURCE.
+  const bool empty_namespace = request.below_namespace && info.name_space.empty();
+  const auto empty = std::ranges::count(Segments(segments).first(segments.size() - extra.size()),
+                                        std::string_view());
+  request.has_empty_segment = info.path.starts_with("//") || empty > (empty_namespace ? 1 : 0);
   request.has_extra_segments = !extra.empty();
   request.rest = skip_decoded(path, end);
   request.prefix = path.substr(0, path.size() - request.rest.size());

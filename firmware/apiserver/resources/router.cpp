@@ -19,8 +19,7 @@ bool has(Verbs verbs, std::string_view verb) {
 /// must not reach a cluster-scoped object, except for that Namespace itself.
 bool has_scope_of(const Resource& row, const ParsedRequest& request) {
   if (row.namespaced) return !request.info.name_space.empty() || !request.name_in_path;
-  if (row.is_scope) return !request.below_namespace;
-  return request.info.name_space.empty();
+  return !request.below_namespace && (row.is_scope || request.info.name_space.empty());
 }
 
 bool spans_namespaces(const Resource& row, const RequestInfo& info) {

@@ -76,6 +76,8 @@ void expect_as_authorized(const Resource& row, std::string_view method, const st
   }
   std::string asked = *http::percent_decode(path, false);
   if (info.verb == "watch") asked.erase(asked.find("/watch/"), std::string_view("/watch").size());
+  constexpr std::string_view all = "/namespaces//";
+  if (row.namespaced && asked.contains(all)) asked.replace(asked.find(all), all.size(), "/");
   if (asked.ends_with('/')) asked.pop_back();
   const std::string canonical = canonical_path(row, info);
   if (info.subresource == "proxy" && asked.starts_with(canonical + "/")) asked = canonical;
@@ -180,6 +182,8 @@ TEST_F(NamespaceRightsTest, all_rights_in_a_namespace_reach_nothing_outside_of_i
   }
   EXPECT_EQ(ask("owner", "GET", "/api/v1/namespaces/b"), 403);
   EXPECT_EQ(ask("owner", "GET", "/api/v1/namespaces//secrets"), 403);
+  EXPECT_EQ(get("/api/v1/namespaces//secrets").code, 200) << "those of all namespaces";
+  EXPECT_EQ(remove("/api/v1/namespaces//secrets").code, 405);
   EXPECT_EQ(ask("owner", "GET", "/api/v1/namespaces/a"), 200);
   EXPECT_FALSE(json::find(get("/api/v1/namespaces/b").body, "metadata", "deletionTimestamp"));
 }
