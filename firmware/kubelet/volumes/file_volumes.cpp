@@ -164,7 +164,7 @@ Task<void> FileVolumes::locate(kube::ObjectPtr pod, const Sources* sources) {
       // The record goes with the power. Files on the disk are not synced and may be damaged.
       found.written = !ground.kind_of(memory + "/record").empty() &&
                       !ground.kind_of(std::format("{}/{}", found.folder, current)).empty();
-      if (found.written) found.bytes = ground.folder_use(found.folder).bytes;
+      if (found.written) found.bytes = stored_bytes(ground.folder_use(found.folder));
       return found;
     });
     if (!volume.on_disk) commons_.memory_budget.record(*pod, budget_item(*source), volume.bytes);

@@ -14,6 +14,8 @@ constexpr unsigned mode_by_default = 0644;
 constexpr std::int64_t lifetime_by_default_s = 3600;
 constexpr std::size_t files_bytes_max = 16 * 1024 * 1024;
 constexpr std::size_t file_overhead_bytes = 256;
+constexpr std::uint64_t block_bytes = 4096;
+constexpr std::uint64_t inode_bytes = 1024;
 
 /// A volume may have one key many times over: it must not fill the server's memory.
 struct Files {
@@ -159,8 +161,6 @@ Result<std::vector<VolumeFile>> files_of(const json::Value& volume, const PodFac
 }
 
 std::uint64_t stored_bytes(const std::vector<VolumeFile>& files) {
-  constexpr std::uint64_t block_bytes = 4096;
-  constexpr std::uint64_t inode_bytes = 1024;
   std::uint64_t bytes = block_bytes;
   for (const VolumeFile& file : files) {
     const auto folders = static_cast<std::uint64_t>(std::ranges::count(file.path, '/'));
@@ -168,6 +168,10 @@ std::uint64_t stored_bytes(const std::vector<VolumeFile>& files) {
     bytes += (blocks + folders) * block_bytes + 2 * inode_bytes;  // the file, and a link to it
   }
   return bytes;
+}
+
+std::uint64_t stored_bytes(const os::FolderUse& use) {
+  return block_bytes + use.bytes + use.inodes * 2 * inode_bytes;
 }
 
 }  // namespace tripod::kubelet

@@ -2,6 +2,7 @@
 // The files of volumes that come from the API: configMap, secret, downwardAPI and projected. Pure.
 
 #include "firmware/kubelet/making/environment.h"
+#include "platform/os/pod_ground.h"
 
 namespace tripod::kubelet {
 
@@ -28,5 +29,7 @@ Result<std::vector<VolumeFile>> files_of(const json::Value& volume, const PodFac
                                          const Objects& objects, const Tokens& tokens);
 /// About what they take of a file system: whole blocks, folders and inodes.
 std::uint64_t stored_bytes(const std::vector<VolumeFile>& files);
+/// The same from a measured folder. Rounded up, so that an update of equal size is no growth.
+std::uint64_t stored_bytes(const os::FolderUse& use);
 
 }  // namespace tripod::kubelet
