@@ -16,11 +16,15 @@ namespace tripod::controllers {
 
 class PodMemory {
  public:
+  /// The least that a pod counts, and what each claim counts that is made for it. Every object also
+  /// has entries in the API server, in indexes and in queues.
+  static constexpr std::uint64_t object_bytes_min = std::uint64_t{4} << 10U;
   /// Pods from this size on share one limit with the large pods of all other owners.
   static constexpr std::uint64_t large_pod_bytes = std::uint64_t{16} << 10U;
 
   /// Counts the pods in `pods`, which calls back into this for as long as it changes. `bytes_max`
-  /// is for the pods of one owner, and for all large pods together.
+  /// is for the pods of one owner, and for all large pods together. The pods of all owners may
+  /// take half as much again.
   PodMemory(kube::Store& pods, std::uint64_t bytes_max);
   PodMemory(const PodMemory&) = delete;
   PodMemory& operator=(const PodMemory&) = delete;
@@ -39,6 +43,7 @@ class PodMemory {
   void update(Owners::iterator owner, std::uint64_t pods, std::uint64_t pod_bytes);
 
   std::uint64_t bytes_max_;
+  std::uint64_t bytes_ = 0;        // of the pods of all owners
   std::uint64_t large_bytes_ = 0;  // of all large pods
   Owners owners_;
 };

@@ -81,7 +81,8 @@ bool make_claims(Plan& plan, std::int64_t ordinal) {
       if (kube::is_deleting(*present)) return false;
       continue;
     }
-    if (plan.budget.is_spent()) return false;
+    if (plan.budget.is_spent() || (plan.has_overdue_pod && !plan.pods.contains(ordinal)))
+      return false;
     Write write = create(kube::resources::claims, claim_from(plan, (*templates)[i], ordinal));
     const std::string_view set = kube::name_of(plan.owner);
     const std::string about =

@@ -23,6 +23,9 @@ struct Plan {
   std::vector<Write> writes;
   Decision decision;
   WriteBudget budget{};  // of `claims` and `writes`
+  /// A pod is to be made whose claims were there already. It may have been refused, so no claims
+  /// are made for further pods until it exists.
+  bool has_overdue_pod = false;
 
   std::int64_t start() const {
     return std::max<std::int64_t>(0, json::get_int(owner, "spec", "ordinals", "start").value_or(0));
@@ -42,7 +45,7 @@ struct Plan {
 std::int64_t ordinal_of(std::string_view set, std::string_view pod);
 
 /// Makes the claims of a pod that are missing. False: the pod has to wait, because one
-/// is being deleted or the budget is spent.
+/// is being deleted or cannot be made in this decision.
 bool make_claims(Plan& plan, std::int64_t ordinal);
 /// Who owns the claims of a pod follows from spec.persistentVolumeClaimRetentionPolicy: whatever
 /// they are to go with. False: the budget was spent before all were settled.

@@ -53,10 +53,12 @@ void delete_at(Plan& plan, const json::Value& pod) {
 }
 
 void create_at(Plan& plan, std::int64_t ordinal) {
+  const std::size_t claims_before = plan.claims.size();
   if (!make_claims(plan, ordinal)) {
     plan.decision.look_again_in(std::chrono::seconds(5));
     return;
   }
+  if (plan.claims.size() == claims_before) plan.has_overdue_pod = true;
   json::Value pod = pod_at(plan, ordinal);
   const std::string name(kube::name_of(pod));
   plan.budget.add(plan.writes, with_notes(plan, create(kube::resources::pods, std::move(pod)),

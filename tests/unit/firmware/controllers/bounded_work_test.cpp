@@ -282,11 +282,34 @@ TEST_F(BoundedWorkTest, large_pods_of_all_owners_share_one_limit) {
 
 TEST_F(BoundedWorkTest, replicas_without_end_stop_at_the_limit) {
   Config config = patient();
-  config.pod_memory_bytes_max = 50'000;
-  api.put("deployments", workload(R"({"replicas":2147483647})", false));
+  config.pod_memory_bytes_max = 30 * PodMemory::object_bytes_min;
+  json::Value owner = workload(R"({"replicas":2147483647})", false);
+  api.put("deployments", owner);
   start("a", config);
-  EXPECT_TRUE(loop.run_until([&] { return count_events("FailedCreate") > 0; }, 10s));
-  EXPECT_LT(api.list("pods").size(), 100U);
+  loop.run_for(10s);
+  EXPECT_GT(count_events("FailedCreate"), 0U);
+  const std::size_t first = api.list("pods").size();
+  EXPECT_GE(first, 30U);
+  EXPECT_LE(first, 40U) << "the batch that reaches the limit is sent whole";
+  json::set(owner, {"metadata", "name"}, "second");
+  api.put("deployments", owner);
+  loop.run_for(10s);
+  EXPECT_GT(api.list("pods").size(), first);
+  EXPECT_LE(api.list("pods").size(), 55U);
+}
+
+TEST_F(BoundedWorkTest, claims_do_not_run_ahead_of_pods_that_are_refused) {
+  json::Value set = workload(R"({"replicas":100,"podManagementPolicy":"Parallel"})", false);
+  json::Value claim = kube::make_object({"", "v1", "PersistentVolumeClaim"}, "", "data");
+  json::set(claim, {"metadata", "annotations", "x"}, large_text());
+  json::ensure_array(set, {"spec", "volumeClaimTemplates"}).push_back(std::move(claim));
+  api.put("statefulsets", set);
+  api.intercept = [](const http::RequestHead& head) {
+    return head.method == "POST" && head.path.ends_with("/pods") ? 403 : 0;
+  };
+  start();
+  loop.run_for(1s);
+  EXPECT_EQ(api.list("persistentvolumeclaims").size(), large_per_decision);
 }
 
 }  // namespace
