@@ -6,6 +6,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "firmware/kube/client/quarantine.h"
 #include "platform/base/text.h"
 #include "platform/sim/addresses.h"
 #include "platform/sim/board.h"
@@ -13,6 +14,7 @@
 #include "platform/sim/packet_filter.h"
 #include "platform/sim/pod_links.h"
 #include "tests/unit/firmware/support/memory_api.h"
+#include "tests/unit/firmware/support/memory_crash_record.h"
 #include "tests/unit/firmware/support/test_world.h"
 
 namespace tripod::network {
@@ -61,7 +63,8 @@ struct NodeNetworkTest : testing::Test {
         Options{.node_name = "a",
                 .node_ips = {std::string(board)},
                 .folder = "/data/cni",
-                .reserved_ports = {6443}},
+                .reserved_ports = {6443},
+                .quarantine = &quarantine},
         kube::SharedTexts(), metrics);
     scope->spawn(network->run());
   }
@@ -170,6 +173,8 @@ struct NodeNetworkTest : testing::Test {
   sim::DriftingClock clock{queue};
   sim::SimAddresses addresses{segment, clock, "a"};
   metrics::Registry metrics;
+  test::MemoryCrashRecord record;
+  kube::Quarantine quarantine{.record = record};
   std::uint8_t protocol = tcp;
   std::unique_ptr<Scope> scope;
   std::unique_ptr<NodeNetwork> network;
@@ -393,6 +398,31 @@ TEST_F(NodeNetworkTest, a_policy_holds_when_its_pod_is_attached_though_the_watch
   network->update(pod("web", R"({"metadata":{"labels":{"app":"open"}}})"));
   settle();
   EXPECT_EQ(send("10.244.2.9", ip, 80), ip + ":80");
+}
+
+TEST_F(NodeNetworkTest, a_quarantined_policy_isolates_its_pods_and_allows_nothing) {
+  const std::string work = policy_work(api.put("networkpolicies", document(only_friends))).id();
+  quarantine.work_ids = {work};
+  api.put("pods", *pod("friend", R"({"status":{"podIPs":[{"ip":"10.244.2.8"}]}})"));
+  const std::string ip = attach("web");
+  EXPECT_EQ(send("10.244.2.8", ip, 80), "dropped");
+  quarantine.work_ids.clear();
+  loop.run_for(11s);
+  EXPECT_EQ(send("10.244.2.8", ip, 80), ip + ":80");
+  EXPECT_TRUE(record.seen.contains(work));
+}
+
+TEST_F(NodeNetworkTest, a_quarantined_service_gets_its_rules_afterwards) {
+  const std::string work =
+      kube::Work::on("service proxy", kube::resources::services, "default/web").id();
+  quarantine.work_ids = {work};
+  service({here});
+  EXPECT_NE(send(pod_here, "10.96.0.5", 80), "10.244.1.5:8080");
+  EXPECT_FALSE(record.seen.contains(work));
+  quarantine.work_ids.clear();
+  loop.run_for(11s);
+  EXPECT_EQ(send(pod_here, "10.96.0.5", 80), "10.244.1.5:8080");
+  EXPECT_TRUE(record.seen.contains(work));
 }
 
 TEST_F(NodeNetworkTest, a_new_pod_inherits_nothing_with_its_address) {

@@ -5,6 +5,7 @@
 #include "firmware/kube/client/informer.h"
 #include "platform/async/child_scope.h"
 #include "tests/unit/firmware/controllers/cluster.h"
+#include "tests/unit/firmware/support/memory_crash_record.h"
 
 namespace tripod::node {
 namespace {
@@ -103,22 +104,9 @@ TEST(CrashHistoryTest, the_fingerprint_changes_with_what_may_end_a_quarantine) {
   EXPECT_NE(fingerprint_of(nullptr), plain);
 }
 
-struct MemoryRecord final : os::CrashRecord {
-  const os::LastExit& last_exit() const override { return exit; }
-  void begin(std::string_view work) override { seen.insert(stack.emplace_back(work)); }
-  void end() override { stack.pop_back(); }
-  std::string current() const override { return stack.empty() ? "" : stack.back(); }
-  std::string notes() const override { return saved; }
-  void save_notes(std::string_view text) override { saved = text; }
-
-  os::LastExit exit;
-  std::string saved;
-  std::vector<std::string> stack;
-  std::set<std::string> seen;
-};
-
 struct Board {
-  Board(test::VirtualLoop& loop, test::MemoryApi& api, const std::string& name, MemoryRecord given)
+  Board(test::VirtualLoop& loop, test::MemoryApi& api, const std::string& name,
+        test::MemoryCrashRecord given)
       : record(std::move(given)),
         world(loop, name),
         containment({.board = name}, record, world.world, metrics),
@@ -126,7 +114,7 @@ struct Board {
     containment.use_api(api);
     scope.spawn(containment.run());
   }
-  MemoryRecord record;
+  test::MemoryCrashRecord record;
   test::TestWorld world;
   metrics::Registry metrics;
   Containment containment;
@@ -140,7 +128,7 @@ struct ContainmentTest : controllers::ClusterTest {
     boards.clear();
   }
   Board& boot(const std::string& name, os::LastExit exit = {}, std::string notes = {}) {
-    MemoryRecord record;
+    test::MemoryCrashRecord record;
     record.exit = std::move(exit);
     record.saved = std::move(notes);
     return *contained.emplace_back(std::make_unique<Board>(loop, api, name, std::move(record)));
@@ -219,7 +207,7 @@ TEST_F(ContainmentTest, roles_start_late_only_in_a_crash_loop) {
 }
 
 TEST_F(ContainmentTest, one_handler_misses_the_object_and_catches_up_with_one_change) {
-  MemoryRecord record;
+  test::MemoryCrashRecord record;
   const std::string id =
       Work::on("event handler in a.cpp", kube::resources::pods, "default/p").id();
   kube::Quarantine quarantine{.record = record, .work_ids = {id}};
@@ -242,7 +230,7 @@ TEST_F(ContainmentTest, one_handler_misses_the_object_and_catches_up_with_one_ch
             (std::vector<std::string>{"b.cpp: added 1", "b.cpp: updated 2", "a.cpp: added 2"}));
 }
 
-Task<void> note_steps(os::Clock* clock, const MemoryRecord* record, std::string* steps,
+Task<void> note_steps(os::Clock* clock, const test::MemoryCrashRecord* record, std::string* steps,
                       bool nests) {
   *steps += record->current();
   std::ignore = co_await async::sleep_for(*clock, 1s);
@@ -255,7 +243,7 @@ Task<void> note_steps(os::Clock* clock, const MemoryRecord* record, std::string*
 }
 
 TEST_F(ContainmentTest, every_step_of_a_task_is_recorded_and_nothing_between) {
-  MemoryRecord record;
+  test::MemoryCrashRecord record;
   const kube::Quarantine quarantine{.record = record};
   std::string steps;
   std::string others;
