@@ -7,6 +7,7 @@
 #include "firmware/kube/patch/patch.h"
 #include "firmware/kube/quota/usage.h"
 #include "firmware/kube/validation/validation.h"
+#include "firmware/kubelet/volumes/files.h"
 #include "firmware/scheduler/place.h"
 #include "tests/property/meter.h"
 
@@ -189,6 +190,19 @@ TEST(Growth, managed_fields_with_many_managers) {
                   EXPECT_EQ(json::get_object(*applied, "data")->size() + 1,
                             json::get_object(live, "data")->size());
                 });
+}
+
+TEST(Bounds, labels_are_formatted_once_for_all_files_of_a_volume) {
+  const json::Value pod = document(R"({"metadata":{"labels":{%}}})", {list(300, R"("k#":"")")});
+  const json::Value volume =
+      document(R"({"downwardAPI":{"items":[%]}})",
+               {list(100, R"({"path":"p#","fieldRef":{"fieldPath":"metadata.labels"}})")});
+  const Cost cost = cost_of([&] {
+    const auto files = kubelet::files_of(volume, {.pod = pod}, {}, {});
+    ASSERT_TRUE(files.has_value());
+    EXPECT_EQ(std::ranges::count(files->back().content, '\n'), 299);
+  });
+  EXPECT_LT(cost.steps, 100'000);
 }
 
 TEST(Bounds, a_conflict_does_not_repeat_a_long_manager_name_for_each_field) {

@@ -30,6 +30,8 @@ struct Files {
   }
   std::vector<VolumeFile> all;
   std::size_t bytes = 0;
+  /// By fieldPath. Many files may hold all labels, which have to be formatted and sorted.
+  std::map<std::string_view, std::string> fields;
 };
 
 /// The parts of a volume: itself, or the sources of a projected one.
@@ -105,7 +107,9 @@ Result<> add_fields(const json::Value& source, const PodFacts& facts, const Cont
     const json::Value& item = (*items)[i];
     std::string content;
     if (const json::Value* field = json::find(item, "fieldRef")) {
-      content = TRY(field_of(facts, json::get_string(*field, "fieldPath")));
+      const auto [known, is_new] = files.fields.try_emplace(json::get_string(*field, "fieldPath"));
+      if (is_new) known->second = TRY(field_of(facts, known->first));
+      content = known->second;
     } else if (const json::Value* amount = json::find(item, "resourceFieldRef")) {
       const std::string_view container = json::get_string(*amount, "containerName");
       if (const auto found = containers.find(container); found != containers.end())
