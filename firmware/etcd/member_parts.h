@@ -43,7 +43,7 @@ struct Member::Implementation final : ReplicaHost, peer::Receiver {
   /// What the files of a new member, or of one whose quorum is lost, begin with.
   Result<> begin_list(const raft::Recovered& recovered);
   Result<> begin_log(raft::LogStore& log_store);
-  /// The last index of the log, if the setting acted.
+  /// The last index of the log, when the setting acted, now or at an earlier start.
   Result<std::optional<std::uint64_t>> force_new_cluster(raft::LogStore& log_store);
   Result<raft::LogStore> open_log();
   Result<> open_state();

@@ -99,8 +99,7 @@ Result<> Member::Implementation::begin_log(raft::LogStore& log_store) {
 Result<std::optional<std::uint64_t>> Member::Implementation::force_new_cluster(
     raft::LogStore& log_store) {
   if (!force_is_pending(ground.world, ground.options)) {
-    TRY(review_force(ground.world, ground.options));
-    return std::nullopt;
+    return review_force(ground.world, ground.options);
   }
   const raft::Recovered& recovered = log_store.recovered();
   raft::LogIndex last = recovered.last;  // as it will be once Raft has started
@@ -130,7 +129,7 @@ Result<std::optional<std::uint64_t>> Member::Implementation::force_new_cluster(
   auto replaced = log_store.replace_configuration(
       {.index = index, .voters = {{ground.self()}}, .learners = {}});
   if (!replaced) return wrap("etcd log", replaced.error());
-  TRY(mark_force_used(ground.world, ground.options));
+  TRY(mark_force_used(ground.world, ground.options, last.value));
   return last.value;
 }
 
@@ -238,7 +237,7 @@ Result<> Member::Implementation::listen() {
 }
 
 void Member::Implementation::start() {
-  history.after_apply();
+  history.start();
   transport->start();
   housekeeper->start();
   parts->leases.start();

@@ -104,6 +104,33 @@ def test_cards_flashed_with_the_old_release_do_not_touch_an_updated_survivor(t):
     assert {key.rpartition("/")[2] for key in kept} == set(WRITTEN), kept
 
 
+def test_two_histories_of_the_old_release_stay_apart_after_the_update(t):
+    survivor, reflashed = t.cluster.board(3), t.cluster.boards[:2]
+    t.cluster.stop()
+    for board in t.cluster.boards:
+        board.lose_etcd_data()
+        board.command[0] = old_binary()
+    t.cluster.start()
+    t.cluster.wait_ready(30)
+    t.etcdctl("put", "first", "kept", boards=[3])
+    t.cluster.stop()
+    for board in reflashed:
+        board.lose_etcd_data()
+        board.start()
+    t.cluster.wait_ready(30, reflashed)
+    for number in range(100):
+        t.gateway("kv/put", {"key": "c2Vjb25k", "value": "eA=="}, board=1 + number % 2)
+    t.cluster.stop()
+    seen = len(survivor.log_file.read_text())
+    for board in t.cluster.boards:
+        board.command[0] = str(t.cluster.binary)
+    t.cluster.start()
+    t.cluster.wait_ready(30, reflashed)
+    t.eventually("the survivor refuses them", lambda: "different histories" in survivor.log_file.read_text()[seen:], 20)
+    assert t.etcdctl("get", "first", "--print-value-only", "--consistency=s", boards=[3]).out == "kept\n"
+    assert t.etcdctl("get", "second", "--consistency=s", boards=[3]).out == ""
+
+
 def test_a_snapshot_of_the_old_release_is_restored(t):
     t.cluster.stop()
     members = ",".join(f"{b.name}=https://{b.address}:{tripod_cluster.PEER_PORT}" for b in t.cluster.boards)

@@ -6,8 +6,6 @@
 namespace tripod::etcd::peer {
 namespace {
 
-constexpr Duration patience = std::chrono::seconds(3);
-
 Task<Result<Bytes>> ask(os::World world, PeerTls tls, os::Address address) {
   auto stream = co_await async::connect(world.network, address);
   if (!stream) co_return std::unexpected(stream.error());
@@ -41,8 +39,9 @@ Task<Result<Bytes>> ask(os::World world, PeerTls tls, os::Address address) {
 
 }  // namespace
 
-Task<Result<Bytes>> ask_cluster(os::World world, PeerTls tls, os::Address address) {
-  co_return co_await async::with_timeout(world.clock, patience,
+Task<Result<Bytes>> ask_cluster(os::World world, PeerTls tls, os::Address address,
+                                Duration timeout) {
+  co_return co_await async::with_timeout(world.clock, timeout,
                                          ask(world, std::move(tls), std::move(address)));
 }
 

@@ -10,7 +10,8 @@
 
 namespace tripod::etcd::peer {
 
-/// The answer of the member at `address` (Receiver::describe_cluster), within a few seconds.
-Task<Result<Bytes>> ask_cluster(os::World world, PeerTls tls, os::Address address);
+/// The answer of the member at `address` (Receiver::describe_cluster), within `timeout`.
+Task<Result<Bytes>> ask_cluster(os::World world, PeerTls tls, os::Address address,
+                                Duration timeout = std::chrono::seconds(3));
 
 }  // namespace tripod::etcd::peer

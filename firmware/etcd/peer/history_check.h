@@ -17,7 +17,7 @@ class HistoryCheck {
   /// The hello of a sender that is not in the list of members. False: it has another history, so it
   /// must not be told that it was removed.
   virtual bool check_non_member(MemberId sender, MemberId receiver, BytesView report) = 0;
-  /// A dialed peer sent no report, or `refused` the hello: whether to ask it `who`.
+  /// A dialed peer has answered, or `refused` the hello: whether to ask it `who`, too.
   virtual bool wants_description(MemberId peer, bool refused) = 0;
   /// Its answer. Fails as check_report().
   virtual Result<> check_description(MemberId peer, BytesView description, bool refused) = 0;

@@ -374,7 +374,7 @@ Task<Result<std::shared_ptr<Link>>> Transport::open(os::Address address, Outgoin
   link->send(FrameType::hello, hello(peer->peer.id), true);
   auto greeted = peer->greeted;
   auto met = co_await greeted;
-  if (met && !peer->reports) met = co_await check_description(address, peer->peer.id, false);
+  if (met) met = co_await check_description(address, peer->peer.id, false);
   if (!met) {
     link->close(met.error());
     if (peer->refused) (void)co_await check_description(address, peer->peer.id, true);
@@ -383,15 +383,14 @@ Task<Result<std::shared_ptr<Link>>> Transport::open(os::Address address, Outgoin
   co_return link;
 }
 
-/// For a peer without a history report. One that does not answer is not held against it.
+/// For a peer whose report is missing, or not enough.
 Task<Result<>> Transport::check_description(os::Address address, MemberId id, bool refused) {
   if (setup_.history == nullptr || !setup_.history->wants_description(id, refused)) {
     co_return Result<>{};
   }
-  const auto description = co_await ask_cluster(world_, setup_.tls, address);
-  if (description) co_return setup_.history->check_description(id, *description, refused);
-  if (description.error() == ErrorCode::cancelled) co_return std::unexpected(description.error());
-  co_return Result<>{};
+  const Bytes description =
+      CO_TRY(co_await ask_cluster(world_, setup_.tls, address, greeting_limit));
+  co_return setup_.history->check_description(id, description, refused);
 }
 
 void Transport::on_outgoing(Outgoing& peer, FrameType type, BytesView payload) {

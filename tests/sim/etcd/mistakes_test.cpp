@@ -223,24 +223,66 @@ TEST_F(OneHistory, force_new_cluster_on_an_empty_or_cloned_card_starts_nothing) 
   EXPECT_TRUE(started.error().message.contains("the data belong to member"));
 }
 
-TEST(LoneFounder, reflashed_after_its_cluster_has_grown_founds_nothing) {
-  SimCluster cluster(3, {.size = 1});
-  cluster.leader();
-  for (std::size_t board = 1; board < 3; ++board) {
-    cluster.run_for(seconds(10));
-    ASSERT_EQ(cluster.add_board(), board);
-    ASSERT_TRUE(cluster.wait(cluster.member(0).member_add({.peer_urls = {cluster.peer_url(board)}},
-                                                          Credentials::board())));
-    ASSERT_TRUE(cluster.join(board, 0));
+TEST_F(OneHistory, a_forced_cluster_gets_its_id_also_after_a_power_cut_before_its_election) {
+  const std::uint64_t id = member(0).history_id();
+  stop({0, 1, 2});
+  ASSERT_TRUE(cluster_.try_start(0, [](Options& options) { options.force_new_cluster = true; }));
+  cluster_.crash(0);
+  boot({0});
+  write(0);
+  EXPECT_NE(member(0).history_id(), id);
+}
+
+TEST_F(OneHistory, outdated_cards_say_which_member_they_wait_for) {
+  const sim::Disk::Image images[] = {cards_.image(0), cards_.image(1)};
+  write(0);
+  stop({2, 0, 1});
+  for (const std::size_t board : {0U, 1U}) cards_.write_image(board, images[board]);
+  boot({2, 0, 1});
+  cluster_.run_for(Milliseconds(300));
+  cluster_.crash(2);
+  EXPECT_FALSE(cards_.serves(0));
+  EXPECT_TRUE(member(0).history_problem().starts_with("node2 has committed entries"));
+}
+
+/// Its first image lists only itself, and the cluster has grown since.
+class ReflashedLoneFounder : public testing::Test {
+ protected:
+  void SetUp() override {
+    cluster_.leader();
+    for (std::size_t board = 1; board < 3; ++board) {
+      cluster_.run_for(seconds(10));
+      ASSERT_EQ(cluster_.add_board(), board);
+      ASSERT_TRUE(cluster_.wait(cluster_.member(0).member_add(
+          {.peer_urls = {cluster_.peer_url(board)}}, Credentials::board())));
+      ASSERT_TRUE(cluster_.join(board, 0));
+    }
+    cluster_.run_for(seconds(10));
+    cluster_.stop(0);
+    cluster_.replace_disk(0);
+    cluster_.run_for(seconds(10));
   }
-  cluster.run_for(seconds(10));
-  cluster.stop(0);
-  cluster.replace_disk(0);
-  cluster.run_for(seconds(10));
-  cluster.start(0);
-  cluster.run_for(seconds(10));
-  EXPECT_TRUE(cluster.member(0).lost_data());
-  EXPECT_EQ(cluster.member(0).applied_index(), 0U);
+
+  SimCluster cluster_{3, {.size = 1}};
+};
+
+TEST_F(ReflashedLoneFounder, founds_nothing) {
+  cluster_.start(0);
+  cluster_.run_for(seconds(10));
+  EXPECT_TRUE(cluster_.member(0).lost_data());
+  EXPECT_EQ(cluster_.member(0).applied_index(), 0U);
+}
+
+TEST_F(ReflashedLoneFounder, stops_when_the_others_reach_it_late) {
+  cluster_.isolate(0);
+  cluster_.start(0);
+  cluster_.run_for(seconds(10));
+  ASSERT_TRUE(cluster_.member(0).is_leader());
+  cluster_.heal();
+  cluster_.run_for(seconds(15));
+  EXPECT_TRUE(cluster_.member(0).lost_data());
+  EXPECT_TRUE(cluster_.member(0).history_problem().contains("different histories"));
+  EXPECT_TRUE(cluster_.member(1).hears_leader());
 }
 
 std::uint64_t from_environment(const char* name, std::uint64_t normally) {

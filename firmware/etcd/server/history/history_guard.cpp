@@ -11,9 +11,12 @@ namespace tripod::etcd {
 namespace {
 
 // In election timeouts after the start:
-constexpr int first_contact_wait =
-    2;                         // for the first connections, or for peers that dial a lone one
-constexpr int peers_wait = 5;  // for founders that are missing, and for a longer log
+constexpr int first_contact_wait = 2;  // for the first connections
+constexpr int peers_wait = 5;          // for founders that are missing, and for a longer log
+
+/// Longer than a peer waits between two dials.
+constexpr Duration lone_founder_wait = 2 * peer::Transport::backoff_max;
+constexpr std::size_t strangers_logged_max = 64;
 
 constexpr std::uint32_t has_history_field = 5;  // of a cluster's description
 
@@ -35,6 +38,11 @@ bool started_in(const ClusterDescription& description, MemberId member) {
   return found != description.members.end() && !found->client_urls.empty();
 }
 
+/// A founder has its name from the beginning, and its client URLs from its first start.
+bool is_unstarted_founder(const MemberInfo& member) {
+  return !member.name.empty() && member.client_urls.empty();
+}
+
 /// An earlier release does not say it; then its list of members tells.
 bool has_history(BytesView bytes, const ClusterDescription& description) {
   wire::Reader reader(bytes);
@@ -51,7 +59,6 @@ bool has_history(BytesView bytes, const ClusterDescription& description) {
 HistoryGuard::HistoryGuard(Ground& ground, Consensus& consensus)
     : ground_(ground),
       consensus_(consensus),
-      started_at_(ground.world.clock.now()),
       conflicts_(ground.metrics.gauge("tripod_etcd_history_conflicts",
                                       "Members that have another history than this one.")) {
   own_.life = ground.world.entropy.next();
@@ -79,6 +86,11 @@ Result<> HistoryGuard::open(raft::LogStore& log, std::optional<std::uint64_t> fo
     TRY(ground_.world.storage.remove_file(marker));
   }
   return {};
+}
+
+void HistoryGuard::start() {
+  started_at_ = ground_.world.clock.now();
+  after_apply();
 }
 
 raft::Hooks HistoryGuard::hooks() {
@@ -192,7 +204,7 @@ bool HistoryGuard::may_found(raft::NodeId candidate) const {
   const auto& members = ground_.store->members().all();
   // The cluster of a lone founder may have grown; then its members dial this one.
   if (members.size() == 1) {
-    return own_.base != 0 || (!saw_history_ && running >= first_contact_wait * timeout);
+    return own_.base != 0 || (!saw_history_ && running >= lone_founder_wait);
   }
   bool all_there = true;
   for (const MemberId id : members | std::views::keys) {
@@ -222,8 +234,8 @@ bool HistoryGuard::admits(const raft::Message& message) {
   refresh(message.term > raft.term());
   const Peer& peer = peers_[from];
   if (!data_loss_.empty() || !peer.conflict.empty()) return false;
-  // An earlier release is checked when it is dialed.
-  if (!peer.report && !transport_->connected(from)) return false;
+  // Such a peer is checked when it is dialed.
+  if (!reports_decide(peer) && !transport_->connected(from)) return false;
   if (message.term < raft.term()) return true;
   if (const auto* beat = std::get_if<raft::Heartbeat>(&message.body);
       beat != nullptr && beat->commit > raft.last().index) {
@@ -315,33 +327,54 @@ bool HistoryGuard::check_non_member(MemberId sender, MemberId receiver, BytesVie
   if (bytes.empty() || !report) return true;
   update_own();
   // A founder's first image does not know the members that were added later.
-  if (own_.last.index.value == 0 && receiver == ground_.self() && report->receiver_has_started) {
-    found_blank(sender);
+  const bool knows_this = receiver == ground_.self() && report->receiver_has_started;
+  if (own_.last.index.value == 0 && knows_this) found_blank(sender);
+  const auto reason = find_conflict(own_, *report);
+  const MemberBook& members = ground_.store->members();
+  if (!reason || (members.removed(sender) && was_forced_from(own_, *report))) return true;
+  const std::string text = describe_conflict(sender, &*report, *reason);
+  if (knows_this && members.all().size() == 1 && !members.removed(sender)) {
+    // It went on alone before the cluster that it belongs to could reach it.
+    if (data_loss_.empty()) lose_data(text);
+  } else if (strangers_.size() < strangers_logged_max && strangers_.insert(sender).second) {
+    ground_.log.error(text);
   }
-  return !find_conflict(own_, *report) || was_forced_from(own_, *report);
+  return false;
 }
 
-bool HistoryGuard::wants_description(MemberId peer, bool refused) {
-  if (core().last().index.value == 0) return true;
-  return !refused && has_started(ground_.self()) && !peers_[peer].report;
+/// Reports tell nothing about two histories that earlier releases began, until both have an id.
+bool HistoryGuard::reports_decide(const Peer& peer) const {
+  if (!peer.report) return false;
+  return own_.base || peer.report->base || (own_.id() != 0 && peer.report->id() != 0);
+}
+
+bool HistoryGuard::wants_description(MemberId id, bool refused) {
+  const Peer& peer = peers_[id];
+  if (core().last().index.value == 0) return refused || !peer.report;
+  return !refused && has_started(ground_.self()) && !reports_decide(peer);
 }
 
 Result<> HistoryGuard::check_description(MemberId id, BytesView bytes, bool refused) {
   const auto description = TRY(decode_description(bytes));
-  const bool same_cluster = description.cluster == ground_.origin.cluster;
-  const bool knows_this = started_in(description, ground_.self());
   if (core().last().index.value == 0) {
     const bool history = has_history(bytes, description);
     if (std::exchange(peers_[id].described_history, history) != history && history && refused) {
       ground_.log.warn("founds no cluster while a peer has data", LogField("peer", name_of(id)),
                        LogField("way-out", way_out));
     }
-    if (same_cluster && knows_this) found_blank(id);
+    const bool same_cluster = description.cluster == ground_.origin.cluster;
+    if (same_cluster && started_in(description, ground_.self())) found_blank(id);
     return {};
   }
-  if (refused || !started_in(description, id) || knows_this == has_started(id)) return {};
-  // Each has started in its own history, and one of them has not in the other's.
-  return std::unexpected(conflict_with(id, "they were founded separately"));
+  if (refused || !has_started(ground_.self()) || !started_in(description, id)) return {};
+  // Each has started in its own history. Founders start together, so each has in the other's, too.
+  const MemberInfo* peer_here = ground_.store->members().find(id);
+  const auto self_there = std::ranges::find(description.members, ground_.self(), &MemberInfo::id);
+  if ((peer_here != nullptr && is_unstarted_founder(*peer_here)) ||
+      (self_there != description.members.end() && is_unstarted_founder(*self_there))) {
+    return std::unexpected(conflict_with(id, "one has never started in the history of the other"));
+  }
+  return {};
 }
 
 void HistoryGuard::on_dialed(MemberId id, const Result<>& result) {
@@ -363,16 +396,22 @@ Bytes HistoryGuard::describe(Bytes description) {
 
 // --- telling the operator ---
 
-Error HistoryGuard::conflict_with(MemberId id, std::string_view reason) {
-  const auto summary = [](const HistoryReport& report) {
-    return std::format("history {:016x}, {} entries", report.id(), report.last.index.value);
+std::string HistoryGuard::describe_conflict(MemberId id, const HistoryReport* report,
+                                            std::string_view reason) const {
+  const auto summary = [](const HistoryReport& one) {
+    return std::format("history {:016x}, {} entries", one.id(), one.last.index.value);
   };
+  return std::format(
+      "{} ({}) and this member ({}) have different histories: {}. They refuse each other, and both "
+      "keep their data. {}",
+      name_of(id), report != nullptr ? summary(*report) : "no history id", summary(own_), reason,
+      way_out);
+}
+
+Error HistoryGuard::conflict_with(MemberId id, std::string_view reason) {
   const Peer& peer = peers_[id];
   if (peer.conflict.empty()) {
-    set_conflict(id, std::format("{} ({}) and this member ({}) have different histories: {}. They "
-                                 "refuse each other, and both keep their data. {}",
-                                 name_of(id), peer.report ? summary(*peer.report) : "no history id",
-                                 summary(own_), reason, way_out));
+    set_conflict(id, describe_conflict(id, peer.report ? &*peer.report : nullptr, reason));
   }
   return {ErrorCode::conflict, std::format("different histories: {}", reason)};
 }
@@ -404,6 +443,14 @@ std::string HistoryGuard::problem() const {
       return std::format("this member is empty and founds no cluster while {} has data. {}",
                          name_of(id), way_out);
     }
+  }
+  for (const auto& [id, peer] : peers_) {
+    if (!peer.report || peer.report->committed.index <= core().last().index) continue;
+    if (transport_->connected(id) || consensus_.leader() != 0) continue;
+    return std::format(
+        "{} has committed entries that this member lacks, and is not connected: start it. If it is "
+        "lost, restart the other members to go on without those entries",
+        name_of(id));
   }
   if (!empty || !saw_history_) return {};
   return std::format(

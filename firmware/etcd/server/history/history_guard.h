@@ -6,6 +6,7 @@
 // Lives on the loop thread.
 
 #include <map>
+#include <set>
 
 #include "firmware/etcd/peer/history_check.h"
 #include "firmware/etcd/server/consensus/consensus.h"
@@ -23,6 +24,8 @@ class HistoryGuard final : public peer::HistoryCheck {
   /// For raft::Setup; they refer to this object.
   raft::Hooks hooks();
   void connect(peer::Transport& transport) { transport_ = &transport; }
+  /// Once the member listens, before the first turn.
+  void start();
 
   /// Passes the message to Raft, unless its sender is refused.
   void receive(raft::Message message);
@@ -74,6 +77,9 @@ class HistoryGuard final : public peer::HistoryCheck {
   void update_own();
   void refresh(bool check_again = false);
   bool admits(const raft::Message& message);
+  bool reports_decide(const Peer& peer) const;
+  std::string describe_conflict(MemberId id, const HistoryReport* report,
+                                std::string_view reason) const;
   Error conflict_with(MemberId peer, std::string_view reason);
   void set_conflict(MemberId peer, std::string text);
   void count_conflicts();
@@ -92,6 +98,7 @@ class HistoryGuard final : public peer::HistoryCheck {
   Signature signature_;
   std::size_t started_ = 0;  // members that the state lists as started
   std::map<MemberId, Peer> peers_;
+  std::set<MemberId> strangers_;  // no members, whose other history was logged
   std::optional<std::uint64_t> forced_at_;
   bool saw_history_ = false;  // an earlier start with this empty log was refused
   MonotonicTime started_at_;

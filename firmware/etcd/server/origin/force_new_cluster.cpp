@@ -5,9 +5,13 @@
 
 #include "firmware/etcd/peer/discover.h"
 #include "firmware/etcd/server/origin/bootstrap.h"
+#include "platform/base/text.h"
 
 namespace tripod::etcd {
 namespace {
+
+constexpr std::string_view acted_at_label = "It acted after log entry ";
+constexpr std::size_t marker_bytes_max = 4096;
 
 std::string marker_path(const Options& options) {
   return options.data_dir + "/force-new-cluster.used";
@@ -51,22 +55,32 @@ bool force_is_pending(const os::World& world, const Options& options) {
   return options.force_new_cluster && !world.storage.exists(marker_path(options));
 }
 
-Result<> mark_force_used(const os::World& world, const Options& options) {
-  return world.storage.replace_file(
-      marker_path(options), "force-new-cluster has no effect while this file exists.\n", 0600);
+Result<> mark_force_used(const os::World& world, const Options& options,
+                         std::optional<std::uint64_t> acted_at) {
+  std::string text = "force-new-cluster has no effect while this file exists.\n";
+  if (acted_at) text += std::format("{}{}", acted_at_label, *acted_at);
+  return world.storage.replace_file(marker_path(options), text, 0600);
 }
 
-Result<> review_force(const os::World& world, const Options& options) {
+Result<std::optional<std::uint64_t>> review_force(const os::World& world, const Options& options) {
   const std::string path = marker_path(options);
+  if (!world.storage.exists(path)) return std::nullopt;
+  const Bytes text = TRY(world.storage.read_file(path, marker_bytes_max));
+  const std::size_t label = text.find(acted_at_label);
+  const auto acted_at =
+      label == Bytes::npos
+          ? std::nullopt
+          : to_number<std::uint64_t>(BytesView(text).substr(label + acted_at_label.size()));
   if (!options.force_new_cluster) {
-    return world.storage.exists(path) ? world.storage.remove_file(path) : Result<>();
+    TRY(world.storage.remove_file(path));
+    return acted_at;
   }
   Logger(world.log, "etcd")
       .warn(
           "force-new-cluster has no effect: it acts once. Remove the setting. To use it again, "
           "start once without it, or delete this file",
           LogField("file", path));
-  return {};
+  return acted_at;
 }
 
 Task<Result<>> skip_force_with_quorum(os::World world, Options options, PeerTls tls) {

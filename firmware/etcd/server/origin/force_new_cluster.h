@@ -15,11 +15,13 @@ namespace tripod::etcd {
 /// Whether the setting is on and not used yet.
 bool force_is_pending(const os::World& world, const Options& options);
 
-/// Records that the setting was used, durably.
-Result<> mark_force_used(const os::World& world, const Options& options);
+/// Records that the setting was used, durably. `acted_at`: the last index of the log, if it acted.
+Result<> mark_force_used(const os::World& world, const Options& options,
+                         std::optional<std::uint64_t> acted_at = std::nullopt);
 
 /// At each start at which the setting does not act: warns of a used one, or makes it usable again.
-Result<> review_force(const os::World& world, const Options& options);
+/// Returns what was recorded as `acted_at`.
+Result<std::optional<std::uint64_t>> review_force(const os::World& world, const Options& options);
 
 /// Uses a pending setting up, without acting, if a majority of the members still answers. This
 /// also covers a setting on which an earlier release has acted.
