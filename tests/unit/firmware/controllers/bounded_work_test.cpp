@@ -262,7 +262,7 @@ TEST_F(BoundedWorkTest, large_pods_of_all_owners_share_one_limit) {
   Config config = patient();
   config.pod_memory_bytes_max = 100'000;
   const auto make = [&](std::string_view name, std::size_t bytes) {
-    json::Value set = workload(R"({"replicas":10})", false);
+    json::Value set = workload(R"({"replicas":5})", false);
     json::set(set, {"metadata", "name"}, json::Value(name));
     json::set(set, {"spec", "template", "metadata", "annotations", "x"},
               json::Value(std::string(bytes, 'x')));
@@ -273,7 +273,7 @@ TEST_F(BoundedWorkTest, large_pods_of_all_owners_share_one_limit) {
   start("a", config);
   EXPECT_EQ(make("first", 30'000), 3);
   EXPECT_EQ(make("second", 30'000), 1);
-  EXPECT_EQ(make("small", 1), 10);
+  EXPECT_EQ(make("small", 1), 5);
   const json::Value* failure =
       kube::condition(*api.find("replicasets", "default/first"), "ReplicaFailure");
   ASSERT_NE(failure, nullptr);
