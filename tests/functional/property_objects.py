@@ -130,13 +130,13 @@ class Tenant:
         self.terminating.append(namespace)
 
     def release(self, namespace):
-        """Removes what the generated objects hold the namespace with: finalizers and long grace periods."""
-        self.send("DELETE", f"/api/v1/namespaces/{namespace}/pods?gracePeriodSeconds=0")
+        """Removes finalizers and ends long grace periods. As an administrator: the RoleBinding is gone by now."""
+        self.send("DELETE", f"/api/v1/namespaces/{namespace}/pods?gracePeriodSeconds=0", headers={})
         for collection in (pattern.format(namespace) for pattern in self.collections):
             status, answer = self.send("GET", collection, headers=METADATA_ONLY)
             for item in (answer.get("items") or []) if status == 200 else []:
                 if item["metadata"].get("finalizers"):
-                    self.send("PATCH", f"{collection}/{item['metadata']['name']}", '{"metadata":{"finalizers":null}}', MERGE)
+                    self.send("PATCH", f"{collection}/{item['metadata']['name']}", '{"metadata":{"finalizers":null}}', MERGE, headers={})
 
     def reap(self, keep):
         """Whether at most `keep` namespaces are still being deleted."""
