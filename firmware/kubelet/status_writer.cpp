@@ -9,6 +9,12 @@ namespace {
 
 constexpr int workers = 4;
 
+/// The pod with this status is more than the API server or etcd takes, so no retry helps.
+bool is_too_large(const kube::ApiError& error) {
+  return error.code == 413 || error.message.contains("request is too large") ||
+         error.message.contains("parts such as");
+}
+
 }  // namespace
 
 StatusWriter::StatusWriter(kube::Client& api, kube::Informer& pods, Logger log)
@@ -82,10 +88,16 @@ Task<kube::ApiResult<>> StatusWriter::sync(std::string uid) {
     json::Value body = json::Object();
     json::set(body, {"metadata", "uid"}, json::Value(target));
     body.as_object()["status"] = entry.status;
-    auto written =
-        CO_TRY(co_await api_.patch(kube::resources::pods, entry.name_space, entry.name,
-                                   kube::PatchType::strategic, std::move(body), "status"));
-    pods_.observe_written(std::move(written));
+    auto written = co_await api_.patch(kube::resources::pods, entry.name_space, entry.name,
+                                       kube::PatchType::strategic, std::move(body), "status");
+    if (written) {
+      pods_.observe_written(std::move(*written));
+    } else if (is_too_large(written.error())) {  // that must not keep the pod from being deleted
+      log_.warn("pod is too large for its status",
+                LogField("pod", kube::make_key(entry.name_space, entry.name)));
+    } else {
+      co_return std::unexpected(written.error());
+    }
     if (const auto now = entries_.find(uid); now != entries_.end()) now->second.written = text;
   }
   const auto now = entries_.find(uid);

@@ -22,5 +22,5 @@ target_compile_options(property_sim PRIVATE -Xclang -fno-pch-timestamp)
 target_precompile_headers(property_sim REUSE_FROM tripod_pch_json)
 
 tripod_test(property_test LABEL sim
-  SOURCES growth_test.cpp property_test.cpp
-  DEPS property_meter property_cases)
+  SOURCES deletion_test.cpp growth_test.cpp property_test.cpp
+  DEPS property_meter property_cases tripod_test_support)

@@ -21,7 +21,11 @@ bool has_spec_finalizer(const json::Value& object) {
 /// "pods has 2 resource instances, secrets has 1 resource instances", as upstream words it.
 std::string count_each(const std::map<std::string, int>& counts, std::string_view verb) {
   std::string text;
+  constexpr std::size_t names_max = 64;  // one object may have thousands of finalizers
+  std::size_t named = 0;
   for (const auto& [name, count] : counts) {
+    if (named++ == names_max)
+      return std::format("{}, and {} more", text, counts.size() - names_max);
     text +=
         std::format("{}{} {} {} resource instances", text.empty() ? "" : ", ", name, verb, count);
   }
