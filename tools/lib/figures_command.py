@@ -56,7 +56,7 @@ class Figures:
     def measure(self, folder, only):
         prefix = tripod_cluster.free_subnet()
         cluster = tripod_cluster.Cluster(folder / "cluster", [f"{prefix}{n}" for n in (11, 12, 13)], virtual_ip=f"{prefix}10/8")
-        self.add("binary, stripped", mib(cluster.binary.stat().st_size), "11 MiB")
+        self.add("binary, stripped", mib(cluster.binary.stat().st_size), "20 MiB")
         with contextlib.ExitStack() as stack:
             stack.callback(cluster.destroy)
             stack.callback(cluster.stop)
