@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <format>
 #include <ranges>
+#include <set>
 
 #include "firmware/kube/values/seconds.h"
 #include "firmware/kubelet/doors/logs.h"
@@ -87,6 +88,16 @@ bool outlives_a_kill(const json::Value& pod, std::string_view container) {
   const std::vector<Member> members = members_of(pod);
   const Member* member = find_member(members, container);
   return member != nullptr && starts_again(pod, *member, killed);
+}
+
+/// They are added while a pod runs, so they can take it beyond check_counts(). False: none was to
+/// start.
+bool skip_ephemeral_containers(const json::Value& pod, Steps& steps) {
+  std::set<std::string_view> names;
+  for (const Member& member : members_of(pod))
+    if (member.kind == Member::Kind::ephemeral) names.insert(member.name);
+  return std::erase_if(steps.start, [&](std::string_view name) { return names.contains(name); }) >
+         0;
 }
 
 }  // namespace
@@ -260,7 +271,7 @@ Task<void> PodWorker::sync() {
   co_await settle();
   const kube::ObjectPtr pod = pod_;
   if (!finished_ && !within_deadline()) co_return;
-  const Steps steps = next_steps(*pod, view_);
+  Steps steps = next_steps(*pod, view_);
   if (finished_ || steps.over || kube::is_pod_finished(*pod)) co_return co_await finish();
   const auto failed = [&](std::string_view reason, const Error& error) {
     if (error == ErrorCode::cancelled) return;
@@ -269,9 +280,12 @@ Task<void> PodWorker::sync() {
     try_again(failure_pause * (1 << failures_));
     report();
   };
-  if (!view_.placed) {
-    if (const Result<> fits = check_counts(*pod); !fits)
-      co_return failed("FailedCreatePodSandBox", fits.error());
+  if (const Result<> fits = check_counts(*pod); !fits) {
+    if (!view_.placed) co_return failed("FailedCreatePodSandBox", fits.error());
+    if (skip_ephemeral_containers(*pod, steps)) {
+      commons_.note(*pod, kube::EventType::warning, "Failed",
+                    "Ephemeral containers are not started: " + fits.error().message);
+    }
   }
   if (!volumes_ready_) {
     auto there = co_await make_folder();

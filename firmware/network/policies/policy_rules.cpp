@@ -15,6 +15,8 @@ using filter::Field;
 using kube::LabelSelector;
 
 constexpr std::size_t name_bytes_shown = 100;  // of a policy, in the name of its chain
+/// Of one pod. They cost every policy that names the port, also those of other namespaces.
+constexpr std::size_t ports_per_name_max = 4;
 
 // What a policy costs, in steps. One step compares one term of a selector with one pod.
 constexpr std::uint64_t steps_per_unit = 128;  // of a RuleBudget
@@ -307,10 +309,12 @@ PolicyPodPtr policy_pod(const json::Value& pod, std::vector<kube::Cidr> ips) {
   PolicyPod out{.name_space = std::string(kube::namespace_of(pod)),
                 .labels = PodLabels(json::get_object(pod, "metadata", "labels")),
                 .ips = std::move(ips)};
+  std::map<std::string_view, std::size_t> counts;  // by port name
   for (const std::string_view list : {"initContainers", "containers"}) {
     for (const json::Value& container : items_of(pod, "spec", list)) {
       for (const json::Value& port : items_of(container, "ports")) {
-        if (const std::string_view name = json::get_string(port, "name"); !name.empty())
+        const std::string_view name = json::get_string(port, "name");
+        if (!name.empty() && ++counts[name] <= ports_per_name_max)
           out.ports.push_back(
               {std::string(name), protocol_of(port), port_number(port, "containerPort")});
       }

@@ -146,5 +146,24 @@ TEST_F(FileVolumesTest, a_pod_with_too_many_volumes_waits_and_says_why) {
   EXPECT_EQ(machine.started, 0);
 }
 
+TEST_F(FileVolumesTest, ephemeral_containers_beyond_the_limit_are_not_started) {
+  pod("web");
+  ASSERT_TRUE(becomes("web", "Running"));
+  const auto add_ephemeral = [&](int count) {
+    api.modify("pods", "default/web", [&](json::Value& object) {
+      json::Array& all = json::ensure_array(object, {"spec", "ephemeralContainers"});
+      for (int i = 0; i < count; ++i)
+        all.push_back(json::Object{{"name", std::format("e{}", all.size())}, {"image", "web"}});
+    });
+  };
+  add_ephemeral(1);
+  ASSERT_TRUE(loop.run_until([&] { return machine.started == 2; }, 10s));
+  add_ephemeral(255);
+  EXPECT_TRUE(gets_event("Ephemeral containers are not started: the pod has 257 containers"));
+  loop.run_for(1s);
+  EXPECT_EQ(machine.started, 2);
+  EXPECT_EQ(phase("web"), "Running");
+}
+
 }  // namespace
 }  // namespace tripod::kubelet

@@ -580,6 +580,16 @@ TEST(PolicyRules, peers_times_pods_are_bounded) {
   EXPECT_EQ(too_large, input.policies);
 }
 
+TEST(PolicyRules, a_pod_adds_few_ports_of_one_name_to_the_policies_of_others) {
+  const json::Value pod =
+      document(std::format(R"({{"spec":{{"containers":[{},{{"ports":[{{"name":"last"}}]}}]}}}})",
+                           list_of(100, R"({{"ports":[{{"name":"http","containerPort":{0}}}]}})")));
+  const PolicyPodPtr found = policy_pod(pod, {*kube::parse_ip("10.244.2.8")});
+  ASSERT_EQ(found->ports.size(), 5U);
+  EXPECT_EQ(found->ports.front().number, 1);
+  EXPECT_EQ(found->ports.back().name, "last");
+}
+
 TEST(Frontends, stay_within_their_units_whatever_multiplies_them) {
   const std::vector slices{std::make_shared<const json::Value>(
       document(std::format(R"({{"ports":[{{"port":8080}}],"endpoints":[{}]}})",
