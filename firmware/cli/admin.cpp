@@ -8,7 +8,8 @@ namespace tripod::cli {
 namespace {
 
 constexpr std::string_view expectation =
-    "expected an administrator's kubeconfig: --kubeconfig FILE, else KUBECONFIG, else admin.conf";
+    "expected an administrator's kubeconfig: --kubeconfig FILE, else KUBECONFIG, else admin.conf, "
+    "else ~/.kube/config";
 
 std::vector<std::string> files_of(os::World world, const Flags& flags) {
   if (flags.has("kubeconfig")) return {flags.get("kubeconfig")};
@@ -17,8 +18,10 @@ std::vector<std::string> files_of(os::World world, const Flags& flags) {
   for (const std::string_view file : split(listed, ':')) {
     if (!file.empty()) files.emplace_back(file);
   }
-  if (files.empty()) files.emplace_back("admin.conf");
-  return files;
+  if (!files.empty()) return files;
+  const std::string of_kubectl = world.board.environment("HOME") + "/.kube/config";
+  if (!world.storage.exists("admin.conf") && world.storage.exists(of_kubectl)) return {of_kubectl};
+  return {"admin.conf"};
 }
 
 }  // namespace

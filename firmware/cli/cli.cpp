@@ -78,7 +78,8 @@ constexpr std::string_view usage_end =
     "  help [COMMAND]                                  this, or what is about one command\n";
 
 constexpr std::string_view about_kubeconfig =
-    "Without --kubeconfig: the files that KUBECONFIG lists, else admin.conf. --context NAME "
+    "Without --kubeconfig: the files that KUBECONFIG lists, else admin.conf, else "
+    "~/.kube/config.\n--context NAME "
     "chooses a context.\n";
 
 std::string whole_usage() {

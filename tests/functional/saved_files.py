@@ -44,6 +44,15 @@ def test_kubeconfigs_are_merged_and_a_context_is_chosen(t):
         assert done.code == 1 and 'user "cloud": exec is not supported' in done.err, done
 
 
+def test_the_kubeconfig_of_kubectl_is_the_last_choice(t):
+    home = t.folder / "home"
+    (home / ".kube").mkdir(parents=True)
+    env = {"KUBECONFIG": "", "HOME": str(home)}
+    assert "~/.kube/config" in tripod(t, "token", "list", env=env, check=False).err
+    (home / ".kube/config").write_text(t.cluster.admin_conf.read_text())
+    tripod(t, "token", "list", env=env)
+
+
 def test_what_an_earlier_release_stored_stays_in_use(t):
     t.kubectl("create", "configmap", "precious")
     restart_with(t, {("apiserver", "etcd-prefix"): "/objects # ours", ("etcd", "initial-cluster-token"): '"home"'})
