@@ -20,6 +20,7 @@ constexpr std::size_t strangers_logged_max = 64;
 
 constexpr std::uint32_t has_history_field = 5;  // of a cluster's description
 
+constexpr std::string_view conflict_prefix = "different histories: ";
 constexpr std::string_view way_out =
     "Decide whose data to keep. If a majority has them, remove the other members, empty their data "
     "directories and add them anew. Otherwise stop the other boards, start the one with the data "
@@ -384,7 +385,9 @@ void HistoryGuard::on_dialed(MemberId id, const Result<>& result) {
   if (result) {
     set_conflict(id, "");
   } else if (result.error() == ErrorCode::conflict && peer.conflict.empty()) {
-    conflict_with(id, "it says so");
+    std::string_view reason = result.error().message;
+    if (reason.starts_with(conflict_prefix)) reason.remove_prefix(conflict_prefix.size());
+    conflict_with(id, reason);
   }
 }
 
@@ -404,8 +407,8 @@ std::string HistoryGuard::describe_conflict(MemberId id, const HistoryReport* re
   return std::format(
       "{} ({}) and this member ({}) have different histories: {}. They refuse each other, and both "
       "keep their data. {}",
-      name_of(id), report != nullptr ? summary(*report) : "no history id", summary(own_), reason,
-      way_out);
+      name_of(id), report != nullptr ? summary(*report) : "history not reported", summary(own_),
+      reason, way_out);
 }
 
 Error HistoryGuard::conflict_with(MemberId id, std::string_view reason) {
@@ -413,7 +416,7 @@ Error HistoryGuard::conflict_with(MemberId id, std::string_view reason) {
   if (peer.conflict.empty()) {
     set_conflict(id, describe_conflict(id, peer.report ? &*peer.report : nullptr, reason));
   }
-  return {ErrorCode::conflict, std::format("different histories: {}", reason)};
+  return {ErrorCode::conflict, std::format("{}{}", conflict_prefix, reason)};
 }
 
 void HistoryGuard::set_conflict(MemberId id, std::string text) {

@@ -77,7 +77,7 @@ Result<std::optional<std::uint64_t>> review_force(const os::World& world, const 
   }
   Logger(world.log, "etcd")
       .warn(
-          "force-new-cluster has no effect: it acts once. Remove the setting. To use it again, "
+          "force-new-cluster has no effect: it acts once. To use it again, "
           "start once without it, or delete this file",
           LogField("file", path));
   return acted_at;
