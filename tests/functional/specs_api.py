@@ -157,8 +157,13 @@ class Life:
         assert not self.is_told(ignored), ignored
         patched = self.writer.must("PATCH", f"{self.one}/status", {"status": self.told(live)})
         assert self.is_told(patched), patched
-        written = self.replace(f"{self.one}/status", lambda live: live.update(status=self.told(live), spec={}))
-        assert self.is_told(written) and written.get("spec") == live.get("spec"), (written, live)
+        specs = []  # as each attempt read it: controllers change the spec of a node meanwhile
+
+        def change(current):
+            specs.append(current.get("spec"))
+            current.update(status=self.told(current), spec={})
+        written = self.replace(f"{self.one}/status", change)
+        assert self.is_told(written) and written.get("spec") == specs[-1], (written, specs)
         return written
 
     def look_back(self, begin, written):
