@@ -1,6 +1,7 @@
 #include "platform/linux/machine.h"
 
 #include <malloc.h>
+#include <pthread.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -35,8 +36,18 @@ constexpr int malloc_trim_bytes = 4 * 1024 * 1024;
 constexpr int malloc_pad_bytes = 256 * 1024;
 constexpr int malloc_mapped_bytes = 256 * 1024;             // and more: a mapping of its own
 constexpr std::size_t kept_blocks_bytes = 2 * 1024 * 1024;  // of the loop's thread
+// Instead of 8 MiB. Whole stacks count against `memory-max` where the kernel has no memory cgroup.
+constexpr std::size_t thread_stack_bytes = 2 * 1024 * 1024;
 // The shortest there is. All work of a turn takes less.
 constexpr std::uint64_t slice_ns = 100'000;
+
+void limit_thread_stacks() {
+  pthread_attr_t attributes;
+  if (pthread_getattr_default_np(&attributes) != 0) return;
+  pthread_attr_setstacksize(&attributes, thread_stack_bytes);
+  pthread_setattr_default_np(&attributes);
+  pthread_attr_destroy(&attributes);
+}
 
 /// The n-th blank-separated number of a line, from 0; 0 when there is none.
 std::uint64_t number_at(std::string_view line, std::size_t index) {
@@ -139,6 +150,7 @@ std::unique_ptr<Machine> Machine::create(LogLevel level) {
   mallopt(M_TOP_PAD, malloc_pad_bytes);
   mallopt(M_MMAP_THRESHOLD, malloc_mapped_bytes);
   mallopt(M_MXFAST, 0);  // small blocks are kept by allocation.h, which need not merge them later
+  limit_thread_stacks();
   keep_freed_blocks(kept_blocks_bytes);
   signal(SIGPIPE, SIG_IGN);
   ask_for_short_slices();

@@ -86,9 +86,7 @@ void Aggregator::read(const StoredObject& object) {
   const json::Value* condition = kube::condition(*document, "Available");
   known->settled = condition && json::get_string(*condition, "reason") == "Local";
   // Of custom kinds there are any number, and a series stays for ever.
-  const bool built_in = std::ranges::any_of(object.labels, [](const auto& label) {
-    return label.first == managed_label && label.second == "onstart";
-  });
+  const bool built_in = object.labels.get(managed_label) == "onstart";
   if (built_in) show(object.name, true);
 }
 
@@ -334,9 +332,7 @@ Task<void> Aggregator::keep_own() {
   for (const auto& [name, object] : objects) {
     const auto known = known_.find(name);
     if (known == known_.end() || known->second->claim) continue;
-    const bool is_managed =
-        std::ranges::contains(object->labels, managed_label,
-                              [](const auto& label) -> std::string_view { return label.first; });
+    const bool is_managed = object->labels.get(managed_label).has_value();
     if (is_managed && !served.contains(name)) {
       const Store::Choose remove = [](const json::Value& current) -> kube::Outcome<Decision> {
         return Decision{Decision::Action::remove, current};

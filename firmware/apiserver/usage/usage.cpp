@@ -165,7 +165,8 @@ json::Value Usage::describe(const Call& call, const StoredObject& object,
   const Meter& meter = found->second->meter;
   json::Value document = kube::make_object(call.row->kind, object.name_space, object.name);
   json::set(document, {"metadata", "creationTimestamp"}, json::Value(to_rfc3339(call.render.now)));
-  for (const auto& [key, value] : object.labels) kube::set_label(document, key, value);
+  object.labels.each(
+      [&](std::string_view key, std::string_view value) { kube::set_label(document, key, value); });
   if (!call.row->namespaced) {
     const auto rate = meter.node();
     if (!rate) return nullptr;

@@ -20,18 +20,8 @@ metrics::Labels labels_of(const Resource& row) {
   return {{"group", std::string(row.kind.group)}, {"resource", std::string(row.plural)}};
 }
 
-/// With the copies of its labels and selectable fields. cost_bytes() allows for the usual ones, but
-/// a label of 8 bytes takes twenty times that in the object and the index.
 std::size_t memory_of(const StoredObject& object) {
-  constexpr std::size_t usual_labels = 16;
-  constexpr std::size_t label_cost_bytes = 160;
-  constexpr std::size_t usual_field_bytes = 256;
-  std::size_t bytes = object.cost_bytes();
-  for (const auto& [key, value] : object.labels | std::views::drop(usual_labels))
-    bytes += label_cost_bytes + key.size() + value.size();
-  for (const std::string& field : object.fields)
-    bytes += field.size() > usual_field_bytes ? field.size() : 0;
-  return bytes;
+  return object.cost_bytes() + LabelIndex::cost_bytes(object);
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 // A change of one object, as watches report it. Each encoding is made once, for the first watcher
 // that wants it, and shared as long as anybody holds it.
 
+#include <algorithm>
 #include <memory>
 #include <vector>
 
@@ -36,8 +37,11 @@ class CacheEvent {
   SharedBytes find(const Form& form) const;
   void keep(const Form& form, const SharedBytes& bytes) const;
 
-  /// What it keeps alive; the state before is mostly another event's.
-  std::size_t cost_bytes() const { return object->cost_bytes() + sizeof(CacheEvent); }
+  /// What it keeps alive. One of its two states is mostly the cache's or another event's.
+  std::size_t cost_bytes() const {
+    return std::max(object->cost_bytes(), previous ? previous->cost_bytes() : 0) +
+           sizeof(CacheEvent);
+  }
 
  private:
   struct Written {

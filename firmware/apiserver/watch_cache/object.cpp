@@ -7,6 +7,7 @@
 #include "firmware/kube/object.h"
 #include "platform/base/check.h"
 #include "platform/base/concat.h"
+#include "platform/base/shrink.h"
 #include "platform/json/skim.h"
 
 namespace tripod::apiserver {
@@ -59,11 +60,12 @@ ObjectRef take_as_it_is(const Codec& codec, const Resource& resource,
   object->name_space = outline->string_at("metadata.namespace");
   object->revision = stored.mod_revision;
   json::Skimmer labels(outline->at("metadata.labels"));
+  std::vector<std::pair<std::string, std::string>> pairs;
   labels.object([&](std::string_view key) {
-    object->labels.emplace_back(json::unescaped(key), json::unescaped(*labels.string()));
+    pairs.emplace_back(json::unescaped(key), json::unescaped(*labels.string()));
     return true;
   });
-  std::ranges::sort(object->labels);
+  object->labels = kube::Labels(std::move(pairs));
   object->fields.reserve(resource.fields.size());
   for (const SelectableField& field : resource.fields)
     object->fields.push_back(field_value(*outline, field));
@@ -76,15 +78,17 @@ ObjectRef take_as_it_is(const Codec& codec, const Resource& resource,
 
 }  // namespace
 
+std::size_t StoredObject::cost_bytes() const {
+  constexpr std::size_t overhead_bytes = 256;
+  std::size_t bytes = overhead_bytes + json.size() + labels.bytes();
+  for (const std::string& field : fields) bytes += field.size();
+  return bytes;
+}
+
 bool Selection::matches(const Resource& resource, const StoredObject& object) const {
   if (!name_space.empty() && object.name_space != name_space) return false;
   if (!name.empty() && object.name != name) return false;
-  const auto label_of = [&](std::string_view key) -> std::optional<std::string_view> {
-    const auto at = std::ranges::lower_bound(object.labels, key, {},
-                                             &std::pair<std::string, std::string>::first);
-    if (at == object.labels.end() || at->first != key) return std::nullopt;
-    return std::string_view(at->second);
-  };
+  const auto label_of = [&](std::string_view key) { return object.labels.get(key); };
   if (!labels.everything() && !labels.matches_by(label_of)) return false;
   if (fields.everything()) return true;
   return fields.matches_by([&](std::string_view field) -> std::string_view {
@@ -122,16 +126,12 @@ ObjectRef make_object(const Resource& resource, json::Value document, etcd::Revi
   object->name_space = kube::namespace_of(document);
   object->revision = revision;
   json::set(document, {"metadata", "resourceVersion"}, json::Value(std::to_string(revision)));
-  if (const json::Object* labels = json::get_object(document, "metadata", "labels")) {
-    for (const auto& [key, value] : *labels) {
-      object->labels.emplace_back(std::string(key), std::string(json::as_string(value)));
-    }
-    std::ranges::sort(object->labels);
-  }
+  object->labels = kube::Labels(json::get_object(document, "metadata", "labels"));
   object->fields.reserve(resource.fields.size());
   for (const SelectableField& field : resource.fields)
     object->fields.push_back(field_value(document, field));
   object->json = json::serialize(document);
+  shrink(object->json);
   return object;
 }
 
@@ -159,6 +159,7 @@ ObjectRef at_revision(const StoredObject& object, etcd::Revision revision) {
   auto moved = std::make_shared<StoredObject>(object);
   moved->revision = revision;
   moved->json = json::serialize(*document);
+  shrink(moved->json);
   return moved;
 }
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "firmware/apiserver/catalog/codec.h"
+#include "firmware/kube/match/labels.h"
 #include "firmware/kube/match/selector.h"
 #include "platform/base/bytes.h"
 
@@ -18,11 +19,12 @@ struct StoredObject {
   std::string name_space;
   std::string name;
   etcd::Revision revision = 0;
-  Bytes json;                                               // with metadata.resourceVersion
-  std::vector<std::pair<std::string, std::string>> labels;  // sorted by key
+  Bytes json;  // with metadata.resourceVersion
+  kube::Labels labels;
   std::vector<std::string> fields;  // values of Resource::fields, in that order
 
-  std::size_t cost_bytes() const { return json.size() + 256; }
+  /// With the copies of its labels and selectable fields.
+  std::size_t cost_bytes() const;
 };
 
 using ObjectRef = std::shared_ptr<const StoredObject>;

@@ -236,14 +236,15 @@ Applied merge_in(const Writer& writer, const json::Value& live, const json::Valu
                .fields = writing.ours(named)};
   const std::string identity = self.identity();
   Manager last;
-  if (Manager* present = find_manager(managers, identity)) {
-    self.time = present->time;
-    last = std::exchange(*present, self);
+  Manager* own = find_manager(managers, identity);
+  if (own) {
+    self.time = own->time;
+    last = std::exchange(*own, std::move(self));
   } else {
-    managers.push_back(self);
+    own = &managers.emplace_back(std::move(self));
   }
-  const bool drops_some = !last.fields.empty() && (last.api_version != self.api_version ||
-                                                   !(Set(last.fields) - self.fields).empty());
+  const bool drops_some = !last.fields.empty() && (last.api_version != own->api_version ||
+                                                   !(Set(last.fields) - own->fields).empty());
   const json::Value typed = drops_some ? with_nulls(shape, live) : json::Value();
   const json::Value& before = drops_some ? typed : live;
   Applied applied{.object = merge(shape, before, wanted)};

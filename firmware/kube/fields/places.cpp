@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 
+#include "platform/base/shrink.h"
 #include "platform/base/text.h"
 
 namespace tripod::kube::fields {
@@ -220,6 +221,7 @@ struct Found {
       if (one.empty()) continue;
       std::vector<Node>& below = (this->*kind).below;
       if (below.empty()) below.reserve(usual_count);
+      if (below.size() > usual_count) shrink(one.below);  // in a long list, unused room adds up
       Node& node = attached ? below.emplace_back(*attached) : below.emplace_back(std::move(step));
       node.is_member = one.itself;
       if (!one.below.empty()) node.below = Set(std::move(one.below));

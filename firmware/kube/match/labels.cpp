@@ -3,23 +3,40 @@
 #include <algorithm>
 #include <vector>
 
-#include "platform/base/shrink.h"
-
 namespace tripod::kube {
+namespace {
+
+template <typename Pairs>
+std::string pack_sorted(Pairs labels) {
+  std::ranges::sort(labels);
+  std::size_t bytes = 0;
+  for (const auto& [key, value] : labels) bytes += key.size() + value.size() + 2;
+  std::string text;
+  text.reserve(bytes);
+  for (const auto& [key, value] : labels) {
+    text += key;
+    text += '\x01';
+    text += value;
+    text += '\0';
+  }
+  return text;
+}
+
+}  // namespace
 
 Labels::Labels(const json::Object* labels) {
   if (!labels) return;
-  std::vector<std::pair<std::string_view, std::string_view>> sorted;
-  sorted.reserve(labels->size());
-  for (const auto& [key, value] : *labels) sorted.emplace_back(key, json::as_string(value));
-  std::ranges::sort(sorted);
-  for (const auto& [key, value] : sorted) {
-    text_ += key;
-    text_ += '\x01';
-    text_ += value;
-    text_ += '\0';
-  }
-  shrink(text_);
+  std::vector<std::pair<std::string_view, std::string_view>> pairs;
+  pairs.reserve(labels->size());
+  for (const auto& [key, value] : *labels) pairs.emplace_back(key, json::as_string(value));
+  text_ = pack_sorted(std::move(pairs));
+}
+
+Labels::Labels(std::vector<std::pair<std::string, std::string>> labels)
+    : text_(pack_sorted(std::move(labels))) {}
+
+std::size_t Labels::count() const {
+  return static_cast<std::size_t>(std::ranges::count(text_, '\0'));
 }
 
 std::optional<std::string_view> Labels::get(std::string_view key) const {

@@ -50,9 +50,8 @@ LegacySecrets::LegacySecrets(Tokens& tokens, Store& store, os::World world, std:
 void LegacySecrets::note_use(const Claims& claims) {
   const ObjectRef secret = secrets_.find(claims.name_space, claims.secret.name);
   if (!secret) return;
-  for (const auto& [key, day] : secret->labels) {
-    if (key == used_label && is_recent(day, world_.clock.wall_now())) return;
-  }
+  const auto day = secret->labels.get(used_label);
+  if (day && is_recent(*day, world_.clock.wall_now())) return;
   // Once: a write that fails is tried again by run(), at its own pace.
   if (used_.emplace(secret->name_space, secret->name).second) note(*secret);
 }

@@ -51,6 +51,39 @@ TEST(CacheEvent, what_one_watcher_had_written_is_there_for_the_next) {
   EXPECT_EQ(event->find(form), nullptr) << "nobody holds it";
 }
 
+TEST(CacheEvent, counts_a_large_state_that_a_small_one_has_replaced) {
+  auto large = std::make_shared<apiserver::StoredObject>();
+  large->json = Bytes(1'000'000, ' ');
+  const CacheEvent event(EventType::modified, std::make_shared<apiserver::StoredObject>(), large);
+  EXPECT_GE(event.cost_bytes(), 1'000'000U);
+}
+
+TEST_F(ApiServerTest, selectors_find_objects_with_too_many_labels_for_the_index) {
+  const auto with_labels = [](std::string_view name, int count) {
+    std::string labels = R"("app":"x")";
+    for (int i = 1; i < count; ++i) labels += std::format(R"(,"l{}":"v")", i);
+    return std::format(R"({{"metadata":{{"name":"{}","labels":{{{}}}}}}})", name, labels);
+  };
+  const auto selected = [this](std::string_view selector) {
+    const auto list = get(std::format("{}?labelSelector={}", config_maps, selector));
+    std::string names;
+    for (const json::Value& item : *json::get_array(list.body, "items"))
+      names += json::get_string(item, "metadata", "name");
+    return names;
+  };
+  post(config_maps, with_labels("a", 64));
+  post(config_maps, with_labels("b", 65));
+  post(config_maps, with_labels("c", 1));
+  EXPECT_EQ(selected("app%3Dx"), "abc");
+  EXPECT_EQ(selected("l64%3Dv"), "b");
+  patch(std::string(config_maps) + "/b", "merge-patch", R"({"metadata":{"labels":{"l1":null}}})");
+  EXPECT_EQ(selected("l64%3Dv"), "b");
+  patch(std::string(config_maps) + "/a", "merge-patch", with_labels("a", 100));
+  EXPECT_EQ(selected("l64%3Dv"), "ab");
+  remove(std::string(config_maps) + "/a");
+  EXPECT_EQ(selected("app%3Dx"), "bc");
+}
+
 TEST_F(ApiServerTest, one_watch_feeds_all_caches) {
   get(config_maps);
   get("/api/v1/nodes");

@@ -456,8 +456,9 @@ TEST_F(SmallBoardTest, events_count_as_other_objects_do) {
 
 TEST_F(SmallBoardTest, labels_count_by_the_memory_that_they_take) {
   std::string labels = R"(,"labels":{"a":"")";
-  for (int i = 0; i < 2000; ++i) labels += std::format(R"(,"l{}":"")", i);
-  EXPECT_LE(fill(config_maps, labels + "}", ""), 7);
+  for (int i = 0; i < 1000; ++i) labels += std::format(R"(,"l{}":"{:063}")", i, i);
+  // 85 kB of text each, with managedFields, and 69 kB for the copy that selectors read.
+  EXPECT_LE(fill(config_maps, labels + "}", ""), 15);
 }
 
 TEST_F(SmallBoardTest, small_objects_do_not_grow_without_end) {
