@@ -1,3 +1,3 @@
 tripod_library(archive
-  SOURCES left_out.cpp tar_reader.cpp unpacker.cpp zstd.cpp
+  SOURCES tar_reader.cpp unpacker.cpp zstd.cpp
   DEPS tripod_base tripod_http dep_zstd)

@@ -11,6 +11,14 @@ namespace {
 
 constexpr std::size_t ready_bytes = 64 * 1024;
 
+/// By the first byte of the magic number. The library would also read the formats before version
+/// 0.8, for which it ignores the limit on the window.
+bool may_begin_frame(char first) {
+  const auto byte = static_cast<unsigned char>(first);
+  return byte == (ZSTD_MAGICNUMBER & 0xFFU) ||
+         (byte & 0xF0U) == (ZSTD_MAGIC_SKIPPABLE_START & 0xFFU);
+}
+
 }  // namespace
 
 ZstdReader::ZstdReader()
@@ -33,6 +41,8 @@ Result<BytesView> ZstdReader::next() {
   ZSTD_outBuffer out{.dst = ready_.data(), .size = ready_.size(), .pos = 0};
   ZSTD_inBuffer in{.src = packed_.data(), .size = packed_.size(), .pos = taken_};
   while (out.pos < out.size) {
+    if (!inside_ && in.pos < in.size && !may_begin_frame(packed_[in.pos]))
+      return fail(ErrorCode::invalid, "broken zstd: no frame of RFC 8878");
     const std::size_t before = in.pos + out.pos;
     const std::size_t outcome = ZSTD_decompressStream(stream_.get(), &out, &in);
     if (ZSTD_isError(outcome) != 0) {

@@ -9,12 +9,13 @@ void return_kept_blocks() {}
 
 #else
 
+#include <malloc.h>
+
 #include <algorithm>
 #include <array>
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
-#include <cstring>
 #include <new>
 #include <utility>
 
@@ -78,15 +79,6 @@ static_assert([] {
   }
   return true;
 }());
-
-/// As malloc_usable_size(), which also reads the next block's head: a miss of the cache each time.
-/// (Of a block with a mapping of its own it says a word too much; those are beyond all classes.)
-std::size_t room_of(const void* memory) {
-  constexpr std::size_t flags = 7;
-  std::size_t head = 0;
-  std::memcpy(&head, static_cast<const char*>(memory) - sizeof head, sizeof head);
-  return (head & ~flags) - sizeof head;
-}
 
 void* pop(std::size_t size_class) {
   List& list = kept.lists[size_class];
@@ -160,8 +152,7 @@ void* operator new(std::size_t bytes) {
 
 void operator delete(void* memory) noexcept {
   if (memory != nullptr) {
-    tripod::linux_os::give_back(memory,
-                                tripod::linux_os::class_of(tripod::linux_os::room_of(memory)));
+    tripod::linux_os::give_back(memory, tripod::linux_os::class_of(malloc_usable_size(memory)));
   }
 }
 

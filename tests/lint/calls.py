@@ -19,11 +19,11 @@ HEADERS = [
     (r"signal\.h|csignal|setjmp\.h|csetjmp", "no signals here; platform/linux turns them into events"),
     (r"iostream|print", "log through Logger of platform/base/log.h"),
 ]
-# The numbers of the signals that a program asks the loop to watch for; what the processor can.
+# The numbers of the signals that a program asks the loop to watch for; the lock on the keys that mbedTLS hands to Nettle.
 HEADER_EXCEPTIONS = {("firmware/cli/cli.cpp", "signal.h"), ("tools/hollow-node/main.cpp", "csignal"),
-                     ("platform/tls/aes_gcm.cpp", "sys/auxv.h")}
-# `operator new` has no object that could hold what its thread keeps. Neither has a signal handler.
-MAY_HAVE_GLOBALS = ("platform/linux/allocation.cpp", "platform/linux/crash/crash_file.cpp")
+                     ("platform/tls/aes_gcm.cpp", "mutex")}
+# `operator new` has no object that could hold what its thread keeps. Neither has a signal handler, or a function of mbedTLS.
+MAY_HAVE_GLOBALS = ("platform/linux/allocation.cpp", "platform/linux/crash/crash_file.cpp", "platform/tls/aes_gcm.cpp")
 CALLS = [
     (FREE + r"time\s*\(\s*(?:nullptr|NULL|0|&)|" + FREE + r"(?:gettimeofday|clock_gettime|localtime|gmtime)(?:_r)?\s*\(",
      "no clock here; use Clock of platform/os/clock.h"),
@@ -73,7 +73,7 @@ def globals_of(path, text):
 def rules_for(path):
     rules = list(EVERYWHERE)
     if not path.startswith(PORTS):
-        rules += CALLS
+        rules += [rule for rule in CALLS if "mutex" not in rule[0] or (path, "mutex") not in HEADER_EXCEPTIONS]
         if not path.startswith(MAY_PRINT):
             rules.append(PRINTING)
     return rules

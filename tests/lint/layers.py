@@ -102,7 +102,7 @@ LIBRARIES = {
     "llhttp": (r"llhttp\.h", {"platform/http"}),
     "boost_json": (r"boost/", {"platform/json"}),
     "yaml": (r"yaml\.h", {"platform/yaml"}),
-    "nettle": (r"nettle/", {"platform/tls"}),
+    "nettle": (r"nettle/", {"platform/tls", "platform/base"}),
     "re2": (r"re2/|absl/", {"platform/regex"}),
     "snappy": (r"snappy\.h", {"platform/snappy"}),
     "zstd": (r"zstd\.h", {"platform/archive"}),

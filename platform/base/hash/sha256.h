@@ -1,6 +1,8 @@
 #pragma once
 // SHA-256 (FIPS 180-4) of bytes that come in pieces: for files that must be recognised as whole.
 
+#include <nettle/sha2.h>
+
 #include <array>
 #include <cstdint>
 
@@ -12,18 +14,13 @@ class Sha256 {
  public:
   static constexpr std::size_t digest_bytes = 32;
 
+  Sha256();
   void update(BytesView piece);
   /// Of everything so far, as 32 raw bytes. Ends the object's use.
   Bytes finish();
 
  private:
-  void take_block(const char* block);
-
-  std::array<std::uint32_t, 8> state_ = {0x6a09e667U, 0xbb67ae85U, 0x3c6ef372U, 0xa54ff53aU,
-                                         0x510e527fU, 0x9b05688cU, 0x1f83d9abU, 0x5be0cd19U};
-  std::array<char, 64> partial_ = {};
-  std::size_t partial_bytes_ = 0;
-  std::uint64_t total_bytes_ = 0;
+  sha256_ctx state_;
 };
 
 /// 32 raw bytes.

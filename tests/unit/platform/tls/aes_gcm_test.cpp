@@ -40,6 +40,9 @@ class Cipher {
  public:
   explicit Cipher(const Text& key) {
     mbedtls_gcm_init(&context_);
+    set_key(key);
+  }
+  void set_key(const Text& key) {
     EXPECT_EQ(mbedtls_gcm_setkey(&context_, MBEDTLS_CIPHER_ID_AES, key.data(),
                                  static_cast<unsigned>(key.size() * 8)),
               0);
@@ -108,6 +111,18 @@ TEST_F(AesGcm, AgreesWithTheLibrary) {
     const Sealed expected = cipher.seal(__real_mbedtls_gcm_crypt_and_tag, iv, extra, plain);
     ASSERT_EQ(cipher.seal(mbedtls_gcm_crypt_and_tag, iv, extra, plain), expected) << plain.size();
     ASSERT_EQ(cipher.open(iv, extra, expected), plain) << plain.size();
+  }
+}
+
+TEST_F(AesGcm, UsesTheLastKeyOfAContext) {
+  Cipher cipher(some(16));
+  const Text iv = some(12);
+  const Text plain = some(100);
+  for (const std::size_t key_bytes : {32U, 24U, 16U, 16U}) {
+    const Text key = some(key_bytes);
+    cipher.set_key(key);
+    EXPECT_EQ(cipher.seal(mbedtls_gcm_crypt_and_tag, iv, {}, plain),
+              Cipher(key).seal(__real_mbedtls_gcm_crypt_and_tag, iv, {}, plain));
   }
 }
 
