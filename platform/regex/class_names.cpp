@@ -91,7 +91,7 @@ std::string class_of(std::string_view name, bool is_negated, bool in_brackets) {
 /// Up to and with `end`, or all.
 std::size_t size_through(std::string_view text, std::string_view end) {
   const std::size_t found = text.find(end, 2);
-  return found == text.npos ? text.size() : found + end.size();
+  return found == std::string_view::npos ? text.size() : found + end.size();
 }
 
 }  // namespace

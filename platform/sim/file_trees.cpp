@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <format>
 
+#include "platform/base/check.h"
 #include "platform/base/text.h"
 
 namespace tripod::sim {

@@ -1,6 +1,7 @@
 // Certificates and requests for them, as clients and joining boards send them: the bytes inside the
 // PEM, and the PEM.
 
+#include "platform/base/bytes.h"
 #include "platform/base/check.h"
 #include "platform/pki/authority.h"
 

@@ -168,7 +168,7 @@ class Builder {
     if (field.is_list()) {
       json::Array& list = value.is_array() ? value.get_array() : value.emplace_array();
       for (std::size_t i = list.size(); i < wanted; ++i) list.push_back(element(owner, field, i));
-      single = &list[0];
+      single = list.data();
     } else if (field.is_map()) {
       json::Object& map = value.is_object() ? value.get_object() : value.emplace_object();
       for (std::size_t i = 0; i < wanted; ++i) {

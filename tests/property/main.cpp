@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <print>
 
+#include "platform/base/check.h"
 #include "platform/base/text.h"
 #include "tests/property/run_case.h"
 

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "platform/base/check.h"
 #include "platform/json/items.h"
 #include "tests/property/run_case.h"
 

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "firmware/kube/client/client.h"
+#include "platform/async/sync.h"
 #include "platform/base/log.h"
 
 namespace tripod::kubelet {

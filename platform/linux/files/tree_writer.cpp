@@ -13,6 +13,7 @@
 #include <cerrno>
 #include <format>
 
+#include "platform/base/check.h"
 #include "platform/base/text.h"
 #include "platform/linux/uv_handle.h"
 

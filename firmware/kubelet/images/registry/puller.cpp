@@ -54,7 +54,8 @@ Task<Result<std::string>> Puller::pull_from(Repository* repository, Reference re
   }
   Manifest manifest = CO_TRY(read_manifest(document));
   const Bytes config = CO_TRY(co_await repository->document(manifest.config));
-  Configuration found = CO_TRY(read_configuration(CO_TRY(parse(config))));
+  const auto parsed = CO_TRY(parse(config));
+  Configuration found = CO_TRY(read_configuration(parsed));
   if (found.layers.size() != manifest.layers.size()) {
     co_return fail(ErrorCode::invalid,
                    "the image's manifest and configuration have different layers");

@@ -212,6 +212,7 @@ TEST_F(Files, check_config_reads_what_is_in_the_files_of_the_api_server) {
         std::vector{"token-auth-file", "service-account-signing-key-file",
                     "service-account-key-file", "oidc-ca-file"}}) {
     std::vector<std::string> arguments;
+    arguments.reserve(keys.size());
     for (const char* key : keys)
       arguments.push_back(std::format("--apiserver.{}={}", key, garbage));
     const auto config = board(arguments);

@@ -22,7 +22,7 @@ class MemoryFile final : public os::FileReader {
   explicit MemoryFile(Bytes content) : content_(std::move(content)) {}
   std::uint64_t size_bytes() const override { return content_.size(); }
   Result<Bytes> read(std::size_t bytes_max) override {
-    const Bytes piece = content_.substr(at_, bytes_max);
+    Bytes piece = content_.substr(at_, bytes_max);
     at_ += piece.size();
     return piece;
   }

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "firmware/scheduler/profile.h"
+#include "platform/base/check.h"
 
 namespace tripod::scheduler {
 namespace {

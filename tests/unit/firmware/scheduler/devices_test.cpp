@@ -4,6 +4,7 @@
 
 #include "firmware/scheduler/devices/allocator.h"
 #include "firmware/scheduler/devices/search.h"
+#include "platform/base/check.h"
 
 namespace tripod::scheduler {
 namespace {

@@ -6,6 +6,7 @@
 #include <map>
 
 #include "platform/async/sync.h"
+#include "platform/base/log.h"
 #include "platform/http/charge.h"
 #include "platform/http/message.h"
 #include "platform/http/patience.h"

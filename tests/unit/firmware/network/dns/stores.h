@@ -4,6 +4,7 @@
 #include "firmware/kube/values/cidr.h"
 #include "firmware/network/dns/zone.h"
 #include "firmware/network/services/slices.h"
+#include "platform/base/check.h"
 #include "platform/base/text.h"
 
 namespace tripod::network {
