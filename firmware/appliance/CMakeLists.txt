@@ -1,4 +1,5 @@
 tripod_library(appliance COLD
-  SOURCES appliance.cpp boot/boot.cpp boot/clock_floor.cpp boot/drop_ins.cpp boot/pods.cpp log_tail.cpp
+  SOURCES appliance.cpp boot/boot.cpp boot/card_folder.cpp
+    boot/clock_floor.cpp boot/drop_ins.cpp boot/pods.cpp log_tail.cpp
           server.cpp slots/board_slots.cpp slots/slot_trial.cpp status_screen.cpp
   DEPS tripod_node_config tripod_update tripod_boards tripod_linux tripod_pki tripod_ini tripod_async)

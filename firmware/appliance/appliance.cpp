@@ -320,7 +320,7 @@ void Appliance::start_server() {
   options.child = [this] {
     boards::ChildSpec spec{
         .program = "/proc/self/exe",
-        .arguments = {"run", "--config", configuration_file, "--heartbeat-fd",
+        .arguments = {"run", "--config", booted_.configuration_file(), "--heartbeat-fd",
                       std::to_string(boards::heartbeat_descriptor), "--board", booted_.board},
         .memory_bytes_max = booted_.settings.memory_bytes_max,
         .killed_last = booted_.runs_pods};

@@ -15,6 +15,7 @@
 #include "firmware/cli/commands/api.h"
 #include "firmware/cli/commands/image.h"
 #include "firmware/cli/commands/init.h"
+#include "firmware/cli/commands/install.h"
 #include "firmware/cli/commands/pki.h"
 #include "firmware/cli/commands/reset.h"
 #include "firmware/cli/commands/snapshot.h"
@@ -39,6 +40,7 @@
 #include "platform/boards/pod_network/pod_links.h"
 #include "platform/boards/supervise/heartbeat.h"
 #include "platform/ini/problems.h"
+#include "platform/linux/crash/backtrace.h"
 #include "platform/linux/crash/hang_detector.h"
 #include "platform/linux/crash/signal_stack.h"
 #include "platform/linux/files/directory_trees.h"
@@ -83,8 +85,9 @@ constexpr std::string_view about_kubeconfig =
     "chooses a context.\n";
 
 std::string whole_usage() {
-  return std::format("{}{}{}{}{}{}{}{}{}", usage, api_usage, address_usage, image_usage,
-                     reset_usage, snapshot_usage, update_usage, usage_end, about_kubeconfig);
+  return std::format("{}{}{}{}{}{}{}{}{}{}", usage, install_usage, api_usage, address_usage,
+                     image_usage, reset_usage, snapshot_usage, update_usage, usage_end,
+                     about_kubeconfig);
 }
 
 /// The commands of the usage, each once, and where to read on.
@@ -443,6 +446,7 @@ int help(const std::string& command) {
 }  // namespace
 
 int run_command(std::string_view program, std::span<const std::string> arguments) {
+  linux_os::log_backtrace_on_crash();
   // The kernel starts process 1 with arguments of its own.
   if (appliance::is_board(program)) appliance::run_board(std::string(version));
   if (arguments.empty()) return wrong_usage("expected a command");
@@ -463,6 +467,7 @@ int run_command(std::string_view program, std::span<const std::string> arguments
   if (command == "reset") return reset(arguments.subspan(1));
   if (command == "pki") return pki(arguments.subspan(1));
   if (command == "snapshot") return verb(arguments, snapshot_command);
+  if (command == "install") return verb(arguments, install_command);
   if (command == "image") return verb(arguments, image_command);
   if (command == "update") return verb(arguments, update_command);
   if (command == "update-file") return verb(arguments, update_file_command);

@@ -2,6 +2,7 @@
 
 #include <format>
 
+#include "firmware/appliance/boot/card_folder.h"
 #include "firmware/appliance/boot/clock_floor.h"
 #include "firmware/appliance/boot/drop_ins.h"
 #include "firmware/appliance/boot/pods.h"
@@ -88,15 +89,18 @@ void mount_data(Booted& booted, const Logger& log) {
 }
 
 void read_configuration(Booted& booted, os::Storage& storage) {
-  auto text = storage.read_file(configuration_file, ini::file_bytes_max);
+  const auto folder = find_card_folder(storage, boot_folder);
+  if (!folder) return add_problem(booted, "configuration: " + folder.error().message);
+  booted.card_folder = *folder;
+  auto text = storage.read_file(booted.configuration_file(), ini::file_bytes_max);
   if (!text) {
     add_problem(booted,
                 std::format("configuration: {}; expected the file tripod.ini on the partition "
-                            "{}",
+                            "{}: copy this board's folder of `tripod init` there",
                             text.error().message, boot_label));
     return;
   }
-  auto config = node::load_config(*text, configuration_file, {});
+  auto config = node::load_config(*text, booted.configuration_file(), {});
   if (!config) {
     add_problem(booted, config.error().message);
     return;
@@ -131,7 +135,7 @@ void prepare_data(Booted& booted, os::Storage& storage, const Logger& log) {
   keep_panics(storage, log);
   auto seeded = boards::seed_randomness(storage, state + "/random-seed");
   if (!seeded) log.warn("no seed kept", LogField("error", seeded.error().to_string()));
-  auto copied = copy_drop_ins(storage, {.from = std::string(boot_folder) + "/pki",
+  auto copied = copy_drop_ins(storage, {.from = booted.card_folder + "/pki",
                                         .to = std::string(data_folder) + "/pki",
                                         .record = state + "/dropped-in"});
   if (!copied) {

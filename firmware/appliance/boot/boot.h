@@ -17,20 +17,22 @@ namespace tripod::appliance {
 inline constexpr std::string_view boot_label = "TRIPOD-BOOT";
 inline constexpr const char* boot_folder = "/boot";
 inline constexpr const char* data_folder = "/var/lib/tripod";
-inline constexpr const char* configuration_file = "/boot/tripod.ini";
 inline constexpr const char* state_folder = "/var/lib/tripod/board";  // what process 1 keeps
 inline constexpr const char* saved_time_file = "/var/lib/tripod/board/last-time";
 
 enum class DataState : std::uint8_t { absent, read_only, writable };
 
 struct Booted {
-  std::string board;  // "raspberry-pi-4", as the kernel's command line says
+  std::string board;                      // "raspberry-pi-4", as the kernel's command line says
+  std::string card_folder = boot_folder;  // with tripod.ini and pki/
   DataState data = DataState::absent;
   std::optional<node::Config> config;  // none when it is wrong; then `problem` says how
   node::BoardSettings settings;
   WallTime clock_floor;    // no time server may say an earlier time
   std::string problem;     // empty: the server may be started
   bool runs_pods = false;  // it has the role, and all that it takes
+
+  std::string configuration_file() const { return card_folder + "/tripod.ini"; }
 };
 
 /// "tripod: phase data 1.234" on the console: how far the boot has come, in seconds since the

@@ -12,10 +12,15 @@
 namespace tripod::appliance {
 
 struct DropIns {
-  std::string from;    // "/boot/pki"
-  std::string to;      // "/var/lib/tripod/pki"
-  std::string record;  // the file that remembers what was copied
+  std::string from;            // "/boot/pki"
+  std::string to;              // "/var/lib/tripod/pki"
+  std::string record;          // the file that remembers what was copied
+  bool keep_replaced = false;  // a file with other content stays as NAME.old
 };
+
+/// Copies `path` to a free one of PATH.old, PATH.old-2, ... if it exists and differs from `next`.
+/// Returns that name, or an empty one.
+Result<std::string> back_up(os::Storage& storage, const std::string& path, BytesView next);
 
 /// Returns the names of the files that were copied, relative to the folder. Fails on the first that
 /// cannot be.

@@ -394,9 +394,8 @@ Result<std::string> init_cluster(os::World world, std::span<const std::string> a
                                  plan.boards.size(), plan.boards.size() == 1 ? "" : "s", made);
   for (const std::string& line : files.replaced()) text += "  " + line + "\n";
   text += std::format(
-      "  board-N/tripod.ini and board-N/pki/ go onto the boot partition of board N's card, or:\n"
-      "  tools/image --board raspberry-pi-4 --config {0}/board-1/tripod.ini"
-      " --pki {0}/board-1/pki -o board-1.img\n",
+      "  for a card: flash the image, then copy {0}/board-N onto its partition TRIPOD-BOOT\n"
+      "  for a Debian machine: copy {0}/board-N there, and run `tripod install board-N` as root\n",
       folder);
   text +=
       "  admin.conf is for kubectl, pki/update.key for `tools/image --update-key`;"

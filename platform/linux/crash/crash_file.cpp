@@ -16,6 +16,7 @@
 
 #include "platform/base/check.h"
 #include "platform/base/text.h"
+#include "platform/linux/crash/backtrace.h"
 #include "platform/linux/files/file_storage.h"
 
 namespace tripod::linux_os {
@@ -26,7 +27,6 @@ using os::ExitCause;
 constexpr std::uint32_t layout_version = 0x74637201;  // a file with another one is reset
 constexpr std::uint32_t depth_max = 6;                // deeper work counts as its caller's
 constexpr std::size_t vmstat_bytes_max = 64UL * 1024;
-constexpr std::array fatal_signals{SIGABRT, SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGTRAP};
 
 template <std::size_t capacity>
 struct Text {
@@ -52,8 +52,10 @@ struct WorkStack {
 };
 
 // A signal handler has no argument that could lead to an object.
+// NOLINTBEGIN(cppcoreguidelines-avoid-non-const-global-variables)
 constinit CrashFile* signal_target = nullptr;
 constinit std::array<struct sigaction, fatal_signals.size()> previous_actions{};
+// NOLINTEND(cppcoreguidelines-avoid-non-const-global-variables)
 
 void restore_signal_actions() {
   for (std::size_t i = 0; i < fatal_signals.size(); ++i)

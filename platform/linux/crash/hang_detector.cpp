@@ -1,5 +1,7 @@
 #include "platform/linux/crash/hang_detector.h"
 
+#include <signal.h>
+
 #include <cstdlib>
 
 #include "platform/base/check.h"
@@ -49,6 +51,9 @@ void HangDetector::watch() {
       if (file_ != nullptr) file_->record_exit(os::ExitCause::hang);
       constexpr std::string_view message = "fatal: the event loop hangs\n";
       std::ignore = ::write(STDERR_FILENO, message.data(), message.size());
+      // On the loop's thread, so that the backtrace shows where it hangs.
+      pthread_kill(loop_thread_, SIGABRT);
+      std::this_thread::sleep_for(sample_interval);
       std::abort();
     }
     if (file_ != nullptr) file_->update_oom_kills();

@@ -58,6 +58,7 @@ class HangDetector {
   std::mutex mutex_;
   std::condition_variable wake_;
   bool stopping_ = false;  // guarded by mutex_
+  pthread_t loop_thread_ = pthread_self();
   std::thread thread_;
 };
 

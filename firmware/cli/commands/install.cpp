@@ -1,0 +1,122 @@
+#include "firmware/cli/commands/install.h"
+
+#include <format>
+
+#include "firmware/appliance/boot/boot.h"
+#include "firmware/appliance/boot/card_folder.h"
+#include "firmware/appliance/boot/drop_ins.h"
+#include "firmware/cli/arguments.h"
+#include "firmware/node/config/plausible.h"
+#include "platform/base/text.h"
+#include "platform/ini/schema.h"
+
+namespace tripod::cli {
+namespace {
+
+struct InstallPaths {
+  std::string source;
+  std::string settings;  // the folder of tripod.ini
+  std::string data;
+};
+
+/// The board's certificate must come with `config`, unless the board gets it by joining.
+Result<> check_source(os::Storage& storage, const InstallPaths& paths, const node::Config& config) {
+  for (const char* name : {"admin.key", "update.key"}) {
+    if (storage.exists(std::format("{}/pki/{}", paths.source, name))) {
+      return fail(ErrorCode::invalid,
+                  std::format("{}/pki/{} belongs on no board; expected the pki/ of one board",
+                              paths.source, name));
+    }
+  }
+  const std::string_view data_folder = appliance::data_folder;
+  if (config.joins() || !config.own_files.certificate.starts_with(data_folder)) return {};
+  const std::string certificate = config.own_files.certificate.substr(data_folder.size());
+  if (storage.exists(paths.source + certificate) || storage.exists(paths.data + certificate))
+    return {};
+  return fail(ErrorCode::not_found,
+              std::format("no {}{}, which tripod.ini names; expected the whole folder of {}",
+                          paths.source, certificate, config.name));
+}
+
+/// Other keys or another name would cut the machine off from its stored data.
+Result<> check_same_board(os::Storage& storage, const InstallPaths& paths,
+                          const node::Config& config) {
+  const auto conflict = [&](std::string_view what) {
+    return fail(ErrorCode::conflict,
+                std::format("{}. To replace that board, stop tripod and move {} and {} away", what,
+                            paths.settings, paths.data));
+  };
+  for (const char* name : {"/pki/ca.crt", "/pki/etcd-ca.crt"}) {
+    const auto installed = storage.read_file(paths.data + name, ini::file_bytes_max);
+    const auto given = storage.read_file(paths.source + name, ini::file_bytes_max);
+    if (installed && given && *installed != *given)
+      return conflict(std::format("{}{} is of another cluster", paths.data, name));
+  }
+  const std::string file = paths.settings + "/tripod.ini";
+  if (const auto text = storage.read_file(file, ini::file_bytes_max)) {
+    const auto installed = node::load_config(*text, file, {});
+    if (installed && installed->name != config.name)
+      return conflict(std::format("this machine is {}, not {}", installed->name, config.name));
+    if (installed && installed->data_dir != config.data_dir)
+      return conflict(
+          std::format("its data-dir is {}, not {}", installed->data_dir, config.data_dir));
+  }
+  return {};
+}
+
+/// Returns lines about the files that were replaced.
+Result<std::string> install_files(os::Storage& storage, const InstallPaths& paths, BytesView text) {
+  // On their own, so that missing parents do not become private.
+  TRY(storage.make_directories(paths.data.substr(0, paths.data.rfind('/')), 0755));
+  TRY(storage.make_directories(paths.data, 0700));
+  TRY(storage.make_directories(paths.settings, 0755));
+  const bool had_keys = storage.exists(paths.data + "/pki");
+  const auto copied =
+      TRY(appliance::copy_drop_ins(storage, {.from = paths.source + "/pki",
+                                             .to = paths.data + "/pki",
+                                             .record = paths.data + "/board/dropped-in",
+                                             .keep_replaced = true}));
+  std::string remark;
+  if (had_keys && !copied.empty())
+    remark = std::format("  copied into pki/, where what differed stays as NAME.old: {}\n",
+                         join(copied, ", "));
+  const std::string file = paths.settings + "/tripod.ini";
+  const std::string backup = TRY(appliance::back_up(storage, file, text));
+  if (!backup.empty()) remark += std::format("  the earlier tripod.ini is {} now\n", backup);
+  TRY(storage.replace_file(file, text, 0600));  // it may hold a token
+  return remark;
+}
+
+}  // namespace
+
+Result<std::string> install_command(linux_os::Machine& machine,
+                                    std::span<const std::string> arguments) {
+  const Flags flags = TRY(parse_arguments(arguments, {"root"}, {}));
+  if (flags.plain().size() != 1)
+    return fail(ErrorCode::invalid, "expected the folder of one board");
+  os::Storage& storage = machine.world().storage;
+  const std::string root = flags.get("root");
+  if (flags.has("root") && !storage.list(root))
+    return fail(ErrorCode::not_found, std::format("--root \"{}\": no such folder", root));
+  const std::string source = TRY(appliance::find_card_folder(storage, flags.plain().front()));
+  const InstallPaths paths{
+      .source = source, .settings = root + "/etc/tripod", .data = root + appliance::data_folder};
+  const auto text = storage.read_file(source + "/tripod.ini", ini::file_bytes_max);
+  if (!text) return wrap("expected the folder of one board", text.error());
+  const node::Config config = TRY(node::load_config(*text, source + "/tripod.ini", {}));
+  TRY(node::check_plausible(config));
+  TRY(check_source(storage, paths, config));
+  TRY(check_same_board(storage, paths, config));
+  const std::string remark = TRY(install_files(storage, paths, *text));
+  std::string out = std::format("{}: installed in {} and {}\n{}", config.name, paths.settings,
+                                paths.data, remark);
+  for (const std::string& address : config.board.address) {
+    if (address.contains('/'))
+      out += std::format("  the machine's own network settings must give it {}\n", address);
+  }
+  if (config.has(node::Role::kubelet) && !storage.exists(root + "/usr/bin/crun"))
+    out += "  pods need crun: apt install crun\n";
+  return out + "  start it: systemctl enable tripod && systemctl restart tripod\n";
+}
+
+}  // namespace tripod::cli
