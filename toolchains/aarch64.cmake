@@ -1,4 +1,6 @@
 set(tripod_debian_arch arm64)
 set(tripod_triple aarch64-linux-gnu)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)
+set(tripod_hardening_flags -fstack-clash-protection -mbranch-protection=standard)
+set(tripod_loader lib/ld-linux-aarch64.so.1)
 include("${CMAKE_CURRENT_LIST_DIR}/common.cmake")

@@ -3,6 +3,8 @@
 # made relative. A precompiled header names its clone, so it is made anew in each, and a sum of what went into it (all
 # headers and the compiler) stands for it in the hash (ccache's pch_external_checksum).
 # Usage: ccache.sh SOURCE_DIR compiler argument...; the build folder is the working directory.
+# Huge pages for the compiler's heap save most of its page faults.
+export GLIBC_TUNABLES=${GLIBC_TUNABLES:-glibc.malloc.hugetlb=1}
 source_dir=$1
 shift
 output=

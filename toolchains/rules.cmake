@@ -16,7 +16,7 @@ target_compile_options(tripod_flags INTERFACE
   -fno-semantic-interposition -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wold-style-cast
   -Wnon-virtual-dtor -Woverloaded-virtual -Wcast-align -Wimplicit-fallthrough -Wswitch-enum
   -Wno-missing-field-initializers)
-target_compile_definitions(tripod_flags INTERFACE BOOST_JSON_STATIC_LINK BOOST_NO_RTTI)
+target_compile_definitions(tripod_flags INTERFACE BOOST_JSON_STATIC_LINK BOOST_NO_RTTI _GLIBCXX_ASSERTIONS)
 if(TRIPOD_WERROR)
   target_compile_options(tripod_flags INTERFACE -Werror)
 endif()
@@ -28,19 +28,21 @@ if(TRIPOD_SANITIZE)
     -O0 -gline-tables-only -fno-omit-frame-pointer -fsanitize=${TRIPOD_SANITIZE} -fno-sanitize-recover=all)
   target_link_options(tripod_flags INTERFACE
     -fsanitize=${TRIPOD_SANITIZE}
-    -Wl,--dynamic-linker=${CMAKE_SYSROOT}/lib64/ld-linux-x86-64.so.2
-    -Wl,-rpath,${CMAKE_SYSROOT}/usr/lib/x86_64-linux-gnu)
+    -Wl,--dynamic-linker=${CMAKE_SYSROOT}/${tripod_loader}
+    -Wl,-rpath,${CMAKE_SYSROOT}/usr/lib/${tripod_triple})
 elseif(TRIPOD_COVERAGE)
   target_compile_options(tripod_flags INTERFACE -fprofile-instr-generate -fcoverage-mapping)
   target_link_options(tripod_flags INTERFACE -fprofile-instr-generate -static)
 else()
-  # No exception ever unwinds the stack, so nobody reads unwind tables (one byte in ten of the binary with them).
-  target_compile_options(tripod_flags INTERFACE -g0 -fno-unwind-tables -fno-asynchronous-unwind-tables)
-  target_link_options(tripod_flags INTERFACE -static -Wl,-O2
-    -Wl,--no-eh-frame-hdr,-T,${CMAKE_SOURCE_DIR}/toolchains/no_unwinding.ld)
-  if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "armv7")  # lld 19 crashes when it folds identical 32-bit ARM functions
-    # The folding says of llhttp that it leaves its functions alone, at each link: hence no warnings.
-    target_link_options(tripod_flags INTERFACE -Wl,--icf=safe,--no-warnings)
+  # Unwind tables are for the backtrace of a crash. Their pages are not resident before one.
+  target_compile_options(tripod_flags INTERFACE -g0 -fasynchronous-unwind-tables
+    -fPIE -fstack-protector-strong ${tripod_hardening_flags})
+  target_compile_definitions(tripod_flags INTERFACE _FORTIFY_SOURCE=3)
+  target_link_options(tripod_flags INTERFACE -Wl,-O2,--build-id=sha1 -Wl,-z,relro,-z,now,-z,noexecstack)
+  if(CMAKE_SYSTEM_PROCESSOR STREQUAL "armv7")  # glibc 2.41 has no start-up code for a static PIE there
+    target_link_options(tripod_flags INTERFACE -static)
+  else()
+    target_link_options(tripod_flags INTERFACE -static-pie -Wl,-z,pack-relative-relocs)
   endif()
 endif()
 
@@ -51,7 +53,7 @@ endif()
 
 # Headers that are parsed once per build instead of once per file. tripod_precompiled(NAME "OPTIONS" HEADER...): the set
 # NAME. A precompiled header is good only for files that are compiled alike: hence Boost.JSON's definitions for
-# everybody (above), and the sets with _small for code that is compiled to be small.
+# everybody (above), and the set with _small for code that is compiled to be small.
 function(tripod_precompiled name options)
   if(NOT EXISTS ${CMAKE_BINARY_DIR}/pch/${name}.cpp)  # a new date would compile everything again
     file(WRITE ${CMAKE_BINARY_DIR}/pch/${name}.cpp "")
@@ -61,35 +63,19 @@ function(tripod_precompiled name options)
   target_compile_options(${name} PRIVATE -Xclang -fno-pch-timestamp ${options})
   target_precompile_headers(${name} PRIVATE ${ARGN})
 endfunction()
+# Only the libraries' headers, so that an edit of ours recompiles no more than what includes it.
 set(tripod_headers <platform/base/format.h>
-  <algorithm> <array> <charconv> <chrono> <coroutine> <cstdint> <deque> <expected> <format> <functional> <map>
-  <memory> <optional> <set> <span> <string> <string_view> <unordered_map> <utility> <variant> <vector>
-  <platform/async/sync.h> <platform/base/metrics.h> <platform/os/board.h>)
-set(tripod_json_headers ${tripod_headers} <platform/http/message.h> <platform/json/json.h>)
+  <algorithm> <array> <charconv> <chrono> <cmath> <coroutine> <cstdint> <deque> <expected> <format> <functional>
+  <list> <map>
+  <memory> <numeric> <optional> <ranges> <set> <span> <string> <string_view> <unordered_map> <unordered_set> <utility>
+  <variant> <vector> <boost/json/monotonic_resource.hpp> <boost/json/value.hpp> <toolchains/instantiations.h>)
 tripod_precompiled(tripod_pch "" ${tripod_headers})
-tripod_precompiled(tripod_pch_json "" ${tripod_json_headers})
 if(tripod_small)
   tripod_precompiled(tripod_pch_small "${tripod_small}" ${tripod_headers})
-  tripod_precompiled(tripod_pch_json_small "${tripod_small}" ${tripod_json_headers})
 endif()
 if(TRIPOD_TESTS)
-  tripod_precompiled(tripod_pch_test "" ${tripod_json_headers} <gtest/gtest.h>)
+  tripod_precompiled(tripod_pch_test "" ${tripod_headers} <gtest/gtest.h> <gmock/gmock.h>)
 endif()
-
-# Libraries that stand on platform/json, directly or not, are compiled with its headers. `suffix`: of the set.
-function(tripod_reuse_precompiled name suffix)
-  get_property(json_libraries GLOBAL PROPERTY tripod_json_libraries)
-  set(set tripod_pch)
-  foreach(dependency ${ARGN})
-    if(dependency STREQUAL "tripod_json" OR dependency IN_LIST json_libraries)
-      set(set tripod_pch_json)
-    endif()
-  endforeach()
-  if(set STREQUAL "tripod_pch_json")
-    set_property(GLOBAL APPEND PROPERTY tripod_json_libraries ${name})
-  endif()
-  target_precompile_headers(${name} REUSE_FROM ${set}${suffix})
-endfunction()
 
 # tripod_library(NAME [COLD] [SELDOM path...] SOURCES file... DEPS target...): the static library tripod_NAME of one
 # folder. COLD code runs seldom: the product has it small rather than fast. SELDOM: so do the sources whose paths begin
@@ -113,18 +99,20 @@ function(tripod_library name)
     set(suffix _small)
     target_compile_options(tripod_${name} PRIVATE ${tripod_small})
   endif()
-  tripod_reuse_precompiled(tripod_${name} "${suffix}" ${arg_DEPS})
+  target_precompile_headers(tripod_${name} REUSE_FROM tripod_pch${suffix})
 endfunction()
 
-# tripod_program(NAME SOURCES file... DEPS target...): an executable, stripped when it is the product.
+# tripod_program(NAME SOURCES file... DEPS target...): an executable. A release build moves its symbols to NAME.debug.
 function(tripod_program name)
   cmake_parse_arguments(arg "" "" "SOURCES;DEPS" ${ARGN})
   add_executable(${name} ${arg_SOURCES})
   target_link_libraries(${name} PRIVATE tripod_flags ${arg_DEPS})
   target_compile_options(${name} PRIVATE -Xclang -fno-pch-timestamp)
-  tripod_reuse_precompiled(${name} "" ${arg_DEPS})
+  target_precompile_headers(${name} REUSE_FROM tripod_pch)
   if(NOT TRIPOD_SANITIZE AND NOT TRIPOD_COVERAGE)
-    target_link_options(${name} PRIVATE -s)
+    add_custom_command(TARGET ${name} POST_BUILD
+      COMMAND llvm-objcopy-19 --only-keep-debug $<TARGET_FILE:${name}> $<TARGET_FILE:${name}>.debug
+      COMMAND llvm-objcopy-19 --strip-all --add-gnu-debuglink=$<TARGET_FILE:${name}>.debug $<TARGET_FILE:${name}>)
   endif()
 endfunction()
 

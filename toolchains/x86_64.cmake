@@ -1,4 +1,6 @@
 set(tripod_debian_arch amd64)
 set(tripod_triple x86_64-linux-gnu)
 set(CMAKE_SYSTEM_PROCESSOR x86_64)
+set(tripod_hardening_flags -fstack-clash-protection)
+set(tripod_loader lib64/ld-linux-x86-64.so.2)
 include("${CMAKE_CURRENT_LIST_DIR}/common.cmake")

@@ -21,3 +21,5 @@ tripod_library(controllers COLD
     workloads/pod_ranking.cpp workloads/pods.cpp workloads/replica_set.cpp workloads/revisions.cpp
     workloads/stateful_set/claims.cpp workloads/stateful_set/stateful_set.cpp
   DEPS tripod_election tripod_kube_client tripod_kube tripod_async tripod_json tripod_base)
+# Apart from its callers: tests/functional/faulty_board has the linker wrap a function of it.
+set_source_files_properties(shell/decision.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

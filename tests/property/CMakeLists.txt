@@ -13,13 +13,13 @@ add_library(property_cases STATIC
 target_link_libraries(property_cases PUBLIC tripod_flags tripod_apiserver tripod_controllers tripod_scheduler
   tripod_kubelet tripod_network_rules tripod_network_dns tripod_http)
 target_compile_options(property_cases PRIVATE -Xclang -fno-pch-timestamp)
-target_precompile_headers(property_cases REUSE_FROM tripod_pch_json)
+target_precompile_headers(property_cases REUSE_FROM tripod_pch)
 
 # Not stripped, so that a debugger or a profiler names the function that exceeds a bound.
 add_executable(property_sim main.cpp)
 target_link_libraries(property_sim PRIVATE property_meter property_cases tripod_test_build)
 target_compile_options(property_sim PRIVATE -Xclang -fno-pch-timestamp)
-target_precompile_headers(property_sim REUSE_FROM tripod_pch_json)
+target_precompile_headers(property_sim REUSE_FROM tripod_pch)
 
 tripod_test(property_test LABEL sim
   SOURCES deletion_test.cpp growth_test.cpp property_test.cpp

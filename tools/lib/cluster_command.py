@@ -175,7 +175,7 @@ def direct(cluster, without):
 
 
 def print_next(cluster, options):
-    peers = Path(peer("kubectl-1.32")).parent
+    peers = Path(peer("kubectl")).parent
     here = shlex.quote(os.path.relpath(cluster.folder))
     others = direct(cluster, cluster.boards[0])
     if cluster.virtual_ip:

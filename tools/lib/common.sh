@@ -7,6 +7,21 @@ cache=${XDG_CACHE_HOME:-$HOME/.cache}/tripod
 say() { printf '%s\n' "$*" >&2; }
 die() { say "$(basename "$0"): $*"; exit 1; }
 
+# shell_help ARGUMENT...: with -h or --help among them, prints the comment at the top of the tool and exits.
+shell_help() {
+  [[ " $* " =~ \ (-h|--help)\  ]] || return 0
+  exec sed -n '1d; /^# shellcheck/q; /^#/!q; s/^# //p' "$0"
+}
+
+# python_help NAME ARGUMENT...: the same with the help of lib/NAME_command.py, where Python is installed.
+python_help() {
+  local program=$root/tools/lib/$1_command.py
+  shift
+  [[ " $* " =~ \ (-h|--help)\  ]] || return 0
+  if [ -f "$program" ] && command -v python3 >/dev/null; then exec python3 -B "$program" "$@"; fi
+  shell_help --help
+}
+
 # install_packages PACKAGE...: installs the ones that are missing, refreshing apt's lists at most once and
 # only then. Without root it says what to type.
 install_packages() {

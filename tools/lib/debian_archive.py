@@ -17,6 +17,7 @@ from pathlib import Path
 
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "tripod"
 BOARDS = CACHE / "boards"
+INDEX = ".tripod-index.json"  # beside packages that are unpacked over each other: the version and the static libraries of each
 # For a machine whose own distribution is another one.
 DEFAULT_SOURCE = "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] http://deb.debian.org/debian SUITE COMPONENT\n"
 # A mirror's indexes under the codename may contradict its signed Release file; then the suite is asked for by its
@@ -184,8 +185,12 @@ Acquire::IndexTargets::deb::Contents-deb::DefaultEnabled "false";
         self.unpack_archives(target)
 
     def unpack_archives(self, target):
+        index = {}
         for deb in sorted((self.folder / "archives").glob("*.deb")):
-            run(["dpkg-deb", "-x", deb, target])
+            archives = re.findall(r"(?m)/(lib[^/\n]*\.a)$", run(["dpkg-deb", "--vextract", deb, target]))
+            name, version, arch = run(["dpkg-deb", "--show", "--showformat=${Package} ${Version} ${Architecture}", deb]).split()
+            index[name] = {"version": version, "arch": arch, "archives": archives}
+        (target / INDEX).write_text(json.dumps(index, indent=1))
 
 
 @contextlib.contextmanager

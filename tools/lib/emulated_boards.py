@@ -269,6 +269,12 @@ class EmulatedCluster:
 
     def prepare(self):
         """Cards for all boards, as a person makes them: tripod init, then an image each."""
+        for board in self.run_init():
+            card = self.cards / board.name
+            self.insert_new_card(board, (card / "tripod.ini").read_text(), card / "pki")
+
+    def run_init(self) -> list[EmulatedBoard]:
+        """Makes cards/ and the clients' files. Returns the boards that it is for."""
         self.folder.mkdir(parents=True, exist_ok=True)
         (self.folder / "prefix").write_text(f"{self.prefix}\n")
         names = ",".join([self.api_address, *(b.address for b in self.boards), *self.options.names])
@@ -279,10 +285,8 @@ class EmulatedCluster:
                               capture_output=True, text=True)
         if done.returncode != 0:
             raise ClusterError(f"tripod init: {done.stderr.strip()}")
-        for board in founders:
-            card = self.cards / board.name
-            self.insert_new_card(board, (card / "tripod.ini").read_text(), card / "pki")
         self.write_client_files()
+        return founders
 
     def insert_new_card(self, board, text, pki=None):
         """A card that starts with this tripod.ini, under what the options put above it."""

@@ -17,10 +17,13 @@ import debian_archive  # noqa: E402
 import disk_image  # noqa: E402
 import initramfs  # noqa: E402
 import pod_parts  # noqa: E402
+import project  # noqa: E402
+import third_party  # noqa: E402
 from tripod_cluster import ROOT  # noqa: E402
 
 TEMPLATE = ROOT / "config/board-1.ini"
 CARD_FILE = ROOT / "platform/boards/README-card.txt"
+GENERIC_FILE = ROOT / "platform/boards/README-generic.txt"
 AUTOBOOT = b"[all]\ntryboot_a_b=1\nboot_partition=2\n[tryboot]\nboot_partition=3\n"  # platform/boards/update/boot_choice.h
 BOOT_ROM_FILES = {"bootcode.bin"}  # what the first partition has to have, too
 INI_BYTES_MAX, PKI_BYTES_MAX = 256 << 10, 1 << 20
@@ -49,13 +52,13 @@ def epoch_of_build():
 
 
 def built_binary(row):
-    return ROOT / "build" / row.text("board", "preset") / "firmware/tripod"
+    return ROOT / "build" / project.preset_for(row.text("board", "arch")) / "firmware/tripod"
 
 
 def init_of(row, binary):
     """The stripped binary, which must be static and of the board's processor."""
     if binary is None:
-        subprocess.run([ROOT / "tools/build", row.text("board", "preset"), "tripod"], check=True)
+        subprocess.run([ROOT / "tools/build", project.preset_for(row.text("board", "arch")), "tripod"], check=True)
         binary = built_binary(row)
     with tempfile.TemporaryDirectory() as place:
         stripped = Path(place) / "init"
@@ -167,8 +170,17 @@ def add_firmware(parts, row, packages):
             parts.add(name, file.read_bytes(), origin_of(package))
 
 
+def add_notices(parts: Parts, row: board_rows.Row, packages: list[debian_archive.Package]) -> None:
+    """In the boot slot, so that an update brings its own."""
+    arch = row.text("board", "arch")
+    subprocess.run([ROOT / "tools/sysroot", arch], check=True)
+    used = {*parts.origins.values(), *(origin for _, _, origin in parts.inner)}
+    components = third_party.linked(arch) + [third_party.in_image(package) for package in packages if origin_of(package) in used]
+    for name, data in third_party.documents(f"tripod-{row.name}", "firmware", components).items():
+        parts.add_to_slot(name, data, "tripod")
+
+
 def add_configuration(parts, config, pki):
-    parts.add("autoboot.txt", AUTOBOOT, "tripod")
     parts.add("tripod.ini", read_bounded(config or TEMPLATE, INI_BYTES_MAX), "given" if config else "tripod")
     parts.add("pki/README.txt", CARD_FILE.read_bytes(), "tripod")
     if pki is None:
@@ -220,6 +232,7 @@ def collect(board, binary=None, renew=False, pods=False):
     add_kernel(parts, row, kernel, init, epoch, pod_parts.files(row.text("board", "arch"), renew) if pods else ())
     add_firmware(parts, row, firmware)
     parts.add_to_slot("cmdline.txt", f"{row.command_line}\n".encode(), "tripod")
+    add_notices(parts, row, [*kernel, *firmware, *(pod_parts.fetch(row.text("board", "arch")) if pods else ())])
     return row, parts
 
 
@@ -261,7 +274,7 @@ def tree_is_changed():
     return bool(done.stdout.strip())
 
 
-def write(collected, output, config=None, pki=None, compress=True, update_key=None):
+def write(collected, output, config=None, pki=None, compress=True, update_key=None, generic=False):
     """Writes the image, with the manifest and the rest beside it; returns its parts."""
     (row, common), epoch = collected, epoch_of_build()
     if config and common.built:
@@ -269,7 +282,11 @@ def write(collected, output, config=None, pki=None, compress=True, update_key=No
     if pki:
         check_pki(config, pki)
     parts = common.copy()
-    add_configuration(parts, config, pki)
+    parts.add("autoboot.txt", AUTOBOOT, "tripod")
+    if generic:
+        parts.add("README.txt", GENERIC_FILE.read_bytes(), "tripod")
+    else:
+        add_configuration(parts, config, pki)
     output = Path(output)
     output.parent.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=output.parent) as place:
@@ -294,6 +311,11 @@ def write(collected, output, config=None, pki=None, compress=True, update_key=No
             (Path(place) / "xz").rename(f"{output}.xz")
         fresh.rename(output)
     return parts
+
+
+def write_generic(board: str, output: Path, compress: bool = True) -> Parts:
+    """The image of a release: it can run pods, and has neither a configuration nor keys."""
+    return write(collect(board, pods=True), output, compress=compress, generic=True)
 
 
 def write_update(collected, output, key, version=None):

@@ -1,5 +1,6 @@
 """tools/peers: unmodified clients and servers that know nothing of tripod, each brought alone when it is asked for."""
 
+import contextlib
 import hashlib
 import os
 import re
@@ -11,6 +12,7 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 import debian_archive  # noqa: E402
+from project import HOST_ARCH  # noqa: E402
 
 ROOT = Path(__file__).resolve().parents[2]
 HERE = debian_archive.CACHE / "peers"
@@ -38,7 +40,7 @@ class Program:
     name: str
     suite: str
     package: str
-    version_prefix: str
+    version_prefix: str | tuple[str, ...]
     file: str
 
     @property
@@ -55,7 +57,7 @@ class Program:
 
     def bring(self):
         folder = HERE / self.name
-        with debian_archive.apt_of("amd64", self.suite) as apt:
+        with debian_archive.apt_of(HOST_ARCH, self.suite) as apt:
             version = apt.record(self.package)["Version"]
             if not version.startswith(self.version_prefix):
                 raise PeerError(f"{self.suite} has {self.package} {version}, and no {self.version_prefix}*")
@@ -73,13 +75,33 @@ class Program:
         if starts(program):
             self.path.symlink_to(program)
             return
-        subprocess.run([ROOT / "tools/sysroot", "amd64"], check=True)
-        sysroot = debian_archive.CACHE / "sysroot/amd64"
-        self.path.write_text(f'#!/bin/sh\nexec {sysroot}/lib64/ld-linux-x86-64.so.2 --library-path '
-                             f'{sysroot}/usr/lib/x86_64-linux-gnu {program} "$@"\n')
+        subprocess.run([ROOT / "tools/sysroot", HOST_ARCH], check=True)
+        loader = next((debian_archive.CACHE / "sysroot" / HOST_ARCH).glob("usr/lib/*-linux-gnu/ld-linux-*"))
+        self.path.write_text(f'#!/bin/sh\nexec {loader} --library-path {loader.parent} {program} "$@"\n')
         self.path.chmod(0o755)
         if not starts(self.path):
             raise PeerError(f"{self.name} does not start: {self.path}")
+
+
+class Kubectl:
+    """Within one minor version of the server, from the most stable suite that has one; else Debian 13's, with a warning."""
+    name, path = "kubectl", BIN / "kubectl"
+
+    def __init__(self) -> None:
+        minor = int(re.findall(r'git_version = "v1\.(\d+)', (ROOT / "firmware/apiserver/version.h").read_text())[0])
+        skew = tuple(f"1.{each}." for each in (minor - 1, minor, minor + 1))
+        self.candidates = [Program(self.name, suite, "kubectl", skew, "usr/bin/kubectl") for suite in ("trixie", "forky", "sid")]
+        self.fallback = Program(self.name, "trixie", "kubectl", "1.", "usr/bin/kubectl")
+
+    def is_here(self) -> bool:
+        return any(each.is_here() for each in [*self.candidates, self.fallback])
+
+    def bring(self) -> None:
+        for candidate in self.candidates:
+            with contextlib.suppress(PeerError, debian_archive.ArchiveError):
+                return candidate.bring()
+        say(f"warning: found no kubectl within the server's version skew in Debian; remove {HERE / self.name} to search again")
+        self.fallback.bring()
 
 
 def starts(program):
@@ -204,7 +226,7 @@ class GoLibraries:
         return stamp.exists() and stamp.read_text().strip() == self.stamp()
 
     def bring(self):
-        with debian_archive.apt_of("amd64", "sid") as apt:
+        with debian_archive.apt_of(HOST_ARCH, "sid") as apt:
             compiler = re.search(r"golang-[0-9.]+(?=-go)", apt.record("golang-go")["Depends"])[0]
             version = apt.record("golang-k8s-client-go-dev")["Version"]
             say(f"  {self.name}: {compiler} and {len(self.packages)} libraries, client-go {version}")
@@ -256,11 +278,12 @@ GO = GoLibraries()
 
 
 PEERS = {peer.name: peer for peer in [
+    Kubectl(),
     Program("kubectl-1.32", "trixie", "kubectl", "1.32.", "usr/bin/kubectl"),
     Program("kubectl-1.36", "sid", "kubectl", "1.36.", "usr/bin/kubectl"),
-    Program("etcdctl", "sid", "etcd-client", "3.5.", "usr/bin/etcdctl"),
+    Program("etcdctl", "trixie", "etcd-client", "3.5.", "usr/bin/etcdctl"),
     Program("etcdctl-3.4", "bookworm", "etcd-client", "3.4.", "usr/bin/etcdctl"),
-    Program("etcd", "sid", "etcd-server", "3.5.", "usr/bin/etcd"),
+    Program("etcd", "trixie", "etcd-server", "3.5.", "usr/bin/etcd"),
     Program("promtool", "bookworm", "prometheus", "2.", "usr/bin/promtool"),
     Program("registry", "trixie", "docker-registry", "2.8.", "usr/bin/docker-registry"),
     Program("umoci", "trixie", "umoci", "0.4.", "usr/bin/umoci"),
@@ -297,9 +320,8 @@ PEERS = {peer.name: peer for peer in [
     Program("runc", "bookworm", "runc", "1.1.", "usr/sbin/runc"),
     Program("cni-plugins", "bookworm", "containernetworking-plugins", "1.1.", "usr/lib/cni"),
 ]}
-PLAIN_KUBECTL = "kubectl-1.32"  # is `kubectl`, too
 ONLY_BY_NAME = {"cni-plugins", "containerd", "coredns", "dnsperf", "haproxy", "iperf3", "kube-apiserver", "kube-proxy", "kubelet", "runc",
-                "traefik"}
+                "oracle", "traefik"}
 
 
 def for_tests():
@@ -320,9 +342,6 @@ def bring(names):
             if PEERS[name].is_here():
                 continue
             PEERS[name].bring()
-            if name == PLAIN_KUBECTL:
-                (BIN / "kubectl").unlink(missing_ok=True)
-                (BIN / "kubectl").symlink_to(name)
 
 
 def main(words):

@@ -74,12 +74,16 @@ def with_libraries(packages, programs):
     return [files[path] for path in sorted(files)]
 
 
+def fetch(arch: str, renew: bool = False) -> list[debian_archive.Package]:
+    parts = row()
+    names = [*parts.words("programs", "packages"), parts.text("programs", "authorities")]
+    return debian_archive.fetch_all(arch, parts.text("programs", "suite"), "main", names, renew)
+
+
 def files(arch, renew=False):
     """[File] for the initramfs."""
-    parts = row()
+    parts, packages = row(), fetch(arch, renew)
     authorities = parts.text("programs", "authorities")
-    packages = debian_archive.fetch_all(arch, parts.text("programs", "suite"), "main",
-                                        [*parts.words("programs", "packages"), authorities], renew)
     package = next(p for p in packages if p.name == authorities)
     bundle = b"".join(file.read_bytes().rstrip() + b"\n" for file in sorted(package.folder.glob("usr/share/ca-certificates/*/*.crt")))
     if not bundle:

@@ -76,7 +76,7 @@ def up(options):
 
 
 def print_next(cluster, options):
-    kubectl = Path(peer("kubectl-1.32")).parent
+    kubectl = Path(peer("kubectl")).parent
     cards = os.path.relpath(cluster.folder / "cards")
     pods = " --pods" if cluster.options.pods else ""
     images = """

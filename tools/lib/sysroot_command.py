@@ -19,7 +19,7 @@ STAMP = ".tripod-packages"
 def up_to_date(sysroot):
     """More than is wanted does no harm: clones of different ages share it."""
     stamp = sysroot / STAMP
-    return stamp.exists() and {SUITE, *PACKAGES} <= set(stamp.read_text().split())
+    return stamp.exists() and (sysroot / debian_archive.INDEX).exists() and {SUITE, *PACKAGES} <= set(stamp.read_text().split())
 
 
 def extract(arch, sysroot):

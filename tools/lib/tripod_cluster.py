@@ -22,7 +22,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 CLIENT_PORT, PEER_PORT, API_PORT, BALANCER_PORT, METRICS_PORT = 2379, 2380, 6444, 6443, 10249
 SERVICE_CIDR = "10.96.0.0/16"
-OPERATORS_CLIENTS = ("kubectl-1.32", "etcdctl")  # what an operator of a cluster types
+OPERATORS_CLIENTS = ("kubectl", "etcdctl")  # what an operator of a cluster types
 # Where the members of etcd are: inside the boards, three real etcd beside them, three boards that are members only.
 TOPOLOGIES = ("stacked", "external", "external-tripod")
 

@@ -1,0 +1,106 @@
+"""Third-party notices and a CycloneDX SBOM, from the Debian packages that a binary or an image is made of.
+
+As a program: third_party.py ARCH FOLDER ARCHIVE... writes both for the binary, which links these static libraries.
+"""
+
+import configparser
+import fnmatch
+import json
+import re
+import sys
+from collections.abc import Iterable
+from dataclasses import dataclass
+from pathlib import Path
+from urllib.parse import quote
+
+import debian_archive
+import project
+from debian_archive import ArchiveError, Package
+
+TABLE = project.ROOT / "toolchains/third_party.ini"
+COMMON_LICENSES = Path("/usr/share/common-licenses")
+NOTICES, SBOM = "THIRD-PARTY.txt", "sbom.cdx.json"
+PREFACE = """\
+Third-party software in {title}
+
+The tripod binary is linked statically with libnftnl, which is under the GPL, version 2 or later, and with libraries under the LGPL.
+docs/release.md says what follows for distributing it. Its tables of API types are derived from Kubernetes (Apache-2.0, copyright
+The Kubernetes Authors).
+
+All packages below are Debian's, unmodified. `apt-get source PACKAGE=VERSION` gets the source of each.
+"""
+
+
+@dataclass(frozen=True)
+class Component:
+    package: Package
+    licence: str
+
+    def copyright(self) -> str:
+        return str((self.package.folder / "usr/share/doc" / self.package.name / "copyright").read_text("utf-8", "replace"))
+
+    def purl(self) -> str:
+        return f"pkg:deb/debian/{quote(self.package.name)}@{quote(self.package.version)}?arch={self.package.arch}&distro=debian-13"
+
+
+def licences(section: str) -> dict[str, str]:
+    table = configparser.ConfigParser()
+    table.read_string(TABLE.read_text())
+    return dict(table[section])
+
+
+def linked(arch: str, archives: Iterable[str] = ()) -> list[Component]:
+    """What is in the binary. Fails if one of `archives` is from another package."""
+    sysroot = debian_archive.CACHE / "sysroot" / arch
+    index, table = json.loads((sysroot / debian_archive.INDEX).read_text()), licences("linked")
+    if unknown := set(archives).difference(*(index[name]["archives"] for name in table)):
+        raise ArchiveError(f"{TABLE}: no package with {', '.join(sorted(unknown))}")
+    return [Component(Package(name, index[name]["version"], index[name]["arch"], sysroot), licence) for name, licence in table.items()]
+
+
+def in_image(package: Package) -> Component:
+    for pattern, licence in licences("image").items():
+        if fnmatch.fnmatchcase(package.name, pattern):
+            return Component(package, licence)
+    raise ArchiveError(f"{TABLE}: no licence of {package.name}")
+
+
+def notices(title: str, components: list[Component]) -> str:
+    names_by_text: dict[str, list[str]] = {}
+    for component in components:
+        names_by_text.setdefault(component.copyright(), []).append(component.package.name)
+    # Debian's copyright files refer to the common licences instead of repeating them.
+    for name in sorted(set(re.findall(r"common-licenses/([\w.-]*\w)", "".join(names_by_text)))):
+        if (file := COMMON_LICENSES / name).is_file():
+            names_by_text.setdefault(file.read_text(), []).append(str(file))
+    summary = "".join(f"  {c.package.name} {c.package.version}: {c.licence}\n" for c in components)
+    rule = "=" * 100
+    sections = (f"{rule}\n{', '.join(names)}\n{rule}\n\n{text}" for text, names in names_by_text.items())
+    return "\n".join([PREFACE.format(title=title), summary, *sections])
+
+
+def sbom(name: str, kind: str, components: list[Component]) -> str:
+    return json.dumps({
+        "bomFormat": "CycloneDX", "specVersion": "1.5", "version": 1,
+        "metadata": {"component": {"type": kind, "bom-ref": name, "name": name, "version": project.version()}},
+        "components": [{"type": "library", "bom-ref": c.purl(), "purl": c.purl(), "name": c.package.name, "version": c.package.version,
+                        "supplier": {"name": "Debian"}, "licenses": [{"expression": c.licence}]} for c in components],
+        "dependencies": [{"ref": name, "dependsOn": [c.purl() for c in components]}],
+    }, indent=1) + "\n"
+
+
+def documents(name: str, kind: str, components: list[Component]) -> dict[str, bytes]:
+    """File name -> content. `kind` is a CycloneDX component type."""
+    return {NOTICES: notices(f"{name} {project.version()}", components).encode(), SBOM: sbom(name, kind, components).encode()}
+
+
+def main(arch: str, folder: str, *archives: str) -> None:
+    try:
+        for name, content in documents("tripod", "application", linked(arch, archives)).items():
+            Path(folder, name).write_bytes(content)
+    except (ArchiveError, OSError) as error:
+        sys.exit(f"third-party notices: {error}")
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
