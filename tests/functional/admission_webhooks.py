@@ -9,7 +9,7 @@ import socket
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import tripod_cluster
+from harness import Skip, tripod_cluster
 from netlab import ip
 from webhook_server import WebhookServer
 
@@ -232,7 +232,7 @@ def test_services(t):
     namespace = configure(t, "Validating", webhook(t, "/deny", client=client))
     refused(make(t, namespace, "a", check=False), 'service "inside" not found')
     if os.geteuid() != 0 or not ip("address", "add", f"{OUTSIDE}/32", "dev", "lo", check=False):
-        return  # nobody here may have an address of his own
+        raise Skip("the rest wants root for an address of its own")
     t.cleanups.callback(ip, "address", "del", f"{OUTSIDE}/32", "dev", "lo")
     t.kubectl("apply", "-n", SERVICES, "-f", "-", stdin=json.dumps({"apiVersion": "v1", "kind": "List", "items": [
         {"apiVersion": "v1", "kind": "Service", "metadata": {"name": "inside"}, "spec": {"ports": [{"name": "tls", "port": 443}]}},

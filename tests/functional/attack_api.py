@@ -154,7 +154,7 @@ def test_patches_of_megabytes_stall_nobody(t):
         body = json.dumps(patch, separators=(",", ":"))
         slowest, usual = slowest_beside(t, lambda kind=kind, body=body: admin.request("PATCH", status, body, kind))
         print(f"    {name}: {len(body) / 1e6:.1f} MB, slowest write beside it {slowest * 1000:.0f} ms, before it {usual * 1000:.0f} ms")
-        assert slowest < max(FLOOR_SECONDS, SLOWER_MAX * usual), (name, slowest, usual)
+        t.time_bound(slowest < max(FLOOR_SECONDS, SLOWER_MAX * usual), (name, slowest, usual))
 
 
 def test_a_binding_of_many_subjects_stalls_nobody(t):
@@ -162,16 +162,11 @@ def test_a_binding_of_many_subjects_stalls_nobody(t):
     rbac = "rbac.authorization.k8s.io"
     subjects = [{"kind": "ServiceAccount", "name": f"a{n}", "namespace": "x"} for n in range(26_000)]
     path, admin = f"/apis/{rbac}/v1/namespaces/{t.namespace()}/rolebindings", t.api(1, timeout=60)
-    for attempt in range(3):  # a busy machine stalls now and then, this did each time
-        body = json.dumps({"metadata": {"name": f"crowd-{attempt}"}, "subjects": subjects,
-                           "roleRef": {"apiGroup": rbac, "kind": "ClusterRole", "name": "view"}})
-        answers = []
-        slowest, usual = slowest_beside(t, lambda body=body, answers=answers: answers.append(admin.request("POST", path, body)[0]))
-        print(f"    slowest write beside it {slowest * 1000:.0f} ms, before it {usual * 1000:.0f} ms")
-        assert answers == [201], answers
-        if slowest < max(1, SLOWER_MAX * usual):
-            return
-    raise AssertionError(f"a small write took {slowest} s, before it {usual} s")
+    body = json.dumps({"metadata": {"name": "crowd"}, "subjects": subjects,
+                       "roleRef": {"apiGroup": rbac, "kind": "ClusterRole", "name": "view"}})
+    slowest, usual = slowest_beside(t, lambda: admin.must("POST", path, body))
+    print(f"    slowest write beside it {slowest * 1000:.0f} ms, before it {usual * 1000:.0f} ms")
+    t.time_bound(slowest < max(1, SLOWER_MAX * usual), (slowest, usual))
 
 
 def test_values_that_are_no_objects_end_nobody(t):

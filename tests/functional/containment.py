@@ -5,7 +5,7 @@ import collections
 import re
 import signal
 
-from harness import tripod_cluster
+from harness import ROOT, run, tripod_cluster
 
 CLUSTER = False  # the tests start it, with another program
 SHORT_LEASE = {"leader-elect-lease-duration": "4s", "leader-elect-renew-deadline": "3s", "leader-elect-retry-period": "1s"}
@@ -118,6 +118,18 @@ def test_crash_in_a_controller(t):
     boards.expect_released(event)
     # A board that won the election before it could hear of the quarantine has crashed too, once.
     assert max(board.log_file.read_text().count("CHECK failed") for board in t.cluster.boards) == 1
+
+
+def test_a_segfault_resolves_to_function_names(t):
+    boards = Supervisor(t)
+    boards.create(REPLICA_SETS, replica_set("controller-segfault"))
+    boards.event("controller-segfault")
+    logs = "".join(board.log_file.read_text() for board in t.cluster.boards)
+    frames = run([ROOT / "tools/symbolize"], stdin=re.search(r"backtrace: signal 11 .*", logs)[0]).out
+    assert re.search(r"#0 .*(faults::|check_owner)", frames) and "tripod::controllers::" in frames and "tripod::cli::" in frames, frames
+    wrong = run([ROOT / "tools/symbolize", "--symbols", f"{t.cluster.binary}.debug"], stdin=logs, check=False)
+    assert wrong.code == 1 and "no symbol file with build id" in wrong.err, wrong
+    boards.delete(REPLICA_SETS, "controller-segfault")
 
 
 def test_only_crashes_delay_the_roles(t):

@@ -64,5 +64,4 @@ def test_one_board_at_a_time(t):
     for number in (1, 2, 3):
         nothing_lost(acknowledged, present(t, namespace, board=number))
     t.eventually("the members' hashes agree", lambda: agree(t), 20)
-    if writer.longest_gap() > 15:
-        raise Failure(f"writes stalled {writer.longest_gap():.1f} s")
+    t.time_bound(writer.longest_gap() <= 15, f"writes stalled {writer.longest_gap():.1f} s")

@@ -14,7 +14,7 @@ import subprocess
 import threading
 import time
 
-from harness import Failure, tripod_cluster, wait_for
+from harness import Failure, Skip, tripod_cluster, wait_for
 from netlab import Lab, members, why_not
 
 CLUSTER = False
@@ -300,8 +300,8 @@ class Chaos:
         done = ", ".join(f"{name} {count}" for name, count in sorted(nemesis.done.items()))
         print(f"         {done}; {sum(w.streams for w in watchers)} watch streams")
         answered = sum("end" in call for call in calls)
-        if answered < SECONDS * 5:
-            raise Failure(f"only {answered} of {len(calls)} calls were answered")
+        assert answered, "an empty history proves nothing"
+        t.time_bound(answered >= SECONDS * 5, f"only {answered} of {len(calls)} calls were answered")
 
     def agree(self):
         door = Door(self.cluster)
@@ -329,8 +329,7 @@ def small_disk(t, path):
 
 def test_partitions_pauses_kills_and_a_full_disk(t):
     if reason := why_not():
-        print(f"         not here: {reason}")
-        return
+        raise Skip(reason)
     lab = t.cleanups.enter_context(Lab(3))
     cluster = members(lab, t.folder / "lab", t.cluster.preset, {("etcd", "watch-progress-notify-interval"): "300ms"})
     small_disk(t, cluster.stores[2].data)

@@ -50,5 +50,5 @@ def test_many_keys_go_at_once_and_the_leader_stays(t):
         reader.join()
         assert reader.counts == {KEYS, 0}, f"a part of the deletion was seen: {sorted(reader.counts)[:5]}"
         print(f"         slowest read {reader.slowest:.2f} s beside a deletion of {took:.2f} s", flush=True)
-        assert reader.slowest < took / 3, (reader.slowest, took)
+        t.time_bound(reader.slowest < took / 3, (reader.slowest, took))
     assert t.endpoint_status(1)["raftTerm"] == term

@@ -95,7 +95,7 @@ def test_etcd_leader_killed(t):
     t.kubectl("get", "pods", "-n", namespace, timeout=20)
     t.eventually("writes go on", lambda: writer.stall_after(moment) > 0, 20)
     print(f"         writes stalled {writer.stall_after(moment):.2f} s after the etcd leader was killed")
-    assert writer.stall_after(moment) < 10, "over 10 s"
+    t.time_bound(writer.stall_after(moment) < 10, "over 10 s")
     assert t.leader([1, survivor]) != leader
     settle(t, namespace, writer, history, 6)
     come_back(t, leader)
@@ -136,7 +136,7 @@ def test_api_server_killed(t):
         t.kubectl("get", "nodes", timeout=15)
     t.eventually("writes go on", lambda: writer.stall_after(moment) > 0, 20)
     print(f"         writes stalled {writer.stall_after(moment):.2f} s after an API server was killed")
-    assert writer.stall_after(moment) < 10
+    t.time_bound(writer.stall_after(moment) < 10, "over 10 s")
     settle(t, namespace, writer, history, 4)
     come_back(t, victim)
 
@@ -145,6 +145,10 @@ def test_clean_stop_hands_over_at_once(t):
     holder = holder_beyond_the_balancer(t)
     survivor = next(n for n in (2, 3) if n != holder)
     before = lease_holder(t)[1]
+    changes = t.api(survivor, timeout=30).watch(
+        "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases?watch=1&fieldSelector=metadata.name%3Dkube-controller-manager")
+    holders = (change["object"]["spec"].get("holderIdentity", "") for change in changes)
+    assert next(holders) == before
     moment = time.monotonic()
     t.cluster.board(holder).send(tripod_cluster.signal.SIGTERM)
 
@@ -154,7 +158,8 @@ def test_clean_stop_hands_over_at_once(t):
     t.eventually("the lease moves", moved, 20, poll=0.02)
     took = time.monotonic() - moment
     print(f"         the lease moved {took:.2f} s after a clean stop began")
-    assert took < LEASE_SECONDS, f"{took:.1f} s: nobody waits until it runs out"
+    assert next(each for each in holders if each != before) == "", "it ran out instead of being released"
+    t.time_bound(took < LEASE_SECONDS, f"{took:.1f} s")
     assert t.cluster.board(holder).stop(), "the board had to be killed"
     come_back(t, holder)
 
@@ -201,7 +206,7 @@ def test_minority_cannot_write(t):
         {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "never"}})
     assert status in (500, 503, 504) and answer["kind"] == "Status" and answer["message"], (status, answer)
     assert not t.cluster.board(1).ready(), "ready without a quorum"
-    assert time.monotonic() - begin < 60, "no bounded time"
+    t.time_bound(time.monotonic() - begin < 60, "refusals took over a minute")
 
     for number in (2, 3):
         t.cluster.board(number).start()

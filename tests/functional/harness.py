@@ -4,7 +4,7 @@ A story file has functions `test_*(t)`. Optional names in it: BOARDS (3), NODES 
 OVERRIDES ({(section, key): value}), VARIANTS (client names each test runs with), CLUSTER = False (no cluster is started),
 TOPOLOGIES (where etcd may be, the default first; only "stacked" without it), LONG = True (begins before the others),
 ALONE = True (takes all cores, so that no other story runs beside it), SECONDS_MAX (of each test; run.py has the usual one),
-ON_REQUEST = True (runs only when it is named),
+ON_REQUEST = True (runs only when it is named, or with --all),
 PLACE (boards that run pods, in a network of their own: pod_lab.py; OVERRIDES may then be a function of their netlab.Lab).
 """
 
@@ -26,11 +26,15 @@ sys.path.insert(0, str(ROOT / "tools/lib"))
 import tripod_cluster  # noqa: E402
 from tripod_cluster import ClusterError, peer, wait_for  # noqa: E402
 
-__all__ = ["DEBIAN_PYTHON", "ROOT", "Failure", "Harness", "Result", "wait_for", "ClusterError", "peer", "tripod_cluster"]
+__all__ = ["DEBIAN_PYTHON", "ROOT", "Failure", "Harness", "Result", "Skip", "wait_for", "ClusterError", "peer", "tripod_cluster"]
 
 
 class Failure(AssertionError):
     pass
+
+
+class Skip(Exception):
+    """This machine lacks what the test, or the rest of it, needs."""
 
 
 class Result:
@@ -271,6 +275,11 @@ class Harness:
         api = Api(self.cluster.tls(certificate), address, port, timeout)
         self.cleanups.callback(api.close)
         return api
+
+    def time_bound(self, held, figures):
+        """A bound on wall-clock time. It depends on the machine, so only `tools/bench latency` fails on it."""
+        if not held and os.environ.get("TRIPOD_TIME_BOUNDS"):
+            raise Failure(f"too slow: {figures}")
 
     def eventually(self, what, condition, timeout=30, poll=0.1):
         """Like wait_for, where a failed expectation of the condition counts as "not yet" too."""

@@ -3,7 +3,7 @@
 import base64
 import shutil
 
-from harness import ROOT, Failure, run
+from harness import ROOT, Failure, Skip, run
 
 NODES = 2
 VARIANTS = ["helm-3", "helm-4"]
@@ -79,8 +79,7 @@ def test_life_of_a_release(t):
     version = t.kubectl_name
     t.kubectl_name = "kubectl-1.36"
     if not shutil.which("micromamba"):
-        print(f"         not here: {version} comes from conda-forge by micromamba, which is not on PATH")
-        return
+        raise Skip(f"{version} comes from conda-forge by micromamba, which is not on PATH")
     helm = Helm(t, version, t.namespace())
     sources = t.folder / f"charts-{version}"
     shutil.copytree(CHARTS, sources)

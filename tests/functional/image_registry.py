@@ -16,7 +16,7 @@ import threading
 import time
 import urllib.parse
 
-from harness import peer, run, wait_for
+from harness import Skip, peer, run, wait_for
 from image_files import Image, Registry, digest_of, entry, folder, link, tar
 
 CLUSTER = False
@@ -116,7 +116,7 @@ def test_layers_are_unpacked_as_umoci_does(t):
     assert store.names() == ["quay.io/team/web:1"]
     assert store.run("import", archive).out == "quay.io/team/web:1\n"
     if os.geteuid() != 0:
-        return  # nobody else may mount
+        raise Skip("the rest wants root, to mount")
     # umoci names a layout's images by tags alone.
     index = json.loads((layout / "index.json").read_text())
     index["manifests"][0]["annotations"]["org.opencontainers.image.ref.name"] = "web"

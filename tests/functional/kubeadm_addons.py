@@ -3,7 +3,7 @@
 import json
 import shutil
 
-from harness import run
+from harness import Skip, run
 
 NODES = 1
 VERSION = "v1.34.3"
@@ -26,8 +26,7 @@ def have_own_dns_service(t):
 
 def test_proxy_and_names(t):
     if not shutil.which("micromamba"):
-        print("         not here: kubeadm comes from conda-forge by micromamba, which is not on PATH")
-        return
+        raise Skip("kubeadm comes from conda-forge by micromamba, which is not on PATH")
     address = f"{t.cluster.api_address}:6443"
     config = t.write("kubeadm.yaml", configuration(address))
     have_own_dns_service(t)

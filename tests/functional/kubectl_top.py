@@ -111,4 +111,4 @@ def test_a_kubelet_that_says_nothing(t):
         lines = top(t, "nodes", "--no-headers")
         took = time.monotonic() - begun
         assert {line[0]: line[1] == "<unknown>" for line in lines}["silent"] and len(lines) == 3, lines
-        assert took < 10, f"the others were held up for {took:.1f} s"
+        t.time_bound(took < 10, f"the others were held up for {took:.1f} s")

@@ -82,18 +82,6 @@ class Bystanders:
 
 
 def withstand(t, attack, *arguments, resident_max=RESIDENT_MAX):
-    """What does harm does it each time; a busy machine is slow now and then, so there are three attempts."""
-    for attempts_left in (2, 1, 0):
-        harm = harm_of(t, attack, arguments, resident_max)
-        if not harm:
-            return
-        if not attempts_left:
-            raise Failure(harm)
-        print(f"         again: {harm}", flush=True)
-
-
-def harm_of(t, attack, arguments, resident_max):
-    """What an attack did to those beside it, or None."""
     board = t.cluster.board(2)
     bystanders = Bystanders(t, board.address)
     leader, (usual, refused) = t.leader(), bystanders.watch(USUAL_SECONDS)
@@ -106,9 +94,9 @@ def harm_of(t, attack, arguments, resident_max):
     figures += f"; {resident / 2**20:.0f} MiB"
     print(f"         {figures}", flush=True)
     slow = [name for name in slowest if slowest[name] > max(FLOOR_SECONDS, SLOWER_MAX * usual[name])]
-    if refused or slow or resident > resident_max or t.leader() != leader:
-        return f"{figures}\ntoo slow: {slow}\nrefused {len(refused)}: {refused[:5]}\nleader {leader}, now {t.leader()}"
-    return None
+    t.time_bound(not slow, slow)
+    if refused or resident > resident_max or t.leader() != leader:
+        raise Failure(f"{figures}\nrefused {len(refused)}: {refused[:5]}\nleader {leader}, now {t.leader()}")
 
 
 def test_answers_that_nobody_reads(t):
@@ -135,7 +123,7 @@ def test_a_member_comes_back_beside_them(t):
         t.cluster.wait_ready(30, [board])
         took = time.monotonic() - begin
     print(f"         ready after {took:.1f} s", flush=True)
-    assert took < 15, f"{took:.1f} s; without limits it took 28"
+    t.time_bound(took < 15, f"{took:.1f} s; without limits it took 28")
 
 
 def test_strangers_that_wait_for_a_far_version(t):

@@ -9,7 +9,7 @@ import re
 from pathlib import Path
 
 import image_files
-from harness import DEBIAN_PYTHON, Background, run, tripod_cluster
+from harness import DEBIAN_PYTHON, Background, Skip, run, tripod_cluster
 from pod_lab import IMAGE, LIBC, apply, fresh_namespace, pod, status, wait_phase
 from small_machine import SmallBoards
 
@@ -75,8 +75,7 @@ def test_containers_share_their_processes(t):
 
 def test_a_pod_has_users_of_its_own(t):
     if tuple(map(int, re.findall(r"\d+", platform.release())[:2])) < (6, 3) or not int(Path("/proc/sys/user/max_user_namespaces").read_text()):
-        print("    left out: wants Linux 6.3 with user namespaces")
-        return
+        raise Skip("wants Linux 6.3 with user namespaces")
     name_space = fresh_namespace(t)
     t.kubectl("create", "secret", "generic", "hidden", "-n", name_space, "--from-literal=word=sesame")
     show = "cat /proc/self/uid_map; touch /v/file /file; stat -c %u /bin/busybox /v/file /file; cat /hidden/word; echo; exec sleep 1000"
@@ -163,10 +162,10 @@ def test_a_file_system_that_does_not_answer_holds_up_only_its_pods(t):
     try:
         device = os.open("/dev/fuse", os.O_RDWR)
     except OSError as error:
-        return print(f"         left out: {error}")
+        raise Skip(error) from None
     t.cleanups.callback(os.close, device)  # which fails all calls that still wait
     if LIBC.mount(b"silent", bytes(folder), b"fuse", 0, f"fd={device},rootmode=40000,user_id=0,group_id=0".encode()):
-        return print("         left out: this machine mounts no FUSE")
+        raise Skip("this machine mounts no FUSE")
     t.cleanups.callback(LIBC.umount2, bytes(folder), 2)  # MNT_DETACH
 
     def waiting():

@@ -12,6 +12,7 @@ import re
 import threading
 import time
 
+from harness import Skip
 from pod_lab import IMAGE, apply, fresh_namespace, inside, pod, status
 from small_machine import SmallBoards
 
@@ -172,8 +173,7 @@ def test_a_pod_that_forks_without_end(t):
 
 def test_a_pod_that_writes_all_day(t):
     if not t.cluster.on_device:
-        print("    left out: this machine has no loop devices")
-        return
+        raise Skip("this machine has no loop devices")
     scene = Scene(t)
     with scene.measured("writer"):
         scene.offend("writes", f"while :; do dd if=/dev/zero of=/v/file bs=1M count=8 oflag=direct conv=notrunc 2>/dev/null; "

@@ -300,7 +300,6 @@ def test_a_service_avoids_a_dead_board_before_the_api_knows(t):
     last_failure = lost
     good = 0
     while good < 40:
-        assert time.monotonic() - lost < 30, "a node is NotReady after 50 s; this must not wait for that"
         try:
             with socket.create_connection(door, timeout=0.2) as connection:
                 connection.settimeout(10)  # the handshake is the kernel's; the pod may take its time
@@ -310,6 +309,8 @@ def test_a_service_avoids_a_dead_board_before_the_api_knows(t):
         except OSError:
             good, last_failure = 0, time.monotonic()
     print(f"         connections failed for {last_failure - lost:.1f} s")
+    conditions = t.eventually("the API answers", lambda: t.api(2).must("GET", "/api/v1/nodes/board-3"))["status"]["conditions"]
+    assert any(each["type"] == "Ready" and each["status"] == "True" for each in conditions), "the API knew first"
     t.cluster.power_on(t.cluster.board(3))
     t.cluster.wait_ready(60)
     t.eventually("both answer again", lambda: answering(*door) == {"a", "c"}, 90)

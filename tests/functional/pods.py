@@ -14,7 +14,8 @@ PLACE = Boards(1)
 
 def test_a_pod_runs_speaks_and_goes(t):
     name_space = fresh_namespace(t)
-    t.kubectl("run", "web", "-n", name_space, f"--image={IMAGE}", "--command", "--", "sh", "-c",
+    t.kubectl("run", "web", "-n", name_space, f"--image={IMAGE}", '--overrides={"spec":{"terminationGracePeriodSeconds":3600}}',
+              "--command", "--", "sh", "-c",
               "echo hello; mkdir /w; echo served > /w/index.html; exec httpd -f -p 8080 -h /w")
     t.kubectl("wait", "--for=condition=Ready", "pod/web", "-n", name_space, "--timeout=40s")
     now = status(t, name_space, "web")
@@ -24,9 +25,7 @@ def test_a_pod_runs_speaks_and_goes(t):
     failed = t.kubectl("exec", "web", "-n", name_space, "--", "sh", "-c", "exit 7", check=False)
     assert failed.code == 7, failed
     assert run(["curl", "-sf", f"http://{now['podIP']}:8080/"]).out == "served\n"
-    began = time.monotonic()
-    t.kubectl("delete", "pod", "web", "-n", name_space, "--grace-period=2")
-    assert time.monotonic() - began < 20
+    t.kubectl("delete", "pod", "web", "-n", name_space, "--grace-period=2")  # times out if the hour of its spec applies
     assert t.kubectl("get", "pod", "web", "-n", name_space, check=False).code != 0
 
 

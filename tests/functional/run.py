@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """tests/functional/run.py [STORY...] [--only TEST] [--preset release] [--topology T] [--jobs N] [--keep] [--list]: runs the
 stories of this folder against build/PRESET, several side by side. A story's tests share one cluster; a failed test shows the
-ends of the boards' logs. The last line is `N passed, N failed`."""
+ends of the boards' logs. The last line is `N passed, N failed, N skipped`."""
 
 import argparse
 import concurrent.futures
@@ -22,7 +22,7 @@ sys.dont_write_bytecode = True
 HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE))
 
-from harness import Failure, Harness, diagnostics, tripod_cluster  # noqa: E402
+from harness import Failure, Harness, Skip, diagnostics, tripod_cluster  # noqa: E402
 
 NOT_STORIES = {"attackers", "csi_driver", "harness", "image_files", "login_services", "netlab", "pair", "pod_lab", "property_objects", "run", "siege",
                "small_machine", "wall_clock", "web_lab", "webhook_server", "workload"}
@@ -58,6 +58,7 @@ class TooLong(Exception):
 class Run:
     def __init__(self, options):
         self.options, self.passed, self.failed, self.seconds_max = options, 0, [], TEST_SECONDS_MAX
+        self.skipped = []
 
     def story(self, name):
         module = importlib.import_module(name)
@@ -65,12 +66,16 @@ class Run:
         if not tests:
             return
         print(f"{name}", flush=True)
-        if reason := hasattr(module, "PLACE") and module.PLACE.why_not():
-            print(f"  left out: {reason}")
+        if reason := self.why_not(module):
+            print(f"  skipped: {reason}")
+            self.skipped += [f"{name}.{t[0]}" for t in tests]
             return
         folder = Path(tempfile.mkdtemp(prefix=f"tripod-{name}-"))
         with self.cluster_of(module, folder / "cluster") as cluster:
             self.tests(name, module, tests, cluster, folder)
+
+    def why_not(self, module):
+        return hasattr(module, "PLACE") and module.PLACE.why_not()
 
     def cluster_of(self, module, folder):
         overrides = getattr(module, "OVERRIDES", None)
@@ -124,6 +129,10 @@ class Run:
         signal.alarm(self.seconds_max)
         try:
             body()
+        except Skip as reason:
+            self.skipped.append(f"{story}.{test}")
+            print(f"  skipped {test}: {reason}", flush=True)
+            return False
         except Exception as error:  # noqa: BLE001 - every failure of a test is reported alike
             signal.alarm(0)
             self.failed.append(f"{story}.{test}")
@@ -149,15 +158,15 @@ class Run:
 
 
 def in_turn(names, options):
-    """(how many passed, the names of those that failed)"""
+    """(how many passed, the names of those that failed, and of those that were skipped)"""
     run = Run(options)
     for name in names:
         run.story(name)
-    return run.passed, run.failed
+    return run.passed, run.failed, run.skipped
 
 
 def apart(name, only, options):
-    """One story, or its tests `only`, in a process of its own: (passed, failed, what it printed)."""
+    """One story, or its tests `only`, in a process of its own: (passed, failed, skipped, what it printed)."""
     with tempfile.NamedTemporaryFile(suffix=".json") as summary:
         command = [sys.executable, sys.argv[0], name, "--preset", options.preset, "--summary", summary.name]
         command += ["--only", only] if only else []
@@ -165,8 +174,8 @@ def apart(name, only, options):
         done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         counts = json.loads(Path(summary.name).read_text() or "null")
     if not counts:
-        return 0, [f"{name} (exit code {done.returncode})"], done.stdout
-    return counts["passed"], counts["failed"], done.stdout
+        return 0, [f"{name} (exit code {done.returncode})"], [], done.stdout
+    return counts["passed"], counts["failed"], counts["skipped"], done.stdout
 
 
 def parts_of(module, only):
@@ -180,16 +189,17 @@ def side_by_side(names, options):
     modules = {name: importlib.import_module(name) for name in names}
     alone = [name for name in names if getattr(modules[name], "ALONE", False)]
     long_first = sorted(set(names) - set(alone), key=lambda name: (not getattr(modules[name], "LONG", False), name))
-    passed, failed = 0, []
+    passed, failed, skipped = 0, [], []
     for group, jobs in ((long_first, options.jobs), (alone, 1)):
         parts = [(name, only) for name in group for only in parts_of(modules[name], options.only)]
         with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
             for done in concurrent.futures.as_completed([pool.submit(apart, *part, options) for part in parts]):
-                count, names_failed, text = done.result()
+                count, names_failed, names_skipped, text = done.result()
                 print(text, end="", flush=True)
                 passed += count
                 failed += names_failed
-    return passed, failed
+                skipped += names_skipped
+    return passed, failed, skipped
 
 
 def on_alarm(_signal, _frame):
@@ -204,11 +214,12 @@ def main():
     parser.add_argument("--topology", choices=tripod_cluster.TOPOLOGIES, help="only stories that can live on it")
     parser.add_argument("--jobs", type=int, default=JOBS, help="stories side by side; %(default)s by default")
     parser.add_argument("--keep", action="store_true", help="leave the cluster running, say where")
+    parser.add_argument("--all", action="store_true", help="also the stories on request")
     parser.add_argument("--list", action="store_true")
     parser.add_argument("--summary", type=Path, help="write the outcome there as JSON, not as last lines")
     options = parser.parse_args()
     names = [Path(s).stem for s in options.stories] or [
-        name for name in story_names() if not getattr(importlib.import_module(name), "ON_REQUEST", False)]
+        name for name in story_names() if options.all or not getattr(importlib.import_module(name), "ON_REQUEST", False)]
     unknown = set(names) - set(story_names())
     if unknown:
         sys.exit(f"no such story: {', '.join(sorted(unknown))}")
@@ -226,13 +237,13 @@ def main():
     return close(*(side_by_side if several else in_turn)(names, options), options.summary)
 
 
-def close(passed, failed, summary):
+def close(passed, failed, skipped, summary):
     """Says how it went; the exit code."""
     if summary:
-        summary.write_text(json.dumps({"passed": passed, "failed": failed}))
+        summary.write_text(json.dumps({"passed": passed, "failed": failed, "skipped": skipped}))
     else:
-        print(*(f"failed: {name}" for name in failed), f"{passed} passed, {len(failed)} failed", sep="\n")
-    return 1 if failed or not passed else 0
+        print(*(f"failed: {name}" for name in failed), f"{passed} passed, {len(failed)} failed, {len(skipped)} skipped", sep="\n")
+    return 1 if failed or not (passed or skipped) else 0
 
 
 if __name__ == "__main__":

@@ -10,7 +10,7 @@ import ssl
 import threading
 from urllib.parse import quote
 
-from harness import Api, run, tripod_cluster
+from harness import Api, Skip, run, tripod_cluster
 from kubectl_kinds import manifests
 from netlab import ip
 
@@ -458,8 +458,7 @@ class Echo(http.server.BaseHTTPRequestHandler):
 def test_pods_and_services_answer_through_the_api_server(t):
     """Every method, with and without a path."""
     if os.geteuid() != 0 or not ip("address", "add", f"{OUTSIDE}/32", "dev", "lo", check=False):
-        print("         not here: wants root for an address of its own")
-        return
+        raise Skip("wants root for an address of its own")
     t.cleanups.callback(ip, "address", "del", f"{OUTSIDE}/32", "dev", "lo")
     server = http.server.ThreadingHTTPServer((OUTSIDE, 0), Echo)
     server.daemon_threads = True

@@ -15,7 +15,7 @@ import struct
 import threading
 import time
 
-from harness import Api, Failure, tripod_cluster
+from harness import Api, Failure, Skip, tripod_cluster
 import wall_clock
 from netlab import Lab, why_not
 
@@ -275,10 +275,11 @@ def jump(boards, number):
 
 def test_address_outlives_its_holders(t):
     if reason := why_not():
-        print(f"         not here: {reason}")
-        return
+        raise Skip(reason)
     boards = LabBoards(t)
     boards.survive(FAILOVERS, (killed, frozen, cut_off, stopped), lambda number: jump(boards, number))
+    if reason := wall_clock.why_not():
+        raise Skip(f"it ran without jumps of the clocks: {reason}")
 
 
 DEPLOYMENT = {"metadata": {"name": "shop"}, "spec": {
@@ -288,8 +289,7 @@ DEPLOYMENT = {"metadata": {"name": "shop"}, "spec": {
 
 def test_pods_are_recreated_while_the_designated_board_is_off(t):
     if reason := why_not():
-        print(f"         not here: {reason}")
-        return
+        raise Skip(reason)
     boards = LabBoards(t)
 
     def running():

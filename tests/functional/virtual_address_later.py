@@ -6,7 +6,7 @@ import re
 import signal
 import socket
 
-from harness import Api, run, tripod_cluster, wait_for
+from harness import Api, Skip, run, tripod_cluster, wait_for
 from netlab import Lab, why_not
 
 CLUSTER = False
@@ -71,8 +71,7 @@ def refuses_bad_addresses(home):
 
 def test_a_cluster_gets_an_address_while_it_runs(t):
     if reason := why_not():
-        print(f"         not here: {reason}")
-        return
+        raise Skip(reason)
     home = Home(t)
     cluster = home.cluster
     refuses_bad_addresses(home)

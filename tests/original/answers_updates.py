@@ -294,7 +294,8 @@ def ask_node_writes(pair, node, own, far):
     def token(name, uids, *audiences):
         return lambda side: {"spec": {"audiences": audiences, "boundObjectRef": {"apiVersion": "v1", "kind": "Pod", "name": name, "uid": uids[side]}}}
 
-    for body in (*map(mirror, MIRRORED), mirror({}, uid="x"), mirror({}, controller=False), mirror({}, blockOwnerDeletion=True), mirror({}, name="n2")):
+    for body in (*map(mirror, MIRRORED), mirror({}, uid="x"), mirror({}, controller=False), mirror({}, blockOwnerDeletion=True),
+                 mirror({}, name="n2")):
         ask(pair, "POST", f"{HOME}/pods{DRY}", body, NODE)
     for body in (*(token("a", own, *audiences) for audiences in ([], ["own"], ["driver"], ["vault"], ["own", "driver"])),
                  token("a", far), token("far", far), token("none", far), token("a", ["", ""])):

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """tests/original/run.py [STORY...] and the options of tests/functional/run.py: the stories of this folder, which ask a real
-kube-apiserver and build/release the same. The last line is `N passed, N failed`."""
+kube-apiserver and build/release the same. The last line is `N passed, N failed, N skipped`."""
 
 import shutil
 import subprocess
@@ -21,10 +21,8 @@ functional.TEST_SECONDS_MAX = 900
 
 def main():
     if not shutil.which("micromamba"):
-        print("skipped: kube-apiserver comes from conda-forge by micromamba, which is not on PATH")
-        if "--summary" in sys.argv:
-            Path(sys.argv[sys.argv.index("--summary") + 1]).write_text('{"passed": 0, "failed": []}')
-        return 0
+        functional.Run.why_not = lambda *_: "kube-apiserver comes from conda-forge by micromamba, which is not on PATH"
+        return functional.main()
     subprocess.run([HERE.parents[1] / "tools/peers", "etcd", "kube-apiserver"], check=True)
     return functional.main()
 

@@ -74,8 +74,9 @@ def withstand(t, name):
     print(f"         {strength}: slowest answers: {figures}; {small:.0f} -> {most_mib:.0f} MiB, back after "
           f"{time.monotonic() - ended:.0f} s", flush=True)
     slow = [who for who in slowest if slowest[who] > max(FLOOR_SECONDS, SLOWER_MAX * usual[who])]
-    if refused or slow or most_mib > RESIDENT_MIB_MAX or leader is None or leader_now != leader:
-        raise Failure(f"too slow: {slow}\nrefused {len(refused)}: {refused[:5]}\n{most_mib:.0f} MiB\n"
+    t.time_bound(not slow, slow)
+    if refused or most_mib > RESIDENT_MIB_MAX or leader is None or leader_now != leader:
+        raise Failure(f"refused {len(refused)}: {refused[:5]}\n{most_mib:.0f} MiB\n"
                       f"leader {leader}, now {leader_now}")
 
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """tests/qemu/run.py [STORY...] [--only TEST] [--all] [--keep] [--list]: runs the stories of this folder: images, cards, and
 emulated boards that start from them. Without names those that take minutes together; `--all` adds those on request. Needs
-build/release and build/aarch64 (boards_mixed: build/armhf, too). The last line is `N passed, N failed`.
+build/release and build/aarch64 (boards_mixed: build/armhf, too). The last line is `N passed, N failed, N skipped`.
 
 Beside the names of tests/functional a story may have OPTIONS (of the emulated boards), WAIT = False (a test waits for the boards
 itself), ON_REQUEST = True and TEST_SECONDS_MAX.
@@ -88,7 +88,7 @@ def main():
     run = Run(options)
     for name in names:
         run.story(name)
-    return functional.close(run.passed, run.failed, options.summary)
+    return functional.close(run.passed, run.failed, run.skipped, options.summary)
 
 
 if __name__ == "__main__":

@@ -1,6 +1,5 @@
-"""tools/test: builds what the chosen labels need, runs them, counts."""
+"""tools/test: lints, builds what the chosen labels need, runs them, counts. No test runs beside a compiler."""
 
-import concurrent.futures
 import json
 import os
 import re
@@ -11,22 +10,39 @@ import time
 import xml.etree.ElementTree as ElementTree
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-CTEST_LABELS = ["unit", "scenario", "sim", "fuzz-smoke", "vectors", "oracle", "lint"]
-# Three emulated boards want a machine of their own; the oracle is built with Go, which takes minutes the first time; a real
-# kube-apiserver is large; armhf compiles the whole product once more.
-ON_REQUEST = ["armhf", "qemu", "oracle", "original"]
-LABELS = [*CTEST_LABELS, "functional", "aarch64", "armhf", "qemu", "original"]
+sys.dont_write_bytecode = True
+from project import HOST_ARCH, ROOT, preset_for  # noqa: E402
+
+CTEST_LABELS = ["unit", "scenario", "sim", "fuzz-smoke", "vectors", "oracle"]
+ON_REQUEST = ["armhf", "qemu", "oracle", "original", "long"]
 EMULATORS = {"aarch64": "qemu-aarch64-static", "armhf": "qemu-arm-static"}
+BOARD = ["tripod", "hollow-node"]
+CLIENTS = [*BOARD, "etcd-load", "api-load", "balancer-load", "history_check", "faulty_board"]
+# label -> preset -> targets
+BUILDS = {
+    "lint": {},
+    **{label: {"dev": ["all"]} for label in CTEST_LABELS},
+    "functional": {preset_for(HOST_ARCH): BOARD} | {"release": CLIENTS},  # the first for tools/release
+    **{preset: {preset: BOARD} for preset in EMULATORS},
+    "boot": {"release": BOARD, "aarch64": BOARD},
+    "qemu": {"release": BOARD, "aarch64": BOARD},
+    "original": {"release": BOARD},
+    "long": {"release": [*CLIENTS, "property_sim"], "aarch64": BOARD, "armhf": BOARD},
+}
+LABELS = list(BUILDS)
 GROUPS = {"cross": list(EMULATORS), "all": LABELS}
 
 
-class Lane:
-    """Steps one after another, and how they went. A lane `behind` another computes while that one waits: with the lowest
-    priority, and each step's output is shown in one piece when it ends."""
+def cpu_seconds() -> float:
+    times = os.times()
+    return times.children_user + times.children_system
 
-    def __init__(self, behind=False):
-        self.behind, self.passed, self.failed = behind, 0, []
+
+class Lane:
+    """Steps one after another, and how they went."""
+
+    def __init__(self):
+        self.passed, self.failed, self.skipped = 0, [], []
 
     def add(self, name, good):
         if good:
@@ -35,67 +51,81 @@ class Lane:
             self.failed.append(name)
         return good
 
-    def run(self, title, command, brief=False):
-        """The exit code. `brief`: the output matters only when it fails."""
-        begin = time.monotonic()
-        if not self.behind:
-            print(f"\n=== {title}", flush=True)
-            code = subprocess.run(command).returncode
-            print(f"=== {time.monotonic() - begin:.0f} s", flush=True)
-            return code
-        done = subprocess.run(["nice", "-n", "19", *command], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-        text = "" if brief and done.returncode == 0 else done.stdout
-        print(f"\n=== {title}\n{text}=== {time.monotonic() - begin:.0f} s", flush=True)
-        return done.returncode
+    def run(self, title, command, env=None):
+        """The exit code."""
+        begin, cpu = time.monotonic(), cpu_seconds()
+        print(f"\n=== {title}", flush=True)
+        code = subprocess.run(command, env=os.environ | (env or {})).returncode
+        print(f"=== {time.monotonic() - begin:.0f} s, {cpu_seconds() - cpu:.0f} s of CPU", flush=True)
+        return code
 
-    def step(self, title, command, brief=False):
-        return self.add(title, self.run(title, command, brief) == 0)
+    def step(self, title, command):
+        return self.add(title, self.run(title, command) == 0)
 
-    def build(self, preset, *targets):
-        return self.step(f"build {preset}", [ROOT / "tools/build", preset, *targets], brief=True)
+    def prepare(self, tool: str, *arguments: str) -> bool:
+        """A step that is no test: it counts only when it fails."""
+        title = " ".join([f"tools/{tool}", *arguments])
+        return self.run(title, [ROOT / "tools" / tool, *arguments]) == 0 or self.add(title, False)
+
+
+def run_lint(lane: Lane) -> bool:
+    return all([lane.step("tests/lint", [sys.executable, ROOT / "tests/lint/lint.py"]), lane.step("tools/lint", [ROOT / "tools/lint"])])
+
+
+def build(lane: Lane, chosen: set[str]) -> bool:
+    for preset in ("release", "dev", *EMULATORS):
+        targets = sorted({target for label in chosen for target in BUILDS[label].get(preset, [])})
+        if targets and not lane.prepare("build", preset, *targets):
+            return False
+    tools = [({"functional", "boot", "qemu", "long"}, ["peers"]), ({"oracle"}, ["peers", "oracle"]),
+             ({"boot", "qemu", "long"}, ["qemu", "install"])]
+    for labels, command in tools:
+        if labels & chosen:
+            lane.prepare(*command)  # if it fails, the tests that need nothing of it still run
+    return True
+
+
+def count_ctest(lane: Lane, reports: Path) -> None:
+    """A GoogleTest program that passes counts by its tests, of which some may have been skipped."""
+    for program in ElementTree.parse(reports / "ctest.xml").iter("testcase"):
+        name, good = program.get("name"), program.get("status") == "run" and program.find("failure") is None
+        if not good or not (reports / f"{name}.xml").exists():
+            lane.add(name, good)
+            continue
+        for case in ElementTree.parse(reports / f"{name}.xml").iter("testcase"):
+            if case.get("result") == "completed":
+                lane.passed += 1
+            else:
+                lane.skipped.append(f"{name}: {case.get('classname')}.{case.get('name')}")
 
 
 def run_ctest(lane, labels):
-    if not lane.build("dev"):
-        return
     ctest = ["ctest", "--test-dir", ROOT / "build/dev", "-L", f"^({'|'.join(labels)})$"]
     listed = json.loads(subprocess.run([*ctest, "--show-only=json-v1"], capture_output=True, check=True).stdout)
     properties = [p for test in listed["tests"] for p in test["properties"] if p["name"] == "LABELS"]
     for label in set(labels) - {label for p in properties for label in p["value"]}:
         lane.add(f"no test with the label {label}", False)
-    with tempfile.NamedTemporaryFile(suffix=".xml") as report:
+    with tempfile.TemporaryDirectory() as reports:
         lane.run(f"ctest {' '.join(labels)}",
-                 [*ctest, "--output-on-failure", "-j", str(os.cpu_count()), "--output-junit", report.name])
-        cases = ElementTree.parse(report.name).getroot().findall("testcase")
-    for case in cases:
-        lane.add(case.get("name"), case.get("status") == "run" and case.find("failure") is None)
+                 [*ctest, "--output-on-failure", "-j", str(os.cpu_count()), "--output-junit", f"{reports}/ctest.xml"],
+                 {"GTEST_OUTPUT": f"xml:{reports}/"})
+        count_ctest(lane, Path(reports))
 
 
-def build_for_stories(lane):
-    return (lane.build("release", "tripod", "hollow-node", "etcd-load", "api-load", "balancer-load",
-                       "history_check", "faulty_board") and
-            lane.step("tools/peers", [ROOT / "tools/peers"]))
-
-
-def run_stories(lane, folder):
+def run_stories(lane, folder, *arguments):
     with tempfile.NamedTemporaryFile(suffix=".json") as summary:
-        code = lane.run(folder, [sys.executable, ROOT / f"tests/{folder}/run.py", "--summary", summary.name])
+        code = lane.run(" ".join([folder, *arguments]),
+                        [sys.executable, ROOT / f"tests/{folder}/run.py", *arguments, "--summary", summary.name])
         outcome = json.loads(Path(summary.name).read_text() or "null")
-    outcome = outcome or {"passed": 0, "failed": [f"{folder} (exit code {code})"]}
+    outcome = outcome or {"passed": 0, "failed": [f"{folder} (exit code {code})"], "skipped": []}
     lane.passed += outcome["passed"]
     lane.failed += outcome["failed"]
-
-
-def run_qemu(lane):
-    if not lane.build("release", "tripod", "hollow-node") or not lane.build("aarch64", "tripod"):
-        return
-    if lane.step("tools/qemu", [ROOT / "tools/qemu", "install"]) and lane.step("tools/peers", [ROOT / "tools/peers"]):
-        run_stories(lane, "qemu")
+    lane.skipped += outcome["skipped"]
 
 
 def run_cross(lane, chosen):
     for preset, emulator in EMULATORS.items():
-        if preset not in chosen or not lane.build(preset, "tripod", "hollow-node"):
+        if preset not in chosen:
             continue
         done = subprocess.run([emulator, ROOT / f"build/{preset}/firmware/tripod", "version"], capture_output=True, text=True,
                               timeout=60)
@@ -103,10 +133,22 @@ def run_cross(lane, chosen):
         lane.add(f"tripod version on {preset}", done.returncode == 0 and re.search(r"\d+\.\d+\.\d+", done.stdout))
 
 
-def compute(lane, chosen):
+def run_tests(lane: Lane, chosen: set[str]) -> None:
+    run_cross(lane, chosen)
     if ctest := [label for label in CTEST_LABELS if label in chosen]:
         run_ctest(lane, ctest)
-    run_cross(lane, chosen)
+    long = ["--all"] if "long" in chosen else []
+    if chosen & {"functional", "long"}:
+        run_stories(lane, "functional", *long)
+    if chosen & {"qemu", "long"}:
+        run_stories(lane, "qemu", *long)
+    elif "boot" in chosen:
+        run_stories(lane, "qemu", "generic_image")
+    if "original" in chosen:
+        run_stories(lane, "original")
+    if long:
+        without_root = [] if os.geteuid() == 0 else ["--no-pods"]
+        lane.step("property_objects", [sys.executable, ROOT / "tests/functional/property_objects.py", "--seconds", "1800", *without_root])
 
 
 def main(labels):
@@ -114,25 +156,14 @@ def main(labels):
     unknown = set(labels) - set(LABELS)
     if unknown:
         sys.exit(f"tools/test: no label {', '.join(sorted(unknown))}; there are {', '.join([*LABELS, *GROUPS])}")
-    chosen = labels or [label for label in LABELS if label not in ON_REQUEST]
-    begin, front, back = time.monotonic(), Lane(), Lane(behind="functional" in chosen)
-    # Stories wait most of the time: their program is built first, everything else while they run.
-    ready = "functional" in chosen and build_for_stories(front)
-    with concurrent.futures.ThreadPoolExecutor(1) as pool:
-        computed = pool.submit(compute, back, chosen)
-        if ready:
-            run_stories(front, "functional")
-        computed.result()
-    if "qemu" in chosen:
-        run_qemu(front)
-    if "original" in chosen and front.build("release", "tripod"):
-        run_stories(front, "original")
-    print(f"\n=== {time.monotonic() - begin:.0f} s in all")
-    failed = front.failed + back.failed
-    for name in failed:
-        print(f"failed: {name}")
-    print(f"{front.passed + back.passed} passed, {len(failed)} failed", flush=True)
-    return 1 if failed else 0
+    chosen = set(labels) or set(LABELS) - set(ON_REQUEST)
+    begin, lane = time.monotonic(), Lane()
+    if ("lint" not in chosen or run_lint(lane)) and build(lane, chosen):
+        run_tests(lane, chosen)
+    print(f"\n=== {time.monotonic() - begin:.0f} s in all, {cpu_seconds():.0f} s of CPU")
+    print(*(f"skipped: {name}" for name in lane.skipped), *(f"failed: {name}" for name in lane.failed), sep="\n")
+    print(f"{lane.passed} passed, {len(lane.failed)} failed, {len(lane.skipped)} skipped", flush=True)
+    return 1 if lane.failed else 0
 
 
 if __name__ == "__main__":
