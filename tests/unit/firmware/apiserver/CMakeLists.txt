@@ -18,3 +18,5 @@ tripod_test(apiserver_test LABEL unit
           watch_test.cpp
           webhooks_test.cpp conversions_test.cpp websockets_test.cpp
   DEPS tripod_apiserver tripod_http)
+# Parameters in the headers of its neighbours would shadow its constant.
+set_source_files_properties(outside_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
