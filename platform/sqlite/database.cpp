@@ -189,7 +189,9 @@ Result<> Database::configure(const Options& options) {
   sqlite3_limit(handle_, SQLITE_LIMIT_LENGTH, limits.value_bytes_max);
   sqlite3_limit(handle_, SQLITE_LIMIT_SQL_LENGTH, limits.statement_bytes_max);
   sqlite3_limit(handle_, SQLITE_LIMIT_ATTACHED, 0);
-  sqlite3_drop_modules(handle_, nullptr);  // no file shall reach full-text search or R-trees
+  // No file shall reach full-text search or R-trees. Snapshots read sqlite_dbpage.
+  const char* kept_modules[] = {"sqlite_dbpage", nullptr};
+  sqlite3_drop_modules(handle_, kept_modules);
   // Debian's SQLite would write zeros over what is freed.
   std::string pragmas = std::format(
       "PRAGMA locking_mode={}; PRAGMA page_size={}; PRAGMA cache_size=-{}; PRAGMA mmap_size=0;"
