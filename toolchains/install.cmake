@@ -15,4 +15,7 @@ install(CODE "
 install(TARGETS tripod DESTINATION bin)
 install(FILES ${staging}/tripod.service DESTINATION lib/systemd/system)
 install(FILES README.md ${staging}/THIRD-PARTY.txt ${staging}/sbom.cdx.json DESTINATION share/doc/tripod)
+# The manual links to these.
+install(DIRECTORY firmware platform tests tools DESTINATION share/doc/tripod FILES_MATCHING PATTERN "*.md"
+  PATTERN unit EXCLUDE PATTERN corpus EXCLUDE PATTERN __pycache__ EXCLUDE)
 install(DIRECTORY docs config DESTINATION share/doc/tripod PATTERN debian EXCLUDE PATTERN "*.in" EXCLUDE)

@@ -93,7 +93,7 @@ def test_install_keeps_what_the_machine_has(t):
     home, other, root = init(t, "home"), init(t, "other"), t.folder / "system"
     root.mkdir()
     install = [t.cluster.binary, "install", "--root", root]
-    (other / "board-3/pki/board-3/board.crt").unlink()
+    (other / "board-3/pki/board-3/apiserver.key").unlink()
     assert "expected the whole folder of board-3" in run([*install, other / "board-3"], check=False).err and not contents(root)
     run([*install, home / "board-1"])
     for secret in ("etc/tripod/tripod.ini", "var/lib/tripod/pki/ca.key", "var/lib/tripod/pki/encryption.yaml"):

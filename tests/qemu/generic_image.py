@@ -40,7 +40,7 @@ def test_the_image_has_notices_and_an_sbom(t):
     names = {each["name"] for each in components}
     assert {"crun", "libnftnl-dev", "libc6"} <= names and any(name.startswith("linux-") for name in names), names
     notices = board_firmware.read_file(image, 2, "THIRD-PARTY.txt").decode()
-    assert all(f"{each['name']} {each['version']}" in notices for each in components)
+    assert all(f"{each['name']} {each['version']}" in notices for each in components if each["type"] == "library")
 
 
 def test_acknowledged_writes_survive_a_power_cut(t):

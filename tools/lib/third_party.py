@@ -20,6 +20,10 @@ from debian_archive import ArchiveError, Package
 TABLE = project.ROOT / "toolchains/third_party.ini"
 COMMON_LICENSES = Path("/usr/share/common-licenses")
 NOTICES, SBOM = "THIRD-PARTY.txt", "sbom.cdx.json"
+KUBERNETES: dict[str, object] = {
+    "type": "data", "bom-ref": "k8s.io/api", "purl": "pkg:golang/k8s.io/api", "name": "Kubernetes",
+    "description": "the tables of API types are derived from it", "licenses": [{"expression": "Apache-2.0"}],
+}
 PREFACE = """\
 Third-party software in {title}
 
@@ -83,9 +87,9 @@ def sbom(name: str, kind: str, components: list[Component]) -> str:
     return json.dumps({
         "bomFormat": "CycloneDX", "specVersion": "1.5", "version": 1,
         "metadata": {"component": {"type": kind, "bom-ref": name, "name": name, "version": project.version()}},
-        "components": [{"type": "library", "bom-ref": c.purl(), "purl": c.purl(), "name": c.package.name, "version": c.package.version,
-                        "supplier": {"name": "Debian"}, "licenses": [{"expression": c.licence}]} for c in components],
-        "dependencies": [{"ref": name, "dependsOn": [c.purl() for c in components]}],
+        "components": [*({"type": "library", "bom-ref": c.purl(), "purl": c.purl(), "name": c.package.name, "version": c.package.version,
+                          "supplier": {"name": "Debian"}, "licenses": [{"expression": c.licence}]} for c in components), KUBERNETES],
+        "dependencies": [{"ref": name, "dependsOn": [*(c.purl() for c in components), KUBERNETES["bom-ref"]]}],
     }, indent=1) + "\n"
 
 

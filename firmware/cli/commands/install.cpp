@@ -19,7 +19,7 @@ struct InstallPaths {
   std::string data;
 };
 
-/// The board's certificate must come with `config`, unless the board gets it by joining.
+/// What `config` names in pki/ must come with it, unless the board gets it by joining.
 Result<> check_source(os::Storage& storage, const InstallPaths& paths, const node::Config& config) {
   for (const char* name : {"admin.key", "update.key"}) {
     if (storage.exists(std::format("{}/pki/{}", paths.source, name))) {
@@ -28,14 +28,20 @@ Result<> check_source(os::Storage& storage, const InstallPaths& paths, const nod
                               paths.source, name));
     }
   }
-  const std::string_view data_folder = appliance::data_folder;
-  if (config.joins() || !config.own_files.certificate.starts_with(data_folder)) return {};
-  const std::string certificate = config.own_files.certificate.substr(data_folder.size());
-  if (storage.exists(paths.source + certificate) || storage.exists(paths.data + certificate))
-    return {};
-  return fail(ErrorCode::not_found,
-              std::format("no {}{}, which tripod.ini names; expected the whole folder of {}",
-                          paths.source, certificate, config.name));
+  if (config.joins()) return {};
+  const std::string data_folder = appliance::data_folder;
+  for (const ini::Setting& setting : node::config_keys()) {
+    if (setting.kind != ini::Kind::path) continue;
+    const std::string& path = ini::text_field(setting, &config);
+    if (!config.sources.is_set(&config, &path) || !path.starts_with(data_folder + "/pki/"))
+      continue;
+    const std::string name = path.substr(data_folder.size());
+    if (storage.exists(paths.source + name) || storage.exists(paths.data + name)) continue;
+    return fail(ErrorCode::not_found,
+                std::format("no {}{}, which tripod.ini names; expected the whole folder of {}",
+                            paths.source, name, config.name));
+  }
+  return {};
 }
 
 /// Other keys or another name would cut the machine off from its stored data.
@@ -107,9 +113,11 @@ Result<std::string> install_command(linux_os::Machine& machine,
   TRY(node::check_plausible(config));
   TRY(check_source(storage, paths, config));
   TRY(check_same_board(storage, paths, config));
-  const std::string remark = TRY(install_files(storage, paths, *text));
+  auto remark = install_files(storage, paths, *text);
+  if (!remark && remark.error() == ErrorCode::denied) return wrap("run it as root", remark.error());
+  if (!remark) return remark;
   std::string out = std::format("{}: installed in {} and {}\n{}", config.name, paths.settings,
-                                paths.data, remark);
+                                paths.data, *remark);
   for (const std::string& address : config.board.address) {
     if (address.contains('/'))
       out += std::format("  the machine's own network settings must give it {}\n", address);
