@@ -87,7 +87,7 @@ def recorded_cluster(folder, addresses):
     """One of before there was an address that outlives its board goes on without."""
     shared = re.search(r"(?m)^virtual-ip = (\S+)$", (folder / "board-1.ini").read_text())
     return Cluster(folder, addresses, topology=topology_of(folder), virtual_ip=shared and shared.group(1),
-                   pods=runs_pods(folder), overrides=settings(folder))
+                   pods=runs_pods(folder), overrides=settings(folder), etcd_peer="etcd-stable")
 
 
 def runs_pods(folder):
@@ -115,7 +115,7 @@ def chosen_cluster(options):
     if not addresses:
         prefix = options.prefix or PREFIX
         return Cluster(options.data, addresses_of(options.boards, prefix), topology=options.topology,
-                       virtual_ip=f"{prefix}10/8", pods=options.pods, overrides=settings(options.data))
+                       virtual_ip=f"{prefix}10/8", pods=options.pods, overrides=settings(options.data), etcd_peer="etcd-stable")
     remove = f"remove it first: {hint(options, 'down --wipe')}"
     check_prefix(options, addresses)
     if len(addresses) != options.boards:
@@ -134,7 +134,7 @@ def up(options):
             raise ClusterError("--pods makes containers, which wants root")
         subprocess.run([ROOT / "tools/install-deps", "crun", "nftables"], check=True)
     subprocess.run([ROOT / "tools/build", "release", "tripod", "hollow-node"], check=True)
-    stores = ["etcd"] if options.topology == "external" else []
+    stores = ["etcd-stable"] if options.topology == "external" else []
     subprocess.run([ROOT / "tools/peers", *OPERATORS_CLIENTS, *stores], check=True)
     cluster = chosen_cluster(options)
     cluster.prepare()

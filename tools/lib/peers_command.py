@@ -283,7 +283,8 @@ PEERS = {peer.name: peer for peer in [
     Program("kubectl-1.36", "sid", "kubectl", "1.36.", "usr/bin/kubectl"),
     Program("etcdctl", "trixie", "etcd-client", "3.5.", "usr/bin/etcdctl"),
     Program("etcdctl-3.4", "bookworm", "etcd-client", "3.4.", "usr/bin/etcdctl"),
-    Program("etcd", "trixie", "etcd-server", "3.5.", "usr/bin/etcd"),
+    Program("etcd", "sid", "etcd-server", "3.5.", "usr/bin/etcd"),  # what tests compare with: later patch releases check more rights
+    Program("etcd-stable", "trixie", "etcd-server", "3.5.", "usr/bin/etcd"),  # for tools/cluster
     Program("promtool", "bookworm", "prometheus", "2.", "usr/bin/promtool"),
     Program("registry", "trixie", "docker-registry", "2.8.", "usr/bin/docker-registry"),
     Program("umoci", "trixie", "umoci", "0.4.", "usr/bin/umoci"),

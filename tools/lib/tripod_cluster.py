@@ -259,7 +259,7 @@ class Store(Member):
         }
         # etcd's flags have the names of our keys.
         flags |= self.cluster.overrides_of("etcd")
-        return [peer("etcd"), *(f"--{key}={value}" for key, value in flags.items())]
+        return [peer(self.cluster.etcd_peer), *(f"--{key}={value}" for key, value in flags.items())]
 
     def ready(self):
         try:
@@ -273,11 +273,12 @@ class Cluster:
     With `virtual_ip` ("127.0.0.10/8") all boards balance, and one of them answers there. `pods`: they run pods, too."""
 
     def __init__(self, folder, addresses, preset="release", overrides=None, topology="stacked", virtual_ip=None,
-                 pods=False):
+                 pods=False, etcd_peer="etcd"):
         self.folder = Path(folder).resolve()
         self.addresses = list(addresses)
         self.preset, self.binary = preset, program("tripod", preset)
         self.overrides = overrides or {}
+        self.etcd_peer = etcd_peer  # the real etcd of the topology "external"
         self.pki = self.folder / "pki"
         self.admin_conf, self.etcdctl_env_file = self.folder / "admin.conf", self.folder / "etcdctl.env"
         self.topology, self.virtual_ip, self.pods = topology, virtual_ip, pods
