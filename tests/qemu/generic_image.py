@@ -13,6 +13,7 @@ from workload import Writer, nothing_lost, present
 CLUSTER = False  # the first test makes the cards
 OPTIONS = Options(memory_mib=512)
 BOOT_SECONDS = 300
+TEST_SECONDS_MAX = 900  # the first test may have to fetch a kernel
 
 
 def test_a_generic_image_and_copied_files_become_a_cluster(t):
