@@ -278,6 +278,25 @@ TEST(Bounds, a_node_forgets_the_resource_names_of_pods_that_left) {
   EXPECT_TRUE(node.requested.extended.empty());
 }
 
+TEST(Bounds, extended_resources_are_limited_but_stored_objects_can_be_changed) {
+  const auto with_requests = [](int count) {
+    const std::string half = list(3000, R"("a.b/r#":"1")");
+    return document(R"({"template":{"spec":{
+      "containers":[{"resources":{"limits":{"cpu":"1",%},"requests":{%}}}],
+      "initContainers":[{"resources":{"requests":{%}}}]}}})",
+                    {half, half, list(count - 3000, R"("kubernetes.io/r#":"1")")});
+  };
+  const auto is_refused = [](const json::Value& object, const json::Value* old) {
+    return kube::join(
+               kube::validate({.type = core_type("PodTemplate"), .object = object, .old = old}))
+        .contains("at most 6000 extended resources");
+  };
+  const json::Value stored = with_requests(6001);
+  EXPECT_FALSE(is_refused(with_requests(6000), nullptr));
+  EXPECT_TRUE(is_refused(stored, nullptr));
+  EXPECT_FALSE(is_refused(stored, &stored));
+}
+
 TEST(Bounds, affinity_terms_are_limited_but_stored_objects_can_be_changed) {
   const auto with_terms = [](int count) {
     return document(

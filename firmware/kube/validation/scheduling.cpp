@@ -209,6 +209,36 @@ void check_requirement_count(const Scope& spec) {
                                  pod_requirements_max)));
 }
 
+/// Scheduler, quotas and kubelet each add them up at every change of the pod.
+constexpr std::size_t extended_resources_max = 6000;
+
+/// Without the names in `except`.
+std::size_t count_extended(const json::Object* amounts, const json::Object* except = nullptr) {
+  if (amounts == nullptr) return 0;
+  return static_cast<std::size_t>(std::ranges::count_if(*amounts, [except](const auto& amount) {
+    const std::string_view name = amount.key();
+    return name != "cpu" && name != "memory" && name != "ephemeral-storage" &&
+           (except == nullptr || !except->contains(name));
+  }));
+}
+
+void check_extended_resource_count(const Scope& spec) {
+  const auto count_in = [](const json::Value& holder) {
+    const json::Object* limits = json::get_object(holder, "resources", "limits");
+    return count_extended(limits) +
+           count_extended(json::get_object(holder, "resources", "requests"), limits);
+  };
+  std::size_t count =
+      count_in(spec.value) + count_extended(json::get_object(spec.value, "overhead"));
+  for (const std::string_view list : {"initContainers", "containers"}) {
+    for (const json::Value& container : json::items_of(spec.value, list))
+      count += count_in(container);
+  }
+  if (count <= extended_resources_max) return;
+  spec.add(forbidden(spec.path, std::format("may name at most {} extended resources in total",
+                                            extended_resources_max)));
+}
+
 }  // namespace
 
 void check_spread(const Scope& constraint) {
@@ -240,6 +270,7 @@ void check_spread(const Scope& constraint) {
 void check_scheduling(const Scope& spec) {
   check_labels_of(spec, "nodeSelector");
   check_requirement_count(spec);
+  check_extended_resource_count(spec);
   spec.each("tolerations",
             [](const Scope& toleration, std::size_t) { check_toleration(toleration); });
   spec.with("affinity", [](const Scope& affinity) {
