@@ -90,6 +90,17 @@ groups:
             Cards were flashed again, rolled back or restored, and the boards hold different data. Nothing was overwritten. The
             board's log names the way out.
 
+      - alert: HardwareProblem
+        expr: tripod_hardware_problem == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} is too hot or short of power"
+          description: >-
+            tripod_temperature_celsius, tripod_cpu_throttled and tripod_undervoltage_since_boot say which. Check its cooling, its power
+            supply and the cable.
+
       - alert: DiskNearlyFull
         expr: tripod_disk_free_bytes < 256 * 1024 * 1024
         for: 5m

@@ -107,6 +107,8 @@ tests:
         values: 1000+60x30
       - series: tripod_update_undone{instance="board-1", cluster="home"}
         values: 1x30
+      - series: tripod_hardware_problem{instance="board-1", cluster="home"}
+        values: 1x30
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 25m
@@ -118,6 +120,7 @@ tests:
           - {labels: '{alertname="MemberBehind", instance="board-2"}', value: 1}
           - {labels: '{alertname="SlowDisk", instance="board-1"}', value: 1}
           - {labels: '{alertname="DifferentHistories", instance="board-1"}', value: 1}
+          - {labels: '{alertname="HardwareProblem", instance="board-1"}', value: 1}
           - {labels: '{alertname="DiskNearlyFull", instance="board-1"}', value: 1}
           - {labels: '{alertname="DatabaseNearlyFull", instance="board-1"}', value: 1}
           - {labels: '{alertname="CertificateEnds", instance="board-1"}', value: 1}

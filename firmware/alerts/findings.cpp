@@ -37,6 +37,8 @@ std::vector<Finding> find(const Facts& facts, WallTime now) {
                                  to_rfc3339(facts.certificate->not_after)),
                      true});
   }
+  if (!facts.hardware_problem.empty())
+    found.push_back({{Kind::hardware_problem, self}, facts.hardware_problem, true});
   return found;
 }
 

@@ -18,6 +18,7 @@ enum class Kind : std::uint8_t {
   data_damaged,
   disk_nearly_full,
   certificate_ends,
+  hardware_problem,
 };
 
 /// A board of the cluster.
@@ -43,6 +44,7 @@ struct Facts {
   std::vector<std::string> damaged;  // boards whose data are not as the others' are
   std::optional<std::uint64_t> disk_free_bytes;
   std::optional<Certificate> certificate;
+  std::string hardware_problem;  // heat or power, for people; empty: none
 };
 
 /// What an alert is about. There is one at a time of each.

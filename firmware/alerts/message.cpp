@@ -29,6 +29,8 @@ constexpr Text texts[] = {
      "Writes are refused once it is full. Remove what you do not need, or take a larger card."},
     {Kind::certificate_ends, "CertificateEnds", "warning", "has a certificate that ends soon",
      "It should have been renewed long ago. The board's log says why it was not."},
+    {Kind::hardware_problem, "HardwareProblem", "warning", "is too hot or short of power",
+     "Check its cooling, its power supply and the cable. Undervoltage can damage data."},
 };
 
 const Text& text_of(Kind kind) {

@@ -18,6 +18,6 @@ tripod_library(kubelet COLD
     probing/checker.cpp starter.cpp status_writer.cpp volumes/files.cpp volumes/jobs.cpp volumes/volumes.cpp
     volumes/file_volumes.cpp volumes/object_reader.cpp
   DEPS tripod_kubelet_images tripod_kubelet_node tripod_kubelet_streams tripod_kube_client tripod_kube tripod_async
-       tripod_dns tripod_grpc tripod_http tripod_json tripod_yaml tripod_base)
+       tripod_dns tripod_grpc tripod_http tripod_json tripod_sensors tripod_yaml tripod_base)
 # Apart from its callers: tests/functional/faulty_board has the linker wrap a function of it.
 set_source_files_properties(pods/steps.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

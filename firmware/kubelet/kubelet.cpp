@@ -388,6 +388,10 @@ Task<void> Kubelet::run() {
   scope.spawn(statuses_.run());
   scope.spawn(reporter_.run());
   scope.spawn(guard_.run());
+  scope.spawn(sensors::monitor(world_, [this](const sensors::Readings& readings) {
+    const auto diagnosis = sensors::diagnose(readings);
+    if (std::exchange(facts_.hardware, diagnosis) != diagnosis) reporter_.hurry();
+  }));
   scope.spawn(look_at_images());
   scope.spawn(watch());
   co_await scope.join();

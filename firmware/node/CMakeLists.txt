@@ -16,4 +16,4 @@ tripod_library(node COLD
     provisioning/request_signer.cpp provisioning/service.cpp
   DEPS tripod_node_config tripod_alerts tripod_apiserver tripod_balancer tripod_balancer_address tripod_controllers
        tripod_etcd tripod_etcd_remote tripod_etcd_rpc tripod_http tripod_kube_client tripod_kubelet tripod_network
-       tripod_pki tripod_quota tripod_scheduler tripod_tls tripod_update)
+       tripod_pki tripod_quota tripod_scheduler tripod_sensors tripod_tls tripod_update)

@@ -127,6 +127,7 @@ struct Node::Parts {
   std::unique_ptr<ProvisioningService> provisioning;
   std::unique_ptr<AddressService> address_service;  // in front of it
   std::unique_ptr<Renewal> renewal;
+  sensors::Readings readings;
   SharedNotes alert_notes{member};
   std::unique_ptr<alerts::Notifier> notifier;  // null: nobody wants to be told
   std::unique_ptr<apiserver::Server> api;
@@ -454,14 +455,18 @@ void Node::start_renewal() {
 void Node::make_notifier() {
   Parts& p = *parts_;
   if (p.config.alerts.webhook.empty()) return;
-  p.notifier = std::make_unique<alerts::Notifier>(p.config.alerts, p.world, p.alert_notes,
-                                                  p.config.data_dir + "/alerts-told",
-                                                  [&p] { return facts_of(*p.member, *p.renewal); });
+  p.notifier = std::make_unique<alerts::Notifier>(
+      p.config.alerts, p.world, p.alert_notes, p.config.data_dir + "/alerts-told",
+      [&p] { return facts_of(*p.member, *p.renewal, p.readings); });
 }
 
 void Node::start_watching() {
   Parts& p = *parts_;
   if (p.notifier) p.components.spawn(p.notifier->run());
+  p.components.spawn(sensors::monitor(p.world, [&p](const sensors::Readings& readings) {
+    p.readings = readings;
+    set_sensor_metrics(p.metrics, readings);
+  }));
   if (p.slots != nullptr) p.components.spawn(show_update(p.slots, p.world, &p.metrics));
 }
 

@@ -60,6 +60,24 @@ Task<void> show_update(update::Slots* slots, os::World world, metrics::Registry*
       .set(facts->last.phase == boards::UpdatePhase::failed ? 1 : 0);
 }
 
+void set_sensor_metrics(metrics::Registry& registry, const sensors::Readings& readings) {
+  const auto set = [&](std::string_view name, std::string_view help, std::optional<double> value) {
+    if (value) registry.gauge(name, help).set(*value);
+  };
+  set("tripod_temperature_celsius", "Of the hottest thermal zone.", readings.celsius);
+  set("tripod_cpu_frequency_hertz", "The clock that the kernel has set.", readings.cpu_hertz);
+  set("tripod_cpu_frequency_max_hertz", "The processor's highest clock.", readings.cpu_hertz_max);
+  const auto diagnosis = sensors::diagnose(readings);
+  set("tripod_hardware_problem", "1 while the board is too hot, or after an undervoltage.",
+      diagnosis && diagnosis->problem);
+  if (const auto& flags = readings.throttling) {
+    set("tripod_cpu_throttled", "1 while the firmware lowers the clock.", flags->throttled);
+    set("tripod_undervoltage", "1 while the supply voltage is too low.", flags->undervoltage);
+    set("tripod_undervoltage_since_boot", "1 once it has been too low.",
+        flags->undervoltage_since_boot);
+  }
+}
+
 Task<Result<std::vector<Bytes>>> SharedNotes::read() {
   auto found = co_await member_->range({.key = Bytes(notes_prefix),
                                         .range_end = Bytes(notes_end),
@@ -81,7 +99,8 @@ Task<Result<>> SharedNotes::remove(std::string name) {
                                                       etcd::Credentials::board()));
 }
 
-alerts::Facts facts_of(const etcd::Member& member, const Renewal& renewal) {
+alerts::Facts facts_of(const etcd::Member& member, const Renewal& renewal,
+                       const sensors::Readings& readings) {
   alerts::Facts facts;
   facts.self = {.id = member.id(), .name = member.options().name};
   for (etcd::Member::Neighbour& other : member.neighbours()) {
@@ -97,6 +116,8 @@ alerts::Facts facts_of(const etcd::Member& member, const Renewal& renewal) {
   }
   facts.disk_free_bytes = member.disk_free_bytes();
   facts.certificate = renewal.first_to_end();
+  if (const auto found = sensors::diagnose(readings); found && found->problem)
+    facts.hardware_problem = found->message;
   return facts;
 }
 

@@ -6,6 +6,7 @@
 #include "firmware/etcd/member.h"
 #include "firmware/node/provisioning/renewal.h"
 #include "firmware/update/slots.h"
+#include "platform/sensors/sensors.h"
 
 namespace tripod::node {
 
@@ -16,6 +17,9 @@ void register_process_metrics(metrics::Registry& registry, os::World world,
 
 /// Shows whether the last update was undone. An update begins with a start: once is enough.
 Task<void> show_update(update::Slots* slots, os::World world, metrics::Registry* registry);
+
+/// A series exists once the machine has given a reading for it.
+void set_sensor_metrics(metrics::Registry& registry, const sensors::Readings& readings);
 
 /// In etcd, beside what the API server keeps there.
 class SharedNotes final : public alerts::Notes {
@@ -31,6 +35,7 @@ class SharedNotes final : public alerts::Notes {
   const std::unique_ptr<etcd::Member>& member_;
 };
 
-alerts::Facts facts_of(const etcd::Member& member, const Renewal& renewal);
+alerts::Facts facts_of(const etcd::Member& member, const Renewal& renewal,
+                       const sensors::Readings& readings = {});
 
 }  // namespace tripod::node

@@ -19,6 +19,7 @@ PLATFORM = {
     "platform/json": BASE,
     "platform/yaml": BASE | {"platform/json"},
     "platform/quota": FLOW,
+    "platform/sensors": FLOW,
     "platform/ini": OS,
     "platform/dns": FLOW,
     "platform/snappy": BASE,

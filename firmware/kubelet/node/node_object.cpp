@@ -51,6 +51,9 @@ json::Array make_conditions(const NodeFacts& facts, const json::Value* before, W
       {"Ready", ready, ready ? "KubeletReady" : "KubeletNotReady",
        ready ? std::string_view("kubelet is posting ready status") : facts.trouble}};
   json::Array out;
+  if (const auto& found = facts.hardware)
+    out.push_back(
+        to_json({"HardwareProblem", found->problem, found->reason, found->message}, before, now));
   for (const Condition& condition : conditions) out.push_back(to_json(condition, before, now));
   return out;
 }

@@ -6,6 +6,7 @@
 #include "firmware/kubelet/options.h"
 #include "platform/json/json.h"
 #include "platform/os/pod_ground.h"
+#include "platform/sensors/sensors.h"
 
 namespace tripod::kubelet {
 
@@ -16,6 +17,7 @@ struct NodeFacts {
   std::vector<Image> images = {};
   Pressure pressure = {};
   std::string trouble = {};  // why the node is not ready; empty: it is
+  std::optional<sensors::Diagnosis> hardware = {};
 };
 
 /// `before`: as the API server has it; null: it has none yet.

@@ -1,0 +1,3 @@
+tripod_library(sensors COLD
+  SOURCES sensors.cpp
+  DEPS tripod_base tripod_os tripod_async)
