@@ -44,6 +44,14 @@ bool NetworkSetup::ready() const {
 
 namespace {
 
+Route kernel_route(const DhcpRoute& route, int link) {
+  constexpr std::uint8_t by_dhcp = 16;  // RTPROT_DHCP
+  return {.destination = route.destination,
+          .gateway = route.router.is_zero() ? std::nullopt : std::optional(route.router),
+          .link = link,
+          .protocol = by_dhcp};
+}
+
 std::string describe_conflict(const AddressGuard& guard) {
   return std::format(
       "{}: the machine {} has this address, too; is a card there twice? Give each board its own "
@@ -208,6 +216,11 @@ void NetworkSetup::ask_for_lease(std::size_t which, const Link& link) {
       .link = link, .hostname = options_.hostname, .draw = options_.draw, .changed = [this, which] {
         take_lease(which);
       }};
+  options.declined = [this](const AddressClaim& claim) {
+    log_.warn("DHCP offered an address that is in use; declined",
+              LogField("address", claim.address().to_string()),
+              LogField("user", to_string(*claim.other())));
+  };
   auto session = DhcpSession::open(std::move(options), loop_);
   if (!session) {
     log_.error("no DHCP", LogField("interface", link.name),
@@ -222,6 +235,11 @@ void NetworkSetup::ask_for_lease(std::size_t which, const Link& link) {
 void NetworkSetup::take_lease(std::size_t which) {
   Managed& managed = managed_[which];
   const std::optional<DhcpLease>& now = managed.dhcp->lease();
+  for (const DhcpRoute& old : managed.lease.value_or(DhcpLease()).routes) {
+    if (now && std::ranges::contains(now->routes, old)) continue;
+    std::ignore = kernel_->ask(
+        remove_route_message(kernel_->next(), kernel_route(old, managed.link)), "removing a route");
+  }
   if (managed.lease && (!now || now->address != managed.lease->address)) {
     std::ignore = kernel_->remove_address(managed.link, managed.lease->address);
     std::erase(managed.addresses, managed.lease->address);
@@ -230,6 +248,15 @@ void NetworkSetup::take_lease(std::size_t which) {
   managed.lease = now;
   if (now && std::ranges::find(managed.addresses, now->address) == managed.addresses.end()) {
     add(managed, now->address);
+  }
+  for (const DhcpRoute& each : now.value_or(DhcpLease()).routes) {
+    // It would replace the kernel's own route to the neighbours.
+    if (each.destination.bits == now->address.bits && holds(now->address, each.destination.ip))
+      continue;
+    const auto added = kernel_->ask(
+        add_route_message(kernel_->next(), kernel_route(each, managed.link)), "adding a route");
+    log_.info(added ? "route from DHCP" : added.error().message,
+              LogField("to", each.destination.to_string()));
   }
   route();
   options_.changed();

@@ -106,6 +106,18 @@ DhcpActions DhcpClient::give_up(MonotonicTime now) {
   return {.send = std::nullopt, .changed = had};
 }
 
+DhcpActions DhcpClient::decline(MonotonicTime now) {
+  if (!lease_) return {};
+  DhcpRequest out = message(DhcpType::decline, now);
+  out.seconds = 0;
+  out.requested = lease_->address.ip;
+  out.server = lease_->server;
+  DhcpActions actions = give_up(now);
+  wake_ = now + std::chrono::seconds(10);  // RFC 2131, 3.1
+  actions.send = DhcpActions::Send{encode_dhcp(out), std::nullopt};
+  return actions;
+}
+
 DhcpActions DhcpClient::accept(const DhcpReply& reply, MonotonicTime now) {
   const std::uint32_t lease_s = std::clamp(reply.lease_s.value_or(3600), lease_s_min, lease_s_max);
   std::uint32_t rebind_s = reply.rebinding_s.value_or(lease_s / 8 * 7);
@@ -121,7 +133,17 @@ DhcpActions DhcpClient::accept(const DhcpReply& reply, MonotonicTime now) {
   DhcpLease lease;
   lease.address = {reply.address,
                    reply.prefix_bits != 0 ? reply.prefix_bits : classful_bits(reply.address)};
-  if (!reply.routers.empty()) lease.gateway = reply.routers.front();
+  // Classless routes replace the option Router (RFC 3442).
+  if (reply.routes.empty() && !reply.routers.empty()) lease.gateway = reply.routers.front();
+  for (const DhcpRoute& route : reply.routes) {
+    if (route.router.is_zero()) {
+      lease.routes.insert(lease.routes.begin(), route);
+    } else if (route.destination.bits != 0) {
+      lease.routes.push_back(route);
+    } else if (!lease.gateway) {
+      lease.gateway = route.router;
+    }
+  }
   lease.nameservers = reply.nameservers;
   lease.ntp_servers = reply.ntp_servers;
   lease.server = reply.server;

@@ -18,6 +18,7 @@ struct DhcpLease {
   std::vector<Ip> nameservers;
   std::vector<Ip> ntp_servers;
   Ip server;
+  std::vector<DhcpRoute> routes;  // but the default one; those without a router first
 
   friend bool operator==(const DhcpLease&, const DhcpLease&) = default;
 };
@@ -43,6 +44,8 @@ class DhcpClient {
   /// A cable went out: nothing is sent until start().
   void stop();
   DhcpActions on_message(BytesView message, MonotonicTime now, std::uint32_t random);
+  /// Another host uses the leased address: tells the server, and asks anew after ten seconds.
+  DhcpActions decline(MonotonicTime now);
   /// To be called at wake(), or later.
   DhcpActions on_time(MonotonicTime now, std::uint32_t random);
 

@@ -33,6 +33,7 @@ enum Option : std::uint8_t {
   option_renewal = 58,
   option_rebinding = 59,
   option_client = 61,
+  option_classless_routes = 121,
   option_end = 255,
 };
 
@@ -69,6 +70,22 @@ std::vector<Ip> addresses_in(BytesView value) {
     out.push_back(ipv4_of(value.substr(0, 4)));
   }
   return out;
+}
+
+/// None when any is malformed.
+std::vector<DhcpRoute> routes_in(BytesView value) {
+  std::vector<DhcpRoute> routes;
+  while (!value.empty()) {
+    const auto bits = static_cast<std::uint8_t>(value[0]);
+    const std::size_t octets = (bits + 7U) / 8;
+    if (bits > 32 || value.size() < 1 + octets + 4) return {};
+    Ip network;
+    std::memcpy(network.octets.data(), value.data() + 1, octets);
+    if (bits % 8 != 0) network.octets[octets - 1] &= static_cast<std::uint8_t>(0xff00 >> bits % 8);
+    routes.push_back({{network, bits}, ipv4_of(value.substr(1 + octets, 4))});
+    value.remove_prefix(1 + octets + 4);
+  }
+  return routes;
 }
 
 void take_option(DhcpReply& reply, std::uint8_t option, BytesView value) {
@@ -119,13 +136,16 @@ Bytes encode_dhcp(const DhcpRequest& request) {
   add_option(out, option_client, Bytes(1, ethernet) + Bytes(as_bytes(request.hardware_address)));
   if (request.requested) add_option(out, option_requested, request.requested->bytes());
   if (request.server) add_option(out, option_server, request.server->bytes());
-  if (!request.hostname.empty()) {
-    add_option(out, option_hostname, BytesView(request.hostname).substr(0, 63));
+  if (request.type != DhcpType::decline) {  // RFC 2131, table 5
+    if (!request.hostname.empty()) {
+      add_option(out, option_hostname, BytesView(request.hostname).substr(0, 63));
+    }
+    add_option(out, option_message_max, BytesView("\x05\xdc", 2));  // 1500
+    constexpr char wanted[] = {option_mask,        option_classless_routes, option_routers,
+                               option_nameservers, option_ntp_servers,      option_lease,
+                               option_renewal,     option_rebinding};
+    add_option(out, option_parameters, BytesView(wanted, sizeof(wanted)));
   }
-  add_option(out, option_message_max, BytesView("\x05\xdc", 2));  // 1500
-  constexpr char wanted[] = {option_mask,  option_routers, option_nameservers, option_ntp_servers,
-                             option_lease, option_renewal, option_rebinding};
-  add_option(out, option_parameters, BytesView(wanted, sizeof(wanted)));
   out += static_cast<char>(option_end);
   out.resize(std::max(out.size(), message_bytes_min), '\0');
   return out;
@@ -141,6 +161,7 @@ std::optional<DhcpReply> decode_dhcp(BytesView message) {
   reply.address = ipv4_of(message.substr(16, 4));
   std::memcpy(reply.hardware_address.data(), message.data() + 28, reply.hardware_address.size());
   std::uint8_t type = 0;
+  Bytes routes;  // a long option comes in parts (RFC 3396)
   BytesView options = message.substr(options_offset);
   while (!options.empty()) {
     auto option = static_cast<std::uint8_t>(options[0]);
@@ -154,9 +175,11 @@ std::optional<DhcpReply> decode_dhcp(BytesView message) {
     if (options.size() < 2U + size) return std::nullopt;
     BytesView value = options.substr(2, size);
     if (option == option_type && size == 1) type = static_cast<std::uint8_t>(value[0]);
+    if (option == option_classless_routes) routes += value;
     take_option(reply, option, value);
     options.remove_prefix(2U + size);
   }
+  reply.routes = routes_in(routes);
   reply.type = static_cast<DhcpType>(type);
   if (reply.type != DhcpType::offer && reply.type != DhcpType::ack && reply.type != DhcpType::nak) {
     return std::nullopt;

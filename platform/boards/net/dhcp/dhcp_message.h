@@ -35,6 +35,13 @@ struct DhcpRequest {
 };
 Bytes encode_dhcp(const DhcpRequest& request);
 
+struct DhcpRoute {
+  IpPrefix destination;
+  Ip router;  // zero: on the link itself
+
+  friend bool operator==(const DhcpRoute&, const DhcpRoute&) = default;
+};
+
 /// What a server says.
 struct DhcpReply {
   DhcpType type = DhcpType::offer;
@@ -49,6 +56,7 @@ struct DhcpReply {
   std::optional<std::uint32_t> lease_s;
   std::optional<std::uint32_t> renewal_s;    // T1
   std::optional<std::uint32_t> rebinding_s;  // T2
+  std::vector<DhcpRoute> routes;             // option 121 (RFC 3442)
 };
 /// Nothing when it is not a server's message, or malformed.
 std::optional<DhcpReply> decode_dhcp(BytesView message);

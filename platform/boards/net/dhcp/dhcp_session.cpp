@@ -71,6 +71,8 @@ void DhcpSession::cable_in() {
 }
 
 void DhcpSession::cable_out() {
+  probe_.reset();  // silence proves nothing now
+  probed_.reset();
   client_.stop();
   act({});
 }
@@ -90,7 +92,37 @@ void DhcpSession::act(DhcpActions actions) {
   if (auto wake = client_.wake()) {
     timer_ = loop_.call_at(*wake, [this] { act(client_.on_time(loop_.now(), options_.draw())); });
   }
-  if (actions.changed) options_.changed();
+  const bool unprobed = client_.state() == DhcpClient::State::bound && !usable_ && !probe_;
+  if (actions.changed || unprobed) on_lease();
+}
+
+void DhcpSession::on_lease() {
+  probe_.reset();
+  probed_.reset();
+  const std::optional<DhcpLease>& lease = client_.lease();
+  if (!lease || (usable_ && usable_->address.ip == lease->address.ip)) return publish(lease);
+  publish(std::nullopt);
+  // In a later turn, since on_probe() destroys the guard that calls this.
+  const auto changed = [this] { probed_ = loop_.call_at(loop_.now(), [this] { on_probe(); }); };
+  auto opened = AddressGuard::open({options_.link, lease->address, changed}, loop_);
+  if (!opened) return publish(lease);
+  probe_ = std::move(*opened);
+  probe_->cable_in();
+}
+
+void DhcpSession::on_probe() {
+  const AddressClaim claim = probe_->claim();
+  if (claim.state() == AddressClaim::State::probing) return;
+  probe_.reset();
+  if (claim.state() == AddressClaim::State::held) return publish(client_.lease());
+  options_.declined(claim);
+  act(client_.decline(loop_.now()));
+}
+
+void DhcpSession::publish(std::optional<DhcpLease> lease) {
+  if (usable_ == lease) return;
+  usable_ = std::move(lease);
+  options_.changed();
 }
 
 void DhcpSession::send(const DhcpActions::Send& send) {

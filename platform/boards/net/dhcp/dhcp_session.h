@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 
+#include "platform/boards/net/address/address_guard.h"
 #include "platform/boards/net/dhcp/dhcp_client.h"
 #include "platform/boards/net/packet_socket.h"
 #include "platform/boards/net/packet_watch.h"
@@ -18,20 +19,25 @@ class DhcpSession {
   struct Options {
     Link link;
     std::string hostname;
-    std::function<std::uint32_t()> draw;  // a random number
-    std::function<void()> changed;        // lease() is another one
+    std::function<std::uint32_t()> draw;                // a random number
+    std::function<void()> changed;                      // lease() is another one
+    std::function<void(const AddressClaim&)> declined;  // another host has the offered address
   };
 
   static Result<std::unique_ptr<DhcpSession>> open(Options options, linux_os::Loop& loop);
 
   void cable_in();
   void cable_out();
-  const std::optional<DhcpLease>& lease() const { return client_.lease(); }
+  /// A new address counts once no other host has answered for it (RFC 2131, 4.4.1).
+  const std::optional<DhcpLease>& lease() const { return usable_; }
 
  private:
   DhcpSession(Options options, linux_os::Loop& loop, PacketSocket socket);
   bool receive();
   void act(DhcpActions actions);
+  void on_lease();
+  void on_probe();
+  void publish(std::optional<DhcpLease> lease);
   void send(const DhcpActions::Send& send);
 
   Options options_;
@@ -40,6 +46,9 @@ class DhcpSession {
   DhcpClient client_;
   PacketWatch watch_;
   std::unique_ptr<os::Operation> timer_;
+  std::optional<DhcpLease> usable_;
+  std::unique_ptr<AddressGuard> probe_;
+  std::unique_ptr<os::Operation> probed_;
 };
 
 }  // namespace tripod::boards

@@ -235,5 +235,45 @@ TEST(DhcpClient, odd_times_of_a_server_are_put_right) {
   EXPECT_EQ(client.wake(), at(5s)) << "a lease of nothing is one of ten seconds";
 }
 
+TEST(DhcpClient, declines_an_address_in_use_and_asks_anew_after_ten_seconds) {
+  DhcpClient client = bound_client();
+  const DhcpActions declined = client.decline(at(1s));
+  EXPECT_EQ(type_of(declined), DhcpType::decline);
+  EXPECT_EQ(option_of(declined.send->message, 50), parse_ip("192.168.1.50")->bytes());
+  EXPECT_EQ(option_of(declined.send->message, 54), parse_ip("192.168.1.1")->bytes());
+  EXPECT_EQ(option_of(declined.send->message, 55), "");
+  EXPECT_FALSE(client.lease());
+  EXPECT_FALSE(client.on_time(at(10s), random).send);
+  const DhcpActions again = client.on_time(at(11s), random);
+  EXPECT_EQ(type_of(again), DhcpType::discover);
+  EXPECT_EQ(option_of(again.send->message, 50), "");
+}
+
+DhcpLease lease_with_options(std::initializer_list<int> octets) {
+  DhcpClient client = bound_client();
+  EXPECT_TRUE(option_of(client.start(at(1s), random).send->message, 55).contains(char{121}));
+  Bytes ack = reply(DhcpType::ack, random);
+  for (const int octet : octets) ack.insert(ack.size() - 1, 1, static_cast<char>(octet));
+  std::ignore = client.on_message(ack, at(1s), random);
+  return *client.lease();
+}
+
+TEST(DhcpClient, classless_routes_replace_the_router) {
+  const DhcpLease lease =
+      lease_with_options({121, 4,  12,  172, 31, 192,  // split within a route
+                          121, 14, 168, 1,   2,  0,   192, 168, 1, 3, 8, 10, 0, 0, 0, 0});
+  EXPECT_EQ(lease.gateway, parse_ip("192.168.1.3"));
+  const std::vector<DhcpRoute> routes{{*parse_prefix("10.0.0.0/8"), {}},
+                                      {*parse_prefix("172.16.0.0/12"), *parse_ip("192.168.1.2")}};
+  EXPECT_EQ(lease.routes, routes);
+  EXPECT_FALSE(lease_with_options({121, 6, 8, 10, 192, 168, 1, 2}).gateway);
+}
+
+TEST(DhcpClient, malformed_classless_routes_leave_the_router) {
+  EXPECT_EQ(lease_with_options({121, 3, 24, 10, 0}).gateway, parse_ip("192.168.1.1"));
+  EXPECT_EQ(lease_with_options({121, 10, 33, 1, 2, 3, 4, 5, 6, 7, 8, 9}).gateway,
+            parse_ip("192.168.1.1"));
+}
+
 }  // namespace
 }  // namespace tripod::boards
