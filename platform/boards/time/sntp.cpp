@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "platform/base/text.h"
+
 namespace tripod::boards {
 namespace {
 
@@ -60,6 +62,9 @@ Result<TimeSample> decode_sntp_answer(BytesView packet, std::uint64_t cookie, Wa
   }
   int stratum = static_cast<std::uint8_t>(packet[1]);
   std::uint64_t transmitted = read_64(packet, 40);
+  const BytesView kiss = stratum == 0 ? packet.substr(12, 4) : "";
+  if (kiss == "DENY" || kiss == "RSTR") return fail(ErrorCode::denied, "the server denies access");
+  if (kiss == "RATE") return fail(ErrorCode::refused, "the server asks for fewer requests");
   if (stratum == 0 || stratum > stratum_max || first >> 6 == leap_unknown || transmitted == 0) {
     return fail(ErrorCode::unavailable, "the server knows no time itself");
   }
@@ -108,6 +113,17 @@ Result<TimeSample> choose_time(std::span<const TimeSample> samples) {
     if (agrees && (chosen == nullptr || each.error < chosen->error)) chosen = &each;
   }
   return *chosen;
+}
+
+std::vector<std::string> choose_time_servers(std::vector<std::string> configured,
+                                             std::vector<std::string> from_dhcp) {
+  if (!configured.empty()) {
+    std::erase_if(configured, [](const std::string& name) { return lower(name) == "none"; });
+    return configured;
+  }
+  // The NTP Pool's terms do not allow its common names as a product's default.
+  if (from_dhcp.empty()) from_dhcp.emplace_back("time.cloudflare.com");
+  return from_dhcp;
 }
 
 ClockChange decide_change(Duration offset, bool first) {

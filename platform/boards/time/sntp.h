@@ -5,6 +5,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "platform/base/bytes.h"
 #include "platform/base/result.h"
@@ -26,8 +27,9 @@ struct TimeSample {
 };
 
 /// Fails with `corrupt` on what is no answer to `cookie`, with `unavailable` when the server says
-/// that it knows no time itself. The era of the 32-bit seconds is the one nearest to `received`, or
-/// to `floor` when that is later.
+/// that it knows no time itself, with `denied` for the kiss codes DENY and RSTR, with `refused` for
+/// RATE. The era of the 32-bit seconds is the one nearest to `received`, or to `floor` when that is
+/// later.
 Result<TimeSample> decode_sntp_answer(BytesView packet, std::uint64_t cookie, WallTime sent,
                                       WallTime received, WallTime floor);
 
@@ -35,6 +37,10 @@ Result<TimeSample> decode_sntp_answer(BytesView packet, std::uint64_t cookie, Wa
 /// (Marzullo's algorithm, as RFC 5905 section 11.2.1), and the one with the smallest error speaks
 /// for them. Fails when there is no majority.
 Result<TimeSample> choose_time(std::span<const TimeSample> samples);
+
+/// Those of the configuration, else those of DHCP, else a public one. "none" stands for no server.
+std::vector<std::string> choose_time_servers(std::vector<std::string> configured,
+                                             std::vector<std::string> from_dhcp);
 
 /// What to do about an offset.
 enum class ClockChange : std::uint8_t {

@@ -15,7 +15,7 @@ namespace {
 
 constexpr Duration answer_patience = std::chrono::milliseconds(1500);
 constexpr Duration interval_good = std::chrono::minutes(17);
-constexpr Duration interval_bad_first = std::chrono::seconds(4);
+constexpr Duration interval_bad_first = std::chrono::seconds(16);  // RFC 4330, 10: never under 15
 constexpr Duration interval_bad_max = std::chrono::seconds(64);
 constexpr std::uint16_t ntp_port = 123;
 constexpr std::size_t servers_max = 8;
@@ -63,7 +63,7 @@ TimeKeeper::TimeKeeper(Options options, os::World world, linux_os::Loop& loop, c
     : options_(std::move(options)), world_(world), loop_(loop), log_(log.named("time")) {}
 
 Task<void> TimeKeeper::run() {
-  Duration pause = interval_bad_first;
+  Duration pause = interval_good;
   std::string problem;
   while (true) {
     auto sample = co_await ask_all(options_.servers());
@@ -103,12 +103,14 @@ Task<std::vector<std::string>> TimeKeeper::addresses_of(std::vector<std::string>
 
 Task<Result<TimeSample>> TimeKeeper::ask_all(std::vector<std::string> servers) {
   if (servers.empty()) {
-    co_return fail(ErrorCode::unavailable,
-                   "no time server is known; expected [board] ntp-servers or DHCP to name one");
+    co_return fail(ErrorCode::unavailable, "[board] ntp-servers is none");
   }
   std::vector<std::string> addresses = co_await addresses_of(servers);
+  if (addresses.empty())
+    co_return fail(ErrorCode::unavailable, "cannot resolve " + servers.front());
   std::vector<std::unique_ptr<Exchange>> exchanges;
   for (const std::string& address : addresses) {
+    if (!backoff_.admit(address, loop_.now())) continue;
     auto ip = parse_ip(address);
     auto socket = ip ? connect_to(*ip) : fail(ErrorCode::invalid, "no address");
     if (!socket) continue;
@@ -141,7 +143,11 @@ Task<Result<TimeSample>> TimeKeeper::ask_all(std::vector<std::string> servers) {
   CO_TRY(co_await async::sleep_for(loop_, answer_patience));
   std::vector<TimeSample> samples;
   for (const auto& each : exchanges) {
-    if (!each->answer || !*each->answer) continue;
+    if (!each->answer) continue;
+    if (!*each->answer) {
+      backoff_.on_error(each->server, each->answer->error().code, loop_.now());
+      continue;
+    }
     samples.push_back(**each->answer);
     samples.back().server = each->server;
   }

@@ -10,6 +10,7 @@
 #include "platform/async/task.h"
 #include "platform/base/log.h"
 #include "platform/boards/system/files.h"
+#include "platform/boards/time/server_backoff.h"
 #include "platform/boards/time/sntp.h"
 #include "platform/linux/loop.h"
 #include "platform/os/board.h"
@@ -43,6 +44,7 @@ class TimeKeeper {
   os::World world_;
   linux_os::Loop& loop_;
   Logger log_;
+  ServerBackoff backoff_;
   bool synchronized_ = false;
   std::string status_ = "not synchronized";
 };

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "platform/boards/time/server_backoff.h"
+
 namespace tripod::boards {
 namespace {
 
@@ -105,6 +107,32 @@ TEST(Sntp, small_offsets_are_drifted_away) {
   EXPECT_EQ(decide_change(-100ms, false), ClockChange::slew);
   EXPECT_EQ(decide_change(-100ms, true), ClockChange::step);
   EXPECT_EQ(decide_change(-2h, false), ClockChange::step);
+}
+
+TEST(Sntp, a_kiss_of_death_is_obeyed_unless_it_is_forged) {
+  ServerBackoff backoff;
+  const MonotonicTime start;
+  const auto kiss = [&](const std::string& server, const char* code, std::uint64_t asked) {
+    const Bytes packet = answer(noon, noon, 0).replace(12, 4, code);
+    backoff.on_error(server, decode_sntp_answer(packet, asked, noon, noon, {}).error().code, start);
+  };
+  for (const char* code : {"DENY", "RSTR", "RATE", "INIT"}) kiss(code, code, cookie);
+  kiss("forged", "DENY", cookie + 1);
+  EXPECT_TRUE(backoff.admit("forged", start));
+  EXPECT_TRUE(backoff.admit("INIT", start));
+  EXPECT_FALSE(backoff.admit("DENY", start + 1000h));
+  EXPECT_FALSE(backoff.admit("RSTR", start + 1000h));
+  EXPECT_FALSE(backoff.admit("RATE", start + 33min));
+  EXPECT_TRUE(backoff.admit("RATE", start + 34min));
+  EXPECT_FALSE(backoff.admit("RATE", start + 51min));
+}
+
+TEST(Sntp, the_default_server_comes_last_and_can_be_switched_off) {
+  using Names = std::vector<std::string>;
+  EXPECT_EQ(choose_time_servers({"a"}, {"b"}), Names{"a"});
+  EXPECT_EQ(choose_time_servers({}, {"b"}), Names{"b"});
+  EXPECT_EQ(choose_time_servers({}, {}), Names{"time.cloudflare.com"});
+  EXPECT_EQ(choose_time_servers({"None"}, {"b"}), Names());
 }
 
 }  // namespace
