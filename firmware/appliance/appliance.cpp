@@ -7,7 +7,9 @@
 #include "firmware/appliance/boot/pods.h"
 #include "firmware/appliance/server.h"
 #include "firmware/appliance/slots/slot_trial.h"
+#include "firmware/appliance/start_report.h"
 #include "firmware/appliance/status_screen.h"
+#include "platform/boards/drivers/drivers.h"
 #include "platform/boards/net/mdns/mdns_responder.h"
 #include "platform/boards/net/network_setup.h"
 #include "platform/boards/supervise/watchdog.h"
@@ -27,7 +29,9 @@ constexpr int signal_user_2 = 12;
 constexpr int signal_terminate = 15;
 constexpr int signal_child_ended = 17;
 
-constexpr const char* watchdog_device = "/dev/watchdog0";
+constexpr Duration report_delay = std::chrono::minutes(2);  // of a board that is not ready
+constexpr Duration link_delay = std::chrono::seconds(5);    // until an interface knows its link
+constexpr Duration udev_restart_delay = std::chrono::seconds(10);
 constexpr Duration patience_to_stop = std::chrono::seconds(20);
 constexpr Duration reminder_interval = std::chrono::seconds(60);
 constexpr Duration save_interval = std::chrono::hours(1);  // of the time: one small write
@@ -42,7 +46,8 @@ class Appliance {
       : machine_(machine),
         version_(std::move(version)),
         loop_(machine.loop()),
-        log_(machine.log(), "board"),
+        report_(machine.log(), machine.world().storage),
+        log_(report_, "board"),
         scope_(machine.loop()) {}
 
   /// Turns until the machine ends.
@@ -55,11 +60,15 @@ class Appliance {
   void feed();
   void start_server();
   void reap();
+  void restart_udev();
+  void save_report();
+  void show_light(boards::Light light) { boards::show_light("/sys", light, booted_.status_leds); }
   void wait_for_person();
   void start_trial();
   void start_clock();
   void announce_name();
-  void name_taken(const boards::Ip& other);
+  /// False when `other` is an address of this board.
+  bool name_taken(const boards::Ip& other);
   Task<void> keep_saving_time();
   void write_names();
   /// Shows the board's state soon, unless it shows already.
@@ -75,6 +84,7 @@ class Appliance {
   linux_os::Machine& machine_;
   std::string version_;
   linux_os::Loop& loop_;
+  StartReport report_;
   Logger log_;
   Scope scope_;
   Booted booted_;
@@ -91,13 +101,15 @@ class Appliance {
   std::unique_ptr<os::Operation> showing_;
   std::unique_ptr<os::Operation> feeding_;
   std::unique_ptr<os::Operation> reminder_;
+  std::unique_ptr<os::Operation> reporting_;
+  std::unique_ptr<os::Operation> udev_restart_;
+  bool was_ready_ = false;
   bool ready_ = false;
   bool network_was_ready_ = false;
   bool ending_ = false;
 };
 
 void Appliance::run(Result<> mounted) {
-  boards::show_light("/sys", boards::Light::slow);
   booted_ = boot(machine_.world().storage, std::move(mounted), log_);
   std::ignore = boards::set_hostname(booted_.settings.hostname.empty() ? "tripod"
                                                                        : booted_.settings.hostname);
@@ -117,6 +129,9 @@ void Appliance::run(Result<> mounted) {
   if (booted_.config) start_network();
   if (!booted_.problem.empty()) wait_for_person();
   show();  // also where no network ever comes
+  reporting_ = loop_.call_at(loop_.now() + (booted_.problem.empty() ? report_delay : link_delay),
+                             [this] { save_report(); });
+  reap();
   loop_.run();
 }
 
@@ -154,10 +169,10 @@ void Appliance::network_changed() {
   if (network_was_ready_) return;
   if (!network_->ready()) {
     // Two boards with one address are two members with one name: this one does not begin.
-    if (!address_conflicts().empty()) boards::show_light("/sys", boards::Light::fast);
+    if (!address_conflicts().empty()) show_light(boards::Light::fast);
     return;
   }
-  if (booted_.problem.empty()) boards::show_light("/sys", boards::Light::slow);
+  if (booted_.problem.empty()) show_light(boards::Light::slow);
   network_was_ready_ = true;
   say_phase("network");
   start_clock();
@@ -174,7 +189,8 @@ void Appliance::announce_name() {
                                              .interface = each.name,
                                              .hostname = booted_.settings.hostname,
                                              .conflict = {}};
-      options.conflict = [this](const boards::Ip& other) { name_taken(other); };
+      options.conflict = [this](const boards::Ip& other) { return name_taken(other); };
+      options.draw = [this] { return static_cast<std::uint32_t>(machine_.world().entropy.next()); };
       auto opened = boards::MdnsResponder::open(std::move(options), loop_);
       if (!opened) {
         log_.warn("no name in .local", LogField("error", opened.error().to_string()));
@@ -184,22 +200,24 @@ void Appliance::announce_name() {
     }
     std::vector<boards::Ip> addresses;
     for (const boards::IpPrefix& address : each.addresses) addresses.push_back(address.ip);
+    if (!each.carrier) addresses.clear();  // so that the name is probed again with the next link
     responder->announce(std::move(addresses));
   }
 }
 
-void Appliance::name_taken(const boards::Ip& other) {
+bool Appliance::name_taken(const boards::Ip& other) {
   // Our own address on another interface is no stranger.
   for (const boards::NetworkSetup::Interface& each : network_->interfaces()) {
     for (const boards::IpPrefix& address : each.addresses) {
-      if (address.ip == other) return;
+      if (address.ip == other) return false;
     }
   }
-  if (!name_taken_by_.empty()) return;  // its other addresses are no news
+  if (!name_taken_by_.empty()) return true;  // its other addresses are no news
   name_taken_by_ = other.to_string();
   log_.error("another board has this board's name; give one of them another [board] hostname",
              LogField("name", booted_.settings.hostname), LogField("other", name_taken_by_));
   show();
+  return true;
 }
 
 void Appliance::write_names() {
@@ -215,8 +233,8 @@ void Appliance::start_clock() {
       boards::TimeKeeper::Options{.floor = booted_.clock_floor,
                                   .servers =
                                       [this] {
-                                        const auto& named = booted_.settings.ntp_servers;
-                                        return named.empty() ? network_->ntp_servers() : named;
+                                        return boards::choose_time_servers(
+                                            booted_.settings.ntp_servers, network_->ntp_servers());
                                       },
                                   .changed = [this] { show(); }},
       machine_.world(), loop_, log_);
@@ -329,7 +347,10 @@ void Appliance::start_server() {
     return spec;
   };
   options.crash_folder = std::string(state_folder) + "/crashes";
-  options.print = [](std::string_view line) { say(std::format("{}\n", line)); };
+  options.print = [this](std::string_view line) {
+    say(std::format("{}\n", line));
+    report_.add_server_line(line);
+  };
   options.heard = [this](const boards::Heartbeat& heartbeat) { heard(heartbeat); };
   server_ = std::make_unique<Server>(std::move(options), machine_.world(), loop_, scope_);
   server_->start();
@@ -344,12 +365,35 @@ void Appliance::heard(const boards::Heartbeat& heartbeat) {
   if (ready == ready_) return;
   ready_ = ready;
   if (ready) say_phase("ready");
+  if (ready && !std::exchange(was_ready_, true)) {
+    reporting_.reset();
+    report_.withdraw(trial_->on_trial());
+  }
   if (!ready) log_.warn("not ready", LogField("reason", heartbeat.text));
-  boards::show_light("/sys", ready ? boards::Light::steady : boards::Light::slow);
+  show_light(ready ? boards::Light::steady : boards::Light::slow);
+}
+
+void Appliance::save_report() {
+  constexpr std::size_t unwrapped_columns = 1000;
+  if (watchdog_) watchdog_->feed();
+  report_.save(render_status(facts(), unwrapped_columns), trial_->on_trial());
+  if (watchdog_) watchdog_->feed();
+}
+
+void Appliance::restart_udev() {
+  booted_.udev_pid = 0;
+  udev_restart_ = loop_.call_at(loop_.now() + udev_restart_delay, [this] {
+    if (ending_) return;
+    log_.warn("udev has ended; starting it again");
+    if (watchdog_) watchdog_->feed();
+    booted_.udev_pid = boards::start_udev(std::chrono::seconds(4)).value_or(0);
+    if (booted_.udev_pid == 0) restart_udev();
+  });
 }
 
 void Appliance::reap() {
   for (const boards::ChildEnd& each : boards::reap_children()) {
+    if (each.pid == booted_.udev_pid) restart_udev();
     if (!server_) continue;
     server_->ended(each);
     if (server_->state().running) continue;
@@ -362,8 +406,9 @@ void Appliance::reap() {
 
 void Appliance::start_watchdog() {
   auto timeout = booted_.config ? booted_.settings.watchdog_timeout : std::chrono::seconds(15);
+  if (booted_.watchdog) booted_.watchdog->disarm();
   if (timeout.count() == 0) return;
-  auto watchdog = boards::Watchdog::open(watchdog_device, timeout);
+  auto watchdog = boards::Watchdog::open(boards::watchdog_device, timeout);
   if (watchdog) {
     watchdog_ = std::move(*watchdog);
     log_.info("watchdog", LogField("device", watchdog_->name()),
@@ -386,7 +431,7 @@ void Appliance::feed() {
 }
 
 void Appliance::wait_for_person() {
-  boards::show_light("/sys", boards::Light::fast);
+  show_light(boards::Light::fast);
   log_.error("this board waits for a person:");
   std::string_view rest = booted_.problem;
   while (!rest.empty()) {
@@ -405,6 +450,8 @@ void Appliance::end(boards::Ending ending, std::string_view why) {
   log_.warn(ending == boards::Ending::power_off ? "switching off" : "rebooting",
             LogField("why", why));
   if (watchdog_) watchdog_->extend(shutdown_limit);
+  reporting_.reset();
+  if (ending == boards::Ending::reboot && (!was_ready_ || trial_->on_trial())) save_report();
   if (trial_) trial_->ends(why);
   scope_.spawn(shut_down(ending));
 }

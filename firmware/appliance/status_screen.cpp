@@ -24,7 +24,7 @@ class Screen {
     } while (!text.empty());
   }
 
-  void rule() { out_ += std::string(columns_, '-') + "\n"; }
+  void rule() { out_ += std::string(std::min<std::size_t>(columns_, 80), '-') + "\n"; }
 
   std::string take() { return std::move(out_); }
 

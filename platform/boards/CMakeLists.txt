@@ -2,18 +2,19 @@ tripod_library(boards COLD
   SOURCES containers/crun.cpp containers/groups.cpp containers/keeper.cpp containers/log_file.cpp
           containers/log_lines.cpp containers/namespaces.cpp containers/pod_ground.cpp containers/runtime.cpp
           containers/ending.cpp containers/measures.cpp containers/mounts.cpp containers/volume_processes.cpp
-          disk/block_devices.cpp disk/partition_table.cpp disk/superblock.cpp
+          disk/block_devices.cpp disk/formatting.cpp disk/loop_mount.cpp disk/partition_table.cpp
+          disk/superblock.cpp drivers/drivers.cpp drivers/hardware_report.cpp
           net/address/address_claim.cpp net/address/address_guard.cpp net/address/held_addresses.cpp
           net/dhcp/dhcp_client.cpp net/dhcp/dhcp_message.cpp net/dhcp/dhcp_session.cpp net/ip.cpp
-          net/mdns/mdns_answers.cpp net/mdns/mdns_message.cpp net/mdns/mdns_responder.cpp
+          net/mdns/mdns_answers.cpp net/mdns/mdns_message.cpp net/mdns/mdns_probe.cpp net/mdns/mdns_responder.cpp
           net/network_plan.cpp net/network_setup.cpp net/packet_socket.cpp net/packet_watch.cpp
           net/route/own_addresses.cpp net/route/route_message.cpp net/route/route_socket.cpp
           supervise/backoff.cpp supervise/child.cpp supervise/heartbeat.cpp supervise/watchdog.cpp
           system/files.cpp system/machine_state.cpp system/mounts.cpp system/power_button.cpp
-          system/signals_of_life.cpp
+          system/command.cpp system/signals_of_life.cpp
           time/clock_setting.cpp time/sntp.cpp time/time_keeper.cpp
           update/boot_choice.cpp update/slot_device.cpp update/trial.cpp update/update_file.cpp
-          update/update_record.cpp
+          update/systemd_boot.cpp update/update_record.cpp
   DEPS tripod_base tripod_os tripod_async tripod_dns tripod_linux)
 
 tripod_library(boards_pod_network COLD

@@ -60,6 +60,14 @@ def cpio_names(data):
         at = -(-(body + fields[6]) // 4) * 4
 
 
+def unpack_system(img):
+    """The folder with the files of system.img."""
+    packed, root = img.with_suffix(".squashfs"), img.with_suffix(".system")
+    packed.write_bytes(boot_file(img, "slot-a/system.img"))
+    run(["unsquashfs", "-d", root, packed])
+    return root
+
+
 def digest_of(path):
     return hashlib.sha256(path.read_bytes()).hexdigest()
 
@@ -69,7 +77,8 @@ def test_a_card_holds_what_the_manifest_says(t):
     image(img, "--config", INI, "--pki", pki_folder(t))
     names = boot_listing(img)
     wanted = {"slot-a/kernel8.img", "slot-a/initramfs.gz", "slot-a/cmdline.txt", "autoboot.txt", "tripod.ini", "pki/README.txt",
-              "pki/ca.crt", "pki/board-2/apiserver.key", "pki/board-2/board.crt", "slot-a/THIRD-PARTY.txt", "slot-a/sbom.cdx.json"}
+              "pki/ca.crt", "pki/board-2/apiserver.key", "pki/board-2/board.crt", "slot-a/THIRD-PARTY.txt", "slot-a/sbom.cdx.json",
+              "slot-a/system.img", "slot-a/system.id"}
     if names != wanted:
         raise Failure(f"on the boot partitions: {sorted(names)}; expected {sorted(wanted)}")
     if boot_file(img, "tripod.ini") != INI.read_bytes() or boot_file(img, "pki/ca.crt") != b"authority\n":
@@ -82,6 +91,8 @@ def test_a_card_holds_what_the_manifest_says(t):
     found = {name: hashlib.sha256(boot_file(img, name)).hexdigest() for name in names}
     found |= {f"slot-a/initramfs.gz:/{name}": hashlib.sha256(data).hexdigest() for name, (mode, data) in inner.items()
               if mode & 0o170000 == 0o100000}
+    system = unpack_system(img)
+    found |= {f"slot-a/system.img:/{file.relative_to(system)}": digest_of(file) for file in system.rglob("*") if file.is_file()}
     if entries != found:
         raise Failure(f"manifest and card differ: {sorted(set(entries.items()) ^ set(found.items()))}")
     if not re.search(r"kernel8.img  linux-image-\S+ \d", manifest) or digest_of(img) not in manifest:
@@ -93,14 +104,14 @@ def test_the_initramfs_holds_nothing_but_init_and_modules_in_order(t):
     inner = cpio_names(gzip.decompress(boot_file(img, "slot-a/initramfs.gz")))
     files = [name for name, (mode, _) in inner.items() if mode & 0o170000 == 0o100000]
     modules = [name for name in files if name.startswith("modules/")]
-    if set(files) - set(modules) != {"init", "board.ini"}:
+    if set(files) - set(modules) != {"init", "board.ini", "system.id", "etc/group"}:
         raise Failure(f"files in the initramfs: {files}")
     if inner["init"][0] & 0o777 != 0o755 or inner["init"][1][:4] != b"\x7fELF":
         raise Failure("/init is no program")
     if str(ROOT).encode() in inner["init"][1]:
         raise Failure("/init names the folder it was built in, so another folder makes another image")
     order = [re.fullmatch(r"modules/\d{3}-(\w+)\.ko", name).group(1) for name in sorted(modules)]
-    for first, later in (("jbd2", "ext4"), ("mbcache", "ext4"), ("fat", "vfat"), ("failover", "virtio_net")):
+    for first, later in (("scsi_mod", "sd_mod"), ("usbcore", "usb_storage"), ("usb_storage", "uas"), ("fat", "vfat")):
         if order.index(first) > order.index(later):
             raise Failure(f"{first} is loaded after {later}, which needs it: {order}")
     text = inner["board.ini"][1].decode()
@@ -114,21 +125,18 @@ def test_the_role_kubelet_brings_crun_and_modules_for_pods(t):
     ini = t.write("pods.ini", re.sub(r"(?m)^roles = .*", r"\g<0>, kubelet", INI.read_text()))
     image(t.folder / "pods/card.img", "--config", ini, "--no-xz")
     packed = boot_file(t.folder / "pods/card.img", "slot-a/initramfs.gz")
-    root = t.folder / "pods/root"
+    root = unpack_system(t.folder / "pods/card.img")
+    (root / "lib").symlink_to("usr/lib")
     files = {name: data for name, (mode, data) in cpio_names(gzip.decompress(packed)).items() if mode & 0o170000 == 0o100000}
-    for name, data in files.items():
-        (root / name).parent.mkdir(parents=True, exist_ok=True)
-        (root / name).write_bytes(data)
-        (root / name).chmod(0o755)
     if not run(["qemu-aarch64-static", "-L", root, root / "usr/bin/crun", "--version"]).out.startswith("crun version "):
         raise Failure("crun does not run with the libraries of the image")
-    order = [re.fullmatch(r".*/\d{3}-(\w+)\.ko", name)[1] for name in sorted(files) if name.endswith(".ko")]
-    if len(order) != len(set(order)) or not order.index("nf_conntrack") < order.index("nf_nat") < order.index("nft_masq"):
-        raise Failure(f"modules twice, or before those that they need: {order}")
+    modules = {file.name.partition(".")[0].replace("-", "_") for file in root.rglob("*.ko.xz")}
+    wanted = {"overlay", "nft_masq", "nft_compat", "wireguard", "tun", "macvlan", "cifs", "nfsv4", "cp210x", "ch341", "cdc_acm", "r8152",
+              "ax88179_178a", "i2c_dev", "uvcvideo", "dm_crypt"}
+    assert wanted <= modules, wanted - modules
+    assert not modules & {"rds", "tipc", "dccp", "n_gsm", "algif_aead"}, "any pod could make the kernel load these"
     if files["etc/ssl/certs/ca-certificates.crt"].count(b"BEGIN CERTIFICATE") < 100:
         raise Failure("the authorities that vouch for registries are missing")
-    without = boot_file(t.folder / "one/card.img", "slot-a/initramfs.gz")
-    print(f"         initramfs {len(packed) / (1 << 20):.1f} MiB; without pods {len(without) / (1 << 20):.1f} MiB")
 
 
 def test_file_systems_are_sound(t):
@@ -159,8 +167,8 @@ def test_the_same_inputs_make_the_same_bytes(t):
             raise Failure(f"card.{suffix} differs between two builds")
     size = (again / "card.img.xz").stat().st_size
     print(f"         {(again / 'card.img').stat().st_size >> 20} MiB, compressed {size / (1 << 20):.1f} MiB")
-    if size > 64 << 20:
-        raise Failure(f"{size} bytes compressed; at most 64 MiB")
+    if size > 80 << 20:
+        raise Failure(f"{size} bytes compressed; at most 80 MiB")
     run(["xz", "--test", again / "card.img.xz"])
     image(again / "later.img", "--config", INI, "--no-xz", env={"SOURCE_DATE_EPOCH": "1700000000"})
     if digest_of(again / "later.img") == digest_of(again / "card.img"):

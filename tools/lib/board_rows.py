@@ -12,17 +12,19 @@ BOARDS = ROOT / "platform/boards"
 KEYS = {
     "board": {"name": True, "description": True, "arch": True, "preset": True, "status-led": False},
     "kernel": {"suite": True, "package": True, "file": True, "compress": True, "command-line": True, "modules": True,
-               "device-trees": False},
+               "own-modules": False, "device-trees": False, "overlays": False, "firmware-overlays": False},
+    "uefi": {"suite": True, "package": True, "machine": True},
     "firmware": {"suite": True, "component": True, "package": True, "folder": True, "files": True},
-    "image": {"slot-partition-mib": True, "data-partition-mib": True},
+    "image": {"boot-partition-mib": False, "slot-partition-mib": True, "data-partition-mib": True},
     "qemu": {"program": True, "machine": True, "memory-mib": True, "cpu": False, "processors": False,
-             "disk-device": False, "network-device": False, "random-device": False, "device-tree": False},
+             "disk-device": False, "network-device": False, "random-device": False, "device-tree": False, "firmware": False,
+             "arguments": False},
 }
-OPTIONAL_SECTIONS = {"firmware", "qemu"}
+OPTIONAL_SECTIONS = {"firmware", "uefi", "qemu"}
 CHOICES = {("board", "arch"): ("arm64", "armhf", "amd64"), ("board", "preset"): ("aarch64", "armhf", "release"),
            ("kernel", "compress"): ("gzip", "none")}
 NUMBERS = {("image", "slot-partition-mib"), ("image", "data-partition-mib"), ("qemu", "memory-mib"),
-           ("qemu", "processors")}
+           ("qemu", "processors"), ("image", "boot-partition-mib")}
 
 
 class RowError(Exception):
@@ -68,7 +70,8 @@ class Row:
 
     @property
     def command_line(self):
-        return f"{self.text('kernel', 'command-line')} tripod.board={self.name}"
+        leds = ",".join(self.words("board", "status-led"))
+        return f"{self.text('kernel', 'command-line')} tripod.board={self.name}" + (f" tripod.status-led={leds}" if leds else "")
 
 
 def check(row):

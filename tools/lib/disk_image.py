@@ -77,15 +77,17 @@ def partition_entry(first_byte, size, kind):
             (first_byte // SECTOR_BYTES).to_bytes(4, "little") + (size // SECTOR_BYTES).to_bytes(4, "little"))
 
 
-def partition_table(identity, parts):
+def partition_table(identity, parts, bootable=False):
     entries = b"".join(partition_entry(*part) for part in parts)
+    if bootable:  # U-Boot looks for the flag
+        entries = b"\x80" + entries[1:]
     return b"\0" * 440 + identity[:4] + b"\0\0" + entries.ljust(64, b"\0") + b"\x55\xaa"
 
 
-def layout(slot_mib, data_mib):
+def layout(slot_mib, data_mib, boot_mib=BOOT_MIB):
     """[(first byte, size, type)] of the four partitions, and the size of the whole."""
     first, parts = ALIGNMENT, []
-    for mib, kind in ((BOOT_MIB, FAT_TYPE), (slot_mib, FAT_TYPE), (slot_mib, FAT_TYPE), (data_mib, LINUX_TYPE)):
+    for mib, kind in ((boot_mib, FAT_TYPE), (slot_mib, FAT_TYPE), (slot_mib, FAT_TYPE), (data_mib, LINUX_TYPE)):
         size = mib * MIB
         parts.append((first, size, kind))
         first += -(-size // ALIGNMENT) * ALIGNMENT
@@ -116,17 +118,17 @@ def make_slot(path, files, slot_mib, epoch, scratch):
     make_fat(path, mib * MIB, SLOT_LABEL, identity_of(files)[:4].hex(), files, epoch, scratch)
 
 
-def assemble(output, boot_files, slot_files, slot_mib, data_mib, epoch, scratch):
+def assemble(output, boot_files, slot_files, slot_mib, data_mib, epoch, scratch, boot_mib=BOOT_MIB, bootable=False):
     """Writes the image; its ids come from the files. Returns the ranges of blocks that have to be written."""
     identity = digest(identity_of(boot_files), identity_of(slot_files))
-    parts, total = layout(slot_mib, data_mib)
+    parts, total = layout(slot_mib, data_mib, boot_mib)
     boot, slot, data = scratch / "boot", scratch / "slot", scratch / "data"
     make_fat(boot, parts[0][1], BOOT_LABEL, identity[:4].hex(), boot_files, epoch, scratch)
     make_slot(slot, slot_files, slot_mib, epoch, scratch)
     make_ext4(data, parts[3][1], DATA_LABEL, identity, epoch)
     with open(output, "wb") as image:
         image.truncate(total)
-        image.write(partition_table(identity, parts))
+        image.write(partition_table(identity, parts, bootable))
         for path, number in ((boot, 0), (slot, 1), (data, 3)):
             copy_sparse(path, image, parts[number][0])
     free = [(parts[n][0] + first, parts[n][0] + end) for n, path in enumerate((boot, slot))

@@ -36,6 +36,8 @@ PHASE = re.compile(r"tripod: phase (\S+) ([0-9.]+)")
 # Emulated processors that boards share take seconds for a handshake: etcd's advice is a longer heartbeat then.
 PATIENT = {("etcd", "heartbeat-interval"): "500", ("etcd", "election-timeout"): "5000",
            ("balancer", "health-check-timeout"): "5s", ("balancer", "health-check-interval"): "5s"}
+# The default time server is a place on the segment, where a test may put a mock.
+LOCAL_NAMES = {("board", "hosts"): f"time.cloudflare.com={SEGMENT}9"}
 
 
 @dataclass
@@ -73,7 +75,7 @@ def qemu_command(row, disk, network=None, memory_mib=None, extra=()):
                "-m", str(memory_mib or row.number("qemu", "memory-mib"))]
     if cpu := row.sections["qemu"].get("cpu"):
         command += ["-cpu", cpu, "-smp", row.text("qemu", "processors")]
-    command += disk
+    command += [*row.text("qemu", "arguments", "").split(), *disk]
     if network:
         command += network
     return [str(c) for c in [*command, *extra]]
@@ -94,6 +96,7 @@ class EmulatedBoard(Member):
         self.kubeconfig, self.debugger_socket = folder / f"{name}.conf", folder / f"{name}.gdb"
         self.plan_file = folder / f"{name}.plan"
         self.devices, self.disk_options = [], []  # of this board, beside those of the options
+        self.disk_device = row.text("qemu", "disk-device")
         super().__init__(name, folder, [], f"tripod-{name}:{folder}")
 
     @property
@@ -138,18 +141,27 @@ class EmulatedBoard(Member):
             return
         self.start_disk()
         disk = ["-blockdev", f"driver=nbd,node-name=card,server.type=unix,server.path={self.disk_socket}",
-                "-device", f"{self.row.text('qemu', 'disk-device')},drive=card"]
+                "-device", f"{self.disk_device},drive=card,bootindex=1"]
+        if self.disk_device == "sd":  # the machine has the slot already
+            disk = ["-drive", f"if=sd,format=raw,file=nbd:unix:{self.disk_socket}"]
+        elif self.disk_device.startswith("usb-"):
+            disk = ["-device", "qemu-xhci", *disk]
         network = ["-netdev", f"stream,id=net,server=off,addr.type=unix,addr.path={self.cluster.plug(self.number)}",
                    "-device", f"{self.row.text('qemu', 'network-device')},netdev=net,mac=52:54:00:77:00:{self.number:02x}"]
         options = self.cluster.options
         # With a multiplexer, Ctrl-A b on the console is a break, which the kernel listens to.
         debugger = ["-gdb", f"unix:{self.debugger_socket},server=on,wait=off"] if options.debugger else []
-        extra = ["-name", self.marker, "-device", self.row.text("qemu", "random-device", "virtio-rng-device"), "-chardev",
+        random = self.row.text("qemu", "random-device", "virtio-rng-device")
+        extra = ["-name", self.marker, *(["-device", random] if random else []), "-chardev",
                  f"socket,id=tty,path={self.console_socket},server=on,wait=off,mux=on,logfile={self.console}",
                  "-serial", "chardev:tty", "-qmp", f"unix:{self.monitor},server=on,wait=off",
                  *debugger, *options.devices, *self.devices]
         if (size := options.memory_mib) is None:
             size = POD_MEMORY_MIB if options.pods else self.row.number("qemu", "memory-mib")
+        if "uefi" in self.row.sections:  # real firmware: it is given nothing but the disk
+            self.console.unlink(missing_ok=True)
+            self.command = qemu_command(self.row, disk, network, size, [*extra, "-bios", self.row.text("qemu", "firmware")])
+            return super().start()
         self.plan_file.write_text(json.dumps({
             "disk": str(self.disk_file), "boot": str(self.boot), "console": str(self.console),
             "events": str(self.monitor.with_suffix(".events")), "kernel": self.row.text("kernel", "file"),
@@ -300,7 +312,7 @@ class EmulatedCluster:
         board.insert_card()
 
     def overrides_of(self, board, balances):
-        wanted = PATIENT | (self.options.overrides or {})
+        wanted = PATIENT | LOCAL_NAMES | (self.options.overrides or {})
         wanted = {key: value for key, value in wanted.items() if key[0] != "balancer" or balances}
         return wanted | (self.options.own_overrides or {}).get(board.number, {})
 

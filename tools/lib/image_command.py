@@ -16,8 +16,12 @@ import board_rows  # noqa: E402
 import debian_archive  # noqa: E402
 import disk_image  # noqa: E402
 import initramfs  # noqa: E402
+import kernel_modules  # noqa: E402
 import pod_parts  # noqa: E402
 import project  # noqa: E402
+import raspberry_pi  # noqa: E402
+import system_image  # noqa: E402
+import systemd_boot  # noqa: E402
 import third_party  # noqa: E402
 from tripod_cluster import ROOT  # noqa: E402
 
@@ -26,6 +30,8 @@ CARD_FILE = ROOT / "platform/boards/README-card.txt"
 GENERIC_FILE = ROOT / "platform/boards/README-generic.txt"
 AUTOBOOT = b"[all]\ntryboot_a_b=1\nboot_partition=2\n[tryboot]\nboot_partition=3\n"  # platform/boards/update/boot_choice.h
 BOOT_ROM_FILES = {"bootcode.bin"}  # what the first partition has to have, too
+# Without a config.txt beside it, bootcode.bin does not follow autoboot.txt (raspberrypi/firmware#1413).
+FIRST_CONFIG_TXT = b"# The firmware needs this file to exist. Its settings are in config.txt of the boot slot.\n"
 INI_BYTES_MAX, PKI_BYTES_MAX = 256 << 10, 1 << 20
 OPERATORS_FILES = ("admin.key", "admin.conf", "update.key")
 
@@ -131,20 +137,31 @@ def compressed(data):
     return kept.read_bytes()
 
 
+def add_system(parts: Parts, files: list[pod_parts.File]) -> None:
+    by_path = system_image.by_path(files)
+    image = system_image.build(by_path)
+    parts.add_to_slot("system.img", image, "programs and modules")
+    parts.add_to_slot("system.id", f"{hashlib.sha256(image).hexdigest()}\n".encode(), "tripod")
+    parts.inner += [(f"slot-a/system.img:/{path}", file.data, file.origin) for path, file in by_path.items()]
+
+
 def add_initramfs(parts, row, packages, init, epoch, for_pods):
-    builtin, _ = one_file(packages, "usr/lib/modules/*/modules.builtin")
-    folder, package = one_file(packages, "usr/lib/modules/*/kernel")
-    tree = initramfs.ModuleTree(folder, builtin)
-    order = tree.load_order(row.words("kernel", "modules"))
-    modules = initramfs.module_files("modules", order)
-    files = [("board.ini", row.on_board({"build": {"epoch": str(epoch)}}).encode(), 0o644, "tripod"), ("init", init, 0o755, "tripod")]
+    tree = kernel_modules.Modules(packages)
+    early = tree.load_order([*row.words("kernel", "modules"), *system_image.MOUNT_MODULES])
+    settings = [file for file in for_pods if file.path.startswith("etc/")]
+    add_system(parts, [*(file for file in for_pods if file not in settings), *system_image.drivers(tree, early),
+                       *system_image.programs(system_image.fetch(row.text("board", "arch")))])
+    modules = [(name, tree.uncompressed(name)) for name in early]
+    modules += [(name, raspberry_pi.module(name, tree, row.text("kernel", "suite"))) for name in row.words("kernel", "own-modules")]
+    files = [("board.ini", row.on_board({"build": {"epoch": str(epoch)}}).encode(), 0o644, "tripod"), ("init", init, 0o755, "tripod"),
+             ("system.id", parts.slot["system.id"], 0o644, "tripod"), ("etc/group", system_image.group_file(), 0o644, "tripod")]
     if for_pods:
-        modules += initramfs.module_files("pod-modules", tree.load_order(pod_parts.modules(), before=order))
         files.append(("etc/os-release", f'ID=tripod\nPRETTY_NAME="tripod on {row.name}"\n'.encode(), 0o644, "tripod"))
-        files += [(file.path, file.data, file.mode, file.origin) for file in for_pods]
-    files += [(*module, origin_of(package)) for module in modules]
-    archive = initramfs.build([file[:3] for file in files], epoch)
-    parts.add_to_slot("initramfs.gz", gzip.compress(archive, 9, mtime=0), "tripod and modules")
+        files += [(file.path, file.data, file.mode, file.origin) for file in settings]
+    files += [(*module, origin_of(tree.package) if n < len(early) else "tripod")
+              for n, module in enumerate(initramfs.module_files("modules", modules))]
+    archive = initramfs.build([file[:3] for file in files], epoch, system_image.LINKS)
+    parts.add_to_slot("initramfs.gz", gzip.compress(archive, 6, mtime=0), "tripod and modules")
     parts.inner += [(f"slot-a/initramfs.gz:/{path}", data, origin) for path, data, _, origin in files]
 
 
@@ -156,7 +173,20 @@ def add_kernel(parts, row, packages, init, epoch, for_pods=()):
     add_initramfs(parts, row, packages, init, epoch, for_pods)
     for name in row.words("kernel", "device-trees"):
         tree, package = one_file(packages, f"usr/lib/linux-image-*/{name}", f"usr/lib/modules/*/dtb/{name}")
-        parts.add_to_slot(Path(name).name, tree.read_bytes(), origin_of(package))
+        merged = raspberry_pi.with_overlays(tree.read_bytes(), [raspberry_pi.overlay(each) for each in row.words("kernel", "overlays")])
+        parts.add_to_slot(Path(name).name, merged, origin_of(package))
+    for name in row.words("kernel", "firmware-overlays"):
+        parts.add_to_slot(f"overlays/{name}.dtbo", raspberry_pi.overlay(name), "tripod")
+
+
+def add_systemd_boot(parts: Parts, row: board_rows.Row, packages: list[debian_archive.Package]) -> None:
+    machine = row.text("uefi", "machine")
+    loader, package = one_file(packages, f"usr/lib/systemd/boot/efi/systemd-boot{machine}.efi")
+    parts.add(f"EFI/BOOT/BOOT{machine.upper()}.EFI", loader.read_bytes(), origin_of(package))
+    for name in systemd_boot.COPIED:
+        parts.add(f"slot-a/{name}", parts.slot[name], parts.origins[f"slot-a/{name}"])
+    for path, data in systemd_boot.settings(row.command_line).items():
+        parts.add(path, data, "tripod")
 
 
 def add_firmware(parts, row, packages):
@@ -168,6 +198,7 @@ def add_firmware(parts, row, packages):
         parts.add_to_slot(name, file.read_bytes(), origin_of(package))
         if name in BOOT_ROM_FILES:
             parts.add(name, file.read_bytes(), origin_of(package))
+            parts.add("config.txt", FIRST_CONFIG_TXT, "tripod")
 
 
 def add_notices(parts: Parts, row: board_rows.Row, packages: list[debian_archive.Package]) -> None:
@@ -175,7 +206,7 @@ def add_notices(parts: Parts, row: board_rows.Row, packages: list[debian_archive
     arch = row.text("board", "arch")
     subprocess.run([ROOT / "tools/sysroot", arch], check=True)
     used = {*parts.origins.values(), *(origin for _, _, origin in parts.inner)}
-    components = third_party.linked(arch) + [third_party.in_image(package) for package in packages if origin_of(package) in used]
+    components = third_party.linked(arch) + [third_party.in_image(package) for package in dict.fromkeys(packages) if origin_of(package) in used]
     for name, data in third_party.documents(f"tripod-{row.name}", "firmware", components).items():
         parts.add_to_slot(name, data, "tripod")
 
@@ -220,6 +251,8 @@ def packages_of(row, renew):
     if "firmware" in row.sections:
         firmware = debian_archive.fetch(arch, row.text("firmware", "suite"), row.text("firmware", "component"),
                                         row.text("firmware", "package"), renew)
+    if "uefi" in row.sections:
+        firmware = debian_archive.fetch(arch, row.text("uefi", "suite"), "main", row.text("uefi", "package"), renew)
     return kernel, firmware
 
 
@@ -229,10 +262,13 @@ def collect(board, binary=None, renew=False, pods=False):
     parts.built = binary is None
     init = init_of(row, binary)
     kernel, firmware = packages_of(row, renew)
+    system = system_image.fetch(row.text("board", "arch"), renew)
     add_kernel(parts, row, kernel, init, epoch, pod_parts.files(row.text("board", "arch"), renew) if pods else ())
     add_firmware(parts, row, firmware)
     parts.add_to_slot("cmdline.txt", f"{row.command_line}\n".encode(), "tripod")
-    add_notices(parts, row, [*kernel, *firmware, *(pod_parts.fetch(row.text("board", "arch")) if pods else ())])
+    if "uefi" in row.sections:
+        add_systemd_boot(parts, row, firmware)
+    add_notices(parts, row, [*kernel, *firmware, *system, *(pod_parts.fetch(row.text("board", "arch")) if pods else ())])
     return row, parts
 
 
@@ -282,7 +318,8 @@ def write(collected, output, config=None, pki=None, compress=True, update_key=No
     if pki:
         check_pki(config, pki)
     parts = common.copy()
-    parts.add("autoboot.txt", AUTOBOOT, "tripod")
+    if "uefi" not in row.sections:
+        parts.add("autoboot.txt", AUTOBOOT, "tripod")
     if generic:
         parts.add("README.txt", GENERIC_FILE.read_bytes(), "tripod")
     else:
@@ -292,7 +329,8 @@ def write(collected, output, config=None, pki=None, compress=True, update_key=No
     with tempfile.TemporaryDirectory(dir=output.parent) as place:
         fresh = Path(place) / "image"
         ranges = disk_image.assemble(fresh, parts.files, parts.slot, row.number("image", "slot-partition-mib"),
-                                     row.number("image", "data-partition-mib"), epoch, Path(place))
+                                     row.number("image", "data-partition-mib"), epoch, Path(place),
+                                     int(row.text("image", "boot-partition-mib", str(disk_image.BOOT_MIB))), "uefi" in row.sections)
         with open(fresh, "rb") as file:
             whole = hashlib.file_digest(file, "sha256").hexdigest()
         update = Path(place) / "update"
@@ -353,7 +391,7 @@ def arguments():
                         "and FILE.manifest are written beside it")
     parser.add_argument("--update-key", type=Path, metavar="FILE", help="update.key of `tripod init`: FILE.update is written, too, for "
                         "`tripod update`")
-    parser.add_argument("--pods", action="store_true", help="with crun and the kernel modules that pods need; so is every image "
+    parser.add_argument("--pods", action="store_true", help="with crun, which pods need; so is every image "
                         "whose --config has the role kubelet")
     parser.add_argument("--binary", type=Path, help="an init of your own; what tools/build makes otherwise")
     parser.add_argument("--renew", action="store_true", help="ask Debian for the newest kernel, firmware and crun again")
@@ -374,8 +412,7 @@ def main():
         pods = options.pods or options.config is not None and pod_parts.wanted_by(options.config)
         collected = collect(options.board, options.binary, options.renew, pods)
         parts = write(collected, options.output, options.config, options.pki, not options.no_xz, options.update_key)
-    except (CommandError, board_rows.RowError, debian_archive.ArchiveError, disk_image.ImageError,
-            initramfs.InitramfsError, OSError) as error:
+    except (CommandError, board_rows.RowError, debian_archive.ArchiveError, disk_image.ImageError, OSError) as error:
         sys.exit(f"tools/image: {error}")
     except subprocess.CalledProcessError as error:
         sys.exit(f"tools/image: {error.cmd[0]} failed")

@@ -1,68 +1,10 @@
-"""The initramfs of a board: a cpio archive (the kernel's "newc" format) with the binary as /init, the modules that the
-board's row names and those they need, in the order to load them, and what a board needs for pods if it is to run any.
-Same inputs, same bytes."""
+"""The initramfs of a board: a cpio archive (the kernel's "newc" format) with the binary as /init, and the modules that reach the boot
+slot, in the order to load them. Same inputs, same bytes."""
 
-import lzma
-import re
 import stat
 from pathlib import PurePosixPath
 
-MOUNT_POINTS = ("boot", "boot-b", "dev", "etc", "proc", "run", "sys", "tmp", "var", "var/lib", "var/lib/tripod")
-MODULE_SUFFIXES = (".ko", ".ko.xz")
-
-
-class InitramfsError(Exception):
-    pass
-
-
-def plain(name):
-    """A module's name as the kernel knows it."""
-    return name.replace("-", "_")
-
-
-class ModuleTree:
-    """The modules of one kernel: the folder VERSION/kernel, and the list of those that are built in."""
-
-    def __init__(self, folder, builtin):
-        self.version = folder.parent.name
-        self.files = {}
-        for file in folder.rglob("*.ko*"):
-            for suffix in MODULE_SUFFIXES:
-                if file.name.endswith(suffix):
-                    self.files[plain(file.name.removesuffix(suffix))] = file
-        self.builtin = {plain(line.rpartition("/")[2].removesuffix(".ko")) for line in builtin.read_text().split()}
-
-    def read(self, name):
-        data = self.files[name].read_bytes()
-        return lzma.decompress(data) if self.files[name].name.endswith(".xz") else data
-
-    def load_order(self, wanted, before=()):
-        """[(name, bytes)] of the wanted modules and what they need, each after what it needs. `before`: such a list that is
-        loaded already."""
-        loaded, order = {name for name, _ in before}, []
-
-        def load(name, wanted_by):
-            if name in loaded or name in self.builtin:
-                return
-            if name not in self.files:
-                raise InitramfsError(f"Linux {self.version} has no module {name}, wanted by {wanted_by}")
-            loaded.add(name)
-            data = self.read(name)
-            for needed in needs_of(data, name):
-                load(needed, name)
-            order.append((name, data))
-
-        for name in wanted:
-            load(plain(name), "the board's row")
-        return order
-
-
-def needs_of(module, name):
-    """The names in the `depends` entry of a module's .modinfo section."""
-    found = re.search(rb"\0depends=([^\0]*)\0", module)
-    if not found:
-        raise InitramfsError(f"module {name} does not say what it depends on")
-    return [plain(n) for n in found.group(1).decode().split(",") if n]
+MOUNT_POINTS = ("boot", "boot-b", "dev", "etc", "proc", "run", "sys", "tmp", "usr", "var", "var/lib", "var/lib/tripod")
 
 
 class Archive:
@@ -98,12 +40,14 @@ def module_files(folder, modules):
     return [(f"{folder}/{n:03}-{name}.ko", data, 0o644) for n, (name, data) in enumerate(modules, 1)]
 
 
-def build(files, epoch):
-    """The archive's bytes. `files`: [(path, bytes, mode)]."""
+def build(files, epoch, links=None):
+    """The archive's bytes. `files`: [(path, bytes, mode)]; `links`: path -> target."""
     archive = Archive(epoch)
     above = {str(folder) for path, _, _ in files for folder in PurePosixPath(path).parents} - {"."}
     for name in sorted({*MOUNT_POINTS, *above}):
         archive.directory(name)
     for path, data, mode in files:
         archive.file(path, data, mode)
+    for path, target in (links or {}).items():
+        archive.add(path, stat.S_IFLNK | 0o777, target.encode())
     return archive.bytes()

@@ -1,5 +1,5 @@
-"""What an image carries for pods, as platform/boards/pods.ini names it: crun with its libraries, the authorities that vouch for
-registries, and the names of more kernel modules."""
+"""What an image carries for pods, as platform/boards/pods.ini names it: crun with its libraries, and the authorities that vouch for
+registries."""
 
 import configparser
 import re
@@ -21,14 +21,10 @@ class File:
     origin: str
 
 
-def row():
+def row(file=FILE):
     parser = configparser.ConfigParser(interpolation=None, comment_prefixes=("#",))
-    parser.read_string(FILE.read_text(), str(FILE))
-    return board_rows.Row(FILE, {section: dict(parser[section]) for section in parser.sections()})
-
-
-def modules():
-    return row().words("kernel", "modules")
+    parser.read_string(file.read_text(), str(file))
+    return board_rows.Row(file, {section: dict(parser[section]) for section in parser.sections()})
 
 
 def wanted_by(config):
@@ -67,7 +63,7 @@ def with_libraries(packages, programs):
             add(f"usr/{loader}", path, loader)
         for name in libraries:
             if not name.startswith("ld-linux"):  # the loader is there already
-                add(f"usr/lib/*-linux-*/{name}", path)
+                add(f"usr/lib/*-linux-*/**/{name}", path)
 
     for program in programs:
         add(program, "the image")
@@ -81,7 +77,7 @@ def fetch(arch: str, renew: bool = False) -> list[debian_archive.Package]:
 
 
 def files(arch, renew=False):
-    """[File] for the initramfs."""
+    """[File] for the image."""
     parts, packages = row(), fetch(arch, renew)
     authorities = parts.text("programs", "authorities")
     package = next(p for p in packages if p.name == authorities)

@@ -18,7 +18,6 @@ import board_rows  # noqa: E402
 import debian_archive  # noqa: E402
 import disk_image  # noqa: E402
 import image_command  # noqa: E402
-import initramfs  # noqa: E402
 from emulated_boards import EmulatedCluster, Options  # noqa: E402
 from tripod_cluster import ROOT, OPERATORS_CLIENTS, ClusterError, peer, wait_for  # noqa: E402
 
@@ -220,7 +219,7 @@ def main():
     try:
         options.run(options)
     except (ClusterError, RuntimeError, OSError, image_command.CommandError, board_rows.RowError,
-            debian_archive.ArchiveError, disk_image.ImageError, initramfs.InitramfsError) as error:
+            debian_archive.ArchiveError, disk_image.ImageError) as error:
         sys.exit(f"tools/qemu: {error}")
     except subprocess.CalledProcessError as error:
         sys.exit(f"tools/qemu: {error.cmd[0]} failed")

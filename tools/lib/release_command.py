@@ -14,11 +14,10 @@ import debian_archive
 import debian_package
 import disk_image
 import image_command
-import initramfs
 import project
 import third_party
 
-ERRORS = (image_command.CommandError, board_rows.RowError, debian_archive.ArchiveError, disk_image.ImageError, initramfs.InitramfsError,
+ERRORS = (image_command.CommandError, board_rows.RowError, debian_archive.ArchiveError, disk_image.ImageError,
           subprocess.CalledProcessError, OSError)
 
 
@@ -74,7 +73,7 @@ def main() -> None:
         if image_command.tree_is_changed():
             print("warning: uncommitted changes go into this release, under the version of the last commit", file=sys.stderr)
         if options.board:
-            subprocess.run([project.ROOT / "tools/install-deps", "mtools", "e2fsprogs", "xz-utils"], check=True)
+            subprocess.run([project.ROOT / "tools/install-deps", "image"], check=True)
         options.output.parent.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory(dir=options.output.parent) as temporary:
             folder = Path(temporary, "release")

@@ -41,7 +41,11 @@ class Component:
     licence: str
 
     def copyright(self) -> str:
-        return str((self.package.folder / "usr/share/doc" / self.package.name / "copyright").read_text("utf-8", "replace"))
+        file = (self.package.folder / "usr/share/doc" / self.package.name / "copyright").resolve()
+        if not file.exists():  # a link into another package of the same source
+            other = file.parent.name
+            file = debian_archive.folder_of(self.package.arch, other, self.package.version) / "usr/share/doc" / other / "copyright"
+        return str(file.read_text("utf-8", "replace"))
 
     def purl(self) -> str:
         return f"pkg:deb/debian/{quote(self.package.name)}@{quote(self.package.version)}?arch={self.package.arch}&distro=debian-13"

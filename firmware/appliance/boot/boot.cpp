@@ -6,86 +6,59 @@
 #include "firmware/appliance/boot/clock_floor.h"
 #include "firmware/appliance/boot/drop_ins.h"
 #include "firmware/appliance/boot/pods.h"
+#include "firmware/appliance/disks/boot_disk.h"
+#include "firmware/appliance/disks/data.h"
 #include "platform/base/check.h"
-#include "platform/boards/disk/block_devices.h"
+#include "platform/base/text.h"
+#include "platform/boards/drivers/drivers.h"
 #include "platform/boards/system/files.h"
 #include "platform/boards/system/machine_state.h"
 #include "platform/boards/system/mounts.h"
+#include "platform/boards/system/signals_of_life.h"
 #include "platform/boards/time/clock_setting.h"
+#include "platform/boards/update/slot_device.h"
 
 namespace tripod::appliance {
 namespace {
 
-constexpr std::string_view data_label = "tripod-data";
-constexpr std::chrono::seconds disk_patience{30};
+constexpr std::chrono::seconds udev_timeout{60};
+constexpr std::chrono::seconds trial_start_timeout{300};
 
 void add_problem(Booted& booted, std::string_view text) {
   if (!booted.problem.empty()) booted.problem += '\n';
   booted.problem += text;
 }
 
-void mount_boot(Booted& booted) {
-  auto device = boards::find_labelled(boards::FileSystemKind::vfat, boot_label, disk_patience);
-  if (!device) {
-    add_problem(booted, std::format("boot partition: {}", device.error().message));
-    return;
-  }
-  auto mounted = boards::mount({.device = device->node(),
-                                .point = boot_folder,
-                                .type = "vfat",
-                                .read_only = true,
-                                .options = "fmask=0177,dmask=0077"});
-  if (!mounted) add_problem(booted, std::format("boot partition: {}", mounted.error().message));
+/// A slot on trial that hangs before its configuration is read must go back, too.
+void arm_watchdog_on_trial(Booted& booted) {
+  if (booted.watchdog || !boards::boot_facts(boot_folder).tried) return;
+  auto opened = boards::Watchdog::open(boards::watchdog_device, trial_start_timeout);
+  if (!opened) return;
+  if (opened->timeout() < trial_start_timeout / 2) return opened->disarm();  // nobody feeds it yet
+  booted.watchdog = std::move(*opened);
 }
 
-/// The file "factory-reset" on the boot partition: everything the board keeps goes, then the file.
-/// In this order, so that a power cut in between only means that it is done again.
-void reset_if_asked(Booted& booted, os::Storage& storage, const Logger& log) {
-  const std::string asked = std::string(boot_folder) + "/factory-reset";
-  if (booted.data != DataState::writable || !storage.exists(asked)) return;
-  log.warn("factory reset: everything on the data partition goes");
-  Result<> done = boards::remove_contents(data_folder);
-  if (done) done = boards::make_writable(boot_folder);
-  if (done) done = storage.remove_file(asked);
-  std::ignore = boards::make_read_only(boot_folder);
-  if (!done) add_problem(booted, std::format("factory reset: {}", done.error().message));
+/// Those of the initramfs, which reach the boot disk.
+void load_early_modules(Booted& booted, const Logger& log) {
+  for (const std::string& problem : boards::load_modules("/modules")) log.warn(problem);
+  std::ignore = boards::remove_contents("/modules");  // the files are in memory
+  arm_watchdog_on_trial(booted);
+  const std::string leds = boards::kernel_argument("tripod.status-led");
+  for (const std::string_view name : split(leds, ',')) booted.status_leds.emplace_back(name);
+  boards::show_light("/sys", boards::Light::slow, booted.status_leds);
 }
 
-/// The journal is replayed by the mount. What cannot be written is still mounted, for a look at it.
-void mount_data(Booted& booted, const Logger& log) {
-  auto device = boards::find_labelled(boards::FileSystemKind::ext4, data_label, disk_patience);
-  if (!device) {
-    add_problem(booted, std::format("data partition: {}", device.error().message));
-    return;
-  }
-  if (auto found = boards::probe(*device); found && found->has_errors) {
-    log.error("the data partition has known damage; replace the card soon");
-  }
-  if (auto grown = boards::grow_partition(*device); !grown) {
-    log.warn("data partition keeps its size", LogField("error", grown.error().to_string()));
-  } else if (*grown) {
-    log.info("data partition grown to the end of the disk", LogField("disk", device->disk));
-  }
-  boards::Mount wanted{.device = device->node(),
-                       .point = data_folder,
-                       .type = "ext4",
-                       .read_only = false,
-                       .options = "errors=remount-ro"};
-  auto mounted = boards::mount(wanted);
-  if (mounted) {
-    booted.data = DataState::writable;
-    auto filled = boards::grow_ext4(data_folder, *device);
-    if (!filled)
-      log.warn("file system keeps its size", LogField("error", filled.error().to_string()));
-    return;
-  }
-  add_problem(booted,
-              std::format("data partition: {}; it is read-only now, and the server does not "
-                          "run. Another card or a factory reset helps",
-                          mounted.error().message));
-  wanted.read_only = true;
-  wanted.options = "noload";  // a journal that cannot be replayed
-  if (boards::mount(wanted)) booted.data = DataState::read_only;
+Result<> start_drivers(Booted& booted, const Logger& log) {
+  TRY(mount_system());
+  if (auto loaded = boards::load_named_modules({"i2c_dev", "ledtrig_timer"}); !loaded)
+    log.warn(loaded.error().message);
+  std::set<std::string> aliases;
+  boards::load_device_drivers(aliases);
+  arm_watchdog_on_trial(booted);
+  boards::make_static_nodes();
+  booted.udev_pid = TRY(boards::start_udev(udev_timeout));
+  boards::load_device_drivers(aliases);  // of devices that appeared before udev listened
+  return {};
 }
 
 void read_configuration(Booted& booted, os::Storage& storage) {
@@ -109,6 +82,15 @@ void read_configuration(Booted& booted, os::Storage& storage) {
   CHECK(settings.has_value());  // load_config has checked them
   booted.settings = std::move(*settings);
   booted.config = std::move(*config);
+}
+
+Result<> mount_disks(Booted& booted, os::Storage& storage, const Logger& log) {
+  const auto boot_partition = mount_boot_partition();
+  if (!boot_partition) return wrap("boot partition", boot_partition.error());
+  if (auto started = start_drivers(booted, log); !started) return wrap("drivers", started.error());
+  say_phase("modules");
+  read_configuration(booted, storage);
+  return mount_data(booted, *boot_partition, storage, log);
 }
 
 /// What the kernel said when it died last, where the board keeps that in memory over a reset.
@@ -146,7 +128,7 @@ void prepare_data(Booted& booted, os::Storage& storage, const Logger& log) {
 }
 
 void prepare_pods(Booted& booted, os::Storage& storage, const Logger& log) {
-  if (!booted.config || !booted.config->has(node::Role::kubelet)) return drop_pod_parts();
+  if (!booted.config || !booted.config->has(node::Role::kubelet)) return;
   if (booted.data != DataState::writable) return;
   const Result<> prepared = prepare_for_pods(storage, log);
   if (!prepared) return add_problem(booted, prepared.error().message);
@@ -195,13 +177,10 @@ Booted boot(os::Storage& storage, Result<> mounted, const Logger& log) {
   boards::reboot_on_panic();
   if (!mounted) add_problem(booted, mounted.error().message);
   booted.board = boards::kernel_argument("tripod.board");
-  for (const std::string& problem : boards::load_modules("/modules")) log.warn(problem);
-  say_phase("modules");
-  mount_boot(booted);
-  mount_data(booted, log);
+  load_early_modules(booted, log);
+  if (auto disks = mount_disks(booted, storage, log); !disks)
+    add_problem(booted, disks.error().message);
   say_phase("data");
-  reset_if_asked(booted, storage, log);
-  read_configuration(booted, storage);
   prepare_data(booted, storage, log);
   set_clock(booted, storage, log);
   prepare_pods(booted, storage, log);

@@ -10,6 +10,7 @@
 #include "firmware/node/config/board_settings.h"
 #include "firmware/node/config/config.h"
 #include "platform/base/log.h"
+#include "platform/boards/supervise/watchdog.h"
 #include "platform/os/storage.h"
 
 namespace tripod::appliance {
@@ -20,7 +21,7 @@ inline constexpr const char* data_folder = "/var/lib/tripod";
 inline constexpr const char* state_folder = "/var/lib/tripod/board";  // what process 1 keeps
 inline constexpr const char* saved_time_file = "/var/lib/tripod/board/last-time";
 
-enum class DataState : std::uint8_t { absent, read_only, writable };
+enum class DataState : std::uint8_t { absent, writable };
 
 struct Booted {
   std::string board;                      // "raspberry-pi-4", as the kernel's command line says
@@ -31,6 +32,9 @@ struct Booted {
   WallTime clock_floor;    // no time server may say an earlier time
   std::string problem;     // empty: the server may be started
   bool runs_pods = false;  // it has the role, and all that it takes
+  std::vector<std::string> status_leds;
+  int udev_pid = 0;
+  std::optional<boards::Watchdog> watchdog;  // armed already, in a slot on trial
 
   std::string configuration_file() const { return card_folder + "/tripod.ini"; }
 };

@@ -7,6 +7,7 @@
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
 #include "platform/boards/containers/ending.h"
+#include "platform/boards/drivers/drivers.h"
 #include "platform/boards/supervise/child.h"
 #include "platform/boards/system/files.h"
 #include "platform/boards/system/mounts.h"
@@ -17,7 +18,6 @@ namespace {
 constexpr int signal_terminate = 15;
 
 constexpr const char* runtime_program = "/usr/bin/crun";
-constexpr const char* modules_folder = "/pod-modules";
 constexpr const char* run_folder = "/run/tripod";
 constexpr Duration others_notice = std::chrono::seconds(3);
 constexpr Duration grace = std::chrono::seconds(15);
@@ -68,8 +68,8 @@ std::string missing_controllers(std::string_view offered) {
 Result<> prepare_for_pods(os::Storage& storage, const Logger& log) {
   if (!storage.exists(runtime_program)) {
     return fail(ErrorCode::not_found,
-                "[node] roles has kubelet, but this image was made without crun and the kernel "
-                "modules for pods; make the card or the update with `tools/image --pods`, or take "
+                "[node] roles has kubelet, but this image was made without crun; "
+                "make the card or the update with `tools/image --pods`, or take "
                 "kubelet out of the roles");
   }
   const std::string missing =
@@ -80,8 +80,9 @@ Result<> prepare_for_pods(os::Storage& storage, const Logger& log) {
                             "offer: {}; is cgroup_disable on its command line?",
                             missing));
   }
-  for (const std::string& problem : boards::load_modules(modules_folder)) log.warn(problem);
-  TRY(boards::remove_contents(modules_folder));  // the files are in memory
+  // Their settings in /proc/sys are wanted before their first use.
+  if (auto loaded = boards::load_named_modules({"br_netfilter", "nf_conntrack"}); !loaded)
+    log.warn(loaded.error().message);
   TRY(boards::mount_for_containers());
   TRY(boards::allow_programs(data_folder));  // volumes lie there
   const std::string logs = std::string(data_folder) + "/log";
@@ -94,12 +95,6 @@ Result<> prepare_for_pods(os::Storage& storage, const Logger& log) {
   std::ignore = boards::write_text("/proc/sys/vm/dirty_bytes", "16777216");
   std::ignore = boards::write_text("/proc/sys/vm/dirty_background_bytes", "8388608");
   return write_machine_id(storage);
-}
-
-void drop_pod_parts() {
-  for (const char* folder : {modules_folder, "/usr", "/lib"}) {
-    if (!boards::names_in(folder).empty()) std::ignore = boards::remove_contents(folder);
-  }
 }
 
 Task<void> end_pods(os::Clock* clock, Logger log) {

@@ -1,6 +1,6 @@
 #pragma once
-// What process 1 does for a board that runs pods. An image made for pods carries crun, its
-// libraries and more kernel modules (platform/boards/pods.ini). The server starts the containers,
+// What process 1 does for a board that runs pods. An image made for pods carries crun and its
+// libraries (platform/boards/pods.ini). The server starts the containers,
 // and they outlive it; so process 1 has to end them before the board goes down.
 
 #include <string>
@@ -15,9 +15,6 @@ namespace tripod::appliance {
 /// Loads the modules and mounts what containers need. The data partition is writable. Fails with a
 /// text for people, for example when the image was made without the parts for pods.
 Result<> prepare_for_pods(os::Storage& storage, const Logger& log);
-
-/// For a board without the role: frees the memory that the image's parts for pods take.
-void drop_pod_parts();
 
 /// Which of the controllers that pods need are not in `offered`, the text of cgroup.controllers;
 /// "cpu, memory", or empty. Pure.

@@ -3,8 +3,8 @@
 #include <format>
 
 #include "firmware/appliance/boot/boot.h"
+#include "firmware/appliance/disks/boot_disk.h"
 #include "firmware/appliance/slots/board_slots.h"
-#include "platform/boards/system/mounts.h"
 #include "platform/boards/update/slot_device.h"
 
 namespace tripod::appliance {
@@ -63,12 +63,10 @@ void SlotTrial::look() {
 
 void SlotTrial::keep() {
   // The choice first: a power cut behind it finds the record out of date and mends it.
-  Result<> done = boards::make_writable(boot_folder);
-  if (done) {
-    done = boards::write_boot_choice(
+  const Result<> done = change_boot_partition([this] {
+    return boards::write_boot_choice(
         boot_folder, {.rule = facts_.partition, .once = boards::other_slot(facts_.partition)});
-  }
-  std::ignore = boards::make_read_only(boot_folder);
+  });
   if (!done) {
     log_.error("the new slot is healthy but cannot be kept",
                LogField("error", done.error().to_string()));

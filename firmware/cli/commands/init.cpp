@@ -408,9 +408,10 @@ Result<std::string> init_cluster(os::World world, std::span<const std::string> a
         "  no name server is named, so boards find no registry: name one by --nameservers, as the "
         "router's address\n";
   }
-  if (plan.ntp_servers.empty()) {
+  if (plan.ntp_servers.empty() && plan.nameservers.empty()) {
     text +=
-        "  no time server is named, and a board's clock stops without power: name one by "
+        "  no time server is named, and the default one needs --nameservers; a board's clock stops "
+        "without power: name one by "
         "--ntp-servers, as the router's address\n";
   }
   return text + about_leftovers(world.storage, folder, plan);

@@ -34,6 +34,7 @@ class BoardReader {
     read_network();
     read_servers();
     read_hosts();
+    read_data_disk();
     read_limits();
     if (problems_.any()) return problems_.error();
     return std::move(settings_);
@@ -89,6 +90,16 @@ class BoardReader {
         continue;
       }
       settings_.hosts.push_back(item.substr(equals + 1) + " " + item.substr(0, equals));
+    }
+  }
+
+  void read_data_disk() {
+    const std::string& path = settings_.data_disk = board_.data_disk;
+    if (path.empty()) return;
+    if (!path.starts_with("/dev/") || path.ends_with('/') ||
+        path.find_first_of(" \t*") != std::string::npos) {
+      wrong(&board_.data_disk,
+            "expected one disk or partition, as /dev/nvme0n1, /dev/sda or /dev/disk/by-id/NAME");
     }
   }
 

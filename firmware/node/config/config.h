@@ -98,6 +98,7 @@ struct BoardSection {
   std::vector<std::string> nameservers;
   std::vector<std::string> ntp_servers;
   std::vector<std::string> hosts;
+  std::string data_disk;
   std::string memory_max;
   std::chrono::milliseconds watchdog_timeout{15'000};
   std::chrono::milliseconds update_patience{300'000};

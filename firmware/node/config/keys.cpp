@@ -280,6 +280,7 @@ constexpr ini::Setting keys[] = {
     {"board", "nameservers", AT(board.nameservers), Kind::list, ""},
     {"board", "ntp-servers", AT(board.ntp_servers), Kind::list, ""},
     {"board", "hosts", AT(board.hosts), Kind::list, ""},
+    {"board", "data-disk", AT(board.data_disk), Kind::text, ""},
     {"board", "memory-max", AT(board.memory_max), Kind::text, ""},
     {"board", "watchdog-timeout", AT(board.watchdog_timeout), Kind::duration, "15s", 0, 120'000},
     {"board", "update-patience", AT(board.update_patience), Kind::duration, "5m", 30'000,

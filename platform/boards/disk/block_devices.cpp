@@ -4,20 +4,20 @@
 #include <linux/blkpg.h>
 #include <linux/fs.h>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <sys/statfs.h>
-#include <time.h>
 #include <unistd.h>
 
 #include <cerrno>
 
 #include "platform/base/text.h"
 #include "platform/boards/disk/partition_table.h"
+#include "platform/boards/system/command.h"
 #include "platform/boards/system/files.h"
 
 namespace tripod::boards {
 namespace {
 
-constexpr std::chrono::milliseconds scan_interval{50};
 // From fs/ext4/ext4.h; the kernel's public headers do not carry it.
 constexpr unsigned long ext4_resize = _IOW('f', 16, std::uint64_t);
 
@@ -37,11 +37,6 @@ std::string disk_of(const std::string& link) {
   if (last == std::string::npos || last == 0) return "";
   std::size_t before = target.rfind('/', last - 1);
   return target.substr(before + 1, last - before - 1);
-}
-
-void pause(std::chrono::milliseconds duration) {
-  timespec time{.tv_sec = 0, .tv_nsec = static_cast<long>(duration.count()) * 1'000'000};
-  nanosleep(&time, nullptr);
 }
 
 std::string describe(const std::vector<BlockDevice>& devices) {
@@ -64,7 +59,7 @@ std::vector<BlockDevice> block_devices(const std::string& sysfs) {
   std::vector<BlockDevice> partitions;
   const std::string folder = sysfs + "/class/block";
   for (const std::string& name : names_in(folder)) {
-    if (name.starts_with("ram") || name.starts_with("zram")) continue;
+    if (name.starts_with("ram") || name.starts_with("zram") || name.starts_with("loop")) continue;
     BlockDevice device{.name = name, .disk = name};
     const std::string own = std::format("{}/{}", folder, name);
     device.size_sectors = number_in(own + "/size");
@@ -91,28 +86,43 @@ Result<FileSystem> probe(const BlockDevice& device) {
   return *found;
 }
 
+std::vector<BlockDevice> devices_with(const std::function<bool(const FileSystem&)>& wanted) {
+  std::vector<BlockDevice> devices = block_devices("/sys");
+  std::erase_if(devices, [&](const BlockDevice& device) {
+    const auto found = probe(device);
+    return !found || !wanted(*found);
+  });
+  return devices;
+}
+
+Result<BlockDevice> block_device_at(const std::string& path) {
+  const std::vector<BlockDevice> devices = block_devices("/sys");
+  struct stat named{};
+  if (::stat(path.c_str(), &named) == 0 && S_ISBLK(named.st_mode)) {
+    for (const BlockDevice& device : devices) {
+      struct stat node{};
+      if (::stat(device.node().c_str(), &node) == 0 && node.st_rdev == named.st_rdev) return device;
+    }
+  }
+  return fail(ErrorCode::not_found, "no such disk; there are " + describe(devices));
+}
+
 Result<BlockDevice> find_labelled(FileSystemKind kind, std::string_view label,
                                   std::chrono::milliseconds limit) {
-  for (std::chrono::milliseconds waited{0};; waited += scan_interval) {
-    std::vector<BlockDevice> matches;
-    std::vector<BlockDevice> devices = block_devices("/sys");
-    for (const BlockDevice& device : devices) {
-      auto found = probe(device);
-      if (found && found->kind == kind && found->label == label) matches.push_back(device);
-    }
-    if (matches.size() == 1) return matches.front();
-    if (matches.size() > 1) {
-      return fail(ErrorCode::conflict,
-                  std::format("{} and {} are both labelled {}; remove one of the disks",
-                              matches[0].name, matches[1].name, label));
-    }
-    if (waited >= limit) {
-      return fail(ErrorCode::not_found,
-                  std::format("no partition labelled {} within {} ms; there are {}", label,
-                              limit.count(), describe(devices)));
-    }
-    pause(scan_interval);
+  std::vector<BlockDevice> matches;
+  poll_until(limit, [&] {
+    matches = devices_with(
+        [&](const FileSystem& each) { return each.kind == kind && each.label == label; });
+    return !matches.empty();
+  });
+  if (matches.size() == 1) return matches.front();
+  if (matches.size() > 1) {
+    return fail(ErrorCode::conflict,
+                std::format("{} and {} are both labelled {}; remove one of the disks",
+                            matches[0].name, matches[1].name, label));
   }
+  return fail(ErrorCode::not_found, std::format("no partition labelled {}; there are {}", label,
+                                                describe(block_devices("/sys"))));
 }
 
 Result<bool> grow_partition(const BlockDevice& device) {

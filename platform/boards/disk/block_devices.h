@@ -3,6 +3,7 @@
 // Calls block; they are for process 1 before its loop runs.
 
 #include <chrono>
+#include <functional>
 #include <vector>
 
 #include "platform/base/result.h"
@@ -24,6 +25,12 @@ std::vector<BlockDevice> block_devices(const std::string& sysfs);
 
 /// The file system on it, if it is one that identify() knows.
 Result<FileSystem> probe(const BlockDevice& device);
+
+/// Those whose file system is `wanted`.
+std::vector<BlockDevice> devices_with(const std::function<bool(const FileSystem&)>& wanted);
+
+/// The device that a node in /dev, or a link to one, stands for.
+Result<BlockDevice> block_device_at(const std::string& path);
 
 /// Looks for a file system of this kind and label until `limit` has passed: cards and USB disks
 /// turn up late. Two of one label are an error, for nobody could say which is meant. Fails with

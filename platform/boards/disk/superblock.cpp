@@ -30,7 +30,8 @@ std::optional<FileSystem> identify_ext4(BytesView head) {
   return FileSystem{.kind = FileSystemKind::ext4,
                     .label = label_of(block.substr(0x78, 16)),
                     .size_bytes = blocks * (std::uint64_t{1024} << block_shift),
-                    .has_errors = (read_le<std::uint16_t>(block, 0x3a) & ext4_state_errors) != 0};
+                    .has_errors = (read_le<std::uint16_t>(block, 0x3a) & ext4_state_errors) != 0,
+                    .uuid = to_hex(block.substr(0x68, 16))};
 }
 
 std::optional<FileSystem> identify_fat(BytesView head) {

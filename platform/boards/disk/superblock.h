@@ -17,6 +17,7 @@ struct FileSystem {
   std::string label;
   std::uint64_t size_bytes = 0;  // what the superblock says
   bool has_errors = false;       // ext4: the kernel found damage and nobody repaired it
+  std::string uuid;              // ext4: 32 hexadecimal digits
 };
 
 /// How much of a partition identify() wants to see.

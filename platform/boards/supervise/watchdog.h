@@ -32,6 +32,8 @@ struct WatchdogLimits {
 std::optional<std::string> reason_to_reboot(const ServerState& state, const WatchdogLimits& limits,
                                             MonotonicTime now);
 
+inline constexpr const char* watchdog_device = "/dev/watchdog0";
+
 class Watchdog {
  public:
   /// Fails with `not_found` on a board that has none.

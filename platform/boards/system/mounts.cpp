@@ -152,6 +152,9 @@ Result<> make_read_only(const std::string& point) {
   if (::mount(nullptr, point.c_str(), nullptr, MS_REMOUNT | MS_RDONLY, nullptr) != 0) {
     return os_failure(std::format("making {} read-only", point));
   }
+  // FAT has handed its blocks to the disk by now, but has not flushed the disk's cache.
+  const auto root = TRY(open_file(point, O_RDONLY | O_DIRECTORY));
+  if (::fsync(root.get()) != 0) return os_failure(std::format("syncing {}", point));
   return {};
 }
 
@@ -179,7 +182,8 @@ std::vector<std::string> load_modules(const std::string& folder) {
       problems.push_back(file.error().message);
       continue;
     }
-    if (::syscall(SYS_finit_module, file->get(), "", 0) != 0 && errno != EEXIST) {
+    if (::syscall(SYS_finit_module, file->get(), "", 0) != 0 && errno != EEXIST &&
+        errno != ENODEV) {
       problems.push_back(std::format("module {}: {}", name, strerror(errno)));
     }
   }

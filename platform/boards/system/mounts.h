@@ -51,8 +51,8 @@ Result<> make_writable(const std::string& point);
 Result<> remove_contents(const std::string& folder);
 
 /// Loads /modules/NNN-name.ko, sorted by name, which is the order they need one another in. One
-/// that is loaded or built in already is no error; what fails is named in the answer, and the
-/// others are loaded.
+/// that is loaded or built in already, or finds no hardware, is no error; what fails is named in
+/// the answer, and the others are loaded.
 std::vector<std::string> load_modules(const std::string& folder);
 
 }  // namespace tripod::boards

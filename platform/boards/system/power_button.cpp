@@ -14,14 +14,14 @@ PowerButton::PowerButton(linux_os::Loop& loop, std::function<void()> pressed)
     auto device = open_file("/dev/input/" + name, O_RDONLY | O_NONBLOCK);
     if (!device) continue;
     watches_.push_back(
-        loop.on_readable(device->get(), [this, number = device->get()] { read(number); }));
+        loop.on_readable(device->get(), [this, index = devices_.size()] { read(index); }));
     devices_.push_back(std::move(*device));
   }
 }
 
-void PowerButton::read(int device) {
-  auto bytes = read_available(device);
-  if (!bytes) return;
+void PowerButton::read(std::size_t index) {
+  auto bytes = read_available(devices_[index].get());
+  if (!bytes) return watches_[index].reset();  // a keyboard that was unplugged
   BytesView rest = *bytes;
   while (rest.size() >= sizeof(input_event)) {
     input_event event{};

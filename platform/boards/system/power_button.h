@@ -17,7 +17,7 @@ class PowerButton {
   std::size_t devices() const { return watches_.size(); }
 
  private:
-  void read(int device);
+  void read(std::size_t index);
 
   std::function<void()> pressed_;
   std::vector<Descriptor> devices_;

@@ -3,6 +3,7 @@
 // that a blinking one costs nothing.
 
 #include <string>
+#include <vector>
 
 namespace tripod::boards {
 
@@ -12,7 +13,8 @@ enum class Light : std::uint8_t {
   fast,    // five a second: waits for a person
 };
 
-/// Every light of the board that is not a disk's or a network's. `sysfs` is "/sys" outside tests.
-void show_light(const std::string& sysfs, Light light);
+/// The first of `names` that the board has, else its first LED with "status" in the name. `sysfs`
+/// is "/sys" outside tests.
+void show_light(const std::string& sysfs, Light light, const std::vector<std::string>& names = {});
 
 }  // namespace tripod::boards

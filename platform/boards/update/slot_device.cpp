@@ -7,6 +7,7 @@
 
 #include "platform/base/text.h"
 #include "platform/boards/system/machine_state.h"
+#include "platform/boards/update/systemd_boot.h"
 
 namespace tripod::boards {
 namespace {
@@ -47,7 +48,20 @@ BootFacts boot_facts(const std::string& boot_folder) {
   return facts;
 }
 
+std::string_view boot_device_prefix() {
+  switch (firmware_property("boot-mode")) {  // the digits of BOOT_ORDER
+    case 1: return "mmcblk";
+    case 4:
+    case 5: return "sd";
+    case 6: return "nvme";
+    default: return "";
+  }
+}
+
 Result<BootChoice> read_boot_choice(const std::string& boot_folder) {
+  const int entry = default_entry_slot(boot_folder);
+  if (entry == slot_a_partition || entry == slot_b_partition)
+    return BootChoice{entry, other_slot(entry)};
   auto text = TRY(read_text(choice_file(boot_folder), boot_choice_bytes_max));
   auto choice = decode_boot_choice(text);
   if (!choice) {
@@ -60,6 +74,7 @@ Result<BootChoice> read_boot_choice(const std::string& boot_folder) {
 
 Result<> write_boot_choice(const std::string& boot_folder, const BootChoice& choice) {
   TRY(read_boot_choice(boot_folder));
+  if (default_entry_slot(boot_folder) != 0) return set_default_entry(boot_folder, choice.rule);
   auto file = TRY(open_file(choice_file(boot_folder), O_WRONLY));
   TRY(write_at(file.get(), 0, encode_boot_choice(choice)));
   if (::fsync(file.get()) != 0) return os_failure("syncing autoboot.txt");

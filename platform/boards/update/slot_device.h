@@ -13,10 +13,14 @@
 
 namespace tripod::boards {
 
-/// By the kernel's command line (tripod.slot=, tripod.tried=, of emulators), else by what a
-/// Raspberry Pi's firmware leaves in the device tree (/chosen/bootloader), and autoboot.txt in
-/// `boot_folder`.
+/// By the kernel's command line (tripod.slot=, tripod.tried=, of systemd-boot and emulators), else
+/// by what a Raspberry Pi's firmware leaves in the device tree (/chosen/bootloader), and
+/// autoboot.txt in `boot_folder`.
 BootFacts boot_facts(const std::string& boot_folder);
+
+/// How the name of the disk begins that a Raspberry Pi's firmware started from: "mmcblk", "sd" or
+/// "nvme". Empty when the firmware does not say.
+std::string_view boot_device_prefix();
 
 Result<BootChoice> read_boot_choice(const std::string& boot_folder);
 /// In its place, synced. `boot_folder` is writable.

@@ -21,13 +21,15 @@ std::optional<MdnsAnswers::Answer> MdnsAnswers::answer(const MdnsMessage& questi
                                           .legacy_type = asked->type}),
                   .to_everyone = false};
   }
-  if (told_at_ && now - *told_at_ < pause) return std::nullopt;  // who asks has just heard it
+  const Duration least = question.proposed.empty() ? pause : pause / 4;  // a probe cannot wait
+  if (told_at_ && now - *told_at_ < least) return std::nullopt;  // who asks has just heard it
   return Answer{.message = *announcement(now), .to_everyone = true};
 }
 
 std::vector<Ip> MdnsAnswers::conflicts(const MdnsMessage& answer) const {
   std::vector<Ip> others;
-  for (const MdnsMessage::Record& record : answer.records) {
+  for (const MdnsMessage::Record& record :
+       answer.response || answer.proposed.empty() ? answer.records : answer.proposed) {
     if (record.name == name_ && !std::ranges::contains(addresses_, record.ip))
       others.push_back(record.ip);
   }

@@ -16,6 +16,7 @@ class MdnsAnswers {
   /// `name`: "board-1.local", in lower case.
   explicit MdnsAnswers(std::string name) : name_(std::move(name)) {}
 
+  const std::string& name() const { return name_; }
   void set_addresses(std::vector<Ip> addresses) { addresses_ = std::move(addresses); }
   const std::vector<Ip>& addresses() const { return addresses_; }
 

@@ -20,6 +20,18 @@ bool asks_for_addresses(const dns::Question& question) {
          (asked == dns::class_internet || asked == dns::class_any);
 }
 
+std::vector<MdnsMessage::Record> address_records(const std::vector<dns::Record>& records) {
+  std::vector<MdnsMessage::Record> found;
+  for (const dns::Record& record : records) {
+    Ip ip{.v6 = record.type == DnsType::aaaa};
+    if ((!ip.v6 && record.type != DnsType::a) || record.data.size() != (ip.v6 ? 16 : 4)) continue;
+    if (record.ttl_s == 0) continue;  // withdrawn (section 10.1)
+    std::memcpy(ip.octets.data(), record.data.data(), record.data.size());
+    found.push_back({.name = lower(record.name), .ip = ip});
+  }
+  return found;
+}
+
 }  // namespace
 
 std::optional<MdnsMessage> decode_mdns(BytesView bytes) {
@@ -34,13 +46,23 @@ std::optional<MdnsMessage> decode_mdns(BytesView bytes) {
     if (!asks_for_addresses(question)) continue;
     message.questions.push_back({.name = lower(question.name), .type = question.type});
   }
-  for (const dns::Record& record : whole->answers) {
-    Ip ip{.v6 = record.type == DnsType::aaaa};
-    if ((!ip.v6 && record.type != DnsType::a) || record.data.size() != (ip.v6 ? 16 : 4)) continue;
-    std::memcpy(ip.octets.data(), record.data.data(), record.data.size());
-    message.records.push_back({.name = lower(record.name), .ip = ip});
-  }
+  message.records = address_records(whole->answers);
+  message.proposed = address_records(whole->authorities);
   return message;
+}
+
+Bytes encode_mdns_probe(const std::string& name, const std::vector<Ip>& addresses) {
+  dns::Message message;
+  if (!dns::is_valid_name(name)) return dns::encode(message);
+  // Not "by unicast": pods may share the port, and only one socket would get the answer (15.1).
+  message.questions = {{.name = name, .type = DnsType::any}};
+  for (const Ip& ip : addresses) {
+    message.authorities.push_back({.name = name,
+                                   .type = ip.v6 ? DnsType::aaaa : DnsType::a,
+                                   .ttl_s = ttl_s,
+                                   .data = ip.bytes()});
+  }
+  return dns::encode(message);
 }
 
 Bytes encode_mdns(const MdnsAnswer& answer) {

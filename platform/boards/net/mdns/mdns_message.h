@@ -24,7 +24,8 @@ struct MdnsMessage {
     std::string name;
     Ip ip;
   };
-  std::vector<Record> records;  // addresses among the answers
+  std::vector<Record> records;   // addresses among the answers
+  std::vector<Record> proposed;  // of a probe: those among the authorities
 };
 
 inline constexpr std::size_t mdns_bytes_max = 9000;
@@ -41,5 +42,6 @@ struct MdnsAnswer {
   DnsType legacy_type = DnsType::a;
 };
 Bytes encode_mdns(const MdnsAnswer& answer);
+Bytes encode_mdns_probe(const std::string& name, const std::vector<Ip>& addresses);
 
 }  // namespace tripod::boards

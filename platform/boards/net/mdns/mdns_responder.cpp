@@ -62,8 +62,8 @@ Result<std::unique_ptr<MdnsResponder>> MdnsResponder::open(Options options, linu
 void MdnsResponder::announce(std::vector<Ip> addresses) {
   if (addresses == answers_.addresses()) return;
   answers_.set_addresses(std::move(addresses));
-  tell_everyone();
-  second_ = loop_.call_at(loop_.now() + std::chrono::seconds(1), [this] { tell_everyone(); });
+  probe_.restart(loop_.now() + std::chrono::milliseconds(options_.draw() % 250));
+  schedule();
 }
 
 void MdnsResponder::send(BytesView message, const sockaddr_in& to) {
@@ -71,8 +71,28 @@ void MdnsResponder::send(BytesView message, const sockaddr_in& to) {
                          reinterpret_cast<const sockaddr*>(&to), sizeof(to));
 }
 
-void MdnsResponder::tell_everyone() {
-  if (auto message = answers_.announcement(loop_.now())) send(*message, address_of(mdns_group));
+void MdnsResponder::schedule() {
+  timer_.reset();
+  if (!probe_.wake() || answers_.addresses().empty()) return;
+  timer_ = loop_.call_at(*probe_.wake(), [this] {
+    const bool probes = probe_.on_time(loop_.now()) == MdnsProbe::Step::probe;
+    send(probes ? encode_mdns_probe(answers_.name(), answers_.addresses())
+                : *answers_.announcement(loop_.now()),
+         address_of(mdns_group));
+    schedule();
+  });
+}
+
+void MdnsResponder::check_claims(const MdnsMessage& message) {
+  if (!message.response && message.proposed.empty()) return;  // known answers claim nothing
+  std::vector<Ip> claimed = answers_.conflicts(message);
+  if (std::ranges::none_of(claimed, options_.conflict)) return;
+  if (message.response) {
+    probe_.on_conflict(loop_.now());
+  } else {
+    probe_.on_other_probe(answers_.addresses(), std::move(claimed), loop_.now());
+  }
+  schedule();
 }
 
 bool MdnsResponder::receive() {
@@ -84,11 +104,9 @@ bool MdnsResponder::receive() {
   if (size < 0) return errno == EINTR;
   const auto message = decode_mdns(BytesView(packet.data(), static_cast<std::size_t>(size)));
   if (!message) return true;
-  if (message->response) {
-    for (const Ip& other : answers_.conflicts(*message)) options_.conflict(other);
-    return true;
-  }
   const bool plain = from.sin_port != htons(mdns_port);
+  if (!plain) check_claims(*message);
+  if (message->response || !probe_.owns_name()) return true;
   if (const auto answer = answers_.answer(*message, plain, loop_.now()))
     send(answer->message, answer->to_everyone ? address_of(mdns_group) : from);
   return true;

@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "platform/boards/net/mdns/mdns_answers.h"
+#include "platform/boards/net/mdns/mdns_probe.h"
 #include "platform/boards/net/packet_watch.h"
 #include "platform/boards/system/files.h"
 #include "platform/linux/loop.h"
@@ -20,18 +21,21 @@ class MdnsResponder {
     int link = 0;
     std::string interface;
     std::string hostname;
-    std::function<void(const Ip&)> conflict;  // somebody else says that the name is theirs
+    /// The name is claimed for that address. False: it is this board's, on another interface.
+    std::function<bool(const Ip&)> conflict;
+    std::function<std::uint32_t()> draw;  // a random number
   };
 
   static Result<std::unique_ptr<MdnsResponder>> open(Options options, linux_os::Loop& loop);
 
-  /// What to answer from now on; tells everyone, twice, as RFC 6762 (8.3) asks.
+  /// What to answer once no other host has the name.
   void announce(std::vector<Ip> addresses);
 
  private:
   MdnsResponder(Options options, linux_os::Loop& loop, Descriptor socket);
   bool receive();
-  void tell_everyone();
+  void schedule();
+  void check_claims(const MdnsMessage& message);
   void send(BytesView message, const sockaddr_in& to);
 
   Options options_;
@@ -39,7 +43,8 @@ class MdnsResponder {
   Descriptor socket_;
   MdnsAnswers answers_;
   PacketWatch watch_;
-  std::unique_ptr<os::Operation> second_;
+  MdnsProbe probe_;
+  std::unique_ptr<os::Operation> timer_;
 };
 
 }  // namespace tripod::boards

@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 
 #include "platform/boards/net/mdns/mdns_answers.h"
+#include "platform/boards/net/mdns/mdns_probe.h"
 
 namespace tripod::boards {
 namespace {
@@ -101,6 +102,44 @@ TEST_F(Asked, another_address_under_the_name_is_a_conflict) {
   for (const char* ip : {"192.168.1.11", "192.168.1.99"})
     message.records.push_back({.name = "board-1.local", .ip = *parse_ip(ip)});
   EXPECT_EQ(answers.conflicts(message), std::vector<Ip>{*parse_ip("192.168.1.99")});
+}
+
+TEST_F(Asked, a_probe_is_answered_within_its_three_tries) {
+  const std::vector<Ip> other{*parse_ip("192.168.1.99")};
+  const auto probe = decode_mdns(encode_mdns_probe("board-1.local", other));
+  EXPECT_EQ(answers.conflicts(*probe), other);
+  ASSERT_TRUE(answers.announcement(now));
+  EXPECT_TRUE(answers.answer(*probe, false, now + std::chrono::milliseconds(250)));
+}
+
+TEST(MdnsProbe, owns_a_name_after_three_probes_and_yields_it_in_a_conflict) {
+  MdnsProbe probe;
+  probe.restart({});
+  std::string steps;
+  while (const auto wake = probe.wake()) {
+    steps += std::format("{} {}, ",
+                         probe.on_time(*wake) == MdnsProbe::Step::probe ? "probe" : "announce",
+                         wake->time_since_epoch() / std::chrono::milliseconds(1));
+  }
+  EXPECT_EQ(steps, "probe 0, probe 250, probe 500, announce 750, announce 1750, ");
+  EXPECT_TRUE(probe.owns_name());
+  const MonotonicTime later(std::chrono::hours(1));
+  probe.on_conflict(later);
+  EXPECT_FALSE(probe.owns_name());
+  EXPECT_EQ(probe.on_time(later), MdnsProbe::Step::probe);
+  probe.on_conflict(later);
+  EXPECT_EQ(probe.wake(), later + std::chrono::minutes(1));
+}
+
+TEST(MdnsProbe, of_two_that_probe_at_once_the_lower_address_waits) {
+  const std::vector<Ip> low{*parse_ip("169.254.99.200")};
+  const std::vector<Ip> high{*parse_ip("169.254.200.50")};
+  MdnsProbe probe;
+  probe.on_time({});
+  probe.on_other_probe(high, low, {});
+  EXPECT_EQ(probe.wake(), MonotonicTime(std::chrono::milliseconds(250)));
+  probe.on_other_probe(low, high, {});
+  EXPECT_EQ(probe.wake(), MonotonicTime(std::chrono::seconds(1)));
 }
 
 }  // namespace

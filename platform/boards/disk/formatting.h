@@ -1,0 +1,19 @@
+#pragma once
+// Making a file system, by the image's mke2fs, and telling whether that would destroy anything.
+// Calls block.
+
+#include <string>
+
+#include "platform/base/result.h"
+
+namespace tripod::boards {
+
+/// Whether the first and the last 8 MiB are zero. Partition tables, file systems, RAID members and
+/// encrypted volumes all leave something there.
+Result<bool> is_blank(const std::string& node);
+
+/// Destroys what is on the device. With a `source`, the file system starts as a copy of that
+/// folder.
+Result<> make_ext4(const std::string& node, std::string_view label, const std::string& source = "");
+
+}  // namespace tripod::boards
