@@ -1,51 +1,44 @@
-"""The card of a Raspberry Pi 3 starts on QEMU's raspi3b, with Debian's kernel and the board's own modules and device tree, up to
-the status screen. QEMU emulates no Ethernet of the board, so that it ends there; and its watchdog resets the machine at the
-moment it is armed, so that the card's tripod.ini goes without."""
+"""The card of a Raspberry Pi 3 in QEMU's raspi3b, with the board's own device tree and a USB Ethernet adapter. QEMU's watchdog resets
+the machine at the moment it is armed, so the card's tripod.ini goes without."""
 
-import subprocess
+import re
 
-import board_firmware
-import board_rows
-import emulated_boards
-from harness import ROOT, Failure, run, tripod_cluster
+import pod_steps
+import single_board
+from update_steps import begin_update, key_of, tripod
 
 CLUSTER = False
-CARD_MIB = 512  # QEMU wants a power of two
-SCREEN_SECONDS = 240
+TEST_SECONDS_MAX = 900
+OPTIONS = single_board.options("raspberry-pi-3", {("board", "watchdog-timeout"): "0s"}, pods=True)
+SET_REBOOT_FLAGS = "tag:0x00038064"
 
 
 def test_it_starts_up_to_the_status_screen(t):
-    row = board_rows.board("raspberry-pi-3")
-    image, boot, console = t.folder / "card.img", t.folder / "boot", t.folder / "console"
-    template = (ROOT / "config/board-1.ini").read_text()
-    config = t.write("tripod.ini", tripod_cluster.render_ini(template, {("board", "watchdog-timeout"): "0s"}))
-    run([ROOT / "tools/image", "--board", row.name, "--config", config, "--no-xz", "-o", image], timeout=300)
-    names = [row.text("kernel", "file"), "initramfs.gz", "cmdline.txt", row.text("qemu", "device-tree")]
-    board_firmware.extract(image, 2, names, boot)
-    with open(image, "r+b") as file:
-        file.truncate(CARD_MIB << 20)
-    disk = ["-drive", f"if=sd,format=raw,file={image}"]
-    # The mini UART is the second serial line.
-    extra = ["-no-reboot", "-serial", "null", "-serial", f"file:{console}", "-kernel", boot / names[0], "-initrd",
-             boot / "initramfs.gz", "-append", (boot / "cmdline.txt").read_text().strip(), "-dtb", boot / names[3]]
-    board = subprocess.Popen(emulated_boards.qemu_command(row, disk, extra=extra), stdin=subprocess.DEVNULL,
-                             stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
-    t.cleanups.callback(board.wait)
-    t.cleanups.callback(board.kill)
+    board = t.cluster.board(1)
+    board.row.sections["qemu"]["program"] = str(single_board.pi_emulator())
+    board.devices = ["-trace", "bcm2835_mbox_property", "-D", t.folder / "mailbox"]
+    t.cluster.prepare()
+    t.cluster.start()
+    single_board.wait_ready(t)
+    single_board.wait_console(t, "on raspberry-pi-3")
+    print("         " + "  ".join(f"{name} {seconds} s" for name, seconds in board.phases().items()))
 
-    def shown():
-        text = console.read_text(errors="replace") if console.exists() else ""
-        if board.poll() is not None:
-            raise RuntimeError(f"QEMU ended: {board.stderr.read().decode()}\n{text[-3000:]}")
-        return text if f"on {row.name}" in text and "health " in text else None
 
-    try:
-        text = t.eventually("the status screen", shown, SCREEN_SECONDS, 0.5)
-    except Failure as error:
-        raise Failure(f"{error}\n{console.read_text(errors='replace')[-4000:]}") from None
-    for phase in ("init", "modules", "data"):
-        if f"tripod: phase {phase} " not in text:
-            raise Failure(f"the phase {phase} is not on the console:\n{text[-4000:]}")
-    if "board-1" not in text:
-        raise Failure(f"the name from the card's tripod.ini is not on the screen:\n{text[-4000:]}")
-    print("         " + "  ".join(f"{name} {seconds} s" for name, seconds in emulated_boards.PHASE.findall(text)))
+def test_clock_temperature_and_power_are_reported(t):
+    text = pod_steps.kubectl(t, "get", "--raw", "/metrics", board=1).out
+    metrics = {name: float(value) for name, value in re.findall(r"(?m)^tripod_(\w+) (\S+)$", text)}
+    assert metrics["cpu_frequency_max_hertz"] >= metrics["cpu_frequency_hertz"] >= 600e6, "there is a cpufreq policy"
+    assert 0 < metrics["temperature_celsius"] < 90 and metrics["undervoltage"] == metrics["cpu_throttled"] == 0
+    single_board.wait_for(t, "the Node has the condition", lambda: ("HardwareProblem", "False") in [
+        (each["type"], each["status"]) for each in pod_steps.get(t, "node", "board-1")["status"]["conditions"]])
+
+
+def test_an_update_asks_the_firmware_for_the_other_slot(t):
+    """What the slot holds does not matter: the emulator ends at the reset."""
+    board, file = t.cluster.board(1), t.folder / "any.update"
+    tripod("update-file", "pack", "--board", board.row.name, "--build", "1", "--image", t.write("slot", "x" * 4096), "--key", key_of(t),
+           "--output", file)
+    assert SET_REBOOT_FLAGS not in (t.folder / "mailbox").read_text()
+    begin_update(t, file, [board])
+    board.wait_gone(single_board.BOOT_SECONDS)
+    assert SET_REBOOT_FLAGS in (t.folder / "mailbox").read_text(), board.log_tail()

@@ -45,7 +45,7 @@ def packed(t, name, init=None, epoch=None, binary=None, version=None, pods=False
     before = os.environ.get("SOURCE_DATE_EPOCH")
     os.environ["SOURCE_DATE_EPOCH"] = str(epoch or image_command.epoch_of_build() - 120)
     try:
-        row, parts = image_command.collect("qemu-virt", binary=binary, pods=pods)
+        row, parts = image_command.collect(t.cluster.board(1).row.name, binary=binary, pods=pods)
         if init is not None:
             kernel, _ = image_command.packages_of(row, False)
             image_command.add_kernel(parts, row, kernel, init, image_command.epoch_of_build())
