@@ -31,7 +31,7 @@ constexpr int signal_child_ended = 17;
 
 constexpr Duration report_delay = std::chrono::minutes(2);  // of a board that is not ready
 constexpr Duration link_delay = std::chrono::seconds(5);    // until an interface knows its link
-constexpr Duration udev_restart_delay = std::chrono::seconds(10);
+constexpr Duration udev_restart_delay = std::chrono::seconds(5);
 constexpr Duration patience_to_stop = std::chrono::seconds(20);
 constexpr Duration reminder_interval = std::chrono::seconds(60);
 constexpr Duration save_interval = std::chrono::hours(1);  // of the time: one small write
@@ -380,20 +380,24 @@ void Appliance::save_report() {
   if (watchdog_) watchdog_->feed();
 }
 
+/// First the process, a period later the devices that came while it was gone.
 void Appliance::restart_udev() {
-  booted_.udev_pid = 0;
   udev_restart_ = loop_.call_at(loop_.now() + udev_restart_delay, [this] {
-    if (ending_) return;
-    log_.warn("udev has ended; starting it again");
-    if (watchdog_) watchdog_->feed();
-    booted_.udev_pid = boards::start_udev(std::chrono::seconds(4)).value_or(0);
-    if (booted_.udev_pid == 0) restart_udev();
+    if (ending_ || (booted_.udev_pid != 0 && boards::begin_replaying_devices())) return;
+    if (booted_.udev_pid == 0) {
+      log_.warn("udev has ended; starting it again");
+      booted_.udev_pid = boards::start_udev().value_or(0);
+    }
+    restart_udev();
   });
 }
 
 void Appliance::reap() {
   for (const boards::ChildEnd& each : boards::reap_children()) {
-    if (each.pid == booted_.udev_pid) restart_udev();
+    if (each.pid == booted_.udev_pid) {
+      booted_.udev_pid = 0;
+      restart_udev();
+    }
     if (!server_) continue;
     server_->ended(each);
     if (server_->state().running) continue;

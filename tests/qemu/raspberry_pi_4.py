@@ -26,7 +26,8 @@ def test_it_loads_its_drivers_and_explains_a_failed_start(t):
         run(["fdtput", "-t", "s", boot / TREE, node, "status", "disabled"])
     board = subprocess.Popen([pi_emulator(), "-M", "raspi4b", "-nodefaults", "-display", "none", "-no-reboot", "-serial", "null", "-serial",
                               f"file:{console}", "-drive", f"if=sd,format=raw,file={image}", "-kernel", boot / "kernel8.img", "-initrd",
-                              boot / "initramfs.gz", "-dtb", boot / TREE, "-append", (boot / "cmdline.txt").read_text().strip()])
+                              boot / "initramfs.gz", "-dtb", boot / TREE, "-append", (boot / "cmdline.txt").read_text().strip(),
+                              "-accel", "tcg,thread=single"])  # with a thread per CPU, the kernel stalls on a host with fewer
     t.cleanups.callback(board.wait)
     t.cleanups.callback(board.kill)
     t.eventually("the report is written", lambda: board.poll() is not None or b"wrote /boot/" in console.read_bytes(), 300, 0.5)

@@ -56,7 +56,8 @@ Result<> start_drivers(Booted& booted, const Logger& log) {
   boards::load_device_drivers(aliases);
   arm_watchdog_on_trial(booted);
   boards::make_static_nodes();
-  booted.udev_pid = TRY(boards::start_udev(udev_timeout));
+  booted.udev_pid = TRY(boards::start_udev());
+  boards::replay_devices(udev_timeout);
   boards::load_device_drivers(aliases);  // of devices that appeared before udev listened
   return {};
 }

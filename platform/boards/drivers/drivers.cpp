@@ -16,6 +16,7 @@ namespace tripod::boards {
 namespace {
 
 constexpr std::chrono::seconds modprobe_timeout{60};
+constexpr const char* udev_socket = "/run/udev/control";
 
 CommandOutcome modprobe(const char* flags, std::vector<std::string> names,
                         std::chrono::seconds timeout = modprobe_timeout) {
@@ -26,6 +27,20 @@ CommandOutcome modprobe(const char* flags, std::vector<std::string> names,
 std::string module_table(std::string_view name) {
   const Bytes release = read_text("/proc/sys/kernel/osrelease").value_or("");
   return read_text(std::format("/lib/modules/{}/modules.{}", trim(release), name)).value_or("");
+}
+
+bool udev_listens() {
+  return ::access(udev_socket, F_OK) == 0;
+}
+
+std::vector<std::string> udev_trigger() {
+  std::vector<std::string> command{"/usr/bin/udevadm", "trigger", "--action=add",
+                                   "--wait-daemon=60", "--settle"};
+  for (const char* subsystem : {"block", "drm", "tty", "usb", "video4linux"})
+    command.push_back(std::format("--subsystem-match={}", subsystem));
+  // Without loop devices and the 64 virtual terminals.
+  command.insert(command.end(), {"--sysname-match=[!lt]*", "--sysname-match=tty[A-Z]*"});
+  return command;
 }
 
 }  // namespace
@@ -90,19 +105,17 @@ void make_static_nodes() {
   }
 }
 
-Result<int> start_udev(std::chrono::seconds timeout) {
-  constexpr const char* control_socket = "/run/udev/control";
-  ::unlink(control_socket);
-  const int pid = TRY(start_daemon({"/usr/lib/systemd/systemd-udevd", "--children-max=2"}));
-  poll_until(timeout / 2, [] { return ::access(control_socket, F_OK) == 0; });
-  std::vector<std::string> trigger{"/usr/bin/udevadm", "trigger", "--action=add", "--wait-daemon",
-                                   "--settle"};
-  for (const char* subsystem : {"block", "drm", "tty", "usb", "video4linux"})
-    trigger.push_back(std::format("--subsystem-match={}", subsystem));
-  // Without loop devices and the 64 virtual terminals.
-  trigger.insert(trigger.end(), {"--sysname-match=[!lt]*", "--sysname-match=tty[A-Z]*"});
-  run_to_completion(std::move(trigger), timeout / 2);
-  return pid;
+Result<int> start_udev() {
+  ::unlink(udev_socket);
+  return start_daemon({"/usr/lib/systemd/systemd-udevd", "--children-max=2"});
+}
+
+void replay_devices(std::chrono::seconds timeout) {
+  if (poll_until(timeout, udev_listens)) run_to_completion(udev_trigger(), timeout);
+}
+
+bool begin_replaying_devices() {
+  return udev_listens() && start_daemon(udev_trigger());
 }
 
 }  // namespace tripod::boards

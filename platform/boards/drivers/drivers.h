@@ -28,8 +28,12 @@ std::vector<std::string> missing_drivers();
 /// Makes nodes such as /dev/net/tun and /dev/fuse, whose drivers load when they are opened.
 void make_static_nodes();
 
-/// Starts udev and has it name the devices that are present. Waits for that until `timeout`; udev
-/// goes on afterwards. Returns its pid.
-Result<int> start_udev(std::chrono::seconds timeout);
+/// Returns its pid at once.
+Result<int> start_udev();
+
+/// Has udev name the devices that were there before it. Waits for that until `timeout`.
+void replay_devices(std::chrono::seconds timeout);
+/// The same without waiting. False: udev does not listen yet.
+bool begin_replaying_devices();
 
 }  // namespace tripod::boards
