@@ -11,7 +11,7 @@ from single_board import pi_emulator
 CLUSTER = False
 ON_REQUEST = True
 TREE = "bcm2711-rpi-4-b.dtb"
-NOT_EMULATED = ".*@7ef0.*|gpu.*"
+NOT_EMULATED = ".*@7ef0.*|gpu.*|bluetooth|brcm,bcm2835-aux-uart"  # the kernel stalls when it opens the emulated mini UART
 
 
 def test_it_loads_its_drivers_and_explains_a_failed_start(t):
@@ -24,9 +24,11 @@ def test_it_loads_its_drivers_and_explains_a_failed_start(t):
     board_firmware.extract(image, 2, ["kernel8.img", "initramfs.gz", "cmdline.txt", TREE], boot)
     for node in DeviceTree((boot / TREE).read_bytes()).find(NOT_EMULATED):
         run(["fdtput", "-t", "s", boot / TREE, node, "status", "disabled"])
-    board = subprocess.Popen([pi_emulator(), "-M", "raspi4b", "-nodefaults", "-display", "none", "-no-reboot", "-serial", "null", "-serial",
-                              f"file:{console}", "-drive", f"if=sd,format=raw,file={image}", "-kernel", boot / "kernel8.img", "-initrd",
-                              boot / "initramfs.gz", "-dtb", boot / TREE, "-append", (boot / "cmdline.txt").read_text().strip(),
+    run(["fdtput", "-d", boot / TREE, "/soc/mmc@7e300000", "mmc-pwrseq"])  # QEMU has the card where the board has Wi-Fi
+    command_line = (boot / "cmdline.txt").read_text().strip().replace("ttyS1", "ttyAMA0")
+    board = subprocess.Popen([pi_emulator(), "-M", "raspi4b", "-nodefaults", "-display", "none", "-no-reboot", "-serial", f"file:{console}",
+                              "-drive", f"if=sd,format=raw,file={image}", "-kernel", boot / "kernel8.img", "-initrd", boot / "initramfs.gz",
+                              "-dtb", boot / TREE, "-append", command_line,
                               "-accel", "tcg,thread=single"])  # with a thread per CPU, the kernel stalls on a host with fewer
     t.cleanups.callback(board.wait)
     t.cleanups.callback(board.kill)
