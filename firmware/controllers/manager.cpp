@@ -136,6 +136,7 @@ class ControllerManager::Session {
     const auto pool = AddressPool::parse(config.load_balancer_pool);
     CHECK(pool.has_value(), pool.error().message);  // looked at before the start
     if (!config.load_balancer_pool.empty()) add<LoadBalancerController>(*pool);
+    if (config.load_balancer_pool.empty()) add<MissingPoolController>();
   }
 
   Task<void> start(Scope* scope) {

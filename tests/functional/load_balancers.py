@@ -73,6 +73,20 @@ def test_addresses_come_from_the_pool(t):
     give_back(t, name_space)
 
 
+def test_two_services_share_an_address(t):
+    name_space, address = fresh_namespace(t), f"{t.cluster.lab.subnet}.{POOL_LAST}"
+    for port in (80, 81):
+        one = service(f"s{port}", f"s{port}", type="LoadBalancer", ports=[{"port": port, "targetPort": 8080}])
+        one["metadata"]["annotations"] = {"metallb.io/allow-shared-ip": "both", "metallb.io/loadBalancerIPs": address}
+        apply(t, name_space, one, server(f"s{port}", f"echo {port}"))
+    t.eventually("each answers at its port", lambda: [page(address), page(address, port=81)] == ["80", "81"], 60)
+    t.kubectl("delete", "service", "s80", "-n", name_space)
+    t.eventually("the other keeps the address", lambda: [page(address), page(address, port=81)] == ["", "81"], 60)
+    t.kubectl("label", "service", "s81", "-n", name_space, "service.kubernetes.io/headless=")
+    t.eventually("the headless label takes its rules away", lambda: not page(address, port=81), 60)
+    give_back(t, name_space)
+
+
 def test_a_local_service_is_held_where_its_pod_is(t):
     name_space = fresh_namespace(t)
     apply(t, name_space, service("who", "who", type="LoadBalancer", externalTrafficPolicy="Local"))

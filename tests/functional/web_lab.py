@@ -46,9 +46,9 @@ def address_of(t, name_space, name):
         "get", "service", name, "-n", name_space, "-o", "jsonpath={.status.loadBalancer.ingress[0].ip}").out, 60)
 
 
-def page(address, host=None, timeout=2.0):
+def page(address, host=None, timeout=2.0, port=80):
     """Its text; nothing when there is no good answer."""
-    with contextlib.closing(http.client.HTTPConnection(address, 80, timeout=timeout)) as connection:
+    with contextlib.closing(http.client.HTTPConnection(address, port, timeout=timeout)) as connection:
         try:
             connection.request("GET", "/cgi-bin/page", headers={"Host": host or address})
             answer = connection.getresponse()

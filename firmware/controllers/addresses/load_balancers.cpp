@@ -1,5 +1,6 @@
 #include "firmware/controllers/addresses/load_balancers.h"
 
+#include "firmware/controllers/addresses/metallb.h"
 #include "firmware/kube/address_leases.h"
 #include "platform/base/text.h"
 #include "platform/json/items.h"
@@ -13,6 +14,7 @@ using kube::EventType;
 constexpr std::string_view by_lease = "address-lease";
 constexpr std::string_view by_type = "wants-pool-address";
 constexpr std::string_view by_node_address = "node-address";
+constexpr std::size_t sharing_services_max = 32;  // of one address
 
 std::vector<int> families_of(const json::Value& service) {
   std::vector<int> families;
@@ -22,28 +24,46 @@ std::vector<int> families_of(const json::Value& service) {
   return families.empty() ? std::vector{4} : families;
 }
 
-/// The error is for the Service's owner to read.
-Result<Cidr> choose_address(const json::Value& service, int family, const AddressPool& pool,
-                            const AddressUser& user_of) {
-  const std::string_view asked = json::get_string(service, "spec", "loadBalancerIP");
-  if (!asked.empty()) {
+/// Nullopt: it asks for none of that family. The error is for the Service's owner to read.
+Result<std::optional<Cidr>> requested_address(const json::Value& service, int family,
+                                              const AddressPool& pool, const AddressUser& user_of) {
+  const std::string_view in_spec = json::get_string(service, "spec", "loadBalancerIP");
+  const std::string_view list =
+      in_spec.empty() ? metallb_annotation(service, "loadBalancerIPs") : in_spec;
+  if (list.empty()) return std::nullopt;
+  for (const std::string_view asked : split(list, ',')) {
     const auto refuse = [&](std::string_view why) {
-      return fail(ErrorCode::invalid, std::format("spec.loadBalancerIP {} {}", asked, why));
+      return fail(ErrorCode::invalid, std::format("{} {} {}",
+                                                  in_spec.empty() ? "annotation loadBalancerIPs:"
+                                                                  : "spec.loadBalancerIP",
+                                                  trim(asked), why));
     };
-    const auto ip = kube::parse_ip(asked);
+    const auto ip = kube::parse_ip(trim(asked));
     if (!ip || !std::ranges::contains(families_of(service), ip->family)) {
       return refuse("is no address of the Service's ipFamilies");
     }
-    if (ip->family == family) {
-      if (!pool.contains(*ip)) return refuse("is not in [services] load-balancer-pool");
-      if (const std::string user = user_of(*ip); !user.empty()) return refuse("is used by " + user);
-      return *ip;
-    }
+    if (ip->family != family) continue;
+    if (!pool.contains(*ip)) return refuse("is not in [services] load-balancer-pool");
+    if (const std::string user = user_of(*ip); !user.empty()) return refuse("is used by " + user);
+    return ip;
   }
+  return std::nullopt;
+}
+
+/// An annotation that cannot be honoured is only a warning for a Service that has an address.
+Result<Cidr> choose_address(const json::Value& service, int family, const AddressPool& pool,
+                            const AddressUser& user_of, std::vector<Error>& warnings) {
+  const auto requested = requested_address(service, family, pool, user_of);
+  if (requested && *requested) return **requested;
+  if (!requested && !json::get_string(service, "spec", "loadBalancerIP").empty())
+    return std::unexpected(requested.error());
   for (const std::string_view text : kube::pool_addresses_of(service)) {
     const auto ip = kube::parse_ip(text);
-    if (ip && ip->family == family && pool.contains(*ip) && user_of(*ip).empty()) return *ip;
+    if (!ip || ip->family != family || !pool.contains(*ip) || !user_of(*ip).empty()) continue;
+    if (!requested) warnings.push_back(requested.error());
+    return *ip;
   }
+  if (!requested) return std::unexpected(requested.error());
   const auto free = pool.first_free(family, [&](const Cidr& ip) { return !user_of(ip).empty(); });
   if (free) return *free;
   return fail(pool.has_family(family) ? ErrorCode::exhausted : ErrorCode::unsupported,
@@ -66,7 +86,7 @@ Decision assign_addresses(const json::Value& service, const AddressPool& pool,
   std::vector<std::string> ips;
   std::vector<Error> errors;
   for (const int family : families_of(service)) {
-    if (const auto ip = choose_address(service, family, pool, user_of)) {
+    if (const auto ip = choose_address(service, family, pool, user_of, errors)) {
       ips.push_back(kube::address_text(*ip));
     } else {
       errors.push_back(ip.error());
@@ -120,11 +140,14 @@ void LoadBalancerController::on_service(const kube::Change& change) {
   const Addresses now = change.now ? kube::pool_addresses_of(*change.now) : Addresses();
   if (change.now && kube::wants_pool_address(*change.now)) queue().add(kube::key_of(*change.now));
   for (const std::string_view ip : now) queue().add(kube::address_lease_name(ip));
+  const auto shares = [](const kube::ObjectPtr& service) {
+    return service && !metallb_annotation(*service, "allow-shared-ip").empty();
+  };
   for (const std::string_view ip :
        change.before ? kube::pool_addresses_of(*change.before) : Addresses()) {
-    if (std::ranges::contains(now, ip)) continue;
+    if (std::ranges::contains(now, ip) && !shares(change.before) && !shares(change.now)) continue;
     queue().add(kube::address_lease_name(ip));
-    // Others may wait for the address.
+    // Others may wait for the address, or for a port of it.
     for (const kube::ObjectPtr& other : services_.by_index(by_type, "")) {
       queue().add(kube::key_of(*other));
     }
@@ -149,9 +172,14 @@ std::string LoadBalancerController::user_of(const Cidr& ip, const json::Value& a
   const auto age = [](const json::Value& service) {
     return std::pair(kube::created_at(service), kube::key_of(service));
   };
+  std::size_t sharing = 0;
   for (const kube::ObjectPtr& other :
        services_.by_index(by_lease, kube::address_lease_name(text))) {
-    if (!has_it || age(*other) < age(asker)) return "Service " + kube::key_of(*other);
+    if (has_it && age(*other) >= age(asker)) continue;
+    if (const auto conflict = sharing_conflict(asker, *other))
+      return "Service " + kube::key_of(*other) + *conflict;
+    if (++sharing == sharing_services_max)
+      return std::format("{} Services, the most that can share one", sharing);
   }
   return {};
 }
@@ -187,6 +215,28 @@ Decision LoadBalancerController::keep_lease(const std::string& name) const {
     decision.writes.push_back(create(kube::resources::leases, std::move(made)));
   }
   return decision;
+}
+
+MissingPoolController::MissingPoolController(Hub& hub)
+    : Controller(hub, "service", "service-controller"),
+      services_(hub.informer(kube::resources::services).store()) {
+  services_.add_handler([this](const kube::Change& change) {
+    if (change.now && kube::wants_pool_address(*change.now)) queue().add(kube::key_of(*change.now));
+  });
+}
+
+Decision MissingPoolController::reconcile(const std::string& key, WallTime now) {
+  const kube::ObjectPtr service = services_.get(key);
+  if (!service || !kube::wants_pool_address(*service) ||
+      !json::items_of(*service, "status", "loadBalancer", "ingress").empty())
+    return {};
+  const Duration left = time_until(kube::created_at(*service).value_or(WallTime()) + delay, now);
+  if (left > Duration()) return {.again_after = left};
+  // Repeated before the event expires.
+  return {.notes = {note(kube::resources::services, *service, EventType::warning, "NoAddressPool",
+                         "No address is assigned: set [services] load-balancer-pool in tripod.ini, "
+                         "or install a load balancer")},
+          .again_after = std::chrono::minutes(50)};
 }
 
 }  // namespace tripod::controllers

@@ -9,11 +9,12 @@
 
 namespace tripod::controllers {
 
-/// Who else has an address, for people: "Service default/web". Empty: nobody.
+/// Who else has an address, for people: "Service default/web". Empty: nobody, or only Services
+/// that share it with this one.
 using AddressUser = std::function<std::string(const kube::Cidr&)>;
 
 /// The Service keeps what it has, unless that has left the pool, somebody else uses it, or
-/// spec.loadBalancerIP asks for another address.
+/// spec.loadBalancerIP or MetalLB's annotation asks for another address.
 Decision assign_addresses(const json::Value& service, const AddressPool& pool,
                           const AddressUser& user_of);
 
@@ -34,6 +35,21 @@ class LoadBalancerController final : public Controller {
   kube::Store& services_;
   kube::Store& nodes_;
   kube::Store& leases_;
+};
+
+/// Runs in its place when there is no pool, and tells Services that stay pending why.
+class MissingPoolController final : public Controller {
+ public:
+  /// Another load balancer has so long to give a new Service its address.
+  static constexpr std::chrono::seconds delay{5};
+
+  explicit MissingPoolController(Hub& hub);
+  int workers() const override { return 1; }
+
+ private:
+  Decision reconcile(const std::string& key, WallTime now) override;
+
+  kube::Store& services_;
 };
 
 }  // namespace tripod::controllers

@@ -55,6 +55,7 @@ json::Array values_of(std::map<std::string, json::Value> map) {
 void copy_labels(const json::Value& service, json::Value& object) {
   if (const json::Object* labels = json::get_object(service, "metadata", "labels")) {
     for (const auto& [key, value] : *labels) {
+      if (key == headless_label) continue;
       kube::set_label(object, std::string_view(key.data(), key.size()), json::as_string(value));
     }
   }

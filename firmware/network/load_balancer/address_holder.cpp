@@ -189,7 +189,7 @@ void AddressHolder::check_eligibility(const std::string& name, Place& place) {
     for (const std::string_view ip : kube::pool_addresses_of(*service)) {
       if (kube::address_lease_name(ip) != name) continue;
       place.ip = ip;
-      place.is_eligible = may_serve(*service, ip);
+      place.is_eligible = place.is_eligible || may_serve(*service, ip);
     }
   }
   if (place.address.empty() && !place.ip.empty() && world_.clock.now() >= place.complete_at) {

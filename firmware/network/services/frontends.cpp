@@ -308,8 +308,9 @@ void add_host_port(const json::Value& port, const kube::Cidr& pod_ip, std::vecto
 ServiceFrontends frontends_of(const json::Value& service, std::span<const kube::ObjectPtr> slices,
                               const NodeView& node, std::uint64_t units_max) {
   ServiceFrontends out;
-  if (json::find(service, "metadata", "labels", "service.kubernetes.io/service-proxy-name"))
-    return out;
+  for (const std::string_view label :
+       {"service.kubernetes.io/service-proxy-name", "service.kubernetes.io/headless"})
+    if (json::find(service, "metadata", "labels", label)) return out;
   const bool is_dns = kube::key_of(service) == "kube-system/kube-dns";
   const auto cluster_ips = items_of(service, "spec", "clusterIPs");
   for (const json::Value& text : cluster_ips) {

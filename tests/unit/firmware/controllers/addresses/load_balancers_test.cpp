@@ -100,6 +100,48 @@ TEST_F(LoadBalancerTest, an_address_that_is_asked_for_is_given_or_refused) {
   EXPECT_EQ(state(), "a=10.0.0.8 b=10.0.0.9 c= | 10.0.0.8 10.0.0.9");
 }
 
+TEST_F(LoadBalancerTest, services_with_one_key_and_different_ports_share_an_address) {
+  begin({"10.0.0.0/24"});
+  const auto share = [&](const std::string& name, std::string_view key, const std::string& spec) {
+    add(name, R"("loadBalancerIP":"10.0.0.9",)" + spec);
+    api.modify("services", "default/" + name, [&](json::Value& service) {
+      kube::set_annotation(service, "metallb.universe.tf/allow-shared-ip", key);
+    });
+  };
+  share("a", "dns", R"("ports":[{"port":53}],)");
+  share("b", "dns", R"("ports":[{"port":53,"protocol":"UDP"}],)");
+  share("c", "dns", R"("ports":[{"port":53,"protocol":"TCP"}],)");
+  share("d", "web", R"("ports":[{"port":80}],)");
+  share("e", "dns", R"("ports":[{"port":80}],"externalTrafficPolicy":"Local",)");
+  EXPECT_EQ(state(), "a=10.0.0.9 b=10.0.0.9 c= d= e= | 10.0.0.9");
+  EXPECT_TRUE(was_told(
+      "spec.loadBalancerIP 10.0.0.9 is used by Service default/a, which also has port 53/TCP"));
+  api.modify("services", "default/a",
+             [](json::Value& service) { json::erase(service, {"spec", "ports"}); });
+  EXPECT_EQ(state(), "a=10.0.0.9 b=10.0.0.9 c=10.0.0.9 d= e= | 10.0.0.9");
+}
+
+TEST_F(LoadBalancerTest, an_annotation_asks_for_addresses_and_a_wrong_one_takes_none_away) {
+  begin({"10.0.0.0/24", "fd00::/64"});
+  add("a", R"("ipFamilies":["IPv4","IPv6"],)");
+  for (const char* ips : {"fd00::7, 10.0.0.7", "10.0.1.7"}) {
+    api.modify("services", "default/a", [&](json::Value& service) {
+      kube::set_annotation(service, "metallb.io/loadBalancerIPs", ips);
+    });
+    EXPECT_EQ(state(), "a=10.0.0.7,fd00::7 | 10.0.0.7 fd00--7");
+  }
+  EXPECT_TRUE(
+      was_told("annotation loadBalancerIPs: 10.0.1.7 is not in [services] load-balancer-pool"));
+}
+
+TEST_F(LoadBalancerTest, without_a_pool_a_pending_service_is_told_why) {
+  begin({});
+  add("a");
+  add("b", "", R"({"ip":"203.0.113.1"})");
+  loop.run_for(MissingPoolController::delay);
+  EXPECT_EQ(count_events("NoAddressPool"), 1U);
+}
+
 TEST_F(LoadBalancerTest, each_family_gets_one_and_others_services_are_left_alone) {
   begin({"10.0.0.0/24", "fd00::/64"});
   add("a", R"("ipFamilies":["IPv6","IPv4"],)");
