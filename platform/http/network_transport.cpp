@@ -1,5 +1,6 @@
 #include "platform/http/network_transport.h"
 
+#include "platform/http/happy_eyeballs.h"
 #include "platform/http/v1/client.h"
 #include "platform/http/v2/client.h"
 
@@ -87,8 +88,8 @@ Task<void> NetworkTransport::connect() {
 Task<Result<std::unique_ptr<os::Stream>>> NetworkTransport::connect_stream() {
   auto addresses = CO_TRY(co_await async::resolve(network_, options_.host));
   Error last{ErrorCode::unavailable, "the name has no address"};
-  for (const std::string& ip : addresses) {
-    auto stream = co_await async::connect(network_, {ip, options_.port});
+  while (!addresses.empty()) {
+    auto stream = co_await connect_to_any(&clock_, &network_, &addresses, options_.port);
     if (stream && options_.tls) {
       stream = co_await options_.tls(std::move(*stream));
       if (!stream) stream = wrap(std::format("TLS with {}", authority_), std::move(stream.error()));

@@ -41,6 +41,8 @@ Parser::Parser(Kind kind, ParserSink& sink, const Limits& limits)
     : sink_(sink), limits_(limits), kind_(kind) {
   llhttp_init(&llhttp_, kind == Kind::request ? HTTP_REQUEST : HTTP_RESPONSE, settings());
   llhttp_.data = this;
+  // Small servers in pods end their lines with LF alone, which Go accepts (RFC 9112, 2.2).
+  llhttp_set_lenient_optional_cr_before_lf(&llhttp_, kind == Kind::request ? 0 : 1);
 }
 
 Result<std::size_t> Parser::parse(BytesView data) {
