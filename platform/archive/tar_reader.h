@@ -56,8 +56,9 @@ class TarReader {
 
   /// Fails with `invalid` for what is no tar, `unsupported` for sparse files.
   Result<> add(BytesView piece);
-  /// Whether the archive may end here. What follows its end does not count.
-  bool complete() const { return ended_ || (left_ == 0 && padding_ == 0 && block_.empty()); }
+  /// Whether the archive may end here. What follows its end does not count, and as in Go's
+  /// archive/tar the padding of the last member may be missing.
+  bool complete() const { return ended_ || (left_ == 0 && block_.empty()); }
 
  private:
   enum class Content : std::uint8_t { skipped, visited, pax, long_path, long_target };

@@ -14,7 +14,7 @@ void Unpacker::choose() {
   if (beginning_.starts_with(gzip_magic)) {
     reader_ = std::make_unique<http::GzipReader>();
   } else if (beginning_.starts_with(zstd_magic)) {
-    reader_ = std::make_unique<ZstdReader>();
+    reader_ = std::make_unique<ZstdReader>(memory_bytes_);
   } else {
     reader_ = Plain();
   }

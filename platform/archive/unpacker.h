@@ -15,7 +15,8 @@ class Unpacker {
   /// Gets what comes out, piece by piece; an error ends the unpacking. Outlived by nothing here.
   using Take = std::function<Result<>(BytesView)>;
 
-  explicit Unpacker(Take take) : take_(std::move(take)) {}
+  explicit Unpacker(Take take, std::size_t memory_bytes = ZstdReader::default_memory_bytes)
+      : take_(std::move(take)), memory_bytes_(memory_bytes) {}
 
   /// Fails with `invalid` for what is broken, and with what `take` says.
   Result<> add(Bytes packed);
@@ -32,7 +33,8 @@ class Unpacker {
   void choose();
 
   Take take_;
-  Bytes beginning_;  // until it is enough to choose
+  std::size_t memory_bytes_;  // of ZstdReader
+  Bytes beginning_;           // until it is enough to choose
   std::variant<std::monostate, Plain, Gzip, Zstd> reader_;
 };
 

@@ -10,6 +10,7 @@ namespace tripod::archive {
 namespace {
 
 constexpr std::size_t ready_bytes = 64 * 1024;
+constexpr std::size_t state_bytes = 1024 * 1024;  // of the library, beside the window
 
 /// By the first byte of the magic number. The library would also read the formats before version
 /// 0.8, for which it ignores the limit on the window.
@@ -21,9 +22,10 @@ bool may_begin_frame(char first) {
 
 }  // namespace
 
-ZstdReader::ZstdReader()
+ZstdReader::ZstdReader(std::size_t memory_bytes)
     : stream_(ZSTD_createDStream(), [](ZSTD_DCtx_s* stream) { ZSTD_freeDStream(stream); }),
-      ready_(ready_bytes, '\0') {
+      ready_(ready_bytes, '\0'),
+      memory_bytes_(memory_bytes) {
   CHECK(stream_ != nullptr, "out of memory");
   ZSTD_DCtx_setParameter(stream_.get(), ZSTD_d_windowLogMax, window_bits_max);
 }
@@ -51,6 +53,14 @@ Result<BytesView> ZstdReader::next() {
     inside_ = outcome != 0;
     if (in.pos == in.size && (out.pos < out.size || !inside_)) break;
     if (in.pos + out.pos == before) break;
+  }
+  unpacked_bytes_ += out.pos;
+  if (unpacked_bytes_ > memory_bytes_ &&
+      ZSTD_sizeof_DStream(stream_.get()) > memory_bytes_ + state_bytes) {
+    return fail(ErrorCode::too_large,
+                std::format("its zstd window is above the {} MiB that this machine can spare; "
+                            "compress it without --long and --ultra",
+                            memory_bytes_ >> 20));
   }
   taken_ = in.pos;
   full_ = out.pos == out.size && inside_;

@@ -12,11 +12,13 @@ namespace tripod::archive {
 
 class ZstdReader {
  public:
-  /// What a packer may want to be remembered, which is memory here: as levels up to 19 do, and four
-  /// times more.
-  static constexpr int window_bits_max = 25;
+  /// The largest window that a frame may declare, as with `zstd --long`.
+  static constexpr int window_bits_max = 27;
+  /// Four times what levels up to 19 use.
+  static constexpr std::size_t default_memory_bytes = 32 * 1024 * 1024;
 
-  ZstdReader();
+  /// A window becomes resident as it fills. Reading fails when that exceeds `memory_bytes`.
+  explicit ZstdReader(std::size_t memory_bytes = default_memory_bytes);
   ~ZstdReader();
 
   /// Needs that next() has returned an empty piece, or was never called.
@@ -31,6 +33,8 @@ class ZstdReader {
   Bytes packed_;
   std::size_t taken_ = 0;  // of `packed_`
   Bytes ready_;
+  std::size_t memory_bytes_;
+  std::uint64_t unpacked_bytes_ = 0;
   bool inside_ = false;  // a frame has begun and not ended
   bool full_ = false;    // the last piece took all the room; there may be more
 };

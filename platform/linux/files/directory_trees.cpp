@@ -131,6 +131,7 @@ Result<> DirectoryTrees::make_overlay(const os::Overlay& overlay) {
   if (const int error = mount_from(from, overlay.point, options); error != 0) {
     return std::unexpected(file_error(error, "mounting an overlay at", overlay.point));
   }
+  restore_implied_folders(overlay);
   return {};
 }
 

@@ -105,6 +105,7 @@ Result<Descriptor> DirectoryWriter::make_folder(int parent, const std::string& p
   Descriptor folder = open_existing(path);
   if (!folder) return failed("opening folder", path);
   if (hidden) TRY(hide_below(folder.get(), path));
+  if (!hidden) implied_.add(path);
   return folder;
 }
 
@@ -192,6 +193,7 @@ Result<> DirectoryWriter::add_directory(const Spot& spot, const os::TreeEntry& e
     if (!folder) return failed("opening folder", entry.path);
     if (room == Room::hidden_before) TRY(hide_below(folder.get(), entry.path));
   }
+  implied_.remove(TRY(clean(entry.path)));
   if (folder_times_bytes_ < folder_times_bytes_max) {
     std::string path = TRY(clean(entry.path));
     folder_times_bytes_ += path.capacity() + folder_time_overhead_bytes;
@@ -281,6 +283,7 @@ Result<> DirectoryWriter::finish() {
     std::ignore = ::utimensat(spot.folder, name, times.data(), AT_SYMLINK_NOFOLLOW);
   }
   near_.reset();
+  implied_.save(root_.folder.get());
   if (::syncfs(root_.folder.get()) != 0) return failed("syncing", root_.path);
   while (true) {
     auto renamed = rename_tree(root_.path, place_);

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "platform/linux/files/implied_folders.h"
 #include "platform/linux/files/tree_folder.h"
 #include "platform/os/file_trees.h"
 
@@ -56,6 +57,7 @@ class DirectoryWriter final : public os::TreeWriter {
   std::uint64_t unsynced_bytes_ = 0;
   std::vector<std::pair<std::string, std::pair<std::int64_t, std::int32_t>>> folder_times_;
   std::size_t folder_times_bytes_ = 0;
+  ImpliedFolders implied_;
   bool finished_ = false;
 };
 

@@ -102,6 +102,7 @@ TEST(TarReader, refuses_what_is_broken) {
   changed[3] = 'b';
   EXPECT_EQ(read(changed).error, "broken tar archive: a header has a wrong checksum");
   EXPECT_EQ(read(good.substr(0, 515)).error, "incomplete");
+  EXPECT_EQ(read(good.substr(0, 519)).error, "") << "only its padding is missing";
   EXPECT_EQ(read(good.substr(0, 100)).error, "incomplete");
   EXPECT_EQ(read(Bytes(2000, 'x')).error, "broken tar archive: a header has a wrong checksum");
   Bytes negative = good.substr(0, 512);

@@ -81,9 +81,20 @@ TEST(Unpacker, notices_what_is_missing_or_broken) {
 TEST(Unpacker, refuses_frames_of_unfinished_versions_and_large_windows) {
   const BytesView version_7("\x27\xb5\x2f\xfd\0\0\0\0\0\0\0\0\0\0\0\0", 16);
   EXPECT_TRUE(unpack(zstd("a") + Bytes(version_7)).starts_with("error: broken zstd"));
-  // A frame that wants 128 MiB to be remembered: descriptor and window (RFC 8878, 3.1.1.1).
-  const BytesView greedy("\x28\xb5\x2f\xfd\0\x88\x01\0\0", 9);
+  // A frame that wants 256 MiB to be remembered: descriptor and window (RFC 8878, 3.1.1.1).
+  const BytesView greedy("\x28\xb5\x2f\xfd\0\x90\x01\0\0", 9);
   EXPECT_TRUE(unpack(greedy).starts_with("error: broken zstd")) << unpack(greedy);
+}
+
+TEST(Unpacker, a_large_window_counts_as_far_as_it_is_filled) {
+  const auto read = [](int blocks) {
+    Bytes frame("\x28\xb5\x2f\xfd\0\x88", 6);                               // a window of 128 MiB
+    for (int i = 0; i < blocks; ++i) frame += BytesView("\x02\0\x10x", 4);  // 128 KiB of one byte
+    return Unpacker([](BytesView) { return Result<>(); }, 1 << 20)
+        .add(frame + Bytes("\x01\0\0", 3));
+  };
+  EXPECT_TRUE(read(8));
+  EXPECT_EQ(read(9).error().code, ErrorCode::too_large);
 }
 
 TEST(Unpacker, passes_errors_on) {
