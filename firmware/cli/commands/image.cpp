@@ -102,7 +102,9 @@ Result<std::string> image_command(linux_os::Machine& machine,
   if (flags.has("kubeconfig") || flags.has("context") || flags.has("nodes"))
     return send_images(machine, flags, what);
   const os::World world = machine.world();
-  kubelet::ImageOptions options;
+  kubelet::ImageOptions options{
+      .prefer_chacha20 = !linux_os::Machine::has_aes_instructions(),
+      .unpack_memory_bytes = std::size_t{1} << archive::ZstdReader::window_bits_max};
   options.folder = flags.get("dir", options.folder);
   options.authorities_file = flags.get("cacert", options.authorities_file);
   if (flags.has("registry")) options.registries.push_back(TRY(read_place(flags.get("registry"))));

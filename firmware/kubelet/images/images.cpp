@@ -30,13 +30,26 @@ void prefer(Image& image, const Reference& reference) {
                                 [&](const std::string& each) { return each.starts_with(wanted); });
 }
 
+Result<Web::Context> open_context(os::World world, const ImageOptions& options) {
+  auto pem = os::read_text_file(world.storage, options.authorities_file, authorities_bytes_max);
+  if (!options.ca_file.empty()) {
+    pem = TRY(os::read_text_file(world.storage, options.ca_file, authorities_bytes_max)) + "\n" +
+          pem.value_or("");
+  }
+  return tls::Context::open(tls::Context::Side::client,
+                            {.authority_pem = TRY(std::move(pem)),
+                             .alpn = {"http/1.1"},
+                             .prefer_chacha20 = options.prefer_chacha20},
+                            world.entropy);
+}
+
 }  // namespace
 
 Images::Images(os::World world, os::FileTrees& trees, os::Lane& lane, ImageOptions options)
     : world_(world),
       lane_(lane),
       options_(std::move(options)),
-      store_(world.storage, trees, options_.folder),
+      store_(world.storage, trees, options_.folder, options_.unpack_memory_bytes),
       log_(world.log, "images") {}
 
 Task<Result<>> Images::start() {
@@ -118,19 +131,18 @@ Task<std::expected<EnsuredImage, ImageProblem>> Images::pull_for(ImageRequest re
 
 Task<Result<std::string>> Images::pull(Reference reference, PullSecrets secrets) {
   auto places = CO_TRY(places_of(reference, options_.registries));
+  if (!options_.auth_file.empty()) {
+    CO_TRY(co_await async::run_on(lane_, [&]() -> Result<> {
+      return secrets.add(
+          TRY(os::read_text_file(world_.storage, options_.auth_file, authorities_bytes_max)));
+    }));
+  }
   // A hundred authorities and more: too long for the loop.
-  using Context = std::shared_ptr<const tls::Context>;
-  const bool needs_tls = std::ranges::any_of(places, [](const auto& each) { return each.url.tls; });
-  auto context = CO_TRY(co_await async::run_on(lane_, [&]() -> Result<Context> {
-    if (!needs_tls) return nullptr;
-    auto pem =
-        TRY(os::read_text_file(world_.storage, options_.authorities_file, authorities_bytes_max));
-    return tls::Context::open(tls::Context::Side::client,
-                              {.authority_pem = std::move(pem), .alpn = {"http/1.1"}},
-                              world_.entropy);
-  }));
-  Web web(world_, std::move(context));
-  Puller puller(world_, lane_, store_, web);
+  const auto load_context = [this] {
+    return async::run_on(lane_, [this] { return open_context(world_, options_); });
+  };
+  Web web(world_, load_context, options_.proxy);
+  Puller puller(world_, lane_, store_, web, secrets);
   auto all_credentials = secrets.matching(reference.name());
   if (all_credentials.empty()) all_credentials.emplace_back();
   Result<std::string> id;

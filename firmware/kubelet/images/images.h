@@ -34,6 +34,11 @@ struct ImageOptions {
   std::string folder = "/var/lib/tripod/images";
   std::vector<RegistryPlace> registries = {};
   std::string authorities_file = "/etc/ssl/certs/ca-certificates.crt";  // who vouch for registries
+  std::string ca_file = {};    // further authorities. Both files are read for each pull
+  std::string auth_file = {};  // credentials for the pulls of all pods
+  ProxyRule proxy = {};
+  bool prefer_chacha20 = false;
+  std::size_t unpack_memory_bytes = archive::ZstdReader::default_memory_bytes;
 };
 
 /// What collect() makes room by; kubelets' image-gc-high-threshold and its like.

@@ -23,12 +23,14 @@ Result<std::vector<Repository::Place>> places_of(const Reference& reference,
   std::vector<Repository::Place> out;
   bool has_own = false;
   for (const RegistryPlace& each : registries) {
-    if (each.registry != name) continue;
+    if (each.registry != name && each.registry != "*") continue;
     for (const std::string& text : each.urls) {
       https::Url url = TRY(https::parse_web_url(text));
-      const bool is_own = url.host == own.host && url.port == own.port;
+      const bool is_own = url.path == "/" && ((authority_of(url) == name && name != "docker.io") ||
+                                              (url.host == own.host && url.port == own.port));
       has_own = has_own || is_own;
-      out.push_back({std::move(url), reference.repository, is_own ? "" : name});
+      out.push_back(
+          {std::move(url), reference.repository, is_own ? "" : name, each.gets_credentials});
     }
   }
   if (!has_own) out.push_back({own, reference.repository, ""});

@@ -11,8 +11,9 @@ namespace tripod::kubelet {
 
 /// Where else than at https:// and its own name a registry is asked first.
 struct RegistryPlace {
-  std::string registry;           // "docker.io", "192.168.1.5:5000"
+  std::string registry;           // "docker.io", "192.168.1.5:5000", or "*" for all
   std::vector<std::string> urls;  // in this order: "http://192.168.1.5:5000"
+  bool gets_credentials = true;   // those for the registry
 };
 
 /// In the order in which they are asked; the registry itself is the last, if it is not among them.

@@ -28,17 +28,28 @@ struct Puller::Wanted {
 Task<Result<std::string>> Puller::pull(Reference reference, std::vector<Repository::Place> places,
                                        Credentials credentials) {
   Error last{ErrorCode::not_found, "no place to pull from"};
-  for (Repository::Place& place : places) {
-    Repository repository(web_, std::move(place), credentials);
+  std::string of_mirrors;
+  for (const Repository::Place& place : places) {
+    Repository repository(web_, place, credentials, secrets_);
     auto id = co_await pull_from(&repository, reference);
     if (id || id.error() == ErrorCode::cancelled) co_return id;
     last = std::move(id.error());
+    if (&place != &places.back())
+      of_mirrors += std::format("; {}: {}", origin_of(place.url), last.message);
   }
-  co_return std::unexpected(std::move(last));
+  co_return fail(last.code, last.message + of_mirrors);
 }
 
 Task<Result<std::string>> Puller::pull_from(Repository* repository, Reference reference) {
   const std::string asked = reference.digest.empty() ? reference.tag : reference.digest;
+  if (const auto stored =
+          co_await async::run_on(lane_, [&] { return store_.find(reference.key()); })) {
+    // After other failures, GET either works or has the registry's reason in its body.
+    const auto digest = co_await repository->digest(asked);
+    if (!digest && digest.error() == ErrorCode::timeout) co_return digest;
+    if (digest && std::ranges::contains(stored->digests, reference.with_digest(*digest)))
+      co_return stored->id;
+  }
   Bytes manifest_text = CO_TRY(co_await repository->manifest(asked));
   std::vector<std::string> names{reference.with_digest(digest_of(manifest_text))};
   if (!reference.tag.empty()) names.push_back(reference.tagged());

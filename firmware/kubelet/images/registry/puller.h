@@ -22,8 +22,8 @@ class Puller {
   static constexpr int tries_max = 5;  // of a download that makes no progress
 
   /// All outlive it.
-  Puller(os::World world, os::Lane& lane, ImageStore& store, Web& web)
-      : world_(world), lane_(lane), store_(store), web_(web) {}
+  Puller(os::World world, os::Lane& lane, ImageStore& store, Web& web, const PullSecrets& secrets)
+      : world_(world), lane_(lane), store_(store), web_(web), secrets_(secrets) {}
 
   /// `places`: where the registry may be found, in order. The image's id. An image that is there
   /// already costs one question, and is not written again.
@@ -42,6 +42,7 @@ class Puller {
   os::Lane& lane_;
   ImageStore& store_;
   Web& web_;
+  const PullSecrets& secrets_;
 };
 
 }  // namespace tripod::kubelet

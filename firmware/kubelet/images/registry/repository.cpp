@@ -1,6 +1,7 @@
 #include "firmware/kubelet/images/registry/repository.h"
 
 #include <format>
+#include <set>
 
 #include "firmware/kubelet/images/reference.h"
 #include "platform/base/text.h"
@@ -30,6 +31,13 @@ std::string_view complaint_of(const json::Value& answer) {
 
 }  // namespace
 
+Task<Result<std::string>> Repository::digest(std::string reference) {
+  const auto answer = CO_TRY(co_await ask("manifests/" + reference,
+                                          {{"accept", std::string(accepted_manifests)}}, "HEAD"));
+  const std::string found(answer.head.headers.get("docker-content-digest"));
+  co_return is_digest(found) ? found : "";
+}
+
 Task<Result<Bytes>> Repository::manifest(std::string reference) {
   auto answer =
       CO_TRY(co_await ask("manifests/" + reference, {{"accept", std::string(accepted_manifests)}}));
@@ -54,27 +62,42 @@ Task<Result<Web::Answer>> Repository::blob(std::string digest, std::uint64_t fro
   co_return co_await ask("blobs/" + digest, std::move(headers));
 }
 
-Task<Result<Web::Answer>> Repository::ask(std::string path, http::Headers headers) {
+Task<Result<Web::Answer>> Repository::ask(std::string path, http::Headers headers,
+                                          std::string method) {
   https::Url url = place_.url;
   while (url.path.ends_with('/')) url.path.pop_back();
-  url.path += std::format("/v2/{}/{}", place_.repository, path);
+  // Harbor's and other proxy caches have their projects behind /v2.
+  if (!url.path.starts_with("/v2/") && !url.path.ends_with("/v2")) url.path += "/v2";
+  url.path += std::format("/{}/{}", place_.repository, path);
   if (!place_.mirrored.empty()) url.query = "ns=" + http::percent_encode(place_.mirrored);
-  headers.add("user-agent", "tripod");
-  for (const bool again : {true, false}) {
-    auto answer = CO_TRY(co_await web_.get(url, headers, authorization_));
+  constexpr std::size_t challenges_max = 4;
+  std::set<std::string> challengers;  // each gets one new authorization: a token may have run out
+  while (true) {
+    auto answer = CO_TRY(co_await web_.get(url, headers, authorizations_, method));
     const auto challenge = read_challenge(answer.head.headers.get("www-authenticate"));
-    if (answer.head.status != 401 || !challenge || !again) {
+    const std::string origin = origin_of(answer.url);
+    if (answer.head.status != 401 || !challenge || challengers.size() == challenges_max ||
+        !challengers.insert(origin).second)
       co_return co_await explain(std::move(answer));
-    }
-    authorization_ = CO_TRY(co_await authorize(*challenge));  // a token may also have run out
+    authorizations_[origin] =
+        CO_TRY(co_await authorize(*challenge, credentials_for(answer.url, *challenge)));
   }
-  co_return fail(ErrorCode::denied, "");
 }
 
-Task<Result<std::string>> Repository::authorize(Challenge challenge) {
+Credentials Repository::credentials_for(const https::Url& url, const Challenge& challenge) const {
+  const bool is_place = origin_of(url) == origin_of(place_.url);
+  if (is_place && place_.mirrored.empty()) return credentials_;
+  if (!is_place && (!url.tls || (challenge.bearer && !challenge.realm.starts_with("https://"))))
+    return {};  // a redirect must not make a password travel in the clear
+  const auto own = secrets_.matching(std::format("{}/{}", authority_of(url), place_.repository));
+  if (!own.empty()) return own.front();
+  return is_place && place_.gets_credentials ? credentials_ : Credentials();
+}
+
+Task<Result<std::string>> Repository::authorize(Challenge challenge, Credentials credentials) {
   std::string password;
-  if (!credentials_.user.empty()) {
-    password = "Basic " + to_base64(credentials_.user + ":" + credentials_.password);
+  if (!credentials.user.empty()) {
+    password = "Basic " + to_base64(credentials.user + ":" + credentials.password);
   }
   if (!challenge.bearer) {
     if (!password.empty()) co_return password;
@@ -86,7 +109,8 @@ Task<Result<std::string>> Repository::authorize(Challenge challenge) {
   url.query +=
       std::format("{}service={}&scope={}", url.query.empty() ? "" : "&",
                   http::percent_encode(challenge.service), http::percent_encode(challenge.scope));
-  auto answer = CO_TRY(co_await web_.get(url, {}, password));
+  const Web::Authorizations for_realm{{origin_of(url), password}};
+  auto answer = CO_TRY(co_await web_.get(url, {}, for_realm));
   answer = CO_TRY(co_await explain(std::move(answer)));
   const Bytes text = CO_TRY(co_await web_.read_all(std::move(answer), short_answer_bytes_max));
   const json::Value document = CO_TRY(json::parse(text));

@@ -16,15 +16,23 @@ namespace tripod::kubelet {
 class Repository {
  public:
   struct Place {
-    https::Url url;          // of the registry, without "/v2"
-    std::string repository;  // "library/nginx"
-    std::string mirrored;    // a mirror's: the registry that it stands for
+    https::Url url;                // of the registry, without "/v2"
+    std::string repository;        // "library/nginx"
+    std::string mirrored;          // a mirror's: the registry that it stands for
+    bool gets_credentials = true;  // a mirror: those for that registry
   };
 
-  /// `web` outlives it. Empty credentials: none.
-  Repository(Web& web, Place place, Credentials credentials)
-      : web_(web), place_(std::move(place)), credentials_(std::move(credentials)) {}
+  /// `web` and `secrets` outlive it. `credentials`: for the image's registry; empty: none. A mirror
+  /// gets them unless `secrets` has some for it. The target of a redirect gets only its own.
+  Repository(Web& web, Place place, Credentials credentials, const PullSecrets& secrets)
+      : web_(web),
+        place_(std::move(place)),
+        credentials_(std::move(credentials)),
+        secrets_(secrets) {}
 
+  /// The digest of a manifest, by a HEAD request, which registries do not count against their pull
+  /// limits. Empty if the registry does not tell.
+  Task<Result<std::string>> digest(std::string reference);
   /// By tag or digest; what has another digest than was asked for is refused. Fails with not_found,
   /// denied, or unavailable.
   Task<Result<Bytes>> manifest(std::string reference);
@@ -34,14 +42,17 @@ class Repository {
   Task<Result<Web::Answer>> blob(std::string digest, std::uint64_t from);
 
  private:
-  Task<Result<Web::Answer>> ask(std::string path, http::Headers headers);
-  Task<Result<std::string>> authorize(Challenge challenge);
+  Task<Result<Web::Answer>> ask(std::string path, http::Headers headers,
+                                std::string method = "GET");
+  Credentials credentials_for(const https::Url& url, const Challenge& challenge) const;
+  Task<Result<std::string>> authorize(Challenge challenge, Credentials credentials);
   Task<Result<Web::Answer>> explain(Web::Answer answer);
 
   Web& web_;
   Place place_;
   Credentials credentials_;
-  std::string authorization_;  // what the registry took last
+  const PullSecrets& secrets_;
+  Web::Authorizations authorizations_;
 };
 
 }  // namespace tripod::kubelet

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <format>
 
+#include "platform/base/text.h"
 #include "platform/tls/stream.h"
 
 namespace tripod::kubelet {
@@ -26,54 +27,97 @@ Result<https::Url> follow(const https::Url& from, std::string_view location) {
   return to;
 }
 
+/// Nullopt: asking again does not help. A date in Retry-After counts as no value.
+std::optional<Duration> retry_delay(const http::ResponseHead& head, int retries) {
+  constexpr int retries_max = 4;
+  const auto seconds = to_number<std::uint32_t>(trim(head.headers.get("retry-after")));
+  if (retries == retries_max || (head.status != 429 && !(head.status == 503 && seconds)))
+    return std::nullopt;
+  return std::chrono::seconds(seconds.value_or(1U << retries));
+}
+
+Task<Result<std::unique_ptr<os::Stream>>> secure_stream(os::World world, Web::Context context,
+                                                        std::unique_ptr<os::Stream> stream,
+                                                        https::Url url,
+                                                        std::optional<https::Proxy> proxy) {
+  if (proxy) {
+    const std::string target = os::Address{url.host, url.port}.to_string();
+    stream = CO_TRY(co_await https::open_tunnel(std::move(stream), target, proxy->authorization));
+  }
+  co_return co_await tls::connect(world, std::move(context), std::move(stream), url.host);
+}
+
 }  // namespace
+
+std::string authority_of(const https::Url& url) {
+  const std::string host = url.host.contains(':') ? std::format("[{}]", url.host) : url.host;
+  return url.port == (url.tls ? 443 : 80) ? host : std::format("{}:{}", host, url.port);
+}
+
+std::string origin_of(const https::Url& url) {
+  return (url.tls ? "https://" : "http://") + authority_of(url);
+}
 
 Web::~Web() {
   CHECK(transports_.empty(), "drain() it before it dies");
 }
 
-Result<http::NetworkTransport*> Web::transport_to(const https::Url& url) {
+http::NetworkTransport& Web::transport_to(const https::Url& url,
+                                          const std::optional<https::Proxy>& proxy) {
   auto& transport = transports_[{url.tls, url.host, url.port}];
-  if (transport) return transport.get();
-  http::NetworkOptions options{.host = url.host, .port = url.port};
+  if (transport) return *transport;
+  const https::Url& next_hop = proxy ? proxy->url : url;
+  http::NetworkOptions options{
+      .host = next_hop.host, .port = next_hop.port, .connect_timeout = patience / 2};
   if (url.tls) {
-    if (!context_) return fail(ErrorCode::denied, "nobody vouches for " + url.host);
-    options.tls = [world = world_, context = context_,
-                   name = url.host](std::unique_ptr<os::Stream> lower) {
-      return tls::connect(world, context, std::move(lower), name);
+    options.tls = [this, url, proxy](std::unique_ptr<os::Stream> lower) {
+      return secure_stream(world_, context_, std::move(lower), url, proxy);
     };
   }
   transport = std::make_unique<http::NetworkTransport>(world_.executor, world_.clock,
                                                        world_.network, std::move(options));
-  return transport.get();
+  return *transport;
 }
 
-Task<Result<Web::Answer>> Web::ask(https::Url url, http::Headers headers) {
-  http::NetworkTransport* transport = CO_TRY(transport_to(url));
-  http::RequestHead head{
-      .method = "GET",
-      .path = url.path,
-      .query = url.query,
-      .authority = url.host.contains(':') ? std::format("[{}]", url.host) : url.host,
-      .headers = std::move(headers)};
-  if (url.port != (url.tls ? 443 : 80)) head.authority += std::format(":{}", url.port);
-  Answer answer;
-  answer.body = CO_TRY(co_await transport->open(std::move(head), Bytes()));
+Task<Result<Web::Answer>> Web::ask(https::Url url, http::Headers headers, std::string method) {
+  const std::optional<https::Proxy> proxy = proxy_ ? proxy_(url) : std::nullopt;
+  http::RequestHead head{.method = std::move(method),
+                         .path = url.path,
+                         .query = url.query,
+                         .authority = authority_of(url),
+                         .headers = std::move(headers)};
+  head.headers.add("user-agent", "tripod");
+  if (proxy && !url.tls) {
+    head.path.insert(0, origin_of(url));
+    if (!proxy->authorization.empty())
+      head.headers.add("proxy-authorization", proxy->authorization);
+  }
+  Answer answer{.url = url};
+  answer.body = CO_TRY(co_await transport_to(url, proxy).open(std::move(head), Bytes()));
   answer.head = CO_TRY(co_await answer.body->head());
   co_return answer;
 }
 
 Task<Result<Web::Answer>> Web::get(https::Url url, http::Headers headers,
-                                   std::string authorization) {
+                                   Authorizations authorizations, std::string method) {
   const https::Url first = url;
-  for (int redirects = 0; redirects <= redirects_max; ++redirects) {
+  for (int redirects = 0, retries = 0; redirects <= redirects_max;) {
+    if (url.tls && !context_) context_ = CO_TRY(co_await load_context_());
     http::Headers shown = headers;
-    const bool at_first = url.host == first.host && url.port == first.port && url.tls == first.tls;
-    if (at_first && !authorization.empty()) shown.add("authorization", authorization);
-    auto answer = co_await async::with_timeout(world_.clock, patience, ask(url, std::move(shown)));
+    if (const std::string& own = authorizations[origin_of(url)]; !own.empty())
+      shown.add("authorization", own);
+    auto answer =
+        co_await async::with_timeout(world_.clock, patience, ask(url, std::move(shown), method));
     if (!answer) co_return wrap(std::format("asking {}", url.host), std::move(answer.error()));
-    if (!is_redirect(answer->head.status)) co_return answer;
-    url = CO_TRY(follow(url, answer->head.headers.get("location")));
+    if (is_redirect(answer->head.status)) {
+      url = CO_TRY(follow(url, answer->head.headers.get("location")));
+      ++redirects;
+      continue;
+    }
+    const auto delay = retry_delay(answer->head, retries++);
+    if (!delay || *delay > retry_budget_) co_return answer;
+    retry_budget_ -= *delay;
+    CO_TRY(co_await async::sleep_for(world_.clock, *delay));
   }
   co_return fail(ErrorCode::unavailable, std::format("{} redirects too often", first.host));
 }

@@ -1,5 +1,5 @@
 #pragma once
-// GET requests for one pull, wherever redirects lead. Connections end with it.
+// Requests for one pull, wherever redirects lead. Connections end with it.
 //
 // Loop thread only. Await drain() before it dies, when all answers are gone.
 
@@ -8,11 +8,19 @@
 #include <string>
 
 #include "platform/http/network_transport.h"
-#include "platform/https/url.h"
+#include "platform/https/proxy.h"
 #include "platform/os/board.h"
 #include "platform/tls/context.h"
 
 namespace tripod::kubelet {
+
+/// The proxy through which a host is reached, if any. May be empty.
+using ProxyRule = std::function<std::optional<https::Proxy>(const https::Url&)>;
+
+/// "registry.example", "192.168.1.5:5000": without the scheme's default port.
+std::string authority_of(const https::Url& url);
+/// "https://registry.example"
+std::string origin_of(const https::Url& url);
 
 class Web {
  public:
@@ -21,16 +29,21 @@ class Web {
   struct Answer {
     http::ResponseHead head;
     std::unique_ptr<http::Call> body;
+    https::Url url;  // where it came from, after redirects
   };
+  using Context = std::shared_ptr<const tls::Context>;
+  using Authorizations = std::map<std::string, std::string>;  // by origin_of()
 
-  /// `context`: for https; offers HTTP/1.1 alone, for a stream of HTTP/2 has a small window here,
-  /// too small for a far-away server. Null: https fails.
-  Web(os::World world, std::shared_ptr<const tls::Context> context)
-      : world_(world), context_(std::move(context)) {}
+  /// `load_context` is called for the first https URL. The context offers HTTP/1.1 alone, for a
+  /// stream of HTTP/2 has a small window here, too small for a far-away server.
+  Web(os::World world, std::function<Task<Result<Context>>()> load_context, ProxyRule proxy)
+      : world_(world), load_context_(std::move(load_context)), proxy_(std::move(proxy)) {}
   ~Web();
 
-  /// `authorization` is shown to the first host only.
-  Task<Result<Answer>> get(https::Url url, http::Headers headers, std::string authorization);
+  /// Each origin is shown only its own authorization. A server that is busy is asked again, when
+  /// its Retry-After says so, for up to half a minute in all.
+  Task<Result<Answer>> get(https::Url url, http::Headers headers, Authorizations authorizations,
+                           std::string method = "GET");
   /// The next piece; nothing at the end.
   Task<Result<std::optional<Bytes>>> read(Answer& answer);
   /// All that is left.
@@ -40,11 +53,15 @@ class Web {
  private:
   using Host = std::tuple<bool, std::string, std::uint16_t>;  // with TLS, name, port
 
-  Result<http::NetworkTransport*> transport_to(const https::Url& url);
-  Task<Result<Answer>> ask(https::Url url, http::Headers headers);
+  http::NetworkTransport& transport_to(const https::Url& url,
+                                       const std::optional<https::Proxy>& proxy);
+  Task<Result<Answer>> ask(https::Url url, http::Headers headers, std::string method);
 
   os::World world_;
-  std::shared_ptr<const tls::Context> context_;
+  std::function<Task<Result<Context>>()> load_context_;
+  ProxyRule proxy_;
+  Context context_;
+  Duration retry_budget_ = std::chrono::seconds(30);  // other pulls wait meanwhile
   std::map<Host, std::unique_ptr<http::NetworkTransport>> transports_;
 };
 

@@ -27,8 +27,12 @@ std::string tree_of(std::string_view digest) {
 
 }  // namespace
 
-ImageStore::ImageStore(os::Storage& storage, os::FileTrees& trees, std::string folder)
-    : storage_(storage), trees_(trees), folder_(std::move(folder)) {}
+ImageStore::ImageStore(os::Storage& storage, os::FileTrees& trees, std::string folder,
+                       std::size_t unpack_memory_bytes)
+    : storage_(storage),
+      trees_(trees),
+      folder_(std::move(folder)),
+      unpack_memory_bytes_(unpack_memory_bytes) {}
 
 std::string ImageStore::layer_path(const std::string& digest) const {
   return std::format("{}/layers/{}", folder_, tree_of(digest));
@@ -55,7 +59,7 @@ std::unique_ptr<os::TreeHold> ImageStore::hold_layer(const std::string& digest) 
 }
 
 Result<std::unique_ptr<Layer>> ImageStore::begin_layer(const std::string& digest) {
-  return std::make_unique<Layer>(TRY(trees_.create(layer_path(digest))));
+  return std::make_unique<Layer>(TRY(trees_.create(layer_path(digest))), unpack_memory_bytes_);
 }
 
 std::uint64_t ImageStore::size_of_layer(const std::string& digest) {

@@ -35,7 +35,8 @@ struct ImageRecord {
 
 class ImageStore {
  public:
-  ImageStore(os::Storage& storage, os::FileTrees& trees, std::string folder);
+  ImageStore(os::Storage& storage, os::FileTrees& trees, std::string folder,
+             std::size_t unpack_memory_bytes = archive::ZstdReader::default_memory_bytes);
 
   /// Makes the folders, and removes what is half there.
   Result<> open();
@@ -85,6 +86,7 @@ class ImageStore {
   os::Storage& storage_;
   os::FileTrees& trees_;
   std::string folder_;
+  std::size_t unpack_memory_bytes_;
 };
 
 }  // namespace tripod::kubelet

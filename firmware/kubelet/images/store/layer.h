@@ -16,10 +16,11 @@ namespace tripod::kubelet {
 
 class Layer final : archive::TarReader::Visitor {
  public:
-  explicit Layer(std::unique_ptr<os::TreeWriter> tree)
+  explicit Layer(std::unique_ptr<os::TreeWriter> tree,
+                 std::size_t memory_bytes = archive::ZstdReader::default_memory_bytes)
       : tree_(std::move(tree)),
         reader_(*this),
-        unpacker_([this](BytesView piece) { return take(piece); }) {}
+        unpacker_([this](BytesView piece) { return take(piece); }, memory_bytes) {}
   Layer(const Layer&) = delete;
   Layer& operator=(const Layer&) = delete;
 
