@@ -68,7 +68,7 @@ class Containers {
   /// The network as it is inside the place of a pod that has one of its own (pod_ground.h), for
   /// connections to 127.0.0.1.
   virtual std::unique_ptr<Network> network_of(const std::string& place) = 0;
-  /// A network in which every name and address leads to this Unix socket, of a plugin.
+  /// A network in which every name and address leads to this Unix socket. Null: there are none.
   virtual std::unique_ptr<Network> network_to(const std::string& socket) = 0;
 };
 

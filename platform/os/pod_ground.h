@@ -52,6 +52,13 @@ struct GroupUse {
   /// From and to disks. Version 1 of control groups counts only writes that a program waits for.
   std::uint64_t read_bytes = 0;
   std::uint64_t written_bytes = 0;
+  std::uint64_t reads = 0;
+  std::uint64_t writes = 0;
+  std::uint64_t cache_bytes = 0;
+  std::uint64_t swap_bytes = 0;
+  std::uint64_t cpu_periods = 0;  // of its CPU quota
+  std::uint64_t throttled_periods = 0;
+  std::uint64_t throttled_ns = 0;
 };
 
 /// What a control group may take. 0: no limit of its own.
@@ -83,6 +90,7 @@ struct MachineFacts {
   bool one_group_tree = false;    // control groups of the second version
   std::uint64_t capabilities = ~std::uint64_t{0};  // that this program may give, by their numbers
   int out_of_memory_score_min = -1000;             // that this program may give to others
+  bool root_in_memory = false;
 };
 
 struct DiskFacts {
@@ -95,6 +103,7 @@ struct DiskFacts {
   std::uint64_t writes = 0;
   std::uint64_t write_wait_ms = 0;  // of all writes together
   std::uint64_t busy_ms = 0;
+  std::uint64_t used_bytes = 0;  // of the file system; without what is reserved for root
 };
 
 struct FolderUse {
@@ -108,6 +117,10 @@ struct PodTraffic {
   std::uint64_t receive_errors = 0;
   std::uint64_t sent_bytes = 0;
   std::uint64_t send_errors = 0;
+  std::uint64_t received_packets = 0;
+  std::uint64_t receive_drops = 0;
+  std::uint64_t sent_packets = 0;
+  std::uint64_t send_drops = 0;
 };
 
 /// A device file of the machine.
@@ -130,12 +143,28 @@ class PodGround {
 
   /// With its parents; an existing one gets the mode and the owner.
   virtual Result<> make_folder(const std::string& path, unsigned mode, FileOwner owner) = 0;
+  /// Makes a folder inside a container's root, if need be. Returns its path there without links.
+  virtual Result<std::string> make_folder_inside(const std::string& root,
+                                                 const std::string& path) = 0;
+  /// A folder that all users of containers may write, in a parent that only root may enter. Synced.
+  virtual Result<> create_volume(const std::string& path) = 0;
+  /// With all data in it, and its parent if that is empty then.
+  virtual Result<> delete_volume(const std::string& path) = 0;
+  /// Gives all files below `path` to the group, for reading and writing; their owners stay. What
+  /// the file system refuses is skipped. `on_root_mismatch`: only if the top folder is not so
+  /// already.
+  virtual Result<> set_volume_group(const std::string& path, std::uint32_t group,
+                                    bool on_root_mismatch) = 0;
+  /// For a root in memory: mounts what `store` has of `path`. What neither has is made in the store
+  /// if `kind` is "directory" or "file". False: the path is a part of the root itself.
+  virtual Result<bool> persist_host_path(const std::string& path, const std::string& store,
+                                         std::string_view kind) = 0;
   /// Memory as a disk, on a folder that is there. Stays as it is if it is there already. 0: half of
   /// the machine's.
   virtual Result<> mount_memory(const std::string& path, std::uint64_t bytes_max) = 0;
-  /// Makes a part of a folder seen at `point`: "conf/app.ini". It is made, as a folder, if it is
-  /// not there. Fails with `invalid` on one that leads out of the folder, by links or by "..". What
-  /// was at `point` goes.
+  /// Makes a part of a folder seen at `point`: "conf/app.ini". If it is not there, it is made as a
+  /// folder with the mode of `folder`. Fails with `invalid` on one that leads out of the folder, by
+  /// links or by "..". What was at `point` goes.
   virtual Result<> bind_part(const std::string& folder, const std::string& part,
                              const std::string& point) = 0;
   /// Makes the folder `point` if need be. Fails with `unsupported` where the kernel lacks the type.
@@ -184,6 +213,8 @@ class PodGround {
   virtual Result<PodTraffic> traffic(const std::string& place) = 0;
   /// All but terminals.
   virtual std::vector<DeviceFile> devices() = 0;
+  /// Follows links. Fails with `invalid` on what is no device.
+  virtual Result<DeviceFile> device_at(const std::string& path) = 0;
   /// By a folder and all below, on its file system.
   virtual FolderUse folder_use(const std::string& folder) = 0;
   /// Of the file system that holds the path. Zeros: unknown.

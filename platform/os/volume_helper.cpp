@@ -1,5 +1,6 @@
 #include "platform/os/volume_helper.h"
 
+#include <format>
 #include <utility>
 
 #include "platform/base/text.h"
@@ -23,6 +24,18 @@ Result<std::string> perform(PodGround& ground, const VolumeJob& job) {
     case Verb::bind_part: TRY(ground.bind_part(job.source, job.detail, job.path)); break;
     case Verb::share_mounts: TRY(ground.share_mounts(job.path)); break;
     case Verb::remove_tree: TRY(ground.remove_tree(job.path)); break;
+    case Verb::create_volume: TRY(ground.create_volume(job.path)); break;
+    case Verb::delete_volume: TRY(ground.delete_volume(job.path)); break;
+    case Verb::set_volume_group:
+      TRY(ground.set_volume_group(job.path, job.owner.group, job.detail == "OnRootMismatch"));
+      break;
+    case Verb::persist_host_path:
+      return TRY(ground.persist_host_path(job.path, job.source, job.detail)) ? "" : "memory";
+    case Verb::disk: {
+      const DiskFacts disk = ground.disk(job.path);
+      return std::format("{} {} {} {} {}", disk.total_bytes, disk.free_bytes, disk.used_bytes,
+                         disk.total_inodes, disk.free_inodes);
+    }
   }
   return std::string();
 }
@@ -43,7 +56,7 @@ std::optional<VolumeJob> from_arguments(std::span<const std::string> arguments) 
   if (arguments.size() < fixed_arguments) return std::nullopt;
   const auto number = [&](std::size_t at) { return to_number<std::uint32_t>(arguments[at]); };
   const auto verb = number(0), mode = number(1), user = number(2), group = number(3);
-  if (!verb || !mode || !user || !group || *verb > std::to_underlying(Verb::remove_tree))
+  if (!verb || !mode || !user || !group || *verb > std::to_underlying(Verb::disk))
     return std::nullopt;
   const auto options = arguments.subspan(fixed_arguments);
   return VolumeJob{.verb = static_cast<Verb>(*verb),

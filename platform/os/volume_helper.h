@@ -17,14 +17,19 @@ namespace tripod::os {
 /// One call of PodGround, as a value. The verb says which, and which fields it reads.
 struct VolumeJob {
   enum class Verb : std::uint8_t {
-    kind_of,       // path
-    make_folder,   // path, mode, owner
-    make_file,     // path, mode, owner; the file is empty
-    mount,         // source, at path; detail: the type; options
-    bind,          // source, at path; detail: the file of a user namespace, or empty
-    bind_part,     // source, at path; detail: the part
-    share_mounts,  // path
-    remove_tree,   // path
+    kind_of,            // path
+    make_folder,        // path, mode, owner
+    make_file,          // path, mode, owner; the file is empty
+    mount,              // source, at path; detail: the type; options
+    bind,               // source, at path; detail: the file of a user namespace, or empty
+    bind_part,          // source, at path; detail: the part
+    share_mounts,       // path
+    remove_tree,        // path
+    create_volume,      // path
+    delete_volume,      // path
+    set_volume_group,   // path, owner; detail: the fsGroupChangePolicy
+    persist_host_path,  // path; source: the store; detail: the kind. Says "memory" for false
+    disk,               // path. Says bytes in all, free and used, and inodes in all and free
   };
 
   Verb verb = Verb::kind_of;
@@ -36,7 +41,7 @@ struct VolumeJob {
   std::vector<std::string> options = {};
 };
 
-/// Blocks. The text is what kind_of() says; for other verbs it is empty.
+/// Blocks. The text is what the call returns, if anything.
 Result<std::string> perform(PodGround& ground, const VolumeJob& job);
 
 /// A job as the arguments of a program, and back.

@@ -109,6 +109,22 @@ class SimPodGround final : public os::PodGround {
   Result<> make_place(const os::PodPlace& place) override;
   Result<> remove_place(const std::string& folder) override;
   Result<> make_folder(const std::string& path, unsigned mode, os::FileOwner owner) override;
+  Result<std::string> make_folder_inside(const std::string&, const std::string& path) override {
+    return path;
+  }
+  Result<> create_volume(const std::string& path) override { return make_folder(path, 0777, {}); }
+  Result<> delete_volume(const std::string& path) override { return remove_tree(path); }
+  Result<> set_volume_group(const std::string& path, std::uint32_t, bool) override {
+    enter(path);
+    return {};
+  }
+  Result<bool> persist_host_path(const std::string&, const std::string&,
+                                 std::string_view) override {
+    return true;
+  }
+  Result<os::DeviceFile> device_at(const std::string& path) override {
+    return fail(ErrorCode::not_found, path + " does not exist");
+  }
   Result<> mount_memory(const std::string&, std::uint64_t) override { return {}; }
   Result<> bind_part(const std::string& folder, const std::string&,
                      const std::string& point) override {

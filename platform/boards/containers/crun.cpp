@@ -14,6 +14,7 @@
 #include "platform/boards/containers/keeper.h"
 #include "platform/boards/containers/namespaces.h"
 #include "platform/boards/containers/runtime.h"
+#include "platform/boards/containers/unix_listener.h"
 #include "platform/boards/system/files.h"
 #include "platform/linux/local_program.h"
 #include "platform/linux/net/tcp_network.h"
@@ -76,8 +77,8 @@ class SocketNetwork final : public os::Network {
  public:
   SocketNetwork(linux_os::Loop& loop, std::string path) : loop_(loop), path_(std::move(path)) {}
 
-  Result<std::unique_ptr<os::Listener>> listen(const os::Address&, Accept) override {
-    return fail(ErrorCode::unsupported, "only the plugin listens at " + path_);
+  Result<std::unique_ptr<os::Listener>> listen(const os::Address&, Accept accept) override {
+    return listen_unix(loop_, path_, std::move(accept));
   }
   std::unique_ptr<os::Operation> connect(const os::Address&, Connected done) override {
     return loop_.call_at(

@@ -124,9 +124,10 @@ Result<os::GroupUse> use_in_second(const std::string& group) {
   const std::string folder = std::string(root) + group;
   if (::access(folder.c_str(), F_OK) != 0) return os_failure("finding " + folder);
   const Bytes memory = text_in(folder + "/memory.stat");
+  const Bytes cpu = text_in(folder + "/cpu.stat");
   const Bytes disks = text_in(folder + "/io.stat");
   const std::uint64_t all = number_in(folder + "/memory.current");
-  return os::GroupUse{.cpu_ns = 1000 * number_in(folder + "/cpu.stat", "usage_usec "),
+  return os::GroupUse{.cpu_ns = 1000 * number_behind(cpu, "usage_usec "),
                       .memory_bytes = without(all, number_behind(memory, "inactive_file ")),
                       .memory_max_bytes = number_in(folder + "/memory.max"),
                       .out_of_memory_kills = number_in(folder + "/memory.events", "oom_kill "),
@@ -136,7 +137,14 @@ Result<os::GroupUse> use_in_second(const std::string& group) {
                       .major_page_faults = number_behind(memory, "pgmajfault "),
                       .processes = number_in(folder + "/pids.current"),
                       .read_bytes = sum_behind(disks, " rbytes="),
-                      .written_bytes = sum_behind(disks, " wbytes=")};
+                      .written_bytes = sum_behind(disks, " wbytes="),
+                      .reads = sum_behind(disks, " rios="),
+                      .writes = sum_behind(disks, " wios="),
+                      .cache_bytes = number_behind(memory, "file "),
+                      .swap_bytes = number_in(folder + "/memory.swap.current"),
+                      .cpu_periods = number_behind(cpu, "nr_periods "),
+                      .throttled_periods = number_behind(cpu, "nr_throttled "),
+                      .throttled_ns = 1000 * number_behind(cpu, "throttled_usec ")};
 }
 
 Result<os::GroupUse> use_in_first(const std::string& group) {
@@ -144,6 +152,8 @@ Result<os::GroupUse> use_in_first(const std::string& group) {
     return std::format("{0}/{1}{2}/{1}.{3}", root, controller, group, name);
   };
   const Bytes memory = TRY(read_text(file("memory", "stat")));
+  const Bytes cpu = text_in(file("cpu", "stat"));
+  const Bytes requests = text_in(file("blkio", "throttle.io_serviced_recursive"));
   const Bytes disks = text_in(file("blkio", "throttle.io_service_bytes_recursive"));
   const std::uint64_t all = number_in(file("memory", "usage_in_bytes"));
   const std::uint64_t limit = number_in(file("memory", "limit_in_bytes"));
@@ -157,7 +167,14 @@ Result<os::GroupUse> use_in_first(const std::string& group) {
                       .major_page_faults = number_behind(memory, "total_pgmajfault "),
                       .processes = number_in(file("pids", "current")),
                       .read_bytes = sum_behind(disks, " Read "),
-                      .written_bytes = sum_behind(disks, " Write ")};
+                      .written_bytes = sum_behind(disks, " Write "),
+                      .reads = sum_behind(requests, " Read "),
+                      .writes = sum_behind(requests, " Write "),
+                      .cache_bytes = number_behind(memory, "total_cache "),
+                      .swap_bytes = number_behind(memory, "total_swap "),
+                      .cpu_periods = number_behind(cpu, "nr_periods "),
+                      .throttled_periods = number_behind(cpu, "nr_throttled "),
+                      .throttled_ns = number_behind(cpu, "throttled_time ")};
 }
 
 }  // namespace

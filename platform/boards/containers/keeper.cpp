@@ -238,6 +238,8 @@ class Keeper::Connection final : public os::StreamObserver {
       kept.input->write(Bytes(frame.content));
       if (kept.input->queued_bytes() > queue_bytes_max) set_reading(false);
     } else if (kept.input && frame.kind == FrameKind::end_of_input) {
+      // Without stdinOnce the input stays open for the next client, and only this session ends.
+      if (!kept.has('o')) return send(FrameKind::ended, "");
       kept.has('t') ? kept.input->write("\x04") : kept.end_input();
     }
   }

@@ -113,10 +113,12 @@ os::DiskFacts PodGround::disk(const std::string& path) {
   struct statvfs system{};
   struct stat file{};
   if (::statvfs(path.c_str(), &system) != 0 || ::stat(path.c_str(), &file) != 0) return {};
-  os::DiskFacts facts{.total_bytes = std::uint64_t{system.f_blocks} * system.f_frsize,
-                      .free_bytes = std::uint64_t{system.f_bavail} * system.f_frsize,
-                      .total_inodes = system.f_files,
-                      .free_inodes = system.f_favail};
+  os::DiskFacts facts{
+      .total_bytes = std::uint64_t{system.f_blocks} * system.f_frsize,
+      .free_bytes = std::uint64_t{system.f_bavail} * system.f_frsize,
+      .total_inodes = system.f_files,
+      .free_inodes = system.f_favail,
+      .used_bytes = std::uint64_t{system.f_blocks - system.f_bfree} * system.f_frsize};
   add_device(file.st_dev, facts);
   return facts;
 }
@@ -132,11 +134,15 @@ Result<os::PodTraffic> PodGround::traffic(const std::string& place) {
   for (std::string_view line : split(table, '\n')) {
     if (!trim(line).starts_with(name)) continue;
     const auto columns = numbers_in(trim(line).substr(name.size()));
-    if (columns.size() < 11) break;
+    if (columns.size() < 12) break;
     return os::PodTraffic{.received_bytes = columns[0],
                           .receive_errors = columns[2],
                           .sent_bytes = columns[8],
-                          .send_errors = columns[10]};
+                          .send_errors = columns[10],
+                          .received_packets = columns[1],
+                          .receive_drops = columns[3],
+                          .sent_packets = columns[9],
+                          .send_drops = columns[11]};
   }
   return fail(ErrorCode::not_found, place + " has no interface eth0");
 }

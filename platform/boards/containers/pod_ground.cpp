@@ -11,6 +11,7 @@
 
 #include "platform/base/text.h"
 #include "platform/boards/containers/groups.h"
+#include "platform/boards/containers/host_paths.h"
 #include "platform/boards/containers/namespaces.h"
 #include "platform/boards/net/route/own_addresses.h"
 #include "platform/boards/net/route/route_socket.h"
@@ -32,6 +33,15 @@ Result<> own(const std::string& path, unsigned mode, os::FileOwner owner) {
   return {};
 }
 
+os::DeviceFile to_device_file(const std::string& path, const struct stat& facts) {
+  return {.path = path,
+          .block = S_ISBLK(facts.st_mode),
+          .major = major(facts.st_rdev),
+          .minor = minor(facts.st_rdev),
+          .mode = facts.st_mode & 0777,
+          .owner = {facts.st_uid, facts.st_gid}};
+}
+
 void add_devices(const std::string& folder, std::vector<os::DeviceFile>& all) {
   for (const std::string& name : names_in(folder)) {
     if (std::ranges::contains(not_shared, name)) continue;
@@ -40,12 +50,7 @@ void add_devices(const std::string& folder, std::vector<os::DeviceFile>& all) {
     if (::lstat(path.c_str(), &facts) != 0) continue;
     if (S_ISDIR(facts.st_mode)) add_devices(path, all);
     if (!S_ISCHR(facts.st_mode) && !S_ISBLK(facts.st_mode)) continue;
-    all.push_back({.path = path,
-                   .block = S_ISBLK(facts.st_mode),
-                   .major = major(facts.st_rdev),
-                   .minor = minor(facts.st_rdev),
-                   .mode = facts.st_mode & 0777,
-                   .owner = {facts.st_uid, facts.st_gid}});
+    all.push_back(to_device_file(path, facts));
   }
 }
 
@@ -61,6 +66,23 @@ Result<> switch_loopback_on(const os::PodPlace& place) {
   auto kernel = TRY(RouteSocket::open());
   const int link = TRY(link_index("lo"));
   return kernel->set_up(link);
+}
+
+/// As containerd 2 does by default. A user namespace does not have all the groups of that range.
+Result<> allow_low_ports_and_ping(const os::PodPlace& place) {
+  Inside inside = TRY(Inside::enter("net", place.folder + "/net"));
+  std::ignore = write_text("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0");
+  if (place.first_user == 0)
+    std::ignore = write_text("/proc/sys/net/ipv4/ping_group_range", "0 2147483647");
+  return {};
+}
+
+Result<std::string> resolved_path(const Descriptor& file) {
+  std::array<char, 4097> path{};
+  const std::string link = std::format("/proc/self/fd/{}", file.get());
+  if (::readlink(link.c_str(), path.data(), path.size() - 1) < 0)
+    return os_failure("reading " + link);
+  return path.data();
 }
 
 /// Where `path` leads when `folder` is all there is; links that lead out of it fail.
@@ -96,17 +118,23 @@ std::string free_temporary_name(const std::string& path) {
   }
 }
 
-/// Makes the folders of `path` that are missing, without following links.
-Result<> make_below(int folder, const std::string& path) {
+/// Makes the folders of `path` that are missing. `resolve` says where links may lead.
+Result<> make_below(int folder, const std::string& path, mode_t mode, std::uint64_t resolve) {
   for (std::size_t end = 0; end != std::string::npos;) {
     end = path.find('/', end + 1);
     const std::string part = path.substr(0, end);
-    if (open_below(folder, part, O_PATH, RESOLVE_BENEATH)) continue;
+    if (open_below(folder, part, O_PATH, resolve)) continue;
     const std::size_t slash = part.rfind('/');
     const std::string above = slash == std::string::npos ? "." : part.substr(0, slash);
-    Descriptor parent = TRY(open_below(folder, above, O_PATH | O_DIRECTORY, RESOLVE_BENEATH));
-    if (::mkdirat(parent.get(), part.substr(slash + 1).c_str(), 0750) != 0)
+    Descriptor parent = TRY(open_below(folder, above, O_PATH | O_DIRECTORY, resolve));
+    const std::string name = part.substr(slash + 1);
+    if (::mkdirat(parent.get(), name.c_str(), mode) != 0) {
+      if (errno == EEXIST) continue;  // another pod was quicker
       return os_failure("making " + part);
+    }
+    const Descriptor made =
+        TRY(open_below(parent.get(), name, O_RDONLY | O_DIRECTORY, RESOLVE_NO_SYMLINKS));
+    ::fchmod(made.get(), mode);  // whatever the umask is; some file systems have no modes
   }
   return {};
 }
@@ -130,6 +158,7 @@ Result<> PodGround::make_place(const os::PodPlace& place) {
   TRY(make("uts"));
   TRY(name_host(place));
   TRY(make("net"));
+  TRY(allow_low_ports_and_ping(place));
   return switch_loopback_on(place);
 }
 
@@ -142,6 +171,17 @@ Result<> PodGround::remove_place(const std::string& folder) {
 Result<> PodGround::make_folder(const std::string& path, unsigned mode, os::FileOwner owner) {
   TRY(make_folders(path, 0755));
   return own(path, mode, owner);
+}
+
+Result<std::string> PodGround::make_folder_inside(const std::string& root,
+                                                  const std::string& path) {
+  const Descriptor top = TRY(open_file(root, O_PATH | O_DIRECTORY));
+  TRY(make_below(top.get(), "./" + path, 0755, RESOLVE_IN_ROOT));
+  const Descriptor found = TRY(open_below(top.get(), path, O_PATH, RESOLVE_IN_ROOT));
+  const std::string prefix = TRY(resolved_path(top));
+  const std::string whole = TRY(resolved_path(found));
+  if (!whole.starts_with(prefix)) return fail(ErrorCode::invalid, path + " leads out of the root");
+  return whole.substr(prefix.size());
 }
 
 Result<> PodGround::mount_memory(const std::string& path, std::uint64_t bytes_max) {
@@ -163,7 +203,9 @@ Result<> PodGround::bind_part(const std::string& folder, const std::string& part
     return fail(ErrorCode::invalid, part + ": expected a path inside the volume");
   TRY(remove_tree(point));
   Descriptor whole = TRY(open_file(folder, O_PATH));
-  TRY(make_below(whole.get(), part));
+  struct stat top{};
+  if (::fstat(whole.get(), &top) != 0) return os_failure("looking at " + folder);
+  TRY(make_below(whole.get(), part, top.st_mode & 07777, RESOLVE_BENEATH));
   Descriptor found = TRY(open_below(whole.get(), part, O_PATH, RESOLVE_BENEATH));
   const std::string source = std::format("/proc/self/fd/{}", found.get());
   if (kind_of(source) == "directory") {
@@ -277,8 +319,17 @@ std::vector<os::DeviceFile> PodGround::devices() {
   return all;
 }
 
+Result<os::DeviceFile> PodGround::device_at(const std::string& path) {
+  struct stat facts{};
+  if (::stat(path.c_str(), &facts) != 0) return os_failure("looking at " + path);
+  if (!S_ISCHR(facts.st_mode) && !S_ISBLK(facts.st_mode))
+    return fail(ErrorCode::invalid, path + " is not a device");
+  return to_device_file(path, facts);
+}
+
 os::MachineFacts PodGround::machine() {
   os::MachineFacts facts;
+  facts.root_in_memory = is_root_in_memory();
   facts.processors = static_cast<unsigned>(std::max(::sysconf(_SC_NPROCESSORS_ONLN), 1L));
   const Bytes memory = read_text("/proc/meminfo").value_or("");
   facts.memory_bytes = kib_in(memory, "MemTotal:") * 1024;

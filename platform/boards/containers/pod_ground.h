@@ -10,6 +10,13 @@ class PodGround final : public os::PodGround {
   Result<> make_place(const os::PodPlace& place) override;
   Result<> remove_place(const std::string& folder) override;
   Result<> make_folder(const std::string& path, unsigned mode, os::FileOwner owner) override;
+  Result<std::string> make_folder_inside(const std::string& root, const std::string& path) override;
+  Result<> create_volume(const std::string& path) override;
+  Result<> delete_volume(const std::string& path) override;
+  Result<> set_volume_group(const std::string& path, std::uint32_t group,
+                            bool on_root_mismatch) override;
+  Result<bool> persist_host_path(const std::string& path, const std::string& store,
+                                 std::string_view kind) override;
   Result<> mount_memory(const std::string& path, std::uint64_t bytes_max) override;
   Result<> bind_part(const std::string& folder, const std::string& part,
                      const std::string& point) override;
@@ -38,6 +45,7 @@ class PodGround final : public os::PodGround {
   std::uint64_t memory_free_bytes() override;
   Result<os::PodTraffic> traffic(const std::string& place) override;
   std::vector<os::DeviceFile> devices() override;
+  Result<os::DeviceFile> device_at(const std::string& path) override;
   os::FolderUse folder_use(const std::string& folder) override;
   os::DiskFacts disk(const std::string& path) override;
 };

@@ -1,0 +1,99 @@
+#include "platform/boards/containers/host_paths.h"
+
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <sys/file.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+
+#include <algorithm>
+#include <format>
+
+#include "platform/base/text.h"
+#include "platform/boards/containers/pod_ground.h"
+#include "platform/boards/system/files.h"
+
+namespace tripod::boards {
+namespace {
+
+std::string store_entry_of(std::string_view path) {
+  std::string name;
+  for (const char c : path.substr(1))
+    name += c == '/' ? "%2F" : c == '%' ? "%25" : std::string_view(&c, 1);
+  return name;
+}
+
+std::string host_path_of(std::string_view entry) {
+  std::string path = "/";
+  for (std::size_t at = 0; at < entry.size(); at += entry[at] == '%' ? 3U : 1U)
+    path += entry.substr(at).starts_with("%2F") ? '/' : entry[at];
+  return path;
+}
+
+Result<> make_entry(const std::string& path, bool is_file) {
+  if (!is_file) return make_folders(path, 0755);
+  TRY(open_file(path, O_RDONLY | O_CREAT, 0644));
+  return {};
+}
+
+/// Other helper processes may do the same at this moment.
+Result<> mount_entry(const std::string& store, const std::string& point, bool is_file, dev_t root) {
+  TRY(make_folders(store, 0700));
+  const Descriptor lock = TRY(open_file(store, O_RDONLY | O_DIRECTORY));
+  if (::flock(lock.get(), LOCK_EX) != 0) return os_failure("locking " + store);
+  struct stat status{};
+  if (::stat(point.c_str(), &status) == 0 && status.st_dev != root) return {};
+  const std::string entry = std::format("{}/{}", store, store_entry_of(point));
+  TRY(make_entry(entry, is_file));
+  TRY(make_entry(point, is_file));
+  if (::mount(entry.c_str(), point.c_str(), nullptr, MS_BIND, nullptr) != 0)
+    return os_failure(std::format("mounting {} on {}", entry, point));
+  return {};
+}
+
+}  // namespace
+
+bool is_root_in_memory() {
+  struct statfs root{};
+  if (::statfs("/", &root) != 0) return false;
+  const auto type = static_cast<std::uint32_t>(root.f_type);
+  return type == TMPFS_MAGIC || type == RAMFS_MAGIC;
+}
+
+void unmount_host_paths(const std::string& store) {
+  for (const std::string& entry : names_in(store))
+    while (::umount2(host_path_of(entry).c_str(), MNT_DETACH) == 0) continue;
+}
+
+Result<bool> PodGround::persist_host_path(const std::string& path, const std::string& store,
+                                          std::string_view kind) {
+  struct stat root{};
+  if (::stat("/", &root) != 0) return os_failure("looking at /");
+  std::vector<std::string_view> parts = split(path, '/');
+  std::erase_if(parts, [](std::string_view part) { return part.empty() || part == "."; });
+  std::string point;
+  for (std::size_t at = 0; at < parts.size(); ++at) {
+    point += std::format("/{}", parts[at]);
+    struct stat status{};
+    const bool exists = ::stat(point.c_str(), &status) == 0;
+    if (exists && status.st_dev != root.st_dev) return true;
+    std::string stored = kind_of(std::format("{}/{}", store, store_entry_of(point)));
+    if (stored.empty() && exists) continue;
+    // The root had this folder when that entry was made.
+    const auto is_below = [&](const std::string& entry) {
+      return host_path_of(entry).starts_with(point + "/");
+    };
+    if (stored.empty() && std::ranges::any_of(names_in(store), is_below)) {
+      TRY(make_folders(point, 0755));
+      continue;
+    }
+    if (stored.empty() && kind.empty()) return true;
+    if (stored.empty()) stored = at + 1 == parts.size() ? kind : "directory";
+    TRY(mount_entry(store, point, stored == "file", root.st_dev));
+    return true;
+  }
+  return false;
+}
+
+}  // namespace tripod::boards

@@ -1,0 +1,73 @@
+// The part of PodGround that creates, deletes and changes the folders of persistent volumes.
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <format>
+#include <memory>
+
+#include "platform/boards/containers/pod_ground.h"
+#include "platform/boards/system/files.h"
+
+namespace tripod::boards {
+namespace {
+
+constexpr int group_walk_depth_max = 400;  // each level holds two descriptors
+
+mode_t group_bits(const struct stat& status) {
+  return S_ISDIR(status.st_mode) ? 02770 : 0660;
+}
+
+bool has_group(const struct stat& status, gid_t group) {
+  return status.st_gid == group && (status.st_mode & group_bits(status)) == group_bits(status);
+}
+
+/// `file` is an O_PATH descriptor, so a container that swaps in a link meanwhile gains nothing. A
+/// folder is changed after its content: an interrupted walk leaves the top one as it was.
+void apply_group(const Descriptor& file, gid_t group, int depth) {
+  struct stat status{};
+  if (::fstat(file.get(), &status) != 0) return;
+  const std::string path = std::format("/proc/self/fd/{}", file.get());
+  if (S_ISDIR(status.st_mode) && depth < group_walk_depth_max) {
+    const std::unique_ptr<DIR, int (*)(DIR*)> listing(::opendir(path.c_str()),
+                                                      [](DIR* each) { return ::closedir(each); });
+    while (const dirent* entry = listing ? ::readdir(listing.get()) : nullptr) {
+      if (const std::string_view name = entry->d_name; name == "." || name == "..") continue;
+      apply_group(Descriptor(::openat(file.get(), entry->d_name, O_PATH | O_NOFOLLOW | O_CLOEXEC)),
+                  group, depth + 1);
+    }
+  }
+  if (has_group(status, group)) return;
+  std::ignore = ::fchownat(file.get(), "", static_cast<uid_t>(-1), group, AT_EMPTY_PATH);
+  if (!S_ISLNK(status.st_mode))
+    ::chmod(path.c_str(), (status.st_mode & 07777) | group_bits(status));
+}
+
+}  // namespace
+
+Result<> PodGround::set_volume_group(const std::string& path, std::uint32_t group,
+                                     bool on_root_mismatch) {
+  const Descriptor top = TRY(open_file(path, O_PATH));
+  struct stat status{};
+  if (::fstat(top.get(), &status) != 0) return os_failure("looking at " + path);
+  if (!on_root_mismatch || !has_group(status, group)) apply_group(top, group, 0);
+  return {};
+}
+
+Result<> PodGround::create_volume(const std::string& path) {
+  TRY(make_folder(path.substr(0, path.rfind('/')), 0700, {}));
+  TRY(make_folder(path, 0777, {}));
+  const Descriptor folder = TRY(open_file(path, O_RDONLY | O_DIRECTORY));
+  if (::fsync(folder.get()) != 0) return os_failure("syncing " + path);
+  return {};
+}
+
+Result<> PodGround::delete_volume(const std::string& path) {
+  TRY(remove_tree(path));
+  ::rmdir(path.substr(0, path.rfind('/')).c_str());
+  return {};
+}
+
+}  // namespace tripod::boards
