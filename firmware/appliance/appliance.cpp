@@ -461,7 +461,10 @@ void Appliance::end(boards::Ending ending, std::string_view why) {
 }
 
 Task<void> Appliance::shut_down(boards::Ending ending) {
-  if (server_) co_await server_->stop(patience_to_stop);
+  Duration timeout = patience_to_stop;
+  if (booted_.runs_pods) timeout += booted_.config->kubelet.options.shutdown_timeout();
+  if (server_) co_await server_->stop(timeout);
+  if (watchdog_) watchdog_->feed();
   if (booted_.runs_pods) co_await end_pods(&loop_, log_);
   if (time_ && time_->synchronized() && booted_.data == DataState::writable) {
     std::ignore = save_time(machine_.world().storage, saved_time_file, loop_.wall_now());

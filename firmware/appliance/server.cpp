@@ -9,7 +9,7 @@
 namespace tripod::appliance {
 namespace {
 
-constexpr int signal_terminate = 15;
+constexpr int signal_shut_down = 10;  // SIGUSR1: the server ends its pods first
 constexpr int signal_kill = 9;
 constexpr int output_reads_max = 8;  // of what is left in the pipe: 64 KiB
 constexpr std::string_view record_prefix = "crash-";
@@ -155,7 +155,7 @@ Task<void> Server::stop(Duration patience) {
   stopping_ = true;
   restart_.reset();
   if (!state_.running) co_return;
-  boards::signal_child(child_.pid, signal_terminate);
+  boards::signal_child(child_.pid, signal_shut_down);
   auto hard = loop_.call_at(loop_.now() + patience, [this] {
     log_.warn("server does not stop; killing it");
     boards::signal_child(child_.pid, signal_kill);

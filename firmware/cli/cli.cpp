@@ -233,6 +233,7 @@ struct Running {
   std::string waits_for;
   async::Signal stop;
   bool asked_to_stop = false;
+  bool machine_goes_down = false;
   int exit_code = 0;
 
   boards::Heartbeat health() const {
@@ -278,6 +279,7 @@ Task<void> live(Running* running, node::Config config, Scope* starting, Scope* b
   if (started) {
     running->hang_detector->limit_turns();
     co_await running->stop.wait();
+    if (running->machine_goes_down) co_await running->node->shut_down_pods();
   } else if (!running->asked_to_stop) {
     running->exit_code = complain(started.error().message);
   }
@@ -354,8 +356,9 @@ int run(std::span<const std::string> arguments) {
     Scope beats(machine->loop());
     Scope starting(machine->loop());
     Scope scope(machine->loop());
-    for (int number : {SIGTERM, SIGINT}) {
-      machine->loop().on_signal(number, [&] {
+    for (int number : {SIGTERM, SIGINT, SIGUSR1}) {
+      machine->loop().on_signal(number, [&, number] {
+        running.machine_goes_down = number == SIGUSR1;
         running.asked_to_stop = true;
         running.stop.notify();
         starting.cancel();

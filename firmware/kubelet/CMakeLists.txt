@@ -16,7 +16,9 @@ tripod_library(kubelet COLD
     usage/meter.cpp usage/pages.cpp volumes/csi/csi.cpp volumes/csi/drivers.cpp volumes/csi/messages.cpp volumes/nfs.cpp
     pod_worker.cpp pods/admission.cpp pods/records.cpp pods/status.cpp pods/steps.cpp
     probing/checker.cpp starter.cpp status_writer.cpp volumes/files.cpp volumes/jobs.cpp volumes/volumes.cpp
-    volumes/file_volumes.cpp volumes/object_reader.cpp
+    volumes/file_volumes.cpp volumes/object_reader.cpp volumes/local_jobs.cpp volumes/csi/expansion.cpp
+    devices/cdi.cpp devices/device_plugins.cpp devices/dra.cpp plugins/rpc.cpp plugins/watcher.cpp
+    probing/worker_probes.cpp sandbox/worker_sandbox.cpp usage/operations.cpp
   DEPS tripod_kubelet_images tripod_kubelet_node tripod_kubelet_streams tripod_kube_client tripod_kube tripod_async
        tripod_dns tripod_grpc tripod_http tripod_json tripod_sensors tripod_yaml tripod_base)
 # Apart from its callers: tests/functional/faulty_board has the linker wrap a function of it.

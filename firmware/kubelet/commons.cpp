@@ -36,6 +36,18 @@ std::string Commons::group_of(const json::Value& pod) const {
   return all_pods_group() + group_below_all_pods(pod);
 }
 
+json::Value Commons::read_record(const std::string& file) const {
+  constexpr std::size_t bytes_max = 8 * 1024 * 1024;  // holds the largest pod
+  const auto piece = ground.read_piece(file, 0, bytes_max);
+  if (!piece) return nullptr;
+  return json::parse(piece->bytes, {.bytes_max = bytes_max}).value_or(json::Value());
+}
+
+Task<Result<>> Commons::write_record(std::string file, json::Value record) {
+  const std::string text = json::serialize(record);
+  co_return co_await on_lane([&] { return ground.write_file(file, text, 0600, {}); });
+}
+
 Result<> Commons::bound_pod(const json::Value& pod) const {
   return ground.bound_group(group_of(pod), pod_limits(pod, options, machine));
 }

@@ -9,6 +9,7 @@
 #include "firmware/kubelet/images/images.h"
 #include "firmware/kubelet/making/references.h"
 #include "firmware/kubelet/options.h"
+#include "firmware/kubelet/usage/operations.h"
 #include "firmware/kubelet/volumes/object_reader.h"
 #include "firmware/network/pod_network.h"
 #include "platform/os/containers.h"
@@ -17,6 +18,8 @@
 namespace tripod::kubelet {
 
 class Csi;
+class DevicePlugins;
+class Dra;
 
 struct Commons {
   const Options& options;
@@ -32,12 +35,16 @@ struct Commons {
   Logger log;
   WallTime started = world.clock.wall_now();
   Csi* csi = nullptr;
+  DevicePlugins* device_plugins = nullptr;
+  Dra* dra = nullptr;
+  OperationMetrics* metrics = nullptr;
   os::MachineFacts machine = {};
   json::Value allocatable = {};  // of the node
   /// Those that the variables of a pod in this namespace name; `all`: not `kubernetes` alone.
   std::function<std::vector<kube::ObjectPtr>(std::string_view name_space, bool all)> services = {};
   ObjectReader objects{api};
   MemoryBudget memory_budget{};
+  std::multimap<std::string, std::string> volume_users = {};  // pod uids by a local volume's path
 
   /// Work with the ground, beside the loop.
   template <typename Work>
@@ -60,6 +67,9 @@ struct Commons {
   /// "/kubepods", and "/kubepods/burstable/pod1234".
   std::string all_pods_group() const;
   std::string group_of(const json::Value& pod) const;
+  /// On the lane: a file of JSON; null when it is none.
+  json::Value read_record(const std::string& file) const;
+  Task<Result<>> write_record(std::string file, json::Value record);
   /// On the lane: makes the pod's control group, with its limits.
   Result<> bound_pod(const json::Value& pod) const;
   /// MemoryBudget::reserve(), with the pod's own memory limit.

@@ -10,23 +10,19 @@
 #include "firmware/kubelet/remains.h"
 #include "firmware/kubelet/sandbox/pause.h"
 #include "firmware/kubelet/static/manifest.h"
+#include "firmware/kubelet/volumes/local_jobs.h"
 #include "platform/async/child_scope.h"
+#include "platform/json/items.h"
 
 namespace tripod::kubelet {
 namespace {
 
-constexpr std::size_t record_bytes_max = 8 * 1024 * 1024;  // holds the largest pod
 constexpr Duration first_image_look = std::chrono::seconds(10);
 constexpr Duration static_period = std::chrono::seconds(2);
+constexpr Duration plugin_period = std::chrono::seconds(2);
+constexpr Duration shutdown_poll_period = std::chrono::milliseconds(100);
 constexpr Duration sweep_pause = std::chrono::seconds(5);
 constexpr Duration image_period = std::chrono::minutes(5);
-
-/// A file of JSON; null when it is none.
-json::Value read_json(os::PodGround& ground, const std::string& file) {
-  auto piece = ground.read_piece(file, 0, record_bytes_max);
-  if (!piece) return nullptr;
-  return json::parse(piece->bytes, {.bytes_max = record_bytes_max}).value_or(json::Value());
-}
 
 }  // namespace
 
@@ -46,6 +42,7 @@ Kubelet::Kubelet(http::Transport& api, os::World world, PodMachine machine, Imag
            {.user_agent = "kubelet/" + options_.version,
             .may_write = {},
             .texts = std::move(texts),
+            .metrics = &metrics_.registry(),
             .quarantine = options_.quarantine}),
       events_(api_, log_.named("events"), "kubelet", options_.node_name),
       pods_(api_, world.entropy, log_, kube::resources::pods,
@@ -74,9 +71,15 @@ Kubelet::Kubelet(http::Transport& api, os::World world, PodMachine machine, Imag
                 }),
       guard_(commons_, [this] { return workers(); }, [this] { note_pressure(); }) {
   commons_.csi = &csi_;
+  commons_.device_plugins = &device_plugins_;
+  commons_.dra = &dra_;
+  commons_.metrics = &metrics_;
   reporter_.observe([this](const json::Value& node) {
     if (const json::Value* amounts = json::find(node, "status", "allocatable"))
       commons_.allocatable = *amounts;
+    // A pod waits for its devices and is not rejected: their plugin may be just starting.
+    for (const auto& [resource, count] : facts_.devices)
+      json::erase(commons_.allocatable, {resource});
   });
 }
 
@@ -91,6 +94,39 @@ std::vector<PodWorker*> Kubelet::workers() {
 void Kubelet::note_pressure() {
   facts_.pressure = guard_.pressure();
   reporter_.hurry();
+}
+
+void Kubelet::on_devices_changed() {
+  const auto counts = device_plugins_.counts();
+  if (std::exchange(facts_.devices, counts) != counts) reporter_.hurry();
+}
+
+Task<void> Kubelet::poll_plugins() {
+  PluginWatcher watcher(commons_, {{"CSIPlugin", &csi_.drivers()}, {"DRAPlugin", &dra_}});
+  do {
+    co_await watcher.poll();
+    co_await csi_.report_use();
+    co_await dra_.remove_stale_slices();
+  } while (co_await async::sleep_for(world_.clock, plugin_period));
+}
+
+Task<void> Kubelet::shut_down() {
+  shuts_down_ = true;
+  facts_.trouble = "node is shutting down";
+  reporter_.hurry();
+  for (const bool critical : {false, true}) {
+    const Duration grace =
+        critical ? Duration(Options::critical_grace_period) : options_.shutdown_grace_period;
+    const Duration notice = Options::shutdown_notice;
+    const auto is_due = [&](const PodWorker* worker) {
+      return is_critical_pod(worker->pod()) == critical && !worker->has_shut_down();
+    };
+    for (PodWorker* worker : workers())
+      if (is_due(worker)) worker->shut_down(notice, grace);
+    const MonotonicTime deadline = world_.clock.now() + notice + grace + Options::shutdown_notice;
+    while (std::ranges::any_of(workers(), is_due) && world_.clock.now() < deadline)
+      if (!co_await async::sleep_for(world_.clock, shutdown_poll_period)) co_return;
+  }
 }
 
 std::vector<kube::ObjectPtr> Kubelet::services_for(std::string_view name_space, bool all) const {
@@ -144,7 +180,7 @@ Task<void> Kubelet::restore() {
     const std::string path = std::format("{}/{}", options_.run_folder, folder);
     for (const std::string& name : ground.names_in(path)) {
       if (ground.kind_of(std::format("{}/{}", path, name)) == "directory")
-        records.emplace_back(name, read_json(ground, std::format("{}/{}/record", path, name)));
+        records.emplace_back(name, commons_.read_record(std::format("{}/{}/record", path, name)));
     }
     return records;
   };
@@ -154,6 +190,8 @@ Task<void> Kubelet::restore() {
     const json::Value* pod = json::find(record, "pod");
     if (pod == nullptr) continue;
     const std::string uid(kube::uid_of(*pod));
+    for (const json::Value& path : json::items_of(record, "localVolumes"))
+      commons_.volume_users.emplace(json::as_string(path), uid);
     PodView view;
     view.placed = json::get_bool(record, "placed");
     if (const json::Value* failed = json::find(record, "failed")) {
@@ -205,6 +243,7 @@ Task<void> Kubelet::restore_runs(std::vector<std::pair<std::string, json::Value>
 void Kubelet::begin(kube::ObjectPtr pod, PodView view) {
   const std::string uid(kube::uid_of(*pod));
   workers_[uid] = std::make_unique<Entry>(commons_, statuses_, std::move(pod), std::move(view));
+  if (shuts_down_) workers_[uid]->worker.shut_down({}, options_.shutdown_grace_period);
   living_->spawn(live(uid));
   guard_.wake();
 }
@@ -228,10 +267,16 @@ void Kubelet::on_change(const kube::Change& change) {
   if (!mirrored_uid(*change.now).empty()) return on_mirror(*change.now);
   if (const auto known = workers_.find(uid); known != workers_.end())
     return known->second->worker.update(change.now);
+  if (is_local_volume_job(*change.now)) {
+    if (before != uid) living_->spawn(run_local_volume_job(&commons_, change.now));
+    return;
+  }
   PodView view = view_of_status(*change.now);
   const bool is_new = view.containers.empty() && !kube::is_pod_finished(*change.now);
   auto refusal = is_new ? refusal_under(guard_.pressure(), *change.now) : std::nullopt;
-  if (is_new && !refusal) refusal = refusal_of(*change.now, requested(), &commons_.allocatable);
+  if (is_new && !refusal)
+    refusal = refusal_of(*change.now, requested(), &commons_.allocatable,
+                         options_.allowed_unsafe_sysctls);
   if (is_new && !refusal && has_port_of(*change.now)) refusal = port_refusal();
   if (refusal) {
     commons_.note(*change.now, kube::EventType::warning, refusal->reason, refusal->message);
@@ -288,7 +333,7 @@ Task<void> Kubelet::sweep() {
     left = false;
     for (const std::string& uid : co_await uids_with_folders(&commons_)) {
       if (workers_.contains(uid)) continue;
-      const bool released = (co_await csi_.release(uid)).has_value();
+      const bool released = (co_await release_from_plugins(&commons_, uid)).has_value();
       left = left || !released;  // its driver has not come yet
       if (!released || workers_.contains(uid)) continue;
       std::ignore = co_await machine_.network.detach(uid, commons_.network_namespace(uid));
@@ -379,9 +424,12 @@ Task<void> Kubelet::run() {
     log_.error("no images", LogField("why", started.error().message));
   co_await restore();
   co_await csi_.restore();
+  co_await dra_.restore();
+  co_await device_plugins_.restore();
   co_await update_static_pods();
   if (!options_.pod_manifest_path.empty()) scope.spawn(follow_static_pods());
-  scope.spawn(csi_.run());
+  scope.spawn(device_plugins_.run());
+  scope.spawn(poll_plugins());
   scope.spawn(events_.run());
   scope.spawn(pods_.run());
   scope.spawn(services_.run());

@@ -11,6 +11,8 @@
 
 #include "firmware/kube/client/informer.h"
 #include "firmware/kube/quota/amounts.h"
+#include "firmware/kubelet/devices/device_plugins.h"
+#include "firmware/kubelet/devices/dra.h"
 #include "firmware/kubelet/guard/guard.h"
 #include "firmware/kubelet/node/node_object.h"
 #include "firmware/kubelet/node/reporter.h"
@@ -36,6 +38,9 @@ class Kubelet {
   ~Kubelet();
 
   Task<void> run();
+  /// While run() goes on: ends all containers with their hooks, because the machine goes down. The
+  /// pods stay on this node, and start again after the reboot.
+  Task<void> shut_down();
 
   /// For its doors. Null: no such pod is here.
   const PodWorker* find(std::string_view name_space, std::string_view pod) const;
@@ -60,6 +65,8 @@ class Kubelet {
   /// What is left of pods that are gone, once all pods are known.
   Task<void> sweep();
   Task<void> look_at_images();
+  Task<void> poll_plugins();
+  void on_devices_changed();
   std::vector<PodWorker*> workers();
   void note_pressure();
   /// Reads the static pods once; then follows their files and mirror pods.
@@ -79,6 +86,7 @@ class Kubelet {
   os::World world_;
   PodMachine machine_;
   Logger log_;
+  OperationMetrics metrics_{world_};
   kube::Client api_;
   kube::EventRecorder events_;
   kube::Informer pods_;
@@ -89,10 +97,13 @@ class Kubelet {
   NodeReporter reporter_;
   Guard guard_;
   Csi csi_{commons_};
+  Dra dra_{commons_};
+  DevicePlugins device_plugins_{commons_, [this] { on_devices_changed(); }};
   StaticPods static_pods_{commons_, pods_};
   std::map<std::string, std::unique_ptr<Entry>> workers_;  // by uid
   std::map<std::string, Restored> restored_;  // by uid, until it is known which are still wanted
   Scope* living_ = nullptr;
+  bool shuts_down_ = false;
 };
 
 }  // namespace tripod::kubelet

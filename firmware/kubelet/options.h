@@ -1,6 +1,7 @@
 #pragma once
 // What a node is told about itself. Names as in the original's KubeletConfiguration.
 
+#include <chrono>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -28,6 +29,19 @@ struct Options {
   std::string pod_manifest_path;                 // the folder of static pods; empty: there are none
   std::string version;                           // of this program
   const kube::Quarantine* quarantine = nullptr;  // of the board; outlives its user
+  std::vector<std::string> allowed_unsafe_sysctls = {};
+  std::vector<std::string> cdi_spec_dirs = {};
+  std::string host_path_store = {};  // on the disk, for a machine whose root is in memory
+  std::chrono::milliseconds shutdown_grace_period = std::chrono::seconds(30);
+
+  /// Other nodes get so long to see that a pod is not ready, before it is told to end.
+  static constexpr std::chrono::seconds shutdown_notice{3};
+  /// For critical pods, which end after the others.
+  static constexpr std::chrono::seconds critical_grace_period{6};
+  /// The most that Kubelet::shut_down() takes.
+  std::chrono::milliseconds shutdown_timeout() const {
+    return shutdown_grace_period + critical_grace_period + 4 * shutdown_notice;
+  }
 };
 
 }  // namespace tripod::kubelet

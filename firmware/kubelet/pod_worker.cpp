@@ -7,17 +7,13 @@
 
 #include "firmware/kube/values/seconds.h"
 #include "firmware/kubelet/doors/logs.h"
-#include "firmware/kubelet/making/names.h"
 #include "firmware/kubelet/making/resources.h"
 #include "firmware/kubelet/making/signals.h"
 #include "firmware/kubelet/pods/admission.h"
 #include "firmware/kubelet/pods/records.h"
 #include "firmware/kubelet/pods/status.h"
-#include "firmware/kubelet/probing/count.h"
 #include "firmware/kubelet/remains.h"
 #include "firmware/kubelet/sandbox/pause.h"
-#include "firmware/kubelet/sandbox/users.h"
-#include "firmware/kubelet/volumes/csi/csi.h"
 #include "firmware/kubelet/volumes/jobs.h"
 #include "platform/async/child_scope.h"
 #include "platform/base/encoding/utf8.h"
@@ -27,28 +23,19 @@ namespace tripod::kubelet {
 namespace {
 
 constexpr std::size_t message_bytes_max = 4096;
-constexpr std::size_t log_tail_bytes_max = 2048;
-constexpr std::size_t host_file_bytes_max = 64 * 1024;
-constexpr std::uint64_t folder_bytes_max = 64 * 1024 * 1024;
+constexpr std::size_t log_tail_bytes_max = 8192;  // with the prefixes of its lines
 constexpr Duration grace_min = std::chrono::seconds(2);
 constexpr std::int64_t grace_by_default_s = 30;
 constexpr Duration kill_patience = std::chrono::seconds(30);
 constexpr Duration image_pause = std::chrono::seconds(5);
 constexpr Duration failure_pause = std::chrono::milliseconds(500);
 constexpr Duration refresh_pause = std::chrono::seconds(60);
-constexpr Duration hook_patience = std::chrono::minutes(10);
-constexpr int failures_max = 6;  // that make the pause longer
-constexpr kube::Resource runtime_classes{"node.k8s.io", "v1", "runtimeclasses", "RuntimeClass",
-                                         false};
-constexpr std::string_view own_runtime = "crun";
+constexpr Duration refresh_timeout = std::chrono::seconds(2);  // a container's start waits for it
+constexpr int failures_max = 6;                                // that make the pause longer
 
 /// "web_default(f3b2...)", as events have it.
 std::string full_name(const json::Value& pod) {
   return std::format("{}_{}({})", kube::name_of(pod), kube::namespace_of(pod), kube::uid_of(pod));
-}
-
-bool has_probe(const json::Value& container, std::string_view which) {
-  return json::get_object(container, which) != nullptr;
 }
 
 Duration grace_of(std::int64_t seconds) {
@@ -59,13 +46,16 @@ Duration grace_of(std::int64_t seconds) {
 std::string text_of(std::string_view log, bool from_begin) {
   if (!from_begin) log.remove_prefix(std::min(log.find('\n'), log.size() - 1) + 1);
   std::string text;
-  for (std::string_view line : split(log, '\n')) {
+  constexpr std::size_t lines_max = 80;
+  constexpr std::size_t text_bytes_max = 2048;
+  const auto lines = split(log, '\n');  // the last one is empty
+  for (std::string_view line : std::span(lines).last(std::min(lines.size(), lines_max + 1))) {
     const auto parts = parse_log_line(line);
     if (!parts) continue;
     text += parts->text;
     if (parts->whole) text += '\n';
   }
-  return text;
+  return text.substr(text.size() - std::min(text.size(), text_bytes_max));
 }
 
 /// "3.log" and "3.log.20261223-051041": all but those of the last two runs.
@@ -75,19 +65,6 @@ void remove_old_logs(os::PodGround& ground, const std::string& folder, int lates
     if (attempt && *attempt < latest - 1)
       std::ignore = ground.remove_tree(std::format("{}/{}", folder, name));
   }
-}
-
-const Member* find_member(const std::vector<Member>& members, std::string_view name) {
-  const auto found = std::ranges::find(members, name, &Member::name);
-  return found == members.end() ? nullptr : &*found;
-}
-
-/// A container that is stopped for its health has failed, whatever code it ends with.
-bool outlives_a_kill(const json::Value& pod, std::string_view container) {
-  constexpr int killed = 137;
-  const std::vector<Member> members = members_of(pod);
-  const Member* member = find_member(members, container);
-  return member != nullptr && starts_again(pod, *member, killed);
 }
 
 /// They are added while a pod runs, so they can take it beyond check_counts(). False: none was to
@@ -110,7 +87,9 @@ PodWorker::PodWorker(Commons& commons, StatusWriter& statuses, kube::ObjectPtr p
       volumes_(commons),
       starter_(commons, volumes_),
       checker_(commons),
-      since_(commons.world.clock.wall_now()) {}
+      since_(commons.world.clock.wall_now()) {
+  if (view_.containers.empty()) pending_since_ = commons.world.clock.now();
+}
 
 void PodWorker::update(kube::ObjectPtr pod) {
   // Others say that a pod is not ready when they do not hear of its node; it is told anew then.
@@ -121,8 +100,15 @@ void PodWorker::update(kube::ObjectPtr pod) {
       json::get_array(*pod, "spec", "readinessGates") == nullptr;
   const bool ended = must_end();
   const Duration patience = grace();
-  if (!json::equal_semantic(kube::labels_of(*pod_), kube::labels_of(*pod)))
-    commons_.network.update(pod);
+  const auto has_new = [&](std::string_view field) {
+    return !json::equal_semantic(json::find(*pod_, "metadata", field),
+                                 json::find(*pod, "metadata", field));
+  };
+  if (has_new("labels")) commons_.network.update(pod);
+  if (volumes_ready_ && (has_new("labels") || has_new("annotations"))) {
+    refresh_at_ = commons_.world.clock.now();
+    woken_.notify();
+  }
   pod_ = std::move(pod);
   const bool hurries = grace() < patience;  // it was deleted once more, with less time
   if (same && !hurries) return;
@@ -148,17 +134,40 @@ void PodWorker::evict(std::string message, bool at_once) {
   woken_.notify();
 }
 
+void PodWorker::shut_down(Duration notice, Duration grace_max) {
+  if (shutdown_) return;
+  shutdown_ = Shutdown{notice, grace_max};
+  if (working_ != nullptr) working_->cancel();
+  woken_.notify();
+}
+
+Task<void> PodWorker::stop_for_shutdown() {
+  const bool runs =
+      std::ranges::any_of(view_.containers, [](const auto& entry) { return entry.second.runs(); });
+  for (auto& [name, own] : view_.containers) own.ready = false;
+  if (runs) report();
+  if (runs && !co_await async::sleep_for(commons_.world.clock, shutdown_->notice)) co_return;
+  co_await settle();
+  shutdown_->is_reported = true;
+  co_await stop_all();
+  shutdown_->is_done = true;
+}
+
 void PodWorker::look() {
   ended_.notify();
   woken_.notify();
 }
 
 void PodWorker::report(bool ended) {
-  statuses_.set(*pod_, make_status(*pod_, view_,
+  if (shutdown_ && shutdown_->is_reported) return;
+  json::Value status = make_status(*pod_, view_,
                                    {.host_ips = commons_.options.node_ips,
                                     .since = since_,
                                     .ended = ended,
-                                    .now = commons_.world.clock.wall_now()}));
+                                    .now = commons_.world.clock.wall_now()});
+  if (pending_since_ && json::get_string(status, "phase") == "Running")
+    commons_.metrics->pod_started(*std::exchange(pending_since_, std::nullopt));
+  statuses_.set(*pod_, std::move(status));
 }
 
 void PodWorker::try_again(Duration pause) {
@@ -183,7 +192,10 @@ Task<void> PodWorker::live() {
   async::ScopeCore& scope = co_await async::current_scope();
   while (!scope.cancelled()) {
     again_.reset();
+    if (shutdown_) co_return co_await stop_for_shutdown();
     const bool ends = must_end();
+    const MonotonicTime began = commons_.world.clock.now();
+    const char* operation = ends ? "kill" : view_.placed ? "sync" : "create";
     {
       async::ChildScope working(scope);
       working_ = &working;
@@ -192,6 +204,7 @@ Task<void> PodWorker::live() {
       working_ = nullptr;
     }
     if (scope.cancelled()) break;
+    commons_.metrics->pod_synced(operation, began);
     if (!ends && must_end()) continue;
     if (ends && finished_) {
       if (removed_) {
@@ -218,6 +231,7 @@ bool PodWorker::within_deadline() {
   }
   view_.failed = {"DeadlineExceeded",
                   "Pod was active on the node longer than the specified deadline"};
+  commons_.note(*pod_, kube::EventType::normal, view_.failed->reason, view_.failed->message);
   woken_.notify();
   return false;
 }
@@ -227,8 +241,8 @@ Task<void> PodWorker::refresh_volumes() {
   if (!volumes_.may_change()) co_return;
   const MonotonicTime now = commons_.world.clock.now();
   if (now >= refresh_at_) {
-    if (refresh_at_ != MonotonicTime()) std::ignore = co_await volumes_.prepare(pod_);
-    refresh_at_ = now + refresh_pause;
+    if (std::exchange(refresh_at_, now + refresh_pause) != MonotonicTime())
+      std::ignore = co_await volumes_.prepare(pod_, true);
   }
   try_again(refresh_at_ - now);
 }
@@ -267,22 +281,19 @@ Task<void> PodWorker::resize() {
   });
 }
 
-Task<void> PodWorker::sync() {
-  co_await settle();
+Task<bool> PodWorker::prepare_sandbox(Steps* steps) {
   const kube::ObjectPtr pod = pod_;
-  if (!finished_ && !within_deadline()) co_return;
-  Steps steps = next_steps(*pod, view_);
-  if (finished_ || steps.over || kube::is_pod_finished(*pod)) co_return co_await finish();
   const auto failed = [&](std::string_view reason, const Error& error) {
-    if (error == ErrorCode::cancelled) return;
+    if (error == ErrorCode::cancelled) return false;
     commons_.note(*pod, kube::EventType::warning, reason, error.message);
     failures_ = std::min(failures_ + 1, failures_max);
     try_again(failure_pause * (1 << failures_));
     report();
+    return false;
   };
   if (const Result<> fits = check_counts(*pod); !fits) {
     if (!view_.placed) co_return failed("FailedCreatePodSandBox", fits.error());
-    if (skip_ephemeral_containers(*pod, steps)) {
+    if (skip_ephemeral_containers(*pod, *steps)) {
       commons_.note(*pod, kube::EventType::warning, "Failed",
                     "Ephemeral containers are not started: " + fits.error().message);
     }
@@ -294,7 +305,9 @@ Task<void> PodWorker::sync() {
     volumes_ready_ = true;
   }
   if (!view_.placed) {
+    const MonotonicTime began = commons_.world.clock.now();
     auto placed = co_await make_place();
+    commons_.metrics->runtime_operation("run_podsandbox", began, placed.has_value());
     if (!placed) {
       co_return failed(
           "FailedCreatePodSandBox",
@@ -303,9 +316,49 @@ Task<void> PodWorker::sync() {
     report();
   }
   failures_ = 0;
+  co_return true;
+}
+
+/// Without hooks and grace. The pod keeps its sandbox and volumes, and begins with its init
+/// containers.
+Task<void> PodWorker::restart_all() {
+  const kube::ObjectPtr pod = pod_;
+  std::vector<std::string> names;
+  for (const Member& member : members_of(*pod))
+    if (member.kind != Member::Kind::ephemeral && view_.of(member.name).latest)
+      names.emplace_back(member.name);
+  view_.restarts_all = true;
+  report();
+  for (const std::string& name : names) co_await stop(name, "", Duration());
+  if (std::ranges::any_of(names, [&](const auto& name) { return view_.of(name).runs(); }))
+    co_return;
+  view_.restarts_all = false;
+  for (const std::string& name : names) {
+    ContainerView& own = view_.containers[name];
+    own.again = own.earlier = own.latest->superseded = true;
+  }
+  for (const std::string& name : names) {
+    const Run& run = *view_.of(name).latest;
+    std::ignore = co_await commons_.write_record(commons_.container_folder(run.id) + "/record",
+                                                 to_json(run, kube::uid_of(*pod)));
+  }
+  woken_.notify();
+}
+
+Task<void> PodWorker::sync() {
+  co_await settle();
+  const kube::ObjectPtr pod = pod_;
+  if (!finished_ && !within_deadline()) co_return;
+  if (finished_ || kube::is_pod_finished(*pod)) co_return co_await finish();
+  if (must_restart_all(*pod, view_)) co_return co_await restart_all();
+  Steps steps = next_steps(*pod, view_);
+  if (steps.over) co_return co_await finish();
+  if (!co_await prepare_sandbox(&steps)) co_return;
   for (const Steps::Stop& stop : steps.stop) {
-    view_.containers[std::string(stop.container)].again = outlives_a_kill(*pod, stop.container);
-    co_await this->stop(std::string(stop.container), stop.why, grace_after_probe(stop.container));
+    view_.containers[std::string(stop.container)].again =
+        stop.replaced || outlives_a_kill(*pod, stop.container);
+    co_await this->stop(std::string(stop.container), stop.why,
+                        stop.replaced ? grace() : grace_after_probe(stop.container));
   }
   const async::ScopeCore& scope = co_await async::current_scope();
   for (std::string_view name : steps.start)
@@ -334,6 +387,8 @@ Task<void> PodWorker::settle_run(std::string container, os::ContainerEnd end) {
   const Run run = *view_.containers[container].latest;
   const std::string group = std::format("{}/{}", commons_.group_of(*pod), run.id);
   const auto use = co_await commons_.on_lane([&] { return commons_.ground.group_use(group); });
+  // As after the reboot, if there is none: its code says nothing of whether its work was done.
+  if (shutdown_ && shutdown_->is_reported) end.known = false;
   RunEnd ended{.code = end.known ? end.code : 137, .at = end.at};
   ended.message = co_await last_words(&run, find_member(members, container), ended.code);
   ended.reason = ended.code == 0 ? "Completed" : "Error";
@@ -342,13 +397,13 @@ Task<void> PodWorker::settle_run(std::string container, os::ContainerEnd end) {
   ContainerView& own = view_.containers[container];
   if (!own.runs() || own.latest->id != run.id) co_return;  // somebody else was quicker
   own.latest->end = std::move(ended);
+  own.latest->again = own.again;
+  own.latest->ended_with_pod = ending_since_ && !shutdown_;
   own.started = own.ready = false;
   own.unhealthy.reset();
   own.waiting.reset();
-  const std::string folder = commons_.container_folder(run.id);
-  const std::string record = json::serialize(to_json(*own.latest, kube::uid_of(*pod)));
-  std::ignore = co_await commons_.on_lane(
-      [&] { return commons_.ground.write_file(folder + "/record", record, 0600, {}); });
+  std::ignore = co_await commons_.write_record(commons_.container_folder(run.id) + "/record",
+                                               to_json(*own.latest, kube::uid_of(*pod)));
   co_await remove_run(&commons_, std::string(kube::uid_of(*pod)), run.id);
 }
 
@@ -372,112 +427,14 @@ Task<std::string> PodWorker::last_words(const Run* run, const Member* member, in
   });
 }
 
-Task<Result<>> PodWorker::write_names(std::vector<std::string> ips) {
-  std::vector<std::string> name_servers = commons_.options.cluster_dns;
-  if (name_servers.empty() && uses_cluster_dns(*pod_))
-    name_servers = CO_TRY(co_await commons_.network.name_servers());
-  const json::Value& pod = *pod_;
-  const std::string folder = commons_.run_folder(kube::uid_of(pod));
-  const bool on_host = json::get_bool(pod, "spec", "hostNetwork");
-  co_return co_await commons_.on_lane([&]() -> Result<> {
-    os::PodGround& ground = commons_.ground;
-    const auto machines = [&](const char* path) {
-      return ground.read_inside("/", path, host_file_bytes_max).value_or("");
-    };
-    TRY(ground.make_folder(folder, 0711, {}));
-    const std::string hosts =
-        hosts_text(pod, ips, commons_.options.cluster_domain, machines("etc/hosts"));
-    TRY(ground.write_file(folder + "/hosts", hosts, 0644, {}));
-    const std::string resolver = resolver_text(pod, name_servers, commons_.options.cluster_domain,
-                                               machines(commons_.options.resolv_conf.c_str() + 1));
-    TRY(ground.write_file(folder + "/resolv.conf", resolver, 0644, {}));
-    const std::string name = on_host ? commons_.world.board.hostname()
-                                     : full_host_name_of(pod, commons_.options.cluster_domain);
-    return ground.write_file(folder + "/hostname", name + "\n", 0644, {});
-  });
-}
-
-/// There is but one runtime here, whatever the pod's class calls it.
-Task<Result<>> PodWorker::check_runtime() {
-  std::string name(json::get_string(*pod_, "spec", "runtimeClassName"));
-  if (name.empty()) co_return Result<>{};
-  const auto found = co_await commons_.api.get(runtime_classes, {}, std::move(name));
-  if (!found) co_return fail(ErrorCode::unavailable, found.error().message);
-  const std::string_view handler = json::get_string(*found, "handler");
-  if (handler == own_runtime) co_return Result<>{};
-  co_return fail(ErrorCode::unsupported,
-                 std::format("no runtime for \"{}\" is configured", handler));
-}
-
-/// For what lies in memory of a pod. Its containers write to some of these files: the others of the
-/// node keep their room.
-Task<Result<>> PodWorker::make_folder() {
-  const std::string folder = commons_.run_folder(kube::uid_of(*pod_));
-  co_return co_await commons_.on_lane([&]() -> Result<> {
-    TRY(commons_.ground.make_folder(folder, 0711, {}));
-    return commons_.ground.mount_memory(folder, folder_bytes_max);
-  });
-}
-
-Task<Result<>> PodWorker::make_place() {
-  CO_TRY(co_await check_runtime());
-  const json::Value& pod = *pod_;
-  const std::string uid(kube::uid_of(pod));
-  const std::string name = full_host_name_of(pod, commons_.options.cluster_domain);
-  if (name.size() > host_name_bytes_max) {
-    co_return fail(
-        ErrorCode::invalid,
-        std::format("Failed to construct FQDN from Pod hostname and cluster domain, FQDN "
-                    "{} is too long ({} characters is the max, {} characters requested)",
-                    name, host_name_bytes_max, name.size()));
-  }
-  os::PodPlace place{.folder = commons_.run_folder(uid),
-                     .hostname = name,
-                     .own_network = !json::get_bool(pod, "spec", "hostNetwork"),
-                     .own_ipc = !json::get_bool(pod, "spec", "hostIPC")};
-  CO_TRY(co_await commons_.on_lane([&]() -> Result<> {
-    os::PodGround& ground = commons_.ground;
-    const std::string disk = commons_.disk_folder(uid);
-    TRY(ground.make_folder(disk, 0700, {}));
-    // Logs outlast a power cut, and so does the word where they are.
-    TRY(ground.write_file(disk + "/logs", commons_.log_folder(pod), 0600, {}));
-    TRY(commons_.bound_pod(pod));
-    place.first_user = TRY(take_users(commons_, pod));
-    return ground.make_place(place);
-  }));
-  std::vector<std::string> ips = commons_.options.node_ips;
-  if (place.own_network) {
-    ips = CO_TRY(co_await commons_.network.attach(pod_, commons_.network_namespace(uid)));
-    commons_.network.update(pod_);  // its labels may have changed meanwhile
-  }
-  CO_TRY(co_await write_names(ips));
-  view_.ips = std::move(ips);
-  view_.placed = true;
-  const auto kept = co_await keep_record();
-  view_.placed = kept.has_value();
-  co_return kept;
-}
-
-/// By which the next start of this program finds the pod.
-Task<Result<>> PodWorker::keep_record() {
-  json::Object record{{"pod", *pod_}, {"placed", view_.placed}};
-  json::Array ips;
-  for (const std::string& ip : view_.ips) ips.emplace_back(ip);
-  record["ips"] = std::move(ips);
-  if (view_.failed)
-    record["failed"] =
-        json::Object{{"reason", view_.failed->reason}, {"message", view_.failed->message}};
-  const std::string text = json::serialize(record);
-  const std::string file = commons_.run_folder(kube::uid_of(*pod_)) + "/record";
-  co_return co_await commons_.on_lane(
-      [&] { return commons_.ground.write_file(file, text, 0600, {}); });
-}
-
 Task<void> PodWorker::start(std::string container) {
   const kube::ObjectPtr pod = pod_;
   int attempt = 0;
   if (ContainerView& own = view_.containers[container]; own.latest) {
     RestartPause& pause = pauses_[container];
+    if (own.latest->image !=
+        json::get_string(find_member(members_of(*pod), container)->spec, "image"))
+      pause = {};
     if (const auto wait = pause.take(own.latest->end->at, commons_.world.clock.wall_now())) {
       own.waiting = {"CrashLoopBackOff",
                      std::format("back-off {} restarting failed container={} pod={}",
@@ -488,7 +445,13 @@ Task<void> PodWorker::start(std::string container) {
       co_return try_again(*wait);
     }
     attempt = std::min(own.latest->attempt, INT32_MAX - 1) + 1;
+    // It may have ended to read its new configuration. It starts without the API server, too.
+    std::ignore =
+        co_await async::with_timeout(commons_.world.clock, refresh_timeout, volumes_.prepare(pod));
   }
+  // It may mount a volume that no container has used so far.
+  if (find_member(members_of(*pod), container)->kind == Member::Kind::ephemeral)
+    std::ignore = co_await volumes_.prepare(pod);
   auto run = co_await starter_.start(
       {.pod = pod, .container = container, .attempt = attempt, .ips = view_.ips, .view = &view_});
   ContainerView& own = view_.containers[container];
@@ -503,21 +466,17 @@ Task<void> PodWorker::start(std::string container) {
   if (own.latest) {
     forgotten = std::exchange(own.before_id, own.latest->id);
     own.before = own.latest->end;
+    own.before_started = own.latest->started;
   }
   own.latest = std::move(*run);
   own.waiting.reset();
   own.unhealthy.reset();
   own.again = own.earlier = false;
-  const std::vector<Member> members = members_of(*pod);
-  const json::Value& spec = find_member(members, container)->spec;
-  own.started = own.runs() && !has_probe(spec, "startupProbe");
-  own.ready = own.started && !has_probe(spec, "readinessProbe");
-  report();
   if (own.latest->end) {
+    report();
     co_await remove_run(&commons_, std::string(kube::uid_of(*pod)), own.latest->id);
     woken_.notify();
   } else {
-    begin_probes(container);
     // It may have ended before this program knew that it is one of its own.
     if (commons_.containers.end_of(commons_.container_folder(own.latest->id))) woken_.notify();
     co_await begun(container);
@@ -535,100 +494,6 @@ Task<void> PodWorker::start(std::string container) {
   }
 }
 
-/// Its hook comes before anything else of the pod starts.
-Task<void> PodWorker::begun(std::string container) {
-  const kube::ObjectPtr pod = pod_;
-  const std::vector<Member> members = members_of(*pod);
-  const Member* member = find_member(members, container);
-  const json::Value* hook =
-      member == nullptr ? nullptr : json::find(member->spec, "lifecycle", "postStart");
-  if (hook == nullptr) co_return;
-  const std::string id = view_.containers[container].latest->id;
-  const CheckedContainer checked{member->spec, commons_.container_folder(id),
-                                 view_.ips.empty() ? "" : view_.ips.front()};
-  const auto done = co_await checker_.check(hook, &checked, hook_patience);
-  if (done || done.error() == ErrorCode::cancelled) co_return;
-  commons_.note(*pod, kube::EventType::warning, "FailedPostStartHook",
-                std::format("PostStartHook failed: {}", done.error().message));
-  ContainerView& own = view_.containers[container];
-  if (own.runs() && own.latest->id == id) {
-    own.unhealthy = {"PostStartHookError", "FailedPostStartHook"};
-    woken_.notify();
-  }
-}
-
-void PodWorker::begin_probes(const std::string& container) {
-  const std::vector<Member> members = members_of(*pod_);
-  const Member* member = find_member(members, container);
-  if (member == nullptr) return;
-  const std::string& id = view_.containers[container].latest->id;
-  for (auto [which, field] :
-       {std::pair(Probe::startup, "startupProbe"), std::pair(Probe::readiness, "readinessProbe"),
-        std::pair(Probe::liveness, "livenessProbe")}) {
-    if (which == Probe::startup && view_.of(container).started) continue;
-    if (has_probe(member->spec, field)) probing_->spawn(probe(container, id, which));
-  }
-}
-
-Task<void> PodWorker::probe(std::string container, std::string id, Probe which) {
-  const kube::ObjectPtr pod = pod_;
-  const std::vector<Member> members = members_of(*pod);
-  const Member* member = find_member(members, container);
-  const auto [field, name] = which == Probe::startup     ? std::pair("startupProbe", "Startup")
-                             : which == Probe::readiness ? std::pair("readinessProbe", "Readiness")
-                                                         : std::pair("livenessProbe", "Liveness");
-  const json::Value& wanted = *json::find(member->spec, field);
-  const ProbeTimes times = times_of(wanted);
-  const CheckedContainer checked{member->spec, commons_.container_folder(id),
-                                 view_.ips.empty() ? "" : view_.ips.front()};
-  ProbeCount count(times);
-  os::Clock& clock = commons_.world.clock;
-  const auto lives = [&] {
-    const ContainerView& own = view_.of(container);
-    return own.runs() && own.latest->id == id;
-  };
-  if (!co_await async::sleep_for(clock, times.delay)) co_return;
-  while (lives()) {
-    // Nobody starts it again; who asks it for something should know that it goes.
-    if (which != Probe::readiness && must_end()) co_return;
-    if (which != Probe::startup && !view_.of(container).started) {
-      if (!co_await async::sleep_for(clock, std::chrono::seconds(1))) co_return;
-      continue;
-    }
-    const auto good = co_await checker_.check(&wanted, &checked, times.timeout);
-    if ((!good && good.error() == ErrorCode::cancelled) || !lives()) co_return;
-    if (!good) {
-      commons_.note(*pod, kube::EventType::warning, "Unhealthy",
-                    std::format("{} probe failed: {}", name, good.error().message));
-    }
-    if (const auto sum = count.add(good.has_value())) {
-      heed(container, which, *sum);
-      if (which == Probe::startup || (which == Probe::liveness && !*sum)) co_return;
-    }
-    if (!co_await async::sleep_for(clock, times.period)) co_return;
-  }
-}
-
-void PodWorker::heed(const std::string& container, Probe which, bool good) {
-  ContainerView& own = view_.containers[container];
-  if (which == Probe::readiness) {
-    if (std::exchange(own.ready, good) != good) report();
-    return;
-  }
-  if (good && which == Probe::startup) {
-    const std::vector<Member> members = members_of(*pod_);
-    own.started = true;
-    own.ready = !has_probe(find_member(members, container)->spec, "readinessProbe");
-    report();
-  } else if (!good) {
-    const bool again = outlives_a_kill(*pod_, container);
-    own.unhealthy = {"", std::format("Container {} failed {} probe{}", container,
-                                     which == Probe::startup ? "startup" : "liveness",
-                                     again ? ", will be restarted" : "")};
-  }
-  woken_.notify();
-}
-
 /// Runs the container's last hook. What is left of the time it has.
 Task<Duration> PodWorker::say_goodbye(const Run* run, Duration grace) {
   const kube::ObjectPtr pod = pod_;
@@ -639,7 +504,7 @@ Task<Duration> PodWorker::say_goodbye(const Run* run, Duration grace) {
   if (hook == nullptr) co_return grace;
   const MonotonicTime since = commons_.world.clock.now();
   const CheckedContainer checked{member->spec, commons_.container_folder(run->id),
-                                 view_.ips.empty() ? "" : view_.ips.front()};
+                                 view_.ips.empty() ? "" : view_.ips.front(), true};
   const auto done = co_await checker_.check(hook, &checked, grace);
   if (!done && done.error() != ErrorCode::cancelled) {
     commons_.note(*pod, kube::EventType::warning, "FailedPreStopHook",
@@ -653,7 +518,8 @@ Duration PodWorker::grace() const {
   if (view_.failed && view_.failed->reason == evicted) return grace_min;
   auto seconds = json::get_int(*pod_, "metadata", "deletionGracePeriodSeconds");
   if (!seconds) seconds = json::get_int(*pod_, "spec", "terminationGracePeriodSeconds");
-  return grace_of(seconds.value_or(grace_by_default_s));
+  return std::min(grace_of(seconds.value_or(grace_by_default_s)),
+                  shutdown_ ? shutdown_->grace_max : Duration::max());
 }
 
 /// A probe may say itself how long those have that fail it.
@@ -674,8 +540,9 @@ Task<void> PodWorker::stop(std::string container, std::string why, Duration grac
   const std::string folder = commons_.container_folder(run.id);
   commons_.note(*pod_, kube::EventType::normal, "Killing",
                 why.empty() ? std::format("Stopping container {}", container) : why);
-  grace = co_await say_goodbye(&run, grace);
+  if (grace > Duration()) grace = co_await say_goodbye(&run, grace);
   os::Clock& clock = commons_.world.clock;
+  const MonotonicTime began = clock.now();
   for (auto [number, patience] :
        {std::pair(run.stop_signal, grace), std::pair(signal_kill, kill_patience)}) {
     commons_.containers.signal(folder, number);
@@ -686,6 +553,8 @@ Task<void> PodWorker::stop(std::string container, std::string why, Duration grac
     }
     if (commons_.containers.end_of(folder)) break;
   }
+  commons_.metrics->runtime_operation("stop_container", began,
+                                      commons_.containers.end_of(folder).has_value());
   co_await settle();
 }
 
@@ -725,7 +594,7 @@ Task<void> PodWorker::finish() {
   const std::string uid(kube::uid_of(*pod_));
   if (!co_await remove_pause(&commons_, uid)) co_return try_again(failure_pause);
   auto released = co_await unmount_volumes(&commons_, uid);
-  if (released) released = co_await commons_.csi->release(uid);
+  if (released) released = co_await release_from_plugins(&commons_, uid);
   if (scope.cancelled()) co_return;
   if (!released) {
     commons_.note(*pod_, kube::EventType::warning, "FailedUnMount", released.error().message);
@@ -751,7 +620,9 @@ Task<void> PodWorker::finish() {
     co_return try_again(std::chrono::seconds(1));
   }
   finished_ = true;
+  for (auto& [name, own] : view_.containers) own.again = false;
   commons_.memory_budget.release_pod(uid);
+  std::erase_if(commons_.volume_users, [&](const auto& user) { return user.second == uid; });
   // What had ended before this program knew of it is told already.
   if (!std::exchange(view_.placed, false) && kube::is_pod_finished(*pod_)) co_return;
   report(true);

@@ -24,19 +24,35 @@ class PodWorker {
   void remove();
   /// The node cannot keep it: it ends for good. `at_once`: without hooks and grace.
   void evict(std::string message, bool at_once);
+  /// The machine goes down. The pod is reported as not ready, and after `notice` its containers are
+  /// stopped. Their ends are not reported: they say nothing of whether the pod's work was done.
+  void shut_down(Duration notice, Duration grace_max);
+  bool has_shut_down() const { return shutdown_ && shutdown_->is_done; }
   /// Something may have happened to its containers.
   void look();
 
   const json::Value& pod() const { return *pod_; }
   const kube::ObjectPtr& object() const { return pod_; }
   const PodView& view() const { return view_; }
+  const PodVolumes& volumes() const { return volumes_; }
   bool gone() const { return gone_; }
 
  private:
+  struct Shutdown {
+    Duration notice;
+    Duration grace_max;
+    bool is_reported = false;
+    bool is_done = false;
+  };
+
   bool must_end() const { return removed_ || kube::is_deleting(*pod_) || view_.failed.has_value(); }
   Task<void> live();
   Task<void> sync();
+  /// False: it is tried again later.
+  Task<bool> prepare_sandbox(Steps* steps);
   Task<void> refresh_volumes();
+  Task<void> restart_all();
+  Task<void> stop_for_shutdown();
   /// Containers get what their specification says now.
   Task<void> resize();
   /// False: the pod has had its time.
@@ -88,6 +104,8 @@ class PodWorker {
   std::unique_ptr<os::Operation> again_;
   MonotonicTime again_at_ = MonotonicTime::max();
   int failures_ = 0;
+  std::optional<Shutdown> shutdown_;
+  std::optional<MonotonicTime> pending_since_;  // until it has run
 };
 
 }  // namespace tripod::kubelet

@@ -2,8 +2,11 @@
 
 #include <format>
 
+#include "firmware/kubelet/devices/device_plugins.h"
+#include "firmware/kubelet/devices/dra.h"
 #include "firmware/kubelet/sandbox/users.h"
 #include "firmware/kubelet/starter.h"
+#include "firmware/kubelet/volumes/csi/csi.h"
 #include "firmware/kubelet/volumes/jobs.h"
 #include "platform/base/text.h"
 
@@ -72,6 +75,12 @@ Task<std::set<std::string>> uids_with_folders(Commons* commons) {
       for (std::string& uid : commons->ground.names_in(*folder + "/pods")) uids.insert(uid);
     return uids;
   });
+}
+
+Task<Result<>> release_from_plugins(Commons* commons, std::string uid) {
+  commons->device_plugins->release(uid);
+  CO_TRY(co_await commons->dra->release(uid));
+  co_return co_await commons->csi->release(uid);
 }
 
 /// The folder on the disk goes last: it leads to the rest.

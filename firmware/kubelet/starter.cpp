@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/kubelet/devices/cdi.h"
+#include "firmware/kubelet/devices/device_plugins.h"
+#include "firmware/kubelet/devices/dra.h"
 #include "firmware/kubelet/making/names.h"
 #include "firmware/kubelet/making/signals.h"
 #include "firmware/kubelet/pods/records.h"
@@ -19,6 +22,7 @@ constexpr std::size_t pull_secrets_max = 64;
 constexpr std::size_t pull_secrets_bytes_max = 256 * 1024;
 constexpr std::string_view usual_path =
     "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+constexpr std::size_t reported_groups_max = 256;
 constexpr int code_not_started = 128;
 constexpr Duration runtime_patience = std::chrono::seconds(2);  // after a cancellation
 
@@ -48,6 +52,28 @@ Result<Bytes> read_user_file(os::PodGround& ground, const std::string& root,
                                                   path, user_file_bytes_max));
   }
   return std::move(text).value_or("");
+}
+
+/// What an image declares as VOLUME is writable under a read-only root, too. It is the container's
+/// own folder, mounted on itself, and goes with the container.
+Result<> add_image_volumes(os::PodGround& ground, BundleFacts& facts) {
+  constexpr std::ptrdiff_t components_max = 512;
+  std::ptrdiff_t components = 0;
+  for (const std::string& path : facts.image.volumes)
+    components += std::max<std::ptrdiff_t>(std::ranges::count(path, '/'), 1);
+  if (components > components_max)
+    return fail(ErrorCode::too_large,
+                std::format("the paths of the image's volumes have more than {} components",
+                            components_max));
+  for (const std::string& declared : facts.image.volumes) {
+    if (std::ranges::contains(facts.mounts, declared, &Mount::point)) continue;
+    const std::string path = ground.make_folder_inside(facts.root, declared).value_or("");
+    const std::string top = path.substr(0, path.find('/', 1));
+    if (top.empty() || top == "/proc" || top == "/sys" || top == "/dev") continue;
+    facts.mounts.push_back(
+        {.source = facts.root + path, .point = path, .mapped = true, .of_image = true});
+  }
+  return {};
 }
 
 /// The runtime hangs while it mounts a volume whose server does not answer. So when the scope is
@@ -140,14 +166,23 @@ Task<std::expected<EnsuredImage, Reason>> Starter::find_image(const Order* order
                          commons_.note(*pod, kube::EventType::normal, "Pulling",
                                        std::format("Pulling image \"{}\"", image));
                        }};
+  const MonotonicTime began = commons_.world.clock.now();
   auto ensured = co_await commons_.images.ensure(std::move(request));
+  if (ensured ? ensured->pulled : ensured.error().reason == "ErrImagePull")
+    commons_.metrics->runtime_operation("pull_image", began, ensured.has_value());
   if (!ensured) {
     const ImageProblem& problem = ensured.error();
-    const bool waits = problem.reason == "ImagePullBackOff";
-    commons_.note(*pod, waits ? kube::EventType::normal : kube::EventType::warning,
-                  waits ? "BackOff" : "Failed",
-                  waits ? std::format("Back-off pulling image \"{}\"", image)
-                        : std::format("Failed to pull image \"{}\": {}", image, problem.message));
+    if (problem.reason == "ImagePullBackOff") {
+      commons_.note(*pod, kube::EventType::normal, "BackOff",
+                    std::format("Back-off pulling image \"{}\"", image));
+    } else if (problem.reason == "ErrImagePull") {
+      commons_.note(*pod, kube::EventType::warning, "Failed",
+                    std::format("Failed to pull image \"{}\": {}", image, problem.message));
+    } else {
+      commons_.note(*pod, kube::EventType::warning,
+                    problem.reason == "ErrImageNeverPull" ? problem.reason : "InspectFailed",
+                    problem.message);
+    }
     commons_.note(*pod, kube::EventType::warning, "Failed",
                   std::format("Error: {}", problem.reason));
     co_return std::unexpected(Reason{std::string(problem.reason), problem.message});
@@ -185,8 +220,32 @@ Task<std::expected<void, Reason>> Starter::find_volume_images(Order* order, cons
   co_return std::expected<void, Reason>();
 }
 
+Task<Result<json::Value>> Starter::device_edits(kube::ObjectPtr pod, const Member* member) {
+  json::Value edits = CO_TRY(co_await commons_.device_plugins->allocate(pod, member));
+  const json::Value of_claims = CO_TRY(co_await commons_.dra->prepare(pod, &member->spec));
+  merge_edits(edits, &of_claims);
+  for (const json::Value& device : json::items_of(member->spec, "volumeDevices")) {
+    const std::string_view name = json::get_string(device, "name");
+    if (!volumes_.is_block(name) || volumes_.path_of(name).empty())
+      co_return fail(
+          ErrorCode::invalid,
+          std::format("volume {} is in volumeDevices, but its volumeMode is not Block", name));
+    json::ensure_array(edits, {"deviceNodes"})
+        .push_back(json::Object{{"path", json::get_string(device, "devicePath")},
+                                {"hostPath", volumes_.path_of(name)},
+                                {"permissions", volumes_.is_read_only(name) ? "r" : "rwm"}});
+  }
+  if (edits.get_object().empty()) co_return edits;
+  CO_TRY(co_await commons_.on_lane(
+      [&] { return resolve_edits(commons_.ground, commons_.options, edits); }));
+  co_return edits;
+}
+
 Task<Result<Mount>> Starter::volume(const Order* order, std::string name, std::string id,
                                     std::size_t number) {
+  if (volumes_.is_block(name))
+    co_return fail(ErrorCode::invalid,
+                   std::format("volume {} is in volumeMounts, but its volumeMode is Block", name));
   const auto image = order->volume_images.find(name);
   if (image == order->volume_images.end())
     co_return Mount{.source = volumes_.path_of(name), .read_only = volumes_.is_read_only(name)};
@@ -211,6 +270,7 @@ Task<Result<>> Starter::add_sandbox(const Order* order, std::string id, BundleFa
   }
   CO_TRY(co_await commons_.on_lane([&]() -> Result<> {
     os::PodGround& ground = commons_.ground;
+    TRY(add_image_volumes(ground, *facts));
     if (is_privileged(facts->container)) facts->devices = ground.devices();
     if (const std::string name(seccomp_file(facts->pod, facts->container)); !name.empty()) {
       const std::string folder = commons_.options.folder + "/seccomp";
@@ -242,15 +302,14 @@ Task<Result<Variables>> Starter::variables(const Order* order, const Member* mem
   const LoadedObjects loaded = CO_TRY(
       co_await commons_.objects.read(std::string(kube::namespace_of(pod)), std::move(wanted)));
   Variables variables;
-  variables.set("PATH", std::string(usual_path));
-  variables.set("HOSTNAME", json::get_bool(pod, "spec", "hostNetwork")
-                                ? commons_.world.board.hostname()
-                                : full_host_name_of(pod, commons_.options.cluster_domain));
-  if (json::get_bool(member->spec, "tty")) variables.set("TERM", "xterm");
-  for (const std::string& line : image->config.environment) {
-    const std::size_t equals = std::min(line.find('='), line.size());
-    variables.set(line.substr(0, equals), line.substr(std::min(equals + 1, line.size())));
-  }
+  variables.inherit(std::format("PATH={}", usual_path));
+  variables.inherit("HOSTNAME=" + (json::get_bool(pod, "spec", "hostNetwork")
+                                       ? commons_.world.board.hostname()
+                                       : full_host_name_of(pod, commons_.options.cluster_domain)));
+  if (json::get_bool(member->spec, "tty")) variables.inherit("TERM=xterm");
+  for (const std::string& line : image->config.environment) variables.inherit(line);
+  for (const json::Value& line : json::items_of(order->device_edits, "env"))
+    variables.inherit(json::as_string(line));
   const json::Value* links = json::find(pod, "spec", "enableServiceLinks");
   const bool all = links == nullptr || !links->is_bool() || links->get_bool();
   if (commons_.services) add_services(commons_.services(kube::namespace_of(pod), all), variables);
@@ -259,7 +318,7 @@ Task<Result<Variables>> Starter::variables(const Order* order, const Member* mem
                        .host_ips = commons_.options.node_ips,
                        .allocatable = &commons_.allocatable};
   CO_TRY(add_own(member->spec, facts, loaded.objects, variables));
-  if (variables.find("HOME") == nullptr) variables.set("HOME", user->home);
+  if (variables.find("HOME") == nullptr) variables.inherit("HOME=" + user->home);
   CO_TRY(
       commons_.reserve_memory(pod, {MemoryBudget::Use::container, *id}, variables.memory_bytes()));
   co_return variables;
@@ -270,10 +329,13 @@ Task<Result<std::vector<Mount>>> Starter::mounts(const Order* order, const Membe
                                                  const std::string* id) {
   const json::Value& pod = *order->pod;
   const std::string place = commons_.run_folder(kube::uid_of(pod));
-  std::vector<Mount> usual{{.source = place + "/shm", .point = "/dev/shm"},
-                           {.source = place + "/resolv.conf", .point = "/etc/resolv.conf"},
-                           {.source = place + "/hostname", .point = "/etc/hostname"},
-                           {.source = place + "/hosts", .point = "/etc/hosts"}};
+  const bool read_only = json::get_bool(member->spec, "securityContext", "readOnlyRootFilesystem");
+  const bool own_ipc = !json::get_bool(pod, "spec", "hostIPC");
+  std::vector<Mount> usual{
+      {.source = own_ipc ? place + "/shm" : "/dev/shm", .point = "/dev/shm", .data_only = own_ipc},
+      {.source = place + "/resolv.conf", .point = "/etc/resolv.conf", .read_only = read_only},
+      {.source = place + "/hostname", .point = "/etc/hostname", .read_only = read_only},
+      {.source = place + "/hosts", .point = "/etc/hosts"}};
   if (const std::string_view path = json::get_string(member->spec, "terminationMessagePath");
       !path.empty())
     usual.push_back(
@@ -286,6 +348,8 @@ Task<Result<std::vector<Mount>>> Starter::mounts(const Order* order, const Membe
     Mount mount = CO_TRY(co_await volume(order, std::string(name), *id, i));
     mount.point = json::get_string(one, "mountPath");
     mount.read_only = mount.read_only || json::get_bool(one, "readOnly");
+    if (!mount.point.starts_with('/')) mount.point.insert(0, "/");
+    mount.recursive = is_recursively_read_only(one);
     mount.propagation = propagation_of(one);
     if (mount.source.empty())
       co_return fail(ErrorCode::not_found, std::format("volume \"{}\" is not there", name));
@@ -362,7 +426,8 @@ Task<Result<Starter::Made>> Starter::fill(const Order* order, const Member* memb
                     .root = files,
                     .place = commons_.run_folder(kube::uid_of(pod)),
                     .group = std::format("{}/{}", commons_.group_of(pod), id),
-                    .machine = commons_.machine};
+                    .machine = commons_.machine,
+                    .device_edits = order->device_edits};
   CO_TRY(co_await add_sandbox(order, id, &facts));
   Made made{.run = {.id = id,
                     .container = order->container,
@@ -372,6 +437,7 @@ Task<Result<Starter::Made>> Starter::fill(const Order* order, const Member* memb
                     .stop_signal = stop_signal_of(member->spec, image->config),
                     .started = commons_.world.clock.wall_now(),
                     .end = {}}};
+  if (user.groups.size() <= reported_groups_max) made.run.user = user;
   const std::string record = json::serialize(to_json(made.run, kube::uid_of(pod)));
   const std::string config = json::serialize(CO_TRY(make_bundle(facts)));
   CO_TRY(commons_.reserve_memory(pod, {MemoryBudget::Use::container, id}, config.size()));
@@ -400,19 +466,29 @@ Task<std::expected<Run, Reason>> Starter::start(Order order) {
   const auto warn = [&](std::string_view what) {
     commons_.note(*order.pod, kube::EventType::warning, "Failed", std::format("Error: {}", what));
   };
+  auto edits = co_await device_edits(order.pod, &*member);
+  if (!edits) {
+    warn(edits.error().message);
+    co_return std::unexpected(Reason{"CreateContainerError", edits.error().message});
+  }
+  order.device_edits = std::move(*edits);
+  MonotonicTime began = commons_.world.clock.now();
   auto made = co_await make(&order, &*member, &image->image);
+  commons_.metrics->runtime_operation("create_container", began, made.has_value());
   if (!made) {
     warn(made.error().message);
     co_return std::unexpected(Reason{"CreateContainerConfigError", made.error().message});
   }
   commons_.note(*order.pod, kube::EventType::normal, "Created",
                 std::format("Created container: {}", order.container));
+  began = commons_.world.clock.now();
   const auto runs = co_await run_container(
       &commons_, {.folder = commons_.container_folder(made->run.id),
                   .log = log_file(commons_, *order.pod, order.container, order.attempt),
                   .input = json::get_bool(member->spec, "stdin"),
                   .input_once = json::get_bool(member->spec, "stdinOnce"),
                   .terminal = json::get_bool(member->spec, "tty")});
+  commons_.metrics->runtime_operation("start_container", began, runs.has_value());
   made->run.started = commons_.world.clock.wall_now();
   if (runs) {
     commons_.note(*order.pod, kube::EventType::normal, "Started",

@@ -22,6 +22,7 @@ class Starter {
     std::vector<std::string> ips;
     const PodView* view = nullptr;
     std::map<std::string, std::string, std::less<>> volume_images = {};  // ids; start() finds them
+    json::Value device_edits = {};                                       // and these
   };
   /// The run, which may have ended at once: with code 128 when its program could not be started.
   /// Else why it waits, as its status says it.
@@ -46,6 +47,8 @@ class Starter {
   Task<std::expected<EnsuredImage, Reason>> find_image(const Order* order, std::string image,
                                                        std::string_view policy);
   Task<std::expected<void, Reason>> find_volume_images(Order* order, const Member* member);
+  /// Of device plugins, ResourceClaims and block volumes; resolved.
+  Task<Result<json::Value>> device_edits(kube::ObjectPtr pod, const Member* member);
   /// Where a volume is for the container `id`; `number`: of its mount.
   Task<Result<Mount>> volume(const Order* order, std::string name, std::string id,
                              std::size_t number);

@@ -4,6 +4,7 @@
 
 #include "firmware/apiserver/admission/admission.h"
 #include "firmware/apiserver/auth/tokens/static_tokens.h"
+#include "firmware/kubelet/images/registry/credentials.h"
 #include "firmware/kubelet/static/manifest.h"
 #include "firmware/network/pods/cni.h"
 #include "firmware/node/credentials.h"
@@ -114,6 +115,12 @@ class FileCheck {
   }
 
   void check_kubelet() {
+    if (const std::string& file = config_.registries.ca_file; !file.empty())
+      note(&file,
+           read(file).and_then([&](std::string pem) { return open_client(std::move(pem)); }));
+    if (const std::string& file = config_.registries.auth_file; !file.empty())
+      note(&file, read(file).and_then(
+                      [](const std::string& text) { return kubelet::PullSecrets().add(text); }));
     if (!config_.has(Role::apiserver)) note(kubelet_connection(config_, world_, false));
     const std::string& cni_directory = config_.network.cni_conf_dir;
     note(&cni_directory, network::read_cni_network(world_.storage, cni_directory));

@@ -590,6 +590,10 @@ boards::Heartbeat Node::health() const {
                                                    static_cast<std::uint64_t>(p.member->leader()))};
 }
 
+Task<void> Node::shut_down_pods() {
+  if (parts_->pods) co_await parts_->pods->shut_down_pods();
+}
+
 Task<void> Node::stop() {
   Parts& p = *parts_;
   p.log.info("stopping");

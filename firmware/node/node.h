@@ -61,6 +61,8 @@ class Node {
   Task<Result<>> start();
   /// For process 1, and for people: whether it serves, and if not, whether this board is to blame.
   boards::Heartbeat health() const;
+  /// Before stop(), when the machine goes down: ends the containers with their hooks and grace.
+  Task<void> shut_down_pods();
   /// Says "not ready", lets requests under way end, releases leases, hands over Raft leadership,
   /// closes files.
   Task<void> stop();

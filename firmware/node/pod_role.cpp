@@ -3,7 +3,10 @@
 #include <format>
 
 #include "firmware/apiserver/version.h"
+#include "firmware/kubelet/making/resources.h"
+#include "firmware/node/config/registries.h"
 #include "firmware/node/credentials.h"
+#include "firmware/node/shares.h"
 #include "platform/async/child_scope.h"
 #include "platform/base/text.h"
 #include "platform/os/text_file.h"
@@ -82,6 +85,30 @@ network::Options network_options(const Config& config, const kubelet::Options& n
   return options;
 }
 
+Result<kubelet::ImageOptions> image_options(const Config& config, std::uint64_t memory_bytes,
+                                            bool prefer_chacha20) {
+  const kubelet::RegistrySettings& settings = config.registries;
+  kubelet::ImageOptions options{.folder = config.data_dir + "/images",
+                                .registries = TRY(parse_mirrors(settings.mirrors)),
+                                .ca_file = settings.ca_file,
+                                .auth_file = settings.auth_file,
+                                .prefer_chacha20 = prefer_chacha20};
+  for (const auto& place : TRY(parse_plain_http(settings.plain_http)))
+    options.registries.push_back(place);
+  if (!settings.proxy.empty()) {
+    const https::Proxy proxy = TRY(https::parse_proxy(settings.proxy));
+    options.proxy = [proxy, no_proxy = settings.no_proxy](const https::Url& url) {
+      return bypasses_proxy(no_proxy, url) ? std::nullopt : std::optional(proxy);
+    };
+  }
+  // The largest window of zstd has to fit into what pods leave to the server.
+  constexpr std::size_t window_bytes = std::size_t{1} << archive::ZstdReader::window_bits_max;
+  const std::uint64_t limit = memory_limit_of(
+      config, kubelet::reserved_bytes(config.kubelet.options, {.memory_bytes = memory_bytes}));
+  if (limit >= window_bytes * 3 / 2) options.unpack_memory_bytes = window_bytes;
+  return options;
+}
+
 }  // namespace
 
 std::string pod_run_folder(const Config& config) {
@@ -97,6 +124,7 @@ kubelet::Options kubelet_options(const Config& config) {
   options.node_name = config.name;
   if (options.node_ips.empty()) options.node_ips = {config.apiserver.options.advertise_address};
   options.folder = config.data_dir + "/kubelet";
+  options.host_path_store = config.data_dir + "/host";
   options.run_folder = pod_run_folder(config);
   options.version = apiserver::git_version;
   return options;
@@ -126,7 +154,7 @@ Result<std::unique_ptr<PodRole>> PodRole::create(const Config& config, PodMachin
   role->context_ = TRY(door_context(options, world, std::move(authority), prefer_chacha20));
   role->images_ = std::make_unique<kubelet::Images>(
       world, machine.trees, recorded(machine.image_lane, role->image_lane_),
-      kubelet::ImageOptions{.folder = config.data_dir + "/images"});
+      TRY(image_options(config, machine.ground.machine().memory_bytes, prefer_chacha20)));
   role->network_ =
       std::make_unique<network::NodeNetwork>(*api.network, *api.kubelet, world, machine.network,
                                              network_options(config, options), api.texts, metrics);

@@ -52,6 +52,8 @@ class PodRole {
   const std::shared_ptr<const tls::Context>& context() const { return context_; }
   /// Until its scope is cancelled; containers run on.
   Task<void> run();
+  /// Ends the containers, because the machine goes down.
+  Task<void> shut_down_pods() { return kubelet_->shut_down(); }
   Task<void> stop();
 
  private:

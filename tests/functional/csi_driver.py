@@ -1,4 +1,5 @@
 """csi_driver.py KUBELET_FOLDER VOLUMES_FOLDER: a CSI driver whose volumes are folders, with gRPC's own library (Debian's python3-grpcio).
+A block volume is the device /dev/zero.
 It prints each call as a line of JSON: the method, and what the request says."""
 
 import concurrent.futures
@@ -49,6 +50,8 @@ def texts(fields, number):
 
 def capability(fields, number):
     parts = fields_of(fields[number][0])
+    if 1 in parts:
+        return {"block": True}
     mount = fields_of(parts[2][0])
     return {"fs_type": text(mount, 1), "flags": [flag.decode() for flag in mount.get(2, [])], "mode": fields_of(parts[3][0])[1][0]}
 
@@ -79,7 +82,7 @@ class Driver(grpc.GenericRpcHandler):
         if method == "NodeGetInfo":
             return message((1, "node-7"), (2, 5), (3, message((1, message((1, "example.com/shelf"), (2, "top"))))))
         if method == "NodeGetCapabilities":
-            return message((1, message((1, message((1, 1))))))
+            return message(*((1, message((1, message((1, kind))))) for kind in (1, 3)))
         if method == "NotifyRegistrationStatus":
             told |= {"registered": fields.get(1) == [1], "error": text(fields, 2)}
         else:
@@ -91,7 +94,12 @@ class Driver(grpc.GenericRpcHandler):
             told |= {"read_only": fields.get(6) == [1], "context": texts(fields, 8), **capability(fields, 5)}
             if "refuse" in told["context"]:
                 context.abort(grpc.StatusCode.NOT_FOUND, told["context"]["refuse"])
-            bind(text(fields, 3) or self.volumes / told["volume"], text(fields, 4))
+            if "block" not in told:
+                bind(text(fields, 3) or self.volumes / told["volume"], text(fields, 4))
+            elif not os.path.exists(text(fields, 4)):
+                os.mknod(text(fields, 4), 0o20600, os.stat("/dev/zero").st_rdev)
+        elif method == "NodeExpandVolume":
+            told |= {"bytes": fields_of(fields[3][0])[1][0], "mounted": is_mounted(text(fields, 2))}
         elif method in ("NodeUnpublishVolume", "NodeUnstageVolume") and is_mounted(text(fields, 2)):
             subprocess.run(["umount", text(fields, 2)], check=True)
         os.write(1, json.dumps(told).encode() + b"\n")

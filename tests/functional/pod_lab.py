@@ -56,11 +56,12 @@ def busybox_image():
 
 
 class Registry(http.server.ThreadingHTTPServer):
-    """Has one image, whatever it is called."""
+    """Has one image, whatever it is called, and `others` by their repositories."""
 
-    def __init__(self, image):
+    def __init__(self, image, others=None):
         super().__init__(("127.0.0.1", REGISTRY_PORT), Answers)
-        self.manifest, self.blobs = image.manifest, {image_files.digest_of(blob): blob for blob in image.blobs()}
+        self.image, self.others = image, others or {}
+        self.blobs = {image_files.digest_of(blob): blob for each in (image, *self.others.values()) for blob in each.blobs()}
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def __exit__(self, *_):
@@ -69,13 +70,14 @@ class Registry(http.server.ThreadingHTTPServer):
 
 
 class Answers(http.server.BaseHTTPRequestHandler):
-    protocol_version = "HTTP/1.1"
+    # containerd tries TLS first, and goes on without it if the error has a status line.
+    protocol_version = default_request_version = "HTTP/1.1"
 
     def do_GET(self):
         content = self.server.blobs.get(self.path.rpartition("/")[2])
         kind = "application/octet-stream"
         if "/manifests/" in self.path:
-            content, kind = self.server.manifest, image_files.MANIFEST
+            content, kind = self.server.others.get(self.path.split("/")[2], self.server.image).manifest, image_files.MANIFEST
         self.send_response(404 if content is None else 200)
         self.send_header("Content-Type", kind)
         self.send_header("Content-Length", len(content or b""))

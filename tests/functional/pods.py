@@ -99,7 +99,7 @@ def test_what_a_pod_asks_for_is_there(t):
     wait_phase(t, name_space, "asks", "Succeeded")
     said = t.kubectl("logs", "asks", "-n", name_space).out.splitlines()
     assert said == ["101", "102", "102 103 2000 3000", "yes blue sesame asks 64 blue-blue", "blue", "sesame", "9", 'app="asks"',
-                    "drwxrwsrwx", "named", "token", "read-only", "NoNewPrivs:1", "Seccomp:2", "10.96.0.1"], said
+                    "drwxrwsrwt", "named", "token", "read-only", "NoNewPrivs:1", "Seccomp:2", "10.96.0.1"], said
 
 
 def test_init_containers_sidecars_and_probes(t):

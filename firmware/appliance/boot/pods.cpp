@@ -7,6 +7,8 @@
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
 #include "platform/boards/containers/ending.h"
+#include "platform/boards/containers/host_paths.h"
+#include "platform/boards/containers/pod_ground.h"
 #include "platform/boards/drivers/drivers.h"
 #include "platform/boards/supervise/child.h"
 #include "platform/boards/system/files.h"
@@ -33,6 +35,15 @@ Result<> write_machine_id(os::Storage& storage) {
     TRY(storage.replace_file(kept, id, 0644));
   }
   return storage.replace_file("/etc/machine-id", TRY(boards::read_text(kept)), 0644);
+}
+
+/// What charts mount from their host, because every distribution has it.
+Result<> write_host_files(os::Storage& storage) {
+  // RFC 8536, version 2: one time type and no transitions, said twice, and the rule for the future.
+  const Bytes utc = "TZif2" + Bytes(34, '\0') + Bytes("\1\0\0\0\4\0\0\0\0\0\0UTC\0", 15);
+  TRY(storage.replace_file("/etc/localtime", utc + utc + "\nUTC0\n", 0644));
+  TRY(storage.replace_file("/etc/timezone", "Etc/UTC\n", 0644));
+  return boards::PodGround().link("/run", "/var/run");
 }
 
 std::vector<int> containers() {
@@ -94,6 +105,7 @@ Result<> prepare_for_pods(os::Storage& storage, const Logger& log) {
   // what is not written yet, and everybody who wants the card or memory would wait behind that.
   std::ignore = boards::write_text("/proc/sys/vm/dirty_bytes", "16777216");
   std::ignore = boards::write_text("/proc/sys/vm/dirty_background_bytes", "8388608");
+  TRY(write_host_files(storage));
   return write_machine_id(storage);
 }
 
@@ -111,6 +123,7 @@ Task<void> end_pods(os::Clock* clock, Logger log) {
   boards::kill_all_others();
   if (!co_await wait_until(clock, patience_after_kill, [] { return !boards::has_children(); }))
     log.error("processes are left that cannot be killed");
+  boards::unmount_host_paths(std::string(data_folder) + "/host");
   for (const char* folder : {"/var", "/run"}) boards::unmount_below(folder, data_folder);
 }
 

@@ -20,8 +20,8 @@ Result<> prepare_for_pods(os::Storage& storage, const Logger& log);
 /// "cpu, memory", or empty. Pure.
 std::string missing_controllers(std::string_view offered);
 
-/// After the server has ended: SIGTERM to every container, later SIGKILL to all that is left. Then
-/// nothing of pods is mounted, and the data partition can be unmounted.
+/// After the server has ended: SIGTERM to the containers that it did not end, later SIGKILL to all
+/// that is left. Then nothing of pods is mounted, and the data partition can be unmounted.
 Task<void> end_pods(os::Clock* clock, Logger log);
 
 }  // namespace tripod::appliance

@@ -1,14 +1,23 @@
 #include "firmware/controllers/storage/local_volumes.h"
 
 #include "firmware/controllers/storage/binding.h"
+#include "firmware/kube/local_volume_jobs.h"
 #include "firmware/kube/storage_class.h"
 #include "firmware/kube/values/quantity.h"
 
 namespace tripod::controllers {
 namespace {
 
-constexpr std::string_view made_for = "tripod.dev/claim";  // annotation of the pods
-constexpr std::string_view maker_namespace = "kube-system";
+namespace volume_jobs = kube::local_volume_jobs;
+
+constexpr std::string_view made_for = volume_jobs::create_annotation;
+constexpr std::string_view maker_namespace = volume_jobs::name_space;
+/// On a volume: the node that has made its directory and can delete it.
+constexpr std::string_view reclaimed_by = "tripod.dev/reclaimed-by";
+/// On such a volume: its own uid, once it was seen with its claim. A copy from a backup has another
+/// uid, and is released only because its claim is not restored yet.
+constexpr std::string_view claimed_as = "tripod.dev/claimed-as";
+constexpr std::string_view deleter_index = "local-volume-deleter";
 constexpr std::string_view provisioned_by = "pv.kubernetes.io/provisioned-by";
 constexpr std::string_view selected_node = "volume.kubernetes.io/selected-node";
 constexpr std::string_view host_label = "kubernetes.io/hostname";
@@ -59,8 +68,7 @@ std::string_view objection(const json::Value& claim) {
   return {};
 }
 
-json::Value maker_pod(const json::Value& claim, const json::Value& node,
-                      std::string_view directory) {
+json::Value volume_job_pod(std::string_view name, std::string_view node, std::string_view path) {
   // The kubelet makes the directory before it starts, or even looks for, the image.
   json::Value pod = json::parse(R"({"spec":{
     "restartPolicy":"Never","hostNetwork":true,"automountServiceAccountToken":false,
@@ -70,14 +78,20 @@ json::Value maker_pod(const json::Value& claim, const json::Value& node,
       "volumeMounts":[{"name":"volume","mountPath":"/volume"}]}]}})")
                         .value();
   json::set(pod, {"metadata", "namespace"}, json::Value(maker_namespace));
-  json::set(pod, {"metadata", "name"}, json::Value(maker_name(claim)));
+  json::set(pod, {"metadata", "name"}, json::Value(name));
+  json::set(pod, {"spec", "nodeName"}, json::Value(node));
+  json::set(pod, {"spec", "volumes"},
+            json::Array{json::Object{
+                {"name", "volume"},
+                {"hostPath", json::Object{{"path", path}, {"type", "DirectoryOrCreate"}}}}});
+  return pod;
+}
+
+json::Value maker_pod(const json::Value& claim, const json::Value& node,
+                      std::string_view directory) {
+  json::Value pod =
+      volume_job_pod(maker_name(claim), kube::name_of(node), path_on_node(claim, directory));
   kube::set_annotation(pod, made_for, kube::key_of(claim));
-  json::set(pod, {"spec", "nodeName"}, json::Value(kube::name_of(node)));
-  json::set(
-      pod, {"spec", "volumes"},
-      json::Array{json::Object{{"name", "volume"},
-                               {"hostPath", json::Object{{"path", path_on_node(claim, directory)},
-                                                         {"type", "DirectoryOrCreate"}}}}});
   return pod;
 }
 
@@ -96,6 +110,8 @@ json::Value make_volume(const LocalView& view, std::string_view directory) {
   json::Value volume = json::Object();
   json::set(volume, {"metadata", "name"}, json::Value(volume_name(claim)));
   kube::set_annotation(volume, provisioned_by, local_provisioner);
+  if (json::get_string(*view.makers[0], "status", "reason") == volume_jobs::created_reason)
+    kube::set_annotation(volume, reclaimed_by, kube::name_of(*view.node));
   json::Object reference{{"kind", "PersistentVolumeClaim"}, {"apiVersion", "v1"}};
   for (std::string_view field : {"namespace", "name", "uid", "resourceVersion"})
     reference[field] = json::get_string(claim, "metadata", field);
@@ -133,26 +149,65 @@ void grow(const json::Value& claim, const json::Value& volume, Decision& decisio
   }
 }
 
-void reclaim(const json::Value& volume, Decision& decision) {
-  const bool due = json::get_string(volume, "status", "phase") == "Released" &&
-                   json::get_string(volume, "spec", "persistentVolumeReclaimPolicy") == "Delete" &&
-                   !kube::is_deleting(volume);
-  if (!due) return;
-  decision.writes.push_back(remove(kube::resources::volumes, volume));
-  decision.notes.push_back(note(kube::resources::volumes, volume, kube::EventType::normal,
-                                "VolumeDeleted",
-                                std::format("The data stay on the node, in {}",
-                                            json::get_string(volume, "spec", "local", "path"))));
-}
-
 /// At once: nothing has to end in them, and a node that is down would never say that it has.
-void remove_makers(const LocalView& view, Decision& decision) {
-  for (const kube::ObjectPtr& pod : view.makers) {
+void remove_job_pods(const std::vector<kube::ObjectPtr>& pods, Decision& decision) {
+  for (const kube::ObjectPtr& pod : pods) {
     if (json::get_int(*pod, "metadata", "deletionGracePeriodSeconds") == 0) continue;
     Write write = remove(kube::resources::pods, *pod);
     write.options.grace_period_seconds = 0;
     decision.writes.push_back(std::move(write));
   }
+}
+
+void remove_makers(const LocalView& view, Decision& decision) {
+  remove_job_pods(view.makers, decision);
+}
+
+/// Returns the pod that deletes its directory, while that is wanted.
+kube::ObjectPtr reclaim(const LocalView& view, const json::Value& volume, Decision& decision) {
+  const bool due = json::get_string(volume, "status", "phase") == "Released" &&
+                   json::get_string(volume, "spec", "persistentVolumeReclaimPolicy") == "Delete" &&
+                   !json::get_string(volume, "spec", "claimRef", "uid")
+                        .empty() &&  // else it is being bound anew
+                   !kube::is_deleting(volume);
+  // A claim that was restored from a backup names its volume, but has another uid.
+  if (!due ||
+      (view.claim && json::get_string(*view.claim, "spec", "volumeName") == kube::name_of(volume)))
+    return nullptr;
+  const std::string_view path = json::get_string(volume, "spec", "local", "path");
+  const std::string_view node = kube::annotation(volume, reclaimed_by);
+  const std::string name = std::format("delete-{}", kube::name_of(volume));
+  const auto found =
+      std::ranges::find(view.deleters, name, [](const auto& pod) { return kube::name_of(*pod); });
+  kube::ObjectPtr deleter = found == view.deleters.end() ? nullptr : *found;
+  const bool is_deleted =
+      deleter && json::get_string(*deleter, "status", "reason") == volume_jobs::deleted_reason;
+  if (is_deleted || node.empty() || kube::annotation(volume, claimed_as) != kube::uid_of(volume) ||
+      !view.has_node(node)) {
+    decision.writes.push_back(remove(kube::resources::volumes, volume));
+    decision.notes.push_back(
+        note(kube::resources::volumes, volume, kube::EventType::normal, "VolumeDeleted",
+             std::format("{} {}", is_deleted ? "Deleted" : "The data stay on the node, in", path)));
+    return nullptr;
+  }
+  if (!deleter) {
+    json::Value pod = volume_job_pod(name, node, path);
+    kube::set_annotation(pod, volume_jobs::delete_annotation, claim_of(volume));
+    decision.writes.push_back(create(kube::resources::pods, std::move(pod)));
+    return nullptr;
+  }
+  if (kube::is_deleting(*deleter)) return nullptr;
+  if (!kube::is_pod_finished(*deleter)) return deleter;
+  const Duration left =
+      time_until(kube::created_at(*deleter).value_or(WallTime{}) + failure_pause, view.now);
+  if (left > Duration::zero()) {
+    decision.look_again_in(left);
+    return deleter;
+  }
+  decision.notes.push_back(note(kube::resources::volumes, volume, kube::EventType::warning,
+                                "VolumeFailedDelete",
+                                std::string(json::get_string(*deleter, "status", "message"))));
+  return nullptr;
 }
 
 /// The scheduler is to choose again.
@@ -191,6 +246,11 @@ void provide(const LocalView& view, std::string_view directory, Decision& decisi
     return;
   }
   const bool failed = json::get_string(maker, "status", "phase") == "Failed";  // a full node
+  if (failed) {
+    decision.notes.push_back(note(kube::resources::claims, claim, kube::EventType::warning,
+                                  "ProvisioningFailed",
+                                  std::string(json::get_string(maker, "status", "message"))));
+  }
   const WallTime since = kube::created_at(maker).value_or(WallTime{});
   const Duration left = time_until(since + (failed ? failure_pause : silence_max), view.now);
   if (left > Duration::zero()) return decision.look_again_in(left);
@@ -201,6 +261,11 @@ void provide(const LocalView& view, std::string_view directory, Decision& decisi
 std::string claim_of_maker(const json::Value& pod) {
   if (kube::namespace_of(pod) != maker_namespace) return {};
   return std::string(kube::annotation(pod, made_for));
+}
+
+std::string claim_of_deleter(const json::Value& pod) {
+  if (kube::namespace_of(pod) != maker_namespace) return {};
+  return std::string(kube::annotation(pod, volume_jobs::delete_annotation));
 }
 
 std::string claim_of_local(const json::Value& volume) {
@@ -223,14 +288,16 @@ json::Value local_storage_class() {
 Decision provide_volume(const LocalView& view, std::string_view directory) {
   Decision decision;
   const json::Value* own = nullptr;
+  std::vector<kube::ObjectPtr> unwanted = view.deleters;
   for (const kube::ObjectPtr& volume : view.volumes) {
     const std::string_view uid = json::get_string(*volume, "spec", "claimRef", "uid");
     if (view.claim && uid == kube::uid_of(*view.claim)) {
       own = volume.get();
     } else {
-      reclaim(*volume, decision);
+      std::erase(unwanted, reclaim(view, *volume, decision));
     }
   }
+  remove_job_pods(unwanted, decision);
   const bool wanted = view.claim && !own && !kube::is_deleting(*view.claim) && view.storage_class &&
                       json::get_string(*view.claim, "spec", "volumeName").empty() &&
                       json::get_string(*view.storage_class, "provisioner") == local_provisioner;
@@ -239,7 +306,15 @@ Decision provide_volume(const LocalView& view, std::string_view directory) {
     return decision;
   }
   remove_makers(view, decision);
-  if (own && view.claim) grow(*view.claim, *own, decision);
+  if (own == nullptr) return decision;
+  if (kube::annotation(*own, reclaimed_by).empty() ||
+      kube::annotation(*own, claimed_as) == kube::uid_of(*own)) {
+    grow(*view.claim, *own, decision);
+    return decision;
+  }
+  json::Value change = json::Object();
+  kube::set_annotation(change, claimed_as, kube::uid_of(*own));
+  decision.writes.push_back(patch(kube::resources::volumes, *own, std::move(change)));
   return decision;
 }
 
@@ -251,17 +326,20 @@ LocalVolumeController::LocalVolumeController(Hub& hub, std::string directory)
       classes_(hub.informer(kube::resources::storage_classes).store()),
       nodes_(hub.informer(kube::resources::nodes).store()),
       pods_(hub.informer(kube::resources::pods).store()) {
-  const auto follow = [&](kube::Store& store, std::string (*claim)(const json::Value&)) {
-    store.add_index(std::string(index_name),
+  const auto follow = [&](kube::Store& store, std::string (*claim)(const json::Value&),
+                          std::string_view index = index_name) {
+    store.add_index(std::string(index),
                     [claim](const json::Value& object, std::vector<std::string>& out) {
                       if (std::string key = claim(object); !key.empty())
                         out.push_back(std::move(key));
                     });
     store.add_handler([this, claim](const kube::Change& change) {
-      if (const std::string key = claim(change.latest()); !key.empty()) queue().add(key);
+      for (const kube::ObjectPtr& object : {change.before, change.now})
+        if (const std::string key = object ? claim(*object) : ""; !key.empty()) queue().add(key);
     });
   };
   follow(pods_, claim_of_maker);
+  follow(pods_, claim_of_deleter, deleter_index);
   follow(volumes_, claim_of_local);
   claims_.add_handler(
       [this](const kube::Change& change) { queue().add(kube::key_of(change.latest())); });
@@ -293,7 +371,9 @@ Decision LocalVolumeController::reconcile(const std::string& key, WallTime now) 
        .node = claim ? nodes_.get(kube::annotation(*claim, selected_node)) : nullptr,
        .volumes = volumes_.by_index(index_name, key),
        .makers = pods_.by_index(index_name, key),
-       .now = now},
+       .now = now,
+       .deleters = pods_.by_index(deleter_index, key),
+       .has_node = [this](std::string_view name) { return nodes_.contains(name); }},
       directory_);
 }
 

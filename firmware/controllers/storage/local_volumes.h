@@ -4,7 +4,8 @@
 // a short-lived pod has the kubelet make one (hostPath, DirectoryOrCreate); its container does
 // nothing. The volume is of type `local`: the kubelet gives it to the pod's fsGroup.
 //
-// A deleted claim takes its volume with it, but not the directory: what is in it stays on the node.
+// Our own nodes do that without a container (firmware/kube/local_volume_jobs.h), and they delete
+// the directory with its volume. A directory that any other kubelet has made stays on its node.
 
 #include "firmware/controllers/shell/controller.h"
 #include "firmware/kube/client/store.h"
@@ -26,6 +27,8 @@ struct LocalView {
   std::vector<kube::ObjectPtr> volumes;  // made here for claims of that name
   std::vector<kube::ObjectPtr> makers;   // pods that make a directory for it
   WallTime now;
+  std::vector<kube::ObjectPtr> deleters = {};  // pods that delete the directory of one of `volumes`
+  std::function<bool(std::string_view)> has_node = {};
 };
 /// The next step for one claim. `directory`: where nodes keep the volumes. Pure.
 Decision provide_volume(const LocalView& view, std::string_view directory);

@@ -7,6 +7,7 @@
 #include "firmware/kubelet/doors/streams.h"
 #include "firmware/kubelet/usage/meter.h"
 #include "platform/base/text.h"
+#include "platform/json/items.h"
 
 namespace tripod::kubelet {
 namespace {
@@ -56,16 +57,23 @@ Task<void> Door::serve_usage(http::Exchange* exchange, const Path* path) {
   const std::string page = join(*path, "/");
   const bool summary = page == "stats/summary";
   const bool containers = page == "metrics/cadvisor";
-  if (!summary && !containers && page != "metrics" && page != "metrics/resource")
+  const bool probes = page == "metrics/probes";
+  if (!summary && !containers && !probes && page != "metrics" && page != "metrics/resource")
     co_return co_await say(exchange, 404, "404 page not found\n");
   const bool brief = exchange->request().query.contains("only_cpu_and_memory=true");
   Commons& commons = kubelet_.commons();
   std::vector<PodSample> pods;
-  for (const PodWorker* pod : kubelet_.pods())
-    if (pod->view().placed) pods.push_back(empty_sample(commons, pod->object(), pod->view()));
-  const Measures measures{.groups = page != "metrics",
+  for (const PodWorker* pod : kubelet_.pods()) {
+    if (!pod->view().placed) continue;
+    PodSample& sample = pods.emplace_back(empty_sample(commons, pod->object(), pod->view()));
+    for (const auto& [volume, claim] : pod->volumes().claims())
+      if (!pod->volumes().is_block(volume))
+        sample.claims.push_back({volume, claim, pod->volumes().path_of(volume)});
+  }
+  const Measures measures{.groups = page != "metrics" && !probes,
                           .folders = summary && !brief,
-                          .traffic = containers || (summary && !brief)};
+                          .traffic = containers || (summary && !brief),
+                          .claims = page == "metrics" || (summary && !brief)};
   NodeSample node = co_await measure_node(&commons, std::move(pods), measures);
   node.image_bytes = kubelet_.image_bytes();
   if (summary)
@@ -73,7 +81,9 @@ Task<void> Door::serve_usage(http::Exchange* exchange, const Path* path) {
                            "application/json");
   std::string text = containers          ? container_metrics(node)
                      : page == "metrics" ? kubelet_metrics(node, kubelet_.guard().evictions())
+                     : probes            ? probe_metrics(node)
                                          : resource_metrics(node);
+  if (page == "metrics") text += commons.metrics->registry().expose();
   co_await say(exchange, 200, std::move(text), "text/plain; version=0.0.4");
 }
 
@@ -114,7 +124,14 @@ Task<void> Door::serve_log(http::Exchange* exchange, const Place* place, Query q
   Commons& commons = kubelet_.commons();
   const json::Value& pod = place->pod->pod();
   const ContainerView& view = *place->view;
-  const bool previous = find(query, "previous") == "true";
+  if (!view.latest && kube::is_pod_finished(pod) &&
+      json::items_of(pod, "status", "containerStatuses").empty()) {
+    co_return co_await say(exchange, 400,
+                           std::format("container \"{}\" in pod \"{}\" is not available",
+                                       place->container, kube::name_of(pod)));
+  }
+  // While it waits for its next run, the latest one is what its status calls the last state.
+  const bool previous = find(query, "previous") == "true" && !(view.latest && view.waiting);
   if (previous && !view.before) {
     co_return co_await say(
         exchange, 400,
@@ -122,7 +139,10 @@ Task<void> Door::serve_log(http::Exchange* exchange, const Place* place, Query q
                     place->container, kube::name_of(pod)));
   }
   if (!view.latest) {
-    const std::string reason = view.waiting ? view.waiting->reason : "ContainerCreating";
+    const bool has_init = !json::items_of(pod, "spec", "initContainers").empty();
+    const std::string reason = view.waiting ? view.waiting->reason
+                               : has_init   ? "PodInitializing"
+                                            : "ContainerCreating";
     const std::string_view why = reason == "ErrImagePull"       ? "image can't be pulled"
                                  : reason == "ImagePullBackOff" ? "trying and failing to pull image"
                                                                 : std::string_view(reason);

@@ -4,6 +4,7 @@
 #include <format>
 
 #include "firmware/kube/object.h"
+#include "firmware/kubelet/devices/cdi.h"
 #include "firmware/kubelet/making/resources.h"
 #include "firmware/kubelet/making/seccomp.h"
 #include "platform/base/text.h"
@@ -40,17 +41,11 @@ constexpr KernelMount kernel_mounts[] = {
     {"/sys", "sysfs", "sysfs", "nosuid,noexec,nodev,ro"},
     {"/sys/fs/cgroup", "cgroup", "cgroup", "nosuid,noexec,nodev,relatime,ro"},
 };
-constexpr std::string_view hidden_paths[] = {"/proc/acpi",
-                                             "/proc/asound",
-                                             "/proc/kcore",
-                                             "/proc/keys",
-                                             "/proc/latency_stats",
-                                             "/proc/timer_list",
-                                             "/proc/timer_stats",
-                                             "/proc/sched_debug",
-                                             "/proc/scsi",
-                                             "/sys/firmware",
-                                             "/sys/devices/virtual/powercap"};
+constexpr std::string_view hidden_paths[] = {
+    "/proc/acpi",       "/proc/asound",      "/proc/interrupts",
+    "/proc/kcore",      "/proc/keys",        "/proc/latency_stats",
+    "/proc/timer_list", "/proc/timer_stats", "/proc/sched_debug",
+    "/proc/scsi",       "/sys/firmware",     "/sys/devices/virtual/powercap"};
 constexpr std::string_view read_only_paths[] = {"/proc/bus", "/proc/fs", "/proc/irq", "/proc/sys",
                                                 "/proc/sysrq-trigger"};
 
@@ -126,9 +121,7 @@ json::Object make_own_process(const BundleFacts& facts) {
   json::Object process;
   process["terminal"] = json::get_bool(facts.container, "tty");
   json::Object user{{"uid", facts.user.id}, {"gid", facts.user.group}};
-  json::Array groups;
-  for (const std::uint32_t group : facts.user.groups) groups.emplace_back(group);
-  user["additionalGids"] = std::move(groups);
+  user["additionalGids"] = user_status(facts.user)["supplementalGroups"];
   process["user"] = std::move(user);
   process["args"] = texts(command_of(facts));
   process["env"] = texts(facts.variables.lines());
@@ -136,13 +129,10 @@ json::Object make_own_process(const BundleFacts& facts) {
   if (folder.empty()) folder = facts.image.working_directory;
   process["cwd"] = folder.empty() ? "/" : folder;
   const json::Array capabilities = texts(capabilities_of(facts));
-  json::Object sets{{"bounding", capabilities}};
-  // Who is not root gets them by a program's file alone.
-  if (facts.user.id == 0) {
-    sets["effective"] = capabilities;
-    sets["permitted"] = capabilities;
-  }
-  process["capabilities"] = std::move(sets);
+  // execve(2) takes them from who is not root, but for those of the program's file. Under
+  // no_new_privs it gives no more than was permitted before.
+  process["capabilities"] = json::Object{
+      {"bounding", capabilities}, {"effective", capabilities}, {"permitted", capabilities}};
   const json::Value* escalation =
       json::find(facts.container, "securityContext", "allowPrivilegeEscalation");
   process["noNewPrivileges"] =
@@ -169,10 +159,13 @@ json::Array make_mounts(const BundleFacts& facts) {
   }
   std::vector<Mount> own = facts.mounts;
   // What is below another one comes after it.
-  std::ranges::stable_sort(own, {}, [](const Mount& mount) { return mount.point.size(); });
+  std::ranges::stable_sort(
+      own, {}, [](const Mount& mount) { return std::pair(!mount.of_image, mount.point.size()); });
   for (const Mount& mount : own) {
     json::Array options{"rbind", mount.propagation == "private" ? "rprivate" : mount.propagation,
                         mount.read_only ? "ro" : "rw"};
+    if (mount.data_only) options.insert(options.end(), {"nosuid", "nodev", "noexec"});
+    if (mount.recursive) options.emplace_back("rro");
     mounts.push_back(json::Object{{"destination", mount.point},
                                   {"type", "bind"},
                                   {"source", mount.source},
@@ -199,7 +192,8 @@ json::Array make_namespaces(const BundleFacts& facts) {
     if (!facts.processes.empty()) processes["path"] = facts.processes;
     list.push_back(std::move(processes));
   }
-  if (facts.machine.one_group_tree) list.push_back(json::Object{{"type", "cgroup"}});
+  if (facts.machine.one_group_tree && !is_privileged(facts.container))
+    list.push_back(json::Object{{"type", "cgroup"}});
   const auto join_place = [&](std::string_view type, std::string_view file) {
     list.push_back(json::Object{{"type", type}, {"path", std::format("{}/{}", facts.place, file)}});
   };
@@ -248,8 +242,11 @@ json::Object make_linux(const BundleFacts& facts) {
   if (facts.seccomp.is_object()) out["seccomp"] = facts.seccomp;
   json::Object controls;
   const json::Array* given = json::get_array(facts.pod, "spec", "securityContext", "sysctls");
-  for (std::size_t i = 0; given != nullptr && i < given->size(); ++i)
-    controls[json::get_string((*given)[i], "name")] = json::get_string((*given)[i], "value");
+  for (std::size_t i = 0; given != nullptr && i < given->size(); ++i) {
+    std::string name(json::get_string((*given)[i], "name"));
+    std::ranges::replace(name, '/', '.');  // as it was admitted
+    controls[name] = json::get_string((*given)[i], "value");
+  }
   if (!controls.empty()) out["sysctl"] = std::move(controls);
   return out;
 }
@@ -262,9 +259,6 @@ Result<> check_supported(const BundleFacts& facts) {
   if (const json::Value* profile = security(facts.pod, facts.container, "appArmorProfile");
       profile != nullptr && json::get_string(*profile, "type") == "RuntimeDefault")
     return refuse("the AppArmor profile RuntimeDefault");
-  if (const json::Array* devices = json::get_array(facts.container, "volumeDevices");
-      devices != nullptr && !devices->empty())
-    return refuse("volumeDevices");
   return {};
 }
 
@@ -272,6 +266,11 @@ Result<> check_supported(const BundleFacts& facts) {
 
 bool is_privileged(const json::Value& container) {
   return json::get_bool(container, "securityContext", "privileged");
+}
+
+bool is_recursively_read_only(const json::Value& mount) {
+  const std::string_view mode = json::get_string(mount, "recursiveReadOnly");
+  return mode == "Enabled" || mode == "IfPossible";
 }
 
 bool has_own_users(const json::Value& pod) {
@@ -325,6 +324,7 @@ Result<json::Value> make_bundle(const BundleFacts& facts) {
       {"readonly", json::get_bool(facts.container, "securityContext", "readOnlyRootFilesystem")}};
   out["mounts"] = make_mounts(facts);
   out["linux"] = make_linux(facts);
+  apply_edits(facts.device_edits, bundle);
   return bundle;
 }
 

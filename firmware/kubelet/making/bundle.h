@@ -15,6 +15,9 @@ struct Mount {
   bool read_only = false;
   std::string_view propagation = "private";  // "rslave", "rshared"
   bool mapped = false;                       // its owners are those of the pod's users already
+  bool recursive = false;                    // what is mounted below it is read-only, too
+  bool data_only = false;                    // no programs and no devices
+  bool of_image = false;  // an image's VOLUME, which never covers a volume of the pod
 };
 
 struct BundleFacts {
@@ -32,6 +35,7 @@ struct BundleFacts {
   std::string processes = {};                // the file of a process namespace that it joins
   std::uint32_t first_user = 0;              // as in os::PodPlace
   json::Value seccomp = {};                  // the profile that seccomp_file() names
+  json::Value device_edits = {};             // resolved (devices/cdi.h)
 };
 
 struct PauseFacts {
@@ -49,6 +53,8 @@ json::Value make_pause_bundle(const PauseFacts& facts);
 bool has_own_users(const json::Value& pod);
 /// The seccomp profile of type Localhost that a container asks for; empty: none.
 std::string_view seccomp_file(const json::Value& pod, const json::Value& container);
+/// Of an entry of volumeMounts.
+bool is_recursively_read_only(const json::Value& mount);
 bool is_privileged(const json::Value& container);
 
 /// Fails with `unsupported` and a word why on what this node does not do.

@@ -116,6 +116,8 @@ Result<> add_whole_objects(const json::Value& container, const Objects& objects,
 void Variables::set(std::string_view name, std::string value) {
   const auto [place, is_new] = places_.try_emplace(std::string(name), entries_.size());
   if (is_new) entries_.emplace_back(name, "");
+  inherited_.resize(entries_.size());
+  inherited_[place->second] = false;
   std::string& own = entries_[place->second].second;
   bytes_ += (is_new ? name.size() : 0) + value.size() - own.size();
   work_bytes_ += name.size() + value.size() + entry_overhead_bytes;
@@ -125,6 +127,18 @@ void Variables::set(std::string_view name, std::string value) {
 const std::string* Variables::find(std::string_view name) const {
   const auto found = places_.find(name);
   return found == places_.end() ? nullptr : &entries_[found->second].second;
+}
+
+void Variables::inherit(std::string_view line) {
+  const std::string_view name = line.substr(0, line.find('='));
+  set(name, std::string(line.substr(std::min(name.size() + 1, line.size()))));
+  inherited_[places_.find(name)->second] = true;
+}
+
+const std::string* Variables::find_for_expansion(std::string_view name) const {
+  const auto found = places_.find(name);
+  return found == places_.end() || inherited_[found->second] ? nullptr
+                                                             : &entries_[found->second].second;
 }
 
 Result<> Variables::check_size() const {
@@ -209,7 +223,7 @@ std::string expand(std::string_view text, const Variables& variables) {
       out += '$';
       text.remove_prefix(2);
     } else if (end != std::string_view::npos) {
-      const std::string* value = variables.find(text.substr(2, end - 2));
+      const std::string* value = variables.find_for_expansion(text.substr(2, end - 2));
       out += value == nullptr ? text.substr(0, end + 1) : std::string_view(*value);
       text.remove_prefix(end + 1);
     } else {

@@ -19,6 +19,9 @@ class Variables {
  public:
   void set(std::string_view name, std::string value);
   const std::string* find(std::string_view name) const;
+  /// "NAME=value" of the image or the runtime. expand() does not see it, unless set() replaces it.
+  void inherit(std::string_view line);
+  const std::string* find_for_expansion(std::string_view name) const;
   /// "NAME=value"
   std::vector<std::string> lines() const;
   /// Fails with `too_large` above words_bytes_max or count_max, and when so much was set and
@@ -32,6 +35,7 @@ class Variables {
  private:
   std::vector<std::pair<std::string, std::string>> entries_;
   std::map<std::string, std::size_t, std::less<>> places_;  // in `entries_`, by name
+  std::vector<bool> inherited_;                             // beside `entries_`
   std::size_t bytes_ = 0;
   std::uint64_t work_bytes_ = 0;  // of all that was ever set
 };

@@ -91,11 +91,14 @@ os::GroupLimits pod_limits(const json::Value& pod, const Options& options,
   return limits;
 }
 
+bool is_critical_pod(const json::Value& pod) {
+  return json::get_int(pod, "spec", "priority") >= critical_priority;
+}
+
 int out_of_memory_score(const json::Value& pod, const json::Value& container,
                         std::uint64_t machine_bytes) {
   const std::string_view quality = json::get_string(pod, "status", "qosClass");
-  const std::int64_t priority = json::get_int(pod, "spec", "priority").value_or(0);
-  if (quality == "Guaranteed" || priority >= critical_priority) return guaranteed_score;
+  if (quality == "Guaranteed" || is_critical_pod(pod)) return guaranteed_score;
   if (quality == "BestEffort" || machine_bytes == 0) return 1000;
   const auto request = static_cast<double>(amount(container, "requests", "memory").value());
   const double share = std::clamp(1000 * request / static_cast<double>(machine_bytes), 0.0, 1000.0);

@@ -17,6 +17,8 @@ os::GroupLimits all_pods_limits(const Options& options, const os::MachineFacts& 
 /// Memory that no pod may count on.
 std::uint64_t reserved_bytes(const Options& options, const os::MachineFacts& machine);
 
+/// Of the priority classes system-cluster-critical and system-node-critical.
+bool is_critical_pod(const json::Value& pod);
 /// Who goes first when memory runs out: -1000 (last) to 1000.
 int out_of_memory_score(const json::Value& pod, const json::Value& container,
                         std::uint64_t machine_bytes);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <format>
+#include <set>
 
 #include "firmware/kube/object.h"
 #include "platform/base/encoding/utf8.h"
@@ -107,6 +108,14 @@ const json::Value* security(const json::Value& pod, const json::Value& container
                             std::string_view field) {
   const json::Value* own = json::find(container, "securityContext", field);
   return own != nullptr ? own : json::find(pod, "spec", "securityContext", field);
+}
+
+json::Object user_status(const User& user) {
+  std::set<std::uint32_t> groups(user.groups.begin(), user.groups.end());
+  groups.insert(user.group);
+  return {{"uid", user.id},
+          {"gid", user.group},
+          {"supplementalGroups", json::Array(groups.begin(), groups.end())}};
 }
 
 Result<User> find_user(const json::Value& pod, const json::Value& container,

@@ -30,6 +30,10 @@ struct UserFiles {
 Result<User> find_user(const json::Value& pod, const json::Value& container,
                        std::string_view image_user, const UserFiles& files);
 
+/// As in a container's status. The primary group is among the supplemental ones, so that a
+/// set-group-ID program cannot drop it.
+json::Object user_status(const User& user);
+
 /// A field of the container's securityContext, else of the pod's; null: neither has it.
 const json::Value* security(const json::Value& pod, const json::Value& container,
                             std::string_view field);

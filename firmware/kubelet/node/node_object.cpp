@@ -4,6 +4,7 @@
 #include <format>
 
 #include "firmware/kube/object.h"
+#include "firmware/kube/values/quantity.h"
 #include "firmware/kubelet/making/resources.h"
 
 namespace tripod::kubelet {
@@ -68,6 +69,11 @@ json::Object make_amounts(const Options& options, const NodeFacts& facts, std::u
   return amounts;
 }
 
+/// As the API server stores it, "1k": any other text would look like a change each time.
+std::string canonical_count(std::size_t count) {
+  return kube::Quantity::from_int(static_cast<std::int64_t>(count)).to_string();
+}
+
 /// What an operator has written into the capacity, as example.com/dongle, is all for pods.
 void add_extended_resources(const json::Value* before, json::Object& allocatable) {
   const json::Object* capacity =
@@ -129,6 +135,11 @@ json::Value make_node(const Options& options, const NodeFacts& facts, const json
   json::Object& status = json::ensure_object(node, {"status"});
   status["capacity"] = make_amounts(options, facts, 0);
   status["allocatable"] = make_amounts(options, facts, reserved_bytes(options, facts.machine));
+  for (const auto& [resource, count] : facts.devices) {
+    status["capacity"].as_object()[resource] = canonical_count(count.capacity);
+    status["allocatable"].as_object()[resource] = canonical_count(count.healthy);
+  }
+  status["features"].emplace_object()["supplementalGroupsPolicy"] = true;
   add_extended_resources(before, status["allocatable"].as_object());
   json::Array addresses;
   for (const std::string& ip : options.node_ips)

@@ -10,6 +10,12 @@
 
 namespace tripod::kubelet {
 
+struct DeviceCount {
+  std::size_t capacity = 0;
+  std::size_t healthy = 0;
+  friend bool operator==(const DeviceCount&, const DeviceCount&) = default;
+};
+
 struct NodeFacts {
   os::MachineFacts machine;
   std::string runtime;  // "crun 1.21"; empty: there is none
@@ -18,6 +24,7 @@ struct NodeFacts {
   Pressure pressure = {};
   std::string trouble = {};  // why the node is not ready; empty: it is
   std::optional<sensors::Diagnosis> hardware = {};
+  std::map<std::string, DeviceCount> devices = {};  // of device plugins, by resource
 };
 
 /// `before`: as the API server has it; null: it has none yet.

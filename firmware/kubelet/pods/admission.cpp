@@ -5,6 +5,7 @@
 #include <set>
 #include <tuple>
 
+#include "firmware/kubelet/pods/sysctls.h"
 #include "platform/json/items.h"
 
 namespace tripod::kubelet {
@@ -20,8 +21,12 @@ constexpr std::string_view safe_controls[] = {
     "net.ipv4.tcp_syncookies",          "net.ipv4.tcp_wmem"};
 
 /// Empty: it may be set.
-std::string_view objection(const json::Value& pod, std::string_view control) {
-  if (!std::ranges::contains(safe_controls, control)) return "not allowlisted";
+std::string_view objection(const json::Value& pod, std::string_view control,
+                           const std::vector<std::string>& unsafe_sysctls) {
+  const auto allows = [&](std::string_view pattern) { return matches_sysctl(pattern, control); };
+  if (!std::ranges::contains(safe_controls, control) &&
+      std::ranges::none_of(unsafe_sysctls, allows))
+    return "not allowlisted";
   const bool of_network = control.starts_with("net.");
   if (of_network && json::get_bool(pod, "spec", "hostNetwork"))
     return "not allowed with host net enabled";
@@ -30,12 +35,13 @@ std::string_view objection(const json::Value& pod, std::string_view control) {
   return {};
 }
 
-std::optional<Reason> refuse_controls(const json::Value& pod) {
+std::optional<Reason> refuse_controls(const json::Value& pod,
+                                      const std::vector<std::string>& unsafe_sysctls) {
   const json::Array* controls = json::get_array(pod, "spec", "securityContext", "sysctls");
   for (std::size_t i = 0; controls != nullptr && i < controls->size(); ++i) {
     std::string name(json::get_string((*controls)[i], "name"));
     std::ranges::replace(name, '/', '.');
-    if (const std::string_view why = objection(pod, name); !why.empty())
+    if (const std::string_view why = objection(pod, name, unsafe_sysctls); !why.empty())
       return Reason{"SysctlForbidden", std::format("forbidden sysctl: \"{}\" {}", name, why)};
   }
   return std::nullopt;
@@ -105,12 +111,13 @@ Reason port_refusal() {
 }
 
 std::optional<Reason> refusal_of(const json::Value& pod, const kube::Amounts& used,
-                                 const json::Value* allocatable) {
+                                 const json::Value* allocatable,
+                                 const std::vector<std::string>& unsafe_sysctls) {
   if (const std::string_view system = json::get_string(pod, "spec", "os", "name");
       !system.empty() && system != "linux") {
     return Reason{"PodOSNotSupported", "Failed to admit pod as the OS field doesn't match node OS"};
   }
-  if (auto refusal = refuse_controls(pod)) return refusal;
+  if (auto refusal = refuse_controls(pod, unsafe_sysctls)) return refusal;
   const kube::Amounts all = kube::amounts_of(allocatable);
   kube::Amounts wanted = kube::pod_amounts_with_overhead(*json::find(pod, "spec"), "requests");
   wanted["pods"] = kube::Quantity::from_int(1);

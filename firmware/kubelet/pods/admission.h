@@ -11,7 +11,8 @@ namespace tripod::kubelet {
 /// Why it cannot; nothing: it can. `used`: what the node's other pods have asked for, "pods" for
 /// their number. `allocatable`: what the node has for them; null: not known yet.
 std::optional<Reason> refusal_of(const json::Value& pod, const kube::Amounts& used,
-                                 const json::Value* allocatable);
+                                 const json::Value* allocatable,
+                                 const std::vector<std::string>& unsafe_sysctls = {});
 
 /// Both want the same port of the node, at the same address.
 bool share_host_port(const json::Value& pod, const json::Value& other);

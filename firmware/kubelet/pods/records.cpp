@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "firmware/kubelet/pods/steps.h"
+#include "platform/json/items.h"
 
 namespace tripod::kubelet {
 
@@ -16,6 +17,10 @@ json::Value to_json(const Run& run, std::string_view pod_uid) {
   record["imageID"] = run.image_id;
   record["stopSignal"] = run.stop_signal;
   record["started"] = to_rfc3339_micro(run.started);
+  if (run.user) record["user"] = user_status(*run.user);
+  if (run.again) record["again"] = true;
+  if (run.ended_with_pod) record["endedWithPod"] = true;
+  if (run.superseded) record["superseded"] = true;
   if (run.end) {
     record["end"] = json::Object{{"code", run.end->code},
                                  {"at", to_rfc3339_micro(run.end->at)},
@@ -38,6 +43,17 @@ std::optional<Run> read_run(const json::Value& record) {
           .started = parse_rfc3339(text("started")).value_or(WallTime()),
           .end = {}};
   if (run.id.empty() || run.container.empty()) return std::nullopt;
+  run.again = json::get_bool(record, "again");
+  run.ended_with_pod = json::get_bool(record, "endedWithPod");
+  run.superseded = json::get_bool(record, "superseded");
+  if (const json::Value* user = json::find(record, "user")) {
+    const auto id = [](std::optional<std::int64_t> number) {
+      return static_cast<std::uint32_t>(number.value_or(0));
+    };
+    run.user = User{id(json::get_int(*user, "uid")), id(json::get_int(*user, "gid"))};
+    for (const json::Value& group : json::items_of(*user, "supplementalGroups"))
+      run.user->groups.push_back(id(json::as_int(group)));
+  }
   if (const json::Value* end = json::find(record, "end")) {
     run.end = RunEnd{
         .code = static_cast<int>(json::get_int(*end, "code").value_or(0)),
@@ -109,6 +125,10 @@ void take_health(PodView& view, const json::Value& pod) {
 }
 
 void add_run(ContainerView& view, Run run) {
+  if (!view.latest || run.attempt > view.latest->attempt) {
+    view.earlier = run.superseded;
+    view.again = run.superseded || run.again;
+  }
   if (!view.latest) {
     view.latest = std::move(run);
     return;
@@ -117,6 +137,7 @@ void add_run(ContainerView& view, Run run) {
   if (run.end && (!view.before || view.before->at < run.end->at)) {
     view.before = run.end;
     view.before_id = run.id;
+    view.before_started = run.started;
   }
 }
 

@@ -4,8 +4,10 @@
 #include <format>
 
 #include "firmware/kube/object.h"
+#include "firmware/kubelet/making/bundle.h"
 #include "platform/base/encoding/utf8.h"
 #include "platform/base/text.h"
+#include "platform/json/items.h"
 
 namespace tripod::kubelet {
 namespace {
@@ -42,8 +44,22 @@ bool has_init(const json::Value& pod) {
 
 /// The next run is awaited, and there is something to say about it.
 bool awaits_run(const json::Value& pod, const Member& member, const ContainerView& view) {
-  return view.waiting &&
-         (!view.latest || (view.latest->end && starts_again(pod, member, view.latest->end->code)));
+  if (!view.latest || view.runs()) return !view.latest && view.waiting;
+  // The API server takes a reported end for final if the restart policy says so.
+  return starts_again(pod, member, view.latest->end->code) ? view.waiting.has_value() : view.again;
+}
+
+json::Array mount_statuses(const json::Value& container) {
+  json::Array all;
+  for (const json::Value& mount : json::items_of(container, "volumeMounts")) {
+    json::Object& status = all.emplace_back(nullptr).emplace_object();
+    for (const std::string_view field : {"name", "mountPath"})
+      status[field] = json::get_string(mount, field);
+    if (!json::get_bool(mount, "readOnly")) continue;
+    status["readOnly"] = true;
+    status["recursiveReadOnly"] = is_recursively_read_only(mount) ? "Enabled" : "Disabled";
+  }
+  return all;
 }
 
 json::Object container_status(const json::Value& pod, const Member& member,
@@ -61,17 +77,21 @@ json::Object container_status(const json::Value& pod, const Member& member,
   if (member.kind != Kind::ephemeral)
     status["started"] = member.kind != Kind::init && view.runs() && view.started;
   if (const json::Value* resources = json::find(member.spec, "resources");
-      resources != nullptr && member.kind != Kind::ephemeral) {
+      resources != nullptr && view.latest && member.kind != Kind::ephemeral) {
     status["resources"] = *resources;
     if (const json::Value* requests = json::find(*resources, "requests"))
       status["allocatedResources"] = *requests;
   }
+  if (view.latest && view.latest->user)
+    status["user"].emplace_object()["linux"] = user_status(*view.latest->user);
+  if (json::Array mounts = mount_statuses(member.spec); !mounts.empty())
+    status["volumeMounts"] = std::move(mounts);
   status["state"] = state_of(pod, member, view);
   json::Object last;
   if (awaits_run(pod, member, view) && view.latest) {
     last["terminated"] = terminated(*view.latest->end, view.latest->started, view.latest->id);
   } else if (view.before) {
-    last["terminated"] = terminated(*view.before, {}, view.before_id);
+    last["terminated"] = terminated(*view.before, view.before_started, view.before_id);
   }
   status["lastState"] = std::move(last);
   return status;
@@ -80,6 +100,12 @@ json::Object container_status(const json::Value& pod, const Member& member,
 /// A status that is too large cannot be written, and the pod would never be seen to end.
 void shorten_messages(json::Value& status, std::size_t containers) {
   constexpr std::size_t waiting_bytes_max = 1024;
+  constexpr std::size_t details_bytes_max = 32 * 1024;
+  for (const std::string_view field : {"user", "volumeMounts"}) {
+    const json::Value* details = json::find(status, field);
+    if (details != nullptr && json::serialize(*details).size() > details_bytes_max / containers)
+      json::erase(status, {field});
+  }
   const std::size_t share = messages_bytes_max / containers;
   for (const auto& [state, kind, most] :
        {std::tuple("state", "terminated", share), std::tuple("lastState", "terminated", share),
@@ -112,7 +138,7 @@ Counts count(const json::Value& pod, const std::vector<Member>& members, const P
     const bool ended =
         own.latest && own.latest->end && (member.kind == Kind::regular || !own.earlier);
     const int code = ended ? own.latest->end->code : 0;
-    const bool again = ended && starts_again(pod, member, code);
+    const bool again = ended && (own.again || starts_again(pod, member, code));
     if (member.kind == Kind::init && !initialized) {
       if (!ended) ++counts.pending;
       if (ended && code != 0 && !again) ++counts.failed_for_good;
@@ -139,6 +165,7 @@ std::string_view phase_of(const json::Value& pod, const std::vector<Member>& mem
   const Counts counts = count(pod, members, view);
   const bool all_succeeded = counts.stopped > 0 && counts.stopped == counts.succeeded;
   if (ended) return all_succeeded && counts.waiting == 0 ? "Succeeded" : "Failed";
+  if (must_restart_all(pod, view)) return before.empty() ? "Pending" : before;
   if (counts.failed_for_good > 0) return "Failed";
   if (counts.pending > 0 || counts.waiting > 0) return "Pending";
   if (counts.running > 0 || counts.again > 0) return "Running";
@@ -254,7 +281,8 @@ std::string duration_text(Duration duration) {
 json::Object state_of(const json::Value& pod, const Member& member, const ContainerView& view) {
   if (view.runs())
     return {{"running", json::Object{{"startedAt", to_rfc3339(view.latest->started)}}}};
-  if (awaits_run(pod, member, view)) return waiting(*view.waiting);
+  if (awaits_run(pod, member, view))
+    return waiting(view.waiting.value_or(Reason{"ContainerCreating", ""}));
   if (!view.latest) {
     const bool waits = has_init(pod) && member.kind != Kind::ephemeral;
     return waiting({waits ? "PodInitializing" : "ContainerCreating", ""});
@@ -291,6 +319,12 @@ json::Value make_status(const json::Value& pod, const PodView& view, const Statu
        {Condition{"PodReadyToStartContainers", view.placed}, initialized(members, view, phase),
         pod_ready(pod, containers), containers, Condition{"PodScheduled"}})
     conditions.push_back(to_json(pod, one, facts.now));
+  if (may_restart_all(pod)) {
+    conditions.push_back(to_json(pod,
+                                 {"AllContainersRestarting", view.restarts_all,
+                                  view.restarts_all ? "RestartAllContainersStarted" : ""},
+                                 facts.now));
+  }
   if (view.failed && view.failed->reason == evicted) {
     conditions.push_back(to_json(
         pod, {"DisruptionTarget", true, "TerminationByKubelet", view.failed->message}, facts.now));

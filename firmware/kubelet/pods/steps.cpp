@@ -1,8 +1,10 @@
 #include "firmware/kubelet/pods/steps.h"
 
 #include <algorithm>
+#include <format>
 
 #include "firmware/kube/values/seconds.h"
+#include "platform/json/items.h"
 
 namespace tripod::kubelet {
 namespace {
@@ -20,11 +22,25 @@ bool matches(const json::Value& rule, int code) {
   return (json::get_string(rule, "exitCodes", "operator") == "NotIn") != listed;
 }
 
+bool restarts_all(const json::Value& rule) {
+  return json::get_string(rule, "action") == "RestartAllContainers";
+}
+
+void step_running(const Member& member, const ContainerView& view, Steps& steps) {
+  if (member.kind != Kind::init && view.latest->image != json::get_string(member.spec, "image")) {
+    steps.stop.push_back(
+        {member.name,
+         std::format("Container {} definition changed, will be restarted", member.name), true});
+  } else if (view.unhealthy) {
+    steps.stop.push_back({member.name, view.unhealthy->message});
+  }
+}
+
 /// What becomes of an init container. True: the next one may begin.
 bool step_init(const json::Value& pod, const Member& member, const ContainerView& view,
                Steps& steps, bool& failed) {
   if (view.runs()) {
-    if (view.unhealthy) steps.stop.push_back({member.name, view.unhealthy->message});
+    step_running(member, view, steps);
     return member.kind == Kind::sidecar && view.started && !view.unhealthy;
   }
   if (view.begun() && member.kind == Kind::init && view.latest->end->code == 0) return true;
@@ -44,7 +60,7 @@ void step_regular(const json::Value& pod, const Member& member, const ContainerV
                   Steps& steps, bool& any) {
   if (view.runs()) {
     any = true;
-    if (view.unhealthy) steps.stop.push_back({member.name, view.unhealthy->message});
+    step_running(member, view, steps);
   } else if (wants_to_run(pod, member, view)) {
     any = true;
     steps.start.push_back(member.name);
@@ -87,6 +103,34 @@ bool starts_again(const json::Value& pod, const Member& member, int code) {
   if (policy.empty()) policy = json::get_string(pod, "spec", "restartPolicy");
   if (policy == "Never") return false;
   return code != 0 || (policy != "OnFailure" && member.kind == Kind::regular);
+}
+
+const Member* find_member(const std::vector<Member>& members, std::string_view name) {
+  const auto found = std::ranges::find(members, name, &Member::name);
+  return found == members.end() ? nullptr : &*found;
+}
+
+bool outlives_a_kill(const json::Value& pod, std::string_view container) {
+  constexpr int killed = 137;
+  const std::vector<Member> members = members_of(pod);
+  const Member* member = find_member(members, container);
+  return member != nullptr && starts_again(pod, *member, killed);
+}
+
+bool must_restart_all(const json::Value& pod, const PodView& view) {
+  return std::ranges::any_of(members_of(pod), [&](const Member& member) {
+    const ContainerView& own = view.of(member.name);
+    if (!own.begun() || own.runs() || own.latest->ended_with_pod) return false;
+    for (const json::Value& rule : json::items_of(member.spec, "restartPolicyRules"))
+      if (matches(rule, own.latest->end->code)) return restarts_all(rule);
+    return false;
+  });
+}
+
+bool may_restart_all(const json::Value& pod) {
+  return std::ranges::any_of(members_of(pod), [](const Member& member) {
+    return std::ranges::any_of(json::items_of(member.spec, "restartPolicyRules"), restarts_all);
+  });
 }
 
 Steps next_steps(const json::Value& pod, const PodView& view) {

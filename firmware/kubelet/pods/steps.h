@@ -27,13 +27,23 @@ struct Member {
 bool is_static(const json::Value& pod);
 /// In the order in which they start. They borrow from the pod.
 std::vector<Member> members_of(const json::Value& pod);
+/// Null: it has none of that name.
+const Member* find_member(const std::vector<Member>& members, std::string_view name);
+/// A container that is stopped for its health has failed, whatever code it ends with.
+bool outlives_a_kill(const json::Value& pod, std::string_view container);
 /// Whether a run that ended with `code` is followed by another one.
 bool starts_again(const json::Value& pod, const Member& member, int code);
+
+/// A container has ended, and the first of its rules that matches says RestartAllContainers.
+bool must_restart_all(const json::Value& pod, const PodView& view);
+/// Some container has such a rule.
+bool may_restart_all(const json::Value& pod);
 
 struct Steps {
   struct Stop {
     std::string_view container;
-    std::string why;  // for an event
+    std::string why;        // for an event
+    bool replaced = false;  // its image has changed: it starts again under every policy
   };
   std::vector<Stop> stop;
   std::vector<std::string_view> start;  // one after another

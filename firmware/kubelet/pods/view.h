@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "firmware/kubelet/making/user.h"
 #include "platform/base/time.h"
 
 namespace tripod::kubelet {
@@ -28,12 +29,19 @@ struct Run {
   int stop_signal = 15;
   WallTime started{};
   std::optional<RunEnd> end;
+  std::optional<User> user = {};
+  bool superseded = false;      // by a restart of all containers
+  bool again = false;           // as of ContainerView
+  bool ended_with_pod = false;  // its code triggers no restart rule
 };
 
 struct Reason {
   std::string reason;  // "CrashLoopBackOff"
   std::string message;
 };
+
+/// How often probes ran, by type ("Readiness") and by whether they succeeded.
+using ProbeTotals = std::map<std::pair<std::string_view, bool>, std::uint64_t>;
 
 struct ContainerView {
   std::optional<Run> latest;
@@ -45,6 +53,8 @@ struct ContainerView {
   std::optional<Reason> unhealthy;  // a probe wants it to be ended
   bool again = false;               // it was ended to be started again, whatever its code is
   bool earlier = false;             // what ran was lost with the pod's place, as in a power cut
+  WallTime before_started{};
+  ProbeTotals probes = {};
 
   bool runs() const { return latest && !latest->end; }
   /// In the place that the pod has now.
@@ -59,6 +69,7 @@ struct PodView {
   std::vector<std::string> ips;
   std::map<std::string, ContainerView, std::less<>> containers;  // by name
   std::optional<Reason> failed;  // the node gave it up: "Evicted", "DeadlineExceeded"
+  bool restarts_all = false;     // its containers are being killed for RestartAllContainers
 
   const ContainerView& of(std::string_view name) const {
     const auto found = containers.find(name);

@@ -9,6 +9,7 @@
 #include "platform/base/encoding/utf8.h"
 #include "platform/base/text.h"
 #include "platform/http/network_transport.h"
+#include "platform/json/items.h"
 #include "platform/tls/stream.h"
 
 namespace tripod::kubelet {
@@ -35,8 +36,28 @@ class Listening final : public os::ProgramObserver {
 
 void set_target(http::RequestHead& head, std::string_view target) {
   const std::size_t mark = std::min(target.find('?'), target.size());
-  head.path = target.empty() ? "/" : target.substr(0, mark);
+  head.path = std::format("{}{}", target.starts_with('/') ? "" : "/", target.substr(0, mark));
   head.query = target.substr(std::min(mark + 1, target.size()));
+}
+
+/// A probe's command may refer to the variables that have a plain value in the container's spec.
+Result<std::vector<std::string>> exec_command(const json::Value& action,
+                                              const CheckedContainer& container) {
+  std::optional<Variables> variables;
+  std::vector<std::string> command;
+  std::size_t bytes = 0;
+  for (const json::Value& item : json::items_of(action, "exec", "command")) {
+    const std::string_view word = json::as_string(item);
+    if (!variables && !container.is_hook && word.contains('$')) {
+      variables.emplace();
+      for (const json::Value& entry : json::items_of(container.spec, "env"))
+        variables->set(json::get_string(entry, "name"),
+                       std::string(json::get_string(entry, "value")));
+    }
+    bytes += command.emplace_back(variables ? expand(word, *variables) : word).size();
+    if (bytes > words_bytes_max) return fail(ErrorCode::too_large, "argument list too long");
+  }
+  return command;
 }
 
 /// grpc.health.v1.HealthCheckRequest, with gRPC's head.
@@ -103,13 +124,11 @@ Task<Result<>> Checker::check_now(const json::Value* action, const CheckedContai
 }
 
 Task<Result<>> Checker::run(const json::Value* action, const CheckedContainer* container) {
-  std::vector<std::string> command;
-  if (const json::Array* words = json::get_array(*action, "exec", "command"))
-    for (const json::Value& word : *words) command.emplace_back(json::as_string(word));
   const std::string& folder = container->folder;
   const std::string process =
       std::format("{}/probe-{:016x}.json", folder, commons_.world.entropy.next());
   CO_TRY(co_await commons_.on_lane([&]() -> Result<> {
+    const std::vector<std::string> command = TRY(exec_command(*action, *container));
     auto bundle = TRY(commons_.ground.read_piece(folder + "/config.json", 0, bundle_bytes_max));
     const json::Value config = TRY(json::parse(bundle.bytes));
     return commons_.ground.write_file(
@@ -153,25 +172,35 @@ Task<Result<>> Checker::ask_web(const json::Value* action, const CheckedContaine
     if (name == "host") head.authority = value;
     if (name != "host") head.headers.set(name, value);
   }
+  const std::string origin =
+      std::format("{}://{}/", way.tls ? "https" : "http", os::Address{host, way.port}.to_string());
   http::NetworkTransport transport(world.executor, world.clock, world.network, std::move(way));
-  auto done = co_await follow(&transport, std::move(head));
+  auto done = co_await follow(&transport, std::move(head), origin, container);
   co_await transport.drain();
   co_return done;
 }
 
 /// Where the same server sends it; to others it does not go, and takes that for a good answer.
-Task<Result<>> Checker::follow(http::Transport* server, http::RequestHead head) {
+Task<Result<>> Checker::follow(http::Transport* server, http::RequestHead head, std::string origin,
+                               const CheckedContainer* container) {
   for (int redirects = 0; redirects <= redirects_max; ++redirects) {
     auto answer = co_await http::fetch(*server, head, {}, body_bytes_max);
     if (!answer && answer.error() == ErrorCode::too_large) co_return Result<>{};
     if (!answer) co_return std::unexpected(answer.error());
     const int status = answer->head.status;
-    if (status < 200 || status >= 400) {
+    if (!container->is_hook && (status < 200 || status >= 400)) {
       co_return fail(ErrorCode::invalid,
                      std::format("HTTP probe failed with statuscode: {}", status));
     }
-    const std::string_view next = answer->head.headers.get("location");
-    if (status < 300 || !next.starts_with('/') || next.starts_with("//")) co_return Result<>{};
+    if (status / 100 != 3) co_return Result<>{};
+    std::string_view next = answer->head.headers.get("location");
+    if (next.starts_with(origin)) next.remove_prefix(origin.size() - 1);
+    if (!next.starts_with('/') || next.starts_with("//")) {
+      if (container->on_warning)
+        container->on_warning("Probe terminated redirects, Response body: " +
+                              to_utf8(answer->body.substr(0, said_bytes_max)));
+      co_return Result<>{};
+    }
     set_target(head, next);
   }
   co_return fail(ErrorCode::invalid, std::format("stopped after {} redirects", redirects_max));

@@ -8,8 +8,10 @@ namespace tripod::kubelet {
 
 struct CheckedContainer {
   const json::Value& spec;
-  std::string folder;  // of the runtime
-  std::string ip;      // of the pod
+  std::string folder;    // of the runtime
+  std::string ip;        // of the pod
+  bool is_hook = false;  // any HTTP status will do
+  std::function<void(std::string_view)> on_warning = {};
 };
 
 class Checker {
@@ -26,7 +28,8 @@ class Checker {
   Task<Result<>> check_now(const json::Value* action, const CheckedContainer* container);
   Task<Result<>> run(const json::Value* action, const CheckedContainer* container);
   Task<Result<>> ask_web(const json::Value* action, const CheckedContainer* container);
-  Task<Result<>> follow(http::Transport* server, http::RequestHead head);
+  Task<Result<>> follow(http::Transport* server, http::RequestHead head, std::string origin,
+                        const CheckedContainer* container);
   Task<Result<>> ask_health(const json::Value* action, const CheckedContainer* container);
 
   Commons& commons_;

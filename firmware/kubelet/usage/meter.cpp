@@ -3,6 +3,9 @@
 #include <format>
 
 #include "firmware/kubelet/starter.h"
+#include "firmware/kubelet/volumes/jobs.h"
+#include "platform/async/child_scope.h"
+#include "platform/base/text.h"
 
 namespace tripod::kubelet {
 namespace {
@@ -42,6 +45,25 @@ void measure_pod(const Commons& commons, PodSample& sample, Measures what) {
     sample.traffic = *traffic;
 }
 
+/// Takes claims from `queue` until it is empty.
+Task<void> measure_claims(Commons* commons, std::vector<ClaimSample*>* queue) {
+  while (!queue->empty()) {
+    ClaimSample& claim = *queue->back();
+    queue->pop_back();
+    const std::string text = (co_await run_job(commons, {JobVerb::disk, claim.path})).value_or("");
+    const auto words = split(text, ' ');
+    if (words.size() != 5) continue;
+    const auto number = [&](std::size_t at) {
+      return to_number<std::uint64_t>(words[at]).value_or(0);
+    };
+    claim.disk = {.total_bytes = number(0),
+                  .free_bytes = number(1),
+                  .total_inodes = number(3),
+                  .free_inodes = number(4),
+                  .used_bytes = number(2)};
+  }
+}
+
 }  // namespace
 
 PodSample empty_sample(const Commons& commons, kube::ObjectPtr pod, const PodView& view) {
@@ -53,7 +75,8 @@ PodSample empty_sample(const Commons& commons, kube::ObjectPtr pod, const PodVie
                                  .id = own.runs() ? own.latest->id : "",
                                  .image = own.latest->image,
                                  .started = own.latest->started,
-                                 .group = std::format("{}/{}", sample.group, own.latest->id)});
+                                 .group = std::format("{}/{}", sample.group, own.latest->id),
+                                 .probes = own.probes});
   }
   const json::Array* volumes = json::get_array(*pod, "spec", "volumes");
   for (std::size_t i = 0; volumes != nullptr && i < volumes->size(); ++i) {
@@ -75,6 +98,22 @@ Task<std::vector<PodSample>> measure(Commons* commons, std::vector<PodSample> po
       return {};
     });
   }
+  if (!what.claims) co_return pods;
+  std::vector<ClaimSample*> queue;
+  std::map<std::string, ClaimSample*> measured;  // each claim once
+  const auto key_of = [](const PodSample& sample, const ClaimSample& claim) {
+    return kube::make_key(kube::namespace_of(*sample.pod), claim.claim);
+  };
+  for (PodSample& sample : pods) {
+    for (ClaimSample& claim : sample.claims)
+      if (measured.emplace(key_of(sample, claim), &claim).second) queue.push_back(&claim);
+  }
+  constexpr int claim_workers = 8;
+  async::ChildScope scope(co_await async::current_scope());
+  for (int i = 0; i < claim_workers; ++i) scope.spawn(measure_claims(commons, &queue));
+  co_await scope.join();
+  for (PodSample& sample : pods)
+    for (ClaimSample& claim : sample.claims) claim.disk = measured.at(key_of(sample, claim))->disk;
   co_return pods;
 }
 

@@ -11,6 +11,7 @@ struct Measures {
   bool groups = false;
   bool folders = false;  // visits every file that the pods have written
   bool traffic = false;
+  bool claims = false;
 };
 
 /// Which groups and volumes a pod has; nothing is measured yet.

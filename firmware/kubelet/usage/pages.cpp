@@ -4,6 +4,7 @@
 
 #include "firmware/kube/object.h"
 #include "firmware/kubelet/doors/usage.h"
+#include "platform/base/metrics.h"
 
 namespace tripod::kubelet {
 namespace {
@@ -27,6 +28,14 @@ constexpr GroupSeries group_series[] = {
     {"threads", "Processes and threads", &os::GroupUse::processes},
     {"fs_reads_bytes_total", "Bytes read from disks", &os::GroupUse::read_bytes},
     {"fs_writes_bytes_total", "Bytes written to disks", &os::GroupUse::written_bytes},
+    {"fs_reads_total", "Reads from disks", &os::GroupUse::reads},
+    {"fs_writes_total", "Writes to disks", &os::GroupUse::writes},
+    {"memory_cache", "Cached files in bytes", &os::GroupUse::cache_bytes},
+    {"memory_swap", "Swapped memory in bytes", &os::GroupUse::swap_bytes},
+    {"cpu_cfs_periods_total", "Periods of the CPU quota", &os::GroupUse::cpu_periods},
+    {"cpu_cfs_throttled_periods_total", "Periods in which the quota ran out",
+     &os::GroupUse::throttled_periods},
+    {"cpu_cfs_throttled_seconds_total", "Time without quota", &os::GroupUse::throttled_ns, nano},
 };
 
 struct TrafficSeries {
@@ -40,6 +49,12 @@ constexpr TrafficSeries traffic_series[] = {
     {"network_receive_errors_total", "Receive errors", "rxErrors", &os::PodTraffic::receive_errors},
     {"network_transmit_bytes_total", "Bytes sent", "txBytes", &os::PodTraffic::sent_bytes},
     {"network_transmit_errors_total", "Send errors", "txErrors", &os::PodTraffic::send_errors},
+    {"network_receive_packets_total", "Packets received", "", &os::PodTraffic::received_packets},
+    {"network_receive_packets_dropped_total", "Incoming packets dropped", "",
+     &os::PodTraffic::receive_drops},
+    {"network_transmit_packets_total", "Packets sent", "", &os::PodTraffic::sent_packets},
+    {"network_transmit_packets_dropped_total", "Outgoing packets dropped", "",
+     &os::PodTraffic::send_drops},
 };
 
 std::string series_head(std::string_view prefix, std::string_view name, std::string_view help) {
@@ -85,11 +100,35 @@ json::Object network(const os::PodTraffic& traffic, WallTime now) {
   json::Object interface;
   interface["name"] = "eth0";
   for (const TrafficSeries& series : traffic_series)
-    interface[series.summary_name] = traffic.*series.field;
+    if (!series.summary_name.empty()) interface[series.summary_name] = traffic.*series.field;
   json::Object out = interface;
   out["time"] = to_rfc3339(now);
   out["interfaces"].emplace_array().push_back(std::move(interface));
   return out;
+}
+
+/// A claim that several pods use has one series.
+std::string claim_metrics(const NodeSample& node) {
+  metrics::Registry registry;
+  for (const PodSample& pod : node.pods) {
+    for (const ClaimSample& claim : pod.claims) {
+      const os::DiskFacts& disk = claim.disk;
+      if (disk.total_bytes == 0) continue;
+      const metrics::Labels labels{{"namespace", std::string(kube::namespace_of(*pod.pod))},
+                                   {"persistentvolumeclaim", claim.claim}};
+      for (const auto& [name, value] :
+           {std::pair("capacity_bytes", disk.total_bytes),
+            std::pair("available_bytes", disk.free_bytes), std::pair("used_bytes", disk.used_bytes),
+            std::pair("inodes", disk.total_inodes), std::pair("inodes_free", disk.free_inodes),
+            std::pair("inodes_used", disk.total_inodes - disk.free_inodes)}) {
+        registry
+            .gauge(std::format("kubelet_volume_stats_{}", name), "Of the file system of a claim",
+                   labels)
+            .set(static_cast<double>(value));
+      }
+    }
+  }
+  return registry.expose();
 }
 
 }  // namespace
@@ -153,6 +192,22 @@ std::string kubelet_metrics(const NodeSample& node, const std::map<std::string, 
   page += "# HELP kubelet_evictions Pods that were evicted\n# TYPE kubelet_evictions counter\n";
   for (const auto& [signal, count] : evictions)
     page += std::format("kubelet_evictions{{eviction_signal=\"{}\"}} {}\n", signal, count);
+  return page + claim_metrics(node);
+}
+
+std::string probe_metrics(const NodeSample& node) {
+  std::string page = series_head("prober_", "probe_total", "Probes by their result");
+  for (const PodSample& pod : node.pods) {
+    for (const ContainerSample& container : pod.containers) {
+      for (const auto& [key, count] : container.probes) {
+        page += std::format(
+            "prober_probe_total{{container=\"{}\",{},pod_uid=\"{}\",probe_type=\"{}\",result=\"{}"
+            "\"}} {}\n",
+            container.name, pod_labels(pod), kube::uid_of(*pod.pod), key.first,
+            key.second ? "successful" : "failed", count);
+      }
+    }
+  }
   return page;
 }
 
@@ -218,6 +273,15 @@ json::Object Summary::of_pod(const NodeSample& node, const PodSample& pod,
   for (const VolumeSample& one : pod.volumes) {
     json::Object volume = file_system(one.disk, one.use, node.at);
     volume["name"] = one.name;
+    volumes.push_back(std::move(volume));
+  }
+  for (const ClaimSample& one : pod.claims) {
+    const os::DiskFacts& disk = one.disk;
+    if (disk.total_bytes == 0) continue;
+    json::Object volume =
+        file_system(disk, {disk.used_bytes, disk.total_inodes - disk.free_inodes}, node.at);
+    volume["name"] = one.volume;
+    volume["pvcRef"] = json::Object{{"name", one.claim}, {"namespace", kube::namespace_of(object)}};
     volumes.push_back(std::move(volume));
   }
   if (!volumes.empty()) out["volume"] = std::move(volumes);

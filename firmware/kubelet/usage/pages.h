@@ -14,6 +14,8 @@ std::string resource_metrics(const NodeSample& node);
 std::string container_metrics(const NodeSample& node);
 /// /metrics. `evictions`: how many there were, by their signal.
 std::string kubelet_metrics(const NodeSample& node, const std::map<std::string, int>& evictions);
+/// /metrics/probes
+std::string probe_metrics(const NodeSample& node);
 
 /// /stats/summary (k8s.io/kubelet/pkg/apis/stats/v1alpha1). It remembers the sample before, for the
 /// rate at which processors are used.

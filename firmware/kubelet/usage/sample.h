@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "firmware/kubelet/pods/view.h"
 #include "platform/base/time.h"
 #include "platform/json/json.h"
 #include "platform/os/pod_ground.h"
@@ -21,6 +22,7 @@ struct ContainerSample {
   os::GroupUse use = {};
   os::FolderUse root = {};  // what it has written over the files of its image
   os::FolderUse logs = {};
+  ProbeTotals probes = {};
 };
 
 /// An emptyDir, or a configMap volume.
@@ -31,6 +33,14 @@ struct VolumeSample {
   os::DiskFacts disk = {};
 };
 
+/// The file system behind a PersistentVolumeClaim.
+struct ClaimSample {
+  std::string volume;
+  std::string claim;
+  std::string path;
+  os::DiskFacts disk = {};  // zeros: it did not answer
+};
+
 struct PodSample {
   std::shared_ptr<const json::Value> pod;
   std::string group;
@@ -39,6 +49,7 @@ struct PodSample {
   std::vector<VolumeSample> volumes = {};
   std::optional<os::PodTraffic> traffic = {};  // none in the machine's network
   std::uint64_t file_memory_bytes = 0;         // of its MemoryBudget; a part of `use`
+  std::vector<ClaimSample> claims = {};
 
   /// What Kubernetes calls ephemeral storage: roots, logs, and volumes on the disk.
   os::FolderUse storage() const {

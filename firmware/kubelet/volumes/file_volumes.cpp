@@ -72,17 +72,21 @@ Result<> remove_old_versions(os::PodGround& ground, const std::string& folder,
 
 /// `version` is a new name that nobody can have prepared a link or a FIFO under.
 Result<> write_files(os::PodGround& ground, const std::string& folder, const std::string& version,
-                     const std::vector<VolumeFile>& files, os::FileOwner owner) {
+                     const std::vector<VolumeFile>& files, const json::Value& pod,
+                     unsigned top_mode) {
+  const os::FileOwner owner = volume_owner(pod);
+  const unsigned set_group = has_fs_group(pod) ? 02000 : 0;
   const std::string inside = std::format("{}/{}", folder, version);
-  TRY(ground.make_folder(folder, owner.group != 0 ? 02755 : 0755, owner));
+  TRY(ground.make_folder(folder, top_mode | set_group, owner));
   const auto fill = [&]() -> Result<> {
-    TRY(ground.make_folder(inside, 0755, owner));
+    TRY(ground.make_folder(inside, 0755 | set_group, owner));
     for (const VolumeFile& file : files) {
       if (const std::size_t slash = file.path.rfind('/'); slash != std::string::npos)
-        TRY(ground.make_folder(std::format("{}/{}", inside, file.path.substr(0, slash)), 0755,
-                               owner));
-      const unsigned mode = file.mode | (owner.group != 0 ? 0440U : 0U);
-      TRY(ground.write_file(std::format("{}/{}", inside, file.path), file.content, mode, owner));
+        TRY(ground.make_folder(std::format("{}/{}", inside, file.path.substr(0, slash)),
+                               0755 | set_group, owner));
+      const unsigned mode = file.mode | (set_group != 0 ? 0440U : 0U);
+      TRY(ground.write_file(std::format("{}/{}", inside, file.path), file.content, mode,
+                            {file.user, owner.group}));
     }
     return ground.link(version, std::format("{}/{}", folder, current));
   };
@@ -122,6 +126,25 @@ std::unexpected<Error> setup_failure(const json::Value& volume, const Error& err
 os::FileOwner volume_owner(const json::Value& pod) {
   const auto group = json::get_int(pod, "spec", "securityContext", "fsGroup");
   return {.user = 0, .group = static_cast<std::uint32_t>(group.value_or(0))};
+}
+
+Task<Result<json::Value>> request_token(Commons* commons, kube::ObjectPtr pod, TokenWish wish) {
+  json::Value request = json::Object();
+  if (!wish.audience.empty())
+    json::set(request, {"spec", "audiences"}, json::Array{json::String(wish.audience)});
+  json::set(request, {"spec", "expirationSeconds"}, json::Value(wish.lifetime_s));
+  json::set(request, {"spec", "boundObjectRef"},
+            json::Object{{"apiVersion", "v1"},
+                         {"kind", "Pod"},
+                         {"name", kube::name_of(*pod)},
+                         {"uid", kube::uid_of(*pod)}});
+  std::string account(json::get_string(*pod, "spec", "serviceAccountName"));
+  if (account.empty()) account = "default";
+  auto made = co_await commons->api.create_subresource(
+      kube::resources::service_accounts, std::string(kube::namespace_of(*pod)), std::move(account),
+      "token", std::move(request));
+  if (!made) co_return fail(ErrorCode::unavailable, made.error().message);
+  co_return std::move(*made);
 }
 
 std::string FileVolumes::path_of(std::string_view volume) const {
@@ -183,8 +206,12 @@ Task<Result<>> FileVolumes::update_all(kube::ObjectPtr pod, const Sources* sourc
   CO_TRY(co_await fill_tokens(pod, &tokens));
   const LoadedObjects loaded = CO_TRY(
       co_await commons_.objects.read(std::string(kube::namespace_of(*pod)), std::move(wanted)));
+  const std::set<std::string_view> used = used_volumes(*pod);
   for (const json::Value* source : *sources) {
     const Result<> updated = co_await update_one(pod, source, &loaded.objects, &tokens);
+    if (!updated && updated.error() == ErrorCode::not_found &&
+        !used.contains(json::get_string(*source, "name")))
+      continue;
     if (!updated) co_return setup_failure(*source, updated.error());
   }
   co_return Result<>{};
@@ -216,7 +243,8 @@ Task<Result<>> FileVolumes::update_one(kube::ObjectPtr pod, const json::Value* s
         std::format("{}-{:016x}", version_prefix(wanted.hash), commons_.world.entropy.next());
     CO_TRY(co_await commons_.on_lane([&]() -> Result<> {
       const auto files = TRY(files_of(*source, facts, *objects, *tokens));
-      return write_files(commons_.ground, volume.folder, version, files, volume_owner(*pod));
+      return write_files(commons_.ground, volume.folder, version, files, *pod,
+                         json::find(*source, "configMap") != nullptr ? 0777 : 01777);
     }));
   }
   volume.written = true;
@@ -245,23 +273,9 @@ Task<Result<>> FileVolumes::fill_tokens(kube::ObjectPtr pod, Tokens* tokens) {
     Token& own = tokens_[wish];
     const WallTime now = commons_.world.clock.wall_now();
     if (own.text.empty() || now >= own.renew_at) {
-      json::Value request = json::Object();
-      if (!wish.audience.empty())
-        json::set(request, {"spec", "audiences"}, json::Array{json::String(wish.audience)});
-      json::set(request, {"spec", "expirationSeconds"}, json::Value(wish.lifetime_s));
-      json::set(request, {"spec", "boundObjectRef"},
-                json::Object{{"apiVersion", "v1"},
-                             {"kind", "Pod"},
-                             {"name", kube::name_of(*pod)},
-                             {"uid", kube::uid_of(*pod)}});
-      std::string account(json::get_string(*pod, "spec", "serviceAccountName"));
-      if (account.empty()) account = "default";
-      auto made = co_await commons_.api.create_subresource(
-          kube::resources::service_accounts, std::string(kube::namespace_of(*pod)),
-          std::move(account), "token", std::move(request));
-      if (!made) co_return fail(ErrorCode::unavailable, made.error().message);
-      own.text = json::get_string(*made, "status", "token");
-      const auto ends = parse_rfc3339(json::get_string(*made, "status", "expirationTimestamp"));
+      const json::Value made = CO_TRY(co_await request_token(&commons_, pod, wish));
+      own.text = json::get_string(made, "status", "token");
+      const auto ends = parse_rfc3339(json::get_string(made, "status", "expirationTimestamp"));
       own.renew_at = now + (ends.value_or(now) - now) * 4 / 5;
     }
     text = own.text;

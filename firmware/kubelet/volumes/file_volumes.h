@@ -50,6 +50,9 @@ class FileVolumes {
   std::map<TokenWish, Token> tokens_;
 };
 
+/// The answered TokenRequest for a token that is bound to the pod.
+Task<Result<json::Value>> request_token(Commons* commons, kube::ObjectPtr pod, TokenWish wish);
+
 /// Of the files in a pod's volumes: root, and the pod's fsGroup.
 os::FileOwner volume_owner(const json::Value& pod);
 

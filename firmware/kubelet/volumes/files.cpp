@@ -6,6 +6,7 @@
 #include "firmware/kube/object.h"
 #include "firmware/kubelet/pods/steps.h"
 #include "platform/base/text.h"
+#include "platform/json/items.h"
 
 namespace tripod::kubelet {
 namespace {
@@ -120,7 +121,32 @@ Result<> add_fields(const json::Value& source, const PodFacts& facts, const Cont
   return {};
 }
 
+/// The runAsUser that all containers have, if they have the same.
+std::optional<std::int64_t> common_user(const json::Value& pod) {
+  std::set<std::optional<std::int64_t>> users;
+  for (const Member& member : members_of(pod)) {
+    const json::Value* user = security(pod, member.spec, "runAsUser");
+    if (member.kind != Member::Kind::ephemeral)
+      users.insert(user == nullptr ? std::nullopt : json::as_int(*user));
+  }
+  return users.size() == 1 ? *users.begin() : std::nullopt;
+}
+
 }  // namespace
+
+std::set<std::string_view> used_volumes(const json::Value& pod) {
+  std::set<std::string_view> names;
+  for (const Member& member : members_of(pod)) {
+    for (const std::string_view list : {"volumeMounts", "volumeDevices"})
+      for (const json::Value& use : json::items_of(member.spec, list))
+        names.insert(json::get_string(use, "name"));
+  }
+  return names;
+}
+
+bool has_fs_group(const json::Value& pod) {
+  return json::get_int(pod, "spec", "securityContext", "fsGroup").has_value();
+}
 
 bool comes_from_api(const json::Value& volume) {
   return std::ranges::any_of(
@@ -142,6 +168,7 @@ Result<std::vector<VolumeFile>> files_of(const json::Value& volume, const PodFac
   Files files;
   Containers containers;
   for (const Member& member : members_of(facts.pod)) containers[member.name] = &member.spec;
+  const auto user = common_user(facts.pod);
   unsigned mode = mode_by_default;
   for (std::string_view kind : {"configMap", "secret", "downwardAPI", "projected"}) {
     if (const auto given = json::get_int(volume, kind, "defaultMode"))
@@ -155,7 +182,9 @@ Result<std::vector<VolumeFile>> files_of(const json::Value& volume, const PodFac
     } else if (const json::Value* token = json::find(*part, "serviceAccountToken")) {
       const auto found = tokens.find(wish_of(*token));
       if (found == tokens.end()) return fail(ErrorCode::unavailable, "the token is not there yet");
-      TRY(files.add(std::string(json::get_string(*token, "path")), found->second, mode));
+      TRY(files.add(std::string(json::get_string(*token, "path")), found->second,
+                    user || has_fs_group(facts.pod) ? 0600 : mode));
+      files.all.back().user = static_cast<std::uint32_t>(user.value_or(0));
     } else {
       return fail(ErrorCode::unsupported,
                   "a source of this projected volume is not supported by this node");

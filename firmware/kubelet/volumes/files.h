@@ -1,6 +1,8 @@
 #pragma once
 // The files of volumes that come from the API: configMap, secret, downwardAPI and projected. Pure.
 
+#include <set>
+
 #include "firmware/kubelet/making/environment.h"
 #include "platform/os/pod_ground.h"
 
@@ -10,6 +12,7 @@ struct VolumeFile {
   std::string path;
   std::string content;
   unsigned mode = 0644;
+  std::uint32_t user = 0;
   friend bool operator==(const VolumeFile&, const VolumeFile&) = default;
 };
 
@@ -21,6 +24,9 @@ struct TokenWish {
 };
 using Tokens = std::map<TokenWish, std::string>;
 
+/// The volumes that some container mounts or has as a device. They borrow from the pod.
+std::set<std::string_view> used_volumes(const json::Value& pod);
+bool has_fs_group(const json::Value& pod);
 bool comes_from_api(const json::Value& volume);
 /// What the volume is made of, as keys without values.
 void add_references(const json::Value& volume, Objects& objects, Tokens& tokens);

@@ -28,7 +28,30 @@ Task<Result<std::string>> run_within(Commons* commons, os::VolumeJob job,
 }  // namespace
 
 Task<Result<std::string>> run_job(Commons* commons, os::VolumeJob job) {
-  return run_within(commons, std::move(job), job_patience);
+  std::chrono::seconds timeout = job_patience;
+  if (job.verb == JobVerb::disk) timeout = std::chrono::seconds(3);
+  if (job.verb == JobVerb::set_volume_group || job.verb == JobVerb::delete_volume)
+    timeout = std::chrono::hours(1);
+  return run_within(commons, std::move(job), timeout);
+}
+
+Task<Result<bool>> persist_host_path(Commons* commons, std::string path, std::string kind) {
+  if (!commons->machine.root_in_memory) co_return true;
+  const os::VolumeJob job{JobVerb::persist_host_path, path, commons->options.host_path_store, kind};
+  const std::string where = CO_TRY(co_await run_job(commons, job));
+  co_return where.empty();
+}
+
+Task<Result<>> apply_fs_group(Commons* commons, kube::ObjectPtr pod, std::string path) {
+  const auto group = json::get_int(*pod, "spec", "securityContext", "fsGroup");
+  if (!group) co_return Result<>{};
+  const os::VolumeJob job{.verb = JobVerb::set_volume_group,
+                          .path = path,
+                          .detail = std::string(json::get_string(*pod, "spec", "securityContext",
+                                                                 "fsGroupChangePolicy")),
+                          .owner = {0, static_cast<std::uint32_t>(*group)}};
+  CO_TRY(co_await run_job(commons, job));
+  co_return Result<>{};
 }
 
 Task<Result<>> unmount_volumes(Commons* commons, std::string pod_uid) {

@@ -9,8 +9,15 @@ namespace tripod::kubelet {
 
 using JobVerb = os::VolumeJob::Verb;
 
-/// Fails with `timeout` after two minutes, and with `cancelled` as soon as its scope is.
+/// Fails with `timeout` after two minutes, and with `cancelled` as soon as its scope is. A job that
+/// visits all files of a volume has an hour, and `disk` three seconds.
 Task<Result<std::string>> run_job(Commons* commons, os::VolumeJob job);
+
+/// os::PodGround::persist_host_path(), on a machine that needs it.
+Task<Result<bool>> persist_host_path(Commons* commons, std::string path, std::string kind);
+
+/// Gives a volume's files to the pod's fsGroup, if it has one.
+Task<Result<>> apply_fs_group(Commons* commons, kube::ObjectPtr pod, std::string path);
 
 /// Unmounts a pod's NFS shares, and the parts of volumes that its containers had. It succeeds also
 /// when their servers do not answer.

@@ -4,9 +4,13 @@
 #include <format>
 
 #include "firmware/kube/values/quantity.h"
+#include "firmware/kubelet/making/resources.h"
+#include "firmware/kubelet/plugins/paths.h"
+#include "firmware/kubelet/pods/steps.h"
 #include "firmware/kubelet/volumes/csi/csi.h"
 #include "firmware/kubelet/volumes/jobs.h"
 #include "firmware/kubelet/volumes/nfs.h"
+#include "platform/json/items.h"
 
 namespace tripod::kubelet {
 namespace {
@@ -40,6 +44,27 @@ Task<Result<>> check_host_path(Commons* commons, std::string path, std::string t
   co_return Result<>{};
 }
 
+bool is_mounted_writable(const json::Value& pod, std::string_view volume) {
+  return std::ranges::any_of(members_of(pod), [&](const Member& member) {
+    return std::ranges::any_of(json::items_of(member.spec, "volumeMounts"), [&](const auto& mount) {
+      return json::get_string(mount, "name") == volume && !json::get_bool(mount, "readOnly");
+    });
+  });
+}
+
+/// On the lane: its volumes were set up before, by an earlier process since the last boot.
+bool has_sandbox(const Commons& commons, const json::Value& pod) {
+  return !commons.ground.kind_of(commons.run_folder(kube::uid_of(pod)) + "/record").empty();
+}
+
+/// For metrics: "kubernetes.io/emptyDir".
+std::string plugin_of(const json::Value& volume) {
+  for (const auto& field : volume.get_object())
+    if (field.key() != "name")
+      return std::format("kubernetes.io/{}", std::string_view(field.key()));
+  return {};
+}
+
 /// Tries the versions in turn. Of several refusals the first is told.
 Task<Result<>> mount_first(Commons* commons, std::vector<os::FileSystem> versions,
                            std::string point) {
@@ -65,28 +90,40 @@ std::string PodVolumes::path_of(std::string_view volume) const {
   return found == paths_.end() ? files_.path_of(volume) : found->second;
 }
 
-Task<Result<>> PodVolumes::prepare(kube::ObjectPtr pod) {
+Task<Result<>> PodVolumes::prepare(kube::ObjectPtr pod, bool resync_csi) {
   const json::Array* volumes = json::get_array(*pod, "spec", "volumes");
   if (volumes == nullptr) co_return Result<>{};
-  CO_TRY(co_await files_.update(pod));
+  const Result<> files = co_await files_.update(pod);
+  if (!files && !resync_csi) co_return files;
+  const std::set<std::string_view> used = used_volumes(*pod);
   for (const json::Value& volume : *volumes) {
-    auto there = co_await prepare_one(pod, &volume);
-    if (!there) {
-      co_return fail(there.error().code,
-                     std::format("MountVolume.SetUp failed for volume \"{}\" : {}",
-                                 json::get_string(volume, "name"), there.error().message));
+    const std::string_view name = json::get_string(volume, "name");
+    if (comes_from_api(volume)) {
+      // As in the original. This program writes there as root, so no container may put links there.
+      read_only_.emplace(name);
+      continue;
     }
+    // An emptyDir is always made, for the ephemeral containers that may come.
+    if (!used.contains(name) && json::find(volume, "emptyDir") == nullptr) continue;
+    if (paths_.contains(name) && !(resync_csi && of_csi_.contains(name))) continue;
+    const MonotonicTime began = commons_.world.clock.now();
+    auto there = co_await prepare_one(pod, &volume);
+    commons_.metrics->volume_mounted(plugin_of(volume), began, there.has_value());
+    if (there) continue;
+    const std::string message =
+        std::format("MountVolume.SetUp failed for volume \"{}\" : {}", name, there.error().message);
+    if (!resync_csi || there.error() == ErrorCode::cancelled)
+      co_return fail(there.error().code, message);
+    commons_.note(*pod, kube::EventType::warning, "FailedMount", message);
   }
-  co_return Result<>{};
+  co_return files;
 }
 
 Task<Result<>> PodVolumes::prepare_one(kube::ObjectPtr pod, const json::Value* volume) {
   std::string name(json::get_string(*volume, "name"));
-  // As in the original. This program writes there as root, so no container may put links there.
-  if (comes_from_api(*volume)) read_only_.insert(name);
-  if (!path_of(name).empty()) co_return Result<>{};
   if (json::find(*volume, "emptyDir") != nullptr) co_return co_await make_empty(pod, volume);
-  if (json::find(*volume, "hostPath") != nullptr) co_return co_await find_on_host(volume);
+  if (const json::Value* source = json::find(*volume, "hostPath"))
+    co_return co_await find_on_host(pod, std::move(name), source);
   if (json::find(*volume, "image") != nullptr) co_return Result<>{};  // comes with each container
   if (const json::Value* source = json::find(*volume, "nfs"))
     co_return co_await mount_nfs(pod, std::move(name), source, nullptr);
@@ -94,10 +131,11 @@ Task<Result<>> PodVolumes::prepare_one(kube::ObjectPtr pod, const json::Value* v
     co_return co_await mount_csi(pod, std::move(name), source, nullptr);
   if (json::get_bool(*volume, "persistentVolumeClaim", "readOnly")) read_only_.insert(name);
   const std::string_view claim = json::get_string(*volume, "persistentVolumeClaim", "claimName");
-  if (!claim.empty()) co_return co_await find_claimed(pod, std::move(name), std::string(claim));
+  if (!claim.empty())
+    co_return co_await find_claimed(pod, std::move(name), std::string(claim), false);
   if (json::find(*volume, "ephemeral") != nullptr) {
     std::string own = std::format("{}-{}", kube::name_of(*pod), name);
-    co_return co_await find_claimed(pod, std::move(name), std::move(own));
+    co_return co_await find_claimed(pod, std::move(name), std::move(own), true);
   }
   co_return fail(ErrorCode::unsupported, "this kind of volume is not supported by this node");
 }
@@ -108,22 +146,58 @@ Task<Result<>> PodVolumes::make_empty(kube::ObjectPtr pod, const json::Value* vo
       std::format("{}/volumes/{}", commons_.disk_folder(kube::uid_of(*pod)), name);
   const bool in_memory = json::get_string(*volume, "emptyDir", "medium") == "Memory";
   const auto size = kube::Quantity::parse(json::get_string(*volume, "emptyDir", "sizeLimit"));
-  const std::uint64_t bytes_max = size ? static_cast<std::uint64_t>(size->value()) : 0;
+  const std::uint64_t bytes_max =
+      size ? static_cast<std::uint64_t>(size->value())
+           : pod_limits(*pod, commons_.options, commons_.machine).memory_bytes;
   const os::FileOwner owner = volume_owner(*pod);
   CO_TRY(co_await commons_.on_lane([&]() -> Result<> {
+    // Its containers run, and may have given it another mode or owner.
+    if (has_sandbox(commons_, *pod) && !commons_.ground.kind_of(folder).empty()) return {};
     TRY(commons_.ground.make_folder(folder, 0777, {}));
     if (in_memory) TRY(commons_.ground.mount_memory(folder, bytes_max));
-    return commons_.ground.make_folder(folder, owner.group != 0 ? 02777 : 0777, owner);
+    return commons_.ground.make_folder(
+        folder, (in_memory ? 01777U : 0777U) | (has_fs_group(*pod) ? 02000U : 0U), owner);
   }));
   paths_[name] = folder;
   co_return Result<>{};
 }
 
-Task<Result<>> PodVolumes::find_on_host(const json::Value* volume) {
-  const std::string path(json::get_string(*volume, "hostPath", "path"));
-  const std::string type(json::get_string(*volume, "hostPath", "type"));
+Task<Result<>> PodVolumes::find_on_host(kube::ObjectPtr pod, std::string name,
+                                        const json::Value* source) {
+  const std::string path = to_node_path(commons_.options, json::get_string(*source, "path"));
+  const std::string type(json::get_string(*source, "type"));
+  const char* made = type == "FileOrCreate"                        ? "file"
+                     : type.empty() || type == "DirectoryOrCreate" ? "directory"
+                                                                   : "";
+  const bool is_persistent = CO_TRY(co_await persist_host_path(&commons_, path, made));
   CO_TRY(co_await check_host_path(&commons_, path, type));
-  paths_[std::string(json::get_string(*volume, "name"))] = path;
+  if (!is_persistent && is_mounted_writable(*pod, name)) {
+    commons_.note(
+        *pod, kube::EventType::warning, "HostPathInMemory",
+        std::format("{} is in this node's memory: what is written there is lost at a reboot",
+                    path));
+  }
+  paths_[std::move(name)] = path;
+  co_return Result<>{};
+}
+
+Task<Result<>> PodVolumes::find_local(kube::ObjectPtr pod, std::string name, std::string path) {
+  CO_TRY(co_await persist_host_path(&commons_, path, ""));
+  const std::string kind = CO_TRY(co_await run_job(&commons_, {JobVerb::kind_of, path}));
+  if (kind.empty()) co_return fail(ErrorCode::not_found, path + " does not exist");
+  if ((kind == "block") != is_block(name)) {
+    co_return fail(
+        ErrorCode::unsupported,
+        std::format("{}: expected a block device with volumeMode Block, or a directory without",
+                    path));
+  }
+  // The files of a running database must keep their modes.
+  const bool is_in_use = co_await commons_.on_lane([&] { return has_sandbox(commons_, *pod); }) ||
+                         commons_.volume_users.contains(path);
+  if (!is_in_use && kind == "directory" && !is_read_only(name))
+    CO_TRY(co_await apply_fs_group(&commons_, pod, path));
+  commons_.volume_users.emplace(path, kube::uid_of(*pod));
+  paths_[std::move(name)] = std::move(path);
   co_return Result<>{};
 }
 
@@ -155,51 +229,53 @@ Task<Result<>> PodVolumes::mount_nfs(kube::ObjectPtr pod, std::string name,
 }
 
 Task<Result<>> PodVolumes::mount_csi(kube::ObjectPtr pod, std::string name,
-                                     const json::Value* source, const json::Value* persistent) {
+                                     const json::Value* source, const json::Value* persistent,
+                                     const json::Value* claim) {
   if (json::get_bool(*source, "readOnly")) read_only_.insert(name);
   Csi::Order order{.pod = std::move(pod),
                    .name = persistent == nullptr ? name : std::string(kube::name_of(*persistent)),
                    .source = source,
                    .persistent = persistent,
-                   .read_only = is_read_only(name)};
+                   .read_only = is_read_only(name),
+                   .claim = claim,
+                   .resync = of_csi_.contains(name)};
   std::string path = CO_TRY(co_await commons_.csi->publish(std::move(order)));
+  of_csi_.insert(name);
   paths_[std::move(name)] = std::move(path);
   co_return Result<>{};
 }
 
 /// Of the kinds of persistent volumes: NFS, CSI, and those that are folders of this machine.
-Task<Result<>> PodVolumes::find_claimed(kube::ObjectPtr pod, std::string name, std::string claim) {
+Task<Result<>> PodVolumes::find_claimed(kube::ObjectPtr pod, std::string name, std::string claim,
+                                        bool is_ephemeral) {
   auto found = co_await commons_.api.get(kube::resources::claims,
                                          std::string(kube::namespace_of(*pod)), claim);
   if (!found) co_return fail(ErrorCode::unavailable, found.error().message);
+  if (const auto owner = kube::controller_of(*found);
+      is_ephemeral && (!owner || owner->uid != kube::uid_of(*pod)))
+    co_return fail(ErrorCode::denied,
+                   std::format("claim \"{}\" was not created for this pod", claim));
+  claims_[name] = claim;
   const std::string volume(json::get_string(*found, "spec", "volumeName"));
   if (volume.empty() || json::get_string(*found, "status", "phase") != "Bound")
     co_return fail(ErrorCode::unavailable, std::format("claim \"{}\" is not bound", claim));
   auto bound = co_await commons_.api.get(kube::resources::volumes, {}, volume);
   if (!bound) co_return fail(ErrorCode::unavailable, bound.error().message);
-  if (json::get_string(*bound, "spec", "volumeMode") == "Block")
-    co_return fail(ErrorCode::unsupported, "block volumes are not supported by this node");
+  if (json::get_string(*bound, "spec", "volumeMode") == "Block") block_.insert(name);
   if (const json::Value* source = json::find(*bound, "spec", "nfs"))
     co_return co_await mount_nfs(pod, std::move(name), source, &*bound);
   if (const json::Value* source = json::find(*bound, "spec", "csi"))
-    co_return co_await mount_csi(pod, std::move(name), source, &*bound);
+    co_return co_await mount_csi(pod, std::move(name), source, &*bound, &*found);
+  if (const json::Value* source = json::find(*bound, "spec", "hostPath"))
+    co_return co_await find_on_host(pod, std::move(name), source);
   std::string path(json::get_string(*bound, "spec", "local", "path"));
-  if (path.empty()) path = json::get_string(*bound, "spec", "hostPath", "path");
   if (path.empty()) {
     co_return fail(ErrorCode::unsupported,
                    std::format("persistent volume {} is of a kind that is not supported by this "
                                "node",
                                volume));
   }
-  const os::FileOwner owner = volume_owner(*pod);
-  const std::string kind = CO_TRY(co_await run_job(&commons_, {JobVerb::kind_of, path}));
-  if (kind.empty()) co_return fail(ErrorCode::not_found, path + " does not exist");
-  if (owner.group != 0 && kind == "directory") {
-    CO_TRY(co_await run_job(
-        &commons_, {.verb = JobVerb::make_folder, .path = path, .mode = 02775, .owner = owner}));
-  }
-  paths_[std::move(name)] = std::move(path);
-  co_return Result<>{};
+  co_return co_await find_local(pod, std::move(name), std::move(path));
 }
 
 }  // namespace tripod::kubelet

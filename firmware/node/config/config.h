@@ -13,6 +13,7 @@
 #include "firmware/balancer/options.h"
 #include "firmware/controllers/config.h"
 #include "firmware/etcd/options.h"
+#include "firmware/kubelet/images/registry/settings.h"
 #include "firmware/kubelet/options.h"
 #include "firmware/network/options.h"
 #include "firmware/scheduler/config.h"
@@ -125,6 +126,7 @@ struct Config {
   std::string scheduler_file;  // a KubeSchedulerConfiguration
   BalancerSection balancer;
   KubeletSection kubelet;
+  kubelet::RegistrySettings registries;
   network::Options network;
   MetricsSection metrics;
   alerts::Options alerts;

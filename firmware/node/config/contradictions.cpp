@@ -8,7 +8,9 @@
 #include "firmware/controllers/nodes/pod_ranges.h"
 #include "firmware/kube/bootstrap/token.h"
 #include "firmware/kube/values/quantity.h"
+#include "firmware/kubelet/pods/sysctls.h"
 #include "firmware/node/config/board_settings.h"
+#include "firmware/node/config/registries.h"
 #include "platform/base/text.h"
 #include "platform/dns/message.h"
 #include "platform/https/url.h"
@@ -394,10 +396,27 @@ class Checker {
       wrong(&options.cgroup_root, "expected the path of a control group, for example /pods");
     for (const std::string* folder : {&options.log_folder, &options.pod_manifest_path})
       if (!folder->empty() && !folder->starts_with('/')) wrong(folder, "expected an absolute path");
+    for (const std::string& pattern : options.allowed_unsafe_sysctls) {
+      if (kubelet::is_sysctl_pattern(pattern)) continue;
+      wrong(&options.allowed_unsafe_sysctls,
+            std::format("\"{}\": expected a name that begins with one of {}; it may end with *",
+                        pattern, join(kubelet::namespaced_sysctls, ", ")));
+    }
+  }
+
+  void check_registries() {
+    const kubelet::RegistrySettings& settings = config_.registries;
+    if (const auto read = parse_mirrors(settings.mirrors); !read)
+      wrong(&settings.mirrors, read.error().message);
+    if (const auto read = parse_plain_http(settings.plain_http); !read)
+      wrong(&settings.plain_http, read.error().message);
+    if (const auto read = https::parse_proxy(settings.proxy); !read && !settings.proxy.empty())
+      wrong(&settings.proxy, read.error().message);
   }
 
   void check_kubelet() {
     check_pod_limits();
+    check_registries();
     const std::string& kubeconfig = config_.kubelet.kubeconfig;
     const std::vector<std::string>& ips = config_.kubelet.options.node_ips;
     if (config_.has(Role::apiserver)) {

@@ -3,8 +3,11 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/kubelet/volumes/csi/expansion.h"
+#include "firmware/kubelet/volumes/file_volumes.h"
 #include "firmware/kubelet/volumes/jobs.h"
 #include "platform/base/hash/sha256.h"
+#include "platform/json/items.h"
 
 namespace tripod::kubelet {
 namespace {
@@ -12,7 +15,6 @@ namespace {
 constexpr kube::Resource csi_drivers{"storage.k8s.io", "v1", "csidrivers", "CSIDriver", false};
 constexpr kube::Resource attachments{"storage.k8s.io", "v1", "volumeattachments",
                                      "VolumeAttachment", false};
-constexpr Duration look_period = std::chrono::seconds(2);
 constexpr std::size_t record_bytes_max = 64 * 1024;
 
 std::string volumes_folder(const Commons& commons, std::string_view pod_uid) {
@@ -51,7 +53,8 @@ csi::Texts attributes_of(const json::Value& pod, bool ephemeral) {
 
 /// Whether the node is to give the volume to the pod's fsGroup.
 bool wants_group(const csi::Driver& driver, const csi::Volume& volume, std::string_view policy) {
-  if (volume.mount_group.empty() || volume.read_only || driver.takes_mount_group) return false;
+  if (volume.mount_group.empty() || volume.read_only || volume.block || driver.takes_mount_group)
+    return false;
   if (policy == "None" || policy == "File") return policy == "File";
   return !volume.file_system.empty() && volume.access_mode.starts_with("ReadWriteOnce");
 }
@@ -101,11 +104,8 @@ Task<void> Csi::restore() {
   });
 }
 
-Task<void> Csi::run() {
-  do {
-    co_await drivers_.look();
-    if (!use_told_) std::ignore = co_await tell_use();
-  } while (co_await async::sleep_for(commons_.world.clock, look_period));
+Task<void> Csi::report_use() {
+  if (!use_told_) std::ignore = co_await tell_use();
 }
 
 Task<Result<>> Csi::tell_use() {
@@ -163,6 +163,7 @@ Task<Result<csi::Volume>> Csi::describe(const Order* order, const csi::Driver* d
   }
   const auto access = list_of(json::get_array(*order->persistent, "spec", "accessModes"));
   if (!access.empty()) volume.access_mode = access.front();
+  volume.block = json::get_string(*order->persistent, "spec", "volumeMode") == "Block";
   volume.mount_options = list_of(json::get_array(*order->persistent, "spec", "mountOptions"));
   if (driver->stages) {
     volume.staging =
@@ -200,27 +201,35 @@ Task<Result<std::string>> Csi::publish(Order order) {
   // It goes with the power, as the mount does. So a restart of this program needs no driver.
   const std::string mark = std::format("{}/published-{}", commons_.run_folder(uid), order.name);
   os::PodGround& ground = commons_.ground;
-  if (co_await commons_.on_lane([&] { return !ground.kind_of(mark).empty(); })) co_return target;
+  if (!order.resync && co_await commons_.on_lane([&] { return !ground.kind_of(mark).empty(); }))
+    co_return target;
   const csi::Driver driver = CO_TRY(drivers_.find(json::get_string(*order.source, "driver")));
   auto settings = co_await commons_.api.get(csi_drivers, {}, driver.name);
   if (!settings && !settings.error().is_not_found())
     co_return fail(ErrorCode::unavailable, settings.error().message);
   if (!settings) settings = json::Value();
+  const bool publishes = !order.resync || json::get_bool(*settings, "spec", "requiresRepublish");
+  const bool expands = order.claim != nullptr && !order.read_only &&
+                       csi::pending_size_bytes(*order.claim, *order.persistent) > 0;
+  if (!publishes && !expands) co_return target;
   csi::Volume volume = CO_TRY(co_await describe(&order, &driver, &*settings));
   volume.target = target;
   if (!busy_.insert(unique_name(volume)).second) co_return pending(volume);
-  const Result<> mounted = co_await mount(&order, &driver, &volume);
+  Result<> mounted;
+  if (!order.resync) mounted = co_await mount(&order, &driver, &volume);
+  if (mounted && publishes) mounted = co_await call_publish(&order, &driver, volume, &*settings);
+  if (mounted && expands) {
+    const Result<> grown = co_await expand(&order, &driver, &volume);
+    commons_.note(*order.pod, grown ? kube::EventType::normal : kube::EventType::warning,
+                  grown ? "FileSystemResizeSuccessful" : "VolumeResizeFailed",
+                  std::format("NodeExpandVolume for volume \"{}\": {}", order.name,
+                              grown ? "succeeded" : grown.error().message));
+  }
   busy_.erase(unique_name(volume));
   CO_TRY(mounted);
-  const bool regroup =
-      wants_group(driver, volume, json::get_string(*settings, "spec", "fsGroupPolicy"));
-  const auto group = json::get_int(*order.pod, "spec", "securityContext", "fsGroup").value_or(0);
-  if (regroup) {
-    CO_TRY(co_await run_job(&commons_, {.verb = JobVerb::make_folder,
-                                        .path = target,
-                                        .mode = 02775,
-                                        .owner = {0, static_cast<std::uint32_t>(group)}}));
-  }
+  if (order.resync) co_return target;
+  if (wants_group(driver, volume, json::get_string(*settings, "spec", "fsGroupPolicy")))
+    CO_TRY(co_await apply_fs_group(&commons_, order.pod, target));
   CO_TRY(co_await commons_.on_lane([&] { return ground.write_file(mark, "", 0600, {}); }));
   co_return target;
 }
@@ -245,9 +254,40 @@ Task<Result<>> Csi::mount(const Order* order, const csi::Driver* driver,
     CO_TRY(co_await drivers_.call(driver->endpoint, "NodeStageVolume",
                                   csi::stage_request(*driver, *volume, texts)));
   }
-  const csi::Texts texts = CO_TRY(co_await secrets(order, "nodePublishSecretRef"));
+  co_return Result<>{};
+}
+
+Task<Result<>> Csi::call_publish(const Order* order, const csi::Driver* driver, csi::Volume volume,
+                                 const json::Value* settings) {
+  csi::Texts texts = CO_TRY(co_await secrets(order, "nodePublishSecretRef"));
+  json::Object tokens;
+  for (const json::Value& request : json::items_of(*settings, "spec", "tokenRequests")) {
+    TokenWish wish{std::string(json::get_string(request, "audience"))};
+    wish.lifetime_s = json::get_int(request, "expirationSeconds").value_or(wish.lifetime_s);
+    json::Value answer = CO_TRY(co_await request_token(&commons_, order->pod, wish));
+    tokens[wish.audience] = json::ensure_object(answer, {"status"});
+  }
+  csi::Texts& carrier = json::get_bool(*settings, "spec", "serviceAccountTokenInSecrets")
+                            ? texts
+                            : volume.pod_attributes;
+  if (!tokens.empty())
+    carrier["csi.storage.k8s.io/serviceAccount.tokens"] = json::serialize(tokens);
   CO_TRY(co_await drivers_.call(driver->endpoint, "NodePublishVolume",
-                                csi::publish_request(*driver, *volume, texts)));
+                                csi::publish_request(*driver, volume, texts)));
+  co_return Result<>{};
+}
+
+Task<Result<>> Csi::expand(const Order* order, const csi::Driver* driver,
+                           const csi::Volume* volume) {
+  if (!driver->expands)
+    co_return fail(ErrorCode::unsupported, "the driver does not expand volumes on the node");
+  const csi::Texts texts = CO_TRY(co_await secrets(order, "nodeExpandSecretRef"));
+  const std::int64_t size = csi::pending_size_bytes(*order->claim, *order->persistent);
+  CO_TRY(co_await drivers_.call(driver->endpoint, "NodeExpandVolume",
+                                csi::expand_request(*driver, *volume, size, texts)));
+  const auto written = co_await commons_.api.update_status(
+      kube::resources::claims, csi::expanded_claim(*order->claim, *order->persistent));
+  if (!written) co_return fail(ErrorCode::unavailable, written.error().message);
   co_return Result<>{};
 }
 
@@ -266,15 +306,17 @@ Task<Result<>> Csi::release(std::string pod_uid) {
 
 Task<Result<>> Csi::unmount(csi::Volume volume) {
   const csi::Driver driver = CO_TRY(drivers_.find(volume.driver));
-  CO_TRY(co_await drivers_.call(driver.endpoint, "NodeUnpublishVolume",
-                                csi::removal_request(volume.handle, volume.target)));
+  CO_TRY(
+      co_await drivers_.call(driver.endpoint, "NodeUnpublishVolume",
+                             csi::removal_request(volume.handle, driver.own_path(volume.target))));
   const bool last = std::ranges::none_of(volumes_, [&](const auto& entry) {
     return entry.first != volume.target && entry.second.staging == volume.staging;
   });
   const bool unstage = last && !volume.staging.empty();
   if (unstage) {
-    CO_TRY(co_await drivers_.call(driver.endpoint, "NodeUnstageVolume",
-                                  csi::removal_request(volume.handle, volume.staging)));
+    CO_TRY(co_await drivers_.call(
+        driver.endpoint, "NodeUnstageVolume",
+        csi::removal_request(volume.handle, driver.own_path(volume.staging))));
   }
   CO_TRY(co_await commons_.on_lane([&]() -> Result<> {
     if (unstage) TRY(commons_.ground.remove_tree(folder_above(volume.staging)));

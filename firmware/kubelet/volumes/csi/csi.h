@@ -14,8 +14,9 @@ class Csi {
 
   /// Reads which volumes an earlier process has published. Before anything else.
   Task<void> restore();
-  /// Until its scope is cancelled.
-  Task<void> run();
+  /// Updates status.volumesInUse of the node, if that is due.
+  Task<void> report_use();
+  PluginHandler& drivers() { return drivers_; }
 
   struct Order {
     kube::ObjectPtr pod;
@@ -23,6 +24,8 @@ class Csi {
     const json::Value* source = nullptr;      // its field `csi`
     const json::Value* persistent = nullptr;  // the PersistentVolume; null: there is none
     bool read_only = false;
+    const json::Value* claim = nullptr;  // of the PersistentVolume
+    bool resync = false;                 // it is published; republish or expand it, if that is due
   };
   /// Where the volume is.
   Task<Result<std::string>> publish(Order order);
@@ -34,7 +37,11 @@ class Csi {
   Task<Result<csi::Volume>> describe(const Order* order, const csi::Driver* driver,
                                      const json::Value* settings);
   Task<Result<csi::Texts>> secrets(const Order* order, std::string_view field);
+  /// All that comes before NodePublishVolume.
   Task<Result<>> mount(const Order* order, const csi::Driver* driver, const csi::Volume* volume);
+  Task<Result<>> call_publish(const Order* order, const csi::Driver* driver, csi::Volume volume,
+                              const json::Value* settings);
+  Task<Result<>> expand(const Order* order, const csi::Driver* driver, const csi::Volume* volume);
   Task<Result<>> unmount(csi::Volume volume);
   /// status.volumesInUse of the node: what must not be detached.
   Task<Result<>> tell_use();

@@ -3,18 +3,15 @@
 #include <algorithm>
 #include <format>
 
-#include "platform/grpc/channel.h"
-#include "platform/http/network_transport.h"
+#include "firmware/kubelet/plugins/paths.h"
+#include "firmware/kubelet/plugins/rpc.h"
 
 namespace tripod::kubelet::csi {
 namespace {
 
 constexpr kube::Resource csi_nodes{"storage.k8s.io", "v1", "csinodes", "CSINode", false};
 constexpr std::string_view node_ids = "csi.volume.kubernetes.io/nodeid";
-constexpr Duration registration_timeout = std::chrono::seconds(10);
 constexpr Duration call_timeout = std::chrono::minutes(2);
-constexpr int failures_max = 7;  // that make the pause longer: two minutes
-constexpr std::size_t answer_bytes_max = 1024 * 1024;
 
 json::Object to_json(const Driver& driver) {
   json::Object entry;
@@ -31,88 +28,38 @@ json::Object to_json(const Driver& driver) {
 }  // namespace
 
 Result<Driver> Drivers::find(std::string_view name) const {
-  for (const auto& [path, socket] : sockets_)
-    if (socket.driver && socket.driver->name == name) return *socket.driver;
+  for (const auto& [socket, driver] : drivers_)
+    if (driver.name == name) return driver;
   return fail(ErrorCode::unavailable,
               std::format("driver name {} not found in the list of registered CSI drivers", name));
 }
 
-/// A connection for each call: they are few, and a driver may have been started anew.
-Task<Result<Bytes>> Drivers::ask(std::string socket, std::string path, Bytes request,
-                                 Duration timeout) {
-  const os::World world = commons_.world;
-  const auto network = commons_.containers.network_to(socket);
-  http::NetworkTransport transport(world.executor, world.clock, *network,
-                                   {.host = "localhost", .http2_without_tls = true});
-  grpc::Channel channel(world.clock, transport,
-                        {.authority = "localhost", .message_bytes_max = answer_bytes_max});
-  auto reply = co_await channel.unary(std::move(path), std::move(request), {.timeout = timeout});
-  co_await transport.drain();
-  if (reply) co_return std::move(*reply);
-  const grpc::Status& status = reply.error();
-  co_return fail(ErrorCode::unavailable, std::format("rpc error: code = {} desc = {}",
-                                                     grpc::name_of(status.code), status.message));
-}
-
 Task<Result<Bytes>> Drivers::call(std::string endpoint, std::string_view method, Bytes request) {
-  return ask(std::move(endpoint), std::format("/csi.v1.Node/{}", method), std::move(request),
-             method.starts_with("NodeGet") ? registration_timeout : call_timeout);
+  return call_plugin(&commons_, std::move(endpoint), std::format("/csi.v1.Node/{}", method),
+                     std::move(request),
+                     method.starts_with("NodeGet") ? plugin_timeout : call_timeout);
 }
 
-Task<Result<Driver>> Drivers::introduce(std::string socket) {
-  const Bytes plugin = CO_TRY(
-      co_await ask(socket, "/pluginregistration.Registration/GetInfo", {}, registration_timeout));
-  Driver driver = CO_TRY(read_plugin_info(plugin));
+Task<Result<>> Drivers::add_plugin(std::string socket, Bytes info) {
+  Driver driver = CO_TRY(read_plugin_info(info));
+  const std::string endpoint = to_node_path(commons_.options, driver.endpoint);
+  if (std::exchange(driver.endpoint, endpoint) != endpoint)
+    driver.mapped_root = commons_.options.folder;
   if (driver.endpoint.empty()) driver.endpoint = socket;
   const Bytes node = CO_TRY(co_await call(driver.endpoint, "NodeGetInfo", {}));
   CO_TRY(read_node_info(node, driver));
   const Bytes capabilities = CO_TRY(co_await call(driver.endpoint, "NodeGetCapabilities", {}));
   CO_TRY(read_node_capabilities(capabilities, driver));
   CO_TRY(co_await tell_node(driver.name, &driver));
-  co_return driver;
+  commons_.log.info("a CSI driver is registered", LogField("driver", driver.name));
+  drivers_[socket] = std::move(driver);
+  co_return Result<>{};
 }
 
-Task<void> Drivers::look() {
-  const std::string folder = commons_.options.folder + "/plugins_registry";
-  const auto stamps = co_await commons_.on_lane([&] {
-    std::map<std::string, std::uint64_t> found;
-    for (const std::string& name : commons_.ground.names_in(folder)) {
-      const std::string path = std::format("{}/{}", folder, name);
-      if (!name.starts_with('.') && commons_.ground.kind_of(path) == "socket")
-        found[path] = commons_.ground.stamp_of(path);
-    }
-    return found;
-  });
-  for (auto at = sockets_.begin(); at != sockets_.end();) {
-    if (stamps.contains(at->first)) {
-      ++at;
-      continue;
-    }
-    const std::optional<Driver> gone = at->second.driver;
-    at = sockets_.erase(at);
-    if (gone && !find(gone->name)) std::ignore = co_await tell_node(gone->name, nullptr);
-  }
-  for (const auto& [path, stamp] : stamps) {
-    Socket& socket = sockets_[path];
-    if (socket.stamp != stamp) socket = {.stamp = stamp};
-    if (socket.driver || commons_.world.clock.now() < socket.try_at) continue;
-    auto driver = co_await introduce(path);
-    if (!driver && driver.error() == ErrorCode::cancelled) co_return;
-    const Result<> outcome = driver ? Result<>() : std::unexpected(driver.error());
-    std::ignore = co_await ask(path, "/pluginregistration.Registration/NotifyRegistrationStatus",
-                               registration_status(outcome), registration_timeout);
-    if (driver) {
-      commons_.log.info("a CSI driver is registered", LogField("driver", driver->name));
-      socket.driver = std::move(*driver);
-      continue;
-    }
-    if (socket.failures < failures_max) {
-      commons_.log.warn("a plugin is not registered", LogField("socket", path),
-                        LogField("why", driver.error().message));
-      ++socket.failures;
-    }
-    socket.try_at = commons_.world.clock.now() + std::chrono::seconds(1 << socket.failures);
-  }
+Task<void> Drivers::remove_plugin(std::string socket) {
+  const auto gone = drivers_.extract(socket);
+  if (gone && !find(gone.mapped().name))
+    std::ignore = co_await tell_node(gone.mapped().name, nullptr);
 }
 
 Task<Result<>> Drivers::tell_node(std::string name, const Driver* driver) {

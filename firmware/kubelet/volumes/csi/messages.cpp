@@ -3,7 +3,8 @@
 #include <algorithm>
 #include <format>
 
-#include "firmware/kube/protobuf/wire.h"
+#include "firmware/kubelet/plugins/message.h"
+#include "firmware/kubelet/plugins/paths.h"
 
 namespace tripod::kubelet::csi {
 namespace {
@@ -11,20 +12,9 @@ namespace {
 using kube::protobuf::WireField;
 using kube::protobuf::Writer;
 
-Result<std::vector<WireField>> fields_of(BytesView message) {
-  kube::protobuf::Reader reader(message);
-  std::vector<WireField> fields;
-  for (WireField field; reader.next(field); field = {}) fields.push_back(field);
-  if (!reader.ok()) return fail(ErrorCode::invalid, "the driver's answer is not valid protobuf");
-  return fields;
-}
-
 /// An empty one when there is none.
 Result<WireField> field_of(BytesView message, std::uint32_t number) {
-  WireField found;
-  for (const WireField& field : TRY(fields_of(message)))
-    if (field.number == number) found = field;
-  return found;
+  return TRY(PluginMessage::parse(message)).field(number);
 }
 
 void write_map(Writer& out, std::uint32_t field, const Texts& texts) {
@@ -54,10 +44,12 @@ std::uint64_t access_mode_of(const Driver& driver, std::string_view mode) {
 void write_capability(Writer& out, std::uint32_t field, const Driver& driver,
                       const Volume& volume) {
   const std::size_t capability = out.open(field);
-  const std::size_t mount = out.open(2);
-  out.bytes(1, volume.file_system);
-  for (const std::string& option : volume.mount_options) out.bytes(2, option);
-  if (driver.takes_mount_group) out.bytes(3, volume.mount_group);
+  const std::size_t mount = out.open(volume.block ? 1 : 2);
+  if (!volume.block) {
+    out.bytes(1, volume.file_system);
+    for (const std::string& option : volume.mount_options) out.bytes(2, option);
+    if (driver.takes_mount_group) out.bytes(3, volume.mount_group);
+  }
   out.close(mount);
   const std::size_t access = out.open(3);
   out.number(1, access_mode_of(driver, volume.access_mode));
@@ -73,9 +65,10 @@ Result<Driver> read_plugin_info(BytesView message) {
     return fail(ErrorCode::unsupported,
                 std::format("plugins of type \"{}\" are not supported by this node", type));
   }
-  const bool speaks_one = std::ranges::any_of(TRY(fields_of(message)), [](const WireField& field) {
-    return field.number == 4 && (field.bytes.starts_with("1.") || field.bytes.starts_with("v1."));
-  });
+  const bool speaks_one = std::ranges::any_of(
+      TRY(PluginMessage::parse(message)).texts(4), [](const std::string& version) {
+        return version.starts_with("1.") || version.starts_with("v1.");
+      });
   if (!speaks_one) return fail(ErrorCode::unsupported, "expected a driver of CSI version 1");
   BytesView endpoint = TRY(field_of(message, 3)).bytes;
   constexpr std::string_view scheme = "unix://";
@@ -92,38 +85,34 @@ Result<> read_node_info(BytesView message, Driver& driver) {
   if (driver.node_id.empty()) return fail(ErrorCode::invalid, "the driver tells no node id");
   driver.volumes_max = static_cast<std::int64_t>(TRY(field_of(message, 2)).value);
   const BytesView topology = TRY(field_of(message, 3)).bytes;
-  for (const WireField& segment : TRY(fields_of(topology))) {
-    if (segment.number != 1) continue;
-    const BytesView key = TRY(field_of(segment.bytes, 1)).bytes;
-    const BytesView value = TRY(field_of(segment.bytes, 2)).bytes;
-    driver.topology[std::string(key)] = value;
-  }
+  const PluginMessage segments = TRY(PluginMessage::parse(topology));
+  for (const PluginMessage& segment : TRY(segments.messages(1)))
+    driver.topology[segment.text(1)] = segment.text(2);
   return {};
 }
 
 Result<> read_node_capabilities(BytesView message, Driver& driver) {
-  for (const WireField& capability : TRY(fields_of(message))) {
-    const BytesView call = TRY(field_of(capability.bytes, 1)).bytes;
-    const std::uint64_t type = TRY(field_of(call, 1)).value;
+  const PluginMessage capabilities = TRY(PluginMessage::parse(message));
+  for (const PluginMessage& capability : TRY(capabilities.messages(1))) {
+    const std::uint64_t type = TRY(field_of(capability.field(1).bytes, 1)).value;
     if (type == 1) driver.stages = true;                // STAGE_UNSTAGE_VOLUME
+    if (type == 3) driver.expands = true;               // EXPAND_VOLUME
     if (type == 5) driver.knows_single_writers = true;  // SINGLE_NODE_MULTI_WRITER
     if (type == 6) driver.takes_mount_group = true;     // VOLUME_MOUNT_GROUP
   }
   return {};
 }
 
-Bytes registration_status(const Result<>& outcome) {
-  Writer out;
-  out.number(1, outcome ? 1 : 0);
-  if (!outcome) out.bytes(2, outcome.error().message);
-  return std::move(out).take();
+std::string Driver::own_path(const std::string& path) const {
+  if (mapped_root.empty() || !path.starts_with(mapped_root)) return path;
+  return std::string(standard_root) + path.substr(mapped_root.size());
 }
 
 Bytes stage_request(const Driver& driver, const Volume& volume, const Texts& secrets) {
   Writer out;
   out.bytes(1, volume.handle);
   write_map(out, 2, volume.publish_context);
-  out.bytes(3, volume.staging);
+  out.bytes(3, driver.own_path(volume.staging));
   write_capability(out, 4, driver, volume);
   write_map(out, 5, secrets);
   write_map(out, 6, volume.attributes);
@@ -134,8 +123,8 @@ Bytes publish_request(const Driver& driver, const Volume& volume, const Texts& s
   Writer out;
   out.bytes(1, volume.handle);
   write_map(out, 2, volume.publish_context);
-  out.bytes(3, volume.staging);
-  out.bytes(4, volume.target);
+  out.bytes(3, driver.own_path(volume.staging));
+  out.bytes(4, driver.own_path(volume.target));
   write_capability(out, 5, driver, volume);
   out.number(6, volume.read_only ? 1 : 0);
   write_map(out, 7, secrets);
@@ -143,6 +132,20 @@ Bytes publish_request(const Driver& driver, const Volume& volume, const Texts& s
   Texts context = volume.pod_attributes;
   context.insert(volume.attributes.begin(), volume.attributes.end());
   write_map(out, 8, context);
+  return std::move(out).take();
+}
+
+Bytes expand_request(const Driver& driver, const Volume& volume, std::int64_t size_bytes,
+                     const Texts& secrets) {
+  Writer out;
+  out.bytes(1, volume.handle);
+  out.bytes(2, driver.own_path(volume.target));
+  const std::size_t range = out.open(3);
+  out.number(1, static_cast<std::uint64_t>(size_bytes));
+  out.close(range);
+  out.bytes(4, driver.own_path(volume.staging));
+  write_capability(out, 5, driver, volume);
+  write_map(out, 6, secrets);
   return std::move(out).take();
 }
 

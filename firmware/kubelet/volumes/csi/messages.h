@@ -22,14 +22,17 @@ struct Driver {
   bool stages = false;
   bool knows_single_writers = false;
   bool takes_mount_group = false;
+  bool expands = false;
+  std::string mapped_root = {};  // the folder that it has at /var/lib/kubelet; empty: none
+
+  /// A path of the node as the driver sees it.
+  std::string own_path(const std::string& path) const;
 };
 
 /// PluginInfo. Fails on what is no CSI driver of version 1.
 Result<Driver> read_plugin_info(BytesView message);
 Result<> read_node_info(BytesView message, Driver& driver);
 Result<> read_node_capabilities(BytesView message, Driver& driver);
-/// RegistrationStatus.
-Bytes registration_status(const Result<>& outcome);
 
 /// A volume of one pod.
 struct Volume {
@@ -47,10 +50,13 @@ struct Volume {
   Texts attributes = {};
   Texts pod_attributes = {};  // told when it is published
   Texts publish_context = {};
+  bool block = false;
 };
 
 Bytes stage_request(const Driver& driver, const Volume& volume, const Texts& secrets);
 Bytes publish_request(const Driver& driver, const Volume& volume, const Texts& secrets);
+Bytes expand_request(const Driver& driver, const Volume& volume, std::int64_t size_bytes,
+                     const Texts& secrets);
 /// To unstage and to unpublish.
 Bytes removal_request(std::string_view handle, std::string_view path);
 

@@ -1,0 +1,68 @@
+#include "firmware/kubelet/plugins/rpc.h"
+
+#include <format>
+
+#include "platform/grpc/channel.h"
+#include "platform/http/network_transport.h"
+
+namespace tripod::kubelet {
+namespace {
+
+constexpr std::size_t plugin_message_bytes_max = 1024 * 1024;
+
+struct PluginConnection {
+  // gRPC servers close a connection that is pinged more often than every five minutes.
+  PluginConnection(Commons& commons, const std::string& socket)
+      : network(commons.containers.network_to(socket)),
+        transport(commons.world.executor, commons.world.clock, *network,
+                  {.host = "localhost",
+                   .http2_without_tls = true,
+                   .ping_interval = std::chrono::hours(3)}),
+        channel(commons.world.clock, transport,
+                {.authority = "localhost", .message_bytes_max = plugin_message_bytes_max}) {}
+
+  std::unique_ptr<os::Network> network;
+  http::NetworkTransport transport;
+  grpc::Channel channel;
+};
+
+std::unexpected<Error> rpc_error(const grpc::Status& status) {
+  return fail(ErrorCode::unavailable, std::format("rpc error: code = {} desc = {}",
+                                                  grpc::name_of(status.code), status.message));
+}
+
+Task<Result<>> read_stream(grpc::Channel* channel, std::string method, OnPluginMessage on_message) {
+  const auto call = co_await channel->open(std::move(method));
+  if (!call) co_return rpc_error(call.error());
+  if (const auto sent = co_await (*call)->write({}); !sent) co_return rpc_error(sent.error());
+  (*call)->finish();
+  while (true) {
+    const auto message = co_await (*call)->read();
+    if (!message) co_return rpc_error(message.error());
+    if (!*message) co_return Result<>{};
+    CO_TRY(on_message(**message));
+  }
+}
+
+}  // namespace
+
+Task<Result<Bytes>> call_plugin(Commons* commons, std::string socket, std::string method,
+                                Bytes request, Duration timeout) {
+  PluginConnection connection(*commons, socket);
+  auto reply = co_await connection.channel.unary(std::move(method), std::move(request),
+                                                 {.timeout = timeout});
+  co_await connection.transport.drain();
+  if (!reply) co_return rpc_error(reply.error());
+  co_return std::move(*reply);
+}
+
+Task<Result<>> stream_from_plugin(Commons* commons, std::string socket, std::string method,
+                                  OnPluginMessage on_message) {
+  PluginConnection connection(*commons, socket);
+  Result<> ended =
+      co_await read_stream(&connection.channel, std::move(method), std::move(on_message));
+  co_await connection.transport.drain();
+  co_return ended;
+}
+
+}  // namespace tripod::kubelet

@@ -1,0 +1,123 @@
+// The part of PodWorker that runs postStart hooks and probes.
+
+#include <format>
+
+#include "firmware/kubelet/pod_worker.h"
+#include "firmware/kubelet/probing/count.h"
+
+namespace tripod::kubelet {
+namespace {
+
+constexpr Duration hook_patience = std::chrono::minutes(10);
+
+bool has_probe(const json::Value& container, std::string_view which) {
+  return json::get_object(container, which) != nullptr;
+}
+
+}  // namespace
+
+/// Its hook comes before its probes, and before anything else of the pod starts.
+Task<void> PodWorker::begun(std::string container) {
+  const kube::ObjectPtr pod = pod_;
+  const json::Value& spec = find_member(members_of(*pod), container)->spec;
+  ContainerView& own = view_.containers[container];
+  if (const json::Value* hook = json::find(spec, "lifecycle", "postStart")) {
+    report();
+    const CheckedContainer checked{spec, commons_.container_folder(own.latest->id),
+                                   view_.ips.empty() ? "" : view_.ips.front(), true};
+    const auto done = co_await checker_.check(hook, &checked, hook_patience);
+    if (!done && done.error() != ErrorCode::cancelled) {
+      commons_.note(*pod, kube::EventType::warning, "FailedPostStartHook",
+                    std::format("PostStartHook failed: {}", done.error().message));
+      own.unhealthy = {"PostStartHookError", "FailedPostStartHook"};
+      woken_.notify();
+    }
+    if (!done) co_return;
+  }
+  own.started = !has_probe(spec, "startupProbe");
+  own.ready = own.started && !has_probe(spec, "readinessProbe");
+  report();
+  begin_probes(container);
+  // What comes after a sidecar has waited for this.
+  if (json::get_string(spec, "restartPolicy") == "Always") woken_.notify();
+}
+
+void PodWorker::begin_probes(const std::string& container) {
+  const std::vector<Member> members = members_of(*pod_);
+  const Member* member = find_member(members, container);
+  if (member == nullptr) return;
+  const std::string& id = view_.containers[container].latest->id;
+  for (auto [which, field] :
+       {std::pair(Probe::startup, "startupProbe"), std::pair(Probe::readiness, "readinessProbe"),
+        std::pair(Probe::liveness, "livenessProbe")}) {
+    if (which == Probe::startup && view_.of(container).started) continue;
+    if (has_probe(member->spec, field)) probing_->spawn(probe(container, id, which));
+  }
+}
+
+Task<void> PodWorker::probe(std::string container, std::string id, Probe which) {
+  const kube::ObjectPtr pod = pod_;
+  const std::vector<Member> members = members_of(*pod);
+  const Member* member = find_member(members, container);
+  const auto [field, name] = which == Probe::startup     ? std::pair("startupProbe", "Startup")
+                             : which == Probe::readiness ? std::pair("readinessProbe", "Readiness")
+                                                         : std::pair("livenessProbe", "Liveness");
+  const json::Value& wanted = *json::find(member->spec, field);
+  const ProbeTimes times = times_of(wanted);
+  const CheckedContainer checked{
+      member->spec, commons_.container_folder(id), view_.ips.empty() ? "" : view_.ips.front(),
+      false, [&](std::string_view warning) {
+        commons_.note(*pod, kube::EventType::warning, "ProbeWarning",
+                      std::format("{} probe warning: {}", name, warning));
+      }};
+  ProbeCount count(times);
+  os::Clock& clock = commons_.world.clock;
+  const auto lives = [&] {
+    const ContainerView& own = view_.of(container);
+    return own.runs() && own.latest->id == id;
+  };
+  if (!co_await async::sleep_for(clock, times.delay)) co_return;
+  while (lives()) {
+    // Nobody starts it again; who asks it for something should know that it goes.
+    if (which != Probe::readiness && must_end()) co_return;
+    if (which != Probe::startup && !view_.of(container).started) {
+      if (!co_await async::sleep_for(clock, std::chrono::seconds(1))) co_return;
+      continue;
+    }
+    const auto good = co_await checker_.check(&wanted, &checked, times.timeout);
+    if ((!good && good.error() == ErrorCode::cancelled) || !lives()) co_return;
+    ++view_.containers[container].probes[{name, good.has_value()}];
+    if (!good) {
+      commons_.note(*pod, kube::EventType::warning, "Unhealthy",
+                    std::format("{} probe failed: {}", name, good.error().message));
+    }
+    if (const auto sum = count.add(good.has_value())) {
+      heed(container, which, *sum);
+      if (which == Probe::startup || (which == Probe::liveness && !*sum)) co_return;
+    }
+    if (!co_await async::sleep_for(clock, times.period)) co_return;
+  }
+}
+
+void PodWorker::heed(const std::string& container, Probe which, bool good) {
+  ContainerView& own = view_.containers[container];
+  if (which == Probe::readiness) {
+    if (!shutdown_ && std::exchange(own.ready, good) != good) report();
+    return;
+  }
+  if (good && which == Probe::liveness) return;
+  if (good) {
+    const std::vector<Member> members = members_of(*pod_);
+    own.started = true;
+    own.ready = !has_probe(find_member(members, container)->spec, "readinessProbe");
+    report();
+  } else {
+    const bool again = outlives_a_kill(*pod_, container);
+    own.unhealthy = {"", std::format("Container {} failed {} probe{}", container,
+                                     which == Probe::startup ? "startup" : "liveness",
+                                     again ? ", will be restarted" : "")};
+  }
+  woken_.notify();
+}
+
+}  // namespace tripod::kubelet

@@ -1,0 +1,62 @@
+#include "firmware/kubelet/volumes/local_jobs.h"
+
+#include "firmware/kube/local_volume_jobs.h"
+#include "firmware/kubelet/volumes/jobs.h"
+#include "platform/json/items.h"
+
+namespace tripod::kubelet {
+namespace {
+
+namespace local_jobs = kube::local_volume_jobs;
+
+constexpr Duration local_job_retry_delay = std::chrono::seconds(2);
+
+/// The pod's status.reason.
+Task<Result<std::string_view>> perform_local_job(Commons* commons, kube::ObjectPtr pod) {
+  const std::string path(
+      json::get_string(json::items_of(*pod, "spec", "volumes").front(), "hostPath", "path"));
+  if (!path.starts_with('/') || !path.substr(path.rfind('/')).starts_with("/pvc-"))
+    co_return fail(ErrorCode::invalid, path + " is not the directory of a local volume");
+  const bool deletes = !kube::annotation(*pod, local_jobs::delete_annotation).empty();
+  if (deletes && commons->volume_users.contains(path))
+    co_return fail(ErrorCode::conflict, "a pod still uses " + path);
+  CO_TRY(co_await persist_host_path(commons, path, deletes ? "" : "directory"));
+  CO_TRY(
+      co_await run_job(commons, {deletes ? JobVerb::delete_volume : JobVerb::create_volume, path}));
+  co_return deletes ? local_jobs::deleted_reason : local_jobs::created_reason;
+}
+
+}  // namespace
+
+bool is_local_volume_job(const json::Value& pod) {
+  return kube::namespace_of(pod) == local_jobs::name_space &&
+         !json::items_of(pod, "spec", "volumes").empty() &&
+         (!kube::annotation(pod, local_jobs::create_annotation).empty() ||
+          !kube::annotation(pod, local_jobs::delete_annotation).empty());
+}
+
+Task<void> run_local_volume_job(Commons* commons, kube::ObjectPtr pod) {
+  const std::string name_space(local_jobs::name_space);
+  const std::string name(kube::name_of(*pod));
+  do {
+    // A watch may be hours behind, and the controller may have withdrawn the job since.
+    const auto live = co_await commons->api.get(kube::resources::pods, name_space, name);
+    if (!live && !live.error().is_not_found()) continue;
+    if (!live || kube::uid_of(*live) != kube::uid_of(*pod) || kube::is_deleting(*live) ||
+        kube::is_pod_finished(*live))
+      co_return;
+    const auto done = co_await perform_local_job(commons, pod);
+    if (!done && done.error() == ErrorCode::cancelled) co_return;
+    json::Value change = json::Object();
+    json::set(change, {"metadata", "uid"}, json::Value(kube::uid_of(*pod)));
+    json::set(change, {"status"},
+              json::Object{{"phase", done ? "Succeeded" : "Failed"},
+                           {"reason", done.value_or("VolumeError")},
+                           {"message", done ? "" : done.error().message}});
+    if (co_await commons->api.patch(kube::resources::pods, name_space, name, kube::PatchType::merge,
+                                    std::move(change), "status"))
+      co_return;
+  } while (co_await async::sleep_for(commons->world.clock, local_job_retry_delay));
+}
+
+}  // namespace tripod::kubelet

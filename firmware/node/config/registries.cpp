@@ -1,0 +1,67 @@
+#include "firmware/node/config/registries.h"
+
+#include <algorithm>
+#include <format>
+
+#include "firmware/kube/values/cidr.h"
+#include "platform/base/text.h"
+
+namespace tripod::node {
+namespace {
+
+/// As it stands at the beginning of an image's name.
+bool is_registry_name(std::string_view name) {
+  return name.find_first_of("/*?= ") == std::string_view::npos &&
+         (name.find_first_of(".:") != std::string_view::npos || name == "localhost") &&
+         https::parse_web_url(std::format("http://{}", name)).has_value();
+}
+
+}  // namespace
+
+Result<std::vector<kubelet::RegistryPlace>> parse_mirrors(const std::vector<std::string>& entries) {
+  std::vector<kubelet::RegistryPlace> mirrors;
+  for (const std::string& entry : entries) {
+    const auto parts = split(entry, '=');
+    const std::string registry = lower(trim(parts.front()));
+    const std::string url(trim(parts.back()));
+    if (parts.size() != 2 || (registry != "*" && !is_registry_name(registry)) ||
+        !https::parse_web_url(url)) {
+      return fail(ErrorCode::invalid, std::format("\"{}\": expected REGISTRY=URL, for example "
+                                                  "registry.example=http://192.168.1.5:5000",
+                                                  entry));
+    }
+    mirrors.push_back({registry, {url}, registry != "*" && url.starts_with("https://")});
+  }
+  std::ranges::stable_partition(mirrors, [](const auto& each) { return each.registry != "*"; });
+  return mirrors;
+}
+
+Result<std::vector<kubelet::RegistryPlace>> parse_plain_http(
+    const std::vector<std::string>& names) {
+  std::vector<kubelet::RegistryPlace> places;
+  for (const std::string& name : names) {
+    if (!is_registry_name(name)) {
+      return fail(ErrorCode::invalid, std::format("\"{}\": expected a registry as images name it, "
+                                                  "for example 192.168.1.5:5000",
+                                                  name));
+    }
+    places.push_back({lower(name), {"http://" + lower(name)}});
+  }
+  return places;
+}
+
+bool bypasses_proxy(const std::vector<std::string>& no_proxy, const https::Url& url) {
+  const std::string host = lower(url.host);
+  const auto ip = kube::parse_ip(host);
+  if (host == "localhost" || (ip && kube::is_loopback(*ip))) return true;
+  return std::ranges::any_of(no_proxy, [&](const std::string& entry) {
+    if (const auto range = kube::parse_cidr(entry))
+      return ip && range->family == ip->family && range->contains(*ip);
+    const std::string domain =
+        lower(entry.substr(std::min(entry.find_first_not_of("*."), entry.size())));
+    return entry == "*" || host == domain || (!ip && host.ends_with("." + domain)) ||
+           os::Address{host, url.port}.to_string() == domain;
+  });
+}
+
+}  // namespace tripod::node

@@ -1,0 +1,111 @@
+"""What the processes of a pod may do, and how they are restarted, attached to, probed and shut down."""
+
+import os
+import signal
+from pathlib import Path
+
+import image_files
+from harness import peer
+from pod_features import PATIENCE as TIMEOUT, events, logs
+from pod_lab import IMAGE, apply, busybox_image, fresh_namespace, pod, status, wait_phase
+from pod_volumes import USER, run_pod, with_volume
+from small_machine import SmallBoards
+
+PLACE = SmallBoards(1)
+OVERRIDES = {("kubelet", "allowed-unsafe-sysctls"): "net.ipv4.conf.*"}
+
+
+def main_status(t, name_space, name):
+    return status(t, name_space, name)["containerStatuses"][0]
+
+
+def test_a_programs_file_capability_counts_without_privilege_escalation(t):
+    bind_service = [("security.capability", "\x01\0\0\2\0\4" + "\0" * 14)]
+    top = image_files.tar([image_files.entry("cap/busybox", Path(peer("busybox")).read_bytes(), mode=0o755, attributes=bind_service)])
+    t.cluster.import_image(image_files.Image([*busybox_image().layers, top]), "capable:1")
+    name_space, context = fresh_namespace(t), {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"], "add": ["NET_BIND_SERVICE"]}}
+    for folder, wanted in (("cap", 1 << 10), ("bin", 0)):
+        one = pod(folder, "", restartPolicy="Never", securityContext=USER, container={
+            "image": "capable:1", "securityContext": context, "command": [f"/{folder}/busybox", "grep", "CapEff", "/proc/self/status"]})
+        assert int(run_pod(t, name_space, one).split()[1], 16) == wanted
+
+
+def test_low_ports_ping_and_allowed_sysctls(t):
+    name_space = fresh_namespace(t)
+    show = "httpd -p 80 && cd /proc/sys/net/ipv4 && cat ping_group_range conf/all/src_valid_mark"
+    allowed, other = (pod(name, show, restartPolicy="Never", securityContext=USER | {"sysctls": [{"name": sysctl, "value": "1"}]})
+                      for name, sysctl in (("allowed", "net.ipv4.conf.all.src_valid_mark"), ("other", "net.ipv4.ip_forward")))
+    assert run_pod(t, name_space, allowed).split() == ["0", "2147483647", "1"]
+    apply(t, name_space, other)
+    assert wait_phase(t, name_space, "other", "Failed")["reason"] == "SysctlForbidden"
+
+
+def test_the_previous_log_in_a_back_off_is_the_last_crash(t):
+    name_space = fresh_namespace(t)
+    apply(t, name_space, pod("crashes", "echo >> /dev/shm/runs; wc -l < /dev/shm/runs; exit 1"))
+
+    def during_one_back_off():
+        before, log = main_status(t, name_space, "crashes"), logs(t, name_space, "crashes", "-p")
+        return "waiting" in before["state"] and before == main_status(t, name_space, "crashes") and (before["restartCount"], int(log))
+    restarts, run = t.eventually("it backs off", during_one_back_off, TIMEOUT)
+    assert run == restarts + 1
+
+
+def test_a_new_image_replaces_the_container_which_sees_the_new_config_map(t):
+    name_space = fresh_namespace(t)
+    t.kubectl("create", "configmap", "settings", "-n", name_space, "--from-literal=a=old")
+    apply(t, name_space, with_volume("p", "cat /v/a; echo; exec sleep 1000", {"configMap": {"name": "settings"}}))
+    t.eventually("it runs", lambda: logs(t, name_space, "p") == "old\n", TIMEOUT)
+    t.api().must("PATCH", f"/api/v1/namespaces/{name_space}/configmaps/settings", {"data": {"a": "new"}})
+    t.kubectl("set", "image", "pod/p", f"main={IMAGE}0", "-n", name_space)
+    t.eventually("it is restarted", lambda: main_status(t, name_space, "p")["restartCount"] == 1, TIMEOUT)
+    assert t.eventually("it has printed", lambda: logs(t, name_space, "p")) == "new\n" and status(t, name_space, "p")["phase"] == "Running"
+
+
+def test_restart_all_containers_begins_with_the_init_containers(t):
+    name_space, first = fresh_namespace(t), "[ `wc -l < /dev/shm/runs` = 1 ]"
+    rule = {"action": "RestartAllContainers", "exitCodes": {"operator": "In", "values": [42]}}
+    apply(t, name_space, pod("p", "", [
+        {"name": "worker", "image": IMAGE, "command": ["sh", "-c", f"if {first}; then sleep 1000; fi"]},
+        {"name": "trigger", "image": IMAGE, "command": ["sh", "-c", f"if {first}; then exit 42; fi"], "restartPolicy": "Never",
+         "restartPolicyRules": [rule]},
+    ], restartPolicy="Never", initContainers=[{"name": "init", "image": IMAGE, "command": ["sh", "-c", "echo >> /dev/shm/runs"]}]))
+    ended = wait_phase(t, name_space, "p", "Succeeded")
+    assert [each["restartCount"] for each in ended["initContainerStatuses"] + ended["containerStatuses"]] == [1, 1, 1]
+
+
+def test_attach_closes_the_input_only_with_stdin_once(t):
+    name_space = fresh_namespace(t)
+    for name, lines, phase in (("again", ["one\n", "two\n"], "Running"), ("once", ["one\n"], "Succeeded")):
+        apply(t, name_space, pod(name, "exec cat", restartPolicy="Never", container={"stdin": True, "stdinOnce": name == "once"}))
+        wait_phase(t, name_space, name, "Running")
+        for line in lines:
+            t.kubectl("attach", "-i", name, "-n", name_space, stdin=line)
+        t.eventually("all has arrived", lambda name=name, lines=lines: logs(t, name_space, name) == "".join(lines))
+        wait_phase(t, name_space, name, phase)
+
+
+def test_a_probe_that_is_sent_to_another_host_succeeds_with_a_warning(t):
+    name_space = fresh_namespace(t)
+    script = r"#!/bin/sh\necho 'Status: 302 Found'; echo 'Location: http://other.invalid/'; echo\n"
+    apply(t, name_space, pod("p", f'mkdir /cgi-bin; printf "{script}" > /cgi-bin/away; chmod +x /cgi-bin/away; exec httpd -f', container={
+        "env": [{"name": "FILE", "value": "/cgi-bin/away"}],
+        "startupProbe": {"exec": {"command": ["test", "-x", "$(FILE)"]}, "periodSeconds": 1, "timeoutSeconds": 30, "failureThreshold": 60},
+        "readinessProbe": {"httpGet": {"path": "cgi-bin/away", "port": 80}, "periodSeconds": 1, "timeoutSeconds": 30}}))
+    t.eventually("it warns", lambda: "Readiness probe warning: Probe terminated redirects" in events(t, name_space, "p"), TIMEOUT)
+    t.eventually("it is ready", lambda: main_status(t, name_space, "p")["ready"])
+
+
+def test_a_shutdown_runs_hooks_and_completes_no_job(t):
+    name_space, board, steps = fresh_namespace(t), t.cluster.board(1), t.folder / "shutdown/steps"
+    apply(t, name_space, with_volume(
+        "p", "trap 'echo term >> /v/steps; exit 0' TERM; echo start >> /v/steps; sleep 1000 & wait", {"hostPath": {"path": str(steps.parent)}},
+        container={"lifecycle": {"preStop": {"exec": {"command": ["sh", "-c", "echo hook >> /v/steps"]}}}},
+        restartPolicy="OnFailure", terminationGracePeriodSeconds=30))
+    wait_phase(t, name_space, "p", "Running")
+    t.eventually("it has started", steps.exists)
+    os.kill(board.pid(), signal.SIGUSR1)
+    t.eventually("the server has ended", lambda: not board.pid(), TIMEOUT)
+    assert steps.read_text().split() == ["start", "hook", "term"]
+    board.start()
+    t.eventually("the pod runs again", lambda: steps.read_text().split()[3:] == ["start"], TIMEOUT)
