@@ -11,6 +11,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Iterator
 from pathlib import Path
 
 from tripod_cluster import API_PORT, ROOT, Process, end_pods, peer, wait_for
@@ -20,12 +21,13 @@ sys.path.insert(0, str(ROOT / "tests/functional"))
 import image_files  # noqa: E402
 import pod_lab  # noqa: E402
 import small_machine  # noqa: E402
-from harness import Harness, run  # noqa: E402
+from harness import Api, Harness, run  # noqa: E402
 
 RESULTS = ROOT / "tests/bench/pods/RESULTS.md"
 NODE_IP = "192.0.2.1"
 PODS = "/api/v1/namespaces/default/pods"
 IDLE_SECONDS = 30
+UNSHARE = ["unshare", "--mount", "--net", "--ipc"]
 # A kubelet sets these for the whole machine unless they are so already; it is shown files that say so.
 KERNEL_SETTINGS = {"vm/overcommit_memory": 1, "vm/panic_on_oom": 0, "kernel/panic": 10, "kernel/panic_on_oops": 1,
                    "kernel/keys/root_maxkeys": 1000000, "kernel/keys/root_maxbytes": 25000000}
@@ -93,7 +95,7 @@ users:
 
 
 class Tripod(Node):
-    def start(self, t):
+    def start(self, t, settings: str = ""):
         config = self.folder / "tripod.ini"
         config.write_text(f"""[node]
 name = {self.name}
@@ -104,6 +106,7 @@ kubeconfig = {self.kubeconfig}
 node-ip = {NODE_IP}
 cgroup-root = {self.group}
 pod-logs-dir = {self.folder}/log/pods
+{settings}
 [network]
 cni-conf-dir = {self.folder}/net.d
 """)
@@ -114,7 +117,7 @@ cni-conf-dir = {self.folder}/net.d
 
 
 class Original(Node):
-    def start(self, t):
+    def start(self, t, runtime_peer: str = "containerd", settings: dict | None = None):
         folder = self.folder
         self.marks = [str(folder)]
         for name, value in KERNEL_SETTINGS.items():
@@ -127,7 +130,7 @@ class Original(Node):
         (folder / "cni/pods.conflist").write_text(json.dumps({"cniVersion": "1.0.0", "name": "pods", "plugins": [{
             "type": "bridge", "bridge": "cni0", "isGateway": True,
             "ipam": {"type": "host-local", "subnet": "10.250.0.0/24", "dataDir": str(folder / "addresses")}}]}))
-        containerd, socket, runtime = Path(peer("containerd")).resolve(), folder / "containerd.sock", folder / "containerd.toml"
+        containerd, socket, runtime = Path(peer(runtime_peer)).resolve(), folder / "containerd.sock", folder / "containerd.toml"
         os.environ["PATH"] = f"{containerd.parent}:{Path(peer('runc')).parent}:{os.environ['PATH']}"
         runtime.write_text(f"""version = 2
 root = "{folder}/containerd"
@@ -149,7 +152,7 @@ conf_dir = "{folder}/cni"
         config.write_text(json.dumps({
             "apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration", "containerRuntimeEndpoint": f"unix://{socket}",
             "cgroupRoot": self.group, "cgroupDriver": "cgroupfs", "failSwapOn": False, "oomScoreAdj": 0, "makeIPTablesUtilChains": False,
-            "podLogsDir": str(folder / "log"), "volumePluginDir": str(folder / "volume-plugins")}))
+            "podLogsDir": str(folder / "log"), "volumePluginDir": str(folder / "volume-plugins"), **(settings or {})}))
         self.launch("kubelet", [peer("kubelet"), "--config", config, "--kubeconfig", self.kubeconfig, "--root-dir", folder / "kubelet",
                                 "--cert-dir", folder / "pki", "--hostname-override", self.name, "--node-ip", NODE_IP], config)
 
@@ -179,11 +182,40 @@ def idle(node, count):
             f"written, idle, {count} pods": ((node.written_bytes() - written) / IDLE_SECONDS / 1000, "kB/s")}
 
 
+def wait_until_ready(t: Harness, api: Api, node: Node) -> None:
+    t.eventually(f"{node.name} is Ready", lambda: any(
+        (c["type"], c["status"]) == ("Ready", "True") for c in api.must("GET", f"/api/v1/nodes/{node.name}")["status"]["conditions"]), 120)
+
+
+@contextlib.contextmanager
+def control_plane(image: image_files.Image, others: dict[str, image_files.Image] | None = None) -> Iterator[Harness]:
+    """One board without pods, and a registry. The caller runs under UNSHARE."""
+    for point in ("/run", "/var/log", "/var/lib", "/dev/shm"):
+        run(["mount", "-t", "tmpfs", "none", point])
+    pod_lab.ip("link", "set", "lo", "up")
+    pod_lab.ip("address", "add", f"{NODE_IP}/32", "dev", "lo")
+    with tempfile.TemporaryDirectory(prefix="tripod-bench-") as folder, pod_lab.Registry(image, others):
+        cluster = pod_lab.PodCluster(Path(folder) / "cluster", ["127.0.0.11"])
+        t = Harness(cluster, folder)
+        try:
+            cluster.prepare()
+            cluster.start()
+            cluster.wait_ready()
+            t.eventually("pods may be made", lambda: t.api(1).must("GET", "/api/v1/namespaces/default/serviceaccounts/default"), 60)
+            t.kubectl("create", "clusterrolebinding", "node-network", "--clusterrole=tripod:node-network", "--group=system:nodes")
+            yield t
+        except Exception:
+            print(*(f"--- {log.name}\n{log.read_text()[-3000:]}" for log in Path(folder).glob("*.log")), sep="\n", file=sys.stderr)
+            print(t.kubectl("get", "events", "--field-selector=type=Warning", check=False).out, file=sys.stderr)
+            raise
+        finally:
+            cluster.destroy()
+
+
 def measure(t, node, options):
     api = t.api(1, timeout=120)
     node.start(t)
-    t.eventually(f"{node.name} is Ready", lambda: any(
-        (c["type"], c["status"]) == ("Ready", "True") for c in api.must("GET", f"/api/v1/nodes/{node.name}")["status"]["conditions"]), 120)
+    wait_until_ready(t, api, node)
     start_pod(t, api, node, "pulls-the-image")
     delete_pods(api)
     figures, times, written = idle(node, 0), [], 0
@@ -223,31 +255,13 @@ def main():
     if not options.inside:
         for name in pod_lab.Boards(1).peers:
             peer(name)
-        sys.exit(subprocess.run(["unshare", "--mount", "--net", sys.executable, __file__, "--inside", *sys.argv[1:]]).returncode)
-    for point in ("/run", "/var/log", "/var/lib"):
-        run(["mount", "-t", "tmpfs", "none", point])
-    pod_lab.ip("link", "set", "lo", "up")
-    pod_lab.ip("address", "add", f"{NODE_IP}/32", "dev", "lo")
+        sys.exit(subprocess.run([*UNSHARE, sys.executable, __file__, "--inside", *sys.argv[1:]]).returncode)
+    figures = []
     # containerd runs the same image as the sandbox of each pod.
-    image = image_files.Image(pod_lab.busybox_image().layers, {"Cmd": ["/bin/sleep", "1000000"]})
-    with tempfile.TemporaryDirectory(prefix="tripod-bench-") as folder, pod_lab.Registry(image):
-        cluster = pod_lab.PodCluster(Path(folder) / "cluster", ["127.0.0.11"])
-        t, figures = Harness(cluster, folder), []
-        try:
-            cluster.prepare()
-            cluster.start()
-            cluster.wait_ready()
-            t.eventually("pods may be made", lambda: t.api(1).must("GET", "/api/v1/namespaces/default/serviceaccounts/default"), 60)
-            t.kubectl("create", "clusterrolebinding", "node-network", "--clusterrole=tripod:node-network", "--group=system:nodes")
-            for kind in (Tripod, Original):
-                with kind(t, f"bench-{kind.__name__.lower()}") as node:
-                    figures.append(measure(t, node, options))
-        except Exception:
-            print(*(f"--- {log.name}\n{log.read_text()[-3000:]}" for log in Path(folder).glob("*.log")), sep="\n", file=sys.stderr)
-            print(t.kubectl("get", "events", "--field-selector=type=Warning", check=False).out, file=sys.stderr)
-            raise
-        finally:
-            cluster.destroy()
+    with control_plane(image_files.Image(pod_lab.busybox_image().layers, {"Cmd": ["/bin/sleep", "1000000"]})) as t:
+        for kind in (Tripod, Original):
+            with kind(t, f"bench-{kind.__name__.lower()}") as node:
+                figures.append(measure(t, node, options))
     text = report(*figures, os.getloadavg()[0])
     print(text)
     if options.write:

@@ -307,6 +307,7 @@ PEERS = {peer.name: peer for peer in [
     HostPackage("haproxy", "haproxy", "/usr/sbin/haproxy"),
     GO,
     GoProgram("go-kubernetes", "tests/functional/kubernetes_clients/go"),
+    GoProgram("device-plugin", "tests/qemu/device_plugin"),
     GoProgram("oracle", "tests/oracle/answers"),
     CondaProgram("kube-apiserver", "kubernetes-server", "1.34.3"),
     HostPackage("dig", "bind9-dnsutils", "/usr/bin/dig"),
@@ -318,11 +319,12 @@ PEERS = {peer.name: peer for peer in [
     HostPackage("iperf3", "iperf3", "/usr/bin/iperf3"),
     CondaProgram("kubelet", "kubernetes-node", "1.34.3"),
     Program("containerd", "trixie", "containerd", "1.7.", "usr/bin/containerd"),
+    Program("containerd-2", "sid", "containerd", "2.", "usr/bin/containerd"),  # has the defaults of k3s
     Program("runc", "bookworm", "runc", "1.1.", "usr/sbin/runc"),
     Program("cni-plugins", "bookworm", "containernetworking-plugins", "1.1.", "usr/lib/cni"),
 ]}
 ONLY_BY_NAME = {"cni-plugins", "containerd", "coredns", "dnsperf", "haproxy", "iperf3", "kube-apiserver", "kube-proxy", "kubelet", "runc",
-                "oracle", "traefik"}
+                "containerd-2", "device-plugin", "oracle", "traefik"}
 
 
 def for_tests():

@@ -146,6 +146,10 @@ def run_tests(lane: Lane, chosen: set[str]) -> None:
         run_stories(lane, "qemu", "generic_image")
     if "original" in chosen:
         run_stories(lane, "original")
+        if (code := lane.run("original/node", [sys.executable, ROOT / "tests/original/node/run.py"])) == os.EX_UNAVAILABLE:
+            lane.skipped.append("original/node")
+        else:
+            lane.add("original/node", code == 0)
     if long:
         without_root = [] if os.geteuid() == 0 else ["--no-pods"]
         lane.step("property_objects", [sys.executable, ROOT / "tests/functional/property_objects.py", "--seconds", "1800", *without_root])
