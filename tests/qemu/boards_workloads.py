@@ -1,6 +1,7 @@
 """What a home lab runs, on one card: an image from a LAN registry with a private authority, WireGuard, NFS, a serial stick through a
 device plugin, and host paths over a shutdown and a power cut."""
 
+import json
 import re
 import shutil
 import socket
@@ -45,11 +46,14 @@ def start(t, name, script, volumes=None, spec=None, **more):
 
 
 def wait_log(t, name, pattern):
+    board = t.cluster.board(1)
+
     def printed():
-        has_failed = get(t, "pod", name)["status"]["phase"] == "Failed"
-        log = kubectl(t, "logs", name).out
+        path = f"/api/v1/namespaces/default/pods/{name}"
+        has_failed = json.loads(board.get(path, timeout=60)[1])["status"]["phase"] == "Failed"
+        log = board.get(f"{path}/log", timeout=60)[1]
         return (has_failed or re.search(pattern, log)) and [log]
-    log, = single_board.wait_for(t, f"{name} has printed {pattern}", printed)
+    log, = t.eventually(f"{name} has printed {pattern}", printed, pod_steps.READY_SECONDS, 2)
     assert re.search(pattern, log), log
     return log
 

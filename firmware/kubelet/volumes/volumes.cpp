@@ -171,7 +171,8 @@ Task<Result<>> PodVolumes::find_on_host(kube::ObjectPtr pod, std::string name,
                                                                    : "";
   const bool is_persistent = CO_TRY(co_await persist_host_path(&commons_, path, made));
   CO_TRY(co_await check_host_path(&commons_, path, type));
-  if (!is_persistent && is_mounted_writable(*pod, name)) {
+  const bool is_time_zone = path == "/etc/localtime" || path == "/etc/timezone";  // only read
+  if (!is_persistent && !is_time_zone && is_mounted_writable(*pod, name)) {
     commons_.note(
         *pod, kube::EventType::warning, "HostPathInMemory",
         std::format("{} is in this node's memory: what is written there is lost at a reboot",

@@ -223,9 +223,9 @@ TEST_F(BundleTest, joins_the_words_of_pod_and_image) {
 }
 
 TEST_F(BundleTest, refuses_what_this_node_does_not_do) {
-  auto refused = make("{}", R"({"volumeDevices":[{"name":"disk"}]})");
+  auto refused = make("{}", R"({"securityContext":{"appArmorProfile":{"type":"RuntimeDefault"}}})");
   ASSERT_FALSE(refused);
-  EXPECT_EQ(refused.error().message, "volumeDevices is not supported by this node");
+  EXPECT_EQ(refused.error().message, "the AppArmor profile RuntimeDefault is not supported by this node");
 }
 
 TEST_F(BundleTest, keeps_capabilities_as_asked) {
@@ -234,7 +234,8 @@ TEST_F(BundleTest, keeps_capabilities_as_asked) {
           .value();
   EXPECT_EQ(json::serialize(*json::find(made, "process", "capabilities", "bounding")),
             R"(["CAP_NET_ADMIN"])");
-  EXPECT_EQ(json::find(made, "process", "capabilities", "effective"), nullptr) << "not root";
+  for (const char* set : {"ambient", "inheritable"})
+    EXPECT_EQ(json::find(made, "process", "capabilities", set), nullptr) << "would outlast execve";
 }
 
 TEST(Resources, are_in_the_units_of_groups) {

@@ -48,7 +48,7 @@ TEST(CsiPlugin, of_another_kind_or_with_a_dangerous_name_is_refused) {
             "\"..\" is not a name for a driver");
   EXPECT_EQ(refusal("\012\011DRAPlugin"),
             "plugins of type \"DRAPlugin\" are not supported by this node");
-  EXPECT_EQ(refusal("\012\077CSI"), "the driver's answer is not valid protobuf");
+  EXPECT_EQ(refusal("\012\077CSI"), "the plugin's message is not valid protobuf");
 }
 
 }  // namespace
