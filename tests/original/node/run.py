@@ -126,7 +126,8 @@ def compare(cases, folder):
         if ("section end" in theirs) != ("section end" in ours):
             theirs, ours = ({key: value for key, value in each.items() if re.match("event|section end", key)} for each in (theirs, ours))
         for key in theirs | ours:
-            if theirs.get(key) == ours.get(key):
+            # In the node's /dev/shm, the probe's file belongs to whichever pod came first.
+            if theirs.get(key) == ours.get(key) or (key == "writable /dev/shm" and "hostIPC" in case.spec):
                 continue
             difference = re.sub(r"\bv\d\b", "vN", f"{key}: {theirs.get(key)} -> {ours.get(key)}".replace(case.name, "POD"))
             if reason := known.reason_for("rejected" if "status.reason" in theirs else case.lifecycle, difference):

@@ -225,7 +225,8 @@ TEST_F(BundleTest, joins_the_words_of_pod_and_image) {
 TEST_F(BundleTest, refuses_what_this_node_does_not_do) {
   auto refused = make("{}", R"({"securityContext":{"appArmorProfile":{"type":"RuntimeDefault"}}})");
   ASSERT_FALSE(refused);
-  EXPECT_EQ(refused.error().message, "the AppArmor profile RuntimeDefault is not supported by this node");
+  EXPECT_EQ(refused.error().message,
+            "the AppArmor profile RuntimeDefault is not supported by this node");
 }
 
 TEST_F(BundleTest, keeps_capabilities_as_asked) {
