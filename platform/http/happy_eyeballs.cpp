@@ -33,7 +33,7 @@ Task<Result<std::unique_ptr<os::Stream>>> connect_to_any(os::Clock* clock, os::N
   while (!outcome && ended < ips->size()) {
     std::unique_ptr<os::Operation> timer;
     if (attempts.size() < ips->size()) {
-      const std::string ip = (*ips)[attempts.size()];
+      const std::string& ip = (*ips)[attempts.size()];
       attempts.push_back(network->connect({ip, port}, [&, ip](auto stream) {
         if (outcome) return;
         outcome = std::move(stream);

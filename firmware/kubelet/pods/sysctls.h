@@ -12,7 +12,8 @@ inline constexpr std::string_view namespaced_sysctls[] = {"net.", "kernel.shm", 
 
 inline bool is_sysctl_pattern(std::string_view pattern) {
   if (pattern.ends_with('*')) pattern.remove_suffix(1);
-  return pattern.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_.-") == pattern.npos &&
+  return pattern.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_.-") ==
+             std::string_view::npos &&
          std::ranges::any_of(namespaced_sysctls,
                              [&](auto prefix) { return pattern.starts_with(prefix); });
 }
