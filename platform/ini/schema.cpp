@@ -6,6 +6,7 @@
 #include "platform/base/check.h"
 #include "platform/base/text.h"
 #include "platform/ini/problems.h"
+#include "platform/ini/redact.h"
 
 namespace tripod::ini {
 namespace {
@@ -325,7 +326,7 @@ class Reader {
   void problem(const Entry& entry, std::string_view what) {
     if (++count_ > problems_max) return;
     problems_.add(std::format("{}: [{}] {} = \"{}\": {}", entry.origin.to_string(), entry.section,
-                              entry.key, entry.value, what));
+                              entry.key, redact_passwords(entry.value), what));
   }
 
   void* options_;
@@ -390,7 +391,7 @@ std::string Sources::where(const void* options, const void* field) const {
   const Given* given = find(setting);
   return std::format("{}: [{}] {} = \"{}\"",
                      given != nullptr ? given->entry.origin.to_string() : "default",
-                     setting.section, setting.key, text(options, field));
+                     setting.section, setting.key, redact_passwords(text(options, field)));
 }
 
 std::string Url::to_string() const {

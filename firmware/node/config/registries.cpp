@@ -5,6 +5,7 @@
 
 #include "firmware/kube/values/cidr.h"
 #include "platform/base/text.h"
+#include "platform/ini/redact.h"
 
 namespace tripod::node {
 namespace {
@@ -28,7 +29,7 @@ Result<std::vector<kubelet::RegistryPlace>> parse_mirrors(const std::vector<std:
         !https::parse_web_url(url)) {
       return fail(ErrorCode::invalid, std::format("\"{}\": expected REGISTRY=URL, for example "
                                                   "registry.example=http://192.168.1.5:5000",
-                                                  entry));
+                                                  ini::redact_passwords(entry)));
     }
     mirrors.push_back({registry, {url}, registry != "*" && url.starts_with("https://")});
   }
@@ -43,7 +44,7 @@ Result<std::vector<kubelet::RegistryPlace>> parse_plain_http(
     if (!is_registry_name(name)) {
       return fail(ErrorCode::invalid, std::format("\"{}\": expected a registry as images name it, "
                                                   "for example 192.168.1.5:5000",
-                                                  name));
+                                                  ini::redact_passwords(name)));
     }
     places.push_back({lower(name), {"http://" + lower(name)}});
   }

@@ -1,6 +1,9 @@
 #include <gtest/gtest.h>
 
+#include <format>
+
 #include "platform/ini/document.h"
+#include "platform/ini/redact.h"
 #include "platform/ini/schema.h"
 
 namespace tripod::ini {
@@ -251,6 +254,17 @@ TEST(Ini, reads_what_editors_save) {
   ASSERT_FALSE(cut.has_value());
   EXPECT_EQ(cut.error().message, "t.ini: invalid UTF-16: unpaired surrogate");
   EXPECT_FALSE(parse(utf16(wide, false) + "x", "t.ini").has_value());
+}
+
+TEST(Ini, errors_do_not_repeat_the_password_of_a_url) {
+  for (const std::string_view url :
+       {"http://me:s3cret@host", "me:s3cret@host", "x://me:a@s3cret@host"}) {
+    const auto misspelt = read_text(std::format("[node]\nproxi = {}\n", url));
+    ASSERT_FALSE(misspelt.has_value());
+    EXPECT_TRUE(misspelt.error().message.contains("me:***@host")) << misspelt.error().message;
+    EXPECT_FALSE(misspelt.error().message.contains("s3cret"));
+  }
+  EXPECT_EQ(redact_passwords("http://me@host:80"), "http://me@host:80");
 }
 
 TEST(Ini, reads_durations_as_go_writes_them) {
