@@ -411,12 +411,15 @@ Task<Result<Starter::Made>> Starter::fill(const Order* order, const Member* memb
   CO_TRY(co_await commons_.on_lane([&] { return commons_.ground.make_folder(root, 0700, {}); }));
   CO_TRY(co_await commons_.images.make_root(image->id, root, users_file(commons_, pod)));
   const std::string files = root + "/rootfs";
-  const User user = CO_TRY(co_await commons_.on_lane([&]() -> Result<User> {
+  const Result<User> found = co_await commons_.on_lane([&]() -> Result<User> {
     const Bytes passwd = TRY(read_user_file(commons_.ground, files, "etc/passwd"));
     const Bytes groups = TRY(read_user_file(commons_.ground, files, "etc/group"));
     return find_user(pod, member->spec, image->config.user, {passwd, groups});
-  }));
+  });
+  // Of two mistakes, the original reports the one in the variables.
+  const User user = found.value_or(User());
   const Variables variables = CO_TRY(co_await this->variables(order, member, image, &user, &id));
+  CO_TRY(found);
   BundleFacts facts{.pod = pod,
                     .container = member->spec,
                     .image = image->config,

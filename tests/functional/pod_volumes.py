@@ -7,6 +7,7 @@ import re
 from pathlib import Path
 
 import image_files
+from harness import Skip, run
 from pod_features import DRIVER, PATIENCE as TIMEOUT, calls, delete, logs, restart_server, start_driver
 from pod_lab import apply, busybox_image, fresh_namespace, pod, status, wait_phase
 from small_machine import SmallBoards
@@ -67,6 +68,13 @@ def test_any_user_writes_to_a_new_sub_path(t):
     for name, context, wanted in (("plain", USER, "777 0"), ("group", USER | {"fsGroup": 33}, "2777 33")):
         one = with_volume(name, "touch /v/x && stat -c '%a %g' /v", {"emptyDir": {}}, {"subPath": "a/b"}, securityContext=context)
         assert run_pod(t, name_space, one) == wanted
+
+
+def test_an_empty_dir_is_found_at_the_kubelets_usual_path(t):
+    one = with_volume("agent", "echo found > /v/x && cat /pods/*/volumes/kubernetes.io~empty-dir/v/x", {"emptyDir": {}})
+    one["spec"]["volumes"].append({"name": "pods", "hostPath": {"path": "/var/lib/kubelet/pods"}})
+    one["spec"]["containers"][0]["volumeMounts"].append({"name": "pods", "mountPath": "/pods"})
+    assert run_pod(t, fresh_namespace(t), one) == "found"
 
 
 def test_a_token_is_for_the_pods_user_or_group(t):
@@ -146,6 +154,29 @@ def test_the_series_of_the_usual_dashboards(t):
                          ("/cadvisor", 'container_network_receive_packets_total.*"busy"'),
                          ("/probes", 'prober_probe_total.*"Readiness",result="failed"')):
         t.eventually(f"{series} is above 0", lambda page=page, series=series: value(page, series), TIMEOUT)
+
+
+def test_a_local_device_is_formatted_only_if_it_is_blank(t):
+    name_space = fresh_namespace(t)
+
+    def device(name, content):
+        disk = t.write(name, content)
+        os.truncate(disk, 32 << 20)
+        if not (path := run(["losetup", "--find", "--show", disk], check=False).out.strip()):
+            raise Skip("no loop devices")
+        t.cleanups.callback(run, ["losetup", "--detach", path])
+        return disk, claim(t, name_space, name, {"local": {"path": path}})
+    (_, blank), (disk, foreign) = device("blank", ""), device("foreign", "somebody's data")
+    before = disk.read_bytes()
+    apply(t, name_space, with_volume("refused", "true", foreign), with_volume("mismatch", "true", blank, container={
+        "volumeMounts": [], "volumeDevices": [{"name": "v", "devicePath": "/dev/xvda"}]}))
+    run_pod(t, name_space, with_volume("writer", "echo kept > /v/file", blank, securityContext=USER | {"fsGroup": 7}))
+    delete(t, name_space, "writer")
+    assert run_pod(t, name_space, with_volume("reader", "cat /v/file", blank)) == "kept"
+    for text in ("mounting /dev/loop", "has volumeMode Filesystem, but is specified in volumeDevices"):
+        t.eventually(text, lambda text=text: text in t.kubectl("get", "events", "-n", name_space).out, TIMEOUT)
+    delete(t, name_space, "reader", "refused", "mismatch")
+    assert disk.read_bytes() == before
 
 
 def test_csi_tokens_fs_group_expansion_and_block_volumes(t):

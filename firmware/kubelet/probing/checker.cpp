@@ -139,6 +139,8 @@ Task<Result<>> Checker::run(const json::Value* action, const CheckedContainer* c
   Result<int> code = program ? co_await listening.ended : std::unexpected(program.error());
   std::ignore = co_await commons_.on_lane([&] { return commons_.ground.remove_tree(process); });
   if (!code) co_return std::unexpected(code.error());
+  if (container->is_hook && trim(listening.said).empty())
+    listening.said = std::format("exit code {}", *code);
   if (*code != 0) co_return fail(ErrorCode::invalid, to_utf8(trim(listening.said)));
   co_return Result<>{};
 }

@@ -4,6 +4,7 @@
 #include <format>
 
 #include "firmware/kubelet/sandbox/users.h"
+#include "platform/os/mount_options.h"
 
 namespace tripod::kubelet {
 namespace {
@@ -30,7 +31,8 @@ Task<Result<std::string>> run_within(Commons* commons, os::VolumeJob job,
 Task<Result<std::string>> run_job(Commons* commons, os::VolumeJob job) {
   std::chrono::seconds timeout = job_patience;
   if (job.verb == JobVerb::disk) timeout = std::chrono::seconds(3);
-  if (job.verb == JobVerb::set_volume_group || job.verb == JobVerb::delete_volume)
+  if (job.verb == JobVerb::set_volume_group || job.verb == JobVerb::delete_volume ||
+      std::ranges::contains(job.options, os::format_if_blank))
     timeout = std::chrono::hours(1);
   return run_within(commons, std::move(job), timeout);
 }

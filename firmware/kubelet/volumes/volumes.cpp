@@ -10,12 +10,15 @@
 #include "firmware/kubelet/volumes/csi/csi.h"
 #include "firmware/kubelet/volumes/jobs.h"
 #include "firmware/kubelet/volumes/nfs.h"
+#include "platform/base/text.h"
 #include "platform/json/items.h"
+#include "platform/os/mount_options.h"
 
 namespace tripod::kubelet {
 namespace {
 
 constexpr Duration server_patience = std::chrono::seconds(5);
+constexpr std::string_view unusable_volumes = "Unable to attach or mount volumes";
 
 /// What a hostPath asks to be there, and may ask to be made.
 Task<Result<>> check_host_path(Commons* commons, std::string path, std::string type) {
@@ -83,6 +86,41 @@ Task<Result<>> mount_first(Commons* commons, std::vector<os::FileSystem> version
   co_return first;
 }
 
+/// Returns the mount point. Pods that use the same device share its file system in the kernel.
+Task<Result<std::string>> mount_device(Commons* commons, kube::ObjectPtr pod, std::string name,
+                                       const json::Value* persistent, bool may_format) {
+  const std::string sandbox = commons->run_folder(kube::uid_of(*pod));
+  std::string point = std::format("{}/volumes/{}", sandbox, name);
+  const auto mounted =
+      co_await commons->on_lane([&] { return commons->ground.mounts_below(sandbox); });
+  if (std::ranges::contains(mounted, point)) co_return point;
+  os::FileSystem device{
+      .type = std::string(json::get_string(*persistent, "spec", "local", "fsType")),
+      .source = std::string(json::get_string(*persistent, "spec", "local", "path"))};
+  if (device.type.empty()) device.type = "ext4";
+  for (const json::Value& options : json::items_of(*persistent, "spec", "mountOptions")) {
+    for (const std::string_view option : split(json::as_string(options), ','))
+      device.options.emplace_back(option);
+  }
+  if (may_format) device.options.emplace_back(os::format_if_blank);
+  CO_TRY(co_await mount_first(commons, {device}, point));
+  co_return point;
+}
+
+Result<> check_volume_mode(const json::Value& pod, std::string_view volume, bool is_block) {
+  const char* wrong_list = is_block ? "volumeMounts" : "volumeDevices";
+  for (const Member& member : members_of(pod)) {
+    for (const json::Value& use : json::items_of(member.spec, wrong_list)) {
+      if (json::get_string(use, "name") != volume) continue;
+      return fail(
+          ErrorCode::invalid,
+          std::format("{}: volume {} has volumeMode {}, but is specified in {}", unusable_volumes,
+                      volume, is_block ? "Block" : "Filesystem", wrong_list));
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 std::string PodVolumes::path_of(std::string_view volume) const {
@@ -142,8 +180,8 @@ Task<Result<>> PodVolumes::prepare_one(kube::ObjectPtr pod, const json::Value* v
 
 Task<Result<>> PodVolumes::make_empty(kube::ObjectPtr pod, const json::Value* volume) {
   const std::string name(json::get_string(*volume, "name"));
-  const std::string folder =
-      std::format("{}/volumes/{}", commons_.disk_folder(kube::uid_of(*pod)), name);
+  const std::string volumes = commons_.disk_folder(kube::uid_of(*pod)) + "/volumes";
+  const std::string folder = std::format("{}/{}", volumes, name);
   const bool in_memory = json::get_string(*volume, "emptyDir", "medium") == "Memory";
   const auto size = kube::Quantity::parse(json::get_string(*volume, "emptyDir", "sizeLimit"));
   const std::uint64_t bytes_max =
@@ -154,6 +192,10 @@ Task<Result<>> PodVolumes::make_empty(kube::ObjectPtr pod, const json::Value* vo
     // Its containers run, and may have given it another mode or owner.
     if (has_sandbox(commons_, *pod) && !commons_.ground.kind_of(folder).empty()) return {};
     TRY(commons_.ground.make_folder(folder, 0777, {}));
+    // The path at which log shippers and backup agents look for it.
+    const std::string by_kind = volumes + "/kubernetes.io~empty-dir";
+    TRY(commons_.ground.make_folder(by_kind, 0755, {}));
+    TRY(commons_.ground.link("../" + name, std::format("{}/{}", by_kind, name)));
     if (in_memory) TRY(commons_.ground.mount_memory(folder, bytes_max));
     return commons_.ground.make_folder(
         folder, (in_memory ? 01777U : 0777U) | (has_fs_group(*pod) ? 02000U : 0U), owner);
@@ -182,23 +224,27 @@ Task<Result<>> PodVolumes::find_on_host(kube::ObjectPtr pod, std::string name,
   co_return Result<>{};
 }
 
-Task<Result<>> PodVolumes::find_local(kube::ObjectPtr pod, std::string name, std::string path) {
+Task<Result<>> PodVolumes::find_local(kube::ObjectPtr pod, std::string name,
+                                      const json::Value* persistent) {
+  const std::string path(json::get_string(*persistent, "spec", "local", "path"));
   CO_TRY(co_await persist_host_path(&commons_, path, ""));
   const std::string kind = CO_TRY(co_await run_job(&commons_, {JobVerb::kind_of, path}));
   if (kind.empty()) co_return fail(ErrorCode::not_found, path + " does not exist");
-  if ((kind == "block") != is_block(name)) {
+  if (is_block(name) && kind != "block") {
     co_return fail(
         ErrorCode::unsupported,
-        std::format("{}: expected a block device with volumeMode Block, or a directory without",
-                    path));
+        std::format("{}: volumeMode is Block, but {} is no block device", unusable_volumes, path));
   }
+  std::string source = path;
+  if (kind == "block" && !is_block(name))
+    source = CO_TRY(co_await mount_device(&commons_, pod, name, persistent, !is_read_only(name)));
   // The files of a running database must keep their modes.
   const bool is_in_use = co_await commons_.on_lane([&] { return has_sandbox(commons_, *pod); }) ||
                          commons_.volume_users.contains(path);
-  if (!is_in_use && kind == "directory" && !is_read_only(name))
-    CO_TRY(co_await apply_fs_group(&commons_, pod, path));
+  if (!is_in_use && (kind == "directory" || source != path) && !is_read_only(name))
+    CO_TRY(co_await apply_fs_group(&commons_, pod, source));
   commons_.volume_users.emplace(path, kube::uid_of(*pod));
-  paths_[std::move(name)] = std::move(path);
+  paths_[std::move(name)] = std::move(source);
   co_return Result<>{};
 }
 
@@ -263,20 +309,20 @@ Task<Result<>> PodVolumes::find_claimed(kube::ObjectPtr pod, std::string name, s
   auto bound = co_await commons_.api.get(kube::resources::volumes, {}, volume);
   if (!bound) co_return fail(ErrorCode::unavailable, bound.error().message);
   if (json::get_string(*bound, "spec", "volumeMode") == "Block") block_.insert(name);
+  CO_TRY(check_volume_mode(*pod, name, is_block(name)));
   if (const json::Value* source = json::find(*bound, "spec", "nfs"))
     co_return co_await mount_nfs(pod, std::move(name), source, &*bound);
   if (const json::Value* source = json::find(*bound, "spec", "csi"))
     co_return co_await mount_csi(pod, std::move(name), source, &*bound, &*found);
   if (const json::Value* source = json::find(*bound, "spec", "hostPath"))
     co_return co_await find_on_host(pod, std::move(name), source);
-  std::string path(json::get_string(*bound, "spec", "local", "path"));
-  if (path.empty()) {
+  if (json::get_string(*bound, "spec", "local", "path").empty()) {
     co_return fail(ErrorCode::unsupported,
                    std::format("persistent volume {} is of a kind that is not supported by this "
                                "node",
                                volume));
   }
-  co_return co_await find_local(pod, std::move(name), std::move(path));
+  co_return co_await find_local(pod, std::move(name), &*bound);
 }
 
 }  // namespace tripod::kubelet

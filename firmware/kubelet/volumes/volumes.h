@@ -31,7 +31,7 @@ class PodVolumes {
   Task<Result<>> prepare_one(kube::ObjectPtr pod, const json::Value* volume);
   Task<Result<>> make_empty(kube::ObjectPtr pod, const json::Value* volume);
   Task<Result<>> find_on_host(kube::ObjectPtr pod, std::string name, const json::Value* source);
-  Task<Result<>> find_local(kube::ObjectPtr pod, std::string name, std::string path);
+  Task<Result<>> find_local(kube::ObjectPtr pod, std::string name, const json::Value* persistent);
   Task<Result<>> find_claimed(kube::ObjectPtr pod, std::string name, std::string claim,
                               bool is_ephemeral);
   /// `source`: the field `nfs` or `csi`; `persistent`: its PersistentVolume, or null.

@@ -412,6 +412,10 @@ class Checker {
       wrong(&settings.plain_http, read.error().message);
     if (const auto read = https::parse_proxy(settings.proxy); !read && !settings.proxy.empty())
       wrong(&settings.proxy, read.error().message);
+    for (const std::string& entry : settings.no_proxy) {
+      if (entry.contains('/') && !kube::parse_cidr(entry))
+        wrong(&settings.no_proxy, "expected names, addresses, or ranges such as 10.0.0.0/8");
+    }
   }
 
   void check_kubelet() {

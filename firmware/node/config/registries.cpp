@@ -25,11 +25,14 @@ Result<std::vector<kubelet::RegistryPlace>> parse_mirrors(const std::vector<std:
     const auto parts = split(entry, '=');
     const std::string registry = lower(trim(parts.front()));
     const std::string url(trim(parts.back()));
+    if (entry.contains('@'))
+      return fail(ErrorCode::invalid,
+                  "expected a URL without a user; credentials go into auth-file");
     if (parts.size() != 2 || (registry != "*" && !is_registry_name(registry)) ||
         !https::parse_web_url(url)) {
       return fail(ErrorCode::invalid, std::format("\"{}\": expected REGISTRY=URL, for example "
                                                   "registry.example=http://192.168.1.5:5000",
-                                                  ini::redact_passwords(entry)));
+                                                  entry));
     }
     mirrors.push_back({registry, {url}, registry != "*" && url.starts_with("https://")});
   }

@@ -3,6 +3,7 @@
 #include "platform/boards/system/mounts.h"
 
 #include <fcntl.h>
+#include <sys/file.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 
@@ -11,7 +12,10 @@
 
 #include "platform/base/text.h"
 #include "platform/boards/containers/pod_ground.h"
+#include "platform/boards/disk/formatting.h"
+#include "platform/boards/system/command.h"
 #include "platform/boards/system/files.h"
+#include "platform/os/mount_options.h"
 
 namespace tripod::boards {
 namespace {
@@ -33,13 +37,32 @@ constexpr MountFlag mount_flags[] = {{"ro", MS_RDONLY},
                                      {"atime", 0},
                                      {"exec", 0},
                                      {"suid", 0},
-                                     {"dev", 0}};
+                                     {"dev", 0},
+                                     {"defaults", 0},
+                                     {os::format_if_blank, 0}};
 
 /// Does not ask the file system, whose server may be away.
 bool is_mount_point(const std::string& path) {
   struct statx facts{};
   return ::statx(AT_FDCWD, path.c_str(), AT_STATX_DONT_SYNC, 0, &facts) == 0 &&
          (facts.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+}
+
+Result<> format_blank_device(const os::FileSystem& what) {
+  // Two pods may start at once.
+  const Descriptor lock = TRY(open_file(what.source, O_RDONLY));
+  if (::flock(lock.get(), LOCK_EX) != 0) return os_failure("locking " + what.source);
+  if (!TRY(is_blank(what.source))) return {};
+  if (what.type != "ext2" && what.type != "ext3" && what.type != "ext4") {
+    return fail(ErrorCode::unsupported,
+                std::format("{} is blank, and the node cannot make the file system {}", what.source,
+                            what.type));
+  }
+  const CommandOutcome made = run_to_completion(
+      {"/sbin/mke2fs", "-qF", "-m0", "-Enodiscard", "-t" + what.type, what.source},
+      std::chrono::hours(1));
+  if (made.succeeded) return {};
+  return fail(ErrorCode::io, std::format("formatting {}: {}", what.source, made.output));
 }
 
 }  // namespace
@@ -50,6 +73,7 @@ std::vector<std::string> PodGround::mounts_below(const std::string& folder) {
 
 Result<> PodGround::mount(const os::FileSystem& what, const std::string& point) {
   TRY(make_folders(point, 0755));
+  if (std::ranges::contains(what.options, os::format_if_blank)) TRY(format_blank_device(what));
   unsigned long flags = 0;
   std::vector<std::string_view> own;
   for (const std::string& option : what.options) {

@@ -108,6 +108,8 @@ Task<Result<Web::Answer>> Web::get(https::Url url, http::Headers headers,
       shown.add("authorization", own);
     auto answer =
         co_await async::with_timeout(world_.clock, patience, ask(url, std::move(shown), method));
+    if (!answer && answer.error().message.contains("invalid SSL record"))
+      answer.error().message += "; a registry without TLS must be in [registries] plain-http";
     if (!answer) co_return wrap(std::format("asking {}", url.host), std::move(answer.error()));
     if (is_redirect(answer->head.status)) {
       url = CO_TRY(follow(url, answer->head.headers.get("location")));
