@@ -241,7 +241,9 @@ Result<> Session::take_peer(std::uint32_t flags) {
 
 Bytes Session::peer_certificate() const {
   const mbedtls_x509_crt* certificate = mbedtls_ssl_get_peer_cert(&ssl_);
-  if (certificate == nullptr || !info_.certificate) return {};
+  const bool unverified = context_->side() == Context::Side::client &&
+                          context_->options().peers == PeerCertificates::none;
+  if (certificate == nullptr || (!info_.certificate && !unverified)) return {};
   return {reinterpret_cast<const char*>(certificate->raw.p), certificate->raw.len};
 }
 

@@ -24,6 +24,15 @@ Result<bool> is_blank(const std::string& node) {
   return true;
 }
 
+Result<> make_blank(const std::string& node) {
+  const auto device = TRY(open_file(node, O_WRONLY | O_EXCL | O_SYNC));
+  const off_t end = ::lseek(device.get(), 0, SEEK_END);
+  if (end < 0) return os_failure("asking for the size of " + node);
+  const Bytes zeros(static_cast<std::size_t>(std::min<off_t>(end, 8 << 20)), '\0');
+  TRY(write_at(device.get(), static_cast<std::uint64_t>(end) - zeros.size(), zeros));
+  return write_at(device.get(), 0, zeros);
+}
+
 Result<> make_ext4(const std::string& node, std::string_view label, const std::string& source) {
   std::vector<std::string> command{"/sbin/mke2fs", "-qF", "-text4", "-b4096", "-m0"};
   if (!source.empty()) command.insert(command.end(), {"-d", source});

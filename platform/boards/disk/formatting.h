@@ -11,6 +11,8 @@ namespace tripod::boards {
 /// Whether the first and the last 8 MiB are zero. Partition tables, file systems, RAID members and
 /// encrypted volumes all leave something there.
 Result<bool> is_blank(const std::string& node);
+/// Overwrites what is_blank() looks at.
+Result<> make_blank(const std::string& node);
 
 /// Destroys what is on the device. With a `source`, the file system starts as a copy of that
 /// folder.

@@ -11,6 +11,7 @@
 
 #include "platform/base/check.h"
 #include "platform/base/text.h"
+#include "platform/boards/system/host.h"
 
 namespace tripod::boards {
 namespace {
@@ -56,6 +57,7 @@ struct Prepared {
   int heartbeat;
   bool grouped;
   bool killed_last;
+  bool inherits_limits;
   std::uint64_t address_space_bytes_max;  // 0: none
 };
 
@@ -63,7 +65,9 @@ struct Prepared {
 [[noreturn]] void become(const Prepared& prepared) {
   ::setsid();
   if (prepared.grouped) write_in_child("/sys/fs/cgroup/server/cgroup.procs", "0");
-  write_in_child("/proc/self/oom_score_adj", prepared.killed_last ? "-999" : "900");
+  end_with_parent();
+  if (!prepared.inherits_limits)
+    write_in_child("/proc/self/oom_score_adj", prepared.killed_last ? "-999" : "900");
   if (prepared.address_space_bytes_max != 0) {
     rlimit limit{};
     limit.rlim_cur = limit.rlim_max = static_cast<rlim_t>(prepared.address_space_bytes_max);
@@ -73,7 +77,7 @@ struct Prepared {
   rlimit files{};
   files.rlim_cur = open_files_max;
   files.rlim_max = open_files_ceiling;
-  ::setrlimit(RLIMIT_NOFILE, &files);
+  if (!prepared.inherits_limits) ::setrlimit(RLIMIT_NOFILE, &files);
   sigset_t none;
   sigemptyset(&none);
   ::sigprocmask(SIG_SETMASK, &none, nullptr);
@@ -115,6 +119,7 @@ Result<Child> start_child(const ChildSpec& spec) {
       .heartbeat = heartbeat.writer.get(),
       .grouped = grouped,
       .killed_last = spec.killed_last,
+      .inherits_limits = spec.inherits_limits,
       // Mapped files and stacks count here, so it is wider than what was asked for.
       .address_space_bytes_max = grouped ? 0 : 4 * spec.memory_bytes_max};
   int pid = ::fork();

@@ -20,6 +20,7 @@ struct ChildSpec {
   /// When memory runs out it is the first to be killed, so that the board stays up; or the last,
   /// where there are pods to kill.
   bool killed_last = false;
+  bool inherits_limits = false;  // of open files, and its rank when memory runs out
 };
 
 struct Child {

@@ -1,0 +1,38 @@
+#pragma once
+// What remote management needs of Linux besides os::Storage. Calls block.
+
+#include <string>
+#include <vector>
+
+#include "platform/boards/system/files.h"
+
+namespace tripod::boards {
+
+struct KernelLog {
+  std::string text;
+  std::uint64_t next = 0;  // the sequence number to go on with
+};
+/// The records from sequence number `first` on, as dmesg prints them.
+Result<KernelLog> read_kernel_log(std::uint64_t first);
+
+/// Creates the file if need be, and syncs it. Returns its new size.
+Result<std::uint64_t> append_to_file(const std::string& path, std::string_view text);
+/// Removes `relative` below `folder`. Fails if the way there has a symbolic link or leaves it.
+Result<> remove_beneath(const std::string& folder, const std::string& relative);
+/// Absolute, without symbolic links; empty if nothing is there.
+std::string real_path(const std::string& path);
+void sync_file_system(const std::string& path);
+/// Waits for an exclusive lock, also against other threads. It lasts as long as the descriptor.
+Result<Descriptor> lock_path(const std::string& path);
+
+/// The IPv4 default route's; empty without one.
+std::string default_gateway();
+/// What the calling thread mounts from now on is its own, and ends with the process.
+Result<> use_private_mounts();
+/// This process gets SIGKILL when its parent ends.
+void end_with_parent();
+
+/// Runs a shell command on this process's terminal, with `argument` as $1. True: it succeeded.
+bool run_shell(const std::string& command, const std::string& argument);
+
+}  // namespace tripod::boards
