@@ -24,6 +24,18 @@ std::string_view name_of(MemberChange::Kind kind) {
   return "changed member";
 }
 
+/// When most boards have new addresses, no quorum can record them until the members have met there.
+void add_configured_addresses(const Options& options, const std::string& name,
+                              std::vector<os::Address>& addresses) {
+  if (options.initial_cluster_state != "existing") return;
+  for (const PlannedMember& planned : plan_cluster(options).value_or(ClusterPlan()).members) {
+    for (const os::Address& address : planned.addresses) {
+      if (planned.name == name && !std::ranges::contains(addresses, address))
+        addresses.push_back(address);
+    }
+  }
+}
+
 }  // namespace
 
 Membership::Membership(Ground& ground, Consensus& consensus, peer::Transport& transport)
@@ -64,7 +76,9 @@ void Membership::follow() {
   std::vector<peer::Peer> peers;
   for (const auto& [id, member] : ground_.store->members().all()) {
     auto addresses = addresses_of(member.peer_urls);
-    if (id != ground_.self() && addresses) peers.push_back({id, std::move(*addresses)});
+    if (id == ground_.self() || !addresses) continue;
+    add_configured_addresses(ground_.options, member.name, *addresses);
+    peers.push_back({id, std::move(*addresses)});
   }
   transport_.set_peers(peers);
   if (ground_.store->members().removed(ground_.self())) say_removed("the log");

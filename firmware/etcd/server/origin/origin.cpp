@@ -180,7 +180,7 @@ Result<> check_place(const MemberBook& members, const Origin& origin, const Opti
   }
   return fail(ErrorCode::invalid,
               std::format("{}: the data belong to cluster {:x}, the configuration is of cluster "
-                          "{:x}; a board of a cluster whose members changed has "
+                          "{:x}; a board of a cluster whose members or addresses changed has "
                           "initial-cluster-state = existing",
                           options.data_dir, origin.cluster, plan.cluster));
 }
