@@ -8,7 +8,8 @@ tripod_library(kubelet_streams COLD
 
 tripod_library(kubelet COLD
   SOURCES
-    commons.cpp doors/access.cpp doors/door.cpp doors/image_upload.cpp doors/logs.cpp kubelet.cpp
+    commons.cpp doors/access.cpp doors/door.cpp doors/image_upload.cpp doors/logs.cpp
+    doors/node_logs.cpp kubelet.cpp
     making/bundle.cpp making/environment.cpp making/names.cpp making/references.cpp making/resources.cpp
     making/seccomp.cpp making/signals.cpp making/user.cpp
     guard/eviction.cpp guard/guard.cpp guard/memory_budget.cpp guard/write_limits.cpp node/node_object.cpp

@@ -4,6 +4,7 @@
 #include <format>
 
 #include "firmware/kubelet/doors/logs.h"
+#include "firmware/kubelet/doors/node_logs.h"
 #include "firmware/kubelet/doors/streams.h"
 #include "firmware/kubelet/usage/meter.h"
 #include "platform/base/text.h"
@@ -43,6 +44,7 @@ Task<void> Door::handle(std::unique_ptr<http::Exchange> exchange) {
 Task<void> Door::serve(http::Exchange* exchange, const Path* path) {
   const std::string what = path->empty() ? "" : path->front();
   if (*path == Path{"images"}) co_return co_await image_upload_.serve(exchange);
+  if (what == "logs") co_return co_await serve_node_logs(&kubelet_.commons(), exchange);
   if (what == "healthz") co_return co_await say(exchange, 200, "ok");
   if (what == "pods" || what == "runningpods")
     co_return co_await say(exchange, 200, json::serialize(pods()), "application/json");
