@@ -15,6 +15,7 @@ add_subdirectory(update)
 add_subdirectory(network/dns)
 add_subdirectory(network/load_balancer)
 add_subdirectory(node)
+add_subdirectory(management)
 add_subdirectory(appliance)
 add_subdirectory(cli)
 

@@ -4,11 +4,13 @@
 
 #include "firmware/appliance/boot/boot.h"
 #include "firmware/appliance/boot/clock_floor.h"
+#include "firmware/appliance/boot/managed_card.h"
 #include "firmware/appliance/boot/pods.h"
 #include "firmware/appliance/server.h"
 #include "firmware/appliance/slots/slot_trial.h"
 #include "firmware/appliance/start_report.h"
 #include "firmware/appliance/status_screen.h"
+#include "firmware/management/agent.h"
 #include "platform/boards/drivers/drivers.h"
 #include "platform/boards/net/mdns/mdns_responder.h"
 #include "platform/boards/net/network_setup.h"
@@ -17,6 +19,7 @@
 #include "platform/boards/system/mounts.h"
 #include "platform/boards/system/power_button.h"
 #include "platform/boards/system/signals_of_life.h"
+#include "platform/boards/time/clock_setting.h"
 #include "platform/boards/time/time_keeper.h"
 #include "platform/linux/machine.h"
 
@@ -40,18 +43,28 @@ constexpr Duration show_interval = std::chrono::seconds(10);
 constexpr std::size_t screen_columns = 80;
 constexpr std::chrono::seconds shutdown_limit{120};
 
-class Appliance {
+class Appliance final : public management::Host {
  public:
   Appliance(linux_os::Machine& machine, std::string version)
       : machine_(machine),
         version_(std::move(version)),
         loop_(machine.loop()),
-        report_(machine.log(), machine.world().storage),
+        log_store_(machine.world()),
+        report_(log_store_, machine.world().storage),
         log_(report_, "board"),
         scope_(machine.loop()) {}
 
   /// Turns until the machine ends.
   void run(Result<> mounted);
+
+  management::HostFacts host_facts() const override;
+  bool needs_reboot(const node::Config& next) const override {
+    return differs_for_boot(booted_, next);
+  }
+  Task<void> stop_server() override;
+  void resume_server() override;
+  void advance_clock(WallTime time) override;
+  Result<> power(management::PowerAction action) override;
 
  private:
   void start_network();
@@ -84,12 +97,14 @@ class Appliance {
   linux_os::Machine& machine_;
   std::string version_;
   linux_os::Loop& loop_;
+  management::LogStore log_store_;
   StartReport report_;
   Logger log_;
   Scope scope_;
   Booted booted_;
   std::unique_ptr<boards::NetworkSetup> network_;
   std::unique_ptr<Server> server_;
+  std::unique_ptr<management::Agent> agent_;
   std::unique_ptr<SlotTrial> trial_;
   std::optional<boards::Watchdog> watchdog_;
   std::map<int, std::unique_ptr<boards::MdnsResponder>> responders_;  // by interface
@@ -106,11 +121,13 @@ class Appliance {
   bool was_ready_ = false;
   bool ready_ = false;
   bool network_was_ready_ = false;
+  bool server_held_ = false;  // while a change is installed
+  bool ending_on_request_ = false;
   bool ending_ = false;
 };
 
 void Appliance::run(Result<> mounted) {
-  booted_ = boot(machine_.world().storage, std::move(mounted), log_);
+  booted_ = boot(machine_.world(), std::move(mounted), log_);
   std::ignore = boards::set_hostname(booted_.settings.hostname.empty() ? "tripod"
                                                                        : booted_.settings.hostname);
   write_names();
@@ -126,7 +143,11 @@ void Appliance::run(Result<> mounted) {
       loop_, [this] { end(boards::Ending::power_off, "power button"); });
   start_watchdog();
   start_trial();
-  if (booted_.config) start_network();
+  agent_ = std::make_unique<management::Agent>(
+      management::Agent::Options{.layout = layout_of(booted_), .trial = booted_.trial}, machine_,
+      *this, log_store_);
+  agent_->start();
+  start_network();
   if (!booted_.problem.empty()) wait_for_person();
   show();  // also where no network ever comes
   reporting_ = loop_.call_at(loop_.now() + (booted_.problem.empty() ? report_delay : link_delay),
@@ -165,6 +186,7 @@ void Appliance::start_network() {
 void Appliance::network_changed() {
   write_names();  // DHCP may have named servers
   announce_name();
+  agent_->on_network_change();
   show();
   if (network_was_ready_) return;
   if (!network_->ready()) {
@@ -176,7 +198,7 @@ void Appliance::network_changed() {
   network_was_ready_ = true;
   say_phase("network");
   start_clock();
-  if (booted_.problem.empty()) start_server();
+  if (!server_held_) resume_server();
 }
 
 /// "<hostname>.local" on each interface that has an address.
@@ -322,6 +344,7 @@ StatusFacts Appliance::facts() const {
   out.clock = time_ ? time_->status() : "not synchronized";
   out.time = to_rfc3339(loop_.wall_now());
   out.update = trial_ ? trial_->text() : "";
+  out.fingerprint = agent_ ? agent_->fingerprint() : "";
   out.problem = booted_.problem;
   for (const std::string& conflict : address_conflicts()) {
     out.problem += std::format("{}{}", out.problem.empty() ? "" : "\n", conflict);
@@ -350,11 +373,53 @@ void Appliance::start_server() {
   options.print = [this](std::string_view line) {
     say(std::format("{}\n", line));
     report_.add_server_line(line);
+    log_store_.add(line);
   };
   options.heard = [this](const boards::Heartbeat& heartbeat) { heard(heartbeat); };
-  server_ = std::make_unique<Server>(std::move(options), machine_.world(), loop_, scope_);
+  server_ = std::make_unique<Server>(std::move(options), log_store_.world(), loop_, scope_);
   server_->start();
   say_phase("server");
+}
+
+management::HostFacts Appliance::host_facts() const {
+  const StatusFacts shown = facts();
+  return {
+      .version = std::format("{} ({})", version_,
+                             to_rfc3339(image_build_time(machine_.world().storage, "/board.ini"))),
+      .model = booted_.board,
+      .server_pid = server_ ? server_->pid() : 0,
+      .heartbeat = heartbeat_,
+      .restarts = shown.restarts,
+      .last_end = shown.last_end,
+      .problem = booted_.blank ? "" : shown.problem,
+      .update_on_trial = trial_->on_trial()};
+}
+
+Task<void> Appliance::stop_server() {
+  server_held_ = true;
+  if (server_) co_await server_->stop(patience_to_stop, false);
+}
+
+void Appliance::resume_server() {
+  server_held_ = false;
+  if (ending_ || !network_was_ready_ || !booted_.problem.empty()) return;
+  if (server_) return server_->resume();
+  start_server();
+}
+
+void Appliance::advance_clock(WallTime time) {
+  if ((time_ && time_->synchronized()) || time < loop_.wall_now()) return;
+  if (boards::step_clock(time))
+    std::ignore = save_time(machine_.world().storage, saved_time_file, time);
+}
+
+Result<> Appliance::power(management::PowerAction action) {
+  using enum management::PowerAction;
+  if (action == reset) TRY(request_erase(machine_.world().storage));
+  ending_on_request_ = true;
+  end(action == shutdown ? boards::Ending::power_off : boards::Ending::reboot,
+      "requested by an administrator");
+  return {};
 }
 
 void Appliance::heard(const boards::Heartbeat& heartbeat) {
@@ -365,6 +430,7 @@ void Appliance::heard(const boards::Heartbeat& heartbeat) {
   if (ready == ready_) return;
   ready_ = ready;
   if (ready) say_phase("ready");
+  agent_->reload();
   if (ready && !std::exchange(was_ready_, true)) {
     reporting_.reset();
     report_.withdraw(trial_->on_trial());
@@ -398,6 +464,7 @@ void Appliance::reap() {
       booted_.udev_pid = 0;
       restart_udev();
     }
+    agent_->on_child_end(each);
     if (!server_) continue;
     server_->ended(each);
     if (server_->state().running) continue;
@@ -455,7 +522,9 @@ void Appliance::end(boards::Ending ending, std::string_view why) {
             LogField("why", why));
   if (watchdog_) watchdog_->extend(shutdown_limit);
   reporting_.reset();
-  if (ending == boards::Ending::reboot && (!was_ready_ || trial_->on_trial())) save_report();
+  if (ending == boards::Ending::reboot && !ending_on_request_ &&
+      (!was_ready_ || trial_->on_trial()))
+    save_report();
   if (trial_) trial_->ends(why);
   scope_.spawn(shut_down(ending));
 }
@@ -465,8 +534,10 @@ Task<void> Appliance::shut_down(boards::Ending ending) {
   if (booted_.runs_pods) timeout += booted_.config->kubelet.options.shutdown_timeout();
   if (server_) co_await server_->stop(timeout);
   if (watchdog_) watchdog_->feed();
+  co_await agent_->stop();
   if (booted_.runs_pods) co_await end_pods(&loop_, log_);
-  if (time_ && time_->synchronized() && booted_.data == DataState::writable) {
+  if (((time_ && time_->synchronized()) || ending_on_request_) &&
+      booted_.data == DataState::writable) {
     std::ignore = save_time(machine_.world().storage, saved_time_file, loop_.wall_now());
   }
   for (const char* point : {data_folder, boot_folder}) {

@@ -10,6 +10,7 @@ namespace tripod::appliance {
 namespace {
 
 constexpr int signal_shut_down = 10;  // SIGUSR1: the server ends its pods first
+constexpr int signal_stop = 15;
 constexpr int signal_kill = 9;
 constexpr int output_reads_max = 8;  // of what is left in the pipe: 64 KiB
 constexpr std::string_view record_prefix = "crash-";
@@ -58,6 +59,14 @@ void Server::start() {
   output_watch_ = loop_.on_readable(child_.output.get(), [this] { read_output(); });
   heartbeat_watch_ = loop_.on_readable(child_.heartbeat.get(), [this] { read_heartbeats(); });
   log_.info("server started", LogField("pid", child_.pid), LogField("restarts", restarts_));
+}
+
+void Server::resume() {
+  if (state_.running) return;
+  stopping_ = false;
+  backoff_ = boards::Backoff();
+  last_end_.clear();
+  start();
 }
 
 void Server::read_output() {
@@ -151,11 +160,11 @@ Task<void> Server::record(std::string text) {
   if (!kept) log_.warn("crash not recorded", LogField("error", kept.error().to_string()));
 }
 
-Task<void> Server::stop(Duration patience) {
+Task<void> Server::stop(Duration patience, bool ends_pods) {
   stopping_ = true;
   restart_.reset();
   if (!state_.running) co_return;
-  boards::signal_child(child_.pid, signal_shut_down);
+  boards::signal_child(child_.pid, ends_pods ? signal_shut_down : signal_stop);
   auto hard = loop_.call_at(loop_.now() + patience, [this] {
     log_.warn("server does not stop; killing it");
     boards::signal_child(child_.pid, signal_kill);

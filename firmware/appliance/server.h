@@ -30,11 +30,13 @@ class Server {
   Server(Options options, os::World world, linux_os::Loop& loop, Scope& scope);
 
   void start();
+  /// Starts it unless it runs, also after stop().
+  void resume();
   /// To be told of every child that was reaped.
   void ended(const boards::ChildEnd& end);
   /// Asks it to stop, and makes it after `patience`; it is not started again. Returns when it is
   /// gone.
-  Task<void> stop(Duration patience);
+  Task<void> stop(Duration patience, bool ends_pods = true);
 
   const boards::ServerState& state() const { return state_; }
   int pid() const { return child_.pid; }

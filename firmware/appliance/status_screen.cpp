@@ -55,6 +55,7 @@ std::string render_status(const StatusFacts& facts, std::size_t columns) {
     screen.row("restarts", std::format("{}, last: {}", facts.restarts, facts.last_end));
   }
   if (!facts.update.empty()) screen.row("update", facts.update);
+  if (!facts.fingerprint.empty()) screen.row("unclaimed", "fingerprint " + facts.fingerprint);
   std::string_view rest = facts.problem;
   std::string_view label = "MEND";
   while (!rest.empty()) {

@@ -1,8 +1,10 @@
 #include "firmware/cli/admin.h"
 
+#include <cstdio>
 #include <format>
 
 #include "platform/base/text.h"
+#include "platform/pki/authority.h"
 
 namespace tripod::cli {
 namespace {
@@ -44,6 +46,15 @@ Result<kube::Kubeconfig> read_admin(os::World world, const Flags& flags) {
   if (has_certificate && config->client_key_data.empty()) return missing("client-key", "");
   if (!has_certificate && config->token.empty())
     return missing("client-certificate", ", or a token");
+  if (const auto own = pki::describe(config->client_certificate_data);
+      own && own->not_after < world.clock.wall_now() + std::chrono::days(30)) {
+    const char* verb = own->not_after < world.clock.wall_now() ? "expired" : "expires";
+    std::fputs(
+        std::format("tripod: warning: your certificate {} on {}; `tripod certs renew` renews it\n",
+                    verb, to_rfc3339(own->not_after))
+            .c_str(),
+        stderr);
+  }
   return config;
 }
 

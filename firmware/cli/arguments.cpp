@@ -12,6 +12,11 @@ std::string Flags::get(std::string_view name, std::string_view fallback) const {
 
 Result<Flags> parse_flags(std::span<const std::string> arguments,
                           std::initializer_list<std::string_view> known) {
+  return parse_listed_flags(arguments, known);
+}
+
+Result<Flags> parse_listed_flags(std::span<const std::string> arguments,
+                                 std::span<const std::string_view> known) {
   Flags flags;
   std::string names;
   for (std::string_view name : known)
@@ -39,6 +44,12 @@ Result<Flags> parse_flags(std::span<const std::string> arguments,
 Result<Flags> parse_arguments(std::span<const std::string> arguments,
                               std::initializer_list<std::string_view> known,
                               std::initializer_list<std::string_view> switches) {
+  return parse_listed_arguments(arguments, known, switches);
+}
+
+Result<Flags> parse_listed_arguments(std::span<const std::string> arguments,
+                                     std::span<const std::string_view> known,
+                                     std::span<const std::string_view> switches) {
   std::vector<std::string> flags;
   std::vector<std::string> plain;
   std::vector<std::string_view> on;
@@ -64,7 +75,7 @@ Result<Flags> parse_arguments(std::span<const std::string> arguments,
     if (equals == std::string_view::npos && i + 1 < arguments.size())
       flags.push_back(arguments[++i]);
   }
-  auto parsed = parse_flags(flags, known);
+  auto parsed = parse_listed_flags(flags, known);
   if (!parsed) {
     std::string more;
     for (const std::string_view name : switches) more += std::format(", --{}", name);

@@ -23,11 +23,11 @@ class Flags {
   const std::vector<std::string>& plain() const { return plain_; }
 
  private:
-  friend Result<Flags> parse_flags(std::span<const std::string>,
-                                   std::initializer_list<std::string_view>);
-  friend Result<Flags> parse_arguments(std::span<const std::string>,
-                                       std::initializer_list<std::string_view>,
-                                       std::initializer_list<std::string_view>);
+  friend Result<Flags> parse_listed_flags(std::span<const std::string>,
+                                          std::span<const std::string_view>);
+  friend Result<Flags> parse_listed_arguments(std::span<const std::string>,
+                                              std::span<const std::string_view>,
+                                              std::span<const std::string_view>);
 
   std::map<std::string, std::string, std::less<>> values_;
   std::vector<std::string> plain_;
@@ -41,5 +41,12 @@ Result<Flags> parse_flags(std::span<const std::string> arguments,
 Result<Flags> parse_arguments(std::span<const std::string> arguments,
                               std::initializer_list<std::string_view> known,
                               std::initializer_list<std::string_view> switches);
+
+/// The same two, for lists that are made at run time.
+Result<Flags> parse_listed_flags(std::span<const std::string> arguments,
+                                 std::span<const std::string_view> known);
+Result<Flags> parse_listed_arguments(std::span<const std::string> arguments,
+                                     std::span<const std::string_view> known,
+                                     std::span<const std::string_view> switches);
 
 }  // namespace tripod::cli

@@ -9,6 +9,7 @@
 #include <ranges>
 
 #include "firmware/appliance/appliance.h"
+#include "firmware/appliance/service.h"
 #include "firmware/appliance/slots/board_slots.h"
 #include "firmware/cli/arguments.h"
 #include "firmware/cli/commands/address.h"
@@ -20,6 +21,8 @@
 #include "firmware/cli/commands/reset.h"
 #include "firmware/cli/commands/snapshot.h"
 #include "firmware/cli/commands/update.h"
+#include "firmware/cli/completion.h"
+#include "firmware/cli/manage/manage.h"
 #include "firmware/cli/version.h"
 #include "firmware/node/check_files.h"
 #include "firmware/node/config/config.h"
@@ -59,6 +62,7 @@ constexpr std::string_view volume_command = "volume-job";
 constexpr std::string_view usage =
     "usage: tripod COMMAND\n"
     "  run --config FILE [--section.key=value ...]     run this board\n"
+    "  supervise [--config FILE] [--listen IP]         the same, with the management API\n"
     "  check-config FILE [--no-files] [--section.key=value ...]\n"
     "                                                  say what is wrong with a configuration;\n"
     "                                                  --no-files: without the files that it "
@@ -76,6 +80,7 @@ constexpr std::string_view usage =
     "           [--names NAME,...] [--lifetime 8760h]  make authorities and certificates\n"
     "  pki update-key --dir DIR                        make the key that signs updates\n";
 constexpr std::string_view usage_end =
+    "  completion SHELL                                print the script for bash, zsh or fish\n"
     "  version                                         print the version\n"
     "  help [COMMAND]                                  this, or what is about one command\n";
 
@@ -85,25 +90,24 @@ constexpr std::string_view about_kubeconfig =
     "chooses a context.\n";
 
 std::string whole_usage() {
-  return std::format("{}{}{}{}{}{}{}{}{}{}", usage, install_usage, api_usage, address_usage,
-                     image_usage, reset_usage, snapshot_usage, update_usage, usage_end,
-                     about_kubeconfig);
+  return std::format("{}{}{}{}{}{}{}{}{}{}{}", usage, install_usage, api_usage, address_usage,
+                     image_usage, reset_usage, snapshot_usage, update_usage, manage::usage(),
+                     usage_end, about_kubeconfig);
 }
 
 /// The commands of the usage, each once, and where to read on.
 std::string hint_of_help() {
   const std::string whole = whole_usage();
-  std::string names;
-  std::string_view last;
+  std::vector<std::string_view> names;
   for (const auto part : std::views::split(whole, '\n')) {
     std::string_view line(part.begin(), part.end());
     if (!line.starts_with("  ") || line.starts_with("   ")) continue;
     line.remove_prefix(2);
     const std::string_view name = line.substr(0, line.find(' '));
-    if (name != last) names += std::format("{}{}", names.empty() ? "" : ", ", name);
-    last = name;
+    if (!std::ranges::contains(names, name)) names.push_back(name);
   }
-  return std::format("commands: {}; `tripod help COMMAND` shows one, `tripod help` all\n", names);
+  return std::format("commands: {}; `tripod help COMMAND` shows one, `tripod help` all\n",
+                     join(names, ", "));
 }
 
 /// Of one command: its entries, a line that begins with two blanks and those below it that are
@@ -376,6 +380,27 @@ int run(std::span<const std::string> arguments) {
   return running.exit_code;
 }
 
+int supervise(std::string_view program, std::span<const std::string> arguments) {
+  const auto flags = parse_flags(arguments, {"config", "listen"});
+  if (!flags) return wrong_usage(flags.error().message, "supervise");
+  if (flags->has("listen") && !boards::parse_ip(flags->get("listen")))
+    return wrong_usage("--listen: expected an IP address", "supervise");
+  const auto ended = appliance::run_service(
+      {.program = std::string(program.starts_with('/') ? program : "/proc/self/exe"),
+       .version = std::string(version),
+       .settings_file = flags->get("config", "/etc/tripod/tripod.ini"),
+       .listen_ip = flags->get("listen")});
+  return ended ? 0 : complain(ended.error().message);
+}
+
+int completion(std::span<const std::string> arguments) {
+  const auto text = arguments[0] == "__complete" ? complete(whole_usage(), arguments.subspan(1))
+                                                 : completion_script(arguments.back());
+  if (!text) return wrong_usage(text.error().message, "completion");
+  print(stdout, *text);
+  return 0;
+}
+
 /// The parent of a node's containers (platform/boards/containers/keeper.h). For this program alone.
 int keep_containers(std::span<const std::string> arguments) {
   if (arguments.size() != 1) return wrong_usage("keep-containers: expected a folder");
@@ -456,11 +481,15 @@ int run_command(std::string_view program, std::span<const std::string> arguments
   const std::string& command = arguments[0];
   // Before --help is looked for: its arguments come from pods.
   if (command == volume_command) return boards::run_volume_job(arguments.subspan(1));
+  if (command == "__complete") return completion(arguments);
   if (std::ranges::any_of(arguments.subspan(1),
                           [](const std::string& a) { return a == "--help" || a == "-h"; })) {
     return help(command);
   }
   if (command == "run") return run(arguments.subspan(1));
+  if (command == "supervise") return supervise(program, arguments.subspan(1));
+  if (command == "completion") return completion(arguments);
+  if (const auto exit_code = manage::run(arguments)) return *exit_code;
   if (command == "pause") boards::hold_process_namespace();  // in pods that share processes
   if (command == keeper_command) return keep_containers(arguments.subspan(1));
   if (command == "check-config") return check_config(arguments.subspan(1));

@@ -31,6 +31,7 @@ class FileCheck {
     if (config_.has(Role::apiserver)) check_apiserver();
     if (config_.has(Role::scheduler)) note(scheduler_options(config_, world_));
     if (config_.has(Role::kubelet)) check_kubelet();
+    check_backup();
     if (const std::string& file = config_.alerts.webhook_ca_file;
         !file.empty() && config_.alerts.webhook.starts_with("https://")) {
       note(&file,
@@ -112,6 +113,17 @@ class FileCheck {
       if (file->empty()) continue;
       note(file, open_client(service->authority_pem, service->certificate_pem, service->key_pem));
     }
+  }
+
+  void check_backup() {
+    const BackupSection& backup = config_.backup;
+    if (const std::string& file = backup.passphrase_file; !file.empty())
+      note(&file, read(file).and_then(parse_passphrase));
+    if (const std::string& file = backup.s3_credentials_file; !file.empty())
+      note(&file, read(file).and_then(parse_s3_key));
+    if (const std::string& file = backup.s3_ca_file; !file.empty())
+      note(&file,
+           read(file).and_then([&](std::string pem) { return open_client(std::move(pem)); }));
   }
 
   void check_kubelet() {

@@ -16,6 +16,9 @@ Task<void> LocalHttp::handle(std::unique_ptr<http::Exchange> exchange) {
     body = registry_.expose();
   } else if (request.path == "/healthz" || request.path == "/livez") {
     body = "ok";
+  } else if (request.path == "/member" && member_) {
+    head.headers.set("content-type", "application/json");
+    body = json::serialize(co_await member_());
   } else if (request.path == "/readyz") {
     Result<> ready = ready_();
     head.status = ready ? 200 : 503;

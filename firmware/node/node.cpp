@@ -17,6 +17,7 @@
 #include "firmware/node/credentials.h"
 #include "firmware/node/etcd_prefix.h"
 #include "firmware/node/local_http.h"
+#include "firmware/node/member_status.h"
 #include "firmware/node/pod_role.h"
 #include "firmware/node/provisioning/renewal.h"
 #include "firmware/node/provisioning/request_signer.h"
@@ -273,6 +274,7 @@ Task<Result<>> Node::start_etcd() {
   p.member = CO_TRY(etcd::Member::start(p.world, options, peer, p.metrics, std::move(existing)));
   p.removal = p.member->observe_removal([this] { end_for_removal(); });
   p.data_loss = p.member->observe_data_loss([&p] { fatal_data_lost(p.member->history_problem()); });
+  p.components.spawn(record_new_address(p.member.get()));
   if (p.config.joins()) {
     CO_TRY(co_await become_voter());
   }
@@ -535,7 +537,11 @@ Task<Result<>> Node::start_kubelet() {
 
 Result<> Node::start_local_http() {
   Parts& p = *parts_;
-  p.local = std::make_unique<LocalHttp>(p.metrics, [this] { return ready(); });
+  p.local = std::make_unique<LocalHttp>(
+      p.metrics, [this] { return ready(); },
+      [&p] {
+        return member_status(p.components.cancelled() ? nullptr : p.member.get(), &p.config);
+      });
   p.local_http = p.serve(*p.local, "metrics", {}, etcd_caller);
   const os::Address& address = p.config.metrics.listen;
   auto bound = p.local_http->listen(p.world.network, address);

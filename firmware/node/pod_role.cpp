@@ -70,7 +70,7 @@ network::Options network_options(const Config& config, const kubelet::Options& n
   options.kubelet_port = node.port;
   options.quarantine = node.quarantine;
   // The usual ones also on a node without these roles: it must reach them on others.
-  options.reserved_ports = {2379, 2380, 6443, 6444, node.port};
+  options.reserved_ports = {2379, 2380, 6443, 6444, 6445, node.port};
   if (config.has(Role::apiserver))
     options.reserved_ports.push_back(config.apiserver.options.secure_port);
   if (config.has(Role::balancer))

@@ -1,6 +1,7 @@
 """The dependency diagram of the house: who may include and link whom.
 
-cli, main -> appliance -> node -> update, balancer, alerts, kubelet, network, scheduler, controllers -> election, apiserver -> kube, etcd -> platform
+cli, main -> appliance -> management -> node -> update, balancer, alerts, kubelet, network, scheduler, controllers
+-> election, apiserver -> kube, etcd -> platform
 """
 
 import re
@@ -58,9 +59,10 @@ FIRMWARE["firmware/update"] = PLAIN | {"platform/boards", "firmware/kube", "firm
 COMPOSED = set(PLATFORM) | set(FIRMWARE)
 FIRMWARE |= {
     "firmware/node": COMPOSED,
+    "firmware/management": set(PLATFORM) | {"firmware/node", "firmware/etcd"},
     # Process 1; the server is its child.
-    "firmware/appliance": set(PLATFORM) | {"firmware/node", "firmware/update"},
-    "firmware/cli": COMPOSED | {"firmware/node", "firmware/appliance"},
+    "firmware/appliance": set(PLATFORM) | {"firmware/node", "firmware/management", "firmware/update"},
+    "firmware/cli": COMPOSED | {"firmware/node", "firmware/management", "firmware/appliance"},
     "firmware": COMPOSED | {"firmware/node", "firmware/appliance", "firmware/cli"},  # main.cpp
 }
 TOOLS = {"tools": set(PLATFORM) | {"firmware/kube", "firmware/kubelet", "tools/load"}, "tools/load": set(PLATFORM),

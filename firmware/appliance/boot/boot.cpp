@@ -5,6 +5,7 @@
 #include "firmware/appliance/boot/card_folder.h"
 #include "firmware/appliance/boot/clock_floor.h"
 #include "firmware/appliance/boot/drop_ins.h"
+#include "firmware/appliance/boot/managed_card.h"
 #include "firmware/appliance/boot/pods.h"
 #include "firmware/appliance/disks/boot_disk.h"
 #include "firmware/appliance/disks/data.h"
@@ -68,10 +69,11 @@ void read_configuration(Booted& booted, os::Storage& storage) {
   booted.card_folder = *folder;
   auto text = storage.read_file(booted.configuration_file(), ini::file_bytes_max);
   if (!text) {
-    add_problem(booted,
-                std::format("configuration: {}; expected the file tripod.ini on the partition "
-                            "{}: copy this board's folder of `tripod init` there",
-                            text.error().message, boot_label));
+    add_problem(
+        booted,
+        std::format("configuration: {}; expected the file tripod.ini on the partition "
+                    "{}: copy this board's folder of `tripod init` there, or run `tripod adopt`",
+                    text.error().message, boot_label));
     return;
   }
   auto config = node::load_config(*text, booted.configuration_file(), {});
@@ -90,7 +92,20 @@ Result<> mount_disks(Booted& booted, os::Storage& storage, const Logger& log) {
   if (!boot_partition) return wrap("boot partition", boot_partition.error());
   if (auto started = start_drivers(booted, log); !started) return wrap("drivers", started.error());
   say_phase("modules");
+  TRY(erase_settings(storage));
+  const std::string earlier_problems = booted.problem;
   read_configuration(booted, storage);
+  Result<> mounted = mount_data(booted, *boot_partition, storage, log);
+  management::Journal journal(storage, layout_of(booted));
+  if (!journal.is_open()) return mounted;
+  booted.trial = TRY(journal.recover());
+  const std::string data_disk = booted.settings.data_disk;
+  booted.problem = earlier_problems;
+  booted.config.reset();
+  read_configuration(booted, storage);
+  if (booted.settings.data_disk == data_disk) return mounted;
+  booted.data = DataState::absent;
+  TRY(boards::unmount(data_folder));
   return mount_data(booted, *boot_partition, storage, log);
 }
 
@@ -171,7 +186,8 @@ Result<> open_console() {
   return entered ? mounted : entered;
 }
 
-Booted boot(os::Storage& storage, Result<> mounted, const Logger& log) {
+Booted boot(os::World world, Result<> mounted, const Logger& log) {
+  os::Storage& storage = world.storage;
   Booted booted;
   say_phase("init");
   boards::take_control_alt_delete();
@@ -188,6 +204,7 @@ Booted boot(os::Storage& storage, Result<> mounted, const Logger& log) {
   if (!boards::wait_for_randomness(std::chrono::seconds(30))) {
     add_problem(booted, "the kernel has no random numbers, so no keys can be made");
   }
+  if (!booted.config) prepare_rescue(booted, world, log);
   return booted;
 }
 

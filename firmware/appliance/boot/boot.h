@@ -7,11 +7,12 @@
 #include <string>
 #include <string_view>
 
+#include "firmware/management/changes/journal.h"
 #include "firmware/node/config/board_settings.h"
 #include "firmware/node/config/config.h"
 #include "platform/base/log.h"
 #include "platform/boards/supervise/watchdog.h"
-#include "platform/os/storage.h"
+#include "platform/os/board.h"
 
 namespace tripod::appliance {
 
@@ -33,6 +34,8 @@ struct Booted {
   std::string problem;     // empty: the server may be started
   bool runs_pods = false;  // it has the role, and all that it takes
   std::vector<std::string> status_leds;
+  bool blank = false;                             // it has neither settings nor data
+  std::optional<management::JournalEntry> trial;  // of settings
   int udev_pid = 0;
   std::optional<boards::Watchdog> watchdog;  // armed already, in a slot on trial
 
@@ -49,6 +52,6 @@ void say(std::string_view text);
 Result<> open_console();
 
 /// Everything up to the network.
-Booted boot(os::Storage& storage, Result<> mounted, const Logger& log);
+Booted boot(os::World world, Result<> mounted, const Logger& log);
 
 }  // namespace tripod::appliance

@@ -6,6 +6,7 @@
 #include "firmware/appliance/boot/boot.h"
 #include "platform/boards/disk/loop_mount.h"
 #include "platform/boards/system/command.h"
+#include "platform/boards/system/host.h"
 #include "platform/boards/system/mounts.h"
 #include "platform/boards/update/slot_device.h"
 
@@ -69,6 +70,7 @@ Result<> mount_system() {
 }
 
 Result<> change_boot_partition(const std::function<Result<>()>& change) {
+  const auto lock = TRY(boards::lock_path(boot_folder));  // changes come on the storage lane, too
   TRY(boards::make_writable(boot_folder));
   const Result<> changed = change();
   const Result<> synced = boards::make_read_only(boot_folder);

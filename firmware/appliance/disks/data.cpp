@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/appliance/boot/managed_card.h"
 #include "firmware/appliance/disks/boot_disk.h"
 #include "firmware/appliance/disks/data_disk_plan.h"
+#include "firmware/appliance/disks/handover.h"
 #include "platform/boards/disk/formatting.h"
 #include "platform/boards/system/command.h"
 #include "platform/boards/system/machine_state.h"
@@ -24,6 +26,8 @@ constexpr std::chrono::seconds usual_start_uptime{6};
 constexpr std::chrono::seconds first_start_delay{15};
 constexpr const char* reset_file = "/boot/factory-reset";
 constexpr const char* uuid_file = "/var/lib/tripod/data-disk-uuid";  // on the card
+// Left by a change that gave this card a new member and named a data disk.
+constexpr const char* handover_file = "/var/lib/tripod/board/new-member";
 constexpr const char* candidate_folder = "/data-disk";
 constexpr const char* owner_file = "/data-disk/data-disk-owner";
 
@@ -52,7 +56,7 @@ class DataMounter {
 
   Result<> run() {
     // Without a configuration it is unknown which disks a reset is about.
-    reset_ = booted_.config && storage_.exists(reset_file);
+    reset_ = (booted_.config && storage_.exists(reset_file)) || storage_.exists(erase_request_file);
     // It counts for this start only, so that it never meets a disk that it was not meant for.
     for (const char* file : {"/boot/format-data-disk", "/boot/format-data-disk.txt"}) {
       if (!booted_.config || !storage_.exists(file)) continue;
@@ -62,7 +66,9 @@ class DataMounter {
     if (auto card = mount_card(); !card) return wrap("data partition", card.error());
     if (auto disk = mount_disk(); !disk) return wrap("data disk", disk.error());
     // Last, so that after a power cut the reset is done again.
-    if (reset_) TRY(remove_request(reset_file));
+    for (const char* file : {reset_file, erase_request_file}) {
+      if (reset_ && storage_.exists(file)) TRY(remove_request(file));
+    }
     booted_.data = DataState::writable;
     return {};
   }
@@ -97,12 +103,25 @@ class DataMounter {
     }
     if (reset_) {
       TRY(check_labels_for(first_start_delay));
+      if (storage_.exists(erase_request_file)) TRY(erase_recorded_disk(device));
       log_.warn("factory reset: everything on the data partition goes");
       TRY(boards::make_ext4(device.node(), data_label));
     }
     TRY(mount_as_data(device));
     return check_labels_for(has_data() || reset_ ? usual_start_uptime - boards::uptime()
                                                  : first_start_delay);
+  }
+
+  /// A disk that is dead or absent does not prevent the reset of its card.
+  Result<> erase_recorded_disk(const boards::BlockDevice& card) {
+    if (!mount_ext4(card, data_folder)) return {};
+    if (storage_.exists(uuid_file)) {
+      const auto erased = find_recorded_disk().and_then(
+          [](const auto& disk) { return boards::make_blank(disk.node()); });
+      if (!erased)
+        log_.warn("the data disk is not erased", LogField("why", erased.error().message));
+    }
+    return boards::unmount(data_folder);
   }
 
   /// The mount replays the journal.
@@ -123,6 +142,9 @@ class DataMounter {
   Result<> mount_disk() {
     const std::string& path = booted_.settings.data_disk;
     if (!storage_.exists(uuid_file)) {
+      if (path.empty() && booted_.config &&
+          !management::Journal(storage_, layout_of(booted_)).is_open())
+        std::ignore = storage_.remove_file(handover_file);
       if (path.empty()) return check_no_own_disk("");
       if (auto taken = take_disk(path); !taken) return wrap(path, taken.error());
     }
@@ -178,8 +200,9 @@ class DataMounter {
                   "this name may mean another disk at each start. To erase one, name it by "
                   "/dev/disk/by-id");
     }
+    const bool hands_over = content == DiskContent::own && storage_.exists(handover_file);
     const auto step = plan_data_disk({.content = content,
-                                      .card_has_data = has_data(),
+                                      .card_has_data = has_data() && !hands_over,
                                       .format_requested = format_,
                                       .factory_reset = reset_});
     if (!step) {
@@ -188,6 +211,11 @@ class DataMounter {
                               step.error().message, boot_label));
     }
     if (*step == DataDiskStep::format) TRY(format_disk(device));
+    if (*step == DataDiskStep::adopt && hands_over) {
+      TRY(mount_ext4(device, candidate_folder));
+      TRY(hand_over_member(storage_, data_folder, candidate_folder));
+      TRY(boards::unmount(candidate_folder));
+    }
     const boards::FileSystem made = TRY(boards::probe(device));
     return storage_.replace_file(uuid_file, made.uuid, 0600);
   }
@@ -231,7 +259,10 @@ class DataMounter {
     if (found->label != data_disk_label || !mount_ext4(device, candidate_folder))
       return DiskContent::foreign;
     const auto disk_ca = boards::read_text(std::format("{}/pki/ca.crt", candidate_folder));
-    const auto card_ca = boards::read_text(booted_.card_folder + "/pki/ca.crt");
+    auto card_ca = boards::read_text(booted_.card_folder + "/pki/ca.crt");
+    if (!card_ca)
+      card_ca = boards::read_text(std::format("{}/pki/ca.crt", data_folder));  // adopted
+
     const bool own = boards::read_text(owner_file).value_or("") == booted_.config->name &&
                      (!disk_ca || !card_ca || *disk_ca == *card_ca);
     TRY(boards::unmount(candidate_folder));

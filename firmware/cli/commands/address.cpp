@@ -153,14 +153,7 @@ Result<> rename_server(const Session& session, const std::string& url) {
 /// From now on clients come to `server`, by which `session` has come.
 Task<Result<std::string>> tell_everybody(Session session, bool shared) {
   const std::string url = node::url_of(session.server);
-  const std::string endpoint = shared ? url.substr(std::string_view("https://").size()) : "";
-  CO_TRY(co_await rewrite(
-      session, "/api/v1/namespaces/kube-public/configmaps/cluster-info", "kubeconfig",
-      [&](std::string_view) { return kube::cluster_kubeconfig(url, session.authority_pem); }));
-  CO_TRY(co_await rewrite(session, "/api/v1/namespaces/kube-system/configmaps/kubeadm-config",
-                          "ClusterConfiguration",
-                          [&](std::string_view text) { return with_endpoint(text, endpoint); }));
-  CO_TRY(rename_server(session, url));
+  CO_TRY(co_await publish_server(session, url, shared));
   co_return std::format(
       "{0} and what nodes are told when they join name {1} now.\n"
       "Nodes that are there have another one in their kubeconfig; on each:\n"
@@ -211,6 +204,17 @@ Task<Result<std::string>> give_up(Session session) {
 }
 
 }  // namespace
+
+Task<Result<>> publish_server(Session session, std::string url, bool shared) {
+  const std::string endpoint = shared ? url.substr(std::string_view("https://").size()) : "";
+  CO_TRY(co_await rewrite(
+      session, "/api/v1/namespaces/kube-public/configmaps/cluster-info", "kubeconfig",
+      [&](std::string_view) { return kube::cluster_kubeconfig(url, session.authority_pem); }));
+  CO_TRY(co_await rewrite(session, "/api/v1/namespaces/kube-system/configmaps/kubeadm-config",
+                          "ClusterConfiguration",
+                          [&](std::string_view text) { return with_endpoint(text, endpoint); }));
+  co_return url == session.url ? Result<>() : rename_server(session, url);
+}
 
 Result<std::string> address_command(linux_os::Machine& machine,
                                     std::span<const std::string> arguments) {

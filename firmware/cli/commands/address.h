@@ -4,6 +4,7 @@
 #include <span>
 #include <string>
 
+#include "firmware/cli/commands/session.h"
 #include "platform/linux/machine.h"
 
 namespace tripod::cli {
@@ -20,5 +21,9 @@ inline constexpr std::string_view address_usage =
 /// What to print on success; runs the loop while it lasts.
 Result<std::string> address_command(linux_os::Machine& machine,
                                     std::span<const std::string> arguments);
+
+/// Makes the session's kubeconfig, and what joining nodes are told, name `url`. `shared`: it is the
+/// address of all boards.
+Task<Result<>> publish_server(Session session, std::string url, bool shared);
 
 }  // namespace tripod::cli

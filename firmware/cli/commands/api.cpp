@@ -10,9 +10,12 @@
 #include "firmware/cli/commands/session.h"
 #include "firmware/cli/loop_task.h"
 #include "firmware/kube/client/config/cluster_info.h"
+#include "platform/async/sync.h"
 #include "platform/base/text.h"
 #include "platform/ini/schema.h"
+#include "platform/json/items.h"
 #include "platform/pki/authority.h"
+#include "platform/yaml/yaml.h"
 
 namespace tripod::cli {
 namespace {
@@ -47,6 +50,29 @@ void sign_for(json::Value& info, const std::vector<kube::TokenFacts>& tokens, Wa
   }
 }
 
+/// After a restore at other addresses, cluster-info names a server that is gone.
+Task<bool> names_lost_server(Session session, json::Value info) {
+  const auto document = yaml::parse(json::get_string(info, "data", "kubeconfig"));
+  if (!document || json::items_of(document->value, "clusters").empty()) co_return false;
+  const auto named = node::parse_api_url(
+      json::get_string(json::items_of(document->value, "clusters")[0], "cluster", "server"));
+  if (!named || named->host == session.server.host) co_return false;
+  // Only an address of the boards themselves replaces it, never that of a tunnel.
+  const auto shared =
+      co_await ask(session, "GET", std::string(kube::board_services::shared_address.path), {});
+  const json::Object* servers = shared ? json::get_object(*shared, "servers") : nullptr;
+  if (servers == nullptr) co_return false;
+  bool is_own = std::ranges::any_of(*servers, [&](const auto& server) {
+    return node::parse_api_url(server.key()).value_or(*named).host == session.server.host;
+  });
+  for (const json::Value& address : json::items_of(*shared, "addresses")) {
+    if (json::as_string(address).starts_with(named->host + "/")) co_return false;
+    is_own = is_own || json::as_string(address).starts_with(session.server.host + "/");
+  }
+  session.server = *named;
+  co_return is_own && !co_await ask(session, "GET", "/version", {});
+}
+
 /// Makes cluster-info, or brings its signatures up to date. Somebody else may do so meanwhile.
 Task<Result<std::string>> publish(Session session) {
   Error trouble;
@@ -58,6 +84,10 @@ Task<Result<std::string>> publish(Session session) {
     json::Value info =
         found ? std::move(*found)
               : kube::cluster_info(kube::cluster_kubeconfig(session.url, session.authority_pem));
+    if (!is_new && co_await names_lost_server(session, info)) {
+      json::set(info, {"data", "kubeconfig"},
+                json::Value(kube::cluster_kubeconfig(session.url, session.authority_pem)));
+    }
     sign_for(info, tokens, session.caller.world.clock.wall_now());
     std::string path(config_maps_path);
     if (!is_new) path += "/cluster-info";
@@ -223,19 +253,26 @@ Task<Result<std::string>> renew_key(Session session) {
 // --- boards ---
 
 Task<Result<std::string>> remove_board(Session session, std::string name) {
-  const kube::BoardService& remove = kube::board_services::remove;
-  auto gone = CO_TRY(co_await ask(session, std::string(remove.method), remove.path_for(name), {}));
+  const auto removed = co_await remove_member(session, name);
+  if (!removed && removed.error() != ErrorCode::not_found)
+    co_return std::unexpected(removed.error());
+  const auto node = co_await remove_node(session, name);
+  const std::string of_node = !node   ? node.error().message + "\n"
+                              : *node ? name + ": Node deleted\n"
+                                      : "";
+  if (!removed && node == true) co_return of_node;
+  const json::Value gone = CO_TRY(removed);
   std::string left;
   const json::Array* members = json::get_array(gone, "members");
   for (const json::Value& member : members != nullptr ? *members : json::Array()) {
     left += std::format("{}{}", left.empty() ? "" : ", ", json::as_string(member));
   }
   co_return std::format(
-      "{0}: etcd member {1} removed; the members are {2}\n"
+      "{0}: etcd member {1} removed; the members are {2}\n{3}"
       "Its server stops by itself and does not start again with its data: `tripod reset`, or the\n"
       "file factory-reset on its boot partition, removes them; a new token brings it in again.\n"
       "Its certificates stay valid until they end, and are not renewed: destroy a lost card.\n",
-      name, json::get_string(gone, "id"), left);
+      name, json::get_string(gone, "id"), left, of_node);
 }
 
 // --- encryption at rest ---
@@ -255,6 +292,37 @@ Task<Result<std::string>> rewrite_secrets(Session session) {
 
 }  // namespace
 
+Task<Result<JoinLines>> create_join_token(Session session, std::string description) {
+  CreateOptions options = CO_TRY(create_options(session.caller.world, Flags()));
+  options.facts.description = std::move(description);
+  const auto pin = pki::public_key_pin(session.authority_pem);
+  if (!pin) co_return wrap("no board can join before `tripod certs rotate --finish`", pin.error());
+  CO_TRY(co_await create_token(session, options));
+  co_return JoinLines{session.url, options.facts.token.text(), *pin};
+}
+
+Task<Result<std::string>> remove_join_token(Session session, const JoinLines& lines) {
+  return delete_token(std::move(session), lines.token.substr(0, lines.token.find('.')));
+}
+
+Task<Result<json::Value>> remove_member(Session session, const std::string& name) {
+  const kube::BoardService& remove = kube::board_services::remove;
+  return ask(std::move(session), std::string(remove.method), remove.path_for(name), {});
+}
+
+Task<Result<bool>> remove_node(Session session, std::string name) {
+  if (name.empty()) co_return false;  // that path would be all nodes
+  // The board that was removed may have led etcd, or had the shared address.
+  for (int attempt = 1;; ++attempt) {
+    const auto gone =
+        co_await ask(session, "DELETE", "/api/v1/nodes/" + http::percent_encode(name), {});
+    if (gone || gone.error() == ErrorCode::not_found) co_return gone.has_value();
+    if (attempt == attempts_max)
+      co_return wrap(std::format("run `kubectl delete node {}`", name), gone.error());
+    CO_TRY(co_await async::sleep_for(session.caller.world.clock, std::chrono::seconds(attempt)));
+  }
+}
+
 Result<std::string> api_command(linux_os::Machine& machine, std::string_view command,
                                 std::span<const std::string> arguments) {
   const os::World world = machine.world();
@@ -266,7 +334,7 @@ Result<std::string> api_command(linux_os::Machine& machine, std::string_view com
   const bool rewrites = command == "secrets" && verb == "rewrite";
   if (!creates && !names_one && !renews && !rewrites && !(command == "token" && verb == "list")) {
     return wrong(command == "token"   ? "expected create, list, delete or new-key"
-                 : command == "board" ? "expected remove"
+                 : command == "board" ? "expected remove, reset or replace"
                                       : "expected rewrite");
   }
   const auto rest = arguments.subspan(1);

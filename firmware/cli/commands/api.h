@@ -9,6 +9,8 @@
 #include <span>
 #include <string>
 
+#include "firmware/cli/commands/init.h"
+#include "firmware/cli/commands/session.h"
 #include "platform/linux/machine.h"
 
 namespace tripod::cli {
@@ -34,5 +36,13 @@ inline constexpr std::string_view api_usage =
 /// "secrets".
 Result<std::string> api_command(linux_os::Machine& machine, std::string_view command,
                                 std::span<const std::string> arguments);
+
+/// For one board, valid for a day.
+Task<Result<JoinLines>> create_join_token(Session session, std::string description);
+Task<Result<std::string>> remove_join_token(Session session, const JoinLines& lines);
+/// `not_found` if there is none of that name.
+Task<Result<json::Value>> remove_member(Session session, const std::string& name);
+/// False if there is none of that name.
+Task<Result<bool>> remove_node(Session session, std::string name);
 
 }  // namespace tripod::cli

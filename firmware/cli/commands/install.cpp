@@ -6,6 +6,7 @@
 #include "firmware/appliance/boot/card_folder.h"
 #include "firmware/appliance/boot/drop_ins.h"
 #include "firmware/cli/arguments.h"
+#include "firmware/management/identity.h"
 #include "firmware/node/config/plausible.h"
 #include "platform/base/text.h"
 #include "platform/ini/schema.h"
@@ -93,17 +94,31 @@ Result<std::string> install_files(os::Storage& storage, const InstallPaths& path
   return remark;
 }
 
+Result<std::string> install_unclaimed(os::World world, const std::string& root) {
+  const management::Layout layout{root + "/etc/tripod/tripod.ini", root + appliance::data_folder};
+  for (const std::string& path : {layout.settings_file, layout.data_dir})
+    TRY(world.storage.make_directories(management::folder_of(path), 0755));
+  const std::string fingerprint = TRY(management::make_unclaimed(world, layout));
+  TRY(world.storage.replace_file(layout.settings_file, "", 0600));
+  return std::format(
+      "unclaimed, with the fingerprint {}\n"
+      "  once it runs, the first `tripod adopt` on the network gets root on this machine\n"
+      "  start it: systemctl enable tripod && systemctl restart tripod\n",
+      fingerprint);
+}
+
 }  // namespace
 
 Result<std::string> install_command(linux_os::Machine& machine,
                                     std::span<const std::string> arguments) {
-  const Flags flags = TRY(parse_arguments(arguments, {"root"}, {}));
-  if (flags.plain().size() != 1)
+  const Flags flags = TRY(parse_arguments(arguments, {"root"}, {"unclaimed"}));
+  if (flags.plain().size() != (flags.on("unclaimed") ? 0U : 1U))
     return fail(ErrorCode::invalid, "expected the folder of one board");
   os::Storage& storage = machine.world().storage;
   const std::string root = flags.get("root");
   if (flags.has("root") && !storage.list(root))
     return fail(ErrorCode::not_found, std::format("--root \"{}\": no such folder", root));
+  if (flags.on("unclaimed")) return install_unclaimed(machine.world(), root);
   const std::string source = TRY(appliance::find_card_folder(storage, flags.plain().front()));
   const InstallPaths paths{
       .source = source, .settings = root + "/etc/tripod", .data = root + appliance::data_folder};

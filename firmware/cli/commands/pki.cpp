@@ -50,7 +50,7 @@ Result<std::string> first_service_address(std::string_view cidr) {
   return std::format("{}.1", ip.substr(0, dot));
 }
 
-/// Writes pairs below one folder, each only when it is not there yet, or lacks a name.
+/// Writes pairs below one folder, each only when it is not there yet, lacks a name, or is due.
 class Folder {
  public:
   Folder(os::World world, std::string path, std::chrono::seconds lifetime)
@@ -74,9 +74,10 @@ class Folder {
                  pki::CertificateRequest request) {
     if (has(name)) {
       auto fits = TRY(names_all(name, request.names));
-      if (fits) return {};
+      if (fits && !TRY(is_due(name, authority))) return {};
     }
     request.lifetime = lifetime_;
+    request.since_authority = has(name);  // the boards may have been off for long
     auto pair = authority.issue(request, world_.clock.wall_now(), world_.entropy);
     if (!pair) return wrap(name, pair.error());
     return keep(name, *pair);
@@ -104,6 +105,17 @@ class Folder {
     return std::ranges::all_of(wanted, [&](const std::string& each) {
       return std::ranges::contains(there, pki::comparable(each));
     });
+  }
+
+  /// It has expired, or is of an authority that was replaced. One that was made for long is also
+  /// due in its last month.
+  Result<bool> is_due(const std::string& name, const pki::Authority& authority) {
+    const std::string pem = TRY(read(name)).certificate_pem;
+    const pki::CertificateFacts facts = TRY(pki::describe(pem));
+    const std::chrono::days notice(facts.not_after - facts.not_before > std::chrono::days(90) ? 30
+                                                                                              : 0);
+    return facts.not_after < world_.clock.wall_now() + notice ||
+           !pki::is_signed_by(pem, authority.pair().certificate_pem);
   }
 
   Result<pki::KeyPair> read(const std::string& name) {

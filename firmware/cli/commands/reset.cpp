@@ -6,6 +6,7 @@
 
 #include "firmware/cli/arguments.h"
 #include "firmware/cli/loop_task.h"
+#include "firmware/management/protocol.h"
 #include "firmware/node/config/stored_data.h"
 #include "firmware/node/pod_role.h"
 #include "firmware/node/provisioning/certificates.h"
@@ -122,6 +123,9 @@ Result<std::string> reset_command(linux_os::Machine& machine,
     return fail(ErrorCode::conflict, std::format("{} runs: {} answers; stop it first", config.name,
                                                  metrics.to_string()));
   }
+  if (run_task(machine, look_for_server(
+                            world, {config.apiserver.options.advertise_address, management::port})))
+    return fail(ErrorCode::conflict, "the service runs; first: systemctl stop tripod");
   const std::vector<std::string> folders = folders_of(world, config, flags->on("keep-pki"));
   if (folders.empty()) return std::format("{}: has no data; nothing to do\n", config.name);
   std::string list;

@@ -16,6 +16,7 @@
 #include "firmware/kubelet/images/registry/settings.h"
 #include "firmware/kubelet/options.h"
 #include "firmware/network/options.h"
+#include "firmware/node/config/backup.h"
 #include "firmware/scheduler/config.h"
 #include "platform/base/log.h"
 #include "platform/ini/schema.h"
@@ -103,6 +104,8 @@ struct BoardSection {
   std::string memory_max;
   std::chrono::milliseconds watchdog_timeout{15'000};
   std::chrono::milliseconds update_patience{300'000};
+
+  friend bool operator==(const BoardSection&, const BoardSection&) = default;
 };
 
 struct Config {
@@ -130,6 +133,7 @@ struct Config {
   network::Options network;
   MetricsSection metrics;
   alerts::Options alerts;
+  BackupSection backup;
   BoardSection board;
 
   // Not from the file:

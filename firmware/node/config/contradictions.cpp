@@ -44,6 +44,7 @@ class Checker {
     check_election(config_.scheduler.leader_election);
     check_controllers();
     check_alerts();
+    if (!config_.backup.target.empty()) check_backup();
     if (config_.has(Role::balancer)) check_balancer();
     if (config_.has(Role::kubelet)) check_kubelet();
     if (auto board = read_board_settings(config_); !board) problems_.add(board.error().message);
@@ -402,6 +403,16 @@ class Checker {
             std::format("\"{}\": expected a name that begins with one of {}; it may end with *",
                         pattern, join(kubelet::namespaced_sysctls, ", ")));
     }
+  }
+
+  void check_backup() {
+    const BackupSection& backup = config_.backup;
+    const auto target = parse_backup_target(backup.target);
+    if (!target) return wrong(&backup.target, target.error().message);
+    if (target->kind != BackupTarget::Kind::s3) return;
+    need({&backup.s3_credentials_file}, "expected a file, because the target is on S3");
+    if (const auto url = https::parse_web_url(backup.s3_endpoint); !url || url->path != "/")
+      wrong(&backup.s3_endpoint, "expected a URL without a path, for example https://nas.lan:9000");
   }
 
   void check_registries() {

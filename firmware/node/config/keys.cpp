@@ -286,6 +286,15 @@ constexpr ini::Setting keys[] = {
     {"alerts", "webhook-ca-file", AT(alerts.webhook_ca_file), Kind::path, ""},
     {"alerts", "patience", AT(alerts.patience), Kind::duration, "3m", 1'000, 24 * hour_ms},
 
+    {"backup", "target", AT(backup.target), Kind::text, ""},
+    {"backup", "interval", AT(backup.interval), Kind::duration, "24h", 30'000, 366 * 24 * hour_ms},
+    {"backup", "retention", AT(backup.retention), Kind::integer, "7", 1, 900},
+    {"backup", "passphrase-file", AT(backup.passphrase_file), Kind::path, ""},
+    {"backup", "s3-endpoint", AT(backup.s3_endpoint), Kind::text, ""},
+    {"backup", "s3-region", AT(backup.s3_region), Kind::name, "us-east-1"},
+    {"backup", "s3-credentials-file", AT(backup.s3_credentials_file), Kind::path, ""},
+    {"backup", "s3-ca-file", AT(backup.s3_ca_file), Kind::path, ""},
+
     {"board", "hostname", AT(board.hostname), Kind::name, ""},
     {"board", "address", AT(board.address), Kind::list, ""},
     {"board", "interface", AT(board.interface), Kind::text, ""},

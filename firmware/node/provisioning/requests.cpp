@@ -12,6 +12,7 @@ namespace {
 
 constexpr Duration call_limit = std::chrono::seconds(20);
 constexpr std::size_t answer_bytes_max = 512 * 1024;
+constexpr std::size_t list_bytes_max = 32 << 20;  // commands ask for lists, with a query
 constexpr std::size_t servers_max = 32;
 
 Error error_of(const EtcdServer& server, const ApiAnswer& answer) {
@@ -35,8 +36,8 @@ std::vector<EtcdServer> named_servers(const ApiAnswer& answer) {
 }
 
 Task<Result<http::Response>> fetch_from(http::NetworkTransport* transport, http::RequestHead head,
-                                        Bytes body) {
-  co_return co_await http::fetch(*transport, std::move(head), std::move(body), answer_bytes_max);
+                                        Bytes body, std::size_t bytes_max) {
+  co_return co_await http::fetch(*transport, std::move(head), std::move(body), bytes_max);
 }
 
 }  // namespace
@@ -96,7 +97,9 @@ Task<Result<ApiAnswer>> call_api(Caller caller, EtcdServer server, std::string m
                     std::unique_ptr<os::Stream> lower) {
     return tls::connect(world, context, std::move(lower), host);
   };
-  http::RequestHead head{.method = std::move(method), .path = std::move(path)};
+  http::RequestHead head{.method = std::move(method), .path = path.substr(0, path.find('?'))};
+  if (path.contains('?')) head.query = path.substr(head.path.size() + 1);
+  const std::size_t bytes_max = head.query.empty() ? answer_bytes_max : list_bytes_max;
   head.headers.add("accept", "application/json");
   head.headers.add("user-agent", "tripod/board");
   Bytes text;
@@ -107,7 +110,7 @@ Task<Result<ApiAnswer>> call_api(Caller caller, EtcdServer server, std::string m
   if (!caller.token.empty()) head.headers.add("authorization", "Bearer " + caller.token);
   http::NetworkTransport transport(world.executor, world.clock, world.network, std::move(options));
   auto response = co_await async::with_timeout(
-      world.clock, call_limit, fetch_from(&transport, std::move(head), std::move(text)));
+      world.clock, call_limit, fetch_from(&transport, std::move(head), std::move(text), bytes_max));
   co_await transport.drain();
   if (!response && response.error() == ErrorCode::cancelled) {
     co_return std::unexpected(response.error());
@@ -116,7 +119,7 @@ Task<Result<ApiAnswer>> call_api(Caller caller, EtcdServer server, std::string m
     co_return fail(ErrorCode::unavailable,
                    std::format("{}: {}", url_of(server), response.error().message));
   }
-  auto document = json::parse(response->body);
+  auto document = json::parse(response->body, {.bytes_max = bytes_max});
   if (!document) {
     co_return fail(ErrorCode::unavailable,
                    std::format("{}: answered {} with something that is not JSON", url_of(server),

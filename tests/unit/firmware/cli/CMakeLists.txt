@@ -1,3 +1,3 @@
 tripod_test(firmware_cli_test LABEL unit
-  SOURCES commands/init_test.cpp files_test.cpp
+  SOURCES commands/init_test.cpp files_test.cpp manage_test.cpp
   DEPS tripod_cli tripod_node_config)

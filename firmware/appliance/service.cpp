@@ -1,0 +1,196 @@
+#include "firmware/appliance/service.h"
+
+#include <format>
+
+#include "firmware/appliance/boot/boot.h"
+#include "firmware/appliance/server.h"
+#include "firmware/management/agent.h"
+#include "firmware/node/config/stored_data.h"
+#include "firmware/node/pod_role.h"
+#include "platform/boards/containers/ending.h"
+#include "platform/boards/system/command.h"
+#include "platform/boards/system/host.h"
+#include "platform/boards/system/mounts.h"
+
+namespace tripod::appliance {
+namespace {
+
+using management::PowerAction;
+
+constexpr int sigint = 2;
+constexpr int sigusr1 = 10;
+constexpr int sigterm = 15;
+constexpr int sigchld = 17;
+constexpr Duration service_stop_timeout = std::chrono::seconds(85);  // systemd waits 90
+constexpr const char* systemctl = "/bin/systemctl";
+
+/// Also from a file that has other mistakes.
+std::string data_dir_of(os::Storage& storage, const std::string& file) {
+  if (const auto read = node::read_config_file(storage, file, {})) return read->config.data_dir;
+  const auto entries = ini::parse(storage.read_file(file, ini::file_bytes_max).value_or(""), file);
+  for (const ini::Entry& entry : entries.value_or(std::vector<ini::Entry>())) {
+    if (entry.section == "node" && entry.key == "data-dir" && entry.value.starts_with('/'))
+      return entry.value;
+  }
+  return data_folder;
+}
+
+/// The owner and the volumes stay. The settings go last, so that it can be repeated.
+Result<> erase_board(os::Storage& storage, const management::Layout& layout) {
+  std::vector<std::string> folders;
+  for (const char* name : {"etcd", "pki", "snapshots", "kubelet", "images"})
+    folders.push_back(std::format("{}/{}", layout.data_dir, name));
+  for (const std::string& name : boards::names_in(layout.data_dir)) {
+    if (name.starts_with("etcd-replaced-") || name == "etcd-staged")
+      folders.push_back(layout.data_dir + "/" + name);
+  }
+  if (const auto read = node::read_config_file(storage, layout.settings_file, {})) {
+    const std::string running = node::pod_run_folder(read->config);
+    TRY(boards::kill_containers(running + "/containers"));
+    folders.insert(folders.begin(), {running, read->config.etcd.options.data_dir});
+  }
+  for (const std::string& folder : folders) TRY(boards::remove_contents(folder));
+  for (const char* name :
+       {"last-good.ini", "dropped-in", "last-change.json", "last-backup.json", "restore.db"})
+    std::ignore = storage.remove_file(layout.state(name));
+  return storage.replace_file(layout.settings_file, "", 0600);
+}
+
+class Service final : public management::Host {
+ public:
+  Service(linux_os::Machine& machine, ServiceOptions options, management::Agent::Options agent)
+      : options_(std::move(options)),
+        layout_(agent.layout),
+        loop_(machine.loop()),
+        log_(machine.world()),
+        world_(log_.world()),
+        scope_(loop_),
+        server_(server_options(), world_, loop_, scope_),
+        agent_(std::move(agent), machine, *this, log_) {}
+
+  void run() {
+    Scope ending(loop_);
+    loop_.on_signal(sigchld, [this] { reap(); });
+    for (const int number : {sigterm, sigint, sigusr1}) {
+      loop_.on_signal(number, [this, &ending, number] {
+        if (!std::exchange(ending_, true)) ending.spawn(end(number == sigusr1 || goes_down_));
+      });
+    }
+    recover_and_start();
+    agent_.start();
+    loop_.run();
+  }
+
+  management::HostFacts host_facts() const override {
+    return {.version = options_.version,
+            .server_pid = server_.pid(),
+            .heartbeat = heartbeat_,
+            .restarts = server_.restarts(),
+            .last_end = server_.last_end()};
+  }
+  bool needs_reboot(const node::Config&) const override { return false; }
+  Task<void> stop_server() override { return server_.stop(service_stop_timeout, false); }
+  void resume_server() override {
+    const bool is_empty = world_.storage.read_file(layout_.settings_file, 0).has_value();
+    if (!is_empty && !ending_) server_.resume();
+  }
+  void advance_clock(WallTime) override {}  // the operating system keeps the time
+
+  Result<> power(PowerAction action) override {
+    if (action == PowerAction::reset) {
+      scope_.spawn(reset());
+      return {};
+    }
+    const auto outcome = boards::run_to_completion(
+        {systemctl, "--no-block", action == PowerAction::reboot ? "reboot" : "poweroff"},
+        std::chrono::seconds(20));
+    goes_down_ = outcome.succeeded;
+    return goes_down_ ? Result<>() : fail(ErrorCode::unsupported, outcome.output);
+  }
+
+ private:
+  Server::Options server_options() {
+    const boards::ChildSpec child{
+        .program = options_.program,
+        .arguments = {"run", "--config", layout_.settings_file, "--heartbeat-fd",
+                      std::to_string(boards::heartbeat_descriptor)},
+        .inherits_limits = true};
+    return {.child = [child] { return child; },
+            .crash_folder = layout_.state("crashes"),
+            .print =
+                [this](std::string_view line) {
+                  say(std::format("{}\n", line));
+                  log_.add(line);
+                },
+            .heard =
+                [this](const boards::Heartbeat& heartbeat) {
+                  if (heartbeat.health != heartbeat_.health) agent_.reload();
+                  heartbeat_ = heartbeat;
+                }};
+  }
+
+  /// On a full disk the server waits, and the management API is there to free it.
+  void recover_and_start() {
+    const auto recovered = management::Journal(world_.storage, layout_).recover();
+    if (recovered) return resume_server();
+    Logger(log_, "management").error(recovered.error().message);
+    retry_ = loop_.call_at(loop_.now() + std::chrono::seconds(10), [this] { recover_and_start(); });
+  }
+
+  void reap() {
+    for (const boards::ChildEnd& each : boards::reap_children()) {
+      if (each.pid == server_.pid()) heartbeat_ = {};
+      server_.ended(each);
+      agent_.on_child_end(each);
+    }
+  }
+
+  Task<void> reset() {
+    co_await server_.stop(service_stop_timeout);
+    if (server_.state().running) co_return;
+    const Result<> erased = co_await async::run_on(
+        world_.storage_lane, [this] { return erase_board(world_.storage, layout_); });
+    co_await log_.audit(layout_, erased ? "reset" : "reset failed: " + erased.error().message);
+  }
+
+  Task<void> end(bool ends_pods) {
+    co_await server_.stop(service_stop_timeout, ends_pods);
+    co_await agent_.stop();
+    co_await scope_.join();
+    loop_.stop();
+  }
+
+  ServiceOptions options_;
+  management::Layout layout_;
+  linux_os::Loop& loop_;
+  management::LogStore log_;
+  os::World world_;
+  Scope scope_;
+  Server server_;
+  management::Agent agent_;
+  boards::Heartbeat heartbeat_;
+  std::unique_ptr<os::Operation> retry_;
+  bool goes_down_ = false;
+  bool ending_ = false;
+};
+
+}  // namespace
+
+Result<> run_service(ServiceOptions options) {
+  const auto machine = linux_os::Machine::create(LogLevel::info);
+  os::Storage& storage = machine->world().storage;
+  // Only the folder is resolved: relative paths in a linked file start where the link is.
+  const std::string& given = options.settings_file;
+  if (!storage.exists(given)) return fail(ErrorCode::not_found, given + ": no such file");
+  const std::string file =
+      boards::real_path(management::folder_of(given)) + "/" + given.substr(given.rfind('/') + 1);
+  management::Agent::Options agent{.layout = {file, data_dir_of(storage, file)},
+                                   .program = options.program,
+                                   .listen_ip = options.listen_ip};
+  std::ignore = storage.make_directories(agent.layout.state(""), 0700);
+
+  Service(*machine, std::move(options), std::move(agent)).run();
+  return {};
+}
+
+}  // namespace tripod::appliance

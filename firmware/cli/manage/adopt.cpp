@@ -1,0 +1,173 @@
+// `tripod discover` and `tripod adopt`: from blank boards to a cluster.
+
+#include <algorithm>
+
+#include "firmware/appliance/boot/boot.h"
+#include "firmware/cli/commands/init.h"
+#include "firmware/cli/manage/client/steps.h"
+#include "firmware/cli/manage/commands.h"
+#include "platform/base/text.h"
+
+namespace tripod::cli::manage {
+namespace {
+
+constexpr std::string_view network_flags[] = {"virtual-ip",        "gateway", "nameservers",
+                                              "ntp-servers",       "names",   "service-cidr",
+                                              "load-balancer-pool"};
+
+/// The arguments of `tripod init`. What no flag says is taken from the boards' DHCP leases.
+Result<std::vector<std::string>> init_arguments(const Context& context,
+                                                const std::vector<Board>& blank) {
+  const Flags& flags = context.flags;
+  std::vector<std::string> current;
+  for (const Board& board : blank) {
+    current.push_back(board.prefix_of(board.host));
+    if (current.back().empty() && !flags.has("address"))
+      return refuse("{} has no address that it could keep; expected --address", describe(board));
+  }
+  std::vector<std::string> arguments = {"--dir",     flags.get("dir"),
+                                        "--boards",  std::to_string(blank.size()),
+                                        "--address", flags.get("address", join(current, ","))};
+  for (const std::string_view flag : network_flags) {
+    const std::string value =
+        flags.get(flag, blank[0].is_card() ? text_at(blank[0].status, "network", flag) : "");
+    if (printable(value) != value || value.contains('\n'))
+      return refuse("--{}: expected one line", flag);
+    if (!value.empty()) arguments.push_back(std::format("--{}={}", flag, value));
+  }
+  if (flags.on("encrypt-secrets")) arguments.emplace_back("--encrypt-secrets");
+  if (!flags.on("no-pods")) arguments.emplace_back("--pods");
+  return arguments;
+}
+
+/// Shows who becomes what, and asks.
+Task<Result<std::vector<Board>>> agree_on_boards(Context* context, const Cluster* found,
+                                                 std::vector<Member> wanted) {
+  auto boards = CO_TRY(assign_boards(*context, *found, wanted));
+  std::string plan = "These boards get the keys of the cluster:";
+  for (std::size_t i = 0; i < wanted.size(); ++i) {
+    CO_TRY(co_await check_address_free(context, wanted[i].address, boards));
+    plan += std::format("\n  {} at {}: {}", wanted[i].name, wanted[i].address, describe(boards[i]));
+  }
+  CO_TRY(context->confirm(plan));
+  co_return boards;
+}
+
+Result<> log_in_at_home(Context& context) {
+  const std::string file = context.home() + "/admin.conf";
+  auto config = TRY(kube::Kubeconfig::load(context.world.storage, std::span(&file, 1)));
+  return context.log_in(std::move(config));
+}
+
+using Adoption = std::map<std::string, Board>;  // by the name that each gets
+
+Adoption by_name(const std::vector<Member>& wanted, const std::vector<Board>& boards) {
+  Adoption adoption;
+  for (std::size_t i = 0; i < wanted.size(); ++i) adoption[wanted[i].name] = boards[i];
+  return adoption;
+}
+
+Task<Result<Adoption>> plan_new_cluster(Context* context) {
+  const Cluster found = co_await survey(context, Browse::always);
+  const auto blank = CO_TRY(chosen_spares(*context, found));
+  if (blank.empty()) {
+    co_return refuse(
+        "no unclaimed board found. A new card needs a minute for its first start; "
+        "--boards names addresses where mDNS does not pass{}",
+        found.unreachable);
+  }
+  const auto arguments = CO_TRY(init_arguments(*context, blank));
+  const auto planned = plan_boards(*(std::ranges::find(arguments, "--address") + 1), blank.size());
+  if (!planned) co_return wrap("--address", planned.error());
+  std::vector<Member> wanted;
+  for (const PlannedBoard& board : *planned)
+    wanted.push_back({.name = board.name, .address = board.ip});
+  for (const std::string& shared : ini::split_list(context->flags.get("virtual-ip")))
+    CO_TRY(co_await check_address_free(context, shared.substr(0, shared.find('/')), {}));
+  if (blank.size() < 3)
+    progress("warning: with fewer than three boards, the loss of one stops the cluster");
+  if (!context->flags.has("virtual-ip") && blank.size() > 1)
+    progress("warning: without --virtual-ip, kubectl depends on board-1");
+  if (!context->flags.has("address") && blank[0].is_card())
+    progress("warning: the boards keep their DHCP addresses for good; reserve them in the router");
+  const auto boards = CO_TRY(co_await agree_on_boards(context, &found, wanted));
+  CO_TRY(init_cluster(context->world, arguments));
+  CO_TRY(log_in_at_home(*context));
+  co_return by_name(wanted, boards);
+}
+
+/// The folder is of `tripod init`, or of an adoption that was interrupted.
+Task<Result<Adoption>> plan_from_folder(Context* context) {
+  progress(std::format("{} has a cluster's files already: they count in place of flags",
+                       context->home()));
+  CO_TRY(log_in_at_home(*context));
+  const Cluster found = co_await survey(context, Browse::always);
+  std::vector<Member> wanted;
+  for (const auto& [name, address] : recorded_boards(*context)) {
+    if (found.find(name)) continue;
+    const auto member = std::ranges::find(found.members, name, &Member::name);
+    if (member == found.members.end() ? !found.members.empty() : member->started)
+      co_return refuse(
+          "{0} has been a member before; use `tripod board replace {0}` or `tripod recover`", name);
+    wanted.push_back({.name = name, .address = address});
+  }
+  if (wanted.empty()) co_return Adoption();
+  const auto boards = CO_TRY(co_await agree_on_boards(context, &found, wanted));
+  co_return by_name(wanted, boards);
+}
+
+}  // namespace
+
+Command discover(Context* context) {
+  if (const auto known = context->log_in(); !known && context->flags.has("kubeconfig"))
+    CO_TRY(known);
+  const Cluster found = co_await survey(context, Browse::always);
+  Table table = {{"ADDRESS", "OWNER", "NAME", "MODEL", "FINGERPRINT"}};
+  json::Array items;
+  for (const auto* boards : {&found.spares, &found.boards, &found.foreign}) {
+    for (const Board& board : *boards) {
+      using enum Board::Owner;
+      if (board.owner == unknown) continue;
+      const char* owner = board.owner == nobody         ? "unclaimed"
+                          : board.owner == this_cluster ? "this cluster"
+                                                        : "claimed";
+      const std::string model = text_at(board.status, "model");
+      table.push_back({board.host, owner, board.name, model, board.fingerprint});
+      items.push_back(json::Object{{"address", board.host},
+                                   {"owner", owner},
+                                   {"name", board.name},
+                                   {"model", model},
+                                   {"fingerprint", board.fingerprint}});
+    }
+  }
+  co_return Output{items.empty() ? "no board found on the local network\n" : format_table(table),
+                   json::Object{{"boards", items}}, items.empty()};
+}
+
+Command adopt(Context* context) {
+  if (context->flags.get("dir").empty())
+    co_return refuse("--dir: expected the folder for the cluster's keys");
+  const std::string home = context->home();
+  auto planning = context->world.storage.exists(home + "/admin.conf") ? plan_from_folder(context)
+                                                                      : plan_new_cluster(context);
+  const Adoption adoption = CO_TRY(co_await std::move(planning));
+  std::vector<Change> changes;
+  for (const auto& [name, board] : adoption) {
+    Profile profile{.settings_file = std::format("{}/{}/tripod.ini", home, name),
+                    .data_dir = appliance::data_folder};
+    CO_TRY(load_folder(*context, home + "/" + name, profile));
+    Change change = CO_TRY(co_await prepare_board(context, board, std::move(profile), "keep"));
+    changes.push_back(std::move(change));
+  }
+  CO_TRY(co_await start_together(context, std::move(changes)));
+  const Session entry = CO_TRY(context->session(context->admin.host, context->admin.port));
+  CO_TRY(
+      co_await retry(context, context->timeout, [&] { return ask(entry, "GET", "/version", {}); }));
+  co_return Output{
+      std::format("The cluster is ready at {0}. Keep {1}: it has the keys.\n"
+                  "  export KUBECONFIG={1}/admin.conf\n",
+                  context->admin.server, home),
+      json::Object{{"server", context->admin.server}, {"kubeconfig", home + "/admin.conf"}}};
+}
+
+}  // namespace tripod::cli::manage

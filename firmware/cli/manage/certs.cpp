@@ -1,0 +1,209 @@
+// `tripod certs renew`, `certs rotate` and `kubeconfig`.
+
+#include <algorithm>
+
+#include "firmware/cli/commands/address.h"
+#include "firmware/cli/manage/client/steps.h"
+#include "firmware/cli/manage/commands.h"
+#include "firmware/node/provisioning/certificates.h"
+#include "platform/base/text.h"
+#include "platform/json/items.h"
+
+namespace tripod::cli::manage {
+namespace {
+
+bool has_due_certificate(const Board& board, WallTime now) {
+  return std::ranges::any_of(
+      json::items_of(board.status, "certificates"), [&](const json::Value& each) {
+        return text_at(each, "notAfter") < to_rfc3339(now + std::chrono::days(30));
+      });
+}
+
+/// admin.crt and etcd-client.crt in the folder of `tripod init`.
+Result<> renew_client_files(const Context& context, const Authorities& authorities) {
+  using File = std::tuple<const char*, const pki::Authority*, const char*, const char*>;
+  for (const auto& [name, signer, user, group] :
+       {File("admin", &authorities.kubernetes, "kubernetes-admin", "system:masters"),
+        File("etcd-client", &authorities.etcd, "root", "")}) {
+    const auto pair = TRY(issue(context.world, *signer,
+                                {.common_name = user, .organization = group, .client = true}));
+    const std::string stem = context.home() + "/pki/" + name;
+    TRY(management::write_private(context.world.storage, stem + ".key", pair.key_pem));
+    TRY(management::write_private(context.world.storage, stem + ".crt", pair.certificate_pem));
+  }
+  return {};
+}
+
+/// It begins when the old one did, which no board's clock is before.
+Result<pki::Authority> successor_of(os::World world, const pki::Authority& old,
+                                    std::string_view name) {
+  const WallTime begin =
+      TRY(pki::describe(old.pair().certificate_pem)).not_before + std::chrono::hours(1);
+  const auto age = std::chrono::ceil<std::chrono::days>(world.clock.wall_now() - begin);
+  return pki::Authority::create(std::format("{}-{:08x}", name, world.entropy.next() >> 32),
+                                age + std::chrono::days(3650), begin, world.entropy);
+}
+
+enum class Rotation : std::uint8_t { trust_both, sign_with_new, trust_new_only };
+
+/// A board signs with the first certificate of its file.
+std::string rotated_bundle(std::string bundle, const std::string& next, Rotation step) {
+  if (step == Rotation::trust_new_only) return next;
+  if (!bundle.contains(next)) bundle = std::string(trim(bundle)) + "\n" + next;
+  if (step == Rotation::trust_both) return bundle;
+  return next + bundle.erase(bundle.find(next), next.size());
+}
+
+Result<> rotate_profile(os::World world, Profile& profile, const Authorities& next, Rotation step) {
+  const node::Config config = TRY(profile.config());
+  if (!config.has(node::Role::etcd)) return refuse("{} has no etcd member of its own", config.name);
+  for (const auto& [signer, key_file, authority] :
+       {std::tuple(node::Signer::kubernetes, config.ca_key_file, &next.kubernetes),
+        std::tuple(node::Signer::etcd, config.etcd_ca_key_file, &next.etcd)}) {
+    for (const std::string& file : node::authority_files(config, signer))
+      profile.files[file] =
+          rotated_bundle(profile.text_of(file), authority->pair().certificate_pem, step);
+    if (step != Rotation::trust_both && !key_file.empty())
+      profile.files[key_file] = authority->pair().key_pem;
+  }
+  const bool reissued = pki::is_signed_by(profile.text_of(config.apiserver.files.certificate),
+                                          next.kubernetes.pair().certificate_pem);
+  return step == Rotation::sign_with_new && !reissued ? reissue(world, profile, next) : Result<>();
+}
+
+Task<Result<>> rotate_boards(Context* context, const Authorities* next, Rotation step) {
+  const Cluster cluster = CO_TRY(co_await find_cluster(context));
+  const auto boards = CO_TRY(cluster.all());
+  std::vector<Change> changes;
+  for (const Board& board : boards) {
+    Change change = CO_TRY(co_await draft_change(context, board));
+    change.on_trial = true;
+    CO_TRY(rotate_profile(context->world, change.next, *next, step));
+    changes.push_back(std::move(change));
+  }
+  CO_TRY(co_await roll_out(context, std::move(changes)));
+  co_return Result<>{};
+}
+
+/// Kept in pki/next-* until the rotation is finished.
+Result<Authorities> next_authorities(const Context& context) {
+  const std::string prefix = context.home() + "/pki/next-";
+  if (context.world.storage.exists(prefix + "ca.crt"))
+    return Authorities::read(context.world, prefix);
+  const Authorities old = TRY(local_authorities(context));
+  if (context.flags.on("finish"))
+    return refuse("no rotation has begun; run it without --finish first");
+  pki::Authority kubernetes = TRY(successor_of(context.world, old.kubernetes, "tripod"));
+  pki::Authority etcd = TRY(successor_of(context.world, old.etcd, "tripod-etcd"));
+  Authorities next{std::move(kubernetes), std::move(etcd)};
+  TRY(next.write(context.world, prefix));
+  return next;
+}
+
+}  // namespace
+
+Command certs_renew(Context* context) {
+  CO_TRY(context->log_in());
+  const std::string trusted = context->admin.certificate_authority_data;
+  const WallTime now = context->world.clock.wall_now();
+  // First, because boards refuse a certificate that has expired.
+  const auto local = local_authorities(*context);
+  if (local) {
+    CO_TRY(update_kubeconfig(*context, trusted, &local->kubernetes));
+    CO_TRY(renew_client_files(*context, *local));
+    progress(context->admin.server_file + ": renewed");
+  }
+  const auto cluster = co_await find_cluster(context);
+  if (!cluster && !local) progress(local.error().message);
+  if (!cluster) co_return std::unexpected(cluster.error());
+  const Authorities authorities = CO_TRY(co_await find_authorities(context, &*cluster));
+  if (!local) CO_TRY(update_kubeconfig(*context, trusted, &authorities.kubernetes));
+  std::vector<std::string> named;
+  for (const std::string& name : context->flags.plain())
+    named.push_back(CO_TRY(cluster->find(name)).name);
+  std::vector<Change> changes;
+  std::vector<Change> expired;
+  for (const Board& board : cluster->boards) {
+    if (!board.answers()) progress(board.label() + ": does not answer; left out");
+    const bool due = named.empty() ? context->flags.on("all") || has_due_certificate(board, now)
+                                   : std::ranges::contains(named, board.name);
+    if (!board.answers() || !due) continue;
+    Change change = CO_TRY(co_await draft_change(context, board));
+    CO_TRY(reissue(context->world, change.next, authorities));
+    const bool has_expired = has_due_certificate(board, now - std::chrono::days(30));
+    change.on_trial = !has_expired;
+    (has_expired ? expired : changes).push_back(std::move(change));
+  }
+  // All at once: none of them can become ready before its peers are renewed, too.
+  const auto revived = CO_TRY(co_await apply_changes(context, std::move(expired)));
+  for (const Board& board : revived) CO_TRY(co_await wait_ready(context, board));
+  auto names = CO_TRY(co_await roll_out(context, std::move(changes)));
+  std::ranges::transform(revived, std::back_inserter(names), &Board::name);
+  names.insert(names.begin(), context->admin.server_file);
+  co_return Output{"renewed " + join(names, ", ") + "\n",
+                   json::Object{{"renewed", json::Array(names.begin(), names.end())}}};
+}
+
+Command certs_rotate(Context* context) {
+  const Cluster cluster = CO_TRY(co_await find_cluster(context));
+  CO_TRY(cluster.all());
+  const bool finish = context->flags.on("finish");
+  CO_TRY(context->confirm(
+      finish ? "All certificates of the old authorities stop working: other kubeconfigs, "
+               "and nodes that are no boards. Each board restarts its server twice."
+             : "Each board restarts its server, and then also trusts two new authorities."));
+  const Authorities next = CO_TRY(next_authorities(*context));
+  const std::string& certificate = next.kubernetes.pair().certificate_pem;
+  const std::string both =
+      rotated_bundle(context->admin.certificate_authority_data, certificate, Rotation::trust_both);
+  CO_TRY(update_kubeconfig(*context, both, nullptr));
+  CO_TRY(co_await rotate_boards(context, &next, Rotation::trust_both));
+  if (!finish) {
+    co_return Output{
+        "The boards trust the old and the new authorities. Restart the pods that use the "
+        "Kubernetes API,\nso that they read both. Then run `tripod certs rotate --finish`.\n"};
+  }
+  CO_TRY(update_kubeconfig(*context, both, &next.kubernetes));
+  CO_TRY(next.write(context->world, context->home() + "/pki/"));
+  CO_TRY(renew_client_files(*context, next));
+  CO_TRY(co_await rotate_boards(context, &next, Rotation::sign_with_new));
+  CO_TRY(co_await rotate_boards(context, &next, Rotation::trust_new_only));
+  CO_TRY(update_kubeconfig(*context, certificate, nullptr));
+  const Session session = CO_TRY(cluster.api(*context));
+  CO_TRY(co_await publish_server(session, context->admin.server, !cluster.virtual_ip.empty()));
+  for (const char* name : {"ca.crt", "ca.key", "etcd-ca.crt", "etcd-ca.key"})
+    CO_TRY(context->world.storage.remove_file(context->home() + "/pki/next-" + name));
+  co_return Output{
+      "The authorities are replaced. Make a new backup: older ones have the old keys.\n"};
+}
+
+Command kubeconfig(Context* context) {
+  const std::string& user = context->flags.plain()[0];
+  const std::string group = context->flags.get("group");
+  const auto lifetime = ini::parse_duration(context->flags.get("ttl", "8760h"));
+  if (!lifetime || *lifetime < std::chrono::seconds(1) || *lifetime > std::chrono::days(3650))
+    co_return refuse("--ttl: expected a duration of up to ten years, for example 720h");
+  if (user.empty() || group.contains(','))
+    co_return refuse("expected a user's name, and at most one group");
+  CO_TRY(context->log_in());
+  auto authorities = local_authorities(*context);
+  if (!authorities) {
+    const Cluster cluster = CO_TRY(co_await find_cluster(context));
+    authorities = CO_TRY(co_await find_authorities(context, &cluster));
+  }
+  const auto pair =
+      CO_TRY(issue(context->world, authorities->kubernetes,
+                   {.common_name = user,
+                    .organization = group,
+                    .client = true,
+                    .lifetime = std::chrono::floor<std::chrono::seconds>(*lifetime)}));
+  if (group.empty())
+    progress(std::format(
+        "to grant rights: kubectl create clusterrolebinding {0} --clusterrole=view --user={0}",
+        user));
+  const std::string text =
+      kubeconfig_text(context->admin.server, context->admin.certificate_authority_data, user, pair);
+  co_return Output{text, json::Object{{"kubeconfig", text}}};
+}
+
+}  // namespace tripod::cli::manage

@@ -1,0 +1,57 @@
+#pragma once
+// The management commands. manage.cpp has checked their flags and the number of their arguments.
+
+#include "firmware/cli/manage/client/inventory.h"
+
+namespace tripod::cli::manage {
+
+// status.cpp
+/// What `tripod status -o json` prints.
+json::Value status_report(const Context& context, const Cluster& cluster);
+Command status(Context* context);
+Command certs_check(Context* context);
+
+// diagnostics.cpp
+/// `kind`: pods, events or nodes. A few fields of each, and nothing of a pod's spec but its node.
+Task<Result<json::Value>> summarize(Session session, std::string kind);
+Command logs(Context* context);
+Command disk_usage(Context* context);
+Command disk_remove(Context* context);
+Command support(Context* context);
+
+// config.cpp
+Command config_get(Context* context);
+Command config_set(Context* context);
+Command config_edit(Context* context);
+Command config_apply(Context* context);
+
+// power.cpp
+/// Does nothing for a board that is not ready, or is no node.
+Task<Result<>> drain(Context* context, const Cluster* cluster, Board board);
+/// Undoes drain(), unless somebody else has cordoned the node.
+Task<Result<>> uncordon(Context* context, Board board);
+Command reboot(Context* context);
+Command shutdown(Context* context);
+Command board_reset(Context* context);
+
+// adopt.cpp
+Command discover(Context* context);
+Command adopt(Context* context);
+
+// membership.cpp
+Command board_replace(Context* context);
+Command recover(Context* context);
+Command move_cluster(Context* context);
+
+// certs.cpp
+Command certs_renew(Context* context);
+Command certs_rotate(Context* context);
+Command kubeconfig(Context* context);
+
+// backup/ and dashboard/
+Command backup(Context* context);
+Command backup_job(Context* context);
+Command restore(Context* context);
+Command dashboard(Context* context);
+
+}  // namespace tripod::cli::manage

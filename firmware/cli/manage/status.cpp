@@ -1,0 +1,270 @@
+// `tripod status` and `tripod certs check`: what the boards report, and what is wrong with it.
+
+#include <algorithm>
+#include <set>
+
+#include "firmware/cli/human_size.h"
+#include "firmware/cli/manage/commands.h"
+#include "platform/json/items.h"
+#include "platform/pki/authority.h"
+
+namespace tripod::cli::manage {
+namespace {
+
+constexpr std::int64_t warning_days = 30;
+constexpr std::int64_t clock_offset_s_max = 60;
+constexpr std::int64_t disk_full_bytes = 64 << 20;
+
+/// Below 0 once that time has passed.
+std::int64_t days_until(std::string_view time, WallTime now) {
+  return std::chrono::floor<std::chrono::days>(parse_rfc3339(time).value_or(now) - now).count();
+}
+
+json::Array list_certificates(const Context& context, const Cluster& cluster) {
+  json::Array all;
+  const auto add = [&](std::string_view holder, std::string_view name, const std::string& end,
+                       bool authority) {
+    all.push_back(json::Object{{"holder", holder},
+                               {"name", name},
+                               {"notAfter", end},
+                               {"authority", authority},
+                               {"daysLeft", days_until(end, context.world.clock.wall_now())}});
+  };
+  if (const auto own = pki::describe(context.admin.client_certificate_data))
+    add("kubeconfig", own->common_name, to_rfc3339(own->not_after), false);
+  for (const Board& board : cluster.boards) {
+    for (const json::Value& each : json::items_of(board.status, "certificates"))
+      add(board.label(), text_at(each, "name"), text_at(each, "notAfter"),
+          json::get_bool(each, "authority"));
+  }
+  return all;
+}
+
+class Diagnosis {
+ public:
+  Diagnosis(const Context& context, const Cluster& cluster) : context_(context), cluster_(cluster) {
+    check_cluster();
+    for (const Board& board : cluster.boards) {
+      check_server(board);
+      if (board.answers()) check_machine(board);
+    }
+    check_certificates();
+    check_backups();
+  }
+
+  json::Array problems;
+  std::string last_backup;
+
+ private:
+  void add(bool is_error, std::string_view subject, std::string_view message,
+           std::string_view fix) {
+    problems.push_back(json::Object{{"severity", is_error ? "error" : "warning"},
+                                    {"subject", subject},
+                                    {"message", message},
+                                    {"fix", fix}});
+  }
+
+  void check_cluster() {
+    if (!cluster_.has_quorum()) {
+      add(true, "cluster", "no quorum, so the Kubernetes API is down",
+          "start the missing boards; if they are lost for good: tripod recover");
+    }
+    std::set<std::string> versions;
+    for (const Board& board : cluster_.boards) {
+      if (board.is_card()) versions.insert(text_at(board.status, "version"));
+      if (board.leads() && json::get_int(board.status, "etcd", "alarms") > 0)
+        add(true, "cluster", "etcd has raised an alarm", "etcdctl alarm list");
+    }
+    if (versions.size() > 1)
+      add(false, "cluster", "the cards run different builds", "tripod update FILE");
+  }
+
+  void check_server(const Board& board) {
+    const std::string& name = board.label();
+    const std::string ended = text_at(board.status, "lastEnd");
+    if (!board.answers()) {
+      add(true, name, "does not answer: " + board.error,
+          "check power and cable" +
+              (cluster_.has_quorum() ? "; if it is lost: tripod board replace " + name : ""));
+    } else if (const auto wrong = text_at(board.status, "settingsProblem"); !wrong.empty()) {
+      add(true, name, wrong, "tripod config edit " + name);
+    } else if (const auto problem = text_at(board.status, "problem"); !problem.empty()) {
+      add(true, name, problem, "tripod logs " + name);
+    } else if (!board.is_ready() && (cluster_.has_quorum() || !ended.empty())) {
+      const bool lost = ended.starts_with("exit code 65") || ended.contains("permanently removed");
+      const std::string detail = text_at(board.status, "detail");
+      add(true, name,
+          ended.empty() ? "not ready: " + (detail.empty() ? "starting" : detail)
+                        : "the server ended: " + ended,
+          (lost ? "tripod board replace " : "tripod logs ") + name);
+    } else if (!ended.empty()) {
+      add(false, name, "the server was restarted after: " + ended, "tripod logs " + name);
+    }
+    if (board.answers() && !board.address.empty() && board.host != board.address &&
+        (board.host.contains('%') || board.prefix_of(board.address).empty())) {
+      add(true, name, std::format("cannot be reached at {}, only at {}", board.address, board.host),
+          "if the network has changed: tripod move --address IP/PREFIX");
+    }
+    if (!text_at(board.status, "change").empty())
+      add(false, name, "a change of its settings is under way",
+          "wait until it is kept or rolled back");
+    if (json::get_bool(board.status, "recovering"))
+      add(false, name, "a recovery is not finished", "start blank boards, then: tripod recover");
+  }
+
+  void check_machine(const Board& board) {
+    const std::string& name = board.label();
+    const std::int64_t total = json::get_int(board.status, "disk", "totalBytes").value_or(0);
+    const std::int64_t free = json::get_int(board.status, "disk", "freeBytes").value_or(0);
+    if (total > 0 && free < std::max(total / 10, disk_full_bytes))
+      add(free < disk_full_bytes, name, "the disk has " + human_size(free) + " left",
+          "tripod disk usage " + name);
+    if (std::abs(board.clock_offset_s) > clock_offset_s_max) {
+      add(false, name, std::format("its clock differs from yours by {} s", board.clock_offset_s),
+          board.is_card() ? "tripod config set board.ntp-servers=SERVER"
+                          : "there: timedatectl set-ntp true");
+    }
+    if (const auto problem = text_at(board.status, "hardwareProblem"); !problem.empty())
+      add(false, name, problem, "check cooling and power supply");
+  }
+
+  /// One line for each holder.
+  void check_certificates() {
+    std::set<std::string> reported;
+    for (const json::Value& each : list_certificates(context_, cluster_)) {
+      const std::int64_t days = *json::get_int(each, "daysLeft");
+      const bool authority = json::get_bool(each, "authority");
+      const std::string holder = authority ? "cluster" : text_at(each, "holder");
+      if (days >= warning_days || !reported.insert(holder).second) continue;
+      add(days < 0, holder,
+          std::format("the certificate {} {} on {}", text_at(each, "name"),
+                      days < 0 ? "expired" : "expires", text_at(each, "notAfter")),
+          authority ? "tripod certs rotate" : "tripod certs renew");
+    }
+  }
+
+  void check_backups() {
+    std::chrono::seconds age_max = std::chrono::days(warning_days);
+    for (const Board& board : cluster_.boards) {
+      last_backup = std::max(last_backup, text_at(board.status, "lastBackup", "time"));
+      if (const auto interval = json::get_int(board.status, "backupSeconds"))
+        age_max = std::chrono::seconds(2 * *interval) + std::chrono::hours(1);
+      if (const auto failure = text_at(board.status, "backupFailure"); !failure.empty())
+        add(true, board.label(), "the scheduled backup failed: " + failure,
+            "tripod config get backup.target");
+    }
+    const auto time = parse_rfc3339(last_backup);
+    if (!time || context_.world.clock.wall_now() - *time > age_max)
+      add(false, "cluster", time ? "the last backup is old" : "no backup has been made",
+          "tripod backup FILE");
+  }
+
+  const Context& context_;
+  const Cluster& cluster_;
+};
+
+std::vector<std::string> status_row(const json::Value& board, WallTime now) {
+  std::vector<std::string> row = {text_at(board, "name"), text_at(board, "address"),
+                                  text_at(board, "state")};
+  if (json::find(board, "run") == nullptr) return row;
+  std::optional<std::int64_t> days;
+  for (const json::Value& each : json::items_of(board, "certificates"))
+    days = std::min(days.value_or(INT64_MAX), days_until(text_at(each, "notAfter"), now));
+  const json::Value* celsius = json::find(board, "celsius");
+  row.insert(row.end(), {human_size(json::get_int(board, "disk", "freeBytes").value_or(0)),
+                         std::format("{:+} s", *json::get_int(board, "clockOffsetSeconds")),
+                         celsius != nullptr ? json::serialize(*celsius).substr(0, 4) + " C" : "",
+                         days ? std::format("{} days", *days) : "", text_at(board, "version")});
+  return row;
+}
+
+/// Nodes that are cordoned or not ready; also those that are no boards.
+Task<json::Array> node_problems(Session session) {
+  json::Array problems;
+  const json::Value nodes =
+      (co_await summarize(std::move(session), "nodes")).value_or(json::Value());
+  for (const json::Value& node : json::items_of(nodes, "items")) {
+    const std::string name = text_at(node, "name");
+    const bool ready = json::get_bool(node, "ready");
+    if (ready && !json::get_bool(node, "cordoned")) continue;
+    problems.push_back(
+        json::Object{{"severity", "warning"},
+                     {"subject", name},
+                     {"message", ready ? "the node is cordoned" : "the node is not ready"},
+                     {"fix", (ready ? "kubectl uncordon " : "kubectl describe node ") + name}});
+  }
+  co_return problems;
+}
+
+}  // namespace
+
+json::Value status_report(const Context& context, const Cluster& cluster) {
+  const std::string shared = cluster.virtual_ip.substr(0, cluster.virtual_ip.find('/'));
+  const Diagnosis diagnosis(context, cluster);
+  json::Object report{{"server", context.admin.server},
+                      {"quorum", cluster.has_quorum()},
+                      {"leader", ""},
+                      {"virtualIP", shared},
+                      {"holder", ""},
+                      {"lastBackup", diagnosis.last_backup},
+                      {"problems", diagnosis.problems}};
+  json::Array boards;
+  for (const Board& board : cluster.boards) {
+    json::Value shown = board.answers() ? board.status : json::Object{{"state", "unreachable"}};
+    json::merge_over(shown, json::Object{{"name", board.label()},
+                                         {"address", board.address},
+                                         {"clockOffsetSeconds", board.clock_offset_s}});
+    boards.push_back(std::move(shown));
+    if (board.leads()) report["leader"] = board.name;
+    if (!board.prefix_of(shared).empty()) report["holder"] = board.name;
+  }
+  report["boards"] = std::move(boards);
+  return report;
+}
+
+Command status(Context* context) {
+  const Cluster cluster = CO_TRY(co_await find_cluster(context));
+  Output output{.json = status_report(*context, cluster)};
+  if (const auto session = cluster.api(*context);
+      session && !cluster.ready_board()->host.contains('%')) {
+    const json::Array more = co_await node_problems(*session);
+    std::ranges::copy(more, std::back_inserter(json::ensure_array(output.json, {"problems"})));
+  }
+  const json::Value& report = output.json;
+  Table boards = {{"BOARD", "ADDRESS", "STATE", "DISK FREE", "CLOCK", "TEMP", "CERTS", "VERSION"}};
+  for (const json::Value& board : json::items_of(report, "boards"))
+    boards.push_back(status_row(board, context->world.clock.wall_now()));
+  const std::string holder = text_at(report, "holder");
+  output.text =
+      format_table({{"API", context->admin.server + (holder.empty() ? "" : ", on " + holder)},
+                    {"etcd leader", text_at(report, "leader")},
+                    {"last backup", text_at(report, "lastBackup")}}) +
+      "\n" + format_table(boards);
+  for (const json::Value& problem : json::items_of(report, "problems")) {
+    output.text += std::format("\n{}: {}: {}\n  -> {}\n", text_at(problem, "severity"),
+                               text_at(problem, "subject"), text_at(problem, "message"),
+                               text_at(problem, "fix"));
+    if (text_at(problem, "severity") == "error") output.exit_code = 1;
+  }
+  co_return output;
+}
+
+Command certs_check(Context* context) {
+  CO_TRY(context->log_in());
+  const Cluster cluster = co_await survey(context, Browse::if_missing);
+  const json::Array certificates = list_certificates(*context, cluster);
+  Table table = {{"HOLDER", "CERTIFICATE", "EXPIRES", "DAYS LEFT"}};
+  std::string advice = cluster.all() ? "" : "Not all boards answer:" + cluster.unreachable + "\n";
+  for (const json::Value& each : certificates) {
+    const std::int64_t days = *json::get_int(each, "daysLeft");
+    table.push_back({text_at(each, "holder"), text_at(each, "name"), text_at(each, "notAfter"),
+                     days < 0 ? "expired" : std::to_string(days)});
+    const auto line = std::format("Run `tripod certs {}`.\n",
+                                  json::get_bool(each, "authority") ? "rotate" : "renew");
+    if (days < warning_days && !advice.contains(line)) advice += line;
+  }
+  co_return Output{format_table(table) + advice, json::Object{{"certificates", certificates}},
+                   !advice.empty()};
+}
+
+}  // namespace tripod::cli::manage

@@ -1,0 +1,287 @@
+#include "firmware/management/agent.h"
+
+#include <algorithm>
+#include <format>
+
+#include "firmware/management/disk.h"
+#include "firmware/management/protocol.h"
+#include "firmware/management/status.h"
+#include "platform/base/encoding/utf8.h"
+#include "platform/base/text.h"
+#include "platform/pki/authority.h"
+#include "platform/tls/stream.h"
+
+namespace tripod::management {
+namespace {
+
+constexpr std::uint64_t quota_memory_bytes = 128 << 20;  // limits as on the smallest board
+constexpr Duration agent_poll_interval = std::chrono::seconds(30);
+
+/// For the network and the name of a board whose tripod.ini breaks later.
+void keep_good_settings(os::Storage& storage, const Layout& layout) {
+  if (Journal(storage, layout).is_open()) return;
+  const Bytes text = storage.read_file(layout.settings_file, ini::file_bytes_max).value_or("");
+  if (node::load_config(text, layout.settings_file, {}))
+    std::ignore = write_private(storage, layout.state("last-good.ini"), text);
+}
+
+}  // namespace
+
+struct Agent::Request {
+  http::Exchange* exchange = nullptr;
+  std::string user;
+  std::map<std::string, std::string> query;
+  json::Value body;
+};
+
+Agent::Agent(Options options, linux_os::Machine& machine, Host& host, LogStore& log)
+    : options_(std::move(options)),
+      loop_(machine.loop()),
+      world_(machine.world()),
+      host_(host),
+      log_(log),
+      scope_(loop_),
+      disk_lane_(loop_),
+      changes_(world_, options_.layout, host, log, scope_,
+               [this] {
+                 backups_.retry_now();
+                 reload();
+               }),
+      backups_(world_, options_.layout, options_.program, Logger(log, "backup")),
+      ledger_(quota::Limits(quota_memory_bytes)),
+      handshakes_(loop_, ledger_),
+      run_id_(std::format("{:016x}", world_.entropy.next())) {
+  const auto caller_of = [this](const os::PeerCertificate& peer) {
+    return identity_.is_administrator(peer) ? quota::Caller::component : quota::Caller::stranger;
+  };
+  server_ = std::make_unique<http::Server>(
+      loop_, loop_, *this, http::Limits{}, Logger(world_.log, "management"),
+      [this](std::unique_ptr<os::Stream> lower) {
+        return tls::accept(world_, context_, std::move(lower), &handshakes_);
+      },
+      http::Admission{.ledger = &ledger_, .caller_of = caller_of});
+}
+
+void Agent::start() {
+  if (options_.trial) changes_.resume(*std::exchange(options_.trial, std::nullopt));
+  scope_.spawn(log_.persist(options_.layout));
+  scope_.spawn(poll());
+}
+
+Task<void> Agent::stop() {
+  scope_.cancel();
+  co_await server_->drain(loop_.now() + std::chrono::seconds(1));
+  co_await scope_.join();
+  backups_.kill_job();
+}
+
+void Agent::on_network_change() {
+  if (discovery_) discovery_->join_links();
+}
+
+std::string Agent::fingerprint() const {
+  return identity_.claimed() ? "" : fingerprint_of(identity_.certificate_pem);
+}
+
+Task<void> Agent::poll() {
+  while (!scope_.cancelled()) {
+    co_await refresh_identity();
+    if (context_ && !listening_ && !scope_.cancelled()) listen();
+    on_network_change();
+    if (host_.host_facts().heartbeat.health == boards::Health::ready && changes_.phase().empty())
+      co_await backups_.poll();
+    world_.board.release_memory();
+    std::ignore = co_await async::with_timeout(loop_, agent_poll_interval, poll_now_.wait());
+  }
+}
+
+Task<void> Agent::refresh_identity() {
+  const Identity before = identity_;
+  std::shared_ptr<const tls::Context> context;
+  auto loaded = co_await async::run_on(world_.storage_lane, [&] {
+    keep_good_settings(world_.storage, options_.layout);
+    auto identity = load_identity(world_, options_.layout);
+    if (identity && *identity != before) context = identity->open(world_.entropy).value_or(nullptr);
+    return identity;
+  });
+  if (!context || identity_ != before) co_return;
+  identity_ = std::move(*loaded);
+  context_ = std::move(context);
+  if (!identity_.claimed()) {
+    Logger(log_, "management")
+        .info("unclaimed; waiting for `tripod adopt`", LogField("fingerprint", fingerprint()));
+  }
+}
+
+void Agent::listen() {
+  const bool everywhere = options_.listen_ip.empty();
+  auto bound = server_->listen(world_.network, {everywhere ? "::" : options_.listen_ip, port});
+  if (!bound && everywhere) bound = server_->listen(world_.network, {"0.0.0.0", port});
+  listening_ = bound.has_value();
+  if (!bound) return Logger(log_, "management").error(bound.error().message);
+  if (!everywhere) return;
+  discovery_.emplace(loop_,
+                     boards::DnsService{std::string(service_type), world_.board.hostname(), port});
+}
+
+Result<std::string> Agent::authenticate(const http::Exchange& exchange) const {
+  const http::Peer& peer = exchange.peer();
+  std::string_view ip = peer.address.ip;
+  if (ip.starts_with("::ffff:")) ip.remove_prefix(7);
+  if (!identity_.claimed()) {
+    const std::string& path = exchange.request().path;
+    if (path == "/v1/status" || path == "/v1/claim") return std::format("anonymous at {}", ip);
+    return fail(ErrorCode::denied, "this board is unclaimed");
+  }
+  if (!peer.certificate || !identity_.is_administrator(*peer.certificate) ||
+      peer.certificate->not_after < loop_.wall_now()) {
+    return fail(ErrorCode::denied,
+                "expected the client certificate of an administrator (group system:masters)");
+  }
+  return std::format("{} at {}", peer.certificate->common_name, ip);
+}
+
+Task<void> Agent::handle(std::unique_ptr<http::Exchange> exchange) {
+  auto answer = co_await route(exchange.get());
+  int status = 200;
+  if (!answer) {
+    status = 500;
+    for (const auto& [code, number] : http_statuses) {
+      if (answer.error() == code) status = number;
+    }
+    answer = json::Object{{"message", to_utf8(answer.error().message)}};
+  }
+  co_await http::send(*exchange, {status, {{"content-type", "application/json"}}},
+                      share(json::serialize(*answer)));
+}
+
+Agent::Answer Agent::route(http::Exchange* exchange) {
+  static constexpr std::pair<std::string_view, Answer (Agent::*)(Request*)> routes[] = {
+      {"GET /v1/status", &Agent::get_status},   {"GET /v1/logs", &Agent::get_logs},
+      {"GET /v1/profile", &Agent::get_profile}, {"GET /v1/disk", &Agent::get_disk},
+      {"DELETE /v1/disk", &Agent::delete_disk}, {"PUT /v1/snapshot", &Agent::put_snapshot},
+      {"POST /v1/change", &Agent::post_change}, {"POST /v1/confirm", &Agent::post_confirm},
+      {"POST /v1/power", &Agent::post_power},   {"POST /v1/backup", &Agent::post_backup},
+      {"POST /v1/claim", &Agent::post_claim}};
+  const http::RequestHead& head = exchange->request();
+  Request request{.exchange = exchange};
+  request.user = CO_TRY(authenticate(*exchange));
+  const auto query = CO_TRY(http::parse_query(head.query));
+  request.query.insert(query.begin(), query.end());
+  if (head.method == "POST") {
+    const Bytes body = CO_TRY(
+        co_await http::read_all(*exchange, identity_.claimed() ? message_bytes_max : 32 << 10));
+    request.body = CO_TRY(json::parse(body));
+  }
+  for (const auto& [name, handler] : routes) {
+    if (name == head.method + " " + head.path) co_return co_await (this->*handler)(&request);
+  }
+  co_return fail(ErrorCode::not_found, "no such route");
+}
+
+Agent::Answer Agent::get_status(Request*) {
+  // Taken first: whoever sees no change under way must see the outcome of the last one.
+  const std::string phase(changes_.phase());
+  json::Value status = co_await read_status(world_, options_.layout, host_.host_facts());
+  json::merge_over(status, json::Object{{"run", run_id_},
+                                        {"claimed", identity_.claimed()},
+                                        {"change", phase},
+                                        {"backupFailure", backups_.failure()}});
+  co_return status;
+}
+
+Agent::Answer Agent::get_logs(Request* request) {
+  auto& query = request->query;
+  const auto after = query["run"] == run_id_ ? to_number<std::uint64_t>(query["after"]) : 0;
+  json::Value log = CO_TRY(co_await log_.read(options_.layout, query["source"], after.value_or(0)));
+  json::set(log, {"run"}, json::Value(run_id_));
+  co_return log;
+}
+
+Agent::Answer Agent::get_profile(Request*) {
+  co_return co_await async::run_on(world_.storage_lane, [this] {
+    return read_profile(world_.storage, options_.layout).to_json();
+  });
+}
+
+Agent::Answer Agent::get_disk(Request* request) {
+  return async::run_on(disk_lane_, [this, path = request->query["path"]] {
+    return disk_usage(options_.layout, path);
+  });
+}
+
+Agent::Answer Agent::delete_disk(Request* request) {
+  const std::string path = request->query["path"];
+  CO_TRY(
+      co_await async::run_on(disk_lane_, [&] { return remove_from_disk(options_.layout, path); }));
+  co_await log_.audit(options_.layout, std::format("{}: removed {}", request->user, path));
+  co_return json::Object();
+}
+
+Agent::Answer Agent::put_snapshot(Request* request) {
+  CO_TRY(co_await changes_.receive_snapshot(request->exchange));
+  co_await log_.audit(options_.layout, request->user + ": uploaded a snapshot");
+  co_return json::Object();
+}
+
+Agent::Answer Agent::post_change(Request* request) {
+  return changes_.begin(std::move(request->body), request->user);
+}
+
+Agent::Answer Agent::post_confirm(Request* request) {
+  CO_TRY(
+      co_await changes_.confirm(std::string(json::get_string(request->body, "id")), request->user));
+  reload();
+  co_return json::Object();
+}
+
+Agent::Answer Agent::post_power(Request* request) {
+  using enum PowerAction;
+  const std::string_view name = json::get_string(request->body, "action");
+  if (name != "reboot" && name != "shutdown" && name != "reset")
+    co_return fail(ErrorCode::invalid, "action: expected reboot, shutdown or reset");
+  co_await log_.audit(options_.layout, std::format("{}: {} requested", request->user, name));
+  if (name == "reset") CO_TRY(changes_.check_idle());
+  CO_TRY(host_.power(name == "reboot" ? reboot : name == "reset" ? reset : shutdown));
+  co_return json::Object();
+}
+
+Agent::Answer Agent::post_backup(Request* request) {
+  const std::string_view target = json::get_string(request->body, "target");
+  const std::string record =
+      json::serialize(json::Object{{"time", to_rfc3339(loop_.wall_now())}, {"target", target}});
+  const Layout& layout = options_.layout;
+  CO_TRY(co_await async::run_on(world_.storage_lane, [&]() -> Result<> {
+    if (json::get_bool(request->body, "scheduled"))
+      TRY(write_private(world_.storage, layout.state("last-scheduled-backup.json"), record));
+    return write_private(world_.storage, layout.state("last-backup.json"), record);
+  }));
+  co_await log_.audit(layout, std::format("{}: backup to {}", request->user, target));
+  co_return json::Object();
+}
+
+Agent::Answer Agent::post_claim(Request* request) {
+  if (identity_.claimed() || claiming_)
+    co_return fail(ErrorCode::conflict, "this board has an owner already");
+  const Identity owner = Identity::from_json(request->body);
+  claiming_ = true;
+  auto context = co_await async::run_on(
+      world_.storage_lane, [&]() -> Result<std::shared_ptr<const tls::Context>> {
+        if (!is_blank(world_.storage, options_.layout))
+          return fail(ErrorCode::conflict, "this board has settings or data");
+        if (!pki::is_signed_by(owner.certificate_pem, owner.authority_pem))
+          return fail(ErrorCode::invalid, "expected an authority, and a certificate signed by it");
+        auto opened = TRY(owner.open(world_.entropy));
+        TRY(save_identity(world_.storage, options_.layout, owner));
+        return opened;
+      });
+  claiming_ = false;
+  context_ = CO_TRY(std::move(context));
+  identity_ = owner;
+  if (const auto time = parse_rfc3339(json::get_string(request->body, "time")))
+    host_.advance_clock(*time);
+  co_await log_.audit(options_.layout, request->user + ": claimed this board");
+  co_return json::Object();
+}
+
+}  // namespace tripod::management

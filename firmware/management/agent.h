@@ -1,0 +1,81 @@
+#pragma once
+// The management API of a board: listener, authentication and routes (README.md). Loop thread only.
+
+#include "firmware/management/backup_schedule.h"
+#include "firmware/management/changes/changes.h"
+#include "firmware/management/identity.h"
+#include "platform/boards/net/mdns/service_discovery.h"
+#include "platform/http/server.h"
+#include "platform/linux/machine.h"
+#include "platform/quota/door.h"
+
+namespace tripod::management {
+
+class Agent final : public http::Handler {
+ public:
+  struct Options {
+    Layout layout;
+    std::string program = "/proc/self/exe";
+    std::string listen_ip = {};              // empty: all addresses, and answer discovery
+    std::optional<JournalEntry> trial = {};  // from Journal::recover()
+  };
+
+  Agent(Options options, linux_os::Machine& machine, Host& host, LogStore& log);
+
+  void start();
+  /// Before it is destroyed.
+  Task<void> stop();
+  void on_network_change();
+  void on_child_end(const boards::ChildEnd& end) { backups_.on_child_end(end); }
+  /// The files may have changed.
+  void reload() { poll_now_.notify(); }
+  /// Empty unless the board is unclaimed.
+  std::string fingerprint() const;
+
+  Task<void> handle(std::unique_ptr<http::Exchange> exchange) override;
+
+ private:
+  struct Request;
+  using Answer = Task<Result<json::Value>>;
+
+  Task<void> poll();
+  Task<void> refresh_identity();
+  void listen();
+  Result<std::string> authenticate(const http::Exchange& exchange) const;
+  Answer route(http::Exchange* exchange);
+
+  Answer get_status(Request* request);
+  Answer get_logs(Request* request);
+  Answer get_profile(Request* request);
+  Answer get_disk(Request* request);
+  Answer delete_disk(Request* request);
+  Answer put_snapshot(Request* request);
+  Answer post_change(Request* request);
+  Answer post_confirm(Request* request);
+  Answer post_power(Request* request);
+  Answer post_backup(Request* request);
+  Answer post_claim(Request* request);
+
+  Options options_;
+  linux_os::Loop& loop_;
+  os::World world_;
+  Host& host_;
+  LogStore& log_;
+  Scope scope_;
+  linux_os::WorkerLane disk_lane_;  // a walk over volumes may take minutes
+
+  Changes changes_;
+  BackupSchedule backups_;
+  quota::Ledger ledger_;
+  quota::Door handshakes_;
+  std::unique_ptr<http::Server> server_;
+  std::optional<boards::ServiceResponder> discovery_;
+  std::string run_id_;  // tells clients that the supervisor has restarted
+  Identity identity_;
+  std::shared_ptr<const tls::Context> context_;
+  async::Signal poll_now_;
+  bool listening_ = false;
+  bool claiming_ = false;
+};
+
+}  // namespace tripod::management

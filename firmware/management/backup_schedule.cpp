@@ -1,0 +1,72 @@
+#include "firmware/management/backup_schedule.h"
+
+#include "firmware/management/profile.h"
+#include "firmware/node/config/stored_data.h"
+#include "platform/async/sync.h"
+#include "platform/base/encoding/utf8.h"
+#include "platform/base/text.h"
+
+namespace tripod::management {
+namespace {
+
+constexpr std::chrono::seconds retry_interval = std::chrono::minutes(10);
+constexpr Duration job_timeout = std::chrono::minutes(30);
+
+/// The interval, if a backup is due.
+std::optional<std::chrono::seconds> due_interval(os::Storage& storage, const Layout& layout,
+                                                 WallTime now) {
+  const auto file = node::read_config_file(storage, layout.settings_file, {});
+  if (!file || file->config.backup.target.empty()) return std::nullopt;
+  const node::BackupSection& backup = file->config.backup;
+  const json::Value record = read_record(storage, layout.state("last-scheduled-backup.json"));
+  const auto last = parse_rfc3339(json::get_string(record, "time"));
+  if (last && std::chrono::abs(now - *last) < backup.interval &&
+      json::get_string(record, "target") == backup.target) {
+    return std::nullopt;
+  }
+  return backup.interval;
+}
+
+}  // namespace
+
+Task<void> BackupSchedule::poll() {
+  const MonotonicTime now = world_.clock.now();
+  if (job_.pid != 0) {
+    if (now - *started_ > job_timeout) kill_job();
+    co_return;
+  }
+  const auto interval =
+      co_await async::run_on(world_.storage_lane, [this, time = world_.clock.wall_now()] {
+        return due_interval(world_.storage, layout_, time);
+      });
+  if (!interval) {
+    failure_.clear();
+    started_.reset();
+    co_return;
+  }
+  if (started_ && now - *started_ < std::min(*interval, retry_interval)) co_return;
+  started_ = now;
+  auto child = boards::start_child(
+      {.program = program_, .arguments = {"backup-job", layout_.settings_file}});
+  if (child) {
+    job_ = std::move(*child);
+  } else {
+    failure_ = child.error().message;
+  }
+}
+
+void BackupSchedule::kill_job() {
+  constexpr int signal_kill = 9;
+  boards::signal_child(job_.pid, signal_kill);
+}
+
+void BackupSchedule::on_child_end(const boards::ChildEnd& end) {
+  if (end.pid != job_.pid) return;
+  const std::string output = to_utf8(trim(boards::read_available(job_.output.get()).value_or("")));
+  const std::string last_line = output.substr(output.rfind('\n') + 1);
+  job_ = {};
+  failure_ = end.signal != 0 ? end.text : end.exit_code != 0 ? last_line : "";
+  if (!failure_.empty()) log_.error("the scheduled backup failed", LogField("why", failure_));
+}
+
+}  // namespace tripod::management

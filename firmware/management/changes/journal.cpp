@@ -1,0 +1,90 @@
+#include "firmware/management/changes/journal.h"
+
+#include <format>
+
+#include "platform/base/hash/sha256.h"
+
+namespace tripod::management {
+
+Result<> Journal::write(const JournalEntry& entry) {
+  return write_private(storage_, layout_.state("change.json"),
+                       json::serialize(json::Object{{"id", entry.id},
+                                                    {"profile", entry.profile.to_json()},
+                                                    {"etcdDir", entry.etcd_dir},
+                                                    {"trialSeconds", entry.trial_s},
+                                                    {"needsReady", entry.needs_ready},
+                                                    {"skipOnce", entry.skip_once}}));
+}
+
+Result<> Journal::install(const Profile& profile) {
+  return layout_.unlock([&]() -> Result<> {
+    for (const auto& [path, content] : profile.files) TRY(write_private(storage_, path, content));
+    return write_private(storage_, layout_.settings_file, profile.settings);
+  });
+}
+
+Result<> Journal::swap_data(const JournalEntry& entry) {
+  const std::string& folder = entry.etcd_dir;
+  if (folder.empty() || !storage_.exists(staged_dir(folder))) return {};
+  if (storage_.exists(folder))
+    TRY(storage_.rename_file(folder, std::format("{}-replaced-{}", folder, entry.id)));
+  return storage_.rename_file(staged_dir(folder), folder);
+}
+
+Result<> Journal::keep_copy(const std::string& path, BytesView content) {
+  if (path.ends_with(".crt") || path.ends_with(".key")) return {};
+  const std::string name = path.substr(path.rfind('/') + 1);
+  return write_private(storage_,
+                       std::format("{}/pki/replaced/{}-{}", layout_.data_dir, name,
+                                   to_hex(sha256(content)).substr(0, 8)),
+                       content);
+}
+
+void Journal::keep_rejected_files(const Profile& old) {
+  for (const auto& [path, content] : old.files) {
+    const auto rejected = storage_.read_file(path, profile_file_bytes_max);
+    if (!rejected || *rejected == content) continue;
+    std::ignore = keep_copy(path, *rejected);
+  }
+}
+
+Result<> Journal::replay(const JournalEntry& entry, std::string_view why) {
+  if (entry.trial_s > 0) keep_rejected_files(entry.profile);
+  if (auto swapped = swap_data(entry); !swapped) {
+    // As for a mount point, which cannot be renamed. Nothing has changed yet.
+    if (storage_.exists(entry.etcd_dir) && storage_.exists(staged_dir(entry.etcd_dir)))
+      return close(entry.id, swapped.error().message);
+    return swapped;
+  }
+  TRY(install(entry.profile));
+  return close(entry.id, entry.trial_s > 0 ? std::format("rolled back: {}", why) : "");
+}
+
+Result<> Journal::close(const std::string& id, std::string_view failure) {
+  // The rename is the commit: it is synced, and needs no free space.
+  const std::string outcome = layout_.state("last-change.json");
+  TRY(storage_.rename_file(layout_.state("change.json"), outcome));
+  std::ignore = write_private(storage_, outcome,
+                              json::serialize(json::Object{{"id", id}, {"failure", failure}}));
+  return {};
+}
+
+Result<std::optional<JournalEntry>> Journal::recover() {
+  if (!is_open()) return std::nullopt;
+  const json::Value record = read_record(storage_, layout_.state("change.json"));
+  const json::Value* profile = json::find(record, "profile");
+  if (profile == nullptr) {
+    TRY(close("", "its journal was damaged"));
+    return std::nullopt;
+  }
+  JournalEntry entry{.id = std::string(json::get_string(record, "id")),
+                     .etcd_dir = std::string(json::get_string(record, "etcdDir")),
+                     .trial_s = json::get_int(record, "trialSeconds").value_or(0),
+                     .needs_ready = json::get_bool(record, "needsReady")};
+  entry.profile = TRY(Profile::from_json(*profile));
+  if (json::get_bool(record, "skipOnce") && write(entry)) return entry;
+  TRY(replay(entry, "the board restarted before the change was confirmed"));
+  return std::nullopt;
+}
+
+}  // namespace tripod::management

@@ -1,0 +1,134 @@
+#include "firmware/management/changes/validation.h"
+
+#include <format>
+
+#include "firmware/node/check_files.h"
+#include "firmware/node/config/plausible.h"
+#include "firmware/node/config/stored_data.h"
+
+namespace tripod::management {
+namespace {
+
+/// The file system as it will be with the profile installed; read-only.
+class OverlayStorage final : public os::Storage {
+ public:
+  OverlayStorage(os::Storage& lower, const Profile& profile)
+      : lower_(lower), files_(profile.files) {
+    files_[profile.settings_file] = profile.settings;
+  }
+
+  std::string vfs_name() const override { return lower_.vfs_name(); }
+  Result<Bytes> read_file(const std::string& path, std::size_t bytes_max) override {
+    const auto found = files_.find(path);
+    if (found == files_.end()) return lower_.read_file(path, bytes_max);
+    if (found->second.size() <= bytes_max) return found->second;
+    return fail(ErrorCode::too_large, std::format("{}: more than {} bytes", path, bytes_max));
+  }
+  bool exists(const std::string& path) override {
+    return files_.contains(path) || lower_.exists(path);
+  }
+  Result<std::vector<std::string>> list(const std::string& path) override {
+    return lower_.list(path);
+  }
+  Result<std::uint64_t> free_bytes(const std::string& path) override {
+    return lower_.free_bytes(path);
+  }
+  Result<> replace_file(const std::string&, BytesView, unsigned) override { return read_only(); }
+  Result<std::unique_ptr<os::FileWriter>> create_file(const std::string&, unsigned) override {
+    return read_only();
+  }
+  Result<> rename_file(const std::string&, const std::string&) override { return read_only(); }
+  Result<> make_directories(const std::string&, unsigned) override { return read_only(); }
+  Result<> remove_file(const std::string&) override { return read_only(); }
+
+ private:
+  static std::unexpected<Error> read_only() { return fail(ErrorCode::denied, "read-only"); }
+
+  os::Storage& lower_;
+  std::map<std::string, Bytes> files_;
+};
+
+Result<> check_paths(os::Storage& storage, const Layout& layout, const Profile& next) {
+  const std::string keys = layout.data_dir + "/pki/";
+  const std::string beside = folder_of(layout.settings_file) + "/";
+  for (const auto& [path, content] : next.files) {
+    const auto existing = storage.read_file(path, profile_file_bytes_max);
+    const auto child = next.files.lower_bound(path + "/");
+    if ((!path.starts_with(keys) && !path.starts_with(beside)) || path.contains("/.") ||
+        path.contains('\0') || path.ends_with('/') || path == layout.settings_file ||
+        (!existing && existing.error() != ErrorCode::not_found) ||
+        (child != next.files.end() && child->first.starts_with(path + "/"))) {
+      return fail(ErrorCode::invalid,
+                  std::format("{}: expected a file below {} or {}", path, keys, beside));
+    }
+  }
+  return {};
+}
+
+/// These would separate the board from its data.
+Result<> check_same_data(const node::Config& old, const node::Config& next, ChangeScope scope) {
+  using Pair = std::pair<const std::string*, const std::string*>;
+  for (const auto& [before, after] :
+       {Pair(&old.name, &next.name), Pair(&old.etcd.options.name, &next.etcd.options.name),
+        Pair(&old.etcd.options.data_dir, &next.etcd.options.data_dir),
+        Pair(&old.apiserver.etcd_prefix, &next.apiserver.etcd_prefix)}) {
+    if (*before == *after) continue;
+    return fail(ErrorCode::invalid,
+                std::format("{}: this board's data belong to \"{}\"", next.where(after), *before));
+  }
+  if (scope.on_trial && old.board.data_disk != next.board.data_disk) {
+    return fail(ErrorCode::invalid,
+                "[board] data-disk moves the data, which cannot be undone; add --no-rollback");
+  }
+  if (scope.on_trial && next.etcd.options.force_new_cluster && !old.etcd.options.force_new_cluster)
+    return fail(ErrorCode::invalid, "[etcd] force-new-cluster: use `tripod recover`");
+  return {};
+}
+
+}  // namespace
+
+Result<node::Config> validate(os::World world, const Layout& layout, const Profile& next,
+                              ChangeScope scope) {
+  TRY(check_paths(world.storage, layout, next));
+  OverlayStorage overlay(world.storage, next);
+  node::Config config = TRY(node::read_config_file(overlay, layout.settings_file, {})).config;
+  TRY(node::check_plausible(config));
+  auto old = node::read_config_file(world.storage, layout.settings_file, {});
+  if (!old) old = node::read_config_file(world.storage, layout.state("last-good.ini"), {});
+  if (const std::string& folder = old ? old->config.data_dir : layout.data_dir;
+      config.data_dir != folder) {
+    return fail(ErrorCode::invalid, std::format("{}: this board's data are in {}",
+                                                config.where(&config.data_dir), folder));
+  }
+  if (old && !old->config.board.data_disk.empty() &&
+      config.board.data_disk != old->config.board.data_disk &&
+      (world.storage.exists(layout.data_dir + "/data-disk-uuid") ||
+       world.storage.exists(layout.data_dir + "/data-disk-owner"))) {
+    return fail(ErrorCode::invalid,
+                "[board] data-disk: the board's data are on that disk; to go on without them, use "
+                "`tripod board reset`");
+  }
+  if (old && scope.keeps_data) TRY(check_same_data(old->config, config, scope));
+  TRY(node::check_files(
+      config, {world.executor, world.clock, world.network, overlay, world.storage_lane,
+               world.log_lane, world.crypto_lane, world.entropy, world.board, world.log}));
+  return config;
+}
+
+std::vector<std::string> changed_names(BytesView old_settings, const Profile& next) {
+  std::map<std::string, std::array<std::optional<std::string>, 2>> values;
+  for (const bool is_next : {false, true}) {
+    for (const ini::Entry& entry : ini::parse(is_next ? BytesView(next.settings) : old_settings, "")
+                                       .value_or(std::vector<ini::Entry>())) {
+      values[entry.section + "." + entry.key][is_next] = entry.value;
+    }
+  }
+  std::vector<std::string> names;
+  for (const auto& [name, both] : values) {
+    if (both[0] != both[1]) names.push_back(name);
+  }
+  for (const auto& [path, content] : next.files) names.push_back(path);
+  return names;
+}
+
+}  // namespace tripod::management

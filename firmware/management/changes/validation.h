@@ -1,0 +1,21 @@
+#pragma once
+// Checks a profile as `tripod check-config` would once it is installed. Writes nothing. Blocks.
+
+#include "firmware/management/profile.h"
+#include "platform/os/board.h"
+
+namespace tripod::management {
+
+struct ChangeScope {
+  bool keeps_data = true;
+  bool on_trial = true;
+};
+
+/// `next` has the files that change.
+Result<node::Config> validate(os::World world, const Layout& layout, const Profile& next,
+                              ChangeScope scope);
+
+/// The names of the keys and files that differ, without their values.
+std::vector<std::string> changed_names(BytesView old_settings, const Profile& next);
+
+}  // namespace tripod::management

@@ -1,0 +1,50 @@
+#include "firmware/management/disk.h"
+
+#include <algorithm>
+
+#include "platform/base/encoding/utf8.h"
+#include "platform/boards/containers/pod_ground.h"
+#include "platform/boards/system/host.h"
+#include "platform/linux/files/file_reader.h"
+
+namespace tripod::management {
+
+Result<json::Value> disk_usage(const Layout& layout, const std::string& path) {
+  constexpr std::size_t entries_max = 50;
+  boards::PodGround ground;
+  const std::string root = boards::real_path(layout.data_dir);
+  const std::string folder = path.empty() ? root : root + "/" + path;
+  if (boards::real_path(folder) != folder || ground.kind_of(folder) != "directory")
+    return fail(ErrorCode::not_found, path + ": no such folder in " + layout.data_dir);
+  std::vector<std::pair<std::uint64_t, std::string>> sizes;
+  for (const std::string& name : ground.names_in(folder)) {
+    const std::string child = folder + "/" + name;
+    const std::string kind = boards::real_path(child) == child ? ground.kind_of(child) : "link";
+    std::uint64_t bytes = kind == "directory" ? ground.folder_use(child).bytes : 0;
+    if (kind == "file") {
+      if (const auto file = linux_os::open_file(child)) bytes = (*file)->size_bytes();
+    }
+    sizes.emplace_back(bytes, child.substr(root.size() + 1));
+  }
+  std::ranges::sort(sizes, std::greater());
+  sizes.resize(std::min(sizes.size(), entries_max));
+  json::Array entries;
+  for (const auto& [bytes, name] : sizes)
+    entries.push_back(json::Object{{"path", to_utf8(name)}, {"bytes", bytes}});
+  return json::Object{{"entries", std::move(entries)}};
+}
+
+Result<> remove_from_disk(const Layout& layout, const std::string& path) {
+  constexpr std::string_view removable[] = {"host/", "volumes/",   "kubelet/pods/",
+                                            "log/",  "snapshots/", "etcd-replaced-"};
+  if (path.contains('\0') ||
+      std::ranges::none_of(removable, [&](auto prefix) { return path.starts_with(prefix); })) {
+    return fail(ErrorCode::invalid,
+                path +
+                    ": expected etcd-replaced-*, or a path inside host, volumes, kubelet/pods, "
+                    "log or snapshots");
+  }
+  return boards::remove_beneath(layout.data_dir, path);
+}
+
+}  // namespace tripod::management

@@ -1,0 +1,14 @@
+#pragma once
+// Shows and frees the space of the data directory. Paths are relative to it. Calls block.
+
+#include "firmware/management/host.h"
+#include "platform/json/json.h"
+
+namespace tripod::management {
+
+/// {entries: [{path, bytes}]}: the 50 largest in the folder.
+Result<json::Value> disk_usage(const Layout& layout, const std::string& path);
+/// Only what the board runs without: data of pods, logs, snapshots and replaced etcd data.
+Result<> remove_from_disk(const Layout& layout, const std::string& path);
+
+}  // namespace tripod::management

@@ -1,0 +1,54 @@
+#pragma once
+// What the management API needs of the process that supervises the server. Loop thread only.
+
+#include <functional>
+
+#include "firmware/node/config/config.h"
+#include "platform/async/task.h"
+#include "platform/boards/supervise/heartbeat.h"
+
+namespace tripod::management {
+
+/// Where a board keeps its files.
+struct Layout {
+  using Write = std::function<Result<>()>;
+
+  std::string settings_file;
+  std::string data_dir;
+  /// Runs a write to the folder of settings_file, which a card mounts read-only. Any thread.
+  std::function<Result<>(const Write&)> unlock = [](const Write& write) { return write(); };
+
+  std::string state(std::string_view name) const {
+    return data_dir + "/board/" + std::string(name);
+  }
+};
+
+struct HostFacts {
+  std::string version;
+  std::string model;  // "raspberry-pi-4"; empty under another operating system
+  int server_pid = 0;
+  boards::Heartbeat heartbeat;
+  int restarts = 0;
+  std::string last_end;  // of the server
+  std::string problem;   // why it is not started
+  bool update_on_trial = false;
+};
+
+enum class PowerAction : std::uint8_t { reboot, shutdown, reset };
+
+class Host {
+ public:
+  virtual ~Host() = default;
+  virtual HostFacts host_facts() const = 0;
+  /// Whether a restart of the server is too little for these settings.
+  virtual bool needs_reboot(const node::Config& next) const = 0;
+  /// Its pods keep running.
+  virtual Task<void> stop_server() = 0;
+  virtual void resume_server() = 0;
+  /// A blank card has only the time of its image, at which new certificates are not valid yet.
+  virtual void advance_clock(WallTime time) = 0;
+  /// Begins it. The machine stays up long enough for an answer.
+  virtual Result<> power(PowerAction action) = 0;
+};
+
+}  // namespace tripod::management

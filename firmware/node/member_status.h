@@ -1,0 +1,18 @@
+#pragma once
+// The board's etcd member as the management API shows it, and its address in the list of members.
+// Loop thread only.
+
+#include "firmware/etcd/member.h"
+#include "firmware/node/config/config.h"
+#include "platform/json/json.h"
+
+namespace tripod::node {
+
+/// Needs no quorum. Null without a member.
+Task<json::Value> member_status(etcd::Member* member, const Config* config);
+
+/// If the member listens at its advertised peer URLs and at none of its recorded ones, the board
+/// has another address now: this records it, as `etcdctl member update` would.
+Task<void> record_new_address(etcd::Member* member);
+
+}  // namespace tripod::node
