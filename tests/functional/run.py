@@ -25,7 +25,7 @@ sys.path.insert(0, str(HERE))
 from harness import Failure, Harness, Skip, diagnostics, tripod_cluster  # noqa: E402
 
 NOT_STORIES = {"attackers", "csi_driver", "device_drivers", "harness", "image_files", "login_services", "netlab", "pair", "pod_lab",
-               "property_objects", "run", "siege", "small_machine", "wall_clock", "web_lab", "webhook_server", "workload"}
+               "property_objects", "run", "siege", "small_machine", "wall_clock", "web_lab", "webhook_server", "workload", "drills", "managed_lab"}
 TEST_SECONDS_MAX = 240
 JOBS = 4  # stories wait more than they compute
 

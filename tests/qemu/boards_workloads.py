@@ -14,7 +14,7 @@ import pod_registries
 import pod_steps
 import single_board
 from emulated_boards import SEGMENT, monitor
-from harness import peer, run
+from harness import peer, run, tripod_cluster
 from pod_steps import apply, container, get, kubectl, pod
 
 ON_REQUEST = True
@@ -90,7 +90,7 @@ def test_two_pods_speak_through_wireguard(t):
 
 
 def test_nfs_is_written_and_read_back(t):
-    """The server is the kernel's, in a pod."""
+    """The server is the kernel's, in a pod. The board's scheduled backup goes there, too."""
     serve = ("mkdir -p /var/lib/nfs; touch /var/lib/nfs/etab /etc/exports; mount -t nfsd nfsd /proc/fs/nfsd; cd /proc/fs/nfsd; "
              "echo -3 > versions; echo 10 > nfsv4gracetime; exportfs -o rw,fsid=0,insecure,no_root_squash '*:/export'; rpc.mountd -N 3; "
              "echo tcp 2049 > portlist; echo 2 > threads; trap 'echo 0 > threads; exit' TERM; echo up; sleep 1d & wait")
@@ -103,7 +103,12 @@ def test_nfs_is_written_and_read_back(t):
     start(t, "reader", "grep ' /v ' /proc/mounts; md5sum /v/data", share)
     log = wait_log(t, "reader", r"\w{32}")
     assert digest in log and "vers=4.2" in log, log
-    for name in ("reader", "nfs"):
+    tripod = [tripod_cluster.program("tripod"), "config", "set", "--kubeconfig", t.cluster.board(1).kubeconfig]
+    run([*tripod, f"backup.target=nfs://{share['/v']['nfs']['server']}/"], timeout=600)
+    start(t, "backups", "until tar -tf /v/tripod-*.backup; do sleep 5; done", share)
+    wait_log(t, "backups", "state.db.gz")
+    run([*tripod, "backup.target-"], timeout=600)
+    for name in ("backups", "reader", "nfs"):
         kubectl(t, "delete", "pod", name)
 
 

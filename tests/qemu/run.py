@@ -23,7 +23,8 @@ sys.path.append(str(HERE))
 import run as functional  # noqa: E402 - the runner of tests/functional, whose harness these stories use
 import emulated_boards  # noqa: E402
 
-NOT_STORIES = {"run", "segment", "cluster_checks", "update_steps", "pod_steps", "web_steps", "single_board", "device_tree"}
+NOT_STORIES = {"run", "segment", "cluster_checks", "update_steps", "pod_steps", "web_steps", "single_board", "device_tree", "browser",
+               "managed_cards"}
 TEST_SECONDS_MAX = 420  # software emulation on a busy machine
 BOOT_SECONDS = 240
 
@@ -58,6 +59,7 @@ class Run(functional.Run):
         cluster.wait_balancer()
 
     def leave(self, cluster, folder):
+        cluster.cleanups.close()
         if self.options.keep:
             print(f"  kept: {folder}")
             return

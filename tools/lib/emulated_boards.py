@@ -29,7 +29,7 @@ from tripod_cluster import (API_PORT, BALANCER_PORT, CLIENT_PORT, ROOT, ClusterE
 HERE = Path(__file__).resolve().parent
 SEGMENT = "10.77.0."
 SHARED_IP = f"{SEGMENT}10"  # of the board that balances
-FORWARDED = (CLIENT_PORT, API_PORT, BALANCER_PORT)
+FORWARDED = (CLIENT_PORT, API_PORT, BALANCER_PORT, 6445)  # the last: the management API
 DISK_MIB = 1024
 POD_MEMORY_MIB = 1024  # of a board that runs pods, as a Raspberry Pi 3 has
 PHASE = re.compile(r"tripod: phase (\S+) ([0-9.]+)")
@@ -262,6 +262,7 @@ class EmulatedCluster:
         self.admin_conf = self.folder / "admin.conf"
         self.nodes = Process("hollow-nodes", self.folder, [], self.admin_conf)
         self.stores, self.members = [], self.boards
+        self.cleanups = contextlib.ExitStack()  # of what several tests share
         self.made = {}  # by a board's row: what is on each of its images
 
     def recorded_prefix(self):

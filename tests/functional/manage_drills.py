@@ -1,0 +1,43 @@
+"""The drills, on machines that run the package's service. tests/qemu/boards_drills.py has them on cards."""
+
+import drills
+from managed_lab import Place
+
+PLACE, CLUSTER, LONG, SECONDS_MAX = Place(), False, True, 480
+
+
+def test_blank_machines_are_found_and_adopted(t):
+    found = drills.adopt(t.cluster, "--no-pods")
+    assert [each["fingerprint"] for each in found] == [board.fingerprint for board in t.cluster.boards], found
+
+
+def test_only_administrators_are_served(t):
+    drills.only_administrators_are_served(t, t.cluster)
+
+
+def test_a_setting_that_cuts_a_board_off(t):
+    drills.setting_cuts_a_board_off(t.cluster)
+
+
+def test_a_power_cut_during_config(t):
+    drills.power_cut_during_config(t.cluster)
+
+
+def test_a_full_disk(t):
+    drills.full_disk(t.cluster)
+
+
+def test_one_machine_dead(t):
+    drills.one_card_dead(t.cluster)
+
+
+def test_two_machines_dead(t):
+    drills.two_cards_dead(t.cluster)
+
+
+def test_all_machines_dead(t):
+    drills.all_cards_dead(t.cluster)
+
+
+def test_another_subnet(t):
+    drills.another_subnet(t.cluster)

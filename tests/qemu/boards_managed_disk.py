@@ -1,0 +1,42 @@
+"""An adopted board whose data are on a second disk. The tests build on each other."""
+
+import single_board
+from harness import run
+from managed_cards import Cards
+
+CLUSTER, ON_REQUEST, TEST_SECONDS_MAX = False, True, 900
+OPTIONS = single_board.options("qemu-q35", memory_mib=512, firmware=True)
+
+
+def test_a_new_card_is_restored_beside_the_old_disk(t):
+    lab = t.cluster.lab = Cards(t)
+    t.cluster.cleanups.push(lab.stack)
+    board, ssd, backup = t.cluster.board(1), lab.folder / "ssd", lab.folder / "lab.backup"
+    run(["truncate", "-s", "256M", ssd])
+    board.devices = ["-drive", f"if=none,id=ssd,format=raw,file={ssd}", "-device", "nvme,drive=ssd,serial=ssd"]
+    lab.insert_blank(1)
+    lab.wait_discovered(1)
+    lab.tripod("adopt", "--dir", lab.home, "--address", f"{lab.address(1)}/24", "--ntp-servers", f"{lab.subnet}.1", "--no-pods", "--yes",
+               "board.data-disk=/dev/nvme0n1")
+    lab.write_data()
+    lab.tripod("backup", backup)
+    lab.write_data()
+    lab.refused("data are on that disk", "config", "set", "board.data-disk-", "--no-rollback")
+    lab.tripod("shutdown", "--all", "--yes")
+    board.wait_gone(lab.timeout)
+    run(["/sbin/debugfs", "-w", "-f", "-", ssd], stdin="mkdir volumes\nmkdir volumes/photos\n")
+    lab.insert_blank(1)
+    lab.wait_discovered(1)
+    lab.tripod("restore", backup, "--dir", lab.home, "--yes")
+    assert lab.kubectl("get", "secrets", "-o=name").out == "secret/data-0\n"
+    assert "volumes/photos" in lab.tripod("disk", "usage", "board-1", "volumes").out
+    assert "raft.db" in lab.tripod("disk", "usage", "board-1", "etcd-replaced-1/etcd").out
+
+
+def test_a_reset_erases_the_disk_too(t):
+    lab = t.cluster.lab
+    lab.refused("last copy", "board", "reset", "board-1", "--yes")
+    assert "ext4" in run(["/sbin/blkid", "-p", lab.folder / "ssd"]).out
+    lab.tripod("board", "reset", "board-1", "--yes", "--force")
+    lab.wait_discovered(1)
+    assert run(["/sbin/blkid", "-p", lab.folder / "ssd"], check=False).out == ""
