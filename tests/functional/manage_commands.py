@@ -20,7 +20,7 @@ def test_status(t):
     drills.adopt(lab, "--no-pods")
     lab.until("leader and holder are known", lambda: (status := lab.status())["leader"] and status["holder"])
     text = lab.tripod("status").out
-    assert text.count(" ready ") == 3 and "no backup has been made\n  -> tripod backup FILE" in text, text
+    assert text.count(" ready ") == 3 and "no board knows of a backup\n  -> tripod backup FILE" in text, text
     lab.refused("there are board-1, board-2, board-3", "logs", "board-9")
 
 
@@ -32,7 +32,8 @@ def test_settings_are_validated_and_changed(t):
                                 ("etcd.force-new-cluster=true", "tripod recover"), ("apiserver.token-auth-file=/none", "no such file"),
                                 (f"apiserver.audit-policy-file=@{t.write('bad', '[')}", "audit-policy-file"), ("alerts.webhook=a\nb", "one line")):
         lab.refused(message, "config", "set", assignment)
-    assert "would change" in lab.tripod("config", "set", "node.log-level=debug", "--dry-run").out
+    tried = lab.tripod("config", "set", "node.log-level=debug", "--dry-run")
+    assert "would change" in tried.out and "board-2: differs in node.log-level\n" in tried.err, tried
     assert lab.tripod("config", "get").out == before
     assignment = f"apiserver.token-auth-file=@{t.write('tokens.csv', 'secret-token,ada,1')}"
     assert len(lab.tripod("config", "set", assignment, "-o", "json").json()["changed"]) == 3
@@ -115,6 +116,7 @@ def test_a_board_is_reset_and_comes_back(t):
     lab = t.cluster
     lab.refused("nothing was changed", "board", "reset", "board-3", stdin="no\n")
     lab.tripod("board", "reset", "board-3", "--yes")
+    lab.wait_problem("start a blank board")
     assert [each["name"] for each in lab.status()["boards"]] == ["board-1", "board-2"]
     assert lab.until("the nodes", lambda: lab.kubectl("get", "nodes", "-o=name")).out == "" and not os.listdir(lab.boards[2].data / "pki")
     lab.tripod("board", "replace", "board-3", "--yes")

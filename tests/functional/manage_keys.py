@@ -43,7 +43,7 @@ def test_everything_has_expired_and_no_board_signs(t):
 def test_the_authorities_are_rotated(t):
     lab = t.cluster
     lab.tripod("config", "set", "node.ca-key-file=/var/lib/tripod/pki/ca.key", "node.etcd-ca-key-file=/var/lib/tripod/pki/etcd-ca.key")
-    lab.refused("no rotation has begun", "certs", "rotate", "--finish", "--yes")
+    lab.refused("no rotation has begun", "certs", "rotate", "--finish")
     lab.tripod("certs", "rotate", "--yes")
     old = shutil.copy(lab.home / "admin.conf", t.folder / "old.conf")
     root = ("get", "configmap", "kube-root-ca.crt", "-o", r"jsonpath={.data.ca\.crt}")
@@ -91,7 +91,7 @@ def test_a_scheduled_backup_restores_the_running_cluster(t):
     def credentials(key):
         return "backup.s3-credentials-file=@" + str(t.write("s3", f"[default]\naws_access_key_id = {key}\naws_secret_access_key = secret\n"))
     lab.tripod("config", "set", "--board=board-2", "backup.target=s3://bucket/lab", f"backup.s3-endpoint=http://{lab.subnet}.1:9000",
-               credentials("wrong"), "backup.interval=30s", "backup.retention=1", "backup.passphrase-file=@" + str(t.write("words", "a b\r\n")))
+               credentials("wrong"), "backup.interval=30s", "backup.retention=1", "backup.passphrase-file=@" + str(t.write("words", "a b \r\n")))
     lab.until("status has the failure", lambda: "403 InvalidAccessKeyId" in lab.tripod("status", check=False).out)
     lab.tripod("config", "set", "--board=board-2", credentials("key"))
     t.eventually("an old one is removed", lambda: server.deleted, 240)

@@ -74,7 +74,7 @@ class Answers(http.server.BaseHTTPRequestHandler):
     protocol_version = default_request_version = "HTTP/1.1"
 
     def do_GET(self):
-        content = self.server.blobs.get(self.path.rpartition("/")[2])
+        content = self.server.blobs.get(self.path.partition("?")[0].rpartition("/")[2])
         kind = "application/octet-stream"
         if "/manifests/" in self.path:
             content, kind = self.server.others.get(self.path.split("/")[2], self.server.image).manifest, image_files.MANIFEST

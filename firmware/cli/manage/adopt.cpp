@@ -111,7 +111,10 @@ Task<Result<Adoption>> plan_from_folder(Context* context) {
           "{0} has been a member before; use `tripod board replace {0}` or `tripod recover`", name);
     wanted.push_back({.name = name, .address = address});
   }
-  if (wanted.empty()) co_return Adoption();
+  if (wanted.empty()) {
+    progress("all its boards are adopted, and stay as they are; see `tripod config set`");
+    co_return Adoption();
+  }
   const auto boards = CO_TRY(co_await agree_on_boards(context, &found, wanted));
   co_return by_name(wanted, boards);
 }

@@ -91,8 +91,7 @@ Result<Authorities> next_authorities(const Context& context) {
   if (context.world.storage.exists(prefix + "ca.crt"))
     return Authorities::read(context.world, prefix);
   const Authorities old = TRY(local_authorities(context));
-  if (context.flags.on("finish"))
-    return refuse("no rotation has begun; run it without --finish first");
+
   pki::Authority kubernetes = TRY(successor_of(context.world, old.kubernetes, "tripod"));
   pki::Authority etcd = TRY(successor_of(context.world, old.etcd, "tripod-etcd"));
   Authorities next{std::move(kubernetes), std::move(etcd)};
@@ -111,10 +110,9 @@ Command certs_renew(Context* context) {
   if (local) {
     CO_TRY(update_kubeconfig(*context, trusted, &local->kubernetes));
     CO_TRY(renew_client_files(*context, *local));
-    progress(context->admin.server_file + ": renewed");
   }
   const auto cluster = co_await find_cluster(context);
-  if (!cluster && !local) progress(local.error().message);
+  if (!cluster) progress(local ? context->admin.server_file + ": renewed" : local.error().message);
   if (!cluster) co_return std::unexpected(cluster.error());
   const Authorities authorities = CO_TRY(co_await find_authorities(context, &*cluster));
   if (!local) CO_TRY(update_kubeconfig(*context, trusted, &authorities.kubernetes));
@@ -148,6 +146,8 @@ Command certs_rotate(Context* context) {
   const Cluster cluster = CO_TRY(co_await find_cluster(context));
   CO_TRY(cluster.all());
   const bool finish = context->flags.on("finish");
+  if (finish && !context->world.storage.exists(context->home() + "/pki/next-ca.crt"))
+    co_return refuse("no rotation has begun in {}; run it without --finish first", context->home());
   CO_TRY(context->confirm(
       finish ? "All certificates of the old authorities stop working: other kubeconfigs, "
                "and nodes that are no boards. Each board restarts its server twice."

@@ -4,6 +4,7 @@
 
 #include "firmware/cli/manage/client/steps.h"
 #include "firmware/cli/manage/commands.h"
+#include "firmware/management/changes/validation.h"
 #include "platform/base/encoding/byte_order_mark.h"
 #include "platform/base/encoding/utf8.h"
 #include "platform/base/text.h"
@@ -34,17 +35,26 @@ std::optional<std::string> board_flag(const Context& context) {
 }
 
 Command commit(Context* context, std::vector<Change> changes) {
+  for (const Change& change : changes) {
+    const auto keys =
+        management::changed_names(change.base.settings, {.settings = change.next.settings});
+    if (!keys.empty()) progress(change.board.label() + ": differs in " + join(keys, ", "));
+  }
   const auto names = CO_TRY(co_await roll_out(context, std::move(changes)));
   const char* verb = context->flags.on("dry-run") ? "valid; would change " : "changed ";
   co_return Output{names.empty() ? "nothing to change\n" : verb + join(names, ", ") + "\n",
-                   json::Object{{"changed", json::Array(names.begin(), names.end())}}};
+                   json::Object{{"changed", json::Array(names.begin(), names.end())},
+                                {"dryRun", context->flags.on("dry-run")}}};
 }
 
 Result<const ini::Setting*> find_setting(std::string_view name) {
   for (const ini::Setting& setting : node::config_keys()) {
     if (lower(name) == std::format("{}.{}", setting.section, setting.key)) return &setting;
   }
-  return refuse("\"{}\": no such setting; expected SECTION.KEY, for example node.log-level", name);
+  return refuse(
+      "\"{}\": no such setting; expected SECTION.KEY, for example node.log-level, and --board for "
+      "a board",
+      name);
 }
 
 Result<std::string> value_of(const Flags& flags, const Profile& profile) {

@@ -177,7 +177,7 @@ Command board_reset(Context* context) {
   CO_TRY(co_await request_power(context, board, "reset"));
   CO_TRY(co_await wait_until(context, board, "has left",
                              [](const Board& now) { return now.name.empty(); }));
-  co_return Output{board.label() + " is reset; `tripod discover` shows it once it is blank\n"};
+  co_return Output{board.label() + " is reset; `tripod discover` will list it without a name\n"};
 }
 
 }  // namespace tripod::cli::manage

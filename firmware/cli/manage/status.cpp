@@ -69,6 +69,10 @@ class Diagnosis {
       add(true, "cluster", "no quorum, so the Kubernetes API is down",
           "start the missing boards; if they are lost for good: tripod recover");
     }
+    if (cluster_.members.size() == 2) {
+      add(false, "cluster", "with two members, the loss of either costs the quorum",
+          "start a blank board, then: tripod board replace NAME");
+    }
     std::set<std::string> versions;
     for (const Board& board : cluster_.boards) {
       if (board.is_card()) versions.insert(text_at(board.status, "version"));
@@ -83,8 +87,9 @@ class Diagnosis {
     const std::string& name = board.label();
     const std::string ended = text_at(board.status, "lastEnd");
     if (!board.answers()) {
+      const bool is_blank = std::ranges::contains(cluster_.spares, board.address, &Board::host);
       add(true, name, "does not answer: " + board.error,
-          "check power and cable" +
+          (is_blank ? "its settings are gone" : "check power and cable") +
               (cluster_.has_quorum() ? "; if it is lost: tripod board replace " + name : ""));
     } else if (const auto wrong = text_at(board.status, "settingsProblem"); !wrong.empty()) {
       add(true, name, wrong, "tripod config edit " + name);
@@ -155,7 +160,7 @@ class Diagnosis {
     }
     const auto time = parse_rfc3339(last_backup);
     if (!time || context_.world.clock.wall_now() - *time > age_max)
-      add(false, "cluster", time ? "the last backup is old" : "no backup has been made",
+      add(false, "cluster", time ? "the last backup is old" : "no board knows of a backup",
           "tripod backup FILE");
   }
 

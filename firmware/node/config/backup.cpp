@@ -1,5 +1,6 @@
 #include "firmware/node/config/backup.h"
 
+#include "platform/base/text.h"
 #include "platform/ini/document.h"
 
 namespace tripod::node {
@@ -35,7 +36,7 @@ Result<S3Key> parse_s3_key(std::string_view text) {
 }
 
 Result<std::string> parse_passphrase(std::string_view text) {
-  std::string line(text.substr(0, text.find_first_of("\r\n")));
+  std::string line(trim(text.substr(0, text.find_first_of("\r\n"))));
   if (line.empty()) return fail(ErrorCode::invalid, "expected a passphrase in the first line");
   return line;
 }

@@ -94,6 +94,7 @@ Command backup(Context* context) {
       context->world.storage.list(file))
     co_return refuse("{}: expected the name of a local file; [backup] target is for NFS and S3",
                      file);
+  CO_TRY(context->world.storage.list(management::folder_of(file)));
   const std::string passphrase =
       CO_TRY(read_passphrase(context->world, flags.get("passphrase-file")));
   if (context->world.storage.exists(file))

@@ -21,7 +21,8 @@ Result<Backup> open_backup(const Context& context) {
   const auto key = context.world.storage.read_file(context.home() + "/pki/ca.key", 1 << 20);
   if (key && *key != backup->authorities.kubernetes.pair().key_pem)
     return refuse(
-        "{} has the keys of other authorities; expected the backup's own folder, or a new one",
+        "{} has other authorities than the backup, which is of another cluster or older than "
+        "`tripod certs rotate`. It needs a new folder, and blank boards (`tripod board reset`)",
         context.home());
   return backup;
 }

@@ -215,8 +215,10 @@ Task<Result<Cluster>> find_cluster(Context* context, Browse browse) {
     co_return refuse("your certificate expired on {}; run `tripod certs renew`",
                      to_rfc3339(own->not_after));
   }
-  co_return refuse("no board of this cluster answers on port {}; --boards names their addresses{}",
-                   management::port, cluster.unreachable);
+  co_return refuse(
+      "no board of this cluster answers on port {}. Is {} a current administrator's kubeconfig? "
+      "--boards names other addresses{}",
+      management::port, context->admin.server_file, cluster.unreachable);
 }
 
 }  // namespace tripod::cli::manage

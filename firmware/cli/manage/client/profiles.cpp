@@ -215,10 +215,12 @@ Result<> assign(const Context& context, Profile& profile, std::string_view assig
   const std::string_view name = assignment.substr(0, equals);
   std::string value(assignment.substr(equals + 1));
   for (const ini::Setting& setting : node::config_keys()) {
-    if (value.empty() && setting.fallback.empty() &&
-        lower(name) == std::format("{}.{}", setting.section, setting.key)) {
-      return profile.set(name, std::nullopt);  // a file cannot have an empty path
-    }
+    if (lower(name) != std::format("{}.{}", setting.section, setting.key)) continue;
+    if (value.empty() && setting.fallback.empty()) return profile.set(name, std::nullopt);
+    if (setting.kind == ini::Kind::path && !profile.files.contains(value) &&
+        context.world.storage.exists(value))
+      progress(std::format("note: {1} means a path on the board; {0}=@{1} uploads your file", name,
+                           value));
   }
   if (value.starts_with('@')) {
     Bytes content =
