@@ -65,7 +65,9 @@ def setting_cuts_a_board_off(lab):
 def power_cut_during_config(lab):
     interrupt(lab, "with the new settings", "config", "set", "alerts.patience=4m")
     lab.check_data()
-    assert set(lab.tripod("config", "get", "alerts.patience", "-o", "json").json().values()) == {"3m"}
+    for name, value in lab.tripod("config", "get", "alerts.patience", "-o", "json").json().items():
+        confirmed = "confirmed" in lab.tripod("logs", name, "--changes").out.partition("alerts.patience")[2]  # if the cut came late
+        assert value == ("4m" if confirmed else "3m"), name
 
 
 def one_card_dead(lab):
@@ -121,6 +123,7 @@ def another_subnet(lab):
 
 
 def full_disk(lab):
+    lab.write_data()
     lab.fill_disk(3)
     lab.until("it is an error", lambda: any(each["severity"] == "error" and "disk usage board-3" in each["fix"] for each in lab.status()["problems"]))
     lab.refused("the disk is full", "config", "set", "alerts.patience=5m", "--board", "board-3")

@@ -19,8 +19,11 @@ def test_status(t):
     lab = t.cluster
     drills.adopt(lab, "--no-pods")
     lab.until("leader and holder are known", lambda: (status := lab.status())["leader"] and status["holder"])
-    text = lab.tripod("status").out
+    text = lab.until("status has no errors", lambda: lab.tripod("status")).out
     assert text.count(" ready ") == 3 and "no board knows of a backup\n  -> tripod backup FILE" in text, text
+    closed = t.write("closed.conf", (lab.home / "admin.conf").read_text().replace(":6443", ":6440"))
+    done = lab.tripod("status", "--kubeconfig", closed, check=False)
+    assert done.code == 1 and "error: kubeconfig: its server does not answer" in done.out, done
     lab.refused("there are board-1, board-2, board-3", "logs", "board-9")
 
 

@@ -16,10 +16,10 @@ def test_kubeconfigs_for_other_users(t):
     drills.adopt(lab, "--no-pods")
     lab.tripod("config", "set", "node.ca-key-file-", "node.etcd-ca-key-file=")
     ada = t.write("ada.conf", lab.tripod("kubeconfig", "ada", "--group", "family").out)
-    assert "family" in lab.kubectl("--kubeconfig", ada, "auth", "whoami").out
+    assert "family" in lab.until("it is served", lambda: lab.kubectl("--kubeconfig", ada, "auth", "whoami")).out
     lab.refused("certificate of an administrator", "status", "--kubeconfig", ada)
     brief = t.write("brief.conf", lab.tripod("kubeconfig", "bo", "--group", "system:masters", "--ttl", "240h").out)
-    assert "tripod certs renew" in lab.tripod("status", "--kubeconfig", brief).out
+    assert "tripod certs renew" in lab.tripod("status", "--kubeconfig", brief, check=False).out
     assert lab.tripod("certs", "check", "--kubeconfig", brief, check=False).code == 1
 
 

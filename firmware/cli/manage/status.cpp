@@ -232,7 +232,15 @@ Command status(Context* context) {
   Output output{.json = status_report(*context, cluster)};
   if (const auto session = cluster.api(*context);
       session && !cluster.ready_board()->host.contains('%')) {
-    const json::Array more = co_await node_problems(*session);
+    json::Array more = co_await node_problems(*session);
+    const Session entry = CO_TRY(context->session(context->admin.host, context->admin.port));
+    if (const auto reached = co_await ask(entry, "GET", "/version", {}); !reached) {
+      more.push_back(
+          json::Object{{"severity", "error"},
+                       {"subject", "kubeconfig"},
+                       {"message", "its server does not answer: " + reached.error().message},
+                       {"fix", "after a failover, wait a moment; else: tripod address show"}});
+    }
     std::ranges::copy(more, std::back_inserter(json::ensure_array(output.json, {"problems"})));
   }
   const json::Value& report = output.json;
