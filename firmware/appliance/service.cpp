@@ -110,7 +110,7 @@ class Service final : public management::Host {
 
  private:
   Server::Options server_options() {
-    const boards::ChildSpec child{
+    boards::ChildSpec child{
         .program = options_.program,
         .arguments = {"run", "--config", layout_.settings_file, "--heartbeat-fd",
                       std::to_string(boards::heartbeat_descriptor)},

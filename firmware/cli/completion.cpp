@@ -23,7 +23,8 @@ std::vector<std::string_view> command_words(std::string_view entry) {
   words.erase(std::ranges::find_if(words,
                                    [](std::string_view word) {
                                      return word.empty() || word[0] == '-' ||
-                                            word.find_first_not_of(word_letters) != word.npos;
+                                            word.find_first_not_of(word_letters) !=
+                                                std::string_view::npos;
                                    }),
               words.end());
   return words;
@@ -55,7 +56,7 @@ std::string complete(std::string_view usage, std::span<const std::string> words)
     }
     if (!matches) continue;
     if (words.back().starts_with("--") && line.contains(words.back() + " ")) return "";  // a value
-    for (std::size_t at = 0; (at = line.find("--", at)) != line.npos; at += 2)
+    for (std::size_t at = 0; (at = line.find("--", at)) != std::string_view::npos; at += 2)
       offers.emplace(line.substr(at, line.find_first_not_of(word_letters, at) - at));
     if (!line.contains("SECTION.KEY")) continue;
     for (const ini::Setting& setting : node::config_keys())
