@@ -11,6 +11,7 @@
 #include "platform/base/text.h"
 #include "platform/boards/system/command.h"
 #include "platform/boards/system/files.h"
+#include "platform/boards/system/machine_state.h"
 
 namespace tripod::boards {
 namespace {
@@ -68,7 +69,11 @@ void load_device_drivers(std::set<std::string>& seen) {
     std::vector<std::string> aliases = device_aliases("/sys");
     std::erase_if(aliases, [&](const std::string& alias) { return !seen.insert(alias).second; });
     if (aliases.empty()) return;
-    modprobe("-abq", std::move(aliases));  // fails as a rule: many devices need no module
+    const auto deadline = uptime() + modprobe_timeout;
+    modprobe("-abq", aliases);  // fails as a rule: many devices need no module
+    if (uptime() < deadline) continue;
+    // It was killed in a slow driver, before it came to the others.
+    for (const std::string& alias : aliases) modprobe("-abq", {alias});
   }
 }
 
