@@ -3,7 +3,6 @@ Each node has a disk of its own (a loop device); all of it is in mount and netwo
 
 import argparse
 import contextlib
-import datetime
 import json
 import os
 import platform
@@ -235,7 +234,7 @@ def measure(t, node, options):
 
 def report(ours, theirs, load):
     version = " ".join(run([peer("containerd"), "--version"]).out.split()[2:3])
-    lines = [f"Measured by `tools/bench pods` on {datetime.date.today()}: {platform.machine()}, {os.cpu_count()} cores, control groups of "
+    lines = [f"Measured by `tools/bench pods` on {platform.machine()}, {os.cpu_count()} cores, control groups of "
              f"version {2 if small_machine.ONE_TREE else 1}, load average {load:.1f} at the end. [What is counted](README.md).", "",
              f"| | tripod, crun | {run([peer('kubelet'), '--version']).out.split()[1]} kubelet, containerd {version}, runc |", "|---|---|---|"]
     lines += [f"| {what} | {value:.{2 if value < 10 else 0}f} {unit} | {theirs[what][0]:.{2 if theirs[what][0] < 10 else 0}f} {unit} |"
