@@ -71,6 +71,7 @@ class Run:
             self.skipped += [f"{name}.{t[0]}" for t in tests]
             return
         folder = Path(tempfile.mkdtemp(prefix=f"tripod-{name}-"))
+        folder.chmod(0o700)  # without the set-group-ID bit that it may have inherited, and would pass on
         with self.cluster_of(module, folder / "cluster") as cluster:
             self.tests(name, module, tests, cluster, folder)
 
