@@ -389,6 +389,8 @@ Task<kube::Outcome<Reply>> Server::Impl::answer_extension(http::Exchange* exchan
                                              .user = identity->user,
                                              .groups = identity->groups,
                                              .body = std::move(*body)});
+  if (!answer.binary.empty())
+    co_return text_reply(std::move(answer.binary), answer.status, "application/octet-stream");
   co_return json_reply(answer.document, answer.status);
 }
 

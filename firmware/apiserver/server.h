@@ -37,6 +37,7 @@ class Extension {
   struct Answer {
     int status = 200;
     json::Value document;
+    Bytes binary = {};  // if not empty, it is sent instead
   };
 
   virtual ~Extension() = default;

@@ -11,6 +11,10 @@
 #include "platform/http/network_transport.h"
 #include "platform/os/file_trees.h"
 
+namespace tripod::os {
+class Replicas;
+}
+
 namespace tripod::node {
 
 /// What the machine offers to pods. All of it outlives the node.
@@ -23,6 +27,7 @@ struct PodMachine {
   os::Lane& image_lane;
   network::NetworkMachine network;
   os::OpenFile open_file;  // for archives of images
+  os::Replicas* replicas = nullptr;
 };
 
 /// Where this board keeps what containers need while it runs.
@@ -46,6 +51,8 @@ class PodRole {
                                                  metrics::Registry& metrics, bool prefer_chacha20);
 
   http::Handler& door() { return *door_; }
+  kubelet::Kubelet& kubelet() { return *kubelet_; }
+  network::NodeNetwork& network() { return *network_; }
   /// The API server that [kubelet] kubeconfig names; null if the board's own is used.
   http::Transport* remote_api() { return transport_.get(); }
   /// What the door shows, and whom it lets in.

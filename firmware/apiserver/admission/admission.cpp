@@ -120,6 +120,7 @@ Result<Plugins> Plugins::choose(const Options& options) {
   for (std::size_t i = 0; i < std::size(rows); ++i) plugins.chosen_.set(i, rows[i].by_default);
   plugins.chosen_ = (plugins.chosen_ | enabled) & ~disabled;
   plugins.exemptions_ = options.pod_security_exemptions;
+  plugins.tolerations_ = options.tolerations;
   plugins.expressions_ = std::make_shared<Expressions>();
   return plugins;
 }
@@ -127,6 +128,7 @@ Result<Plugins> Plugins::choose(const Options& options) {
 Task<kube::Outcome<>> admit(const Plugins* plugins, Known* known, Write* write,
                             const Question* question, Moment moment) {
   write->expressions = plugins->expressions();
+  write->tolerations = plugins->tolerations();
   write->request = question->request;
   Hooks* hooks = question->hooks;
   const Asked asked{*write, *question};

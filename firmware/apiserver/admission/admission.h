@@ -43,6 +43,7 @@ class Plugins {
   static Result<Plugins> choose(const Options& options);
   EventLimits& event_limits() const { return *event_limits_; }
   const Exemptions& exemptions() const { return exemptions_; }
+  DefaultTolerations tolerations() const { return tolerations_; }
   bool has(std::size_t row) const { return chosen_.test(row); }
   Expressions* expressions() const { return expressions_.get(); }
 
@@ -50,6 +51,7 @@ class Plugins {
   std::unique_ptr<EventLimits> event_limits_;
   std::bitset<64> chosen_;
   Exemptions exemptions_;
+  DefaultTolerations tolerations_;
   std::shared_ptr<Expressions> expressions_;
 };
 

@@ -29,12 +29,19 @@ struct EventLimit {
   std::size_t cache_size = 4096;  // how many of them are known at a time
 };
 
+/// What DefaultTolerationSeconds gives to pods.
+struct DefaultTolerations {
+  int not_ready_seconds = 300;
+  int unreachable_seconds = 300;
+};
+
 /// Named as kube-apiserver's flags.
 struct Options {
   std::vector<std::string> enable_admission_plugins;
   std::vector<std::string> disable_admission_plugins;
   Exemptions pod_security_exemptions = {};
   std::vector<EventLimit> event_limits = {};
+  DefaultTolerations tolerations = {};
 };
 
 /// Reads the file that admission-control-config-file names, and those that it names. Errors say

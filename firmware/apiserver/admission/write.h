@@ -105,6 +105,7 @@ struct Write {
   Consultation* request = nullptr;  // null: it is the server's own, and policies do not hear of it
   Expressions* expressions = nullptr;  // those of policies, compiled
   Replays* replays = nullptr;
+  DefaultTolerations tolerations = {};
 
   /// It is about such an object as a whole, not about one of its subresources.
   bool is_of(const kube::GroupResource& resource) const {

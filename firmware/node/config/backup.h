@@ -17,6 +17,7 @@ struct BackupSection {
   std::string s3_region;
   std::string s3_credentials_file;
   std::string s3_ca_file;
+  bool volumes = true;
 };
 
 struct BackupTarget {

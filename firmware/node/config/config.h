@@ -85,6 +85,12 @@ struct BalancerSection {
 struct KubeletSection {
   kubelet::Options options;
   std::string kubeconfig;  // of the API server, where this board has none
+  bool fencing = false;
+};
+
+struct StorageSection {
+  std::chrono::milliseconds rebuild_delay{};
+  int resync_mib_per_second = 0;
 };
 
 struct MetricsSection {
@@ -130,6 +136,7 @@ struct Config {
   BalancerSection balancer;
   KubeletSection kubelet;
   kubelet::RegistrySettings registries;
+  StorageSection storage;
   network::Options network;
   MetricsSection metrics;
   alerts::Options alerts;

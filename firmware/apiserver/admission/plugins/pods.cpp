@@ -19,7 +19,6 @@ constexpr kube::GroupResource runtime_classes{"node.k8s.io", "runtimeclasses"};
 
 constexpr std::string_view not_ready = "node.kubernetes.io/not-ready";
 constexpr std::string_view failing_node_taints[] = {not_ready, "node.kubernetes.io/unreachable"};
-constexpr std::int64_t toleration_seconds = 300;
 constexpr std::string_view topology_labels[] = {"topology.kubernetes.io/zone",
                                                 "topology.kubernetes.io/region"};
 
@@ -186,6 +185,8 @@ kube::Outcome<> tolerate_failing_nodes(Write& write) {
       return (key == taint || key.empty()) && (effect == "NoExecute" || effect.empty());
     });
     if (tolerated) continue;
+    const int toleration_seconds = taint == not_ready ? write.tolerations.not_ready_seconds
+                                                      : write.tolerations.unreachable_seconds;
     tolerations.push_back(json::Value{{"key", json::String(taint)},
                                       {"operator", "Exists"},
                                       {"effect", "NoExecute"},

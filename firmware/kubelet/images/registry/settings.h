@@ -13,6 +13,7 @@ struct RegistrySettings {
   std::string auth_file;                // credentials of the node, as in Docker's config.json
   std::string proxy;
   std::vector<std::string> no_proxy;  // domains, addresses and CIDRs
+  bool peers = true;                  // images come from other boards, and go to them
 };
 
 }  // namespace tripod::kubelet
