@@ -18,6 +18,11 @@ tripod_library(boards COLD
           update/systemd_boot.cpp update/update_record.cpp net/mdns/service_discovery.cpp system/host.cpp
   DEPS tripod_base tripod_os tripod_async tripod_dns tripod_linux)
 
+tripod_library(boards_replication COLD
+  SOURCES replication/copy_file.cpp replication/drbd.cpp replication/file_system.cpp replication/jobs.cpp
+          replication/layout.cpp replication/mapper.cpp replication/replicas.cpp
+  DEPS tripod_boards)
+
 tripod_library(boards_pod_network COLD
   SOURCES pod_network/echo.cpp pod_network/nft_batch.cpp pod_network/nft_rules.cpp pod_network/nftables.cpp
           pod_network/pod_links.cpp

@@ -67,9 +67,14 @@ VolumeProcesses::VolumeProcesses(linux_os::Loop& loop, std::vector<std::string> 
 VolumeProcesses::~VolumeProcesses() = default;
 
 std::unique_ptr<os::Operation> VolumeProcesses::run(os::VolumeJob job, Done done) {
+  return start(os::to_arguments(job), std::move(done));
+}
+
+std::unique_ptr<os::Operation> VolumeProcesses::start(std::vector<std::string> arguments,
+                                                      Done done) {
   linux_os::ChildProcess::Options options;
   options.arguments = command_;
-  for (std::string& word : os::to_arguments(job)) options.arguments.push_back(std::move(word));
+  for (std::string& word : arguments) options.arguments.push_back(std::move(word));
   const auto process = std::make_shared<Process>();
   auto started = linux_os::LocalProgram::start(loop_, options, *process);
   if (!started) {
@@ -89,9 +94,11 @@ int run_volume_job(std::span<const std::string> arguments) {
   ::prctl(PR_SET_PDEATHSIG, SIGKILL);  // the next server begins the job anew
   PodGround ground;
   const auto job = os::from_arguments(arguments);
-  const Result<std::string> result =
-      job ? os::perform(ground, *job)
-          : fail(ErrorCode::invalid, "this command is only for tripod's own use\n");
+  return report_job(job ? os::perform(ground, *job)
+                        : fail(ErrorCode::invalid, "this command is only for tripod's own use\n"));
+}
+
+int report_job(const Result<std::string>& result) {
   const std::string& text = result ? *result : result.error().message;
   std::ignore = ::write(STDOUT_FILENO, text.data(), text.size());
   return result ? 0 : first_error_code + std::to_underlying(result.error().code);

@@ -16,6 +16,8 @@ class VolumeProcesses final : public os::VolumeHelper {
   ~VolumeProcesses() override;
 
   std::unique_ptr<os::Operation> run(os::VolumeJob job, Done done) override;
+  /// The same for any program that ends with report_job().
+  std::unique_ptr<os::Operation> start(std::vector<std::string> arguments, Done done);
 
  private:
   struct Process;
@@ -28,5 +30,7 @@ class VolumeProcesses final : public os::VolumeHelper {
 
 /// All that such a child process does. Returns its exit code.
 int run_volume_job(std::span<const std::string> arguments);
+/// Prints the result for the parent, and returns the exit code.
+int report_job(const Result<std::string>& result);
 
 }  // namespace tripod::boards

@@ -1,0 +1,136 @@
+#include "platform/boards/replication/file_system.h"
+
+#include <fcntl.h>
+#include <linux/ext4.h>
+#include <sched.h>
+#include <signal.h>
+#include <sys/ioctl.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <format>
+
+#include "platform/base/text.h"
+#include "platform/boards/replication/copy_file.h"
+#include "platform/boards/system/command.h"
+#include "platform/boards/system/files.h"
+#include "platform/boards/system/mounts.h"
+
+namespace tripod::boards::replication {
+namespace {
+
+constexpr std::chrono::hours whole_volume_timeout{24};
+
+/// The call takes effect at once, and then waits for a write to the journal. So a child makes it.
+Result<> shut_down_ext4(const std::string& point) {
+  const auto root = TRY(open_file(point, O_RDONLY | O_DIRECTORY));
+  const pid_t child = ::fork();
+  if (child < 0) return os_failure("shutting down " + point);
+  if (child == 0) {
+    std::uint32_t how = EXT4_GOING_FLAGS_NOLOGFLUSH;
+    ::dup2(root.get(), STDIN_FILENO);
+    ::close_range(1, ~0U, 0);  // the job's lock and output
+    ::_exit(::ioctl(STDIN_FILENO, EXT4_IOC_SHUTDOWN, &how));
+  }
+  const auto is_down = [&] {
+    return ::fgetxattr(root.get(), "user.none", nullptr, 0) < 0 && errno == EIO;
+  };
+  if (poll_until(std::chrono::seconds(10), is_down)) return {};
+  return fail(ErrorCode::timeout, point + " does not shut down");
+}
+
+}  // namespace
+
+bool is_mounted(const Layout& layout) {
+  struct stat point{};
+  struct stat above{};
+  if (::stat(layout.mount_point().c_str(), &point) != 0) return errno != ENOENT;
+  return ::stat(layout.run_path("").c_str(), &above) == 0 && point.st_dev != above.st_dev;
+}
+
+std::uint64_t device_bytes(const Layout& layout) {
+  const auto sectors = read_text(std::format("/sys/block/drbd{}/size", layout.marker("minor")), 64);
+  return to_number<std::uint64_t>(trim(sectors.value_or(""))).value_or(0) * 512;
+}
+
+Result<> format_file_system(const Layout& layout, const std::string& source) {
+  // Users get a folder below the root: lost+found makes databases refuse a new volume.
+  const std::string data = layout.run_path("contents/data");
+  TRY(make_folders(data, 0755));
+  if (::chmod(data.c_str(), 0777) != 0) return os_failure("setting the mode of " + data);
+  if (!source.empty()) {
+    if (::unshare(CLONE_NEWNS) != 0 ||
+        ::mount(nullptr, "/", nullptr, MS_REC | MS_SLAVE, nullptr) != 0)
+      return os_failure("making a mount namespace");
+    TRY(bind_folder(source, data));
+    // A pod could replace a file with a link to the host's files while root copies it.
+    if (::mount(nullptr, data.c_str(), nullptr,
+                MS_REMOUNT | MS_BIND | MS_RDONLY | MS_NODEV | MS_NOSYMFOLLOW, nullptr) != 0)
+      return os_failure("restricting the mount of " + source);
+  }
+  // Either way the kernel has nothing to initialize later, so an idle volume is never written to.
+  const bool is_zeros =
+      open_file(layout.folder() + "/format-began", O_WRONLY | O_CREAT | O_EXCL).has_value();
+  TRY(flush(layout.folder()));
+  TRY(run_tool(
+      {mke2fs, "-qF", "-text4", "-b4096", "-I256", "-m0", "-Ometadata_csum",
+       is_zeros ? "-Enodiscard,assume_storage_prezeroed=1" : "-Enodiscard,lazy_itable_init=0", "-d",
+       layout.run_path("contents"), layout.device()},
+      whole_volume_timeout));
+  return layout.set_marker("formatted", "yes");
+}
+
+Result<> mount_file_system(const Layout& layout) {
+  if (is_mounted(layout)) return {};
+  // It replays the journal, and checks more only after the kernel has seen an error. A first run
+  // that has repaired something fails, too.
+  const auto check = [&] {
+    return run_tool({e2fsck, "-p", layout.device()}, whole_volume_timeout);
+  };
+  if (!check()) TRY(check());
+  layout.remove_marker("file-system-bytes");
+  TRY(make_folders(layout.mount_point(), 0700));
+  if (::mount(layout.device().c_str(), layout.mount_point().c_str(), "ext4", MS_NOATIME | MS_NODEV,
+              "errors=remount-ro") != 0)
+    return os_failure("mounting " + layout.device());
+  return {};
+}
+
+Result<> unmount_file_system(const Layout& layout) {
+  const std::string point = layout.mount_point();
+  if (is_mounted(layout)) {
+    if (const auto root = open_file(point, O_RDONLY)) ::syncfs(root->get());
+    if (::umount2(point.c_str(), MNT_DETACH) != 0) return os_failure("unmounting " + point);
+  }
+  // This unmounts it in other namespaces, such as that of a pod which mounts the host's root.
+  if (::rmdir(point.c_str()) != 0 && errno != ENOENT) return os_failure("removing " + point);
+  return {};
+}
+
+Result<> grow_file_system(const Layout& layout) {
+  const std::uint64_t bytes = device_bytes(layout);
+  std::uint64_t blocks = bytes / 4096;
+  const auto root = TRY(open_file(layout.mount_point(), O_RDONLY | O_DIRECTORY));
+  if (::ioctl(root.get(), EXT4_IOC_RESIZE_FS, &blocks) != 0)
+    return os_failure("growing the file system");
+  return layout.set_marker("file-system-bytes", std::to_string(bytes));
+}
+
+Result<> revoke_file_system(const Layout& layout) {
+  if (is_mounted(layout)) TRY(shut_down_ext4(layout.mount_point()));
+  const std::vector<std::string> users = names_in(layout.run_path("users"));
+  for (const std::string& name : names_in("/proc")) {
+    const auto pid = to_number<pid_t>(name);
+    if (!pid) continue;
+    const Bytes groups = read_text(std::format("/proc/{}/cgroup", name)).value_or("");
+    if (std::ranges::none_of(users, [&](const std::string& user) { return groups.contains(user); }))
+      continue;
+    if (::kill(*pid, SIGKILL) != 0 && errno != ESRCH) return os_failure("killing process " + name);
+  }
+  return {};
+}
+
+}  // namespace tripod::boards::replication
