@@ -376,6 +376,7 @@ void Appliance::start_server() {
     log_store_.add(line);
   };
   options.heard = [this](const boards::Heartbeat& heartbeat) { heard(heartbeat); };
+  if (booted_.config->kubelet.fencing) options.on_disk_failure = [] { answer_pings(false); };
   server_ = std::make_unique<Server>(std::move(options), log_store_.world(), loop_, scope_);
   server_->start();
   say_phase("server");
@@ -430,6 +431,7 @@ void Appliance::heard(const boards::Heartbeat& heartbeat) {
   if (ready == ready_) return;
   ready_ = ready;
   if (ready) say_phase("ready");
+  if (ready && !ending_) answer_pings(true);
   agent_->reload();
   if (ready && !std::exchange(was_ready_, true)) {
     reporting_.reset();

@@ -158,6 +158,8 @@ Task<void> Server::record(std::string text) {
         return storage->replace_file(folder + "/" + plan.next, text, 0600);
       });
   if (!kept) log_.warn("crash not recorded", LogField("error", kept.error().to_string()));
+  if (!kept && kept.error() != ErrorCode::no_space && options_.on_disk_failure)
+    options_.on_disk_failure();
 }
 
 Task<void> Server::stop(Duration patience, bool ends_pods) {

@@ -23,6 +23,8 @@ class Server {
     std::string crash_folder;                             // where records are kept; empty: nowhere
     std::function<void(std::string_view line)> print;     // what the server printed
     std::function<void(const boards::Heartbeat&)> heard;  // each heartbeat
+    /// The server has ended, and the disk takes no record of that although it has room.
+    std::function<void()> on_disk_failure = {};
   };
   static constexpr std::size_t crash_records_max = 10;
 

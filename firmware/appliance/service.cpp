@@ -8,6 +8,7 @@
 #include "firmware/node/config/stored_data.h"
 #include "firmware/node/pod_role.h"
 #include "platform/boards/containers/ending.h"
+#include "platform/boards/replication/jobs.h"
 #include "platform/boards/system/command.h"
 #include "platform/boards/system/host.h"
 #include "platform/boards/system/mounts.h"
@@ -46,6 +47,7 @@ Result<> erase_board(os::Storage& storage, const management::Layout& layout) {
   }
   if (const auto read = node::read_config_file(storage, layout.settings_file, {})) {
     const std::string running = node::pod_run_folder(read->config);
+    std::ignore = boards::replication::stop_all(running);
     TRY(boards::kill_containers(running + "/containers"));
     folders.insert(folders.begin(), {running, read->config.etcd.options.data_dir});
   }

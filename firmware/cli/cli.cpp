@@ -41,6 +41,8 @@
 #include "platform/boards/net/address/held_addresses.h"
 #include "platform/boards/pod_network/nftables.h"
 #include "platform/boards/pod_network/pod_links.h"
+#include "platform/boards/replication/jobs.h"
+#include "platform/boards/replication/replicas.h"
 #include "platform/boards/supervise/heartbeat.h"
 #include "platform/ini/problems.h"
 #include "platform/linux/crash/backtrace.h"
@@ -58,6 +60,7 @@ constexpr int exit_failure = 1;
 constexpr int exit_usage = 2;
 constexpr std::string_view keeper_command = "keep-containers";
 constexpr std::string_view volume_command = "volume-job";
+constexpr std::string_view replica_command = "replica-job";
 
 constexpr std::string_view usage =
     "usage: tripod COMMAND\n"
@@ -186,7 +189,9 @@ struct Pods {
         network_lane(machine.loop()),
         links(machine.loop(), node::pod_network_tag(config)),
         filter("tripod-" + node::pod_network_tag(config)),
-        udp(machine.loop()) {}
+        udp(machine.loop()),
+        replicas(machine.loop(), {"/proc/self/exe", std::string(replica_command)}, config.data_dir,
+                 node::pod_run_folder(config)) {}
 
   static constexpr int background_nice = 5;
   linux_os::WorkerLane lane;
@@ -199,6 +204,7 @@ struct Pods {
   boards::PodLinks links;
   boards::Nftables filter;
   linux_os::Udp udp;
+  boards::replication::Replicas replicas;
   boards::HeldAddresses addresses;  // of load balancers
   node::PodMachine machine{containers,
                            ground,
@@ -207,7 +213,8 @@ struct Pods {
                            trees,
                            image_lane,
                            {links, filter, network_lane, udp, addresses},
-                           linux_os::open_file};
+                           linux_os::open_file,
+                           &replicas};
 };
 
 /// Null if it cannot be opened; the board then runs without.
@@ -481,6 +488,7 @@ int run_command(std::string_view program, std::span<const std::string> arguments
   const std::string& command = arguments[0];
   // Before --help is looked for: its arguments come from pods.
   if (command == volume_command) return boards::run_volume_job(arguments.subspan(1));
+  if (command == replica_command) return boards::replication::run_job(arguments.subspan(1));
   if (command == "__complete") return completion(arguments);
   if (std::ranges::any_of(arguments.subspan(1),
                           [](const std::string& a) { return a == "--help" || a == "-h"; })) {

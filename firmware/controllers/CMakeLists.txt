@@ -9,11 +9,12 @@ tripod_library(controllers COLD
     endpoints/endpoints.cpp endpoints/mirroring.cpp endpoints/ports.cpp endpoints/zone_hints.cpp
     garbage/garbage_collector.cpp garbage/namespace.cpp garbage/pod_gc.cpp
     limits/disruption_budget.cpp limits/resource_quota.cpp manager.cpp migration/decisions.cpp migration/migrator.cpp
-    nodes/node_health.cpp
+    nodes/failover.cpp nodes/fenced_nodes.cpp nodes/node_health.cpp
     nodes/cache_ttl.cpp nodes/node_lifecycle.cpp nodes/pod_ranges.cpp nodes/zones.cpp
     ownership/adoption.cpp ownership/names.cpp queue_keys.cpp shell/controller.cpp shell/decision.cpp
     shell/discovery.cpp shell/hub.cpp shell/numbers.cpp shell/pod_memory.cpp
     storage/attachments.cpp storage/binding.cpp storage/local_volumes.cpp storage/protection.cpp storage/volumes.cpp
+    storage/replicated_class.cpp
     workloads/daemon_set/daemon_set.cpp workloads/daemon_set/rolling.cpp
     workloads/deployment/deployment.cpp workloads/deployment/plan.cpp workloads/deployment/revision.cpp
     workloads/deployment/rolling.cpp workloads/deployment/status.cpp

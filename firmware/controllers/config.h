@@ -47,6 +47,7 @@ struct Config {
       root_ca_pem;  // published as ConfigMap kube-root-ca.crt in each namespace, unless empty
   CertificateSigner* signer = nullptr;  // outlives the manager; null on a board without the key
   const kube::Quarantine* quarantine = nullptr;  // of the board; outlives its user
+  int default_toleration_seconds = 300;  // of an unreachable node, as the API server gives it
 };
 
 }  // namespace tripod::controllers

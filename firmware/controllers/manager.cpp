@@ -20,11 +20,13 @@
 #include "firmware/controllers/limits/resource_quota.h"
 #include "firmware/controllers/migration/migrator.h"
 #include "firmware/controllers/nodes/cache_ttl.h"
+#include "firmware/controllers/nodes/fenced_nodes.h"
 #include "firmware/controllers/nodes/node_lifecycle.h"
 #include "firmware/controllers/nodes/pod_ranges.h"
 #include "firmware/controllers/queue_keys.h"
 #include "firmware/controllers/storage/attachments.h"
 #include "firmware/controllers/storage/local_volumes.h"
+#include "firmware/controllers/storage/replicated_class.h"
 #include "firmware/controllers/storage/volumes.h"
 #include "firmware/controllers/workloads/daemon_set/daemon_set.h"
 #include "firmware/controllers/workloads/deployment/deployment.h"
@@ -95,6 +97,7 @@ class ControllerManager::Session {
     add<VolumeController>();
     add<AttachmentController>();
     if (!config.local_volume_dir.empty()) add<LocalVolumeController>(config.local_volume_dir);
+    add<ReplicatedClassController>();
     if (config.migrates_storage) add<StorageVersionMigrator>();
     add<PolicyTypeController>();
     add<CertificateController>(config.signer, crypto_lane);
@@ -109,6 +112,7 @@ class ControllerManager::Session {
                            .secondary = config.secondary_node_eviction_rate,
                            .large_zone_size = config.large_cluster_size_threshold,
                            .unhealthy_threshold = config.unhealthy_zone_threshold}});
+    add<FencedNodeController>(config.default_toleration_seconds);
     add<CacheTtlController>();
     const auto pod_ranges = parse_pod_ranges(config.cluster_cidr, config.node_cidr_mask_size_ipv4,
                                              config.node_cidr_mask_size_ipv6);

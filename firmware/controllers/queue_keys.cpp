@@ -58,6 +58,9 @@ constexpr auto key_formats = std::to_array<KeyFormat>({
     {"serviceaccount", "", resources::namespaces},
     {"noexec_taint_pod", "", resources::pods},
     {"noexec_taint_pod", "", resources::nodes},
+    {"fenced_nodes", "", resources::nodes},
+    {"replicated_class", "", resources::claims},
+    {"replicated_class", "", resources::storage_classes},
     {"ttlcontroller", "", resources::nodes},
     {"node_ipam", "", resources::nodes},
 });

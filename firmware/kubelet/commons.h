@@ -20,6 +20,7 @@ namespace tripod::kubelet {
 class Csi;
 class DevicePlugins;
 class Dra;
+class ReplicatedVolumes;
 
 struct Commons {
   const Options& options;
@@ -37,6 +38,7 @@ struct Commons {
   Csi* csi = nullptr;
   DevicePlugins* device_plugins = nullptr;
   Dra* dra = nullptr;
+  ReplicatedVolumes* replicated = nullptr;  // null: this node can have none
   OperationMetrics* metrics = nullptr;
   os::MachineFacts machine = {};
   json::Value allocatable = {};  // of the node

@@ -129,6 +129,42 @@ Task<void> Kubelet::shut_down() {
   }
 }
 
+Task<Result<>> Kubelet::kill_deleted_pods() {
+  if (!pods_.has_synced() || !restored_.empty())
+    co_return fail(ErrorCode::unavailable, "the pods are not known yet");
+  std::set<std::string, std::less<>> deleted;
+  for (const auto& [uid, entry] : workers_)
+    if (!is_static(entry->worker.pod())) deleted.insert(uid);
+  // By quorum: the watch may be behind.
+  const auto listed = co_await api_.list(
+      kube::resources::pods, {},
+      {.field_selector = "spec.nodeName=" + options_.node_name, .metadata_only = true});
+  if (!listed) co_return fail(ErrorCode::unavailable, listed.error().message);
+  for (const json::Value& pod : json::items_of(*listed, "items"))
+    if (json::get_int(pod, "metadata", "deletionGracePeriodSeconds") != 0)
+      deleted.erase(std::string(kube::uid_of(pod)));
+  bool runs = false;
+  for (const auto& [uid, entry] : workers_) {
+    if (!deleted.contains(uid)) continue;
+    evict_pod(uid, "The pod was replaced while its node was fenced.");
+    runs = runs || std::ranges::any_of(entry->worker.view().containers,
+                                       [](const auto& one) { return one.second.runs(); });
+  }
+  if (runs) co_return fail(ErrorCode::unavailable, "containers are still ending");
+  reporter_.hurry();
+  co_return Result<>{};
+}
+
+void Kubelet::resync_pod(const std::string& uid) {
+  if (const auto found = workers_.find(uid); found != workers_.end()) found->second->worker.look();
+}
+
+void Kubelet::evict_pod(const std::string& uid, std::string message) {
+  const auto found = workers_.find(uid);
+  if (found != workers_.end() && !found->second->worker.view().failed)
+    found->second->worker.evict(std::move(message), true);
+}
+
 std::vector<kube::ObjectPtr> Kubelet::services_for(std::string_view name_space, bool all) const {
   std::vector<kube::ObjectPtr> found;
   if (auto own = services_.store().get("default/kubernetes")) found.push_back(std::move(own));

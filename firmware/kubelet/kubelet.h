@@ -42,6 +42,13 @@ class Kubelet {
   /// pods stay on this node, and start again after the reboot.
   Task<void> shut_down();
 
+  /// Kills the containers of the pods that the API server has given up, without hooks and grace.
+  /// Succeeds when none of them runs any more.
+  Task<Result<>> kill_deleted_pods();
+  /// Both ignore a pod that is not here.
+  void resync_pod(const std::string& uid);
+  void evict_pod(const std::string& uid, std::string message);
+
   /// For its doors. Null: no such pod is here.
   const PodWorker* find(std::string_view name_space, std::string_view pod) const;
   Commons& commons() { return commons_; }

@@ -8,6 +8,7 @@
 #include "firmware/kubelet/starter.h"
 #include "firmware/kubelet/volumes/csi/csi.h"
 #include "firmware/kubelet/volumes/jobs.h"
+#include "firmware/kubelet/volumes/replicated.h"
 #include "platform/base/text.h"
 
 namespace tripod::kubelet {
@@ -78,6 +79,7 @@ Task<std::set<std::string>> uids_with_folders(Commons* commons) {
 }
 
 Task<Result<>> release_from_plugins(Commons* commons, std::string uid) {
+  if (commons->replicated != nullptr) commons->replicated->release(uid);
   commons->device_plugins->release(uid);
   CO_TRY(co_await commons->dra->release(uid));
   co_return co_await commons->csi->release(uid);

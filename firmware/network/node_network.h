@@ -46,6 +46,9 @@ class NodeNetwork final : public PodNetwork {
   Task<Result<std::vector<std::string>>> name_servers() override;
   void resume() override { resumed_.notify(); }
 
+  kube::Informer& nodes() { return nodes_; }
+  const Peers& peers() const { return peers_; }
+
  private:
   /// What the kernel does not know yet.
   struct Pending {

@@ -2,6 +2,7 @@
 
 #include <format>
 
+#include "firmware/kube/replicated_volumes.h"
 #include "firmware/network/services/service_rules.h"
 
 namespace tripod::network {
@@ -22,6 +23,8 @@ class Builder {
     add_guards();
     add_frontends();
     add_masquerade();
+    add_fences();
+    add_replication_guards();
     return std::move(out_);
   }
 
@@ -75,6 +78,43 @@ class Builder {
     out_.chains["input"] = {
         Hook::input,
         {{has_protocol(udp), port, filter::InSet{{Field::source}, "nodes", true}, Do::drop}}};
+  }
+
+  /// A pod that has been replaced must not reach others when its node comes back.
+  void add_fences() {
+    for (const auto& [name, node] : input_.nodes) {
+      for (const kube::Cidr& range : node.ranges) {
+        if (node.is_fenced && is_own(range) && !std::ranges::contains(input_.own_ranges, range))
+          out_.chains["arrival"].rules.push_back({in_range(Field::source, range), Do::drop});
+      }
+    }
+  }
+
+  void add_replication_guards() {
+    filter::Set boards{.key = {Field::source}};
+    for (const auto& [name, node] : input_.nodes) {
+      for (const kube::Cidr& ip : node.ips)
+        if (node.holds_copies && is_own(ip)) boards.elements[bytes_of(ip)];
+    }
+    if (boards.elements.empty()) return;
+    out_.sets["storage-nodes"] = std::move(boards);
+    constexpr std::uint16_t first = kube::replicated::first_port;
+    const filter::Rule guard{has_protocol(tcp),
+                             has_port(first, first + kube::replicated::volumes_max - 1),
+                             filter::InSet{{Field::destination}, "storage-nodes"},
+                             filter::InSet{{Field::source}, "storage-nodes", true}, Do::drop};
+    out_.chains["input"].hook = Hook::input;
+    out_.chains["input"].rules.push_back(guard);
+    // Before a pod's connection gets this node's address.
+    std::vector<filter::Rule>& leaving = out_.chains["postrouting"].rules;
+    leaving.insert(leaving.begin(), guard);
+    // No hostPort or external IP takes these connections.
+    for (const char* chain : {"prerouting", "output"}) {
+      std::vector<filter::Rule>& rules = out_.chains[chain].rules;
+      rules.insert(rules.begin(),
+                   filter::Rule{guard[0], guard[1], guard[2],
+                                filter::InSet{{Field::source}, "storage-nodes"}, Do::accept});
+    }
   }
 
   void add_frontends() {

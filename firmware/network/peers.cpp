@@ -12,7 +12,7 @@ void Peers::set(const NodeRecords& nodes, std::string_view self) {
     Peer& peer = peers_[name] = {kube::address_text(node.ips.front())};
     const auto known = before.find(name);
     if (known == before.end() || known->second.address != peer.address) continue;
-    peer.misses = known->second.misses;
+    peer = known->second;
     before.erase(known);
   }
   for (const auto& [name, peer] : before) {
@@ -25,6 +25,11 @@ void Peers::set(const NodeRecords& nodes, std::string_view self) {
 bool Peers::alive(std::string_view node) const {
   const auto found = peers_.find(node);
   return found == peers_.end() || found->second.misses < misses_max;
+}
+
+bool Peers::has_answered(std::string_view node) const {
+  const auto found = peers_.find(node);
+  return found != peers_.end() && found->second.has_answered;
 }
 
 std::size_t Peers::silent_count() const {
@@ -45,6 +50,7 @@ Result<> Peers::ping() {
     const bool was_alive = peer.misses < misses_max;
     peer.misses =
         std::ranges::contains(answered, peer.address) ? 0 : std::min(peer.misses + 1, misses_max);
+    if (std::ranges::contains(answered, peer.address)) peer.has_answered = true;
     if (was_alive == (peer.misses < misses_max)) continue;
     log_.info(was_alive ? "a node does not answer pings; Services avoid its pods"
                         : "a node answers pings again",

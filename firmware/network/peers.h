@@ -27,6 +27,8 @@ class Peers {
   void set(const NodeRecords& nodes, std::string_view self);
   /// True for this node, and for one that is not pinged.
   bool alive(std::string_view node) const;
+  /// It has answered a ping since this process began.
+  bool has_answered(std::string_view node) const;
   std::size_t silent_count() const;
   /// Called whenever alive() has another answer for a node.
   void observe(std::function<void(const std::string& node)> changed);
@@ -38,6 +40,7 @@ class Peers {
   struct Peer {
     std::string address;
     int misses = -1;  // the first round has asked nothing yet
+    bool has_answered = false;
   };
 
   Result<> ping();

@@ -9,11 +9,11 @@ tripod_library(node COLD
   SOURCES
     balancing/address_service.cpp balancing/balancing.cpp balancing/etcd_record.cpp
     containment/containment.cpp containment/crash_history.cpp
-    check_files.cpp etcd_prefix.cpp member_status.cpp
+    check_files.cpp etcd_prefix.cpp failover.cpp member_status.cpp
     credentials.cpp local_http.cpp node.cpp pod_role.cpp probes.cpp settings.cpp shares.cpp vitals.cpp
     provisioning/authorities.cpp provisioning/certificates.cpp provisioning/join.cpp
     provisioning/names.cpp provisioning/renewal.cpp provisioning/requests.cpp
     provisioning/request_signer.cpp provisioning/service.cpp
   DEPS tripod_node_config tripod_alerts tripod_apiserver tripod_balancer tripod_balancer_address tripod_controllers
        tripod_etcd tripod_etcd_remote tripod_etcd_rpc tripod_http tripod_kube_client tripod_kubelet tripod_network
-       tripod_pki tripod_quota tripod_scheduler tripod_sensors tripod_tls tripod_update)
+       tripod_pki tripod_quota tripod_scheduler tripod_sensors tripod_tls tripod_update tripod_fencing tripod_storage)

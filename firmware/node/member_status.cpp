@@ -8,7 +8,7 @@
 
 namespace tripod::node {
 
-Task<json::Value> member_status(etcd::Member* member, const Config* config) {
+Task<json::Value> member_status(etcd::Member* member, const Config* config, json::Value volumes) {
   if (member == nullptr) co_return nullptr;
   const auto listed = co_await member->member_list({}, etcd::Credentials::board());
   if (!listed) co_return nullptr;
@@ -29,7 +29,8 @@ Task<json::Value> member_status(etcd::Member* member, const Config* config) {
       {"members", std::move(members)},     {"hasLeader", member->leader() != 0},
       {"leads", member->is_leader()},      {"appliedIndex", member->applied_index()},
       {"alarms", member->alarms().size()}, {"syncs", syncs.count()},
-      {"syncSeconds", syncs.sum()},        {"virtualIP", join(config->balancer.virtual_ip, ", ")}};
+      {"syncSeconds", syncs.sum()},        {"virtualIP", join(config->balancer.virtual_ip, ", ")},
+      {"volumes", std::move(volumes)}};
 }
 
 Task<void> record_new_address(etcd::Member* member) {

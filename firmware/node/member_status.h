@@ -9,7 +9,7 @@
 namespace tripod::node {
 
 /// Needs no quorum. Null without a member.
-Task<json::Value> member_status(etcd::Member* member, const Config* config);
+Task<json::Value> member_status(etcd::Member* member, const Config* config, json::Value volumes);
 
 /// If the member listens at its advertised peer URLs and at none of its recorded ones, the board
 /// has another address now: this records it, as `etcdctl member update` would.

@@ -16,6 +16,7 @@
 #include "firmware/node/containment/containment.h"
 #include "firmware/node/credentials.h"
 #include "firmware/node/etcd_prefix.h"
+#include "firmware/node/failover.h"
 #include "firmware/node/local_http.h"
 #include "firmware/node/member_status.h"
 #include "firmware/node/pod_role.h"
@@ -127,6 +128,7 @@ struct Node::Parts {
   std::unique_ptr<kube::Client> board_api;                     // for the two below
   std::unique_ptr<ProvisioningService> provisioning;
   std::unique_ptr<AddressService> address_service;  // in front of it
+  std::unique_ptr<VolumeService> volume_service;    // in front of both
   std::unique_ptr<Renewal> renewal;
   sensors::Readings readings;
   SharedNotes alert_notes{member};
@@ -146,6 +148,7 @@ struct Node::Parts {
   std::unique_ptr<Balancing> balancing;
   std::optional<PodMachine> pod_machine;
   std::unique_ptr<PodRole> pods;
+  std::unique_ptr<Failover> failover;
   std::unique_ptr<http::Server> pods_http;
   bool started = false;
   std::string waits_for;  // while it starts
@@ -174,6 +177,30 @@ struct Node::Parts {
     containment->use_api(transport);
     components.spawn(containment->run());
   }
+
+  void extend_api() {
+    apiserver::Extension* first = provisioning.get();
+    if (address_service) first = address_service.get();
+    if (config.has(Role::kubelet))
+      volume_service = std::make_unique<VolumeService>(failover, *first);
+    api->extend(volume_service ? *volume_service : *first);
+  }
+
+  void start_failover() {
+    http::Transport& transport =
+        !api ? *pods->remote_api()
+             : transports.emplace_back(
+                   world.executor, *api, "system:tripod",
+                   std::vector<std::string>{"system:masters", "system:authenticated"});
+    failover = std::make_unique<Failover>(
+        config,
+        Failover::Dependencies{*pods, transport, texts, metrics, api ? member.get() : nullptr,
+                               local_etcd.get(), pod_machine->replicas},
+        world);
+    spawn_role(failover->run());
+  }
+
+  json::Value volumes() const { return failover ? failover->volumes() : json::Value(); }
 
   /// Sets `store`: `client`, below the prefix that has the objects.
   Task<Result<>> open_store(etcd::Client* client) {
@@ -367,10 +394,8 @@ Task<Result<>> Node::start_apiserver() {
     p.address_service =
         std::make_unique<AddressService>(p.config, p.credentials.health_check, *p.store,
                                          *p.addresses, *p.board_api, *p.provisioning, p.world);
-    p.api->extend(*p.address_service);
-  } else {
-    p.api->extend(*p.provisioning);
   }
+  p.extend_api();
   // Pods show whatever certificate they have.
   auto anybody = CO_TRY(tls::Context::open(tls::Context::Side::client,
                                            {.certificate_pem = {},
@@ -428,6 +453,8 @@ Task<Result<>> Node::start_components() {
         p.config, p.world.entropy, p.credentials.apiserver->now->options().authority_pem);
     options.texts = &p.texts;
     options.quarantine = p.quarantine();
+    options.default_toleration_seconds =
+        p.config.apiserver.options.admission.tolerations.unreachable_seconds;
     if (const pki::Authority* authority = p.authorities.get(Signer::kubernetes)) {
       p.request_signer = std::make_unique<RequestSigner>(*authority, p.world.entropy);
       options.signer = p.request_signer.get();
@@ -531,6 +558,7 @@ Task<Result<>> Node::start_kubelet() {
     if (!bound) co_return wrap(p.config.where(&p.config.kubelet.options.port), bound.error());
   }
   if (http::Transport* remote = p.pods->remote_api()) p.start_containment(*remote);
+  p.start_failover();
   p.spawn_role(p.pods->run());
   co_return Result<>{};
 }
@@ -540,7 +568,8 @@ Result<> Node::start_local_http() {
   p.local = std::make_unique<LocalHttp>(
       p.metrics, [this] { return ready(); },
       [&p] {
-        return member_status(p.components.cancelled() ? nullptr : p.member.get(), &p.config);
+        return member_status(p.components.cancelled() ? nullptr : p.member.get(), &p.config,
+                             p.volumes());
       });
   p.local_http = p.serve(*p.local, "metrics", {}, etcd_caller);
   const os::Address& address = p.config.metrics.listen;
@@ -597,7 +626,7 @@ boards::Heartbeat Node::health() const {
 }
 
 Task<void> Node::shut_down_pods() {
-  if (parts_->pods) co_await parts_->pods->shut_down_pods();
+  if (parts_->failover) co_await parts_->failover->shut_down();
 }
 
 Task<void> Node::stop() {

@@ -75,6 +75,11 @@ Placement place(const Nodes& nodes, const PodInfo& pod, std::uint64_t seed, cons
     if (answer.reasons.empty()) feasible.push_back(&node);
   }
   if (feasible.empty()) return result;
+  if (around.data_locality) {
+    const auto locality = [&](const NodeInfo* node) { return around.data_locality(*node); };
+    const int nearest = locality(std::ranges::max(feasible, {}, locality));
+    std::erase_if(feasible, [&](const NodeInfo* node) { return locality(node) < nearest; });
+  }
   std::vector<const NodeInfo*> best;
   std::int64_t most = -1;
   const std::vector<Scores> scores =

@@ -25,6 +25,8 @@ struct Around {
   std::function<std::vector<PodPtr>(std::string_view node)> nominated{};
   /// Where room was made for this pod. If it fits there, no other node is asked.
   std::string_view own_node{};
+  /// How near the node is to the data of the pod's volumes. It counts before all scores.
+  std::function<int(const NodeInfo& node)> data_locality{};
 };
 
 struct Placement {

@@ -492,6 +492,9 @@ Around Scheduler::Session::around(const PodInfo& pod, const Profile& profile,
     around.volumes = [this, &pod, &profile](const NodeInfo& node) {
       return refuse_volumes(volumes(profile), pod, node);
     };
+    around.data_locality = [this, &pod, &profile](const NodeInfo& node) {
+      return data_locality(volumes(profile), pod, node);
+    };
   }
   if (wants_devices(pod) && profile.may_refuse(Plugin::dynamic_resources)) {
     around.devices = [&devices](const NodeInfo& node) { return devices.refuse(node); };

@@ -1,6 +1,6 @@
 """The dependency diagram of the house: who may include and link whom.
 
-cli, main -> appliance -> management -> node -> update, balancer, alerts, kubelet, network, scheduler, controllers
+cli, main -> appliance -> management -> node -> update, balancer, alerts, fencing, storage, kubelet, network, scheduler, controllers
 -> election, apiserver -> kube, etcd -> platform
 """
 
@@ -51,6 +51,8 @@ FIRMWARE = {
     "firmware/scheduler": PLAIN | {"firmware/kube", "firmware/election"},
     "firmware/balancer": PLAIN,
     "firmware/alerts": PLAIN,
+    "firmware/fencing": PLAIN | {"firmware/kube"},
+    "firmware/storage": PLAIN | {"firmware/kube", "firmware/etcd"},
     "firmware/kubelet/images": PLAIN,
     "firmware/network": PLAIN | {"firmware/kube", "firmware/balancer"},
     "firmware/kubelet": PLAIN | {"firmware/kube", "firmware/network"},
@@ -76,6 +78,7 @@ DOORS = {
     ("tools/etcd-load", "firmware/etcd"): ("firmware/etcd/api/",),
     ("firmware/update", "firmware/apiserver"): ("firmware/apiserver/request/identity.h",),
     ("firmware/apiserver", "firmware/etcd"): ("firmware/etcd/client.h", "firmware/etcd/api/"),
+    ("firmware/storage", "firmware/etcd"): ("firmware/etcd/client.h", "firmware/etcd/api/"),
     ("firmware/etcd/raft", "firmware/etcd"): ("firmware/etcd/raft/", "firmware/etcd/api/wire.h"),
 }
 

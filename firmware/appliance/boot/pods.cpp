@@ -10,6 +10,7 @@
 #include "platform/boards/containers/host_paths.h"
 #include "platform/boards/containers/pod_ground.h"
 #include "platform/boards/drivers/drivers.h"
+#include "platform/boards/replication/jobs.h"
 #include "platform/boards/supervise/child.h"
 #include "platform/boards/system/files.h"
 #include "platform/boards/system/mounts.h"
@@ -53,6 +54,15 @@ std::vector<int> containers() {
     all.insert(all.end(), own.begin(), own.end());
   }
   return all;
+}
+
+/// What the server has left attached.
+void stop_replicas(const Logger& log) {
+  for (const std::string& node : boards::names_in(run_folder)) {
+    if (const auto stopped = boards::replication::stop_all(std::format("{}/{}", run_folder, node));
+        !stopped)
+      log.warn(stopped.error().message);
+  }
 }
 
 /// False when it has not come true in that time.
@@ -109,22 +119,28 @@ Result<> prepare_for_pods(os::Storage& storage, const Logger& log) {
   return write_machine_id(storage);
 }
 
+void answer_pings(bool answers) {
+  for (const char* setting : {"ipv4/icmp_echo_ignore_all", "ipv6/icmp/echo_ignore_all"})
+    std::ignore = boards::write_text(std::format("/proc/sys/net/{}", setting), answers ? "0" : "1");
+}
+
 Task<void> end_pods(os::Clock* clock, Logger log) {
   const std::vector<int> running = containers();
   // Other nodes send no new connections to the pods of a node that does not answer their pings
   // (firmware/network/peers.h). They stop before the pods do.
-  for (const char* setting : {"ipv4/icmp_echo_ignore_all", "ipv6/icmp/echo_ignore_all"})
-    std::ignore = boards::write_text(std::format("/proc/sys/net/{}", setting), "1");
+  answer_pings(false);
   if (!running.empty()) std::ignore = co_await async::sleep_for(*clock, others_notice);
   log.info("ending containers", LogField("containers", running.size()));
   for (const int pid : running) boards::signal_child(pid, signal_terminate);
   if (!co_await wait_until(clock, grace, [] { return containers().empty(); }))
     log.warn("containers do not end; killing them", LogField("containers", containers().size()));
   boards::kill_all_others();
+  stop_replicas(log);  // processes may wait for a suspended volume
   if (!co_await wait_until(clock, patience_after_kill, [] { return !boards::has_children(); }))
     log.error("processes are left that cannot be killed");
   boards::unmount_host_paths(std::string(data_folder) + "/host");
   for (const char* folder : {"/var", "/run"}) boards::unmount_below(folder, data_folder);
+  stop_replicas(log);
 }
 
 }  // namespace tripod::appliance

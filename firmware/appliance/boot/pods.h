@@ -24,4 +24,7 @@ std::string missing_controllers(std::string_view offered);
 /// that is left. Then nothing of pods is mounted, and the data partition can be unmounted.
 Task<void> end_pods(os::Clock* clock, Logger log);
 
+/// Other nodes take a board that answers no pings for dead.
+void answer_pings(bool answers);
+
 }  // namespace tripod::appliance

@@ -341,6 +341,7 @@ std::string board_ini(const ClusterPlan& plan, std::size_t index) {
   if (plan.encrypts)
     text += std::format("encryption-provider-config = /var/lib/tripod/pki/{}\n", encryption_name);
   if (balances) text += "\n" + section_balancer(plan, board);
+  if (plan.runs_pods) text += "\n[kubelet]\nfencing = true\n";
   if (!plan.load_balancer_pool.empty())
     text += std::format("\n[services]\nload-balancer-pool = {}\n", plan.load_balancer_pool);
   return text;

@@ -13,6 +13,7 @@
 #include "firmware/node/provisioning/requests.h"
 #include "platform/async/sync.h"
 #include "platform/boards/containers/ending.h"
+#include "platform/boards/replication/jobs.h"
 #include "platform/boards/system/mounts.h"
 #include "platform/os/text_file.h"
 
@@ -146,6 +147,7 @@ Result<std::string> reset_command(linux_os::Machine& machine,
   }
   std::string said = left ? *left : std::format("still in the cluster: {}\n", left.error().message);
   // They have outlived the server.
+  std::ignore = boards::replication::stop_all(node::pod_run_folder(config));
   TRY(boards::kill_containers(node::pod_run_folder(config) + "/containers"));
   for (const std::string& folder : folders) {
     if (auto removed = boards::remove_contents(folder); !removed)

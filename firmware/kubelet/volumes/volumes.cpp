@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/kube/replicated_volumes.h"
 #include "firmware/kube/values/quantity.h"
 #include "firmware/kubelet/making/resources.h"
 #include "firmware/kubelet/plugins/paths.h"
@@ -10,6 +11,7 @@
 #include "firmware/kubelet/volumes/csi/csi.h"
 #include "firmware/kubelet/volumes/jobs.h"
 #include "firmware/kubelet/volumes/nfs.h"
+#include "firmware/kubelet/volumes/replicated.h"
 #include "platform/base/text.h"
 #include "platform/json/items.h"
 #include "platform/os/mount_options.h"
@@ -238,13 +240,34 @@ Task<Result<>> PodVolumes::find_local(kube::ObjectPtr pod, std::string name,
   std::string source = path;
   if (kind == "block" && !is_block(name))
     source = CO_TRY(co_await mount_device(&commons_, pod, name, persistent, !is_read_only(name)));
+  CO_TRY(co_await share_volume(pod, path, source,
+                               (kind == "directory" || source != path) && !is_read_only(name)));
+  paths_[std::move(name)] = std::move(source);
+  co_return Result<>{};
+}
+
+Task<Result<>> PodVolumes::mount_replicated(kube::ObjectPtr pod, std::string name,
+                                            const json::Value* persistent) {
+  if (commons_.replicated == nullptr)
+    co_return fail(ErrorCode::unsupported,
+                   "replicated volumes need a board with the roles etcd and apiserver");
+  if (is_block(name))
+    co_return fail(ErrorCode::unsupported, "a replicated volume is no block device");
+  if (json::get_bool(*persistent, "spec", "csi", "readOnly")) read_only_.insert(name);
+  std::string path = CO_TRY(co_await commons_.replicated->acquire(
+      std::string(kube::replicated::volume_of(*persistent)), std::string(kube::uid_of(*pod))));
+  CO_TRY(co_await share_volume(pod, path, path, !is_read_only(name)));
+  paths_[std::move(name)] = std::move(path);
+  co_return Result<>{};
+}
+
+Task<Result<>> PodVolumes::share_volume(kube::ObjectPtr pod, std::string path, std::string folder,
+                                        bool is_writable) {
   // The files of a running database must keep their modes.
   const bool is_in_use = co_await commons_.on_lane([&] { return has_sandbox(commons_, *pod); }) ||
                          commons_.volume_users.contains(path);
-  if (!is_in_use && (kind == "directory" || source != path) && !is_read_only(name))
-    CO_TRY(co_await apply_fs_group(&commons_, pod, source));
+  if (!is_in_use && is_writable) CO_TRY(co_await apply_fs_group(&commons_, pod, folder));
   commons_.volume_users.emplace(path, kube::uid_of(*pod));
-  paths_[std::move(name)] = std::move(source);
   co_return Result<>{};
 }
 
@@ -312,6 +335,8 @@ Task<Result<>> PodVolumes::find_claimed(kube::ObjectPtr pod, std::string name, s
   CO_TRY(check_volume_mode(*pod, name, is_block(name)));
   if (const json::Value* source = json::find(*bound, "spec", "nfs"))
     co_return co_await mount_nfs(pod, std::move(name), source, &*bound);
+  if (!kube::replicated::volume_of(*bound).empty())
+    co_return co_await mount_replicated(pod, std::move(name), &*bound);
   if (const json::Value* source = json::find(*bound, "spec", "csi"))
     co_return co_await mount_csi(pod, std::move(name), source, &*bound, &*found);
   if (const json::Value* source = json::find(*bound, "spec", "hostPath"))

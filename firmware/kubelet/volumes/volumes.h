@@ -32,6 +32,11 @@ class PodVolumes {
   Task<Result<>> make_empty(kube::ObjectPtr pod, const json::Value* volume);
   Task<Result<>> find_on_host(kube::ObjectPtr pod, std::string name, const json::Value* source);
   Task<Result<>> find_local(kube::ObjectPtr pod, std::string name, const json::Value* persistent);
+  Task<Result<>> mount_replicated(kube::ObjectPtr pod, std::string name,
+                                  const json::Value* persistent);
+  /// Applies the pod's fsGroup to `folder`, unless another pod uses the volume at `path`.
+  Task<Result<>> share_volume(kube::ObjectPtr pod, std::string path, std::string folder,
+                              bool is_writable);
   Task<Result<>> find_claimed(kube::ObjectPtr pod, std::string name, std::string claim,
                               bool is_ephemeral);
   /// `source`: the field `nfs` or `csi`; `persistent`: its PersistentVolume, or null.

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/kube/fencing.h"
 #include "firmware/kube/object.h"
+#include "firmware/kube/replicated_volumes.h"
 
 namespace tripod::network {
 namespace {
@@ -22,7 +24,9 @@ const kube::Cidr* of_family(const std::vector<kube::Cidr>& addresses, int family
 }  // namespace
 
 NodeRecord node_record(const json::Value& node) {
-  NodeRecord record{.zone = std::string(kube::label(node, "topology.kubernetes.io/zone"))};
+  NodeRecord record{.zone = std::string(kube::label(node, "topology.kubernetes.io/zone")),
+                    .is_fenced = kube::fencing::is_isolated(kube::fencing::phase_of(node)),
+                    .holds_copies = kube::replicated::holds_copies(node)};
   for (const json::Value& text : items_of(node, "spec", "podCIDRs"))
     if (const auto range = kube::parse_cidr(json::as_string(text))) record.ranges.push_back(*range);
   for (const json::Value& address : items_of(node, "status", "addresses")) {

@@ -15,6 +15,8 @@ struct NodeRecord {
   std::vector<kube::Cidr> ranges = {};  // of its pods, the primary one first
   std::vector<kube::Cidr> ips = {};     // InternalIP
   std::string zone = {};
+  bool is_fenced = false;
+  bool holds_copies = false;  // of replicated volumes
   bool operator==(const NodeRecord&) const = default;
 };
 using NodeRecords = std::map<std::string, NodeRecord, std::less<>>;

@@ -1,5 +1,6 @@
 #include "firmware/scheduler/plugins/volumes.h"
 
+#include "firmware/kube/replicated_volumes.h"
 #include "firmware/kube/storage_class.h"
 #include "firmware/kube/values/quantity.h"
 
@@ -283,6 +284,22 @@ std::string missing_claims(const Volumes& stores, const PodInfo& pod) {
       return std::format("persistentvolume \"{}\" not found", volume);
   }
   return {};
+}
+
+int data_locality(const Volumes& stores, const PodInfo& pod, const NodeInfo& node) {
+  constexpr int copy_weight = kube::replicated::volumes_max;
+  int locality = 0;
+  for (const std::string& name : pod.claims) {
+    const kube::ObjectPtr claim = find_claim(stores, pod, name);
+    const kube::ObjectPtr volume =
+        claim ? stores.volumes.get(json::get_string(*claim, "spec", "volumeName")) : nullptr;
+    if (!volume) continue;
+    if (kube::annotation(*volume, kube::replicated::primary_annotation) == node.name)
+      locality += copy_weight + 1;
+    if (kube::annotation(*volume, kube::replicated::replica_annotation) == node.name)
+      locality += copy_weight;
+  }
+  return locality;
 }
 
 Refusal refuse_volumes(const Volumes& stores, const PodInfo& pod, const NodeInfo& node) {

@@ -42,6 +42,8 @@ struct Volumes {
 /// Why the pod can go nowhere yet; empty if nothing speaks against it.
 std::string missing_claims(const Volumes& stores, const PodInfo& pod);
 Refusal refuse_volumes(const Volumes& stores, const PodInfo& pod, const NodeInfo& node);
+/// Higher where fewer replicated volumes have to be copied, and then where fewer change roles.
+int data_locality(const Volumes& stores, const PodInfo& pod, const NodeInfo& node);
 
 /// A claim that is not bound yet, and the volume that it is to get; null: a new one.
 struct VolumeChoice {

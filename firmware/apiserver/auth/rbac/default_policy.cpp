@@ -449,7 +449,7 @@ create; discovery.k8s.io; endpointslices
 create; events.k8s.io; events
 create; networking.k8s.io; ipaddresses
 create; resource.k8s.io; resourceclaims
-create; storage.k8s.io; storageclasses volumeattachments
+create; storage.k8s.io; csidrivers storageclasses volumeattachments
 approve sign; certificates.k8s.io; signers
 bind tripod:controllers tripod:controllers user:system:kube-controller-manager
 role tripod:node-network

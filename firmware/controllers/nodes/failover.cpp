@@ -1,0 +1,91 @@
+#include "firmware/controllers/nodes/failover.h"
+
+#include <format>
+
+#include "firmware/kube/match/node_fit.h"
+#include "firmware/kube/replicated_volumes.h"
+#include "platform/json/items.h"
+
+namespace tripod::controllers {
+namespace {
+
+constexpr std::string_view private_volume_kinds[] = {"emptyDir",    "configMap", "secret",
+                                                     "downwardAPI", "projected", "image"};
+/// Host paths that every node has, and that hold no data of an application.
+constexpr std::string_view system_paths[] = {"/dev/",         "/etc/localtime/", "/etc/timezone/",
+                                             "/lib/modules/", "/proc/",          "/run/",
+                                             "/sys/",         "/var/run/"};
+
+bool is_written(const json::Value& pod, std::string_view volume) {
+  for (const char* containers : {"initContainers", "containers", "ephemeralContainers"}) {
+    for (const json::Value& container : json::items_of(pod, "spec", containers)) {
+      for (const char* uses : {"volumeMounts", "volumeDevices"}) {
+        for (const json::Value& use : json::items_of(container, uses))
+          if (json::get_string(use, "name") == volume && !json::get_bool(use, "readOnly"))
+            return true;
+      }
+    }
+  }
+  return false;
+}
+
+std::string volume_obstacle(const FailoverView& view, const json::Value& volume) {
+  const std::string_view name = json::get_string(volume, "name");
+  if (std::ranges::any_of(private_volume_kinds,
+                          [&](auto kind) { return json::find(volume, kind) != nullptr; }))
+    return {};
+  const std::string claim =
+      json::find(volume, "ephemeral")
+          ? std::format("{}-{}", kube::name_of(view.pod), name)
+          : std::string(json::get_string(volume, "persistentVolumeClaim", "claimName"));
+  const kube::ObjectPtr persistent = claim.empty() ? nullptr : view.volume_of(claim);
+  if (!claim.empty() && (!persistent || !kube::replicated::volume_of(*persistent).empty()))
+    return {};
+  const json::Value& source = persistent ? *json::find(*persistent, "spec") : volume;
+  const std::string path = std::string(json::get_string(source, "hostPath", "path")) + "/";
+  if (std::ranges::any_of(system_paths, [&](auto prefix) { return path.starts_with(prefix); }))
+    return {};
+  if (json::find(source, "local") || json::find(source, "hostPath"))
+    return std::format("the data of volume {} are on that node", name);
+  if (!is_written(view.pod, name) || json::get_bool(volume, "persistentVolumeClaim", "readOnly") ||
+      json::get_bool(source, "nfs", "readOnly") || json::get_bool(source, "csi", "readOnly"))
+    return {};
+  return std::format("it may still be writing to volume {}, which cannot be fenced", name);
+}
+
+/// The first toleration of an unreachable node.
+const json::Value* toleration_of(const json::Value& pod) {
+  const json::Value taint =
+      json::Object{{"key", "node.kubernetes.io/unreachable"}, {"effect", "NoExecute"}};
+  for (const json::Value& toleration : json::items_of(pod, "spec", "tolerations"))
+    if (kube::tolerates(toleration, taint)) return &toleration;
+  return nullptr;
+}
+
+bool has_own_toleration(const FailoverView& view) {
+  constexpr int upstream_default_seconds =
+      300;  // the setting may have changed since the pod was made
+  const json::Value* toleration = toleration_of(view.pod);
+  if (toleration == nullptr) return false;
+  if (view.pod_template != nullptr && toleration_of(*view.pod_template) != nullptr) return true;
+  const auto seconds = json::get_int(*toleration, "tolerationSeconds");
+  return seconds != view.default_toleration_seconds && seconds != upstream_default_seconds;
+}
+
+}  // namespace
+
+std::string failover_obstacle(const FailoverView& view) {
+  const std::string_view choice = kube::annotation(view.pod, failover_annotation);
+  if (!choice.empty() && choice != "true")
+    return std::format("its annotation {} is not \"true\"", failover_annotation);
+  for (const json::Value& volume : json::items_of(view.pod, "spec", "volumes"))
+    if (std::string why = volume_obstacle(view, volume); choice.empty() && !why.empty()) return why;
+  if (kube::is_deleting(view.pod)) return {};
+  if (!kube::controller_of(view.pod)) return "no controller would replace it";
+  if (view.pod_template != nullptr &&
+      !json::get_string(*view.pod_template, "spec", "nodeName").empty())
+    return "its template names that node";
+  return has_own_toleration(view) ? "it tolerates an unreachable node" : "";
+}
+
+}  // namespace tripod::controllers

@@ -1,0 +1,115 @@
+#include "firmware/fencing/agent.h"
+
+#include "platform/async/child_scope.h"
+
+namespace tripod::fencing {
+namespace {
+
+constexpr Duration write_timeout = std::chrono::seconds(2);
+
+Task<Result<>> patch_node(kube::Client* api, std::string node, json::Value patch) {
+  const auto done = co_await api->patch(kube::resources::nodes, {}, std::move(node),
+                                        kube::PatchType::merge, std::move(patch));
+  if (!done) co_return fail(ErrorCode::unavailable, done.error().message);
+  co_return Result<>();
+}
+
+}  // namespace
+
+Agent::Agent(Options options, kube::Client& api, kube::Store& nodes, Logger log,
+             metrics::Registry& metrics)
+    : options_(std::move(options)),
+      api_(api),
+      log_(std::move(log)),
+      fenced_nodes_(metrics.gauge("tripod_fenced_nodes", "Other nodes that are fenced.")) {
+  nodes.add_handler([this](const kube::Change& change) { on_node(change); });
+}
+
+void Agent::on_node(const kube::Change& change) {
+  const std::string name(kube::name_of(change.latest()));
+  Observation seen;
+  if (change.now) {
+    seen = {.phase = kube::fencing::phase_of(*change.now),
+            .version = std::string(kube::resource_version_of(*change.now)),
+            .is_unreachable = kube::condition_status(*change.now, "Ready") == "Unknown"};
+  }
+  if (name == options_.node) {
+    own_ = std::move(seen);
+    return own_changed_.notify();
+  }
+  if (seen.phase == Phase::off) {
+    others_.erase(name);
+  } else {
+    if (seen.phase == Phase::suspected) others_[name].detector.on_suspected();
+    others_[name].seen = std::move(seen);
+    has_others_.notify();
+  }
+  fenced_nodes_.set(static_cast<double>(std::ranges::count_if(others_, [](const auto& other) {
+    return kube::fencing::is_isolated(other.second.seen.phase);
+  })));
+}
+
+Task<void> Agent::run() {
+  async::ChildScope scope(co_await async::current_scope());
+  scope.spawn(answer_for_itself());
+  while (options_.has_quorum &&
+         co_await (others_.empty() ? has_others_.wait()
+                                   : async::sleep_for(api_.clock(), round_period))) {
+    for (auto& [name, other] : others_) {
+      other.seen.pings = options_.pings(name);
+      other.seen.has_quorum = options_.has_quorum();
+      const std::optional<Phase> next = other.detector.on_round(other.seen);
+      if (next && !std::exchange(other.is_written, true))
+        scope.spawn(change_other(name, *next, other.seen.version));
+    }
+  }
+  co_await scope.join();
+}
+
+Phase Agent::resting_phase() const {
+  if (!options_.enabled) return Phase::off;
+  return shuts_down_ ? Phase::stopping : Phase::active;
+}
+
+Task<void> Agent::answer_for_itself() {
+  while (co_await own_changed_.wait()) {
+    const Observation seen = own_;
+    if (seen.version.empty() || seen.phase == resting_phase()) continue;
+    Result<> done;
+    if (seen.phase == Phase::fenced) {
+      done = co_await write(options_.node, Phase::returned, seen.version);
+    } else if (kube::fencing::is_isolated(seen.phase)) {
+      done = co_await options_.kill_replaced_pods();
+    }
+    if (done && seen.phase != Phase::fenced && seen.phase != Phase::returned)
+      done = co_await write(options_.node, resting_phase(), seen.version);
+    if (done) continue;
+    if (!co_await async::sleep_for(api_.clock(), round_period)) co_return;
+    own_changed_.notify();
+  }
+}
+
+Task<void> Agent::change_other(std::string node, Phase phase, std::string version) {
+  std::ignore = co_await write(node, phase, std::move(version));
+  if (const auto other = others_.find(node); other != others_.end())
+    other->second.is_written = false;
+}
+
+Task<Result<>> Agent::write(std::string node, Phase phase, std::string version) {
+  CO_TRY(co_await async::with_timeout(
+      api_.clock(), write_timeout,
+      patch_node(&api_, node, kube::fencing::phase_patch(phase, version))));
+  log_.info("phase changed", LogField("node", node),
+            LogField("phase", kube::fencing::phase_names[std::to_underlying(phase)]));
+  co_return Result<>();
+}
+
+Task<void> Agent::shut_down() {
+  shuts_down_ = true;
+  own_changed_.notify();
+  const MonotonicTime deadline = api_.clock().now() + write_timeout;
+  while (own_.phase == Phase::active && api_.clock().now() < deadline)
+    if (!co_await async::sleep_for(api_.clock(), std::chrono::milliseconds(20))) break;
+}
+
+}  // namespace tripod::fencing

@@ -1,0 +1,4 @@
+tripod_library(storage COLD
+  SOURCES agent.cpp context.cpp decide.cpp health.cpp record.cpp record_store.cpp volume.cpp
+          api/objects.cpp api/provisioner.cpp api/routes.cpp
+  DEPS tripod_async tripod_etcd tripod_json tripod_kube tripod_kube_client tripod_os)

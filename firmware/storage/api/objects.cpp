@@ -1,0 +1,101 @@
+#include "firmware/storage/api/objects.h"
+
+#include <format>
+
+#include "firmware/kube/quota/amounts.h"
+#include "firmware/kube/replicated_volumes.h"
+#include "platform/json/items.h"
+
+namespace tripod::storage {
+
+std::string volume_name_of(const json::Value& claim) {
+  return std::format("pvc-{}", kube::uid_of(claim));
+}
+
+Result<std::uint64_t> requested_bytes(const json::Value& claim) {
+  constexpr std::uint64_t mebibyte = 1 << 20;
+  const kube::Quantity asked =
+      kube::amounts_of(json::find(claim, "spec", "resources", "requests"))["storage"];
+  if (asked > kube::Quantity::from_int(size_bytes_max))
+    return fail(ErrorCode::too_large,
+                std::format("a replicated volume has at most {}Gi", size_bytes_max >> 30));
+  return std::max(16 * mebibyte,
+                  (static_cast<std::uint64_t>(asked.value()) + mebibyte - 1) / mebibyte * mebibyte);
+}
+
+Result<> check_claim(const json::Value& claim, const json::Value& storage_class) {
+  const auto refuse = [](std::string_view why) {
+    return fail(ErrorCode::unsupported, std::format("a replicated volume {}", why));
+  };
+  if (json::get_string(claim, "spec", "volumeMode") == "Block")
+    return refuse("is a file system: expected volumeMode Filesystem");
+  if (json::get_object(claim, "spec", "selector")) return refuse("cannot be chosen by a selector");
+  for (const json::Value& mode : json::items_of(claim, "spec", "accessModes")) {
+    if (!json::as_string(mode).starts_with("ReadWriteOnce"))
+      return refuse(
+          "is mounted on one board at a time: expected ReadWriteOnce or ReadWriteOncePod");
+  }
+  for (const char* field : {"dataSource", "dataSourceRef"}) {
+    const std::string_view kind = json::get_string(claim, "spec", field, "kind");
+    if (!kind.empty() && (kind != "PersistentVolumeClaim" ||
+                          json::get_string(claim, "spec", "dataSource", "name").empty()))
+      return refuse("can be filled only from a local-path claim of its namespace");
+  }
+  const json::Object* parameters = json::get_object(storage_class, "parameters");
+  if ((parameters != nullptr && !parameters->empty()) ||
+      !json::items_of(storage_class, "mountOptions").empty() ||
+      !json::get_string(claim, "spec", "volumeAttributesClassName").empty())
+    return refuse("takes no parameters, mountOptions or VolumeAttributesClass");
+  TRY(requested_bytes(claim));
+  return {};
+}
+
+json::Value size_quantity(std::uint64_t bytes) {
+  return json::Value(
+      kube::Quantity::from_int(static_cast<std::int64_t>(bytes), kube::QuantityFormat::binary_si)
+          .to_string());
+}
+
+json::Value make_persistent_volume(const Record& record, const json::Value& claim,
+                                   const json::Value& storage_class) {
+  namespace names = kube::replicated;
+  json::Value volume = kube::make_object({"", "v1", "PersistentVolume"}, {}, volume_name_of(claim));
+  kube::set_annotation(volume, "pv.kubernetes.io/provisioned-by", names::driver);
+  kube::set_annotation(volume, names::primary_annotation, record.primary.board);
+  json::Object reference{{"kind", "PersistentVolumeClaim"}, {"apiVersion", "v1"}};
+  for (const char* field : {"namespace", "name", "uid"})
+    reference[field] = json::get_string(claim, "metadata", field);
+  json::Object& spec = json::ensure_object(volume, {"spec"});
+  spec["claimRef"] = std::move(reference);
+  spec["capacity"] = json::Object{{"storage", size_quantity(record.size_bytes)}};
+  if (const json::Value* modes = json::find(claim, "spec", "accessModes"))
+    spec["accessModes"] = *modes;
+  spec["persistentVolumeReclaimPolicy"] = json::get_string(storage_class, "reclaimPolicy");
+  spec["storageClassName"] = kube::name_of(storage_class);
+  spec["csi"] = json::Object{
+      {"driver", names::driver}, {"volumeHandle", volume_name_of(claim)}, {"fsType", "ext4"}};
+  const json::Object has_label{{"key", names::node_label}, {"operator", "Exists"}};
+  json::set(volume, {"spec", "nodeAffinity", "required", "nodeSelectorTerms"},
+            json::Array{json::Object{{"matchExpressions", json::Array{has_label}}}});
+  return volume;
+}
+
+json::Value describe(const std::string& name, const Record& record, const Health& health) {
+  json::Array copies;
+  const auto add = [&](const Copy& copy, std::string_view role, bool is_current) {
+    if (copy.board.empty()) return;
+    copies.push_back(json::Object{
+        {"board", copy.board}, {"role", role}, {"current", is_current && health.state != "Lost"}});
+  };
+  add(record.primary, "primary", !record.primary_lost);
+  add(record.replica, "replica", record.replica_current);
+  return json::Object{{"name", name},
+                      {"claim", record.claim},
+                      {"sizeBytes", record.size_bytes},
+                      {"state", health.state},
+                      {"message", health.message},
+                      {"mounted", record.mounted && health.current_copies > 0},
+                      {"copies", std::move(copies)}};
+}
+
+}  // namespace tripod::storage

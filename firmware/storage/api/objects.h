@@ -1,0 +1,25 @@
+#pragma once
+// Between records and the API's objects. Pure.
+
+#include "firmware/storage/health.h"
+#include "platform/json/json.h"
+
+namespace tripod::storage {
+
+/// What DRBD's metadata have room for.
+inline constexpr std::uint64_t size_bytes_max = std::uint64_t{4000} << 30;
+
+/// "pvc-UID".
+std::string volume_name_of(const json::Value& claim);
+/// What the claim asks for, in whole MiB and enough for an ext4.
+Result<std::uint64_t> requested_bytes(const json::Value& claim);
+/// Fails with why a replicated volume cannot be what these ask for.
+Result<> check_claim(const json::Value& claim, const json::Value& storage_class);
+json::Value make_persistent_volume(const Record& record, const json::Value& claim,
+                                   const json::Value& storage_class);
+/// "1Gi".
+json::Value size_quantity(std::uint64_t bytes);
+/// An item of GET /tripod/v1/volumes.
+json::Value describe(const std::string& name, const Record& record, const Health& health);
+
+}  // namespace tripod::storage

@@ -1,0 +1,191 @@
+#include "firmware/storage/api/routes.h"
+
+#include <format>
+
+#include "firmware/kube/replicated_volumes.h"
+#include "firmware/storage/api/objects.h"
+#include "firmware/storage/volume.h"
+#include "platform/base/text.h"
+#include "platform/json/items.h"
+
+namespace tripod::storage {
+namespace {
+
+constexpr Duration transfer_timeout = std::chrono::minutes(2);
+
+}  // namespace
+
+Task<Result<Routes::Reply>> Routes::handle(std::string method, std::string path, Bytes body) {
+  const std::vector<std::string_view> parts = split(path, '/');
+  const std::string name(parts[0]);
+  const RecordStore::Entry entry = CO_TRY(ready_entry(name));
+  const std::string route =
+      std::format("{} {}/{}", method, parts.size() > 1 ? parts[1] : "", parts.size());
+  if (route == "DELETE /1") co_return co_await remove(name, entry);
+  if (route == "POST promote/2") co_return co_await promote(name, entry);
+  if (route == "POST snapshot/2") co_return co_await begin_snapshot(name, *entry.record);
+  if (route == "POST import/2") co_return co_await begin_import(name, *entry.record, body);
+  const auto found = transfers_.find(name);
+  if (parts.size() < 3 || found == transfers_.end() || parts[1] != found->second.kind ||
+      parts[2] != std::to_string(found->second.id))
+    co_return fail(ErrorCode::not_found, "no such snapshot or import; it may have expired");
+  Transfer& transfer = found->second;
+  transfer.deadline = context_.world.clock.now() + transfer_timeout;
+  if (method == "DELETE" && parts.size() == 3) {
+    if (!transfer.is_sealed) end(name);
+    co_return Reply();
+  }
+  if (route == "POST import/3") {
+    transfer.is_sealed = true;
+    co_return co_await commit(name, transfer);
+  }
+  const auto offset = to_number<std::uint64_t>(parts.back());
+  if (!offset || *offset > transfer.size_bytes || body.size() > transfer.size_bytes - *offset)
+    co_return fail(ErrorCode::invalid, "expected an offset within the volume");
+  if (route == "GET snapshot/4") co_return co_await read(name, transfer, *offset);
+  if (route == "PUT import/4" && !transfer.is_sealed)
+    co_return co_await write(name, transfer, {*offset, std::move(body)});
+  co_return fail(ErrorCode::invalid, std::format("{} is not possible here", method));
+}
+
+Result<RecordStore::Entry> Routes::ready_entry(const std::string& name) const {
+  RecordStore::Entry entry = context_.records.get(name);
+  if (context_.history.empty() || (entry.record && entry.record->history != context_.history))
+    return fail(ErrorCode::unavailable, "the state of the volume is not known yet");
+  if (!entry.record || entry.record->phase != Phase::ready)
+    return fail(ErrorCode::not_found, std::format("there is no volume {}", name));
+  if (!context_.find(name) || presence_of(context_.boards, context_.options.board) != Presence::up)
+    return fail(ErrorCode::conflict, "this board cannot hold replicated volumes");
+  return entry;
+}
+
+Result<> Routes::check_unmounted(const Record& record) const {
+  if (!record.mounted || record.primary_lost ||
+      presence_of(context_.boards, record.primary.board) != Presence::up)
+    return {};
+  return fail(ErrorCode::conflict, std::format("{} is mounted on {}: stop its pods first",
+                                               record.claim, record.primary.board));
+}
+
+Task<Result<Routes::Reply>> Routes::begin(std::string name, Transfer transfer, Verb verb) {
+  transfer.id = new_generation(context_.world.entropy);
+  if (const auto [other, is_new] = transfers_.try_emplace(name, transfer); !is_new)
+    co_return fail(ErrorCode::conflict,
+                   std::format("another {} of this volume is under way", other->second.kind));
+  context_.find(name)->set_transfers(true);
+  const Result<> begun =
+      co_await run_job(&context_, {.verb = verb,
+                                   .volume = name,
+                                   .copy = transfer.id,
+                                   .bytes = static_cast<std::int64_t>(transfer.size_bytes),
+                                   .generation = transfer.id});
+  transfers_[name].deadline = context_.world.clock.now() + transfer_timeout;
+  if (!begun) end(name);
+  CO_TRY(begun);
+  co_return Reply{
+      json::Object{{"id", std::to_string(transfer.id)}, {"sizeBytes", transfer.size_bytes}}};
+}
+
+Task<Result<Routes::Reply>> Routes::begin_snapshot(std::string name, Record record) {
+  const os::ReplicaState local = context_.find(name)->local();
+  if (record.primary.board != context_.options.board || record.primary_lost)
+    co_return fail(ErrorCode::conflict, "this board is not the volume's primary");
+  if (!local.primary || local.attached_copy != record.primary.id ||
+      local.mapped_bytes < record.size_bytes)
+    co_return fail(ErrorCode::unavailable, "the volume is being attached");
+  co_return co_await begin(name, {.kind = "snapshot", .size_bytes = record.size_bytes},
+                           Verb::take_snapshot);
+}
+
+Task<Result<Routes::Reply>> Routes::begin_import(std::string name, Record record, Bytes body) {
+  const auto size = static_cast<std::uint64_t>(
+      json::get_int(json::parse(body).value_or(nullptr), "sizeBytes").value_or(0));
+  if (size == 0 || size > size_bytes_max || size % (1 << 20) != 0)
+    co_return fail(ErrorCode::invalid, "sizeBytes: expected the size of a volume, in whole MiB");
+  CO_TRY(check_unmounted(record));
+  co_return co_await begin(name,
+                           {.kind = "import", .size_bytes = std::max(size, record.size_bytes)},
+                           Verb::create_zeroed);
+}
+
+Task<Result<Routes::Reply>> Routes::read(std::string name, Transfer transfer,
+                                         std::uint64_t offset) {
+  const os::Extent extent = CO_TRY(co_await async::run_on(context_.replicas.lane(), [&] {
+    return context_.replicas.read_snapshot(name, offset, transfer.size_bytes);
+  }));
+  Reply reply;
+  for (int shift = 56; shift >= 0; shift -= 8)
+    reply.binary += static_cast<char>(extent.offset >> shift);
+  reply.binary += extent.data;
+  co_return reply;
+}
+
+Task<Result<Routes::Reply>> Routes::write(std::string name, Transfer transfer, os::Extent extent) {
+  const Result<> written = co_await async::run_on(context_.replicas.lane(), [&] {
+    return context_.replicas.write_copy(name, transfer.id, extent);
+  });
+  if (!written) end(name);  // the error may be that of an earlier extent
+  CO_TRY(written);
+  co_return Reply();
+}
+
+Task<Result<Routes::Reply>> Routes::commit(std::string name, Transfer transfer) {
+  CO_TRY(co_await run_job(&context_, {.verb = Verb::flush, .volume = name, .copy = transfer.id}));
+  RecordStore::Entry entry = CO_TRY(ready_entry(name));
+  Record& record = *entry.record;
+  if (!transfers_.contains(name) || transfers_[name].id != transfer.id)
+    co_return fail(ErrorCode::not_found, "the import has expired");
+  if (record.primary.id != transfer.id) {
+    CO_TRY(check_unmounted(record));
+    record.begin_session();
+    record.primary = {.board = context_.options.board, .id = transfer.id};
+    record.replica = {};
+    record.wanted_by.clear();
+    record.primary_lost = record.pristine = record.mounted = false;
+    record.size_bytes = std::max(record.size_bytes, transfer.size_bytes);
+    if (const auto written = co_await context_.records.replace(name, entry.version, record);
+        !written)
+      co_return fail(ErrorCode::unavailable, written.error().message);
+  }
+  context_.log.info("volume imported", LogField("claim", record.claim));
+  end(name);
+  co_return Reply();
+}
+
+Task<Result<Routes::Reply>> Routes::promote(std::string name, RecordStore::Entry entry) {
+  const Record& record = *entry.record;
+  const os::ReplicaState& local = context_.find(name)->local();
+  if (health_of(record, context_.boards, context_.history).current_copies > 0)
+    co_return fail(ErrorCode::conflict, "a current copy is available");
+  if (record.replica.board != context_.options.board || local.attached_copy != record.replica.id ||
+      !local.consistent)
+    co_return fail(ErrorCode::conflict, "this board has no complete copy; restore a backup");
+  CO_TRY(co_await context_.records.replace(name, entry.version, with_roles_swapped(record)));
+  context_.log.warn("an administrator promoted a stale copy", LogField("claim", record.claim));
+  co_return Reply();
+}
+
+Task<Result<Routes::Reply>> Routes::remove(std::string name, RecordStore::Entry entry) {
+  const auto listed = co_await api_.list(kube::resources::volumes, {});
+  if (!listed) co_return fail(ErrorCode::unavailable, listed.error().message);
+  for (const json::Value& persistent : json::items_of(*listed, "items")) {
+    if (kube::replicated::volume_of(persistent) == name)
+      co_return fail(ErrorCode::conflict, std::format("the PersistentVolume {} still exists",
+                                                      kube::name_of(persistent)));
+  }
+  CO_TRY(check_unmounted(*entry.record));
+  CO_TRY(co_await context_.records.replace(name, entry.version, as_deleted(*entry.record)));
+  co_return Reply();
+}
+
+void Routes::end(const std::string& name) {
+  if (const auto volume = context_.find(name)) volume->set_transfers(false);
+  transfers_.erase(name);
+}
+
+void Routes::expire() {
+  for (const auto& [name, transfer] : std::map(transfers_))
+    if (transfer.deadline <= context_.world.clock.now()) end(name);
+}
+
+}  // namespace tripod::storage

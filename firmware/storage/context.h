@@ -1,0 +1,49 @@
+#pragma once
+// What the parts of a board's storage agent share. Loop thread only.
+
+#include "firmware/storage/decide.h"
+#include "firmware/storage/record_store.h"
+#include "platform/base/log.h"
+#include "platform/os/board.h"
+
+namespace tripod::storage {
+
+class Volume;
+
+struct Options {
+  std::string board;
+  Duration rebuild_delay = std::chrono::minutes(10);
+  int resync_mib_per_second = 20;
+};
+
+/// The kubelet, as far as volumes need it. Both take a pod's uid, and may be called repeatedly.
+struct PodHooks {
+  std::function<void(const std::string&)> retry_mount;
+  std::function<void(const std::string&, std::string message)> evict;
+};
+
+struct Context {
+  Options options;
+  os::World world;
+  os::Replicas& replicas;
+  RecordStore& records;
+  PodHooks pods;
+  Logger log;
+  std::map<std::string, std::shared_ptr<Volume>, std::less<>> volumes = {};
+  Boards boards = {};
+  std::map<std::string, std::string> addresses = {};  // by board
+  std::string history = {};                           // of etcd; empty until all of this is known
+  bool is_seen_up = false;                            // by the other boards
+  async::Signal changed = {};                         // something that the API shows
+
+  /// Null: it has neither a record nor a copy here.
+  std::shared_ptr<Volume> find(std::string_view name) const;
+};
+
+/// The id of a copy that starts a new history of data.
+std::int64_t new_generation(os::Entropy& entropy);
+
+/// A job that does not end in time is killed.
+Task<Result<>> run_job(Context* context, os::ReplicaJob job);
+
+}  // namespace tripod::storage

@@ -1,0 +1,85 @@
+#include "firmware/storage/record.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "platform/json/items.h"
+
+namespace tripod::storage {
+namespace {
+
+constexpr std::int64_t record_format = 1;
+constexpr auto phase_names =
+    std::to_array<std::string_view>({"creating", "formatting", "ready", "deleting"});
+
+/// Calls `visit` with the name and the member of each plain field.
+template <typename AnyRecord, typename Visit>
+void visit_fields(AnyRecord& record, const Visit& visit) {
+  visit("claim", record.claim);
+  visit("volumeUID", record.volume_uid);
+  visit("source", record.source);
+  visit("secret", record.secret);
+  visit("index", record.index);
+  visit("sizeBytes", record.size_bytes);
+  visit("requestedBytes", record.requested_bytes);
+  for (const auto& [role, copy] : {std::pair(std::string("primary"), &record.primary),
+                                   std::pair(std::string("replica"), &record.replica)}) {
+    visit(role, copy->board);
+    visit(role + "ID", copy->id);
+    visit(role + "Attachment", copy->attachment);
+    visit(role + "ReservedBytes", copy->reserved_bytes);
+  }
+  visit("session", record.session);
+  visit("replicaCurrent", record.replica_current);
+  visit("primaryLost", record.primary_lost);
+  visit("pristine", record.pristine);
+  visit("mounted", record.mounted);
+  visit("wantedBy", record.wanted_by);
+  visit("history", record.history);
+}
+
+}  // namespace
+
+const Copy* Record::copy_of(std::string_view board) const {
+  return primary.board == board ? &primary : replica.board == board ? &replica : nullptr;
+}
+
+void Record::begin_session() {
+  ++session;
+  replica_current = false;
+}
+
+std::string encode(const Record& record) {
+  json::Object object{{"format", record_format},
+                      {"phase", phase_names[std::to_underlying(record.phase)]}};
+  visit_fields(record, [&](std::string_view name, const auto& value) { object[name] = value; });
+  json::Array compared;
+  for (const std::string& board : record.compared) compared.emplace_back(board);
+  object["compared"] = std::move(compared);
+  return json::serialize(object);
+}
+
+std::optional<Record> decode(std::string_view text) {
+  const auto object = json::parse(text);
+  if (!object || json::get_int(*object, "format") != record_format) return std::nullopt;
+  const auto* phase = std::ranges::find(phase_names, json::get_string(*object, "phase"));
+  if (phase == phase_names.end()) return std::nullopt;
+  Record record{.phase = static_cast<Phase>(phase - phase_names.begin())};
+  bool is_whole = true;
+  visit_fields(record, [&]<typename Field>(std::string_view name, Field& value) {
+    is_whole = is_whole && json::find(*object, name) != nullptr;
+    if constexpr (std::is_same_v<Field, std::string>) {
+      value = json::get_string(*object, name);
+    } else if constexpr (std::is_same_v<Field, bool>) {
+      value = json::get_bool(*object, name);
+    } else {
+      value = static_cast<Field>(json::get_int(*object, name).value_or(0));
+    }
+  });
+  for (const json::Value& board : json::items_of(*object, "compared"))
+    record.compared.emplace(json::as_string(board));
+  return is_whole ? std::optional(std::move(record)) : std::nullopt;
+}
+
+}  // namespace tripod::storage

@@ -1,0 +1,60 @@
+#pragma once
+// What the boards agree on about one replicated volume: one key of etcd, changed only by
+// compare-and-swap.
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+
+namespace tripod::storage {
+
+struct Copy {
+  std::string board = {};  // empty: there is none
+  std::int64_t id = 0;  // names its file, so that a file of an earlier copy is never taken for it
+  std::string attachment = {};  // the one that may take part in the session
+  std::uint64_t reserved_bytes = 0;
+
+  bool operator==(const Copy&) const = default;
+};
+
+enum class Phase : std::uint8_t { creating, formatting, ready, deleting };
+
+struct Record {
+  std::string claim = {};       // "namespace/name"
+  std::string volume_uid = {};  // of the PersistentVolume whose release may delete it
+  std::string source = {};      // the folder on the primary that it is filled from
+  std::string secret = {};      // authenticates the two sides
+  std::int64_t index = 0;       // chooses its device and port
+  Phase phase = Phase::creating;
+  std::uint64_t size_bytes = 0;
+  std::uint64_t requested_bytes = 0;  // becomes the size once both copies have reserved it
+
+  Copy primary = {};  // has every acknowledged write, and alone may acknowledge more
+  Copy replica = {};
+  /// Rises with each change of the copies, and whenever the replica may miss a write.
+  std::int64_t session = 1;
+  bool replica_current = false;  // it has every acknowledged write. Set at most once in a session
+  bool primary_lost = false;     // its board has no usable file
+  bool pristine = true;          // no replica has joined yet
+  bool mounted = false;
+  std::string wanted_by = {};  // a board without a copy on which a pod waits
+
+  /// That of etcd, which changes with a restore. The record may then be outdated, until all boards
+  /// have `compared` it with the one beside their copy.
+  std::string history = {};
+  std::set<std::string> compared = {};
+
+  /// Null: that board has none.
+  const Copy* copy_of(std::string_view board) const;
+  /// The replica counts as stale from now on.
+  void begin_session();
+
+  bool operator==(const Record&) const = default;
+};
+
+std::string encode(const Record& record);
+/// Nothing for another format.
+std::optional<Record> decode(std::string_view text);
+
+}  // namespace tripod::storage

@@ -1,0 +1,75 @@
+#pragma once
+// One volume on this board, whether or not a copy is here: observes, asks decide.h, and does what
+// that says. The kernel goes on while the server does not run. Loop thread only.
+
+#include "firmware/storage/context.h"
+
+namespace tripod::storage {
+
+class Volume {
+ public:
+  Volume(Context& context, std::string name);
+
+  /// Until it has no record and nothing of it is left here, or its scope is cancelled.
+  Task<void> run();
+  void wake() { woken_.notify(); }
+
+  /// Returns its folder. After a failure the pod goes on waiting for it, until release().
+  Task<Result<std::string>> acquire(std::string pod_uid);
+  void release(const std::string& pod_uid);
+  /// The machine goes down, and the pods have ended: it is unmounted.
+  void shut_down();
+
+  /// While true, snapshots and imported copies are not cleaned up.
+  void set_transfers(bool transfers);
+  const os::ReplicaState& local() const { return local_; }
+  /// Of the last job, until one succeeds or none is needed.
+  const std::optional<Error>& failure() const { return failure_ ? failure_ : file_system_failure_; }
+
+ private:
+  enum class Use : std::uint8_t { waiting, granted, revoked };
+
+  /// Returns when to look again, if nothing happens before.
+  Task<Result<Duration>> sync();
+  Task<Result<>> load();
+  Task<Result<>> save(Record record);
+  Task<Result<>> retire();
+  Task<Result<>> perform(Verb verb, Record record);
+  Task<void> run_file_system_job(os::ReplicaJob job);
+  Task<Result<>> wait_until_usable();
+  os::ReplicaJob job_of(Verb verb, const Record& record) const;
+  View view_of(const Record& record);
+  bool has_turn(const Record& record);
+  void set_usable(bool usable);
+  void evict_revoked();
+  void report(std::optional<Error>& last, const Result<>& outcome);
+  std::string why_unusable() const;
+
+  Context& context_;
+  std::string name_;
+  std::string folder_;  // empty until load()
+  std::optional<Record> saved_;
+  os::ReplicaState local_;
+  std::map<std::string, Use> users_;  // by the pod's uid
+  bool usable_ = false;
+  bool transfers_ = false;
+  bool shuts_down_ = false;
+  bool retired_ = false;
+  std::optional<MonotonicTime> vacant_since_;
+  std::optional<Verb> last_verb_;  // of the step before, if that was a job
+  MonotonicTime repeat_at_{};
+  int failed_handshakes_ = 0;
+  int disk_failures_ = 0;  // since the copies were last in sync
+  MonotonicTime disk_failed_at_{};
+  int file_system_failures_ = 0;  // in a row
+  std::optional<Error> failure_;
+  std::optional<Error> file_system_failure_;
+  MonotonicTime file_system_retry_at_{};
+  bool file_system_busy_ = false;
+  Scope* jobs_ = nullptr;
+  Scope* file_system_job_ = nullptr;
+  async::Signal woken_;
+  async::Signal now_usable_;
+};
+
+}  // namespace tripod::storage

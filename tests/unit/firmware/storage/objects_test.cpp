@@ -1,0 +1,34 @@
+#include "firmware/storage/api/objects.h"
+
+#include <gtest/gtest.h>
+
+#include <format>
+
+namespace tripod::storage {
+namespace {
+
+json::Value claim_of(std::string_view size, std::string_view more = "") {
+  return *json::parse(
+      std::format(R"({{"spec":{{{}"resources":{{"requests":{{"storage":"{}"}}}}}}}})", more, size));
+}
+
+TEST(Claims, sizes_are_rounded_up_to_mebibytes) {
+  for (const auto& [asked, given] :
+       {std::pair("100m", "16Mi"), {"1G", "954Mi"}, {"1.5Gi", "1536Mi"}, {"4000Gi", "4000Gi"}})
+    EXPECT_EQ(json::as_string(size_quantity(requested_bytes(claim_of(asked)).value())), given);
+  for (const char* asked : {"4001Gi", "7Ei"}) EXPECT_FALSE(requested_bytes(claim_of(asked)));
+}
+
+TEST(Claims, what_would_be_ignored_is_refused) {
+  const json::Value plain = json::Object();
+  EXPECT_TRUE(check_claim(claim_of("1Gi", R"("accessModes":["ReadWriteOncePod"],)"), plain));
+  for (const char* more :
+       {R"("accessModes":["ReadWriteOnce","ReadOnlyMany"],)", R"("volumeMode":"Block",)",
+        R"("selector":{},)", R"("dataSource":{"kind":"VolumeSnapshot","name":"a"},)",
+        R"("dataSourceRef":{"kind":"PersistentVolumeClaim","name":"a","namespace":"b"},)"})
+    EXPECT_FALSE(check_claim(claim_of("1Gi", more), plain)) << more;
+  EXPECT_FALSE(check_claim(claim_of("1Gi"), *json::parse(R"({"parameters":{"replicas":"3"}})")));
+}
+
+}  // namespace
+}  // namespace tripod::storage

@@ -1,0 +1,71 @@
+#include <gtest/gtest.h>
+
+#include "firmware/storage/health.h"
+
+namespace tripod::storage {
+namespace {
+
+constexpr std::string_view format_1 =
+    R"({"format":1,"phase":"ready","claim":"default/data","volumeUID":"u","source":"",)"
+    R"("secret":"s","index":3,"sizeBytes":5368709120,"requestedBytes":0,"primary":"a",)"
+    R"("primaryID":9007199254740994,"primaryAttachment":"x","primaryReservedBytes":0,)"
+    R"("replica":"b","replicaID":2,"replicaAttachment":"y","replicaReservedBytes":0,"session":4,)"
+    R"("replicaCurrent":true,"primaryLost":false,"pristine":false,"mounted":true,"wantedBy":"",)"
+    R"("history":"h","compared":["h/a"]})";
+
+Record healthy_record() {
+  return decode(format_1).value_or(Record());
+}
+
+TEST(Record, format_1_is_read_whole) {
+  EXPECT_EQ(healthy_record().primary.id, 9007199254740994);
+  EXPECT_EQ(encode(healthy_record()), format_1);
+}
+
+TEST(Record, another_format_or_a_part_is_not_read) {
+  EXPECT_FALSE(decode(std::string(format_1).replace(10, 1, "2")));
+  EXPECT_FALSE(decode(R"({"format":1,"phase":"deleting"})"));
+  EXPECT_FALSE(decode(format_1.substr(0, 100)));
+}
+
+TEST(Health, counts_current_copies_on_boards_that_are_up) {
+  using enum Presence;
+  Record record = healthy_record();
+  const auto state = [&](Presence primary, Presence replica) {
+    return health_of(record, {{"a", primary}, {"b", replica}}, "h").state;
+  };
+  EXPECT_EQ(state(up, up), "Healthy");
+  EXPECT_EQ(state(down, up), "Degraded");
+  EXPECT_EQ(state(removed, overdue), "Unavailable");
+  record.begin_session();
+  EXPECT_EQ(state(up, up), "Degraded");
+  EXPECT_EQ(state(down, up), "Unavailable");
+  EXPECT_EQ(state(removed, up), "Lost");
+  record.history = "older";
+  EXPECT_EQ(state(up, up), "Recovering");
+}
+
+TEST(Decide, a_blank_board_never_makes_an_empty_primary) {
+  const View blank{.self = "a", .boards = {{"a", Presence::up}}, .history = "h", .wanted = true};
+  const Record next = std::get<Record>(next_step(healthy_record(), blank));
+  EXPECT_TRUE(next.primary_lost);
+  EXPECT_TRUE(next.replica_current);
+  EXPECT_TRUE(std::holds_alternative<Wait>(next_step(next, blank)));
+}
+
+TEST(Decide, a_deleted_record_waits_for_the_copy_of_a_board_that_is_down) {
+  View view{.self = "a",
+            .local = {.exists = true},
+            .boards = {{"a", Presence::up}, {"b", Presence::overdue}},
+            .history = "h"};
+  Record record = as_deleted(healthy_record());
+  EXPECT_EQ(std::get<Verb>(next_step(record, view)), Verb::prune);
+  view.local.exists = false;
+  record = std::get<Record>(next_step(record, view));
+  EXPECT_TRUE(std::holds_alternative<Wait>(next_step(record, view)));
+  view.boards.erase("b");
+  EXPECT_TRUE(std::holds_alternative<Erase>(next_step(record, view)));
+}
+
+}  // namespace
+}  // namespace tripod::storage
