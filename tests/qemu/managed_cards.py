@@ -20,6 +20,16 @@ from segment import NTP_PORT, SECONDS_1900_TO_1970
 IMAGE = "drills.test/busybox:1"
 
 
+def plug_in_laptop(cluster):
+    """This network namespace gets the interface `lan` on the boards' switch."""
+    ip("tuntap", "add", "lan", "mode", "tap")
+    ip("link", "set", "lan", "up")
+    cluster.stranger.command = [
+        "tap,id=host,ifname=lan,script=no,downscript=no" if word.startswith("user,") else word
+        for word in cluster.user_network(1, cluster.free_plug, cluster.stranger.marker, "")]
+    cluster.stranger.start()
+
+
 class Cards(Operator):
     timeout, trial, cut_off = 420, "20s", "board.interface=eth7"
 
@@ -43,15 +53,10 @@ class Cards(Operator):
     def connect(self):
         cluster = self.cluster
         cluster.folder.mkdir()
-        ip("tuntap", "add", "lan", "mode", "tap")
-        for device in ("lo", "lan"):
-            ip("link", "set", device, "up")
-        self.change_subnet(self.subnet)
+        ip("link", "set", "lo", "up")
         cluster.start_network()
-        cluster.stranger.command = [
-            "tap,id=host,ifname=lan,script=no,downscript=no" if word.startswith("user,") else word
-            for word in cluster.user_network(1, cluster.free_plug, cluster.stranger.marker, "")]
-        cluster.stranger.start()
+        plug_in_laptop(cluster)
+        self.change_subnet(self.subnet)
         server = self.stack.enter_context(socket.socket(type=socket.SOCK_DGRAM))
         server.bind(("", NTP_PORT))
         threading.Thread(target=self.tell_time, args=(server,), daemon=True).start()

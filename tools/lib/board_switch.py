@@ -4,10 +4,13 @@
 It learns which address is behind which plug. A frame to an address that it does not know is dropped and not flooded: among
 the plugs is one of QEMU's user network, which would answer for boards that are off. Frames on a plug are four bytes of length
 and the frame, as QEMU writes them.
+
+On SIGUSR1 it reads blocked.json beside the sockets: pairs of the plugs' indexes, from and to, whose frames it drops from then on.
 """
 
 import argparse
 import contextlib
+import json
 import selectors
 import signal
 import socket
@@ -65,21 +68,23 @@ class Plug:
 class Switch:
     def __init__(self, plugs):
         self.plugs, self.behind = plugs, {}  # Ethernet address -> plug
+        self.blocked = set()
         self.selector = selectors.DefaultSelector()
         for plug in plugs:
             self.selector.register(plug.listener, selectors.EVENT_READ, plug)
+
+    def read_blocked(self) -> None:
+        pairs = json.loads(self.plugs[0].path.with_name("blocked.json").read_text())
+        self.blocked = {(self.plugs[source], self.plugs[target]) for source, target in pairs}
 
     def forward(self, source, frame):
         if len(frame) < 14:
             return
         to, sender = frame[:6], frame[6:12]
         self.behind[sender] = source
-        if to[0] & 1:
-            for plug in self.plugs:
-                if plug is not source and plug.connection:
-                    plug.send(frame)
-        elif (plug := self.behind.get(to)) and plug is not source and plug.connection:
-            plug.send(frame)
+        for plug in self.plugs if to[0] & 1 else [self.behind.get(to)]:
+            if plug and plug is not source and plug.connection and (source, plug) not in self.blocked:
+                plug.send(frame)
 
     def unplug(self, plug):
         self.selector.unregister(plug.connection)
@@ -128,6 +133,7 @@ def main():
     parser.add_argument("sockets", type=Path, nargs="+", metavar="SOCKET")
     switch = Switch([Plug(path) for path in parser.parse_args().sockets])
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
+    signal.signal(signal.SIGUSR1, lambda *_: switch.read_blocked())
     while True:
         switch.turn()
 

@@ -1,0 +1,97 @@
+"""PostgreSQL on a replicated volume, under 30 faults, on cards that lose what was not flushed. TRIPOD_FAULTS sets another number."""
+
+import itertools
+import os
+import time
+
+import postgres
+import volume_lab
+from cluster_checks import cut_power
+from emulated_boards import monitor
+
+CLUSTER, ON_REQUEST, TEST_SECONDS_MAX = False, True, 3 * 3600
+OPTIONS = volume_lab.options(resync_mib_per_second="8")
+
+
+class Faults:
+    """Each hits `victim`, waits until commits go on where they can, and ends."""
+
+    def __init__(self, t, lab, client):
+        self.t, self.lab, self.client = t, lab, client
+
+    def goes_on_without(self, victim):
+        self.lab.away.add(victim)
+        assert self.client.wait_commits() is not victim
+
+    def power_cut(self, victim):
+        cut_power(self.t, [victim])
+        self.goes_on_without(victim)
+        self.lab.power_on(victim)
+
+    def freeze(self, victim):
+        """Its clocks stand still, too."""
+        monitor(victim.monitor, "stop")
+        self.goes_on_without(victim)
+        monitor(victim.monitor, "cont")
+
+    def pulled_cable(self, victim):
+        victim.pull_cable()
+        self.goes_on_without(victim)
+        victim.pull_cable(False)
+
+    def one_way_partition(self, victim, direction=1):
+        """The client still reaches it."""
+        self.lab.block(*[(victim, other)[::direction] for other in self.t.cluster.boards])
+        time.sleep(1)
+        self.goes_on_without(victim)
+        self.lab.block()
+
+    def other_way_partition(self, victim):
+        self.one_way_partition(victim, -1)
+
+    def cut_during_resync(self, victim, second=None):
+        self.power_cut(victim)
+        while "Began resync" not in victim.console_text():
+            time.sleep(0.1)
+        time.sleep(1)
+        cut_power(self.t, [second or victim])
+        assert "Resync done" not in victim.console_text(), "the resync was too short for a second fault"
+        self.lab.power_on(second or victim)
+
+    def source_cut_during_resync(self, victim):
+        self.cut_during_resync(victim, self.lab.wait_state("data")[1])
+
+    def all_at_once(self, _):
+        cut_power(self.t, self.t.cluster.boards)
+        self.lab.power_on(*self.t.cluster.boards)
+
+    def all_at_once_and_one_stays_off(self, victim):
+        cut_power(self.t, self.t.cluster.boards)
+        self.lab.power_on(*set(self.t.cluster.boards) - {victim})
+        self.goes_on_without(victim)
+        self.lab.power_on(victim)
+
+
+PRIMARY, REPLICA = 0, 1
+PLAN = [("one_way_partition", PRIMARY), ("freeze", PRIMARY), ("pulled_cable", REPLICA), ("cut_during_resync", PRIMARY),
+        ("all_at_once_and_one_stays_off", PRIMARY), ("pulled_cable", PRIMARY), ("power_cut", REPLICA), ("other_way_partition", PRIMARY),
+        ("source_cut_during_resync", PRIMARY), ("freeze", REPLICA), ("all_at_once", PRIMARY), ("one_way_partition", REPLICA),
+        ("power_cut", PRIMARY), ("other_way_partition", REPLICA), ("freeze", PRIMARY)]
+
+
+def test_no_commit_is_lost_and_no_two_boards_write(t):
+    lab = volume_lab.lab_of(t, postgres=postgres.image)
+    client = postgres.start(lab)
+    client.wait_commits()
+    for name, role in itertools.islice(itertools.cycle(PLAN), int(os.environ.get("TRIPOD_FAULTS", 30))):
+        victim, began = lab.wait_state("data")[role], time.monotonic()
+        getattr(Faults(t, lab, client), name)(victim)
+        lab.wait_boards()
+        client.check()
+        print(f"         {name} of the {('primary', 'replica')[role]}, {victim.name}: {len(client.commits)} commits are there "
+              f"({time.monotonic() - began:.0f} s)", flush=True)
+    lab.wait_state("data")
+    client.check()
+    lab.scale("pg", 0)
+    lab.check_copies("data")
+    print(f"         the cards lost {sum(board.statistics()['lost_writes'] for board in t.cluster.boards)} unflushed writes")

@@ -1,0 +1,141 @@
+"""Replicated volumes on three emulated boards. Only ratios and counts mean something there. Wants root.
+
+fio: beside local-path, and beside DRBD set up by hand on the same disks. idle: what ten mounted volumes cost. failover: the start of a pod
+after a power cut, beside an undisturbed one. load: whether busy boards are fenced by mistake."""
+
+import argparse
+import contextlib
+import json
+import re
+import statistics
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+from emulated_boards import EmulatedCluster
+from project import ROOT
+
+sys.path[:0] = [str(ROOT / "tests/functional"), str(ROOT / "tests/qemu")]
+
+import volume_lab  # noqa: E402
+from volume_lab import PODS, Lab  # noqa: E402
+
+SLEEP = "exec sleep 1d"
+LOADS = {"4 KiB writes, each synced": "--rw=randwrite --bs=4k --fdatasync=1", "4 KiB writes, 16 at once": "--rw=randwrite --bs=4k --iodepth=16",
+         "1 MiB writes": "--rw=write --bs=1m --iodepth=4", "4 KiB reads, 16 at once": "--rw=randread --bs=4k --iodepth=16"}
+FIO = "fio --name=file --size=32m --ioengine=libaio --direct=1 --end_fsync=1 --output-format=json"
+DRBDSETUP = "nsenter -t 1 -m /lib/drbd/drbdsetup-84"
+BY_HAND = f"""file=/proc/1/root/var/lib/tripod/by-hand; fallocate -l 134217728 $file; loop=$(/usr/sbin/losetup --direct-io=on --show -f $file)
+nsenter -t 1 -m /sbin/drbdmeta --force - v08 $loop internal create-md
+{DRBDSETUP} new-resource r; {DRBDSETUP} new-minor r 0 0; {DRBDSETUP} attach 0 $loop $loop internal; {DRBDSETUP} connect r {{}}:7788 {{}}:7788"""
+
+
+def fio(lab: Lab, options: argparse.Namespace) -> None:
+    lab.claim("replicated", "128Mi")
+    lab.claim("local", "128Mi", "local-path")
+    lab.start_pod("fio", lab.pod_spec(SLEEP, ["replicated", "local"], "fio", container={"securityContext": {"privileged": True}}))
+    primary, replica = lab.wait_state("replicated")
+    for own, peer in ((primary, replica), (replica, primary)):
+        lab.host_shell(own, BY_HAND.format(own.ip, peer.ip), "losetup")
+    lab.host_shell(primary, f"{DRBDSETUP} wait-connect 0; {DRBDSETUP} new-current-uuid 0 --clear-bitmap; {DRBDSETUP} primary 0; "
+                            "nsenter -t 1 -m /sbin/mke2fs -q -text4 -b4096 -Enodiscard,lazy_itable_init=0 /dev/drbd0", "losetup")
+    folders = ("local", "by-hand", "replicated")
+    lab.shell("fio", "mkdir /by-hand; mknod /dev/by-hand b 147 0; mount -t ext4 -o noatime /dev/by-hand /by-hand; " + "; ".join(
+        f"{FIO} --directory=/{folder} --rw=write --bs=1m" for folder in folders))
+
+    def iops(folder: str, flags: str) -> float:
+        job = json.loads(lab.shell("fio", f"{FIO} --directory=/{folder} --time_based --runtime=5 {flags}"))["jobs"][0]
+        return float(job["read"]["iops"] + job["write"]["iops"])
+    print("| IOPS | local-path | DRBD by hand | replicated | of DRBD by hand |\n|---|---|---|---|---|")
+    for name, flags in LOADS.items():
+        local, by_hand, own = map(statistics.median, zip(*([iops(folder, flags) for folder in folders] for _ in range(options.rounds))))
+        print(f"| {name} | {local:.0f} | {by_hand:.0f} | {own:.0f} | {own / by_hand:.2f} |", flush=True)
+    lab.delete_pod("fio")
+
+
+def idle(lab: Lab, _: argparse.Namespace) -> None:
+    board = lab.cluster.board(1)
+    server = re.findall(r"server started pid=(\d+)", board.console_text())[-1]
+
+    def memory_mib() -> tuple[float, float]:
+        text = lab.host_shell(board, f"sleep 35; sync; echo 3 > /proc/sys/vm/drop_caches; cat /proc/meminfo /proc/{server}/status")
+        mib = {name: int(value) / 1024 for name, value in re.findall(r"(\w+):\s+(\d+) kB", text)}
+        return mib["VmRSS"], mib["MemTotal"] - sum(mib[name] for name in ("MemFree", "Buffers", "Cached", "AnonPages"))
+
+    def writes() -> int:
+        return sum(map(int, lab.host_shell(board, "awk '$3 ~ /^loop/ {print $8}' /proc/diskstats").split()))
+    before, names = memory_mib(), [f"idle-{number}" for number in range(10)]
+    for name in names:
+        lab.claim(name, "64Mi")
+    lab.start_pod("idle", lab.pod_spec(SLEEP, names, board=board))
+    lab.wait_running("idle")
+    after, written, recorded = memory_mib(), writes(), board.console_text().count("copies recorded")
+    time.sleep(60)
+    print(f"ten idle volumes: server {after[0] - before[0]:+.1f} MiB resident, kernel {after[1] - before[1]:+.1f} MiB; in a minute "
+          f"{writes() - written} writes to their files, {board.console_text().count('copies recorded') - recorded} changes of state", flush=True)
+    lab.delete_pod("idle")
+    for name in names:
+        lab.request("DELETE", f"{volume_lab.CLAIMS}/{name}")
+    lab.until("they are gone", lambda: not set(names) & set(lab.volumes()))
+
+
+def failover(lab: Lab, options: argparse.Namespace) -> None:
+    lab.claim("data", "64Mi")
+    lab.start_set("app", lab.pod_spec("while date >> /data/log; do sync; sleep 1; done", ["data"]))
+    for _ in range(options.rounds):
+        lab.scale("app", 0)
+        lab.wait_state("data")
+        lab.until("it is unmounted", lambda: not lab.volumes()["data"]["mounted"])
+        began = time.monotonic()
+        board = lab.scale("app", 1)
+        cut = time.monotonic()
+        board.kill()
+        lab.wait_running("app-0", not_on=board)
+        print(f"a pod with a volume runs {time.monotonic() - cut:.0f} s after a power cut; undisturbed it takes {cut - began:.0f} s", flush=True)
+        lab.power_on(board)
+        lab.wait_boards()
+    lab.scale("app", 0)
+
+
+def load(lab: Lab, options: argparse.Namespace) -> None:
+    def counts() -> list[int]:
+        return [sum(board.console_text().count(text) for board in lab.cluster.boards)
+                for text in ("phase=fenced", "phase=suspected", " stale=", "this member leads")]
+    script = ("until [ -e /tmp/go ]; do sleep 1; done; md5sum /dev/zero & "
+              "while dd if=/dev/zero of=/{}/file bs=1M count=40 conv=fsync 2> /dev/null; do :; done")
+    for name, board in lab.boards.items():
+        lab.claim(name, "64Mi")
+        lab.start_set(name, lab.pod_spec(script.format(name), [name], board=board))
+    before, end, requests = counts(), time.monotonic() + 60 * options.minutes, 0
+    for name in lab.boards:
+        lab.shell(f"{name}-0", "touch /tmp/go")
+    while time.monotonic() < end:
+        requests += 1
+        lab.request("PATCH", "/api/v1/namespaces/default", {"metadata": {"annotations": {"load": str(requests)}}})
+    fenced, suspected, stale, elections = (now - then for now, then in zip(counts(), before))
+    restarts = sum(lab.request("GET", f"{PODS}/{name}-0")["status"]["containerStatuses"][0]["restartCount"] for name in lab.boards)
+    print(f"{options.minutes} minutes of busy processors and volumes, and {requests} writes to the API: {fenced} fences, {suspected} suspicions, "
+          f"{stale} stale copies, {elections} etcd elections, {restarts} restarts")
+
+
+def main() -> None:
+    parts = {part.__name__: part for part in (idle, fio, failover, load)}
+    parser = argparse.ArgumentParser(prog="tools/bench volumes", description=__doc__)
+    parser.add_argument("--part", action="append", choices=parts, help="by default all, which takes an hour")
+    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--minutes", type=int, default=30, help="of the load")
+    options = parser.parse_args()
+    images = {"fio": volume_lab.debian_image(["fio"], ["usr/bin/fio"]), "losetup": volume_lab.debian_image(["mount"], ["usr/sbin/losetup"])}
+    with contextlib.ExitStack() as stack:
+        cluster = EmulatedCluster(Path(stack.enter_context(tempfile.TemporaryDirectory())) / "cluster", options=volume_lab.options())
+        stack.callback(cluster.destroy)
+        stack.push(cluster.cleanups)
+        lab = Lab(cluster, images)
+        lab.wait_boards()
+        for name in options.part or parts:
+            parts[name](lab, options)
+
+
+if __name__ == "__main__":
+    main()
