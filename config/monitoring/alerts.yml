@@ -163,3 +163,35 @@ groups:
           description: >-
             The new version was not healthy on it, and the board went back by itself. `tripod update status` says why. Send another
             one, or the same again once the reason is gone.
+
+      # Every board reports every volume. The median ignores one board that is cut off from the others.
+      - alert: VolumeDegraded
+        expr: floor(quantile by (cluster, namespace, persistentvolumeclaim, volume) (0.5, tripod_volume_current_copies)) == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "the volume {{ $labels.namespace }}/{{ $labels.persistentvolumeclaim }} has only one current copy"
+          description: >-
+            It would not outlive the loss of that board. During a resync, tripod_volume_out_of_sync_bytes falls. Otherwise
+            `tripod status` says what to do.
+
+      - alert: VolumeUnavailable
+        expr: floor(quantile by (cluster, namespace, persistentvolumeclaim, volume) (0.5, tripod_volume_current_copies)) == 0
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: "the volume {{ $labels.namespace }}/{{ $labels.persistentvolumeclaim }} has no current copy on a board that is up"
+          description: >-
+            Start the board that `tripod status` names. If it is lost, use `tripod volume restore` or `tripod volume promote`.
+
+      - alert: NodeFenced
+        expr: max by (cluster) (tripod_fenced_nodes) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} node(s) are fenced"
+          description: >-
+            Their pods were moved to other nodes. `kubectl get nodes` shows which are not ready; check their power and cables.

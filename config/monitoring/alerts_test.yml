@@ -127,3 +127,31 @@ tests:
           - {labels: '{alertname="MemoryNearLimit", instance="board-1"}', value: 1}
           - {labels: '{alertname="ClockOff", instance="board-1"}', value: 1}
           - {labels: '{alertname="UpdateUndone", instance="board-1"}', value: 1}
+
+  # Volume a is healthy, though board-3 is cut off. b stays degraded, c resyncs in time, and d has no copy.
+  - name: volumes lose their copies
+    interval: 1m
+    input_series:
+      - series: tripod_volume_current_copies{instance="board-1", cluster="home", namespace="shop", persistentvolumeclaim="a"}
+        values: 2x30
+      - series: tripod_volume_current_copies{instance="board-2", cluster="home", namespace="shop", persistentvolumeclaim="a"}
+        values: 2x30
+      - series: tripod_volume_current_copies{instance="board-3", cluster="home", namespace="shop", persistentvolumeclaim="a"}
+        values: 0x30
+      - series: tripod_volume_current_copies{instance="board-1", cluster="home", namespace="shop", persistentvolumeclaim="b"}
+        values: 1x30
+      - series: tripod_volume_current_copies{instance="board-2", cluster="home", namespace="shop", persistentvolumeclaim="b"}
+        values: 1x30
+      - series: tripod_volume_current_copies{instance="board-1", cluster="home", namespace="shop", persistentvolumeclaim="c"}
+        values: 2x15 1x10 2x3
+      - series: tripod_volume_current_copies{instance="board-1", cluster="home", namespace="shop", persistentvolumeclaim="d"}
+        values: 0x30
+      - series: tripod_fenced_nodes{instance="board-1", cluster="home"}
+        values: 1x30
+    promql_expr_test:
+      - expr: count by (alertname, persistentvolumeclaim) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - {labels: '{alertname="VolumeDegraded", persistentvolumeclaim="b"}', value: 1}
+          - {labels: '{alertname="VolumeUnavailable", persistentvolumeclaim="d"}', value: 1}
+          - {labels: '{alertname="NodeFenced"}', value: 1}

@@ -5,6 +5,9 @@
 namespace tripod::alerts {
 namespace {
 
+/// A reboot and the resync after it must fit.
+constexpr int degraded_delay_factor = 5;
+
 bool is_there(const Facts& facts, const std::string& board) {
   return board == facts.self.name || std::ranges::contains(facts.others, board, &Neighbour::name);
 }
@@ -14,7 +17,8 @@ bool is_there(const Facts& facts, const std::string& board) {
 bool Book::lasts(const Subject& subject, MonotonicTime now) const {
   const auto found = since_.find(subject);
   if (found == since_.end()) return false;
-  return subject.kind == Kind::data_damaged || now - found->second.now >= patience_;
+  const int factor = subject.kind == Kind::volume_degraded ? degraded_delay_factor : 1;
+  return subject.kind == Kind::data_damaged || now - found->second.now >= factor * patience_;
 }
 
 bool Book::speaks(const Facts& facts, MonotonicTime now) const {

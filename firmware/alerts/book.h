@@ -7,7 +7,7 @@
 // of a thing twice, whoever restarts or leads.
 //
 // A thing has to last for a while before it is told. Damaged data do not mend: they are told at
-// once. So are ends.
+// once. So are ends. A degraded volume has to last five times as long.
 
 #include <map>
 #include <span>

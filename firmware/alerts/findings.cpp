@@ -8,6 +8,10 @@ namespace {
 
 constexpr std::uint64_t mebibyte = 1024 * 1024;
 constexpr int shares_of_lifetime = 6;  // a renewal begins with a third left, or a little less
+constexpr std::pair<std::string_view, Kind> volume_states[] = {
+    {"Degraded", Kind::volume_degraded},
+    {"Unavailable", Kind::volume_unavailable},
+    {"Lost", Kind::volume_lost}};
 
 /// Less is left than a renewal that works would ever leave.
 bool ends_soon(const Certificate& certificate, WallTime now) {
@@ -39,6 +43,15 @@ std::vector<Finding> find(const Facts& facts, WallTime now) {
   }
   if (!facts.hardware_problem.empty())
     found.push_back({{Kind::hardware_problem, self}, facts.hardware_problem, true});
+  for (const VolumeFacts& volume : facts.volumes) {
+    for (const auto& [state, kind] : volume_states) {
+      if (volume.state != state) continue;
+      const Subject subject{kind, {}, volume.claim};
+      // A retained volume and its successor have the same claim.
+      if (!std::ranges::contains(found, subject, &Finding::subject))
+        found.push_back({subject, volume.message});
+    }
+  }
   return found;
 }
 

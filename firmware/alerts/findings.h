@@ -19,6 +19,9 @@ enum class Kind : std::uint8_t {
   disk_nearly_full,
   certificate_ends,
   hardware_problem,
+  volume_degraded,
+  volume_unavailable,
+  volume_lost,
 };
 
 /// A board of the cluster.
@@ -35,6 +38,11 @@ struct Certificate {
   WallTime not_after;
 };
 
+/// A replicated volume, as /tripod/v1/volumes lists it.
+struct VolumeFacts {
+  std::string claim, state, message;
+};
+
 /// What a board knows.
 struct Facts {
   Neighbour self;
@@ -45,12 +53,14 @@ struct Facts {
   std::optional<std::uint64_t> disk_free_bytes;
   std::optional<Certificate> certificate;
   std::string hardware_problem;  // heat or power, for people; empty: none
+  std::vector<VolumeFacts> volumes;
 };
 
 /// What an alert is about. There is one at a time of each.
 struct Subject {
   Kind kind = Kind::board_gone;
-  std::string board;  // empty: the whole cluster
+  std::string board;       // empty: the whole cluster
+  std::string claim = {};  // of a volume: "namespace/name"
 
   friend auto operator<=>(const Subject&, const Subject&) = default;
 };

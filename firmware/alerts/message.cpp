@@ -12,7 +12,7 @@ struct Text {
   Kind kind;
   std::string_view name;
   std::string_view severity;
-  std::string_view summary;  // behind the board's name
+  std::string_view summary;  // behind the name of the board or claim
   std::string_view advice;
 };
 
@@ -31,6 +31,13 @@ constexpr Text texts[] = {
      "It should have been renewed long ago. The board's log says why it was not."},
     {Kind::hardware_problem, "HardwareProblem", "warning", "is too hot or short of power",
      "Check its cooling, its power supply and the cable. Undervoltage can damage data."},
+    {Kind::volume_degraded, "VolumeDegraded", "warning", "has only one current copy",
+     "It would not outlive the loss of that board. See: tripod status."},
+    {Kind::volume_unavailable, "VolumeUnavailable", "critical",
+     "has no current copy on a board that is up",
+     "Its pods wait. Start the board that has the copy. See: tripod status."},
+    {Kind::volume_lost, "VolumeLost", "critical", "has no current copy any more",
+     "Use a backup (tripod volume restore) or a stale copy (tripod volume promote)."},
 };
 
 const Text& text_of(Kind kind) {
@@ -54,6 +61,12 @@ json::Object form(const Alert& alert) {
   if (!subject.board.empty()) {
     labels["instance"] = subject.board;
     summary = subject.board + " " + summary;
+  }
+  if (!subject.claim.empty()) {
+    const std::size_t slash = subject.claim.find('/');
+    labels["namespace"] = subject.claim.substr(0, slash);
+    labels["persistentvolumeclaim"] = subject.claim.substr(slash + 1);
+    summary = "The volume " + subject.claim + " " + summary;
   }
   labels["severity"] = text.severity;
   std::string description = alert.finding.detail;
@@ -99,13 +112,14 @@ std::string message(std::span<const Alert> alerts) {
 }
 
 std::string name_of(const Subject& subject) {
-  return std::format("{}/{}", text_of(subject.kind).name, subject.board);
+  return std::format("{}/{}{}", text_of(subject.kind).name, subject.board, subject.claim);
 }
 
 std::string note_of(const Alert& alert) {
   const Finding& finding = alert.finding;
   return json::serialize(json::Object{{"alert", text_of(finding.subject.kind).name},
                                       {"board", finding.subject.board},
+                                      {"claim", finding.subject.claim},
                                       {"detail", finding.detail},
                                       {"own", finding.own},
                                       {"began", to_rfc3339_micro(alert.began)}});
@@ -117,7 +131,8 @@ std::optional<Alert> read_note(BytesView text) {
   const Text* known = std::ranges::find(texts, json::get_string(*note, "alert"), &Text::name);
   const auto began = parse_rfc3339(json::get_string(*note, "began"));
   if (known == std::end(texts) || !began) return std::nullopt;
-  return Alert{.finding = {.subject = {known->kind, std::string(json::get_string(*note, "board"))},
+  return Alert{.finding = {.subject = {known->kind, std::string(json::get_string(*note, "board")),
+                                       std::string(json::get_string(*note, "claim"))},
                            .detail = std::string(json::get_string(*note, "detail")),
                            .own = json::get_bool(*note, "own")},
                .began = *began};

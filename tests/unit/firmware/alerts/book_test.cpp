@@ -162,5 +162,20 @@ TEST(Findings, a_certificate_is_late_only_when_no_renewal_would_have_left_so_lit
   EXPECT_TRUE(ends_soon(days(1), std::chrono::hours(3)));
 }
 
+TEST_F(BookTest, the_leader_reports_volumes_and_gives_degraded_ones_time_to_resync) {
+  std::vector<VolumeFacts> volumes = {{"a/1", "Degraded", ""},
+                                      {"a/2", "Unavailable", ""},
+                                      {"a/3", "Lost", ""},
+                                      {"a/4", "Healthy", ""},
+                                      {"a/5", "Creating", ""}};
+  change_ = [&](Facts& facts) { facts.volumes = volumes; };
+  EXPECT_EQ(look(), Said{});
+  EXPECT_EQ(after(minutes(3)), (Said{"2: VolumeUnavailable/a/2", "2: VolumeLost/a/3"}));
+  EXPECT_EQ(after(minutes(11)), Said{});
+  EXPECT_EQ(after(minutes(1)), Said{"2: VolumeDegraded/a/1"});
+  volumes[0].state = "Healthy";
+  EXPECT_EQ(look(), Said{"2: -VolumeDegraded/a/1"});
+}
+
 }  // namespace
 }  // namespace tripod::alerts

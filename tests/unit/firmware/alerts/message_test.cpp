@@ -57,5 +57,14 @@ TEST(Message, notes_come_back_as_they_were) {
     EXPECT_FALSE(read_note(other).has_value()) << other;
 }
 
+TEST(Message, names_the_claim_of_a_volume) {
+  const Alert lost{.finding = {{Kind::volume_lost, "", "shop/db"}}, .began = noon};
+  const auto sent = json::parse(message(std::vector{lost}));
+  ASSERT_TRUE(sent.has_value());
+  EXPECT_EQ(json::get_string(*sent, "commonLabels", "namespace"), "shop");
+  EXPECT_EQ(json::get_string(*sent, "commonLabels", "persistentvolumeclaim"), "db");
+  EXPECT_EQ(read_note(note_of(lost)).value_or(Alert()).subject(), lost.subject());
+}
+
 }  // namespace
 }  // namespace tripod::alerts
