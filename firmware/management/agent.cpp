@@ -186,7 +186,8 @@ Agent::Answer Agent::get_status(Request*) {
   json::merge_over(status, json::Object{{"run", run_id_},
                                         {"claimed", identity_.claimed()},
                                         {"change", phase},
-                                        {"backupFailure", backups_.failure()}});
+                                        {"backupFailure", backups_.failure()},
+                                        {"backupRunningSeconds", backups_.running_for().count()}});
   co_return status;
 }
 
@@ -249,7 +250,9 @@ Agent::Answer Agent::post_power(Request* request) {
 Agent::Answer Agent::post_backup(Request* request) {
   const std::string_view target = json::get_string(request->body, "target");
   const std::string record =
-      json::serialize(json::Object{{"time", to_rfc3339(loop_.wall_now())}, {"target", target}});
+      json::serialize(json::Object{{"time", to_rfc3339(loop_.wall_now())},
+                                   {"target", target},
+                                   {"missing", json::get_string(request->body, "missing")}});
   const Layout& layout = options_.layout;
   CO_TRY(co_await async::run_on(world_.storage_lane, [&]() -> Result<> {
     if (json::get_bool(request->body, "scheduled"))

@@ -10,7 +10,9 @@ namespace tripod::management {
 namespace {
 
 constexpr std::chrono::seconds retry_interval = std::chrono::minutes(10);
-constexpr Duration job_timeout = std::chrono::minutes(30);
+/// A job may take hours, and prints its progress. One that is silent for this long is stuck.
+constexpr Duration job_silence_max = std::chrono::minutes(30);
+constexpr std::size_t output_tail_bytes = 4096;
 
 /// The interval, if a backup is due.
 std::optional<std::chrono::seconds> due_interval(os::Storage& storage, const Layout& layout,
@@ -32,7 +34,8 @@ std::optional<std::chrono::seconds> due_interval(os::Storage& storage, const Lay
 Task<void> BackupSchedule::poll() {
   const MonotonicTime now = world_.clock.now();
   if (job_.pid != 0) {
-    if (now - *started_ > job_timeout) kill_job();
+    read_output();
+    if (now - last_activity_.value_or(now) > job_silence_max) kill_job();
     co_return;
   }
   const auto interval =
@@ -41,11 +44,12 @@ Task<void> BackupSchedule::poll() {
       });
   if (!interval) {
     failure_.clear();
-    started_.reset();
+    last_activity_.reset();
     co_return;
   }
-  if (started_ && now - *started_ < std::min(*interval, retry_interval)) co_return;
+  if (last_activity_ && now - *last_activity_ < std::min(*interval, retry_interval)) co_return;
   started_ = now;
+  last_activity_ = now;
   auto child = boards::start_child(
       {.program = program_, .arguments = {"backup-job", layout_.settings_file}});
   if (child) {
@@ -55,6 +59,21 @@ Task<void> BackupSchedule::poll() {
   }
 }
 
+void BackupSchedule::read_output() {
+  while (true) {
+    const Bytes more = boards::read_available(job_.output.get()).value_or("");
+    if (more.empty()) return;
+    last_activity_ = world_.clock.now();
+    output_tail_ += more;
+    output_tail_.erase(0, output_tail_.size() - std::min(output_tail_.size(), output_tail_bytes));
+  }
+}
+
+std::chrono::seconds BackupSchedule::running_for() const {
+  if (job_.pid == 0) return {};
+  return std::chrono::floor<std::chrono::seconds>(world_.clock.now() - started_);
+}
+
 void BackupSchedule::kill_job() {
   constexpr int signal_kill = 9;
   boards::signal_child(job_.pid, signal_kill);
@@ -62,10 +81,13 @@ void BackupSchedule::kill_job() {
 
 void BackupSchedule::on_child_end(const boards::ChildEnd& end) {
   if (end.pid != job_.pid) return;
-  const std::string output = to_utf8(trim(boards::read_available(job_.output.get()).value_or("")));
+  read_output();
+  const std::string output = to_utf8(trim(std::exchange(output_tail_, {})));
   const std::string last_line = output.substr(output.rfind('\n') + 1);
   job_ = {};
   failure_ = end.signal != 0 ? end.text : end.exit_code != 0 ? last_line : "";
+  // The pause after a failure counts from the end of the job.
+  last_activity_ = failure_.empty() ? started_ : world_.clock.now();
   if (!failure_.empty()) log_.error("the scheduled backup failed", LogField("why", failure_));
 }
 

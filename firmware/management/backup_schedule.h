@@ -22,18 +22,24 @@ class BackupSchedule {
   void kill_job();
   /// The settings have changed: a job that failed is tried again at once.
   void retry_now() {
-    if (job_.pid == 0) started_.reset();
+    if (job_.pid == 0) last_activity_.reset();
   }
   /// Why the last job failed; empty if it did not.
   const std::string& failure() const { return failure_; }
+  /// Zero without a job.
+  std::chrono::seconds running_for() const;
 
  private:
+  void read_output();
+
   os::World world_;
   Layout layout_;
   std::string program_;
   Logger log_;
   boards::Child job_;
-  std::optional<MonotonicTime> started_;
+  MonotonicTime started_;
+  std::optional<MonotonicTime> last_activity_;  // a job started, printed or ended
+  std::string output_tail_;
   std::string failure_;
 };
 

@@ -16,6 +16,8 @@
 namespace tripod::management {
 namespace {
 
+constexpr std::size_t member_bytes_max = 512 << 10;  // lists up to 200 volumes
+
 json::Object network_status() {
   json::Array addresses;
   for (const auto& own : boards::own_addresses().value_or(std::vector<boards::OwnAddress>())) {
@@ -118,7 +120,7 @@ Task<json::Value> ask_server(os::World world, os::Address address) {
                                    {.host = address.ip, .port = address.port});
   const auto answer = co_await async::with_timeout(
       world.clock, std::chrono::seconds(3),
-      http::fetch(transport, {.method = "GET", .path = "/member"}, {}, 64 << 10));
+      http::fetch(transport, {.method = "GET", .path = "/member"}, {}, member_bytes_max));
   co_await transport.drain();
   co_return json::parse(answer ? answer->body : "").value_or(json::Value());
 }
