@@ -78,8 +78,15 @@ bool is_aes_key(BytesView key) {
 }
 
 Bytes seal_gcm(BytesView key, BytesView text, BytesView context, os::Entropy& entropy) {
-  Bytes sealed(gcm_nonce_bytes + text.size() + gcm_tag_bytes, '\0');
-  fill(entropy, sealed, gcm_nonce_bytes);
+  Bytes nonce(gcm_nonce_bytes, '\0');
+  fill(entropy, nonce, gcm_nonce_bytes);
+  return seal_gcm_with_nonce(key, text, context, nonce);
+}
+
+Bytes seal_gcm_with_nonce(BytesView key, BytesView text, BytesView context, BytesView nonce) {
+  CHECK(nonce.size() == gcm_nonce_bytes);
+  Bytes sealed(nonce);
+  sealed.resize(gcm_nonce_bytes + text.size() + gcm_tag_bytes);
   Gcm gcm(key);
   const int done = mbedtls_gcm_crypt_and_tag(
       gcm.get(), MBEDTLS_GCM_ENCRYPT, text.size(), in(sealed), gcm_nonce_bytes, in(context),

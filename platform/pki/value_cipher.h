@@ -15,6 +15,8 @@ bool is_aes_key(BytesView key);
 /// Nonce of 12 bytes, encrypted text, tag of 16. `context` has to be the same when it is opened: it
 /// ties the value to its place.
 Bytes seal_gcm(BytesView key, BytesView text, BytesView context, os::Entropy& entropy);
+/// The same with the caller's nonce, which must never repeat under one key.
+Bytes seal_gcm_with_nonce(BytesView key, BytesView text, BytesView context, BytesView nonce);
 /// Fails with `corrupt` for what this key did not seal, or not in this context.
 Result<Bytes> open_gcm(BytesView key, BytesView sealed, BytesView context);
 

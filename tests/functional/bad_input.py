@@ -131,7 +131,7 @@ def test_help(t):
         done = tripod(t, *words)
         assert done.code == 2 and 'unknown command "no-such-command"' in done.err and "`tripod help`" in done.err, done
         assert ("commands: run, supervise, check-config, init, pki, install, token, board, secrets, address, image, reset, snapshot, update, "
-                "update-file, status, logs, dashboard, config, reboot, shutdown, disk, discover, adopt, backup, restore, recover, move, certs, "
+                "update-file, status, logs, dashboard, config, reboot, shutdown, disk, volume, discover, adopt, backup, restore, recover, move, certs, "
                 "kubeconfig, support, completion, version, help;") in done.err, done
         assert done.err.count("\n") == 2, done
     for words in (["check-config"], ["pki", "init"], ["run"], ["pki"], ["token", "create"], ["update"], ["snapshot"]):

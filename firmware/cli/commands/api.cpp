@@ -9,6 +9,7 @@
 #include "firmware/cli/commands/pki.h"
 #include "firmware/cli/commands/session.h"
 #include "firmware/cli/loop_task.h"
+#include "firmware/cli/manage/volumes/volume_api.h"
 #include "firmware/kube/client/config/cluster_info.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
@@ -252,7 +253,8 @@ Task<Result<std::string>> renew_key(Session session) {
 
 // --- boards ---
 
-Task<Result<std::string>> remove_board(Session session, std::string name) {
+Task<Result<std::string>> remove_board(Session session, std::string name, bool force) {
+  if (!force) CO_TRY(co_await manage::check_spare_copies(session, name));
   const auto removed = co_await remove_member(session, name);
   if (!removed && removed.error() != ErrorCode::not_found)
     co_return std::unexpected(removed.error());
@@ -338,13 +340,16 @@ Result<std::string> api_command(linux_os::Machine& machine, std::string_view com
                                       : "expected rewrite");
   }
   const auto rest = arguments.subspan(1);
-  auto flags =
-      TRY(creates ? parse_arguments(rest,
-                                    {"kubeconfig", "context", "ttl", "description", "token",
-                                     "board", "virtual-ip", "gateway", "nameservers", "ntp-servers",
-                                     "service-cidr", "load-balancer-pool"},
-                                    {"nodes", "encrypt-secrets", "pods"})
-                  : parse_arguments(rest, {"kubeconfig", "context"}, {}));
+  const auto parse = [&] {
+    if (command == "board") return parse_arguments(rest, {"kubeconfig", "context"}, {"force"});
+    if (!creates) return parse_arguments(rest, {"kubeconfig", "context"}, {});
+    return parse_arguments(
+        rest,
+        {"kubeconfig", "context", "ttl", "description", "token", "board", "virtual-ip", "gateway",
+         "nameservers", "ntp-servers", "service-cidr", "load-balancer-pool"},
+        {"nodes", "encrypt-secrets", "pods"});
+  };
+  auto flags = TRY(parse());
   if (flags.plain().size() != (names_one ? 1U : 0U)) {
     return wrong(names_one ? std::format("{}: expected one name", verb)
                            : std::format("{}: expected flags only", verb));
@@ -361,7 +366,7 @@ Result<std::string> api_command(linux_os::Machine& machine, std::string_view com
   if (!names_one) return run_task(machine, show_tokens(std::move(session)));
   std::string name = flags.plain()[0];
   if (command == "board")
-    return run_task(machine, remove_board(std::move(session), std::move(name)));
+    return run_task(machine, remove_board(std::move(session), std::move(name), flags.on("force")));
   // A whole token names itself, too.
   return run_task(machine, delete_token(std::move(session), name.substr(0, name.find('.'))));
 }

@@ -28,7 +28,8 @@ inline constexpr std::string_view api_usage =
     "  token delete ID [--kubeconfig admin.conf]       ends one before its time\n"
     "  token new-key [--kubeconfig admin.conf]         a new key signs tokens of service\n"
     "                                                  accounts; older tokens go on\n"
-    "  board remove NAME [--kubeconfig admin.conf]     takes a board out of the cluster\n"
+    "  board remove NAME [--force] [--kubeconfig admin.conf]\n"
+    "                                                  takes a board out of the cluster\n"
     "  secrets rewrite [--kubeconfig admin.conf]       encrypts anew what etcd has by an old key,\n"
     "                                                  or by none\n";
 

@@ -30,6 +30,8 @@ Command config_apply(Context* context);
 Task<Result<>> drain(Context* context, const Cluster* cluster, Board board);
 /// Undoes drain(), unless somebody else has cordoned the node.
 Task<Result<>> uncordon(Context* context, Board board);
+/// Fails, and undoes drain(), if the board is left with the only current copy of a volume.
+Task<Result<>> check_copies_after_drain(Context* context, Board board);
 Command reboot(Context* context);
 Command shutdown(Context* context);
 Command board_reset(Context* context);
@@ -47,6 +49,11 @@ Command move_cluster(Context* context);
 Command certs_renew(Context* context);
 Command certs_rotate(Context* context);
 Command kubeconfig(Context* context);
+
+// volumes/
+Command volume_list(Context* context);
+Command volume_restore(Context* context);
+Command volume_promote(Context* context);
 
 // backup/ and dashboard/
 Command backup(Context* context);

@@ -50,17 +50,25 @@ constexpr Row rows[] = {
      "drain and power off"},
     {"disk usage", disk_usage, 1, 2, "BOARD [PATH]", "what fills the data directory"},
     {"disk remove", disk_remove, 2, 2, "BOARD PATH [--yes]", "delete a file or folder there"},
+    {"volume list", volume_list, 0, 0, "", "replicated volumes and their copies"},
+    {"volume restore", volume_restore, 2, 2,
+     "NAMESPACE/CLAIM FILE [--from NAMESPACE/CLAIM] [--passphrase-file FILE] [--yes] [--timeout "
+     "5m]",
+     "replace a volume's data by those in a backup"},
+    {"volume promote", volume_promote, 1, 1, "NAMESPACE/CLAIM [--yes] [--timeout 5m]",
+     "go on from a stale copy; loses newer writes"},
     {"discover", discover, 0, 0, "", "list the boards on the local network"},
     {"adopt", adopt, 0, any_count,
      "--dir DIR [SECTION.KEY=VALUE...] [--with BOARD,...] [--address IP/PREFIX]" NETWORK_FLAGS
      " [--names NAME,...] [--service-cidr RANGE] [--encrypt-secrets] [--no-pods] [--yes] "
      "[--timeout 5m]",
      "make the blank boards a new cluster"},
-    {"backup", backup, 1, 1, "FILE [--passphrase-file FILE] [--dir DIR] [--yes]",
-     "save state, keys and settings in one file"},
+    {"backup", backup, 1, 1,
+     "FILE [--passphrase-file FILE] [--no-volumes] [--dir DIR] [--yes] [--timeout 5m]",
+     "save state, keys, settings and volumes"},
     {"restore", restore, 1, any_count,
      "FILE --dir DIR [SECTION.KEY=VALUE...] [--passphrase-file FILE] [--with BOARD,...] [--address "
-     "IP/PREFIX]" NETWORK_FLAGS " [--keys-only] [--yes] [--timeout 5m]",
+     "IP/PREFIX]" NETWORK_FLAGS " [--keys-only] [--no-volumes] [--yes] [--timeout 5m]",
      "restore a backup onto its own or blank boards"},
     {"recover", recover, 0, 1, "[SURVIVOR] [--with BOARD,...] [--dir DIR] [--yes] [--timeout 5m]",
      "rebuild a lost majority from one board"},

@@ -5,6 +5,7 @@
 #include "firmware/cli/commands/api.h"
 #include "firmware/cli/manage/client/steps.h"
 #include "firmware/cli/manage/commands.h"
+#include "firmware/cli/manage/volumes/volume_api.h"
 #include "firmware/management/protocol.h"
 #include "platform/base/text.h"
 #include "platform/boards/net/ip.h"
@@ -45,6 +46,7 @@ Task<Result<>> rejoin(Context* context, const Cluster* cluster, Member member, B
   const Change change = CO_TRY(co_await prepare_board(context, target, std::move(profile), "wipe"));
   CO_TRY(record_board(*context, change.next));
   CO_TRY(co_await drain(context, cluster, target));
+  if (target.is_ready()) CO_TRY(co_await check_copies_after_drain(context, target));
   const auto removed = co_await retry(context, context->timeout,
                                       [&] { return remove_member(session, member.name); });
   if (!removed && removed.error() != ErrorCode::not_found)
@@ -153,6 +155,10 @@ Task<Result<>> bring_back(Context* context, std::vector<Member> members) {
   for (std::size_t i = 0; i < missing.size(); ++i) {
     CO_TRY(co_await check_address_free(context, missing[i].address, *boards));
     plan += std::format("\n  {}: {}", missing[i].name, describe((*boards)[i]));
+    const SoleCopies sole =
+        sole_copies(parse_volumes(reported_volumes(cluster)), cluster, missing[i].name);
+    if ((*boards)[i].name.empty() && !sole.claims.empty())
+      plan += "; the old board has the only current copy of " + join(sole.claims, ", ");
   }
   CO_TRY(context->confirm(plan));
   for (std::size_t i = 0; i < missing.size(); ++i)
@@ -170,6 +176,9 @@ Command board_replace(Context* context) {
   CO_TRY(cluster.check_spare_vote(*context, member.name));
   const auto boards = CO_TRY(assign_boards(*context, cluster, {member}));
   CO_TRY(co_await check_address_free(context, member.address, boards));
+  // A board that only lacks etcd data keeps its copies, and needs this command to serve them again.
+  if (boards[0].name.empty() || boards[0].is_ready())
+    CO_TRY(co_await check_spare_copies(context, cluster, member.name));
   CO_TRY(context->confirm(
       boards[0].name.empty()
           ? std::format(

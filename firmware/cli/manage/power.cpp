@@ -5,6 +5,7 @@
 #include "firmware/cli/commands/api.h"
 #include "firmware/cli/manage/client/steps.h"
 #include "firmware/cli/manage/commands.h"
+#include "firmware/cli/manage/volumes/volume_api.h"
 #include "platform/base/text.h"
 #include "platform/json/items.h"
 
@@ -77,13 +78,24 @@ Result<std::vector<Board>> chosen_boards(const Context& context, const Cluster& 
   return boards;
 }
 
+/// Whether the cluster keeps its quorum and its volumes while that board is off.
+Task<Result<>> check_dispensable(Context* context, std::string name) {
+  Cluster cluster = CO_TRY(co_await find_cluster(context));
+  CO_TRY(cluster.check_spare_vote(*context, name));
+  // A single board never has a second copy.
+  if (cluster.boards.size() == 1 || parse_volumes(reported_volumes(cluster)).empty())
+    co_return Result<>{};
+  CO_TRY(co_await check_spare_copies(context, std::move(cluster), name));
+  // That may have taken minutes.
+  co_return (co_await survey(context, Browse::if_missing)).check_spare_vote(*context, name);
+}
+
 Task<Result<>> drain_and_request(Context* context, Board board, std::string action) {
+  CO_TRY(co_await check_dispensable(context, board.name));
   const Cluster before = CO_TRY(co_await find_cluster(context));
-  CO_TRY(before.check_spare_vote(*context, board.name));
   CO_TRY(co_await drain(context, &before, board));
-  // Another board may have failed during the drain.
-  Result<> done =
-      (co_await survey(context, Browse::if_missing)).check_spare_vote(*context, board.name);
+  // The drain moves volumes, and another board may have failed during it.
+  Result<> done = co_await check_dispensable(context, board.name);
   if (done) done = (co_await request_power(context, board, action)).transform([](auto&&) {});
   if (!done && board.is_ready()) std::ignore = co_await uncordon(context, board);
   co_return done;
@@ -113,6 +125,13 @@ Task<Result<>> uncordon(Context* context, Board board) {
                                    [&] { return set_cordon(session, board.name, false); });
   if (done || done.error() == ErrorCode::not_found) co_return Result<>{};
   co_return wrap(board.name + " stays cordoned", done.error());
+}
+
+Task<Result<>> check_copies_after_drain(Context* context, Board board) {
+  Cluster cluster = co_await survey(context, Browse::if_missing);
+  Result<> checked = co_await check_spare_copies(context, std::move(cluster), board.name);
+  if (!checked && board.is_ready()) std::ignore = co_await uncordon(context, board);
+  co_return checked;
 }
 
 Command reboot(Context* context) {
@@ -161,12 +180,15 @@ Command board_reset(Context* context) {
   }
   // Of two members, the one that stays is a quorum once the other is removed.
   if (cluster.members.size() != 2) CO_TRY(cluster.check_spare_vote(*context, board.name));
+  // A card that was replaced has the name of its successor.
+  const bool is_member = !board.name.empty() && cluster.find(board.name)->host == board.host;
+  if (is_member) CO_TRY(co_await check_spare_copies(context, cluster, board.name));
   CO_TRY(context->confirm(
       std::format("This removes {} from the cluster, and erases its settings, keys and data{}.",
                   describe(board), board.is_card() ? ", volumes included" : "")));
   CO_TRY(co_await drain(context, &cluster, board));
-  // A card that was replaced has the name of its successor.
-  if (others && !board.name.empty() && cluster.find(board.name)->host == board.host) {
+  if (others && is_member) {
+    CO_TRY(co_await check_copies_after_drain(context, board));
     const auto removed = co_await retry(context, std::chrono::seconds(20),
                                         [&] { return remove_member(*others, board.name); });
     if (!removed && removed.error() != ErrorCode::not_found && !context->flags.on("force"))

@@ -5,6 +5,7 @@
 
 #include "firmware/cli/human_size.h"
 #include "firmware/cli/manage/commands.h"
+#include "firmware/cli/manage/volumes/volume.h"
 #include "platform/json/items.h"
 #include "platform/pki/authority.h"
 
@@ -48,6 +49,7 @@ class Diagnosis {
       check_server(board);
       if (board.answers()) check_machine(board);
     }
+    check_volumes();
     check_certificates();
     check_backups();
   }
@@ -133,6 +135,13 @@ class Diagnosis {
       add(false, name, problem, "check cooling and power supply");
   }
 
+  void check_volumes() {
+    for (const Volume& volume : parse_volumes(reported_volumes(cluster_))) {
+      if (const auto problem = diagnose_volume(volume, cluster_))
+        add(problem->is_error, "volume " + volume.claim, problem->message, problem->fix);
+    }
+  }
+
   /// One line for each holder.
   void check_certificates() {
     std::set<std::string> reported;
@@ -150,14 +159,21 @@ class Diagnosis {
 
   void check_backups() {
     std::chrono::seconds age_max = std::chrono::days(warning_days);
+    std::string missing;
     for (const Board& board : cluster_.boards) {
-      last_backup = std::max(last_backup, text_at(board.status, "lastBackup", "time"));
+      if (const auto made = text_at(board.status, "lastBackup", "time"); made > last_backup) {
+        last_backup = made;
+        missing = text_at(board.status, "lastBackup", "missing");
+      }
       if (const auto interval = json::get_int(board.status, "backupSeconds"))
         age_max = std::chrono::seconds(2 * *interval) + std::chrono::hours(1);
       if (const auto failure = text_at(board.status, "backupFailure"); !failure.empty())
         add(true, board.label(), "the scheduled backup failed: " + failure,
             "tripod config get backup.target");
     }
+    if (!missing.empty())
+      add(true, "cluster", "the last backup lacks " + missing,
+          "once the volumes are available: tripod backup FILE");
     const auto time = parse_rfc3339(last_backup);
     if (!time || context_.world.clock.wall_now() - *time > age_max)
       add(false, "cluster", time ? "the last backup is old" : "no board knows of a backup",
@@ -219,11 +235,15 @@ json::Value status_report(const Context& context, const Cluster& cluster) {
     json::merge_over(shown, json::Object{{"name", board.label()},
                                          {"address", board.address},
                                          {"clockOffsetSeconds", board.clock_offset_s}});
+    json::erase(shown, {"etcd", "volumes"});
     boards.push_back(std::move(shown));
     if (board.leads()) report["leader"] = board.name;
     if (!board.prefix_of(shared).empty()) report["holder"] = board.name;
   }
   report["boards"] = std::move(boards);
+  const json::Value list = reported_volumes(cluster);
+  const auto volumes = json::items_of(list, "volumes");
+  report["volumes"] = json::Array(volumes.begin(), volumes.end());
   return report;
 }
 
@@ -253,6 +273,8 @@ Command status(Context* context) {
                     {"etcd leader", text_at(report, "leader")},
                     {"last backup", text_at(report, "lastBackup")}}) +
       "\n" + format_table(boards);
+  if (const Volumes volumes = parse_volumes(report); !volumes.empty())
+    output.text += "\n" + format_table(volume_table(volumes));
   for (const json::Value& problem : json::items_of(report, "problems")) {
     output.text += std::format("\n{}: {}: {}\n  -> {}\n", text_at(problem, "severity"),
                                text_at(problem, "subject"), text_at(problem, "message"),

@@ -6,14 +6,21 @@
 #include "firmware/cli/manage/backup/backup_file.h"
 #include "firmware/cli/manage/backup/targets.h"
 #include "firmware/cli/manage/commands.h"
+#include "firmware/cli/manage/volumes/transfer.h"
 #include "firmware/etcd/remote/remote_client.h"
 #include "firmware/management/identity.h"
 #include "firmware/node/config/stored_data.h"
+#include "platform/base/text.h"
 #include "platform/http/gzip.h"
+#include "platform/https/s3_signature.h"
 #include "platform/tls/stream.h"
 
 namespace tripod::cli::manage {
 namespace {
+
+constexpr int volume_list_attempts_max = 5;
+/// A job that has run for longer is past the choice of the board, and makes a backup.
+constexpr std::int64_t job_start_s_max = 60;
 
 Task<Result<Bytes>> fetch_snapshot(os::World world, const Profile* profile,
                                    const Authorities* authorities) {
@@ -42,7 +49,7 @@ Task<Result<Bytes>> fetch_snapshot(os::World world, const Profile* profile,
   co_return packed;
 }
 
-Task<Result<Bytes>> make_backup(Context* context, const Cluster* cluster, std::string passphrase) {
+Task<Result<Backup>> capture_cluster(Context* context, const Cluster* cluster) {
   const auto source = std::ranges::max_element(cluster->boards, {}, [](const Board& board) {
     return std::tuple(text_at(board.status, "settingsProblem").empty(), board.leads(),
                       board.is_ready(), json::get_int(board.status, "etcd", "appliedIndex"));
@@ -71,13 +78,105 @@ Task<Result<Bytes>> make_backup(Context* context, const Cluster* cluster, std::s
   progress(source->name + ": taking a snapshot");
   const WallTime time = context->world.clock.wall_now();
   Bytes snapshot = CO_TRY(co_await fetch_snapshot(context->world, &model, &authorities));
-  co_return encode_backup(context->world, {time, std::move(site), authorities, std::move(snapshot)},
-                          passphrase);
+  co_return Backup{time, std::move(site), authorities, std::move(snapshot)};
+}
+
+Task<Result<Volumes>> volumes_to_save(Context* context, const Cluster* cluster) {
+  if (!cluster->has_quorum()) co_return parse_volumes(reported_volumes(*cluster));
+  for (int attempt = 1;; ++attempt) {
+    auto listing = co_await list_volumes(context, cluster);
+    if (listing) co_return std::move(listing->volumes);
+    if (attempt == volume_list_attempts_max) co_return std::unexpected(listing.error());
+    CO_TRY(co_await context->pause());
+  }
+}
+
+struct BackupContents {
+  Backup cluster;
+  Volumes volumes;
+  std::string list_error;  // why the volumes are not known
+  std::string passphrase;
+};
+
+Task<Result<BackupContents>> gather_contents(Context* context, const Cluster* cluster,
+                                             bool with_volumes, std::string passphrase) {
+  Backup captured = CO_TRY(co_await capture_cluster(context, cluster));
+  BackupContents contents{.cluster = std::move(captured), .passphrase = std::move(passphrase)};
+  if (!with_volumes) co_return contents;
+  const auto volumes = co_await volumes_to_save(context, cluster);
+  if (!volumes) contents.list_error = volumes.error().message;
+  contents.volumes = volumes.value_or(Volumes());
+  std::erase_if(contents.volumes, std::not_fn(&Volume::has_data));
+  co_return contents;
+}
+
+struct BackupSummary {
+  std::int64_t size_bytes = 0;
+  std::vector<std::string> saved;    // claims
+  std::vector<std::string> missing;  // claims, each with the reason
+
+  /// On one line of bounded length; empty if nothing is missing.
+  std::string brief_missing() const {
+    if (missing.empty()) return "";
+    return printable(missing[0].substr(0, 500)) +
+           (missing.size() > 1 ? std::format(" and {} more", missing.size() - 1) : "");
+  }
+};
+
+Task<Result<BackupSummary>> write_backup(Context* context, const Cluster* cluster,
+                                         BackupContents contents, Sink* sink) {
+  BackupWriter writer(context->world, *sink, contents.passphrase);
+  CO_TRY(co_await writer.begin(std::move(contents.cluster)));
+  for (const Volume& volume : contents.volumes)
+    CO_TRY(co_await save_volume(context, cluster, volume, &writer));
+  CO_TRY(co_await writer.finish());
+  BackupSummary summary{.size_bytes = writer.size_bytes()};
+  if (!contents.list_error.empty())
+    summary.missing.push_back("all volumes (" + contents.list_error + ")");
+  for (const SavedVolume& volume : writer.volumes()) {
+    if (volume.error.empty()) summary.saved.push_back(volume.claim);
+    if (!volume.error.empty())
+      summary.missing.push_back(std::format("{} ({})", volume.claim, volume.error));
+  }
+  co_return summary;
+}
+
+Task<Result<>> commit_and_prune(BackupStore* store, NewBackup backup,
+                                std::vector<std::string> missing, std::size_t retention) {
+  // The note comes first, so that the backup never counts as complete.
+  if (!missing.empty())
+    CO_TRY(co_await store->put(backup.name + missing_note_suffix, join(missing, "\n") + "\n"));
+  CO_TRY(co_await store->commit());
+  auto names = CO_TRY(co_await store->list());
+  names = surplus_backups(std::move(names), backup.prefix, backup.name, retention);
+  for (const std::string& name : names) CO_TRY(co_await store->remove(name));
+  co_return Result<>{};
+}
+
+Task<Result<BackupSummary>> store_backup(Context* context, const Cluster* cluster,
+                                         const node::Config* config, BackupContents contents) {
+  // Clusters that share a target must not remove each other's files.
+  const auto prefix =
+      std::format("tripod-{:08x}-",
+                  fnv1a(contents.cluster.authorities.kubernetes.pair().certificate_pem) >> 32);
+  NewBackup backup{prefix, prefix + https::compact_time(contents.cluster.time) + ".backup",
+                   config->name, std::ssize(contents.cluster.snapshot_gz)};
+  for (const Volume& volume : contents.volumes) backup.size_bytes += volume.size_bytes;
+  const auto store = CO_TRY(co_await open_store(context->world, config->backup, backup));
+  auto summary = co_await write_backup(context, cluster, std::move(contents), store.get());
+  Result<> committed;
+  if (summary)
+    committed =
+        co_await commit_and_prune(store.get(), backup, summary->missing, config->backup.retention);
+  co_await store->close();
+  CO_TRY(committed);
+  co_return summary;
 }
 
 Task<void> record_backup(Context* context, const Cluster* cluster, std::string target,
-                         bool scheduled) {
-  const json::Value record = json::Object{{"target", printable(target)}, {"scheduled", scheduled}};
+                         bool scheduled, std::string missing) {
+  const json::Value record =
+      json::Object{{"target", printable(target)}, {"scheduled", scheduled}, {"missing", missing}};
   for (const Board& board : cluster->boards) {
     if (board.answers()) std::ignore = co_await call(context, board, "POST /v1/backup", record);
   }
@@ -87,7 +186,7 @@ Task<void> record_backup(Context* context, const Cluster* cluster, std::string t
 
 Command backup(Context* context) {
   const Flags& flags = context->flags;
-  const std::string& file = flags.plain()[0];
+  std::string file = flags.plain()[0];
   if (flags.get("passphrase-file", "none").empty())
     co_return refuse("--passphrase-file: expected a file");
   if (file == "-" || file.starts_with("/dev/") || file.contains("://") ||
@@ -100,14 +199,28 @@ Command backup(Context* context) {
   if (context->world.storage.exists(file))
     CO_TRY(context->confirm("This overwrites " + file + "."));
   const Cluster cluster = CO_TRY(co_await find_cluster(context));
-  const Bytes content = CO_TRY(co_await make_backup(context, &cluster, passphrase));
-  CO_TRY(context->world.storage.replace_file(file, content, 0600));
-  co_await record_backup(context, &cluster, file, false);
+  auto contents =
+      CO_TRY(co_await gather_contents(context, &cluster, !flags.on("no-volumes"), passphrase));
+  FileSink sink(context->world.storage, file + ".partial");
+  const auto summary = CO_TRY(co_await write_backup(context, &cluster, std::move(contents), &sink));
+  // The old file may have the last copy of what is missing.
+  if (!summary.missing.empty() && context->world.storage.exists(file)) file += ".incomplete";
+  CO_TRY(sink.commit(file));
+  co_await record_backup(context, &cluster, file, false, summary.brief_missing());
+  std::string text = std::format(
+      "{}: {}, {}. It has the data of {} replicated volume(s), and of no other volumes.\n", file,
+      human_size(summary.size_bytes),
+      passphrase.empty() ? "not encrypted: it has all keys and Secrets" : "encrypted",
+      summary.saved.size());
+  for (const std::string& each : summary.missing) text += "error: it lacks " + each + "\n";
   co_return Output{
-      std::format("{}: {}, {}. The data in volumes are not in it.\n", file,
-                  human_size(std::ssize(content)),
-                  passphrase.empty() ? "not encrypted: it has all keys and Secrets" : "encrypted"),
-      json::Object{{"file", file}, {"bytes", content.size()}, {"encrypted", !passphrase.empty()}}};
+      std::move(text),
+      json::Object{{"file", file},
+                   {"bytes", summary.size_bytes},
+                   {"encrypted", !passphrase.empty()},
+                   {"volumes", json::Array(summary.saved.begin(), summary.saved.end())},
+                   {"missing", json::Array(summary.missing.begin(), summary.missing.end())}},
+      summary.missing.empty() ? 0 : 1};
 }
 
 Command backup_job(Context* context) {
@@ -127,6 +240,9 @@ Command backup_job(Context* context) {
         text_at(board.status, "backupFailure").empty()) {
       co_return Output{board.name + " makes the backups\n"};
     }
+    if (board.name != config.name &&
+        json::get_int(board.status, "backupRunningSeconds") > job_start_s_max)
+      co_return Output{board.name + " is making a backup\n"};
     if (board.name == config.name && board.is_card() && config.backup.target.starts_with('/'))
       co_return refuse(
           "a folder on a card is lost with it; expected nfs:// or s3:// in [backup] target");
@@ -135,13 +251,13 @@ Command backup_job(Context* context) {
     context->admin.server = node::url_of(
         {true, shared.substr(0, shared.find('/')), config.balancer.options.listen.port});
   const std::string passphrase = CO_TRY(read_passphrase(world, config.backup.passphrase_file));
-  Bytes content = CO_TRY(co_await make_backup(context, &cluster, passphrase));
-  // Clusters that share a target must not remove each other's files.
-  const auto prefix =
-      std::format("tripod-{:08x}-", fnv1a(authorities.kubernetes.pair().certificate_pem) >> 32);
-  const Result<> stored = co_await store_backup(world, config.backup, prefix, std::move(content));
+  auto contents =
+      CO_TRY(co_await gather_contents(context, &cluster, config.backup.volumes, passphrase));
+  const auto stored = co_await store_backup(context, &cluster, &config, std::move(contents));
   if (!stored) co_return wrap(config.backup.target, stored.error());
-  co_await record_backup(context, &cluster, config.backup.target, true);
+  // An incomplete one counts for the schedule, or all other volumes would be sent again and again.
+  co_await record_backup(context, &cluster, config.backup.target, true, stored->brief_missing());
+  if (!stored->missing.empty()) co_return refuse("the backup lacks {}", stored->brief_missing());
   co_return Output{"saved to " + config.backup.target + "\n"};
 }
 

@@ -1,23 +1,24 @@
 // `tripod restore`: a backup onto the boards of its cluster, or onto blank ones.
 
+#include <algorithm>
+
 #include "firmware/appliance/boot/drop_ins.h"
 #include "firmware/cli/commands/pki.h"
 #include "firmware/cli/manage/backup/backup_file.h"
 #include "firmware/cli/manage/client/steps.h"
 #include "firmware/cli/manage/commands.h"
+#include "firmware/cli/manage/volumes/transfer.h"
+#include "platform/base/text.h"
 
 namespace tripod::cli::manage {
 namespace {
 
-constexpr std::size_t backup_bytes_max = std::size_t{1} << 31;
+using SavedVolumes = std::vector<SavedVolume>;
 
-Result<Backup> open_backup(const Context& context) {
-  const std::string& file = context.flags.plain()[0];
-  const std::string passphrase =
-      TRY(read_passphrase(context.world, context.flags.get("passphrase-file")));
-  Bytes content = TRY(context.world.storage.read_file(file, backup_bytes_max));
-  auto backup = decode_backup(context.world, std::move(content), passphrase);
-  if (!backup) return wrap(file, backup.error());
+Result<Backup> open_backup(const Context& context, BackupReader& reader) {
+  progress("checking " + context.flags.plain()[0]);
+  auto backup = reader.read_cluster(context.world);
+  if (!backup) return backup;
   const auto key = context.world.storage.read_file(context.home() + "/pki/ca.key", 1 << 20);
   if (key && *key != backup->authorities.kubernetes.pair().key_pem)
     return refuse(
@@ -33,7 +34,31 @@ Result<> write_home(const Context& context, const Backup& backup, const std::str
   return management::write_private(context.world.storage, context.admin.server_file, kubeconfig);
 }
 
-Task<Result<std::vector<Board>>> agree_on_targets(Context* context, const Backup* backup) {
+Result<SavedVolumes> check_saved_volumes(const Context& context, BackupReader& reader) {
+  if (context.flags.on("no-volumes")) return {};
+  auto saved = reader.check_volumes();
+  if (saved) return saved;
+  return refuse("{}; --no-volumes restores the rest", saved.error().message);
+}
+
+std::string plan_for_volumes(const Cluster& found, const SavedVolumes& saved) {
+  std::string plan;
+  if (!saved.empty())
+    plan =
+        "\nReplicated volumes with a current copy keep their data. The others get the data of the "
+        "backup, in place of any stale copy.";
+  std::vector<std::string> unsaved;
+  for (const Volume& volume : parse_volumes(reported_volumes(found))) {
+    if (!std::ranges::contains(saved, volume.name, &SavedVolume::name))
+      unsaved.push_back(volume.claim);
+  }
+  if (unsaved.empty()) return plan;
+  return plan + "\nOf these volumes, the cluster forgets those that are newer than the backup: " +
+         join(unsaved, ", ");
+}
+
+Task<Result<std::vector<Board>>> agree_on_targets(Context* context, const Backup* backup,
+                                                  const SavedVolumes* saved) {
   std::vector<Member> wanted;
   for (const Profile& profile : backup->site.profiles) {
     const node::Config config = CO_TRY(profile.config());
@@ -54,7 +79,7 @@ Task<Result<std::vector<Board>>> agree_on_targets(Context* context, const Backup
     CO_TRY(co_await check_address_free(context, wanted[i].address, boards));
     plan += std::format("\n  {} at {}: {}", wanted[i].name, wanted[i].address, describe(boards[i]));
   }
-  CO_TRY(context->confirm(plan));
+  CO_TRY(context->confirm(plan + plan_for_volumes(found, *saved)));
   co_return boards;
 }
 
@@ -71,6 +96,71 @@ Task<Result<>> keep_hardware(Context* context, Board board, Profile* profile) {
   co_return Result<>{};
 }
 
+/// Waits until the boards know which copies have survived.
+Task<Result<VolumeListing>> await_volume_states(Context* context, const Cluster* cluster,
+                                                bool expects_volumes) {
+  const MonotonicTime deadline = context->world.clock.now() + context->timeout;
+  for (bool first = true;; first = false) {
+    auto listing = co_await list_volumes(context, cluster);
+    const auto is_unsettled = [](const Volume& volume) {
+      return volume.state == "Recovering" || volume.state == "Unavailable";
+    };
+    if (context->world.clock.now() > deadline ||
+        (listing && !(expects_volumes && listing->volumes.empty()) &&
+         std::ranges::none_of(listing->volumes, is_unsettled))) {
+      co_return listing;
+    }
+    if (first) progress("waiting until the boards have compared their copies of the volumes");
+    CO_TRY(co_await context->pause());
+  }
+}
+
+/// `outcome`: restored, kept, skipped or failed.
+void report_volume(Output& output, const std::string& claim, std::string_view outcome,
+                   const std::string& message) {
+  const bool failed = outcome == "failed";
+  output.text += std::format("{}{}: {}\n", failed ? "error: " : "", claim, message);
+  if (failed || outcome == "skipped")
+    output.text += std::format("  -> tripod volume restore {} FILE\n", claim);
+  if (failed) output.exit_code = 1;
+  json::ensure_array(output.json, {"volumes"})
+      .push_back(json::Object{{"claim", claim}, {"outcome", outcome}, {"message", message}});
+}
+
+/// Imports the volumes that are Lost. A failure with one does not stop the others.
+Command restore_volumes(Context* context, const Cluster* cluster, BackupReader* reader,
+                        SavedVolumes index, Output output) {
+  auto listing = co_await await_volume_states(context, cluster, !index.empty());
+  if (!listing) co_return wrap("the cluster is restored, but not its volumes", listing.error());
+  // Both are ordered by claim, so the file is read once.
+  for (Volume& volume : listing->volumes) {
+    if (!volume.has_data()) continue;
+    const auto saved = find_saved(index, volume.name);
+    if (volume.state == "Healthy" || volume.state == "Degraded") {
+      report_volume(output, volume.claim, "kept", "a copy survived, and keeps its newer data");
+    } else if (volume.state != "Lost") {
+      report_volume(output, volume.claim, "failed", "left alone, because it is " + volume.state);
+    } else if (context->flags.on("no-volumes")) {
+      report_volume(output, volume.claim, "skipped", "it is Lost");
+    } else if (!saved) {
+      report_volume(output, volume.claim, "failed", "it is Lost, and the backup lacks its data");
+    } else if (const auto board =
+                   co_await import_volume(context, &*listing, volume, reader, *saved)) {
+      volume.state = "Degraded";
+      volume.copies = {{*board, true, true}};
+      report_volume(output, volume.claim, "restored", "restored from the backup on " + *board);
+    } else {
+      report_volume(output, volume.claim, "failed", board.error().message);
+    }
+  }
+  for (const SavedVolume& saved : index) {
+    if (!std::ranges::contains(listing->volumes, saved.name, &Volume::name))
+      report_volume(output, saved.claim, "failed",
+                    "the restored cluster does not have this volume");
+  }
+  co_return output;
+}
+
 }  // namespace
 
 Command restore(Context* context) {
@@ -78,7 +168,11 @@ Command restore(Context* context) {
     co_return refuse("--dir: expected the folder for the cluster's keys");
   const os::World& world = context->world;
   const std::string home = context->home();
-  Backup backup = CO_TRY(open_backup(*context));
+  const std::string passphrase =
+      CO_TRY(read_passphrase(world, context->flags.get("passphrase-file")));
+  BackupReader reader(context->flags.plain()[0], passphrase);
+  Backup backup = CO_TRY(open_backup(*context, reader));
+  const SavedVolumes saved = CO_TRY(check_saved_volumes(*context, reader));
   Site& site = backup.site;
   CO_TRY(relocate(*context, site, backup.authorities, "new"));
   const std::string kubeconfig =
@@ -88,10 +182,10 @@ Command restore(Context* context) {
       json::Object{{"server", site.server}, {"kubeconfig", home + "/admin.conf"}};
   if (context->flags.on("keys-only")) {
     CO_TRY(write_home(*context, backup, kubeconfig));
-    co_return Output{
-        "The backup is whole. " + home + " has its authorities and a new admin.conf.\n", result};
+    const char* verdict = context->flags.on("no-volumes") ? "" : "The backup is whole. ";
+    co_return Output{verdict + home + " has its authorities and a new admin.conf.\n", result};
   }
-  const auto boards = CO_TRY(co_await agree_on_targets(context, &backup));
+  const auto boards = CO_TRY(co_await agree_on_targets(context, &backup, &saved));
   CO_TRY(write_home(*context, backup, kubeconfig));
   if (!world.storage.exists(home + "/pki/update.pub"))
     CO_TRY(make_update_key(world, home + "/pki"));
@@ -111,10 +205,10 @@ Command restore(Context* context) {
   }
   const Cluster restored = CO_TRY(co_await start_together(context, std::move(changes)));
   CO_TRY(co_await announce(context, &restored, &site));
-  co_return Output{
-      std::format("The cluster is restored at {}.\n  export KUBECONFIG={}/admin.conf\n",
-                  site.server, home),
-      result};
+  Output output{std::format("The cluster is restored at {}.\n  export KUBECONFIG={}/admin.conf\n",
+                            site.server, home),
+                result};
+  co_return co_await restore_volumes(context, &restored, &reader, saved, std::move(output));
 }
 
 }  // namespace tripod::cli::manage

@@ -1,15 +1,19 @@
 #pragma once
 // Stores a scheduled backup in a folder, on NFS or on S3.
 
-#include "firmware/cli/manage/client/context.h"
+#include "firmware/cli/manage/backup/sink.h"
 
 namespace tripod::cli::manage {
 
-/// As `prefix` and the time. Then removes the oldest with that prefix beyond [backup] retention.
-Task<Result<>> store_backup(os::World world, node::BackupSection settings, std::string prefix,
-                            Bytes content);
+/// A backup that lacks volumes has a note beside it, under its name with this suffix. The name
+/// itself cannot tell, because S3 needs it before the first byte.
+inline constexpr const char* missing_note_suffix = ".missing";
 
-/// Which of `names` to remove once `newest` is stored. Others' files are never among them. Pure.
+Task<Result<std::unique_ptr<BackupStore>>> open_store(os::World world, node::BackupSection settings,
+                                                      NewBackup backup);
+
+/// Which of `names` to remove once `newest` is stored: each backup with `retention` newer ones. For
+/// a complete backup, only complete ones count. Others' files are never among them. Pure.
 std::vector<std::string> surplus_backups(std::vector<std::string> names, const std::string& prefix,
                                          const std::string& newest, std::size_t retention);
 

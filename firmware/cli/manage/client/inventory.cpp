@@ -158,9 +158,13 @@ Result<Session> Cluster::api(const Context& context, std::string_view except) co
   const Board* board = ready_board(except);
   if (board == nullptr)
     return fail(ErrorCode::unavailable, "no board is ready; see `tripod status`");
+  return api_of(context, *board);
+}
+
+Result<Session> api_of(const Context& context, const Board& board) {
   return context.session(
-      board->host.contains('%') ? board->address : board->host,
-      static_cast<std::uint16_t>(json::get_int(board->status, "apiPort").value_or(0)));
+      board.host.contains('%') ? board.address : board.host,
+      static_cast<std::uint16_t>(json::get_int(board.status, "apiPort").value_or(0)));
 }
 
 std::map<std::string, std::string> recorded_boards(const Context& context) {

@@ -38,6 +38,9 @@ struct Cluster {
   Result<Session> api(const Context& context, std::string_view except = "") const;
 };
 
+/// The Kubernetes API of that board itself.
+Result<Session> api_of(const Context& context, const Board& board);
+
 enum class Browse : std::uint8_t { never, if_missing, always };
 Task<Cluster> survey(Context* context, Browse browse, std::vector<std::string> known = {});
 /// Logs in if need be. Fails if no board answers.

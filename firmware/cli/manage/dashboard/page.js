@@ -94,6 +94,7 @@ async function showStatus() {
     !status.quorum ? "error" : ready < names.length ? "warning" : "good");
   byId("facts").textContent = `${status.server} · last backup: ${status.lastBackup || "none"}`;
   drawBoards(status);
+  drawVolumes(status.volumes);
   byId("plots").replaceChildren(...PLOTS.map((plot) => drawPlot(plot, names)));
   const problems = status.problems.map((each) =>
     element("li", {class: each.severity}, `${each.subject}: ${each.message}`, element("code", {}, each.fix)));
@@ -112,6 +113,19 @@ function drawTable(id, list, columns, styleOf) {
   update(id, [element("tr", {}, ...columns.map((name) => element("th", {}, name))),
     ...list.items.map((item) => element("tr", {class: styleOf(item)}, ...columns.map((name) => element("td", {}, item[name]))))]);
   return `${list.truncated ? "the first " : ""}${list.items.length}`;
+}
+
+const VOLUME_STYLES = {Degraded: "warning", Recovering: "warning", Unavailable: "error", Lost: "error"};
+
+function drawVolumes(volumes) {
+  const holders = ({copies = []}, role) =>
+    copies.filter((copy) => copy.role === role).map((copy) => copy.board + (copy.current ? "" : " (stale)")).join(", ");
+  const items = volumes.map((volume) => ({
+    message: "", ...volume, size: `${Number((volume.sizeBytes / 2 ** 30).toFixed(2))} GiB`, mounted: volume.mounted ? "yes" : "no",
+    primary: holders(volume, "primary"), replica: holders(volume, "replica"),
+  })).sort((a, b) => a.claim.localeCompare(b.claim));
+  byId("volumes").closest("section").hidden = !items.length;
+  drawTable("volumes", {items}, ["claim", "size", "state", "mounted", "primary", "replica", "message"], ({state}) => VOLUME_STYLES[state] ?? "");
 }
 
 async function showPods() {

@@ -1,0 +1,72 @@
+#include "firmware/cli/manage/volumes/volume.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+namespace tripod::cli::manage {
+namespace {
+
+/// Boards a and b answer, and c does not.
+Cluster cluster_without_c() {
+  return {.boards = {{.name = "a", .status = json::Object()},
+                     {.name = "b", .status = json::Object()},
+                     {.name = "c"}}};
+}
+
+Volume volume_on(const char* state, const char* primary, const char* replica,
+                 bool in_sync = false) {
+  return {.name = "pvc-1",
+          .claim = "shop/db",
+          .size_bytes = 1,
+          .state = state,
+          .copies = {{primary, true, true}, {replica, false, in_sync}}};
+}
+
+TEST(VolumeDiagnosis, names_the_command_that_helps) {
+  const auto fix = [](const Volume& volume) {
+    const auto problem = diagnose_volume(volume, cluster_without_c());
+    return problem ? (problem->is_error ? "error: " : "") + problem->fix : "none";
+  };
+  EXPECT_EQ(fix(volume_on("Healthy", "a", "b", true)), "none");
+  EXPECT_EQ(fix(volume_on("Degraded", "a", "b")), "wait for the resync: tripod volume list");
+  EXPECT_EQ(fix(volume_on("Degraded", "a", "c")), "start c; if it is lost: tripod board replace c");
+  EXPECT_THAT(
+      fix(volume_on("Unavailable", "c", "a")),
+      testing::AllOf(testing::StartsWith("error: start c;"), testing::EndsWith("promote shop/db")));
+  EXPECT_EQ(fix({.claim = "shop/db", .state = "Lost"}),
+            "error: tripod volume restore shop/db FILE");
+}
+
+TEST(SoleCopies, count_only_current_copies_on_boards_that_are_up) {
+  const auto verdict = [](const Volume& volume, const char* board) -> std::string {
+    const SoleCopies sole = sole_copies({volume}, cluster_without_c(), board);
+    if (sole.check(board)) return "go";
+    return sole.resyncing ? "wait" : "refuse";
+  };
+  EXPECT_EQ(verdict(volume_on("Healthy", "a", "b", true), "a"), "go");
+  EXPECT_EQ(verdict(volume_on("Healthy", "a", "c", true), "a"), "refuse");
+  EXPECT_EQ(verdict(volume_on("Degraded", "a", "b"), "a"), "wait");
+  EXPECT_EQ(verdict(volume_on("Degraded", "a", "b"), "b"), "go");
+  EXPECT_EQ(verdict(volume_on("Degraded", "a", "c"), "a"), "refuse");
+  EXPECT_EQ(verdict(volume_on("Unavailable", "c", "a"), "c"), "refuse");
+  EXPECT_EQ(verdict(volume_on("Deleting", "a", "b"), "a"), "go");
+}
+
+TEST(VolumeImport, keeps_a_namespace_together_and_spreads_the_others) {
+  const auto first = [](const char* claim) {
+    return rank_for_import(cluster_without_c().boards, {volume_on("Healthy", "a", "b")},
+                           {.claim = claim})[0]
+        .name;
+  };
+  EXPECT_EQ(first("shop/files"), "a");
+  EXPECT_EQ(first("shop2/db"), "b");
+}
+
+TEST(VolumeLookup, refuses_a_claim_with_two_volumes) {
+  const Volumes volumes = {{.name = "old", .claim = "a/b"}, {.name = "new", .claim = "a/b"}};
+  EXPECT_FALSE(find_volume(volumes, "a/b"));
+  EXPECT_TRUE(find_volume(volumes, "new"));
+}
+
+}  // namespace
+}  // namespace tripod::cli::manage
