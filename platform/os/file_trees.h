@@ -12,6 +12,7 @@
 
 #include "platform/base/bytes.h"
 #include "platform/base/result.h"
+#include "platform/os/file_reader.h"
 
 namespace tripod::os {
 
@@ -79,6 +80,9 @@ class FileTrees {
   virtual Result<std::unique_ptr<TreeWriter>> create(const std::string& place) = 0;
   /// Fails with not_found.
   virtual Result<std::unique_ptr<TreeHold>> hold(const std::string& place) = 0;
+  /// A regular file of a finished tree. As for TreeWriter, no path leads out of the tree.
+  virtual Result<std::unique_ptr<FileReader>> open_file(const std::string& place,
+                                                        const std::string& path) = 0;
   /// Names of the finished trees in a folder.
   virtual Result<std::vector<std::string>> list(const std::string& folder) = 0;
   /// The tree leaves its place at once and for good; its files go with sweep(). Fails with

@@ -29,6 +29,21 @@ bool is_below(std::string_view path, std::string_view folder) {
          (path.starts_with(folder) && path.substr(folder.size()).starts_with('/'));
 }
 
+class TreeFileReader final : public os::FileReader {
+ public:
+  explicit TreeFileReader(Bytes content) : content_(std::move(content)) {}
+  std::uint64_t size_bytes() const override { return content_.size(); }
+  Result<Bytes> read(std::size_t bytes_max) override {
+    Bytes piece = content_.substr(offset_, bytes_max);
+    offset_ += piece.size();
+    return piece;
+  }
+
+ private:
+  Bytes content_;
+  std::size_t offset_ = 0;
+};
+
 }  // namespace
 
 std::uint64_t SimFileTrees::Tree::bytes() const {
@@ -161,6 +176,15 @@ Result<std::unique_ptr<os::TreeHold>> SimFileTrees::hold(const std::string& plac
   if (found == trees_.end())
     return fail(ErrorCode::not_found, std::format("{} is not there", place));
   return std::make_unique<Hold>(found->second);
+}
+
+Result<std::unique_ptr<os::FileReader>> SimFileTrees::open_file(const std::string& place,
+                                                                const std::string& path) {
+  const Tree* tree = find(place);
+  const std::string cleaned = TRY(clean(path));
+  if (tree == nullptr || !tree->nodes.contains(cleaned))
+    return fail(ErrorCode::not_found, std::format("{} has no {}", place, path));
+  return std::make_unique<TreeFileReader>(tree->nodes.find(cleaned)->second.content);
 }
 
 Result<std::vector<std::string>> SimFileTrees::list(const std::string& folder) {

@@ -42,6 +42,8 @@ class SimFileTrees final : public os::FileTrees {
 
   Result<std::unique_ptr<os::TreeWriter>> create(const std::string& place) override;
   Result<std::unique_ptr<os::TreeHold>> hold(const std::string& place) override;
+  Result<std::unique_ptr<os::FileReader>> open_file(const std::string& place,
+                                                    const std::string& path) override;
   Result<std::vector<std::string>> list(const std::string& folder) override;
   Result<> discard(const std::string& place) override;
   Result<> sweep(const std::string& folder) override;

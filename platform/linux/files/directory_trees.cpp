@@ -16,6 +16,7 @@
 #include <thread>
 
 #include "platform/base/text.h"
+#include "platform/linux/files/file_reader.h"
 #include "platform/linux/files/file_storage.h"
 #include "platform/linux/files/tree_writer.h"
 #include "platform/linux/uv_handle.h"
@@ -86,6 +87,11 @@ Result<std::unique_ptr<os::TreeWriter>> DirectoryTrees::create(const std::string
 Result<std::unique_ptr<os::TreeHold>> DirectoryTrees::hold(const std::string& place) {
   TreeFolder tree = TRY(open_tree(place, false));
   return std::make_unique<Hold>(std::move(tree.folder));
+}
+
+Result<std::unique_ptr<os::FileReader>> DirectoryTrees::open_file(const std::string& place,
+                                                                  const std::string& path) {
+  return open_file_in_root(place, path);
 }
 
 Result<std::vector<std::string>> DirectoryTrees::list(const std::string& folder) {

@@ -10,6 +10,8 @@ class DirectoryTrees final : public os::FileTrees {
  public:
   Result<std::unique_ptr<os::TreeWriter>> create(const std::string& place) override;
   Result<std::unique_ptr<os::TreeHold>> hold(const std::string& place) override;
+  Result<std::unique_ptr<os::FileReader>> open_file(const std::string& place,
+                                                    const std::string& path) override;
   Result<std::vector<std::string>> list(const std::string& folder) override;
   Result<> discard(const std::string& place) override;
   Result<> sweep(const std::string& folder) override;

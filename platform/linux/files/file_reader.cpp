@@ -1,12 +1,15 @@
 #include "platform/linux/files/file_reader.h"
 
 #include <fcntl.h>
+#include <linux/openat2.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <format>
 
+#include "platform/linux/descriptor.h"
 #include "platform/linux/uv_handle.h"
 
 namespace tripod::linux_os {
@@ -51,14 +54,29 @@ class Reader final : public os::FileReader {
   std::uint64_t size_bytes_ = 0;
 };
 
-}  // namespace
-
-Result<std::unique_ptr<os::FileReader>> open_file(const std::string& path) {
-  const int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+Result<std::unique_ptr<os::FileReader>> make_reader(int descriptor, const std::string& path) {
   if (descriptor < 0) return std::unexpected(uv_error(-errno, "reading " + path));
   auto reader = std::make_unique<Reader>(descriptor, path);
   TRY(reader->measure());
   return reader;
+}
+
+}  // namespace
+
+Result<std::unique_ptr<os::FileReader>> open_file(const std::string& path) {
+  return make_reader(::open(path.c_str(), O_RDONLY | O_CLOEXEC), path);
+}
+
+Result<std::unique_ptr<os::FileReader>> open_file_in_root(const std::string& root,
+                                                          const std::string& path) {
+  const Descriptor folder(::open(root.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
+  if (!folder) return make_reader(-1, root);
+  open_how how{};
+  how.flags = O_RDONLY | O_NONBLOCK | O_CLOEXEC;  // it may be a pipe
+  how.resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS;
+  return make_reader(
+      static_cast<int>(::syscall(SYS_openat2, folder.get(), path.c_str(), &how, sizeof(how))),
+      path);
 }
 
 }  // namespace tripod::linux_os
