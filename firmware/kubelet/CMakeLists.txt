@@ -8,7 +8,7 @@ tripod_library(kubelet_streams COLD
 
 tripod_library(kubelet COLD
   SOURCES
-    commons.cpp doors/access.cpp doors/door.cpp doors/image_upload.cpp doors/logs.cpp
+    commons.cpp doors/access.cpp doors/door.cpp doors/image_sharing.cpp doors/image_upload.cpp doors/logs.cpp
     doors/node_logs.cpp kubelet.cpp
     making/bundle.cpp making/environment.cpp making/names.cpp making/references.cpp making/resources.cpp
     making/seccomp.cpp making/signals.cpp making/user.cpp

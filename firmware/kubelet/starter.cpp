@@ -187,6 +187,15 @@ Task<std::expected<EnsuredImage, Reason>> Starter::find_image(const Order* order
                   std::format("Error: {}", problem.reason));
     co_return std::unexpected(Reason{std::string(problem.reason), problem.message});
   }
+  if (!ensured->registry_error.empty()) {
+    commons_.note(
+        *pod, kube::EventType::warning, "RegistryUnreachable",
+        std::format("Using the last known image for \"{}\": {}", image, ensured->registry_error));
+  }
+  if (!ensured->peer.empty()) {
+    commons_.note(*pod, kube::EventType::normal, "Copied",
+                  std::format("Copied image \"{}\" from node {}", image, ensured->peer));
+  }
   const auto milliseconds = [](Duration time) {
     return std::format("{:.3f}s", std::chrono::duration<double>(time).count());
   };

@@ -3,6 +3,7 @@
 #include <format>
 
 #include "firmware/apiserver/version.h"
+#include "firmware/kubelet/doors/image_sharing.h"
 #include "firmware/kubelet/making/resources.h"
 #include "firmware/node/config/registries.h"
 #include "firmware/node/credentials.h"
@@ -130,6 +131,9 @@ kubelet::Options kubelet_options(const Config& config) {
   return options;
 }
 
+PodRole::PodRole() = default;
+PodRole::~PodRole() = default;
+
 Result<std::unique_ptr<PodRole>> PodRole::create(const Config& config, PodMachine machine,
                                                  os::World world, Api api,
                                                  metrics::Registry& metrics, bool prefer_chacha20) {
@@ -162,8 +166,21 @@ Result<std::unique_ptr<PodRole>> PodRole::create(const Config& config, PodMachin
       *api.kubelet, world,
       kubelet::PodMachine{machine.containers, machine.ground, machine.volume_helper,
                           recorded(machine.lane, role->lane_), *role->network_},
-      *role->images_, options, std::move(api.texts));
-  role->door_ = std::make_unique<kubelet::Door>(*role->kubelet_, world, machine.open_file);
+      *role->images_, options, api.texts);
+  if (config.registries.peers) {
+    auto client = TRY(tls::Context::open(tls::Context::Side::client,
+                                         {.peers = tls::PeerCertificates::none,
+                                          .alpn = {"http/1.1"},
+                                          .prefer_chacha20 = prefer_chacha20},
+                                         world.entropy));
+    role->image_sharing_ = std::make_unique<kubelet::ImageSharing>(
+        *role->kubelet_, *api.network,
+        kubelet::ImageSharing::Options{role->context_->options().certificate_pem, std::move(client),
+                                       std::move(api.texts)},
+        metrics);
+  }
+  role->door_ = std::make_unique<kubelet::Door>(*role->kubelet_, world, machine.open_file,
+                                                role->image_sharing_.get());
   return role;
 }
 
@@ -171,6 +188,8 @@ Task<void> PodRole::run() {
   async::ChildScope scope(co_await async::current_scope());
   scope.spawn(network_->run());
   scope.spawn(kubelet_->run());
+  scope.spawn(image_sharing_ ? image_sharing_->run()
+                             : kubelet::ImageSharing::withdraw(&kubelet_->commons()));
   co_await scope.join();
 }
 

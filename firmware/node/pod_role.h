@@ -49,6 +49,7 @@ class PodRole {
   static Result<std::unique_ptr<PodRole>> create(const Config& config, PodMachine machine,
                                                  os::World world, Api api,
                                                  metrics::Registry& metrics, bool prefer_chacha20);
+  ~PodRole();
 
   http::Handler& door() { return *door_; }
   kubelet::Kubelet& kubelet() { return *kubelet_; }
@@ -64,7 +65,7 @@ class PodRole {
   Task<void> stop();
 
  private:
-  PodRole() = default;
+  PodRole();
 
   std::unique_ptr<http::NetworkTransport> transport_;
   std::unique_ptr<kube::RecordedLane> lane_;  // null without a quarantine
@@ -72,6 +73,7 @@ class PodRole {
   std::unique_ptr<kubelet::Images> images_;
   std::unique_ptr<network::NodeNetwork> network_;
   std::unique_ptr<kubelet::Kubelet> kubelet_;
+  std::unique_ptr<kubelet::ImageSharing> image_sharing_;  // null without [registries] peers
   std::unique_ptr<kubelet::Door> door_;
   std::shared_ptr<const tls::Context> context_;
 };

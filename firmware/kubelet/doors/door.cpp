@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/kubelet/doors/image_sharing.h"
 #include "firmware/kubelet/doors/logs.h"
 #include "firmware/kubelet/doors/node_logs.h"
 #include "firmware/kubelet/doors/streams.h"
@@ -31,6 +32,8 @@ struct Door::Place {
 };
 
 Task<void> Door::handle(std::unique_ptr<http::Exchange> exchange) {
+  if (image_sharing_ != nullptr && exchange->request().path.starts_with(peer_path_prefix))
+    co_return co_await image_sharing_->serve(exchange.get());
   if (const int status = co_await access_.judge(exchange.get()); status != 200) {
     co_await say(exchange.get(), status, status == 401 ? "Unauthorized" : "Forbidden");
     co_return;

@@ -11,14 +11,17 @@
 
 namespace tripod::kubelet {
 
+class ImageSharing;
+
 class Door final : public http::Handler {
  public:
-  /// Both outlive it.
-  Door(Kubelet& kubelet, os::World world, os::OpenFile open_file)
+  /// All outlive it. `image_sharing` may be null.
+  Door(Kubelet& kubelet, os::World world, os::OpenFile open_file, ImageSharing* image_sharing)
       : kubelet_(kubelet),
         world_(world),
         access_(kubelet.commons()),
-        image_upload_(kubelet.commons(), std::move(open_file)) {}
+        image_upload_(kubelet.commons(), std::move(open_file)),
+        image_sharing_(image_sharing) {}
 
   Task<void> handle(std::unique_ptr<http::Exchange> exchange) override;
 
@@ -37,6 +40,7 @@ class Door final : public http::Handler {
   os::World world_;
   DoorAccess access_;
   ImageUpload image_upload_;
+  ImageSharing* image_sharing_;
   Summary summary_;
 };
 

@@ -51,6 +51,8 @@ struct EnsuredImage {
   bool pulled = false;      // else it was there
   Duration pull_time = {};  // without waiting for other pulls
   Duration whole_time = {};
+  std::string peer = {};            // the node that it was copied from
+  std::string registry_error = {};  // why the policy Always has got the last known image
 };
 
 /// Why there is no image, in the words of kubelets.

@@ -4,6 +4,7 @@
 #include <format>
 
 #include "firmware/kubelet/images/archive/import.h"
+#include "firmware/kubelet/images/peers/peer_set.h"
 #include "firmware/kubelet/images/registry/places.h"
 #include "firmware/kubelet/images/registry/puller.h"
 #include "platform/os/text_file.h"
@@ -13,6 +14,8 @@ namespace {
 
 constexpr std::size_t authorities_bytes_max = 4 * 1024 * 1024;
 constexpr int pulls_max = 3;  // of an image that another process removes as soon as it is there
+/// So that the containers of a failover do not wait for the same timeout one after the other.
+constexpr Duration silent_registry_pause = std::chrono::seconds(15);
 
 std::unexpected<ImageProblem> problem(std::string_view reason, std::string message) {
   return std::unexpected(ImageProblem{reason, std::move(message)});
@@ -45,6 +48,27 @@ Result<Web::Context> open_context(os::World world, const ImageOptions& options) 
 
 }  // namespace
 
+/// One call of ensure().
+struct Images::Attempt {
+  ImageRequest request;
+  Reference reference;
+  std::vector<Repository::Place> places = {};       // empty before prepare()
+  std::vector<std::string> credential_hashes = {};  // computed when needed
+  Duration waited = {};                             // for other pulls
+  std::string peer_error = {};
+  EnsuredImage result = {};
+
+  void begin_pull() {
+    if (!std::exchange(result.pulled, true) && request.pulling) request.pulling();
+  }
+  /// To try in order; empty ones mean anonymous.
+  std::vector<Credentials> credentials() const {
+    auto all = request.secrets.matching(reference.name());
+    if (all.empty()) all.emplace_back();
+    return all;
+  }
+};
+
 Images::Images(os::World world, os::FileTrees& trees, os::Lane& lane, ImageOptions options)
     : world_(world),
       lane_(lane),
@@ -54,6 +78,15 @@ Images::Images(os::World world, os::FileTrees& trees, os::Lane& lane, ImageOptio
 
 Task<Result<>> Images::start() {
   co_return co_await async::run_on(lane_, [this] { return store_.open(); });
+}
+
+void Images::use_peers(PeerSet& peers, std::function<void()> on_change) {
+  peers_ = &peers;
+  on_change_ = std::move(on_change);
+}
+
+Task<std::optional<NameRecord>> Images::find_name(std::string name) {
+  co_return co_await async::run_on(lane_, [&] { return store_.find_name(name); });
 }
 
 Task<std::optional<Image>> Images::find(std::string key) {
@@ -70,92 +103,225 @@ Task<std::expected<EnsuredImage, ImageProblem>> Images::ensure(ImageRequest requ
                                   "name \"{0}\": {1}",
                                   request.image, reference.error().message));
   }
-  if (request.policy != PullPolicy::always) {
-    if (auto image = co_await find(reference->key())) {
-      prefer(*image, *reference);
-      co_return EnsuredImage{.image = std::move(*image)};
-    }
+  const MonotonicTime asked = world_.clock.now();
+  Attempt attempt{.request = std::move(request), .reference = *reference};
+  auto ensured = co_await ensure_image(&attempt);
+  if (ensured && ensured->pulled) {
+    ensured->whole_time = world_.clock.now() - asked;
+    ensured->pull_time = ensured->whole_time - attempt.waited;
+    on_change_();
   }
-  if (request.policy == PullPolicy::never) {
-    co_return problem("ErrImageNeverPull",
-                      std::format("Container image \"{}\" is not present with pull policy of Never",
-                                  request.image));
-  }
-  co_return co_await pull_for(std::move(request), *reference);
+  co_return ensured;
 }
 
-Task<std::expected<EnsuredImage, ImageProblem>> Images::pull_for(ImageRequest request,
-                                                                 Reference reference) {
+Task<std::expected<EnsuredImage, ImageProblem>> Images::ensure_image(Attempt* attempt) {
+  const ImageRequest& request = attempt->request;
+  if (request.policy != PullPolicy::always) {
+    if (co_await use_stored(attempt)) co_return attempt->result;
+    if (co_await use_copy(attempt)) co_return attempt->result;
+  }
+  if (request.policy == PullPolicy::never) {
+    co_return problem(
+        "ErrImageNeverPull",
+        std::format("Container image \"{}\" is not present with pull policy of Never{}",
+                    request.image, attempt->peer_error));
+  }
   const std::string key = std::format("{}_{}", request.pod_uid, request.image);
-  const MonotonicTime asked = world_.clock.now();
-  if (const std::string* why = back_off_.waits_for(key, asked)) {
+  if (const std::string* why = back_off_.waits_for(key, world_.clock.now())) {
     co_return problem(
         "ImagePullBackOff",
         std::format("Back-off pulling image \"{}\": ErrImagePull: {}", request.image, *why));
   }
-  if (request.pulling) request.pulling();
-  while (pulling_) {
-    if (!co_await pulled_.wait()) co_return problem("ErrImagePull", "cancelled");
+  attempt->begin_pull();
+  Result<> pulled;
+  if (!co_await use_resolved(attempt)) pulled = co_await use_pulled(attempt);
+  if (pulled) {
+    back_off_.succeeded(key);
+    co_return attempt->result;
   }
-  pulling_ = true;
-  const MonotonicTime began = world_.clock.now();
-  std::optional<Image> image;
-  // Another pod may have brought it meanwhile.
-  if (request.policy == PullPolicy::if_not_present) image = co_await find(reference.key());
-  Error why_not{ErrorCode::conflict, "somebody removes it whenever it has come"};
-  for (int tries = 0; !image && tries < pulls_max; ++tries) {
-    auto id = co_await pull(reference, request.secrets);
-    if (!id) {
-      why_not = std::move(id.error());
-      break;
-    }
-    image = co_await find(*id);
-  }
-  pulling_ = false;
-  pulled_.notify();
-  const MonotonicTime now = world_.clock.now();
-  if (!image) {
-    const std::string why =
-        std::format("failed to pull image \"{}\": {}", reference.key(), why_not.message);
-    if (why_not != ErrorCode::cancelled) back_off_.failed(key, why, now);
-    log_.warn(why);
-    co_return problem("ErrImagePull", why);
-  }
-  back_off_.succeeded(key);
-  prefer(*image, reference);
-  co_return EnsuredImage{.image = std::move(*image),
-                         .pulled = true,
-                         .pull_time = now - began,
-                         .whole_time = now - asked};
+  const std::string why = std::format("failed to pull image \"{}\": {}{}", attempt->reference.key(),
+                                      pulled.error().message, attempt->peer_error);
+  if (pulled.error() != ErrorCode::cancelled) back_off_.failed(key, why, world_.clock.now());
+  log_.warn(why);
+  co_return problem("ErrImagePull", why);
 }
 
-Task<Result<std::string>> Images::pull(Reference reference, PullSecrets secrets) {
-  auto places = CO_TRY(places_of(reference, options_.registries));
+Task<bool> Images::use(Attempt* attempt, std::string id) {
+  auto image = co_await find(std::move(id));
+  if (!image) co_return false;
+  prefer(*image, attempt->reference);
+  attempt->result.image = std::move(*image);
+  co_return true;
+}
+
+Task<bool> Images::use_stored(Attempt* attempt) {
+  const auto stored = co_await find_name(attempt->reference.key());
+  if (!stored) co_return false;
+  if (stored->is_restricted() || attempt->request.policy == PullPolicy::always) {
+    if (!co_await is_allowed(attempt, stored->access)) co_return false;
+  }
+  co_return co_await use(attempt, stored->id);
+}
+
+Task<bool> Images::use_copy(Attempt* attempt) {
+  if (peers_ == nullptr) co_return false;
+  const auto stored = co_await find_name(attempt->reference.key());
+  const std::vector<Offer> offers = peers_->offers(attempt->reference.key());
+  for (const Offer& offer : offers) {
+    if (stored == merge_name(stored, offer.copied_record())) continue;
+    if (!co_await is_allowed(attempt, offer.record.access)) continue;
+    const auto node = co_await peers_->copy(offer, {});
+    if (!node) {
+      attempt->peer_error = "; not copied from " + node.error().message;
+      continue;
+    }
+    attempt->begin_pull();
+    attempt->result.peer = *node;
+    co_return co_await use(attempt, offer.record.id);
+  }
+  co_return false;
+}
+
+/// For a name that the cluster knows: the registry only tells the digest and checks the
+/// credentials. If it is unreachable, the last known image is used.
+Task<bool> Images::use_resolved(Attempt* attempt) {
+  if (peers_ == nullptr) co_return false;
+  const auto stored = co_await find_name(attempt->reference.key());
+  if (!stored && peers_->offers(attempt->reference.key()).empty()) co_return false;
+  const auto resolution = co_await resolve(attempt);
+  if (!resolution) co_return false;
+  if (!resolution->is_reachable) {
+    bool found = co_await use_copy(attempt);
+    if (!found) found = co_await use_stored(attempt);
+    if (found) attempt->result.registry_error = resolution->error.message;
+    co_return found;
+  }
+  if (resolution->digest.empty()) co_return false;
+  const std::string name = attempt->reference.with_digest(resolution->digest);
+  auto image = co_await find_name(name);
+  if (const auto offers = peers_->offers(name); !image && !offers.empty()) {
+    attempt->result.peer = (co_await peers_->copy(offers.front(), {})).value_or("");
+    image = co_await find_name(name);
+  }
+  if (!image) co_return false;
+  const auto id = co_await async::run_on(
+      lane_, [&] { return Puller::name_image(store_, resolution->names, image->id); });
+  if (!id) co_return false;
+  co_return co_await use(attempt, *id);
+}
+
+Task<Result<>> Images::use_pulled(Attempt* attempt) {
+  const MonotonicTime asked = world_.clock.now();
+  const auto lock = CO_TRY(co_await pulling_.lock(""));
+  attempt->waited = world_.clock.now() - asked;
+  if (attempt->request.policy == PullPolicy::if_not_present) {
+    // Another pod may have brought it meanwhile.
+    if (co_await use_stored(attempt)) co_return Result<>();
+  }
+  for (int tries = 0; tries < pulls_max; ++tries) {
+    const std::string id = CO_TRY(co_await pull(attempt, {}));
+    if (co_await use(attempt, id)) co_return Result<>();
+  }
+  co_return fail(ErrorCode::conflict, "somebody removes it whenever it has come");
+}
+
+Task<Result<>> Images::prepare(Attempt* attempt) {
+  if (!attempt->places.empty()) co_return Result<>();
   if (!options_.auth_file.empty()) {
     CO_TRY(co_await async::run_on(lane_, [&]() -> Result<> {
-      return secrets.add(
+      return attempt->request.secrets.add(
           TRY(os::read_text_file(world_.storage, options_.auth_file, authorities_bytes_max)));
     }));
   }
+  attempt->places = CO_TRY(places_of(attempt->reference, options_.registries));
+  co_return Result<>();
+}
+
+Task<bool> Images::is_allowed(Attempt* attempt, ImageAccess access) {
+  if (access.credentials.empty()) co_return access.is_public;
+  if (attempt->credential_hashes.empty()) {
+    std::ignore = co_await prepare(attempt);  // the pod's own credentials may do
+    const std::string repository = attempt->reference.name();
+    std::vector<std::string> scopes{repository};
+    for (const Repository::Place& place : attempt->places) {
+      if (!place.mirrored.empty())
+        scopes.push_back(authority_of(place.url) + "/" + place.repository);
+    }
+    attempt->credential_hashes = co_await async::run_on(lane_, [&] {
+      std::vector<std::string> hashes;
+      for (const std::string& scope : scopes) {
+        for (const Credentials& each : attempt->request.secrets.matching(scope))
+          hashes.push_back(hash_credentials(each, repository));
+      }
+      return hashes;
+    });
+  }
+  if (access.allows(attempt->credential_hashes)) co_return true;
+  attempt->peer_error = "; the copy in the cluster needs the pull secret that it was pulled with";
+  co_return false;
+}
+
+Web Images::make_web() {
   // A hundred authorities and more: too long for the loop.
   const auto load_context = [this] {
     return async::run_on(lane_, [this] { return open_context(world_, options_); });
   };
-  Web web(world_, load_context, options_.proxy);
-  Puller puller(world_, lane_, store_, web, secrets);
-  auto all_credentials = secrets.matching(reference.name());
-  if (all_credentials.empty()) all_credentials.emplace_back();
+  return {world_, load_context, options_.proxy};
+}
+
+Task<Result<Resolution>> Images::resolve(Attempt* attempt) {
+  CO_TRY(co_await prepare(attempt));
+  const std::string& registry = attempt->reference.registry;
+  const auto lock = CO_TRY(co_await resolving_.lock(registry));
+  std::erase_if(silent_until_,
+                [this](const auto& each) { return each.second <= world_.clock.now(); });
+  Resolution resolution{.error = {ErrorCode::timeout, "timed out"}};
+  if (silent_until_.contains(registry)) co_return resolution;
+  const MonotonicTime began = world_.clock.now();
+  Web web = make_web();
+  Puller puller(world_, lane_, store_, web, attempt->request.secrets);
+  for (const Credentials& credentials : attempt->credentials()) {
+    resolution = co_await puller.resolve(attempt->reference, attempt->places, credentials);
+    if (!resolution.is_reachable || !resolution.digest.empty()) break;
+  }
+  co_await web.drain();
+  if (resolution.error == ErrorCode::cancelled) co_return std::unexpected(resolution.error);
+  const MonotonicTime now = world_.clock.now();
+  if (!resolution.is_reachable && now - began > std::chrono::seconds(2))
+    silent_until_[registry] = now + silent_registry_pause;
+  co_return resolution;
+}
+
+Task<Result<std::string>> Images::pull(Attempt* attempt, Throttle throttle) {
+  CO_TRY(co_await prepare(attempt));
+  Web web = make_web();
+  Puller puller(world_, lane_, store_, web, attempt->request.secrets, std::move(throttle));
   Result<std::string> id;
-  for (Credentials& credentials : all_credentials) {
-    id = co_await puller.pull(reference, places, std::move(credentials));
+  for (const Credentials& credentials : attempt->credentials()) {
+    id = co_await puller.pull(attempt->reference, attempt->places, credentials);
     if (id || id.error() == ErrorCode::cancelled) break;
   }
   co_await web.drain();
   co_return id;
 }
 
+Task<Result<>> Images::pull_in_background(std::string name, Throttle throttle) {
+  Attempt attempt;
+  attempt.reference = CO_TRY(parse_reference(name));
+  // Pods must not wait behind a pull from a registry that does not answer.
+  const Resolution resolution = CO_TRY(co_await resolve(&attempt));
+  if (!resolution.is_reachable) co_return std::unexpected(resolution.error);
+  const auto lock = CO_TRY(co_await pulling_.lock(""));
+  const Throttle unless_pods_wait = [&](std::uint64_t bytes) {
+    return throttle(pulling_.has_waiters() ? 0 : bytes);
+  };
+  CO_TRY(co_await pull(&attempt, unless_pods_wait));
+  co_return Result<>();
+}
+
 Task<Result<std::vector<std::string>>> Images::import(std::string file, os::OpenFile open) {
-  auto archive = std::make_unique<ArchiveImport>(store_, std::move(open), std::move(file));
+  auto archive = std::make_unique<ArchiveImport>(store_, std::move(open), std::move(file),
+                                                 world_.clock.wall_now());
   Result<bool> done = false;
   while (done && !*done) {
     done = co_await async::run_on(lane_, [&] { return archive->step(); });
@@ -169,6 +335,7 @@ Task<Result<std::vector<std::string>>> Images::import(std::string file, os::Open
     return true;
   });
   if (!done) names = std::unexpected(std::move(done.error()));
+  on_change_();
   co_return names;
 }
 
@@ -189,6 +356,16 @@ Task<Result<std::uint64_t>> Images::collect(Collection collection) {
     os::DiskSpace disk;
     std::vector<Image> images;
     std::vector<std::string> in_use;
+  };
+  std::set<std::string> wanted;
+  if (peers_ != nullptr) {
+    for (const Offer& offer : peers_->wanted()) wanted.insert(offer.record.name);
+  }
+  const auto rank = [&](const Image& image) {
+    const auto is_wanted = [&](const std::string& name) { return wanted.contains(name); };
+    return std::pair(
+        std::ranges::any_of(image.tags, is_wanted) || std::ranges::any_of(image.digests, is_wanted),
+        used_at_[image.id]);
   };
   std::optional<os::DiskSpace> before;
   while (true) {
@@ -212,7 +389,7 @@ Task<Result<std::uint64_t>> Images::collect(Collection collection) {
       MonotonicTime& used = used_at_.try_emplace(each.id, now).first->second;
       if (std::ranges::contains(facts.in_use, each.id)) used = now;
       if (now - used < collection.age_min || used == now) continue;
-      if (victim == nullptr || used < used_at_[victim->id]) victim = &each;
+      if (victim == nullptr || rank(each) < rank(*victim)) victim = &each;
     }
     if (victim == nullptr) {
       co_return std::max(facts.disk.free_bytes, before->free_bytes) - before->free_bytes;

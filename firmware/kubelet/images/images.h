@@ -1,7 +1,8 @@
 #pragma once
-// The images of this node: pulled from registries or imported from archives, unpacked once, shared
-// by the containers that run from them. What lies on the disk is always whole: power may be cut at
-// any moment. Other processes (`tripod image ...`) may work on the same folder meanwhile.
+// The images of this node: copied from other nodes, pulled from registries or imported from
+// archives, unpacked once, shared by the containers that run from them. What lies on the disk is
+// always whole: power may be cut at any moment. Other processes (`tripod image ...`) may work on
+// the same folder meanwhile.
 //
 //   auto ensured = co_await images.ensure({.image = "nginx", .secrets = secrets, .pod_uid = uid});
 //   if (!ensured) co_return waiting(ensured.error().reason, ensured.error().message);
@@ -20,15 +21,20 @@
 
 #include "firmware/kubelet/images/back_off.h"
 #include "firmware/kubelet/images/image.h"
+#include "firmware/kubelet/images/keyed_mutex.h"
 #include "firmware/kubelet/images/reference.h"
 #include "firmware/kubelet/images/registry/places.h"
 #include "firmware/kubelet/images/store/image_store.h"
+#include "firmware/kubelet/images/store/throttle.h"
 #include "platform/async/sync.h"
 #include "platform/os/board.h"
 #include "platform/os/file_reader.h"
 #include "platform/os/file_trees.h"
 
 namespace tripod::kubelet {
+
+class PeerSet;
+struct Resolution;
 
 struct ImageOptions {
   std::string folder = "/var/lib/tripod/images";
@@ -67,7 +73,8 @@ class Images {
   /// By a name or an id. If the image has another tag, only the name goes. Fails with not_found,
   /// and with conflict while a container's root is made of it.
   Task<Result<>> remove(std::string image);
-  /// Removes images that no root is made of, the longest unused first. How many bytes that gave.
+  /// Removes images that no root is made of, the longest unused first and those that other nodes
+  /// want last. How many bytes that gave.
   Task<Result<std::uint64_t>> collect(Collection collection);
 
   /// Mounts `folder`/rootfs: the image's files, writable. What a container writes lies below
@@ -78,11 +85,34 @@ class Images {
   /// Removes what make_root() made. No error when there is none.
   Task<Result<>> remove_root(std::string folder);
 
+  // For peers/:
+
+  /// `peers` outlives all tasks. `on_change` is called when an image may have been added.
+  void use_peers(PeerSet& peers, std::function<void()> on_change);
+  /// With the node's credentials only.
+  Task<Result<>> pull_in_background(std::string name, Throttle throttle);
+  Task<std::optional<NameRecord>> find_name(std::string name);
+  ImageStore& store() { return store_; }
+  os::Lane& lane() { return lane_; }
+
  private:
-  Task<std::expected<EnsuredImage, ImageProblem>> pull_for(ImageRequest request,
-                                                           Reference reference);
+  struct Attempt;
+
+  Task<std::expected<EnsuredImage, ImageProblem>> ensure_image(Attempt* attempt);
+  // These set the attempt's image if they succeed.
+  Task<bool> use(Attempt* attempt, std::string id);
+  Task<bool> use_stored(Attempt* attempt);
+  Task<bool> use_copy(Attempt* attempt);
+  Task<bool> use_resolved(Attempt* attempt);
+  Task<Result<>> use_pulled(Attempt* attempt);
+
+  /// Finds the places of the registry, and adds the node's credentials to the pod's.
+  Task<Result<>> prepare(Attempt* attempt);
+  Task<bool> is_allowed(Attempt* attempt, ImageAccess access);
+  Task<Result<Resolution>> resolve(Attempt* attempt);
   /// The image's id.
-  Task<Result<std::string>> pull(Reference reference, PullSecrets secrets);
+  Task<Result<std::string>> pull(Attempt* attempt, Throttle throttle);
+  Web make_web();
   Task<std::optional<Image>> find(std::string key);
 
   os::World world_;
@@ -92,8 +122,11 @@ class Images {
   Logger log_;
   BackOff back_off_;                              // by pod and image
   std::map<std::string, MonotonicTime> used_at_;  // by id; since this process knows
-  bool pulling_ = false;
-  async::Signal pulled_;
+  KeyedMutex pulling_;
+  KeyedMutex resolving_;                               // by registry
+  std::map<std::string, MonotonicTime> silent_until_;  // registries that have timed out
+  PeerSet* peers_ = nullptr;
+  std::function<void()> on_change_ = [] {};
 };
 
 }  // namespace tripod::kubelet

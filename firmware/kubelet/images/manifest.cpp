@@ -5,6 +5,7 @@
 
 #include "firmware/kubelet/images/reference.h"
 #include "platform/base/hash/sha256.h"
+#include "platform/json/items.h"
 
 namespace tripod::kubelet {
 namespace {
@@ -165,6 +166,38 @@ ImageConfig read_container(const json::Value& container) {
 
 std::string digest_of(BytesView content) {
   return "sha256:" + to_hex(sha256(content));
+}
+
+std::string encode_documents(const Documents& documents) {
+  json::Array texts;
+  for (const auto& [digest, text] : documents) texts.emplace_back(text);
+  return json::serialize(json::Object{{"documents", std::move(texts)}});
+}
+
+Result<Documents> decode_documents(BytesView text) {
+  const json::Value all = TRY(json::parse(text, {.bytes_max = documents_bytes_max}));
+  Documents out;
+  for (const json::Value& each : json::items_of(all, "documents"))
+    out.emplace(digest_of(json::as_string(each)), json::as_string(each));
+  return out;
+}
+
+Result<json::Value> parse_document(const Documents& documents, const std::string& digest) {
+  const auto found = documents.find(digest);
+  if (found == documents.end())
+    return fail(ErrorCode::corrupt, std::format("no document has the digest {}", digest));
+  return json::parse(found->second, {.bytes_max = document_bytes_max});
+}
+
+Result<> verify_name(const Documents& documents, const std::string& name, const std::string& id) {
+  const Reference reference = TRY(parse_reference(name));
+  if (reference.digest.empty()) return {};
+  json::Value document = TRY(parse_document(documents, reference.digest));
+  if (const auto chosen = TRY(choose_manifest(document)))
+    document = TRY(parse_document(documents, chosen->digest));
+  const Manifest manifest = TRY(read_manifest(document));
+  if (manifest.config.digest == id) return {};
+  return fail(ErrorCode::corrupt, std::format("{} is not the image {}", name, id));
 }
 
 }  // namespace tripod::kubelet

@@ -4,6 +4,7 @@
 // Pure; the texts are not to be trusted.
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -53,5 +54,16 @@ ImageConfig read_container(const json::Value& container);
 
 /// Hashes of contents as manifests write them.
 std::string digest_of(BytesView content);
+
+/// The indexes, manifests and the configuration of one image, byte for byte, by their digests.
+using Documents = std::map<std::string, Bytes>;
+inline constexpr std::size_t documents_bytes_max = 4 * document_bytes_max;  // encoded
+
+std::string encode_documents(const Documents& documents);
+/// Computes the digests.
+Result<Documents> decode_documents(BytesView text);
+Result<json::Value> parse_document(const Documents& documents, const std::string& digest);
+/// Fails if the name has a digest that does not lead to the image `id` on this machine.
+Result<> verify_name(const Documents& documents, const std::string& name, const std::string& id);
 
 }  // namespace tripod::kubelet

@@ -142,8 +142,8 @@ class ArchiveImport::Unpack final : public Pass {
   std::uint64_t left_ = 0;
 };
 
-ArchiveImport::ArchiveImport(ImageStore& store, os::OpenFile open, std::string file)
-    : store_(store), open_(std::move(open)), file_(std::move(file)) {}
+ArchiveImport::ArchiveImport(ImageStore& store, os::OpenFile open, std::string file, WallTime now)
+    : store_(store), open_(std::move(open)), file_(std::move(file)), now_(now) {}
 
 ArchiveImport::~ArchiveImport() = default;
 
@@ -176,11 +176,23 @@ Result<> ArchiveImport::plan(const ArchiveContents& contents) {
 
 Result<> ArchiveImport::put_images() {
   for (ArchivedImage& image : images_) {
-    ImageRecord record{.id = image.id, .container = std::move(image.container)};
+    ImageRecord record{.id = image.id,
+                       .container = std::move(image.container),
+                       .documents = std::move(image.documents)};
     for (const ArchivedImage::Layer& each : image.layers) {
       record.layers.push_back({each.digest, layers_.find(each.digest)->second.size_bytes});
     }
-    TRY(store_.put(record, image.names));
+    std::vector<NameRecord> names;
+    names.reserve(image.names.size());
+    for (const std::string& name : image.names) {
+      names.push_back({.name = name,
+                       .id = image.id,
+                       .source = ImageSource::archive,
+                       .time_us = now_.time_since_epoch().count(),
+                       .access = {.is_public = true},
+                       .is_imported = true});
+    }
+    TRY(store_.put(record, names));
     names_.push_back(image.names.empty() ? image.id : image.names.front());
   }
   return {};

@@ -18,7 +18,7 @@ namespace tripod::kubelet {
 class ArchiveImport {
  public:
   /// The store outlives it.
-  ArchiveImport(ImageStore& store, os::OpenFile open, std::string file);
+  ArchiveImport(ImageStore& store, os::OpenFile open, std::string file, WallTime now);
   ~ArchiveImport();
   ArchiveImport(const ArchiveImport&) = delete;
   ArchiveImport& operator=(const ArchiveImport&) = delete;
@@ -39,6 +39,7 @@ class ArchiveImport {
   ImageStore& store_;
   os::OpenFile open_;
   std::string file_;
+  WallTime now_;
   std::unique_ptr<Pass> pass_;
   std::vector<ArchivedImage> images_;
   bool planned_ = false;

@@ -58,6 +58,7 @@ Result<ArchivedImage> read_image(const ArchiveContents& contents, std::string_vi
   const std::string path = follow(contents, std::string(config_path));
   ArchivedImage out{.id = digest_of(contents.documents.find(path)->second),
                     .container = std::move(found.container)};
+  out.documents.emplace(out.id, contents.documents.find(path)->second);
   for (std::size_t at = 0; at < layers.size(); ++at) {
     out.layers.push_back({follow(contents, layers[at]), std::move(found.layers[at])});
   }
@@ -86,7 +87,9 @@ Result<ArchivedImage> read_oci(const ArchiveContents& contents, const json::Valu
   const std::string digest(json::get_string(entry, "digest"));
   if (!is_digest(digest)) return fail(ErrorCode::invalid, "index.json has an entry without digest");
   json::Value document = TRY(blob_at(contents, digest));
+  std::vector<std::string> manifests{digest};
   if (const auto chosen = TRY(choose_manifest(document))) {
+    manifests.push_back(chosen->digest);
     document = TRY(blob_at(contents, chosen->digest));
   }
   const Manifest manifest = TRY(read_manifest(document));
@@ -94,6 +97,8 @@ Result<ArchivedImage> read_oci(const ArchiveContents& contents, const json::Valu
   for (const Blob& each : manifest.layers) layers.push_back(blob_path(each.digest));
   TRY(blob_at(contents, manifest.config.digest));
   ArchivedImage out = TRY(read_image(contents, blob_path(manifest.config.digest), layers));
+  for (const std::string& each : manifests)
+    out.documents.emplace(each, contents.documents.find(follow(contents, blob_path(each)))->second);
   std::string_view name = json::get_string(entry, "annotations", "io.containerd.image.name");
   if (name.empty())
     name = json::get_string(entry, "annotations", "org.opencontainers.image.ref.name");
@@ -137,6 +142,7 @@ Result<std::vector<ArchivedImage>> read_archive_index(const ArchiveContents& con
       out.push_back(std::move(*image));
     } else {
       same->names.insert(same->names.end(), image->names.begin(), image->names.end());
+      same->documents.merge(image->documents);
     }
   };
   using Read = Result<ArchivedImage> (*)(const ArchiveContents&, const json::Value&);

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "firmware/kubelet/images/manifest.h"
 #include "platform/base/bytes.h"
 #include "platform/base/result.h"
 #include "platform/json/json.h"
@@ -27,6 +28,7 @@ struct ArchivedImage {
   std::vector<std::string> names;  // with tags and digests
   std::vector<Layer> layers;
   json::Value container;
+  Documents documents = {};
 };
 
 /// At least one; fails with what is wrong with the last that was looked at.

@@ -4,8 +4,10 @@
 #include <format>
 
 #include "platform/base/encoding/base64.h"
+#include "platform/base/hash/sha256.h"
 #include "platform/base/text.h"
 #include "platform/json/json.h"
+#include "platform/pki/password_hash.h"
 
 namespace tripod::kubelet {
 namespace {
@@ -69,6 +71,14 @@ Result<Credentials> read_entry(std::string_view place, const json::Value& entry)
 }
 
 }  // namespace
+
+std::string hash_credentials(const Credentials& credentials, std::string_view repository) {
+  constexpr unsigned iterations = 4096;  // part of the stored format
+  pki::PasswordSalt salt{};
+  const Bytes seed = sha256(repository);
+  std::copy_n(seed.begin(), salt.size(), salt.begin());
+  return pki::hash_password(credentials.user + ":" + credentials.password, salt, iterations);
+}
 
 Result<> PullSecrets::add(std::string_view data) {
   const json::Value document = TRY(json::parse(data));

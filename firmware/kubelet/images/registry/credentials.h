@@ -17,6 +17,9 @@ struct Credentials {
   friend bool operator==(const Credentials&, const Credentials&) = default;
 };
 
+/// What nodes store and exchange in place of credentials; the same on each node. Slow: for a lane.
+std::string hash_credentials(const Credentials& credentials, std::string_view repository);
+
 class PullSecrets {
  public:
   /// `data`: of the Secret's key ".dockerconfigjson" or ".dockercfg", without base64. Fails with

@@ -10,6 +10,7 @@ using namespace std::chrono_literals;
 
 constexpr std::size_t batch_bytes = 256 * 1024;  // for the lane at a time
 constexpr Duration pause_min = 1s;               // after a download broke; doubles
+constexpr Duration resolve_timeout = 5s;
 
 Result<json::Value> parse(BytesView text) {
   return json::parse(text, {.bytes_max = document_bytes_max});
@@ -40,6 +41,53 @@ Task<Result<std::string>> Puller::pull(Reference reference, std::vector<Reposito
   co_return fail(last.code, last.message + of_mirrors);
 }
 
+Task<Resolution> Puller::resolve(Reference reference, std::vector<Repository::Place> places,
+                                 Credentials credentials) {
+  const std::string asked = reference.digest.empty() ? reference.tag : reference.digest;
+  Resolution out;
+  for (const Repository::Place& place : places) {
+    Repository repository(web_, place, credentials, secrets_);
+    std::ignore = co_await web_.prepare(place.url);  // takes long on a small board
+    auto digest =
+        co_await async::with_timeout(world_.clock, resolve_timeout, repository.digest(asked));
+    // A mirror that lacks an image says nothing about the registry.
+    if (digest || (repository.has_refused() && place.mirrored.empty())) out.is_reachable = true;
+    if (!digest) {
+      out.error = std::move(digest.error());
+      continue;
+    }
+    out.digest = reference.digest.empty() ? *digest : reference.digest;
+    if (!reference.digest.empty()) reference.tag.clear();
+    if (!out.digest.empty()) out.names = co_await names_of(&repository, reference, out.digest);
+    break;
+  }
+  co_return out;
+}
+
+Task<std::vector<NameRecord>> Puller::names_of(const Repository* repository, Reference reference,
+                                               std::string digest) {
+  const Credentials& used = repository->used_credentials();
+  NameRecord record{.name = reference.with_digest(digest),
+                    .time_us = world_.clock.wall_now().time_since_epoch().count(),
+                    .access = {.is_public = used.user.empty()}};
+  if (!record.access.is_public) {
+    record.access.credentials.push_back(
+        co_await async::run_on(lane_, [&] { return hash_credentials(used, reference.name()); }));
+  }
+  std::vector<NameRecord> names{record};
+  if (!reference.tag.empty()) names.emplace_back(record).name = reference.tagged();
+  // The registry has not confirmed a tag beside a digest, so it is older than any that it has.
+  if (!reference.tag.empty() && !reference.digest.empty()) names.back().time_us = 0;
+  co_return names;
+}
+
+Result<std::string> Puller::name_image(ImageStore& store, std::vector<NameRecord> names,
+                                       std::string id) {
+  for (NameRecord& name : names) name.id = id;
+  TRY(store.put_names(names));
+  return id;
+}
+
 Task<Result<std::string>> Puller::pull_from(Repository* repository, Reference reference) {
   const std::string asked = reference.digest.empty() ? reference.tag : reference.digest;
   if (const auto stored =
@@ -47,20 +95,26 @@ Task<Result<std::string>> Puller::pull_from(Repository* repository, Reference re
     // After other failures, GET either works or has the registry's reason in its body.
     const auto digest = co_await repository->digest(asked);
     if (!digest && digest.error() == ErrorCode::timeout) co_return digest;
-    if (digest && std::ranges::contains(stored->digests, reference.with_digest(*digest)))
-      co_return stored->id;
+    if (digest && std::ranges::contains(stored->digests, reference.with_digest(*digest))) {
+      if (!reference.digest.empty()) reference.tag.clear();
+      const auto names = co_await names_of(repository, reference, *digest);
+      co_return co_await async::run_on(lane_,
+                                       [&] { return name_image(store_, names, stored->id); });
+    }
   }
   Bytes manifest_text = CO_TRY(co_await repository->manifest(asked));
-  std::vector<std::string> names{reference.with_digest(digest_of(manifest_text))};
-  if (!reference.tag.empty()) names.push_back(reference.tagged());
-  const auto known = co_await async::run_on(lane_, [&] { return store_.find(names.front()); });
-  if (known && (reference.tag.empty() || std::ranges::contains(known->tags, names.back()))) {
-    co_return known->id;
+  const std::string digest = digest_of(manifest_text);
+  if (const auto known = co_await async::run_on(
+          lane_, [&] { return store_.find_name(reference.with_digest(digest)); })) {
+    const auto names = co_await names_of(repository, reference, digest);
+    co_return co_await async::run_on(lane_, [&] { return name_image(store_, names, known->id); });
   }
 
+  Documents documents{{digest, manifest_text}};
   json::Value document = CO_TRY(parse(manifest_text));
   if (const auto chosen = CO_TRY(choose_manifest(document))) {
     manifest_text = CO_TRY(co_await repository->manifest(chosen->digest));
+    documents.emplace(chosen->digest, manifest_text);
     document = CO_TRY(parse(manifest_text));
   }
   Manifest manifest = CO_TRY(read_manifest(document));
@@ -72,8 +126,13 @@ Task<Result<std::string>> Puller::pull_from(Repository* repository, Reference re
                    "the image's manifest and configuration have different layers");
   }
   Wanted wanted{.packed = std::move(manifest.layers), .digests = std::move(found.layers)};
-  wanted.record = {.id = manifest.config.digest, .container = std::move(found.container)};
+  documents.emplace(manifest.config.digest, config);
+  wanted.record = {.id = manifest.config.digest,
+                   .container = std::move(found.container),
+                   .documents = std::move(documents)};
   CO_TRY(co_await bring_layers(repository, &wanted));
+  auto names = co_await names_of(repository, reference, digest);
+  for (NameRecord& name : names) name.id = wanted.record.id;
   CO_TRY(co_await async::run_on(lane_, [&] { return store_.put(wanted.record, names); }));
   co_return wanted.record.id;
 }
@@ -81,31 +140,16 @@ Task<Result<std::string>> Puller::pull_from(Repository* repository, Reference re
 Task<Result<>> Puller::bring_layers(Repository* repository, Wanted* wanted) {
   for (std::size_t at = 0; at < wanted->digests.size(); ++at) {
     const std::string& digest = wanted->digests[at];
-    std::uint64_t size = 0;
-    std::unique_ptr<Layer> layer;
-    auto hold =
-        CO_TRY(co_await async::run_on(lane_, [&]() -> Result<std::unique_ptr<os::TreeHold>> {
-          auto there = store_.hold_layer(digest);
-          if (there) {
-            size = store_.size_of_layer(digest);
-          } else {
-            layer = TRY(store_.begin_layer(digest));
-          }
-          return there;
-        }));
-    if (layer) {
-      auto done = co_await download(repository, wanted->packed[at], layer.get());
-      done = co_await async::run_on(lane_, [&]() -> Result<> {
-        if (done) done = layer->finish(digest, wanted->packed[at].digest);
-        size = layer->content_bytes();
-        if (done) hold = std::move(*layer).hold();
-        layer.reset();  // removes what is not finished
-        return done;
-      });
-      CO_TRY(std::move(done));
+    const Blob& packed = wanted->packed[at];
+    IncomingLayer incoming =
+        CO_TRY(co_await async::run_on(lane_, [&] { return store_.receive_layer(digest); }));
+    if (incoming.layer) {
+      const auto received = co_await download(repository, packed, incoming.layer.get());
+      CO_TRY(co_await async::run_on(
+          lane_, [&] { return incoming.finish(received, digest, packed.digest); }));
     }
-    wanted->holds.push_back(std::move(hold));
-    wanted->record.layers.push_back({digest, size});
+    wanted->holds.push_back(std::move(incoming.hold));
+    wanted->record.layers.push_back({digest, incoming.size_bytes});
   }
   co_return Result<>();
 }
@@ -149,8 +193,10 @@ Task<Result<>> Puller::receive(Repository* repository, Blob blob, Layer* layer,
       batch += BytesView(**piece).substr(static_cast<std::size_t>(known));
     }
     if (!batch.empty() && (!more || batch.size() >= batch_bytes)) {
+      const std::uint64_t before = layer->content_bytes();
       *unpacked =
           co_await async::run_on(lane_, [&] { return layer->add(std::exchange(batch, {})); });
+      if (*unpacked && throttle_) *unpacked = co_await throttle_(layer->content_bytes() - before);
       if (!*unpacked) co_return Result<>();
     }
     if (!piece) co_return std::unexpected(std::move(piece.error()));

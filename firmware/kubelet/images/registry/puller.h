@@ -13,27 +13,51 @@
 #include "firmware/kubelet/images/reference.h"
 #include "firmware/kubelet/images/registry/repository.h"
 #include "firmware/kubelet/images/store/image_store.h"
+#include "firmware/kubelet/images/store/throttle.h"
 #include "platform/async/sync.h"
 
 namespace tripod::kubelet {
+
+/// What a registry says about a name.
+struct Resolution {
+  bool is_reachable = false;
+  std::string digest = {};             // of the manifest; empty if it refuses or does not tell
+  std::vector<NameRecord> names = {};  // to store for that digest; without ids
+  Error error = {};
+};
 
 class Puller {
  public:
   static constexpr int tries_max = 5;  // of a download that makes no progress
 
   /// All outlive it.
-  Puller(os::World world, os::Lane& lane, ImageStore& store, Web& web, const PullSecrets& secrets)
-      : world_(world), lane_(lane), store_(store), web_(web), secrets_(secrets) {}
+  Puller(os::World world, os::Lane& lane, ImageStore& store, Web& web, const PullSecrets& secrets,
+         Throttle throttle = {})
+      : world_(world),
+        lane_(lane),
+        store_(store),
+        web_(web),
+        secrets_(secrets),
+        throttle_(std::move(throttle)) {}
 
   /// `places`: where the registry may be found, in order. The image's id. An image that is there
   /// already costs one question, and is not written again.
   Task<Result<std::string>> pull(Reference reference, std::vector<Repository::Place> places,
                                  Credentials credentials);
+  /// One HEAD request for each place, each with a short timeout.
+  Task<Resolution> resolve(Reference reference, std::vector<Repository::Place> places,
+                           Credentials credentials);
+  /// Stores the names for an image that is there, and returns its id.
+  static Result<std::string> name_image(ImageStore& store, std::vector<NameRecord> names,
+                                        std::string id);
 
  private:
   struct Wanted;
 
   Task<Result<std::string>> pull_from(Repository* repository, Reference reference);
+  /// The digest's comes first. Without ids.
+  Task<std::vector<NameRecord>> names_of(const Repository* repository, Reference reference,
+                                         std::string digest);
   Task<Result<>> bring_layers(Repository* repository, Wanted* wanted);
   Task<Result<>> download(Repository* repository, Blob blob, Layer* layer);
   Task<Result<>> receive(Repository* repository, Blob blob, Layer* layer, Result<>* unpacked);
@@ -43,6 +67,7 @@ class Puller {
   ImageStore& store_;
   Web& web_;
   const PullSecrets& secrets_;
+  Throttle throttle_;
 };
 
 }  // namespace tripod::kubelet

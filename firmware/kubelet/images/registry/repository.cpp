@@ -97,10 +97,12 @@ Credentials Repository::credentials_for(const https::Url& url, const Challenge& 
 Task<Result<std::string>> Repository::authorize(Challenge challenge, Credentials credentials) {
   std::string password;
   if (!credentials.user.empty()) {
+    if (used_credentials_.user.empty()) used_credentials_ = credentials;
     password = "Basic " + to_base64(credentials.user + ":" + credentials.password);
   }
   if (!challenge.bearer) {
     if (!password.empty()) co_return password;
+    has_refused_ = true;
     co_return fail(ErrorCode::denied, "no basic auth credentials");
   }
   https::Url url = CO_TRY(https::parse_web_url(challenge.realm));
@@ -117,6 +119,7 @@ Task<Result<std::string>> Repository::authorize(Challenge challenge, Credentials
   std::string_view token = json::get_string(document, "token");
   if (token.empty()) token = json::get_string(document, "access_token");
   if (token.empty()) {
+    has_refused_ = true;
     co_return fail(ErrorCode::denied, std::format("{} gives no token", url.host));
   }
   co_return std::format("Bearer {}", token);
@@ -126,6 +129,7 @@ Task<Result<std::string>> Repository::authorize(Challenge challenge, Credentials
 Task<Result<Web::Answer>> Repository::explain(Web::Answer answer) {
   const int status = answer.head.status;
   if (status == 200 || status == 206) co_return answer;
+  if ((status < 500 && status != 429) || status == 501) has_refused_ = true;
   const auto text = co_await web_.read_all(std::move(answer), short_answer_bytes_max);
   const auto document = text ? json::parse(*text) : Result<json::Value>(json::Value());
   std::string said(document ? complaint_of(*document) : "");

@@ -41,6 +41,11 @@ class Repository {
   /// From that byte on, unless the answer's status is 200: then from the beginning.
   Task<Result<Web::Answer>> blob(std::string digest, std::uint64_t from);
 
+  /// The first that a server was sent; empty if all requests were anonymous.
+  const Credentials& used_credentials() const { return used_credentials_; }
+  /// Whether a server has refused a request, as opposed to being unreachable or overloaded.
+  bool has_refused() const { return has_refused_; }
+
  private:
   Task<Result<Web::Answer>> ask(std::string path, http::Headers headers,
                                 std::string method = "GET");
@@ -53,6 +58,8 @@ class Repository {
   Credentials credentials_;
   const PullSecrets& secrets_;
   Web::Authorizations authorizations_;
+  Credentials used_credentials_;
+  bool has_refused_ = false;
 };
 
 }  // namespace tripod::kubelet

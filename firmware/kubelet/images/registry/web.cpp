@@ -98,11 +98,16 @@ Task<Result<Web::Answer>> Web::ask(https::Url url, http::Headers headers, std::s
   co_return answer;
 }
 
+Task<Result<>> Web::prepare(https::Url url) {
+  if (url.tls && !context_) context_ = CO_TRY(co_await load_context_());
+  co_return Result<>();
+}
+
 Task<Result<Web::Answer>> Web::get(https::Url url, http::Headers headers,
                                    Authorizations authorizations, std::string method) {
   const https::Url first = url;
   for (int redirects = 0, retries = 0; redirects <= redirects_max;) {
-    if (url.tls && !context_) context_ = CO_TRY(co_await load_context_());
+    CO_TRY(co_await prepare(url));
     http::Headers shown = headers;
     if (const std::string& own = authorizations[origin_of(url)]; !own.empty())
       shown.add("authorization", own);

@@ -40,6 +40,8 @@ class Web {
       : world_(world), load_context_(std::move(load_context)), proxy_(std::move(proxy)) {}
   ~Web();
 
+  /// Loads what TLS needs, if the URL has it. get() does so, too.
+  Task<Result<>> prepare(https::Url url);
   /// Each origin is shown only its own authorization. A server that is busy is asked again, when
   /// its Retry-After says so, for up to half a minute in all.
   Task<Result<Answer>> get(https::Url url, http::Headers headers, Authorizations authorizations,

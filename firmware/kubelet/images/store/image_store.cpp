@@ -7,6 +7,7 @@
 #include "firmware/kubelet/images/manifest.h"
 #include "firmware/kubelet/images/reference.h"
 #include "platform/base/encoding/base64.h"
+#include "platform/base/text.h"
 
 namespace tripod::kubelet {
 namespace {
@@ -37,6 +38,12 @@ ImageStore::ImageStore(os::Storage& storage, os::FileTrees& trees, std::string f
 std::string ImageStore::layer_path(const std::string& digest) const {
   return std::format("{}/layers/{}", folder_, tree_of(digest));
 }
+std::string ImageStore::tar_split_path(const std::string& digest) const {
+  return std::format("{}/tar-split/{}", folder_, tree_of(digest));
+}
+std::string ImageStore::documents_path(const std::string& id) const {
+  return std::format("{}/documents/{}.json", folder_, digits_of(id));
+}
 std::string ImageStore::image_path(const std::string& id) const {
   return std::format("{}/images/{}.json", folder_, digits_of(id));
 }
@@ -45,7 +52,7 @@ std::string ImageStore::name_path(const std::string& name) const {
 }
 
 Result<> ImageStore::open() {
-  for (const std::string_view name : {"images", "names", "layers"}) {
+  for (const std::string_view name : {"images", "names", "layers", "documents", "tar-split"}) {
     TRY(storage_.make_directories(std::format("{}/{}", folder_, name), 0700));
   }
   TRY(sweep());
@@ -54,12 +61,40 @@ Result<> ImageStore::open() {
   return TRY(trees_.create(empty))->finish();
 }
 
+Result<> ImageStore::sweep() {
+  TRY(trees_.sweep(folder_ + "/layers"));
+  const std::string tar_splits = folder_ + "/tar-split";
+  return trees_.list(tar_splits) ? trees_.sweep(tar_splits) : Result<>();
+}
+
 std::unique_ptr<os::TreeHold> ImageStore::hold_layer(const std::string& digest) {
+  if (!trees_.hold(tar_split_path(digest))) return nullptr;
   return trees_.hold(layer_path(digest)).value_or(nullptr);
 }
 
 Result<std::unique_ptr<Layer>> ImageStore::begin_layer(const std::string& digest) {
-  return std::make_unique<Layer>(TRY(trees_.create(layer_path(digest))), unpack_memory_bytes_);
+  auto tree = TRY(trees_.create(layer_path(digest)));
+  auto second_tree = TRY(trees_.create(tar_split_path(digest)));
+  auto tar_split = TRY(TarSplitWriter::open(std::move(second_tree)));
+  return std::make_unique<Layer>(std::move(tree), unpack_memory_bytes_, std::move(tar_split));
+}
+
+Result<IncomingLayer> ImageStore::receive_layer(const std::string& digest) {
+  IncomingLayer out{.hold = hold_layer(digest)};
+  if (out.hold) {
+    out.size_bytes = size_of_layer(digest);
+  } else {
+    out.layer = TRY(begin_layer(digest));
+  }
+  return out;
+}
+
+Result<std::unique_ptr<TarAssembler>> ImageStore::export_layer(const std::string& digest) {
+  return TarAssembler::open(trees_, layer_path(digest), tar_split_path(digest));
+}
+
+Result<Bytes> ImageStore::read_documents(const std::string& id) {
+  return storage_.read_file(documents_path(id), documents_bytes_max);
 }
 
 std::uint64_t ImageStore::size_of_layer(const std::string& digest) {
@@ -70,19 +105,83 @@ std::uint64_t ImageStore::size_of_layer(const std::string& digest) {
   return trees_.used_bytes(layer_path(digest)).value_or(0);
 }
 
-Result<> ImageStore::put(const ImageRecord& record, const std::vector<std::string>& names) {
+Result<> ImageStore::put(const ImageRecord& record, const std::vector<NameRecord>& names) {
   json::Array layers;
   for (const StoredLayer& each : record.layers) {
     layers.push_back(json::Object{{"digest", each.digest}, {"bytes", each.size_bytes}});
   }
   const json::Value document = json::Object{{"layers", layers}, {"config", record.container}};
   const auto lock = TRY(trees_.lock(folder_ + "/lock"));
-  TRY(storage_.replace_file(image_path(record.id), json::serialize(document), private_mode));
-  for (const std::string& name : names) {
-    const json::Value leads = json::Object{{"name", name}, {"image", record.id}};
-    TRY(storage_.replace_file(name_path(name), json::serialize(leads), private_mode));
+  Documents documents = read_documents(record.id).and_then(decode_documents).value_or(Documents());
+  documents.insert(record.documents.begin(), record.documents.end());
+  std::string encoded = encode_documents(documents);
+  if (encoded.size() > documents_bytes_max) encoded = encode_documents(record.documents);
+  TRY(write_if_changed(documents_path(record.id), encoded));
+  TRY(write_if_changed(image_path(record.id), json::serialize(document)));
+  return write_names(names);
+}
+
+Result<> ImageStore::put_names(const std::vector<NameRecord>& names) {
+  const auto lock = TRY(trees_.lock(folder_ + "/lock"));
+  return write_names(names);
+}
+
+Result<> ImageStore::write_names(const std::vector<NameRecord>& names) {
+  // A further name of a restricted copy is restricted, too.
+  const bool is_restricted = std::ranges::any_of(names, [this](const NameRecord& each) {
+    const auto stored = find_name(each.name);
+    return stored && stored->id == each.id && stored->is_restricted();
+  });
+  for (const NameRecord& each : names) {
+    const auto stored = find_name(each.name);
+    NameRecord merged = merge_name(stored, each);
+    const bool is_new = !stored || stored->id != merged.id;
+    if (is_new && is_restricted && !merged.access.is_public) merged.source = ImageSource::peer;
+    if (stored != merged)
+      TRY(write_if_changed(name_path(each.name), json::serialize(encode_name(merged))));
   }
   return {};
+}
+
+Result<> ImageStore::write_if_changed(const std::string& path, BytesView content) {
+  const auto present = storage_.read_file(path, content.size());
+  if (present && *present == content) return {};
+  advance_generation();
+  return storage_.replace_file(path, content, private_mode);
+}
+
+std::uint64_t ImageStore::generation() {
+  const Bytes text = storage_.read_file(folder_ + "/generation", 32).value_or("");
+  return to_number<std::uint64_t>(text).value_or(0);
+}
+
+/// Errors are ignored: a full disk must not prevent a removal.
+void ImageStore::advance_generation() {
+  const std::string next = std::to_string(generation() + 1);
+  if (const auto file = storage_.create_file(folder_ + "/generation", private_mode))
+    std::ignore = (*file)->append(next);
+}
+
+std::optional<NameRecord> ImageStore::find_name(const std::string& name) {
+  auto record = read(name_path(name)).transform(decode_name);
+  if (!record || !read_record(record->id)) return std::nullopt;
+  return record;
+}
+
+Result<std::vector<ImageStore::Entry>> ImageStore::inventory() {
+  const auto lock = TRY(trees_.lock(folder_ + "/lock"));
+  std::vector<Entry> out;
+  for (auto& [id, name] : names()) {
+    const auto record = read_record(id);
+    if (!record) continue;
+    Entry entry{.record = std::move(name), .can_export = storage_.exists(documents_path(id))};
+    for (const StoredLayer& layer : record->layers) {
+      entry.size_bytes += layer.size_bytes;
+      if (!hold_layer(layer.digest)) entry.can_export = false;
+    }
+    out.push_back(std::move(entry));
+  }
+  return out;
 }
 
 std::optional<json::Value> ImageStore::read(const std::string& path) {
@@ -102,7 +201,7 @@ std::optional<ImageRecord> ImageStore::read_record(const std::string& id) {
     const auto size = json::get_int(each, "bytes").value_or(0);
     out.layers.push_back({std::string(json::get_string(each, "digest")),
                           static_cast<std::uint64_t>(std::max<std::int64_t>(size, 0))});
-    if (!hold_layer(out.layers.back().digest)) return std::nullopt;
+    if (!trees_.hold(layer_path(out.layers.back().digest))) return std::nullopt;
   }
   if (const json::Value* container = json::find(*document, "config")) out.container = *container;
   return out;
@@ -127,8 +226,8 @@ std::vector<ImageRecord> ImageStore::records() {
 ImageStore::Names ImageStore::names() {
   Names out;
   for (const std::string& file : files_in("names")) {
-    const auto leads = read(std::format("{}/names/{}", folder_, file));
-    if (leads) out.emplace(json::get_string(*leads, "image"), json::get_string(*leads, "name"));
+    const auto name = read(std::format("{}/names/{}", folder_, file)).transform(decode_name);
+    if (name) out.emplace(name->id, *name);
   }
   return out;
 }
@@ -138,7 +237,8 @@ Image ImageStore::describe(const ImageRecord& record, const Names& names) {
   for (const StoredLayer& each : record.layers) out.size_bytes += each.size_bytes;
   const auto [begin, end] = names.equal_range(record.id);
   for (auto each = begin; each != end; ++each) {
-    (each->second.contains('@') ? out.digests : out.tags).push_back(each->second);
+    const std::string& name = each->second.name;
+    (name.contains('@') ? out.digests : out.tags).push_back(name);
   }
   std::ranges::sort(out.digests);
   std::ranges::sort(out.tags);
@@ -150,7 +250,7 @@ std::optional<Image> ImageStore::find(const std::string& key) {
   if (!is_digest(key)) {
     const auto leads = read(name_path(key));
     if (!leads) return std::nullopt;
-    id = json::get_string(*leads, "image");
+    id = decode_name(*leads).id;
   }
   const auto record = read_record(id);
   if (!record) return std::nullopt;
@@ -189,6 +289,7 @@ Result<> ImageStore::remove(const std::string& key) {
   const auto image = find(key);
   if (!image) return fail(ErrorCode::not_found, std::format("there is no image {}", key));
   const auto lock = TRY(trees_.lock(folder_ + "/lock"));
+  advance_generation();
   if (std::ranges::contains(image->tags, key) && image->tags.size() > 1) {
     return storage_.remove_file(name_path(key));
   }
@@ -221,6 +322,20 @@ Result<> ImageStore::discard_unused(const std::vector<std::string>& trees) {
     // Somebody pulls an image that has it, too; or it came twice.
     if (!gone && gone.error() != ErrorCode::conflict && gone.error() != ErrorCode::not_found)
       return gone;
+  }
+  return discard_orphans();
+}
+
+Result<> ImageStore::discard_orphans() {
+  for (const std::string& file : files_in("documents")) {
+    if (!storage_.exists(std::format("{}/images/{}", folder_, file)))
+      TRY(storage_.remove_file(std::format("{}/documents/{}", folder_, file)));
+  }
+  const auto tar_splits = trees_.list(folder_ + "/tar-split");
+  if (!tar_splits) return {};  // the store of an older release
+  for (const std::string& tree : *tar_splits) {
+    if (!trees_.hold(std::format("{}/layers/{}", folder_, tree)))
+      std::ignore = trees_.discard(std::format("{}/tar-split/{}", folder_, tree));
   }
   return {};
 }

@@ -5,6 +5,12 @@
 //   names/HEX.json   a name, with its tag or digest: {"name":"docker.io/...","image":"sha256:..."}
 //   layers/NAME/     the tree of one layer
 //
+// For other nodes. Older releases neither write nor remove these, so they may be absent or stale:
+//
+//   documents/HEX.json  the manifests and the configuration of an image
+//   tar-split/NAME/     the rest of a layer's archive (tar_split.h)
+//   generation          a number that changes with the records; not synced
+//
 // A record is written when all that it leads to is there, and goes first when an image does.
 // Several processes may work on one folder. Calls block; for one thread at a time, on a lane.
 
@@ -15,7 +21,9 @@
 #include <vector>
 
 #include "firmware/kubelet/images/image.h"
+#include "firmware/kubelet/images/manifest.h"
 #include "firmware/kubelet/images/store/layer.h"
+#include "firmware/kubelet/images/store/name_record.h"
 #include "platform/json/json.h"
 #include "platform/os/file_trees.h"
 #include "platform/os/storage.h"
@@ -31,6 +39,7 @@ struct ImageRecord {
   std::string id;
   std::vector<StoredLayer> layers;  // the lowest first
   json::Value container;            // for read_container()
+  Documents documents = {};         // only for put()
 };
 
 class ImageStore {
@@ -41,12 +50,32 @@ class ImageStore {
   /// Makes the folders, and removes what is half there.
   Result<> open();
 
-  /// A layer that is there, kept for as long as the result lives; null without.
+  /// A layer that is there, kept for as long as the result lives; null without. Also null
+  /// without its tar-split, so that the next download adds that.
   std::unique_ptr<os::TreeHold> hold_layer(const std::string& digest);
   Result<std::unique_ptr<Layer>> begin_layer(const std::string& digest);
   std::uint64_t size_of_layer(const std::string& digest);
-  /// The layers are held meanwhile. The names lead to this image from now on.
-  Result<> put(const ImageRecord& record, const std::vector<std::string>& names);
+  /// Holds or begins it.
+  Result<IncomingLayer> receive_layer(const std::string& digest);
+  /// The layers are held meanwhile. The names are merged with the stored ones (merge_name()).
+  Result<> put(const ImageRecord& record, const std::vector<NameRecord>& names);
+  /// The same for an image that is there. Writes only what changes.
+  Result<> put_names(const std::vector<NameRecord>& names);
+  /// Nullopt also when its image is missing.
+  std::optional<NameRecord> find_name(const std::string& name);
+
+  struct Entry {
+    NameRecord record;
+    std::uint64_t size_bytes = 0;
+    bool can_export = false;
+  };
+  /// All names.
+  Result<std::vector<Entry>> inventory();
+  /// Read it before inventory().
+  std::uint64_t generation();
+  /// For decode_documents().
+  Result<Bytes> read_documents(const std::string& id);
+  Result<std::unique_ptr<TarAssembler>> export_layer(const std::string& digest);
 
   /// By its id or a name with tag or digest. Not there: also when a layer is missing.
   std::optional<Image> find(const std::string& key);
@@ -60,7 +89,7 @@ class ImageStore {
   /// Layers of no image go, which a pull left that was given up.
   Result<> remove_unused_layers();
   /// Removes the files of layers that went. Takes long.
-  Result<> sweep() { return trees_.sweep(folder_ + "/layers"); }
+  Result<> sweep();
 
   /// As Images::make_root().
   Result<> make_root(const std::string& id, const std::string& folder, const std::string& users);
@@ -68,9 +97,11 @@ class ImageStore {
   Result<os::DiskSpace> disk_space() { return trees_.disk_space(folder_); }
 
  private:
-  using Names = std::multimap<std::string, std::string>;  // image to name
+  using Names = std::multimap<std::string, NameRecord>;  // by id
 
   std::string layer_path(const std::string& digest) const;
+  std::string tar_split_path(const std::string& digest) const;
+  std::string documents_path(const std::string& id) const;
   std::string image_path(const std::string& id) const;
   std::string name_path(const std::string& name) const;
   std::optional<json::Value> read(const std::string& path);
@@ -82,6 +113,11 @@ class ImageStore {
   /// The trees that a root of it is made of, uppermost first.
   std::vector<std::string> trees_of(const ImageRecord& record) const;
   Result<> discard_unused(const std::vector<std::string>& trees);
+  // With the lock:
+  Result<> discard_orphans();
+  Result<> write_if_changed(const std::string& path, BytesView content);
+  Result<> write_names(const std::vector<NameRecord>& names);
+  void advance_generation();
 
   os::Storage& storage_;
   os::FileTrees& trees_;

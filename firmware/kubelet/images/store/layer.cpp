@@ -2,6 +2,8 @@
 
 #include <format>
 
+#include "platform/base/check.h"
+
 namespace tripod::kubelet {
 namespace {
 
@@ -32,7 +34,9 @@ Result<> Layer::add(Bytes packed) {
 
 Result<> Layer::take(BytesView unpacked) {
   unpacked_hash_.update(unpacked);
-  return reader_.add(unpacked);
+  unrecorded_ = unpacked;
+  TRY(reader_.add(unpacked));
+  return tar_split_ ? tar_split_->add_bytes(unrecorded_) : Result<>();
 }
 
 Result<> Layer::on_member(archive::Member member) {
@@ -76,12 +80,22 @@ Result<> Layer::on_member(archive::Member member) {
     case other: return {};
   }
   in_file_ = member.kind == file;
+  file_path_ = entry.path;
+  unrecorded_file_bytes_ = member.size_bytes;
   return tree_->add(entry);
 }
 
 Result<> Layer::on_content(BytesView piece) {
   if (!in_file_) return {};
   content_bytes_ += piece.size();
+  if (tar_split_) {
+    const auto offset = static_cast<std::size_t>(piece.data() - unrecorded_.data());
+    CHECK(offset <= unrecorded_.size(), "the reader passes on parts of its input");
+    TRY(tar_split_->add_bytes(unrecorded_.substr(0, offset)));
+    unrecorded_.remove_prefix(offset + piece.size());
+    if (unrecorded_file_bytes_ > 0)
+      TRY(tar_split_->add_file(file_path_, std::exchange(unrecorded_file_bytes_, 0)));
+  }
   return tree_->append(piece);
 }
 
@@ -94,7 +108,18 @@ Result<> Layer::finish(std::string_view unpacked_digest, std::string_view packed
   const std::string unpacked = "sha256:" + to_hex(unpacked_hash_.finish());
   if (!unpacked_digest.empty() && unpacked != unpacked_digest)
     return other_digest("an unpacked layer", unpacked, unpacked_digest);
-  return tree_->finish();
+  TRY(tree_->finish());
+  return tar_split_ ? tar_split_->finish() : Result<>();
+}
+
+Result<> IncomingLayer::finish(const Result<>& received, std::string_view unpacked_digest,
+                               std::string_view packed_digest) {
+  const std::unique_ptr<Layer> own = std::move(layer);
+  if (!received) return received;
+  TRY(own->finish(unpacked_digest, packed_digest));
+  size_bytes = own->content_bytes();
+  hold = std::move(*own).hold();
+  return {};
 }
 
 }  // namespace tripod::kubelet

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include "firmware/kubelet/images/store/tar_split.h"
 #include "platform/archive/tar_reader.h"
 #include "platform/archive/unpacker.h"
 #include "platform/base/hash/sha256.h"
@@ -17,8 +18,10 @@ namespace tripod::kubelet {
 class Layer final : archive::TarReader::Visitor {
  public:
   explicit Layer(std::unique_ptr<os::TreeWriter> tree,
-                 std::size_t memory_bytes = archive::ZstdReader::default_memory_bytes)
+                 std::size_t memory_bytes = archive::ZstdReader::default_memory_bytes,
+                 std::unique_ptr<TarSplitWriter> tar_split = nullptr)
       : tree_(std::move(tree)),
+        tar_split_(std::move(tar_split)),
         reader_(*this),
         unpacker_([this](BytesView piece) { return take(piece); }, memory_bytes) {}
   Layer(const Layer&) = delete;
@@ -42,6 +45,10 @@ class Layer final : archive::TarReader::Visitor {
   Result<> on_content(BytesView piece) override;
 
   std::unique_ptr<os::TreeWriter> tree_;
+  std::unique_ptr<TarSplitWriter> tar_split_;  // may be null
+  BytesView unrecorded_;  // during take(): the rest of its piece, for the tar-split
+  std::string file_path_;
+  std::uint64_t unrecorded_file_bytes_ = 0;  // the file's size, until its content begins
   archive::TarReader reader_;
   archive::Unpacker unpacker_;
   Sha256 packed_hash_;
@@ -49,6 +56,17 @@ class Layer final : archive::TarReader::Visitor {
   std::uint64_t packed_bytes_ = 0;
   std::uint64_t content_bytes_ = 0;
   bool in_file_ = false;  // content is written, not left out
+};
+
+/// A layer of an image that is being downloaded.
+struct IncomingLayer {
+  std::unique_ptr<Layer> layer;  // null if it is stored already
+  std::unique_ptr<os::TreeHold> hold;
+  std::uint64_t size_bytes = 0;
+
+  /// Layer::finish() if all was `received`. After any error the unfinished tree is removed.
+  Result<> finish(const Result<>& received, std::string_view unpacked_digest,
+                  std::string_view packed_digest);
 };
 
 }  // namespace tripod::kubelet

@@ -205,6 +205,33 @@ TEST_F(ImagesTest, images_of_oci_archives_have_digests) {
   EXPECT_EQ(trees_.list("/images/layers")->size(), 3U);  // with the empty one
 }
 
+TEST_F(ImagesTest, layers_are_exported_byte_for_byte) {
+  TarArchive many;
+  for (std::size_t size = 0; size < 3000; size += 16)
+    many.file(std::format("./f{}", size), Bytes(size, 'x'));
+  const std::vector<Bytes> layers{base, top,
+                                  many.file(".wh.a", "content").bytes() + Bytes(40'000, 't')};
+  import(docker_archive({{"a", layers}}));
+  for (const Bytes& layer : layers) {
+    const auto tar = images_->store().export_layer(digest_of(layer));
+    ASSERT_TRUE(tar);
+    Bytes exported;
+    for (auto piece = (*tar)->read(777); piece && !piece->empty(); piece = (*tar)->read(777))
+      exported += *piece;
+    EXPECT_EQ(digest_of(exported), digest_of(layer));
+  }
+}
+
+TEST_F(ImagesTest, layers_of_an_older_release_run_and_are_shared_after_another_import) {
+  const Bytes archive = docker_archive({{"a", {base}}});
+  import(archive);
+  ASSERT_TRUE(trees_.discard("/images/tar-split/" + trees_.list("/images/tar-split")->front()));
+  EXPECT_TRUE(ensure("a"));
+  EXPECT_FALSE(images_->store().inventory()->front().can_export);
+  import(archive);
+  EXPECT_TRUE(images_->store().inventory()->front().can_export);
+}
+
 TEST_F(ImagesTest, broken_archives_leave_nothing) {
   const Bytes good = docker_archive({{"a", {base}}});
   EXPECT_EQ(import("no archive, but long enough for one" + Bytes(600, 'x')),
@@ -294,7 +321,9 @@ TEST_F(ImagesTest, the_longest_unused_images_go_when_the_disk_is_full) {
     return Packed{std::string(1, name), {TarArchive().file("f", Bytes(1000, name)).bytes()}};
   };
   import(docker_archive({large('a'), large('b'), large('c'), large('d')}));
-  trees_.set_capacity(4500);
+  const auto used = [&] { return *trees_.used_bytes("/images"); };
+  std::uint64_t before = used();
+  trees_.set_capacity(before * 9 / 8);
   for (const char name : {'a', 'b', 'c', 'd'}) {
     ASSERT_TRUE(ensure(std::string(1, name)));
     loop_.run_for(1min);
@@ -303,14 +332,18 @@ TEST_F(ImagesTest, the_longest_unused_images_go_when_the_disk_is_full) {
   ASSERT_TRUE(ensure("a"));
   loop_.run_for(90s);
   // 88 % are used; a was asked for just now, b has a container, d is too young.
-  EXPECT_EQ(run(images_->collect({})).value_or(0), 1000U);
+  std::uint64_t freed = run(images_->collect({})).value_or(0);
+  EXPECT_EQ(freed, before - used());
   EXPECT_EQ(list(),
             "docker.io/library/a:latest 1000, docker.io/library/b:latest 1000, "
             "docker.io/library/d:latest 1000, ");
   loop_.run_for(10min);
   EXPECT_EQ(run(images_->collect({})).value_or(9), 0U);
-  EXPECT_EQ(run(images_->collect({.high_percent = 0, .low_percent = 0, .age_min = 0s})).value_or(0),
-            2000U);
+  before = used();
+  freed = run(images_->collect({.high_percent = 0, .low_percent = 0, .age_min = 0s})).value_or(0);
+  EXPECT_EQ(freed, before - used());
+  EXPECT_EQ(trees_.list("/images/tar-split")->size(), 1U);
+  EXPECT_EQ(storage_.list("/images/documents")->size(), 1U);
   EXPECT_EQ(list(), "docker.io/library/b:latest 1000, ");
 }
 
