@@ -5,7 +5,7 @@
 namespace tripod::fencing {
 namespace {
 
-constexpr Duration write_timeout = std::chrono::seconds(2);
+constexpr Duration write_timeout = std::chrono::seconds(3);
 
 Task<Result<>> patch_node(kube::Client* api, std::string node, json::Value patch) {
   const auto done = co_await api->patch(kube::resources::nodes, {}, std::move(node),
@@ -33,6 +33,9 @@ void Agent::on_node(const kube::Change& change) {
             .version = std::string(kube::resource_version_of(*change.now)),
             .is_unreachable = kube::condition_status(*change.now, "Ready") == "Unknown"};
   }
+  if (change.before && kube::fencing::phase_of(*change.before) != seen.phase)
+    log_.info("phase changed", LogField("node", name),
+              LogField("phase", kube::fencing::phase_names[std::to_underlying(seen.phase)]));
   if (name == options_.node) {
     own_ = std::move(seen);
     return own_changed_.notify();
@@ -96,12 +99,9 @@ Task<void> Agent::change_other(std::string node, Phase phase, std::string versio
 }
 
 Task<Result<>> Agent::write(std::string node, Phase phase, std::string version) {
-  CO_TRY(co_await async::with_timeout(
+  return async::with_timeout(
       api_.clock(), write_timeout,
-      patch_node(&api_, node, kube::fencing::phase_patch(phase, version))));
-  log_.info("phase changed", LogField("node", node),
-            LogField("phase", kube::fencing::phase_names[std::to_underlying(phase)]));
-  co_return Result<>();
+      patch_node(&api_, std::move(node), kube::fencing::phase_patch(phase, version)));
 }
 
 Task<void> Agent::shut_down() {

@@ -486,7 +486,7 @@ void Node::make_notifier() {
   if (p.config.alerts.webhook.empty()) return;
   p.notifier = std::make_unique<alerts::Notifier>(
       p.config.alerts, p.world, p.alert_notes, p.config.data_dir + "/alerts-told",
-      [&p] { return facts_of(*p.member, *p.renewal, p.readings); });
+      [&p] { return facts_of(*p.member, *p.renewal, p.readings, p.volumes()); });
 }
 
 void Node::start_watching() {

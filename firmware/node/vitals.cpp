@@ -4,6 +4,7 @@
 #include <format>
 
 #include "platform/async/sync.h"
+#include "platform/json/items.h"
 
 namespace tripod::node {
 namespace {
@@ -100,8 +101,14 @@ Task<Result<>> SharedNotes::remove(std::string name) {
 }
 
 alerts::Facts facts_of(const etcd::Member& member, const Renewal& renewal,
-                       const sensors::Readings& readings) {
+                       const sensors::Readings& readings, const json::Value& volumes) {
   alerts::Facts facts;
+  for (const json::Value& volume : json::items_of(volumes)) {
+    const auto text = [&](std::string_view key) {
+      return std::string(json::get_string(volume, key));
+    };
+    facts.volumes.push_back({text("claim"), text("state"), text("message")});
+  }
   facts.self = {.id = member.id(), .name = member.options().name};
   for (etcd::Member::Neighbour& other : member.neighbours()) {
     if (other.name.empty()) other.name = std::format("member {:x}", other.id);

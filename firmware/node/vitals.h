@@ -36,6 +36,6 @@ class SharedNotes final : public alerts::Notes {
 };
 
 alerts::Facts facts_of(const etcd::Member& member, const Renewal& renewal,
-                       const sensors::Readings& readings = {});
+                       const sensors::Readings& readings = {}, const json::Value& volumes = {});
 
 }  // namespace tripod::node

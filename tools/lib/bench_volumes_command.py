@@ -100,8 +100,8 @@ def failover(lab: Lab, options: argparse.Namespace) -> None:
 
 def load(lab: Lab, options: argparse.Namespace) -> None:
     def counts() -> list[int]:
-        return [sum(board.console_text().count(text) for board in lab.cluster.boards)
-                for text in ("phase=fenced", "phase=suspected", " stale=", "this member leads")]
+        return [sum(board.console_text().count(text.format(name)) for name, board in lab.boards.items())
+                for text in ("{} phase=fenced", "{} phase=suspected", " stale=", "this member leads")]
     script = ("until [ -e /tmp/go ]; do sleep 1; done; md5sum /dev/zero & "
               "while dd if=/dev/zero of=/{}/file bs=1M count=40 conv=fsync 2> /dev/null; do :; done")
     for name, board in lab.boards.items():
