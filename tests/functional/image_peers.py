@@ -162,6 +162,8 @@ def test_a_full_board_copies_only_on_demand_and_refuses_a_damaged_layer(t):
         wait_phase(t, name_space, "p", "Succeeded")
         wait_event(t, name_space, "p", "from node board-2")
         wait_log(t, 3, "image not copied", "board-1", "has the digest")
+        import_to(t, 2, "localhost:1/late:2", image)  # another name takes no room
+        wait_copies(t, "localhost:1/late:2", image)
 
 
 def test_an_image_of_an_older_release_is_prefetched_from_its_registry(t):

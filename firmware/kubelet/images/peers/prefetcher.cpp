@@ -44,8 +44,10 @@ Task<std::vector<Prefetcher::Job>> Prefetcher::plan() {
   }
   progress_ = std::move(current);
   pending_.set(static_cast<double>(missing.size()));
-  std::ranges::stable_sort(jobs, {},
-                           [](const Job& job) { return std::pair(job.action, !job.offer.in_use); });
+  // Tags go before digests, because a tag brings its digests along.
+  std::ranges::stable_sort(jobs, {}, [](const Job& job) {
+    return std::tuple(job.action, !job.offer.in_use, job.offer.record.name.contains('@'));
+  });
   co_return jobs;
 }
 
@@ -77,7 +79,7 @@ Task<void> Prefetcher::run() {
 Task<Result<>> Prefetcher::fetch(Job job) {
   const NameRecord& record = job.offer.record;
   const auto stored = co_await images_.find_name(record.name);
-  if (!stored || stored->id != record.id)
+  if (!co_await async::run_on(images_.lane(), [&] { return images_.store().find(record.id); }))
     CO_TRY(co_await check_disk(job.offer.size_bytes, disk_percent_planned));
   const Throttle slowly = [this](std::uint64_t bytes) { return throttle(bytes); };
   if (job.action == PrefetchAction::copy) {
