@@ -47,6 +47,7 @@ std::vector<Alert> Book::look(const Facts& facts, std::span<const Alert> told, M
   }
   for (const Alert& alert : told) {
     const Subject& subject = alert.subject();
+    if (!subject.claim.empty() && !facts.knows_volumes) continue;
     // What a board knew alone ends with it, too.
     const bool of_somebody = alert.finding.own && is_there(facts, subject.board);
     const bool mine = of_somebody ? subject.board == facts.self.name : speaker;

@@ -54,6 +54,7 @@ struct Facts {
   std::optional<Certificate> certificate;
   std::string hardware_problem;  // heat or power, for people; empty: none
   std::vector<VolumeFacts> volumes;
+  bool knows_volumes = true;
 };
 
 /// What an alert is about. There is one at a time of each.

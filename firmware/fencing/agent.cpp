@@ -5,6 +5,7 @@
 namespace tripod::fencing {
 namespace {
 
+constexpr int kills_max = 120;  // a minute
 constexpr Duration write_timeout = std::chrono::seconds(3);
 
 Task<Result<>> patch_node(kube::Client* api, std::string node, json::Value patch) {
@@ -75,14 +76,18 @@ Phase Agent::resting_phase() const {
 }
 
 Task<void> Agent::answer_for_itself() {
+  int kills = 0;
   while (co_await own_changed_.wait()) {
     const Observation seen = own_;
     if (seen.version.empty() || seen.phase == resting_phase()) continue;
     Result<> done;
     if (seen.phase == Phase::fenced) {
+      kills = 0;
       done = co_await write(options_.node, Phase::returned, seen.version);
     } else if (kube::fencing::is_isolated(seen.phase)) {
       done = co_await options_.kill_replaced_pods();
+      // A killed process may stay in the kernel for good, as when a file server is gone.
+      if (!done && done.error() == ErrorCode::timeout && ++kills > kills_max) done = {};
     }
     if (done && seen.phase != Phase::fenced && seen.phase != Phase::returned)
       done = co_await write(options_.node, resting_phase(), seen.version);

@@ -15,7 +15,7 @@ class Agent {
     /// Empty: this node fences no others.
     std::function<bool()> has_quorum;
     std::function<Pings(std::string_view node)> pings;
-    /// Kills the containers of the pods that the API no longer has. Succeeds when none is left.
+    /// Kills the containers of the pods that the API no longer has. `timeout`: some are left.
     std::function<Task<Result<>>()> kill_replaced_pods;
   };
 

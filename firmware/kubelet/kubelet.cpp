@@ -150,7 +150,7 @@ Task<Result<>> Kubelet::kill_deleted_pods() {
     runs = runs || std::ranges::any_of(entry->worker.view().containers,
                                        [](const auto& one) { return one.second.runs(); });
   }
-  if (runs) co_return fail(ErrorCode::unavailable, "containers are still ending");
+  if (runs) co_return fail(ErrorCode::timeout, "containers are still ending");
   reporter_.hurry();
   co_return Result<>{};
 }

@@ -43,7 +43,7 @@ class Kubelet {
   Task<void> shut_down();
 
   /// Kills the containers of the pods that the API server has given up, without hooks and grace.
-  /// Succeeds when none of them runs any more.
+  /// Fails with `timeout` while some have not ended yet.
   Task<Result<>> kill_deleted_pods();
   /// Both ignore a pod that is not here.
   void resync_pod(const std::string& uid);

@@ -84,9 +84,9 @@ Task<void> Failover::shut_down() {
 }
 
 json::Value Failover::volumes() const {
-  const Result<json::Value> listed = storage_ ? storage_->list() : json::Value();
-  const json::Value* volumes = listed ? json::find(*listed, "volumes") : nullptr;
-  return volumes == nullptr ? json::Value() : *volumes;
+  if (!storage_) return nullptr;
+  if (const Result<json::Value> listed = storage_->list()) return *json::find(*listed, "volumes");
+  return storage_->began_empty() ? json::Value() : json::Value("unknown");
 }
 
 Task<Result<std::string>> Failover::acquire(std::string volume, std::string pod_uid) {

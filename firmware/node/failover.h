@@ -33,7 +33,7 @@ class Failover final : kubelet::ReplicatedVolumes {
   Task<void> shut_down();
   /// Null: this board has none.
   storage::Agent* storage() { return storage_ ? &*storage_ : nullptr; }
-  /// As GET /tripod/v1/volumes has them; null while they are not known.
+  /// As GET /tripod/v1/volumes has them; "unknown" before the first quorum, if there are any.
   json::Value volumes() const;
 
  private:

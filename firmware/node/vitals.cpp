@@ -103,6 +103,7 @@ Task<Result<>> SharedNotes::remove(std::string name) {
 alerts::Facts facts_of(const etcd::Member& member, const Renewal& renewal,
                        const sensors::Readings& readings, const json::Value& volumes) {
   alerts::Facts facts;
+  facts.knows_volumes = volumes.is_array();
   for (const json::Value& volume : json::items_of(volumes)) {
     const auto text = [&](std::string_view key) {
       return std::string(json::get_string(volume, key));

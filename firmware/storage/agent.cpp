@@ -211,10 +211,12 @@ Result<json::Value> Agent::list() const {
   if (!records_.has_synced() || (context_.history.empty() && !records_.entries().empty()))
     return fail(ErrorCode::unavailable, "the state of the volumes is not known yet");
   json::Array volumes;
-  for (const auto& [name, entry] : records_.entries())
-    if (entry.record)
-      volumes.push_back(describe(name, *entry.record,
-                                 health_of(*entry.record, context_.boards, context_.history)));
+  for (const auto& [name, entry] : records_.entries()) {
+    const Health health =
+        entry.record ? health_of(*entry.record, context_.boards, context_.history)
+                     : Health{"Unavailable", "its record has an unknown format; update the boards"};
+    volumes.push_back(describe(name, entry.record.value_or(Record{.claim = name}), health));
+  }
   return json::Object{{"supported", problem_ == ""}, {"volumes", std::move(volumes)}};
 }
 

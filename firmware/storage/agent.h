@@ -38,6 +38,7 @@ class Agent {
 
   /// The answer to GET /tripod/v1/volumes.
   Result<json::Value> list() const;
+  bool began_empty() const { return records_.began_empty(); }
   Routes& routes() { return routes_; }
 
  private:

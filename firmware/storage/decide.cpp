@@ -40,6 +40,8 @@ bool must_stop(const Record& record, const View& view) {
 Step compare_histories(Record record, const View& view) {
   const auto mark_of = [&](const std::string& board) { return view.history + "/" + board; };
   if (record.compared.insert(mark_of(view.self)).second) {
+    if (!view.local.exists && view.local.other_bytes == 0)
+      record.compared.insert(mark_of(view.self + "/blank"));
     const auto age = [](const Record& one) {
       return std::tuple(one.session, one.replica_current, one.phase, one.size_bytes);
     };
@@ -51,6 +53,11 @@ Step compare_histories(Record record, const View& view) {
   }
   for (const auto& [board, presence] : view.boards)
     if (!record.compared.contains(mark_of(board))) return Wait();
+  // In the same write, so that a volume never seems to have survived a restore onto blank boards.
+  if (record.compared.contains(mark_of(record.primary.board + "/blank")) &&
+      record.phase != Phase::creating)
+    record.primary_lost = true;
+  if (record.compared.contains(mark_of(record.replica.board + "/blank"))) record.begin_session();
   record.history = view.history;
   record.compared.clear();
   return record;
@@ -71,7 +78,7 @@ Step next_deletion_step(Record record, const View& view) {
 /// What both holders do when nothing is more urgent. `own` is a part of `record`.
 Step next_maintenance_step(Record& record, Copy& own, const View& view) {
   const os::ReplicaState& local = view.local;
-  if (!view.transfers && local.has_snapshot) return Verb::drop_snapshot;
+
   if (!view.transfers && local.other_bytes > 0 && record.replica_current) return Verb::prune;
   if (record.requested_bytes <= record.size_bytes || !record.replica_current) return Wait();
   if (local.reserved_bytes < record.requested_bytes) return Verb::reserve;
@@ -208,9 +215,12 @@ Step next_step(const Record& record, const View& view) {
   if (must_stop(record, view)) return Verb::stop;
   if (presence_of(view.boards, view.self) != Presence::up) return Wait();
   if (record.phase == Phase::deleting) return next_deletion_step(record, view);
-  if (record.primary.board == view.self) return next_primary_step(record, view);
-  if (record.replica.board == view.self) return next_replica_step(record, view);
-  return next_spare_step(record, view);
+  Step step = record.primary.board == view.self   ? next_primary_step(record, view)
+              : record.replica.board == view.self ? next_replica_step(record, view)
+                                                  : next_spare_step(record, view);
+  if (std::holds_alternative<Wait>(step) && view.local.has_transfer && !view.transfers)
+    return Verb::end_transfer;
+  return step;
 }
 
 std::optional<Verb> next_file_system_job(const Record& record, const View& view) {

@@ -36,6 +36,11 @@ RecordStore::Entry RecordStore::get(std::string_view name) const {
 }
 
 Task<void> RecordStore::run() {
+  const auto stored = co_await etcd_.range({.key = Bytes(key_prefix),
+                                            .range_end = Bytes(key_prefix_end),
+                                            .limit = 1,
+                                            .serializable = true});
+  began_empty_ = stored && stored->kvs.empty();
   do {
     const auto listed =
         co_await etcd_.range({.key = Bytes(key_prefix), .range_end = Bytes(key_prefix_end)});

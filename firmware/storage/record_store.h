@@ -25,6 +25,8 @@ class RecordStore final : etcd::WatchObserver {
   /// Until its scope is cancelled.
   Task<void> run();
   bool has_synced() const { return revision_ > 0; }
+  /// By this board's own member, which needs no quorum.
+  bool began_empty() const { return began_empty_; }
   const Entries& entries() const { return entries_; }
   Entry get(std::string_view name) const;
 
@@ -46,6 +48,7 @@ class RecordStore final : etcd::WatchObserver {
   std::function<void(const std::string&)> on_change_;
   Entries entries_;
   etcd::Revision revision_ = 0;
+  bool began_empty_ = false;
   async::Signal advanced_;
   async::Signal watch_ended_;
 };

@@ -2,8 +2,8 @@
 // This machine's copies of block devices that the kernel mirrors to one other machine.
 //
 // What users of it rely on: a primary that was in sync and loses its peer completes no further
-// write until the peer is back or `promote` is run. A replica has each write on stable storage
-// before it confirms it. Only two sides with the same session connect.
+// write until the peer is back or `promote` is run. A completed write is on stable storage
+// on each side. Only two sides with the same session connect.
 
 #include <set>
 
@@ -11,6 +11,9 @@
 #include "platform/os/volume_helper.h"
 
 namespace tripod::os {
+
+/// The copy that an import fills. Creating it replaces an earlier one.
+inline constexpr std::int64_t staged_copy = -1;
 
 struct ReplicaState {
   enum class Link : std::uint8_t { none, connecting, syncing, in_sync };
@@ -20,6 +23,7 @@ struct ReplicaState {
   std::uint64_t reserved_bytes = 0;
   std::uint64_t other_bytes = 0;  // of other copies of this volume
   std::uint64_t spare_bytes = 0;  // what volumes may still take
+  bool has_transfer = false;      // a staged copy or a snapshot
 
   // Until `stop` or a reboot.
   bool active = false;  // `attach` has begun
@@ -33,7 +37,7 @@ struct ReplicaState {
   bool failed = false;      // its disk has reported an error
   bool formatted = false;   // `format` has succeeded
   bool mounted = false;
-  bool has_snapshot = false;
+
   std::uint64_t mapped_bytes = 0;  // what this side offers
   std::uint64_t device_bytes = 0;  // what both sides have agreed on
   std::uint64_t file_system_bytes = 0;
@@ -45,7 +49,7 @@ struct ReplicaJob {
     probe,          // fails with what this machine lacks
     create_zeroed,  // a consistent copy. Two of one generation need no initial resync
     create_blank,   // a copy that needs a full resync
-    flush,          // what write_copy() wrote
+    commit,         // the staged copy becomes `copy`
     reserve,        // disk space for `bytes`
     prune,          // deletes all copies but `copy`; with 0, all that is kept of the volume
     set_aside,      // moves the volume's files to the orphans
@@ -56,7 +60,7 @@ struct ReplicaJob {
     resize,         // to what both sides offer
     stop,           // kills the users, so that none sees a held write complete, and detaches
     take_snapshot,  //
-    drop_snapshot,  //
+    end_transfer,   // removes the snapshot and the staged copy
     // These wait while writes are suspended, so they run beside the others.
     format,  // with the contents of the folder `source`, if any
     mount,
@@ -112,9 +116,7 @@ class Replicas {
   /// The first data at or after `offset`, before `end`. They are empty after a long run of zeros.
   virtual Result<Extent> read_snapshot(const std::string& volume, std::uint64_t offset,
                                        std::uint64_t end) = 0;
-  /// Into a copy that has never been attached.
-  virtual Result<> write_copy(const std::string& volume, std::int64_t copy,
-                              const Extent& extent) = 0;
+  virtual Result<> write_staged(const std::string& volume, const Extent& extent) = 0;
 };
 
 }  // namespace tripod::os

@@ -143,8 +143,7 @@ def test_it_survives_a_factory_reset_of_one_board(t):
     board.put_on_card("tripod.ini", render_ini(text, t.cluster.overrides_of(board, "[balancer]" in text)))
     board.put_on_card("factory-reset", "")
     board.start()
-    t.eventually("it has lost its images", lambda: re.search("ErrImagePull|ImagePullBackOff", kubectl(
-        t, "get", "pods", "--field-selector", f"spec.nodeName={board.name}").out), READY_SECONDS, 2)
+    expect_answers(t)  # its image comes from the other boards
     assert pod_steps.import_image(t, WEB, "--nodes", board.name) == f"{board.name}: {WEB}\n"
     expect_answers(t)
 

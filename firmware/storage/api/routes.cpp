@@ -44,7 +44,7 @@ Task<Result<Routes::Reply>> Routes::handle(std::string method, std::string path,
     co_return fail(ErrorCode::invalid, "expected an offset within the volume");
   if (route == "GET snapshot/4") co_return co_await read(name, transfer, *offset);
   if (route == "PUT import/4" && !transfer.is_sealed)
-    co_return co_await write(name, transfer, {*offset, std::move(body)});
+    co_return co_await write(name, {*offset, std::move(body)});
   co_return fail(ErrorCode::invalid, std::format("{} is not possible here", method));
 }
 
@@ -76,7 +76,7 @@ Task<Result<Routes::Reply>> Routes::begin(std::string name, Transfer transfer, V
   const Result<> begun =
       co_await run_job(&context_, {.verb = verb,
                                    .volume = name,
-                                   .copy = transfer.id,
+                                   .copy = os::staged_copy,
                                    .bytes = static_cast<std::int64_t>(transfer.size_bytes),
                                    .generation = transfer.id});
   transfers_[name].deadline = context_.world.clock.now() + transfer_timeout;
@@ -120,17 +120,16 @@ Task<Result<Routes::Reply>> Routes::read(std::string name, Transfer transfer,
   co_return reply;
 }
 
-Task<Result<Routes::Reply>> Routes::write(std::string name, Transfer transfer, os::Extent extent) {
-  const Result<> written = co_await async::run_on(context_.replicas.lane(), [&] {
-    return context_.replicas.write_copy(name, transfer.id, extent);
-  });
+Task<Result<Routes::Reply>> Routes::write(std::string name, os::Extent extent) {
+  const Result<> written = co_await async::run_on(
+      context_.replicas.lane(), [&] { return context_.replicas.write_staged(name, extent); });
   if (!written) end(name);  // the error may be that of an earlier extent
   CO_TRY(written);
   co_return Reply();
 }
 
 Task<Result<Routes::Reply>> Routes::commit(std::string name, Transfer transfer) {
-  CO_TRY(co_await run_job(&context_, {.verb = Verb::flush, .volume = name, .copy = transfer.id}));
+  CO_TRY(co_await run_job(&context_, {.verb = Verb::commit, .volume = name, .copy = transfer.id}));
   RecordStore::Entry entry = CO_TRY(ready_entry(name));
   Record& record = *entry.record;
   if (!transfers_.contains(name) || transfers_[name].id != transfer.id)

@@ -33,7 +33,7 @@ class Routes {
   Task<Result<Reply>> begin_snapshot(std::string name, Record record);
   Task<Result<Reply>> begin_import(std::string name, Record record, Bytes body);
   Task<Result<Reply>> read(std::string name, Transfer transfer, std::uint64_t offset);
-  Task<Result<Reply>> write(std::string name, Transfer transfer, os::Extent extent);
+  Task<Result<Reply>> write(std::string name, os::Extent extent);
   Task<Result<Reply>> commit(std::string name, Transfer transfer);
   Task<Result<Reply>> promote(std::string name, RecordStore::Entry entry);
   Task<Result<Reply>> remove(std::string name, RecordStore::Entry entry);

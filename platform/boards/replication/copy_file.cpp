@@ -75,6 +75,7 @@ Result<> observe_files(const Layout& layout, std::int64_t copy, os::ReplicaState
     state.reserved_bytes = static_cast<std::uint64_t>(file.st_size - metadata_bytes);
   for (const std::string& name : names_in(layout.folder())) {
     const std::string path = layout.folder() + "/" + name;
+    if (path == layout.file(os::staged_copy)) state.has_transfer = true;
     if (name.ends_with(".img") && path != layout.file(copy) && ::stat(path.c_str(), &file) == 0)
       state.other_bytes += static_cast<std::uint64_t>(file.st_blocks) * 512;
   }
@@ -84,6 +85,7 @@ Result<> observe_files(const Layout& layout, std::int64_t copy, os::ReplicaState
 
 Result<> create_copy(const Layout& layout, const os::ReplicaJob& job) {
   TRY(make_folders(layout.folder(), 0700));
+  if (job.copy == os::staged_copy) remove_staged(layout);
   const std::string staged = layout.folder() + "/new.img";
   Result<> made = fill(layout, staged, job);
   if (made && ::renameat2(AT_FDCWD, staged.c_str(), AT_FDCWD, layout.file(job.copy).c_str(),
@@ -120,21 +122,35 @@ Result<> reserve(const Layout& layout, const std::string& file, std::int64_t byt
   return flush(file);
 }
 
+Result<> commit_staged(const Layout& layout, std::int64_t copy) {
+  const std::string staged = layout.file(os::staged_copy);
+  if (::access(layout.file(copy).c_str(), F_OK) != 0) {
+    TRY(flush(staged));
+    if (::rename(staged.c_str(), layout.file(copy).c_str()) != 0)
+      return os_failure("renaming " + staged);
+  }
+  return flush(layout.folder());
+}
+
+void remove_staged(const Layout& layout) {
+  ::unlink(layout.file(os::staged_copy).c_str());
+}
+
 Result<> flush(const std::string& path) {
   const auto opened = TRY(open_file(path, O_RDONLY));
   if (::fsync(opened.get()) != 0) return os_failure("syncing " + path);
   return {};
 }
 
-Result<> set_synchronous(const std::string& file, bool synchronous) {
+Result<> set_synchronous(const std::string& file) {
   const auto opened = TRY(open_file(file, O_RDONLY));
   int flags = 0;
   if (::ioctl(opened.get(), FS_IOC_GETFLAGS, &flags) != 0)
     return os_failure("reading the attributes of " + file);
-  flags = synchronous ? flags | FS_SYNC_FL : flags & ~FS_SYNC_FL;
+  flags |= FS_SYNC_FL;
   if (::ioctl(opened.get(), FS_IOC_SETFLAGS, &flags) != 0)
     return os_failure("setting the attributes of " + file);
-  return synchronous ? flush(file) : Result<>();
+  return flush(file);
 }
 
 Result<> prune(const Layout& layout, std::int64_t kept_copy) {

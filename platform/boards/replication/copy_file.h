@@ -13,9 +13,12 @@ Result<> observe_files(const Layout& layout, std::int64_t copy, os::ReplicaState
 /// The file appears whole or not at all.
 Result<> create_copy(const Layout& layout, const os::ReplicaJob& job);
 Result<> reserve(const Layout& layout, const std::string& file, std::int64_t bytes);
+/// May be repeated.
+Result<> commit_staged(const Layout& layout, std::int64_t copy);
+void remove_staged(const Layout& layout);
 Result<> flush(const std::string& path);
-/// Whether each write waits for stable storage.
-Result<> set_synchronous(const std::string& file, bool synchronous);
+/// Each write waits for stable storage from now on, also one of a loop device.
+Result<> set_synchronous(const std::string& file);
 Result<> prune(const Layout& layout, std::int64_t kept_copy);
 Result<> set_aside(const Layout& layout);
 

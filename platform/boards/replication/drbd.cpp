@@ -79,7 +79,7 @@ Result<> demote(const Layout& layout) {
   const auto try_demote = [&] { return run_tool({drbdsetup, "secondary", minor}); };
   if (!is_mounted(layout) && try_demote()) return {};
   TRY(revoke_file_system(layout));
-  TRY(run_tool({drbdsetup, "resume-io", minor}));
+  if (device_state(layout).suspended) TRY(run_tool({drbdsetup, "resume-io", minor}));
   // Killed processes take a moment to close the device.
   Result<> demoted;
   poll_until(std::chrono::seconds(5), [&] {
@@ -144,7 +144,7 @@ Result<> attach(const Layout& layout, const os::ReplicaJob& job) {
   TRY(layout.set_marker("minor", minor));
   TRY(reserve(layout, file, job.bytes));
   TRY(run_tool({drbdmeta, "--force", "-", "v08", file, "0", "apply-al"}));
-  TRY(set_synchronous(file, true));
+  TRY(set_synchronous(file));
   TRY(map_copy(layout, job.copy, job.bytes));
   // c-fill-target bounds what a resync queues on the disk, ahead of etcd's syncs.
   TRY(run_tool({drbdsetup, "attach", minor, layout.layer_node("data"), layout.layer_node("meta"),
@@ -162,9 +162,8 @@ Result<> promote(const Layout& layout, const os::ReplicaJob& job) {
   TRY(disconnect(layout));
   if (layout.marker("promoted").empty()) {
     TRY(run_tool({drbdsetup, "primary", minor}));
-    TRY(run_tool({drbdsetup, "disk-options", minor, "--fencing=resource-and-stonith",
-                  "--disk-flushes=yes"}));
-    TRY(set_synchronous(layout.file(job.copy), false));
+    TRY(run_tool({drbdsetup, "disk-options", minor, "--fencing=resource-and-stonith"}));
+
     TRY(layout.set_marker("promoted", "yes"));
   }
   if (device_state(layout).suspended) TRY(run_tool({drbdsetup, "resume-io", minor}));

@@ -93,8 +93,9 @@ Result<> mount_file_system(const Layout& layout) {
   if (!check()) TRY(check());
   layout.remove_marker("file-system-bytes");
   TRY(make_folders(layout.mount_point(), 0700));
+  // Every write is synchronous below, and DRBD can lose a flush (README.md).
   if (::mount(layout.device().c_str(), layout.mount_point().c_str(), "ext4", MS_NOATIME | MS_NODEV,
-              "errors=remount-ro") != 0)
+              "errors=remount-ro,nobarrier") != 0)
     return os_failure("mounting " + layout.device());
   return {};
 }

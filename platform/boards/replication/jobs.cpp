@@ -37,7 +37,7 @@ Result<> perform(const Layout& layout, const Job& job) {
     case Verb::probe: return probe(layout);
     case Verb::create_zeroed:
     case Verb::create_blank: return create_copy(layout, job);
-    case Verb::flush: return flush(layout.file(job.copy));
+    case Verb::commit: return commit_staged(layout, job.copy);
     case Verb::reserve: return reserve(layout, layout.file(job.copy), job.bytes);
     case Verb::prune: return prune(layout, job.copy);
     case Verb::set_aside: return set_aside(layout);
@@ -50,7 +50,7 @@ Result<> perform(const Layout& layout, const Job& job) {
     case Verb::resize: return resize(layout);
     case Verb::stop: return stop(layout);
     case Verb::take_snapshot: return take_snapshot(layout);
-    case Verb::drop_snapshot: return drop_snapshot(layout);
+    case Verb::end_transfer: remove_staged(layout); return drop_snapshot(layout);
     case Verb::format: return format_file_system(layout, job.source);
     case Verb::mount: return mount_file_system(layout);
     case Verb::unmount: return unmount_file_system(layout);

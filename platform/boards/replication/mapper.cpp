@@ -42,6 +42,14 @@ std::string table_of(const Layout& layout, std::string_view layer, std::int64_t 
                      metadata_sectors);
 }
 
+Result<> finish_mapping(const Layout& layout, std::int64_t bytes) {
+  // The file is synchronous, so flushes end here. A loop device would keep this for its next user.
+  const std::string node = layout.layer_node("queue");
+  TRY(write_text(std::format("/sys/block/{}/queue/write_cache", node.substr(node.rfind('/') + 1)),
+                 "write through"));
+  return layout.set_marker("mapped-bytes", std::to_string(bytes));
+}
+
 Result<> remove_layer(const Layout& layout, const std::string& layer) {
   if (layout.layer_node(layer).empty()) return {};
   return run_dmsetup({"remove", "--retry", layout.layer_name(layer)});
@@ -56,7 +64,7 @@ Result<> map_copy(const Layout& layout, std::int64_t copy, std::int64_t bytes) {
   for (const char* layer : layers)
     TRY(run_dmsetup(
         {"create", layout.layer_name(layer), "--table", table_of(layout, layer, bytes)}));
-  return layout.set_marker("mapped-bytes", std::to_string(bytes));
+  return finish_mapping(layout, bytes);
 }
 
 Result<> extend_mapping(const Layout& layout, std::int64_t bytes) {
@@ -67,7 +75,7 @@ Result<> extend_mapping(const Layout& layout, std::int64_t bytes) {
         {"reload", layout.layer_name(layer), "--table", table_of(layout, layer, bytes)}));
     TRY(run_dmsetup({"resume", "--noflush", "--nolockfs", layout.layer_name(layer)}));
   }
-  return layout.set_marker("mapped-bytes", std::to_string(bytes));
+  return finish_mapping(layout, bytes);
 }
 
 bool is_queueing(const Layout& layout) {
@@ -102,7 +110,7 @@ Result<> take_snapshot(const Layout& layout) {
   const auto store = TRY(open_file(layout.folder(), O_RDWR | O_TMPFILE));
   struct statvfs disk{};
   if (::fstatvfs(store.get(), &disk) != 0 ||
-      ::ftruncate(store.get(), static_cast<off_t>(disk.f_bavail / 2 * disk.f_frsize)) != 0)
+      ::ftruncate(store.get(), static_cast<off_t>(disk.f_bavail / 4 * disk.f_frsize)) != 0)
     return os_failure("making room for a snapshot");
   const LoopDevice loop = TRY(attach_loop(store, true));
   TRY(layout.set_marker("snapshot", loop.node));

@@ -16,7 +16,7 @@ void fail_queued_writes(const Layout& layout);
 Result<> unmap_copy(const Layout& layout);
 
 /// Makes the layer "snapshot", of the whole file. It becomes unreadable, and the volume goes on,
-/// when what is overwritten meanwhile takes half of the disk's free space.
+/// when what is overwritten meanwhile takes a quarter of the disk's free space.
 Result<> take_snapshot(const Layout& layout);
 Result<> drop_snapshot(const Layout& layout);
 

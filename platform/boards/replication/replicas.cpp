@@ -85,7 +85,7 @@ Result<os::ReplicaState> Replicas::observe(const std::string& volume, std::int64
   state.failed = !parse_drbd_status(status, layout.marker("minor"), state) || is_queueing(layout);
   state.formatted = !layout.marker("formatted").empty();
   state.mounted = is_mounted(layout);
-  state.has_snapshot = !layout.marker("snapshot").empty();
+  if (!layout.marker("snapshot").empty()) state.has_transfer = true;
   state.mapped_bytes = static_cast<std::uint64_t>(layout.number("mapped-bytes"));
   state.device_bytes = device_bytes(layout);
   state.file_system_bytes = static_cast<std::uint64_t>(layout.number("file-system-bytes"));
@@ -113,9 +113,8 @@ Result<os::Extent> Replicas::read_snapshot(const std::string& volume, std::uint6
   return os::Extent{offset, {}};
 }
 
-Result<> Replicas::write_copy(const std::string& volume, std::int64_t copy,
-                              const os::Extent& extent) {
-  const auto file = TRY(open_file(layout_of(volume).file(copy), O_WRONLY));
+Result<> Replicas::write_staged(const std::string& volume, const os::Extent& extent) {
+  const auto file = TRY(open_file(layout_of(volume).file(os::staged_copy), O_WRONLY));
   TRY(write_at(file.get(), metadata_bytes + extent.offset, extent.data));
   // Waits for the extent before this one: etcd's syncs must not queue behind many.
   if (::sync_file_range(file.get(), 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE) != 0)

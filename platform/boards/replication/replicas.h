@@ -27,8 +27,7 @@ class Replicas final : public os::Replicas {
   Result<os::ReplicaState> observe(const std::string& volume, std::int64_t copy) override;
   Result<os::Extent> read_snapshot(const std::string& volume, std::uint64_t offset,
                                    std::uint64_t end) override;
-  Result<> write_copy(const std::string& volume, std::int64_t copy,
-                      const os::Extent& extent) override;
+  Result<> write_staged(const std::string& volume, const os::Extent& extent) override;
 
  private:
   Layout layout_of(const std::string& volume) const { return {disk_root_, run_root_, volume}; }

@@ -64,10 +64,10 @@ void Kernel::run(Verb verb, const Record& record, const std::string& self, int u
     case Verb::unmount: state.mounted = false; break;
     case Verb::grow_file_system: state.file_system_bytes = state.device_bytes; break;
     case Verb::probe:
-    case Verb::flush:
+    case Verb::commit:
     case Verb::set_aside:
     case Verb::take_snapshot:
-    case Verb::drop_snapshot: break;
+    case Verb::end_transfer: break;
   }
 }
 

@@ -82,7 +82,15 @@ Task<Result<Backup>> capture_cluster(Context* context, const Cluster* cluster) {
 }
 
 Task<Result<Volumes>> volumes_to_save(Context* context, const Cluster* cluster) {
-  if (!cluster->has_quorum()) co_return parse_volumes(reported_volumes(*cluster));
+  if (!cluster->has_quorum()) {
+    const json::Value reported = reported_volumes(*cluster);
+    const auto may_have_some = [](const Board& board) {
+      return json::get_string(board.status, "etcd", "volumes") == "unknown";
+    };
+    if (reported.is_null() && std::ranges::any_of(cluster->boards, may_have_some))
+      co_return fail(ErrorCode::unavailable, "they cannot be read without a quorum");
+    co_return parse_volumes(reported);
+  }
   for (int attempt = 1;; ++attempt) {
     auto listing = co_await list_volumes(context, cluster);
     if (listing) co_return std::move(listing->volumes);

@@ -62,6 +62,7 @@ Task<Result<Bytes>> VolumeApi::send(Request request) {
   Error error{status == 429 ? ErrorCode::unavailable : ErrorCode::io,
               text_at(json::parse(response->body).value_or(json::Value()), "message")};
   if (error.message.empty()) error.message = std::format("HTTP status {}", status);
+  if (status == 504) error.code = ErrorCode::unavailable;  // a slow disk; it may be tried again
   for (const auto& [code, known] : management::http_statuses) {
     if (known == status) error.code = code;
   }

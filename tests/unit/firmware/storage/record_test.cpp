@@ -53,6 +53,20 @@ TEST(Decide, a_blank_board_never_makes_an_empty_primary) {
   EXPECT_TRUE(std::holds_alternative<Wait>(next_step(next, blank)));
 }
 
+TEST(Decide, a_restore_onto_blank_boards_is_lost_as_soon_as_it_has_recovered) {
+  const Boards boards{{"a", Presence::up}, {"b", Presence::up}};
+  Record record = healthy_record();
+  for (const char* board : {"a", "b", "b"}) {
+    EXPECT_EQ(health_of(record, boards, "new").state, "Recovering");
+    record =
+        std::get<Record>(next_step(record, {.self = board, .boards = boards, .history = "new"}));
+  }
+  EXPECT_EQ(health_of(record, boards, "new").state, "Lost");
+  const View after_aborted_import{
+      .self = "a", .local = {.has_transfer = true}, .boards = boards, .history = "new"};
+  EXPECT_EQ(std::get<Verb>(next_step(record, after_aborted_import)), Verb::end_transfer);
+}
+
 TEST(Decide, a_deleted_record_waits_for_the_copy_of_a_board_that_is_down) {
   View view{.self = "a",
             .local = {.exists = true},
