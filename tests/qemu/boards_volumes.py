@@ -104,7 +104,8 @@ def test_a_local_path_claim_is_copied_and_the_copy_deleted(t):
 def test_claims_that_cannot_be_met_say_why(t):
     lab = lab_of(t)
     cases = {"many": ("1Mi", {"accessModes": ["ReadWriteMany"]}, "expected ReadWriteOnce"), "large": ("100Gi", {}, "MiB for volumes"),
-             "huge": ("7Ei", {}, "at most 4000Gi"), "copy": ("1Mi", {"dataSource": {"kind": "PersistentVolumeClaim", "name": "none"}}, "does not exist")}
+             "huge": ("7Ei", {}, "at most 4000Gi"),
+             "copy": ("1Mi", {"dataSource": {"kind": "PersistentVolumeClaim", "name": "none"}}, "does not exist")}
     for name, (size, spec, _) in cases.items():
         lab.claim(name, size, **spec)
     lab.start_pod("waits", lab.pod_spec(SLEEP, list(cases)))

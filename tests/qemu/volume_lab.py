@@ -188,8 +188,8 @@ class Lab:
 
     def shell(self, pod, script, **how):
         board = self.wait_running(pod)
-        return run([self.kubectl, "--kubeconfig", board.kubeconfig, "--cache-dir", self.cluster.folder / "cache", "exec", pod, "--", "sh", "-ec", script],
-                   timeout=TIMEOUT, **how).out.strip()
+        return run([self.kubectl, "--kubeconfig", board.kubeconfig, "--cache-dir", self.cluster.folder / "cache",
+                    "exec", pod, "--", "sh", "-ec", script], timeout=TIMEOUT, **how).out.strip()
 
     def host_shell(self, board, script, image="busybox", **how):
         """As root on the board, whose files are below /proc/1/root."""

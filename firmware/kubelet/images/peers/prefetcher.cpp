@@ -61,6 +61,8 @@ Task<void> Prefetcher::run() {
       wait = std::min(wait, progress.retry_at - clock_.now());
       if (wait > Duration()) continue;
       const auto fetched = co_await fetch(job);
+      if (!fetched && fetched.error() == ErrorCode::conflict)
+        progress.pause = {};  // a pod came first
       progress.pause = std::clamp(progress.pause * 2, prefetch_retry_min, prefetch_retry_max);
       progress.retry_at = clock_.now() + progress.pause;
       if (fetched) {

@@ -67,10 +67,16 @@ NameRecord merge_name(const std::optional<NameRecord>& stored, NameRecord incomi
     if (is_copy || merged.time_us == 0) merged.time_us = std::max(merged.time_us, incoming.time_us);
     return merged;
   }
+  // A tag beside a digest is what a pod claims, not what the registry says.
+  if (incoming.source == ImageSource::registry && incoming.time_us == 0 &&
+      incoming.access.is_known())
+    return *stored;
   if (!is_copy) {
     incoming.time_us = std::max(incoming.time_us, stored->time_us + 1);  // clocks may be behind
     return incoming;
   }
+  // An older release may have imported it, and then the registry's image is somebody else's.
+  if (!stored->access.is_known() && !incoming.is_imported) return *stored;
   const bool restricts = incoming.is_restricted() && stored->access.credentials.empty();
   if (restricts || incoming.time_us <= stored->time_us) return *stored;
   return incoming;

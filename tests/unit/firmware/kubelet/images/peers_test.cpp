@@ -29,6 +29,11 @@ TEST(ImagePeers, the_newest_tag_wins) {
   EXPECT_EQ(merge_name(tag_of("x", 5), tag_of("x", 9)), tag_of("x", 5));
 }
 
+TEST(ImagePeers, neither_a_pods_digest_nor_a_guess_at_an_old_import_moves_a_tag) {
+  EXPECT_EQ(merge_name(tag_of("x", 5), tag_of("y", 0)), tag_of("x", 5));
+  EXPECT_EQ(plan_prefetch(offer_of(tag_of("y", 5)), tag_of("x", 0, {})), PrefetchAction::none);
+}
+
 TEST(ImagePeers, only_used_and_imported_images_are_prefetched) {
   Offer offer = offer_of(tag_of("x", 5));
   offer.in_use = false;
