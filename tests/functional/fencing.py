@@ -1,6 +1,7 @@
 """Three boards with fencing: which pods leave a silent board, what happens when it returns, and what moves nothing."""
 
 import contextlib
+import glob
 import http.client
 import json
 import time
@@ -56,7 +57,11 @@ def wait_active(t):
 
 
 def has_process(one):
-    return any(file.read_text() for file in Path("/sys/fs/cgroup").glob(f"**/pod{one['metadata']['uid']}/*/cgroup.procs"))
+    for file in glob.glob("/proc/[0-9]*/cgroup"):
+        with contextlib.suppress(OSError):
+            if one["metadata"]["uid"] in Path(file).read_text():
+                return True
+    return False
 
 
 def container_ids(pods):
