@@ -7,6 +7,7 @@ from pathlib import Path
 
 import browser
 import drills
+import pod_lab
 import wall_clock
 from emulated_boards import Options
 from harness import Background, Skip
@@ -27,6 +28,25 @@ def lab_of(t):
 
 def wait_for_web(lab):
     lab.until("the Deployment runs", lambda: lab.kubectl("get", "deployment", "web", "-o=json").json()["status"].get("readyReplicas") == 3)
+
+
+def in_volume(lab, script):
+    """Runs the script in a new pod, in the replicated volume. Returns what it printed."""
+    name = f"volume-{next(lab.numbers)}"
+    claim = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data"}, "spec": {
+        "storageClassName": "replicated", "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "16Mi"}}}}
+    pod = pod_lab.pod(name, f"cd /data; {script}", container={"image": IMAGE, "volumeMounts": [{"name": "data", "mountPath": "/data"}]},
+                      restartPolicy="Never", volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}])
+    lab.until("the pod is made", lambda: lab.kubectl("apply", "--validate=false", "-f-", stdin=json.dumps(claim) + json.dumps(pod)))
+    lab.until("the pod ends", lambda: lab.kubectl("get", "pod", name, "-o=json").json()["status"]["phase"] in ("Succeeded", "Failed"))
+    printed = lab.until("its log", lambda: lab.kubectl("logs", name)).out
+    lab.until("the pod is deleted", lambda: lab.kubectl("delete", "pod", name, "--ignore-not-found"))
+    lab.until("the volume has two copies", lambda: "Healthy" in lab.tripod("volume", "list").out)
+    return printed
+
+
+def check_volume(lab):
+    assert in_volume(lab, "md5sum -c sum") == "file: OK\n"
 
 
 def test_blank_cards_run_a_deployment(t):
@@ -92,11 +112,15 @@ def test_two_cards_dead(t):
 
 
 def test_all_cards_dead(t):
-    drills.all_cards_dead(lab_of(t))
+    lab = lab_of(t)
+    in_volume(lab, "head -c 3000000 /dev/urandom > file; md5sum file > sum; sync")
+    drills.all_cards_dead(lab)
+    check_volume(lab)
 
 
 def test_another_subnet(t):
     drills.another_subnet(lab_of(t))
+    check_volume(lab_of(t))
 
 
 def test_off_for_400_days(t):

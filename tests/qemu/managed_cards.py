@@ -93,7 +93,7 @@ class Cards(Operator):
         for board in self.machines(numbers):
             board.disk.stop()
             run(["cp", "--sparse=always", self.image, board.disk_file])
-            run(["truncate", "--size=+256M", board.disk_file])
+            run(["truncate", "--size=+512M", board.disk_file])
             board.start()
 
     def fill_disk(self, number):
