@@ -54,6 +54,13 @@ def remove_groups(board):
     wait_for("the control groups of pods are removed", gone, 60, 0.02)
 
 
+def written_bytes(folder):
+    """What has reached the disk of that folder, after a sync."""
+    run(["sync", "--file-system", folder])
+    device = os.stat(folder).st_dev
+    return 512 * int(Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat").read_text().split()[6])
+
+
 def like_a_card(folder, stack):
     """A loop device takes 128 requests at once and serves them in order; a card takes one, and the kernel lets reads go first. Four are
     the fewest that can be set. And what a board sets for all its disks is set for this one alone, which wants Linux 6.2."""

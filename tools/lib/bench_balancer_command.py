@@ -7,7 +7,6 @@ import datetime
 import os
 import platform
 import resource
-import shlex
 import shutil
 import subprocess
 import sys
@@ -15,12 +14,12 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 
+import bench_page  # noqa: E402
 import tripod_cluster  # noqa: E402
 from bench_members import FIRST, run_generator  # noqa: E402
 from bench_table import Table, in_turn, note  # noqa: E402
 from measure import cpu_seconds  # noqa: E402
 
-RESULTS = tripod_cluster.ROOT / "tools/balancer-load/RESULTS.md"
 SIDES = ("tripod", "HAProxy")
 BACKEND_PORT, CONNECTIONS_MAX = 7000, 5000
 ANSWER_BYTES = 1 << 25  # of those that measure how much passes
@@ -152,7 +151,7 @@ def arguments():
     parser.add_argument("--idle", type=int, default=2000, help="connections whose memory is measured")
     parser.add_argument("--first", action="store_true", help="all run before everything else on the machine (SCHED_FIFO)")
     parser.add_argument("--dir", default=tripod_cluster.ROOT / "build/bench")
-    parser.add_argument("--write", action="store_true", help=f"write {RESULTS.relative_to(tripod_cluster.ROOT)}")
+    parser.add_argument("--write", action="store_true", help=bench_page.HELP)
     options = parser.parse_args()
     for name in ("rounds", "seconds", "clients", "idle"):
         if getattr(options, name) < 1:
@@ -188,8 +187,7 @@ def main():
             f"{version_of_haproxy()}; clients, balancer and backends on one machine; medians of {options.rounds} rounds, {options.seconds} s "
             f"a load, {options.idle:,} idle connections.\n\n{table}")
     if options.write:
-        command = shlex.join(["tools/bench", "balancer", *sys.argv[1:]])
-        RESULTS.write_text(f"# tripod's balancer beside HAProxy\n\n    {command}\n\n{text}\n")
+        bench_page.write("balancer", str(table), f"HAProxy {version_of_haproxy()}")
     print(text)
 
 

@@ -5,7 +5,6 @@ import argparse
 import datetime
 import os
 import platform
-import shlex
 import subprocess
 import sys
 import time
@@ -13,12 +12,11 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 
+import bench_page  # noqa: E402
 import tripod_cluster  # noqa: E402
 from bench_members import compare_with_build  # noqa: E402
 from bench_parts import LOADS, PARTS  # noqa: E402
 from bench_table import note  # noqa: E402
-
-RESULTS = tripod_cluster.ROOT / "tools/etcd-load/RESULTS.md"
 
 
 def version_of_etcd():
@@ -35,10 +33,6 @@ def heading(options, load_average):
             f"before; {other}; three members a side, TLS with client "
             f"certificates; medians of {options.rounds} rounds (slow storage, behind, check: at most two; growth, idle: one), "
             f"{options.seconds} s a load{extra}.")
-
-
-def document(command, text):
-    return f"# tripod's member beside the real etcd\n\n    {command}\n\n{text}\n"
 
 
 def arguments():
@@ -60,7 +54,7 @@ def arguments():
                         help="in place of etcd: the members of another build, build/PRESET/firmware/tripod")
     parser.add_argument("--first", action="store_true", help="both sides run before everything else (SCHED_FIFO)")
     parser.add_argument("--dir", default=tripod_cluster.ROOT / "build/bench", help="where both sides keep their data")
-    parser.add_argument("--write", action="store_true", help=f"write {RESULTS.relative_to(tripod_cluster.ROOT)}")
+    parser.add_argument("--write", action="store_true", help=bench_page.HELP)
     options = parser.parse_args()
     for name in ("rounds", "seconds", "behind_mib", "keys_max", "idle_seconds"):
         if getattr(options, name) < 1:
@@ -83,7 +77,7 @@ def main():
         tables += PARTS[name](options)
     text = "\n\n".join([heading(options, load_average), *map(str, tables)])
     if options.write:
-        RESULTS.write_text(document(shlex.join(["tools/bench", "etcd", *sys.argv[1:]]), text))
+        bench_page.write("etcd", "\n\n".join(map(str, tables)), f"etcd {version_of_etcd()}")
     print(text)
 
 

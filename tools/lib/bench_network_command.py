@@ -18,6 +18,7 @@ import tempfile
 import time
 from pathlib import Path
 
+import bench_page
 from bench_members import run_generator
 from bench_table import Table, in_turn, note
 from tripod_cluster import METRICS_PORT, ROOT, ClusterError, Process, peer, program, resident_bytes_of, wait_for
@@ -27,7 +28,6 @@ sys.path.insert(0, str(ROOT / "tests/functional"))
 import pod_lab  # noqa: E402
 from harness import Harness, run  # noqa: E402
 
-RESULTS = ROOT / "tests/bench/network/RESULTS.md"
 SIDES = ("tripod", "original")
 PORT, PROXY_METRICS_PORT = 7000, 10259
 SERVICES, SLICES = "/api/v1/namespaces/default/services", "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices"
@@ -156,7 +156,7 @@ def main():
     parser.add_argument("--services", type=int, default=5000, help="of the larger cluster; the smaller has 10")
     parser.add_argument("--rounds", type=int, default=1)
     parser.add_argument("--seconds", type=int, default=3, help="of each load")
-    parser.add_argument("--write", action="store_true", help=f"into {RESULTS.relative_to(ROOT)}")
+    parser.add_argument("--write", action="store_true", help=bench_page.HELP)
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("tools/bench: ended"))  # so that the boards end, too
     if reason := pod_lab.Boards(2).why_not():
@@ -175,7 +175,7 @@ def main():
             f"{run([peer('kube-proxy'), '--version']).out.strip()}; medians of {options.rounds} round(s). Memory is that of the whole "
             f"board with its control plane, and on the original's side of kube-proxy, too.\n\n{pods}\n\n{services}\n")
     if options.write:
-        RESULTS.write_text(f"# The network of pods beside kube-proxy and a CNI bridge\n\n    tools/bench network\n\n{text}")
+        bench_page.write("network", f"{pods}\n\n{services}", f"kube-proxy of {run([peer('kube-proxy'), '--version']).out.strip()}")
     print(text)
 
 

@@ -5,7 +5,6 @@ import argparse
 import contextlib
 import json
 import os
-import platform
 import subprocess
 import sys
 import tempfile
@@ -13,6 +12,7 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
+import bench_page
 from tripod_cluster import API_PORT, ROOT, Process, end_pods, peer, wait_for
 
 sys.path.insert(0, str(ROOT / "tests/functional"))
@@ -22,7 +22,6 @@ import pod_lab  # noqa: E402
 import small_machine  # noqa: E402
 from harness import Api, Harness, run  # noqa: E402
 
-RESULTS = ROOT / "tests/bench/pods/RESULTS.md"
 NODE_IP = "192.0.2.1"
 PODS = "/api/v1/namespaces/default/pods"
 IDLE_SECONDS = 30
@@ -88,9 +87,7 @@ users:
         return sum(int(path.read_text().split()[0]) for pid in self.processes() for path in Path(f"/proc/{pid}/task").glob("*/schedstat")) / 1e9
 
     def written_bytes(self):
-        run(["sync", "--file-system", self.folder])
-        device = self.folder.stat().st_dev
-        return 512 * int(Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat").read_text().split()[6])
+        return small_machine.written_bytes(self.folder)
 
 
 class Tripod(Node):
@@ -115,6 +112,28 @@ cni-conf-dir = {self.folder}/net.d
         self.launch(self.name, [t.cluster.binary, "run", "--config", config], config)
 
 
+def containerd_config(folder: Path, subnet: str) -> Path:
+    """Of a containerd with its data and containerd.sock in the folder, and pods on a bridge."""
+    (folder / "cni").mkdir()
+    (folder / "cni/pods.conflist").write_text(json.dumps({"cniVersion": "1.0.0", "name": "pods", "plugins": [{
+        "type": "bridge", "bridge": "cni0", "isGateway": True,
+        "ipam": {"type": "host-local", "subnet": subnet, "dataDir": str(folder / "addresses")}}]}))
+    (folder / "containerd.toml").write_text(f"""version = 2
+root = "{folder}/containerd"
+[grpc]
+address = "{folder}/containerd.sock"
+[plugins."io.containerd.internal.v1.opt"]
+path = "{folder}/opt"
+[plugins."io.containerd.grpc.v1.cri"]
+sandbox_image = "{pod_lab.IMAGE}"
+restrict_oom_score_adj = true
+[plugins."io.containerd.grpc.v1.cri".cni]
+bin_dir = "{peer("cni-plugins")}"
+conf_dir = "{folder}/cni"
+""")
+    return folder / "containerd.toml"
+
+
 class Original(Node):
     def start(self, t, runtime_peer: str = "containerd", settings: dict | None = None):
         folder = self.folder
@@ -125,25 +144,8 @@ class Original(Node):
             (group := controller / self.group[1:]).mkdir(exist_ok=True)
             for name in ("cpuset.cpus", "cpuset.mems") if controller.name == "cpuset" else ():
                 (group / name).write_text((controller / name).read_text())
-        (folder / "cni").mkdir()
-        (folder / "cni/pods.conflist").write_text(json.dumps({"cniVersion": "1.0.0", "name": "pods", "plugins": [{
-            "type": "bridge", "bridge": "cni0", "isGateway": True,
-            "ipam": {"type": "host-local", "subnet": "10.250.0.0/24", "dataDir": str(folder / "addresses")}}]}))
-        containerd, socket, runtime = Path(peer(runtime_peer)).resolve(), folder / "containerd.sock", folder / "containerd.toml"
+        containerd, socket, runtime = Path(peer(runtime_peer)).resolve(), folder / "containerd.sock", containerd_config(folder, "10.250.0.0/24")
         os.environ["PATH"] = f"{containerd.parent}:{Path(peer('runc')).parent}:{os.environ['PATH']}"
-        runtime.write_text(f"""version = 2
-root = "{folder}/containerd"
-[grpc]
-address = "{socket}"
-[plugins."io.containerd.internal.v1.opt"]
-path = "{folder}/opt"
-[plugins."io.containerd.grpc.v1.cri"]
-sandbox_image = "{pod_lab.IMAGE}"
-restrict_oom_score_adj = true
-[plugins."io.containerd.grpc.v1.cri".cni]
-bin_dir = "{peer("cni-plugins")}"
-conf_dir = "{folder}/cni"
-""")
         self.callback(lambda: [os.kill(pid, 9) for pid in self.processes()])  # shims
         self.launch("containerd", [containerd, "--config", runtime], runtime)
         wait_for("containerd listens", socket.exists, 60)
@@ -232,11 +234,9 @@ def measure(t, node, options):
                       "written for the start of a pod": (written / len(times) / 1000, "kB")}
 
 
-def report(ours, theirs, load):
+def report(ours, theirs):
     version = " ".join(run([peer("containerd"), "--version"]).out.split()[2:3])
-    lines = [f"Measured by `tools/bench pods` on {platform.machine()}, {os.cpu_count()} cores, control groups of "
-             f"version {2 if small_machine.ONE_TREE else 1}, load average {load:.1f} at the end. [What is counted](README.md).", "",
-             f"| | tripod, crun | {run([peer('kubelet'), '--version']).out.split()[1]} kubelet, containerd {version}, runc |", "|---|---|---|"]
+    lines = [f"| | tripod, crun | {run([peer('kubelet'), '--version']).out.split()[1]} kubelet, containerd {version}, runc |", "|---|---|---|"]
     lines += [f"| {what} | {value:.{2 if value < 10 else 0}f} {unit} | {theirs[what][0]:.{2 if theirs[what][0] < 10 else 0}f} {unit} |"
               for what, (value, unit) in ours.items()]
     return "\n".join(lines) + "\n"
@@ -246,7 +246,7 @@ def main():
     parser = argparse.ArgumentParser(prog="tools/bench pods", description=__doc__)
     parser.add_argument("--pods", type=int, default=30)
     parser.add_argument("--rounds", type=int, default=3, help="how often they are started; %(default)s by default")
-    parser.add_argument("--write", action="store_true", help=f"into {RESULTS.relative_to(ROOT)}")
+    parser.add_argument("--write", action="store_true", help=bench_page.HELP)
     parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
     options = parser.parse_args()
     if reason := pod_lab.Boards(1).why_not():
@@ -261,10 +261,10 @@ def main():
         for kind in (Tripod, Original):
             with kind(t, f"bench-{kind.__name__.lower()}") as node:
                 figures.append(measure(t, node, options))
-    text = report(*figures, os.getloadavg()[0])
+    text = report(*figures)
     print(text)
     if options.write:
-        RESULTS.write_text(f"# A node of tripod beside a kubelet with containerd\n\n{text}")
+        bench_page.write("pods", text, f"cgroup v{2 if small_machine.ONE_TREE else 1}")
 
 
 if __name__ == "__main__":

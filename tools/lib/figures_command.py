@@ -1,4 +1,4 @@
-"""tools/figures: measures the release build on this machine and prints the table of the README. Takes five minutes."""
+"""tools/figures: measures the release build on this machine and prints the table of docs/performance.md. Takes five minutes."""
 
 import argparse
 import contextlib

@@ -309,7 +309,8 @@ PEERS = {peer.name: peer for peer in [
     GoProgram("go-kubernetes", "tests/functional/kubernetes_clients/go"),
     GoProgram("device-plugin", "tests/qemu/device_plugin"),
     GoProgram("oracle", "tests/oracle/answers"),
-    CondaProgram("kube-apiserver", "kubernetes-server", "1.34.3"),
+    GoProgram("operator-load", "tools/operator-load"),
+    *[CondaProgram(f"kube-{name}", "kubernetes-server", "1.34.3") for name in ("apiserver", "controller-manager", "scheduler")],
     HostPackage("dig", "bind9-dnsutils", "/usr/bin/dig"),
     HostPackage("dnsmasq", "dnsmasq-base", "/usr/sbin/dnsmasq"),
     HostPackage("dnsperf", "dnsperf", "/usr/bin/dnsperf"),
@@ -324,7 +325,7 @@ PEERS = {peer.name: peer for peer in [
     Program("cni-plugins", "bookworm", "containernetworking-plugins", "1.1.", "usr/lib/cni"),
 ]}
 ONLY_BY_NAME = {"cni-plugins", "containerd", "coredns", "dnsperf", "haproxy", "iperf3", "kube-apiserver", "kube-proxy", "kubelet", "runc",
-                "containerd-2", "device-plugin", "oracle", "traefik"}
+                "containerd-2", "device-plugin", "oracle", "traefik", "kube-controller-manager", "kube-scheduler", "operator-load"}
 
 
 def for_tests():
