@@ -1,4 +1,4 @@
-# Gateway API for the Traefik of traefik.yaml. Its definitions must be installed first: see README.md.
+# Gateway API for the Traefik of traefik.yaml. Its definitions must be installed first: see docs/ingress.md.
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -1,4 +1,4 @@
-# Traefik on every board, as the default IngressClass, at one address of [services] load-balancer-pool. README.md says why.
+# Traefik on every board, as the default IngressClass, at one address of [services] load-balancer-pool. See docs/ingress.md.
 apiVersion: v1
 kind: Namespace
 metadata:
@@ -110,7 +110,7 @@ spec:
         - {name: TRAEFIK_PING_ENTRYPOINT, value: ping}
         - {name: TRAEFIK_GLOBAL_CHECKNEWVERSION, value: "false"}
         - {name: TRAEFIK_PROVIDERS_KUBERNETESINGRESS_INGRESSENDPOINT_PUBLISHEDSERVICE, value: ingress/traefik}
-        # These two keep requests away from the pods of a dead board: see README.md.
+        # These two keep requests away from the pods of a dead board: see docs/ingress.md.
         - {name: TRAEFIK_PROVIDERS_KUBERNETESINGRESS_NATIVELBBYDEFAULT, value: "true"}
         - {name: TRAEFIK_SERVERSTRANSPORT_MAXIDLECONNSPERHOST, value: "-1"}
         ports:
