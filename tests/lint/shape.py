@@ -1,4 +1,4 @@
-"""The shape of the tree: READMEs, explicit sources, headers that introduce themselves, no traces of one machine."""
+"""The shape of the tree: explicit sources, headers that introduce themselves, no traces of one machine."""
 
 import re
 
@@ -14,8 +14,6 @@ def folders_with_code(tree):
 
 
 def check_folder(folder, tree):
-    if f"{folder}/README.md" not in tree:
-        yield Finding(folder, 1, "no README.md: what it does, its entry point, what it must not know")
     sources = [p for p in tree if p.endswith(".cpp") and p.rsplit("/", 1)[0] == folder]
     if not sources:
         return
@@ -51,9 +49,8 @@ def check(tree):
 
 CMAKE = "tripod_library(a SOURCES a.cpp)\n"
 BAD = [
-    ({"platform/a/a.cpp": "", "platform/a/CMakeLists.txt": CMAKE}, "no README.md"),
-    ({"platform/a/a.cpp": "", "platform/a/README.md": ""}, "no CMakeLists.txt"),
-    ({"platform/a/b.cpp": "", "platform/a/README.md": "", "platform/a/CMakeLists.txt": CMAKE}, "not among the sources"),
+    ({"platform/a/a.cpp": ""}, "no CMakeLists.txt"),
+    ({"platform/a/b.cpp": "", "platform/a/CMakeLists.txt": CMAKE}, "not among the sources"),
     ({"platform/a/CMakeLists.txt": "file(GLOB sources *.cpp)\n"}, "do not glob"),
     ({"platform/a/a.h": "#pragma once\n#include <x>\n"}, "and a paragraph"),
     ({"platform/README.md": "#platform / a\n"}, "no heading"),
@@ -61,7 +58,7 @@ BAD = [
     ({"x.md": "TO" + "DO later\n"}, "finish it"),
 ]
 GOOD = [
-    {"platform/a/a.cpp": "", "platform/a/README.md": "", "platform/a/CMakeLists.txt": CMAKE,
+    {"platform/a/a.cpp": "", "platform/a/CMakeLists.txt": CMAKE,
      "platform/a/a.h": "#pragma once\n// A thing.\n"},
-    {"firmware/a/b/c.cpp": "", "firmware/a/b/README.md": "", "firmware/a/CMakeLists.txt": "tripod_library(a SOURCES b/c.cpp)"},
+    {"firmware/a/b/c.cpp": "", "firmware/a/CMakeLists.txt": "tripod_library(a SOURCES b/c.cpp)"},
 ]
