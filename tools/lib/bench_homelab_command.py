@@ -144,11 +144,12 @@ def measure(side: str, options: argparse.Namespace) -> dict[str, float]:
             lab.prepare(side)
             started = lab.start()
             note(f"{side}: {started}; {lab.restarts} restarts of services")
-            return lab.idle(options) | started
+            figures = lab.idle(options) | started
         except ClusterError:
             for machine in lab.machines:
                 note("\n".join(f"--- {service.name}\n{service.log_tail(5)}" for service in machine.services))
             raise
+    return figures
 
 
 def main() -> None:

@@ -74,7 +74,7 @@ class Machine(contextlib.ExitStack):
 
     def system_processes(self) -> list[str]:
         """Containers have PID namespaces of their own."""
-        return run(["pgrep", "--ns", self.init_pid, "--nslist", "pid"]).out.split()
+        return str(run(["pgrep", "--ns", self.init_pid, "--nslist", "pid"]).out).split()
 
     def pss_bytes(self) -> dict[str, int]:
         """By program."""
@@ -94,4 +94,4 @@ class Machine(contextlib.ExitStack):
         return int((group / "cpu.stat").read_text().split()[1]) / 1e6 if ONE_TREE else int((group / "cpuacct.usage").read_text()) / 1e9
 
     def written_bytes(self) -> int:
-        return small_machine.written_bytes(self.disk)
+        return int(small_machine.written_bytes(self.disk))

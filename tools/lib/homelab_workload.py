@@ -46,7 +46,7 @@ def definitions() -> Iterator[tuple[str, Object]]:
     chance, fields = random.Random(1), documented_fields()
     for project in PROJECTS:
         for number, size_kb in enumerate(SCHEMA_KB):
-            spec = schema(chance, fields, 1000 * size_kb) | {"x-kubernetes-validations": [{"rule": "self.least <= self.most"}]}
+            spec: Object = schema(chance, fields, 1000 * size_kb) | {"x-kubernetes-validations": [{"rule": "self.least <= self.most"}]}
             spec["properties"] |= {"least": {"type": "integer", "default": 1}, "most": {"type": "integer", "default": 3}}
             root = {"type": "object", "properties": {"spec": spec, "status": schema(chance, fields, 2000)}}
             yield CRDS, {"metadata": {"name": f"things{number}.{project}.example"}, "spec": {
@@ -71,7 +71,7 @@ def container(name: str, port: int) -> Object:
 
 def pod_spec(name: str, labels: dict[str, str], chance: random.Random) -> Object:
     probe = {"httpGet": {"path": "/health", "port": "http"}, "timeoutSeconds": 5}
-    main = container("http", 8080) | {"livenessProbe": probe | {"initialDelaySeconds": 30}, "readinessProbe": probe, "env": [
+    main: Object = container("http", 8080) | {"livenessProbe": probe | {"initialDelaySeconds": 30}, "readinessProbe": probe, "env": [
         *({"name": f"SETTING_{number}", "value": chance.randbytes(12).hex()} for number in range(15)),
         {"name": "POD_NAME", "valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}},
         {"name": "PASSWORD", "valueFrom": {"secretKeyRef": {"name": name, "key": "password"}}}]}

@@ -43,7 +43,7 @@ def flake8(paths: list[str]) -> bool:
 def mypy(paths: list[str]) -> bool:
     # Exempt modules have no annotations, and are only read.
     command = [PYTHON, "-m", "mypy", "--strict", "--allow-untyped-calls", "--follow-imports=silent", "--cache-dir=build/mypy"]
-    os.environ["MYPYPATH"] = "tests/qemu"  # benchmarks use its labs
+    os.environ["MYPYPATH"] = "tests/functional:tests/qemu"  # benchmarks use their labs
     return passes(command, [path for path in scripts(paths, ".py", b"python") if not path.startswith("tests/")])
 
 
