@@ -1,7 +1,8 @@
 // api-load: one kind of request, again and again, on the pods of one namespace of any server of the
 // Kubernetes API. Prints {"begin": true} when the measured part starts and a line of results when
-// it has ended. An answer that is not the expected one, or a watch that ends, is a failed run: exit
-// code 1.
+// it has ended. An answer that is not the expected one is a failed run: exit code 1.
+
+#include <cstdio>
 
 #include "platform/async/sync.h"
 #include "platform/http/network_transport.h"
@@ -15,7 +16,24 @@ namespace {
 
 constexpr std::size_t answer_bytes_max = 256 * 1024 * 1024;
 constexpr std::chrono::seconds preparation_max{120};
+constexpr std::chrono::milliseconds relist_backoff{800};
 constexpr std::string_view name_space = "api-load";
+
+/// The first one in a list or an event; empty if it has none.
+std::string resource_version_of(std::string_view json) {
+  constexpr std::string_view mark = "\"resourceVersion\":\"";
+  const std::size_t at = json.find(mark);
+  if (at == std::string_view::npos) return "";
+  json.remove_prefix(at + mark.size());
+  return std::string(json.substr(0, json.find('"')));
+}
+
+struct Watch {
+  http::Transport* connection = nullptr;
+  std::string selector;  // as "&fieldSelector=..."
+  std::string version;   // empty after an ERROR event
+  std::unique_ptr<http::Call> call;
+};
 
 class Run {
  public:
@@ -41,21 +59,18 @@ class Run {
   Task<void> measure() {
     co_await prepare();
     Scope watching(world_.executor);
-    std::vector<std::unique_ptr<http::Call>> watches;
     for (int i = 0; i < options_.watchers + options_.narrow_watchers; ++i) {
-      std::string query = std::format("watch=1&resourceVersion={}", version_);
+      Watch watch{.connection = lines_[static_cast<std::size_t>(options_.clients + i)].get(),
+                  .version = version_};
       if (i >= options_.watchers) {
         const int number = (i - options_.watchers) % options_.pods;
-        query += std::format("&fieldSelector=metadata.name%3Dpod-{}", number);
+        watch.selector = std::format("&fieldSelector=metadata.name%3Dpod-{}", number);
       }
-      auto call = co_await open_watch(*lines_[static_cast<std::size_t>(options_.clients + i)],
-                                      std::move(query));
-      if (!call) {
-        report_.failed("watch", call.error().message);
+      if (const auto opened = co_await open_watch(&watch); !opened) {
+        report_.failed("watch", opened.error().message);
         break;
       }
-      watches.push_back(std::move(*call));
-      watching.spawn(count_events(watches.back().get()));
+      watching.spawn(follow(std::move(watch)));
     }
     print_line(R"({"begin":true})");
     report_.begin(world_.clock.now());
@@ -97,19 +112,20 @@ class Run {
 
   /// Watches begin here, so that they are told of changes only.
   Task<void> learn_version() {
-    constexpr std::string_view mark = "\"resourceVersion\":\"";
-    auto list = co_await http::fetch(*lines_[0],
-                                     {.method = "GET",
-                                      .path = std::format("/api/v1/namespaces/{}/pods", name_space),
-                                      .query = "limit=1"},
-                                     {}, answer_bytes_max);
-    const std::size_t at = list ? list->body.find(mark) : std::string::npos;
-    if (at == std::string::npos) {
-      report_.failed("the first list", list ? list->body.substr(0, 500) : list.error().message);
-      co_return;
-    }
-    const std::size_t begin = at + mark.size();
-    version_ = list->body.substr(begin, list->body.find('"', begin) - begin);
+    const auto version = co_await list_version(lines_[0].get(), "limit=1");
+    if (!version) report_.failed("the first list", version.error().message);
+    version_ = version.value_or("");
+  }
+
+  static Task<Result<std::string>> list_version(http::Transport* connection, std::string query) {
+    http::RequestHead head{.method = "GET",
+                           .path = std::format("/api/v1/namespaces/{}/pods", name_space),
+                           .query = std::move(query)};
+    const auto list =
+        CO_TRY(co_await http::fetch(*connection, std::move(head), {}, answer_bytes_max));
+    std::string version = resource_version_of(list.body);
+    if (version.empty()) co_return fail(ErrorCode::unavailable, list.body.substr(0, 500));
+    co_return version;
   }
 
   Task<void> client(http::Transport* line) {
@@ -152,31 +168,52 @@ class Run {
     return head;
   }
 
-  Task<Result<std::unique_ptr<http::Call>>> open_watch(http::Transport& line, std::string query) {
-    auto call =
-        CO_TRY(co_await line.open({.method = "GET",
-                                   .path = std::format("/api/v1/namespaces/{}/pods", name_space),
-                                   .query = std::move(query)},
-                                  Bytes()));
-    const auto head = CO_TRY(co_await call->head());
+  static Task<Result<>> open_watch(Watch* watch) {
+    if (watch->version.empty()) {
+      watch->version =
+          CO_TRY(co_await list_version(watch->connection, "resourceVersion=0" + watch->selector));
+    }
+    http::RequestHead request{
+        .method = "GET",
+        .path = std::format("/api/v1/namespaces/{}/pods", name_space),
+        .query = std::format("watch=1&resourceVersion={}{}", watch->version, watch->selector)};
+    watch->call = CO_TRY(co_await watch->connection->open(std::move(request), Bytes()));
+    const auto head = CO_TRY(co_await watch->call->head());
     if (head.status != 200) {
       co_return fail(ErrorCode::unavailable, std::format("status {}", head.status));
     }
-    co_return call;
+    co_return Result<>();
   }
 
-  Task<void> count_events(http::Call* call) {
+  /// As client-go's reflector: a watch that ends is resumed after its last event, or after a new
+  /// list if that version has expired.
+  Task<void> follow(Watch watch) {
     while (true) {
-      auto piece = co_await call->read();
-      if (!piece || !*piece) {
-        // A server that sheds its watchers would look cheap.
-        if (!over_)
-          report_.failed("a watch", piece ? "the server ended it" : piece.error().message);
+      co_await count_events(&watch);
+      if (over_) co_return;
+      const bool relists = watch.version.empty();
+      std::fputs(relists ? "api-load: a watcher lists again\n" : "api-load: a watch is resumed\n",
+                 stderr);
+      if (relists && !co_await async::sleep_for(world_.clock, relist_backoff)) co_return;
+      if (const auto opened = co_await open_watch(&watch); !opened) {
+        if (!over_) report_.failed("resuming a watch", opened.error().message);
         co_return;
       }
-      for (std::ptrdiff_t lines = std::ranges::count(**piece, '\n'); lines > 0; --lines) {
-        report_.event();
+    }
+  }
+
+  Task<void> count_events(Watch* watch) {
+    Bytes unread;
+    while (true) {
+      auto piece = co_await watch->call->read();
+      if (!piece || !*piece) co_return;
+      unread += **piece;
+      std::size_t begin = 0;
+      for (std::size_t end = 0; (end = unread.find('\n', begin)) != Bytes::npos; begin = end + 1) {
+        watch->version = resource_version_of(std::string_view(unread).substr(begin, end - begin));
+        if (!watch->version.empty()) report_.event();
       }
+      unread.erase(0, begin);
     }
   }
 

@@ -16,7 +16,8 @@ from bench_members import FIRST, run_generator  # noqa: E402
 from bench_table import SPEED, Table, in_turn, note  # noqa: E402
 from measure import cpu_seconds  # noqa: E402
 
-COLUMNS = [*SPEED, ("CPU ms / op, all servers", "cpu", "{:.3f}"), ("resident MiB, busiest", "resident", "{:.0f}")]
+COLUMNS = [*SPEED, ("CPU ms / op, all servers", "cpu", "{:.3f}"), ("watch events / op", "events_each", "{:.1f}"),
+           ("resident MiB, busiest", "resident", "{:.0f}")]
 CROWD_COLUMNS = [*SPEED, ("slowest ms", "max_ms", "{:.0f}"), ("lists meanwhile", "lists", "{:.0f}"),
                  ("events told, %", "told", "{:.0f}"), COLUMNS[-1]]
 CROWD_SECONDS = 20
@@ -75,7 +76,8 @@ class Servers:
 
     def run(self, what, arguments, options):
         result, before, after = run_generator(what, self.command(arguments, options), self.used)
-        return result | {"cpu": (after - before) * 1000 / result["operations"], "resident": self.resident_mib()}
+        return result | {"cpu": (after - before) * 1000 / result["operations"], "resident": self.resident_mib(),
+                         "events_each": result["events"] / result["operations"]}
 
     def run_in_crowd(self, what, narrow, rate, options):
         """The patches of one client while another lists everything, again and again, and `options.crowd` watch."""

@@ -1,5 +1,5 @@
 """A home lab on tripod and on the whole of Kubernetes, in turn: three nodes, 100 large CRDs, 60 pods, 30 informers and 10 leader elections.
-Needs root, micromamba and 12 GiB of memory. Takes 20 minutes."""
+Needs root, micromamba and 12 GiB of memory. Takes 30 minutes."""
 
 import argparse
 import collections
@@ -29,7 +29,7 @@ from homelab_machine import Machine  # noqa: E402
 from netlab import Lab, ip  # noqa: E402
 
 SIDES = {"tripod": install_tripod, "original": install_original}
-TIMEOUT = 900
+TIMEOUT, RESTARTS_MAX = 900, 30
 
 
 class Homelab(contextlib.ExitStack):
@@ -38,7 +38,7 @@ class Homelab(contextlib.ExitStack):
         self.folder, self.home = folder, folder / "home"
         self.machines: list[Machine] = []
         self.apis: list[Api] = []
-        self.restarts = 0
+        self.restarts, self.began = 0, 0.0
 
     def prepare(self, side: str) -> None:
         self.enter_context(pod_lab.inside())
@@ -64,15 +64,17 @@ class Homelab(contextlib.ExitStack):
         """Meanwhile, a service that ends is started again."""
         def attempt() -> object:
             self.restarts += sum(machine.start_services() for machine in self.machines)
+            if self.restarts > RESTARTS_MAX:
+                raise RuntimeError("services keep ending")
             return condition()
         wait_for(what, attempt, TIMEOUT, 0.25)
 
     def create(self, objects: Iterable[tuple[str, object]]) -> None:
         def created() -> bool:
             status, answer = self.apis[0].request("POST", path, body)
-            if status in (400, 422):
-                raise RuntimeError(f"{path}: {answer}")
-            return status in (201, 409)
+            if status not in (201, 409):
+                raise (ClusterError if status in (404, 429) or status >= 500 else RuntimeError)(f"{path}: {status} {answer}")  # the first is retried
+            return True
         for path, body in objects:
             self.until(f"POST {path}", created)
 
@@ -91,7 +93,7 @@ class Homelab(contextlib.ExitStack):
 
     def start(self) -> dict[str, float]:
         definitions = [(path, json.dumps(body)) for path, body in workload.definitions()]
-        began = time.monotonic()
+        began = self.began = time.monotonic()
         for machine in self.machines:
             machine.start_services()
         self.until("the nodes are ready", lambda: all(api.get("/readyz")[0] == 200 for api in self.apis) and self.count_ready("nodes") == 3)
@@ -110,7 +112,8 @@ class Homelab(contextlib.ExitStack):
             f"https://{self.machines[number % 3].address}:{API_PORT},{project},{project}.example,things0"
             for number, project in enumerate(workload.PROJECTS))]))
         self.until("the operators are ready", lambda: "ready" in operators.lines or operators.child.poll() is not None)
-        time.sleep(options.settle_seconds)
+        time.sleep(max(60, self.began + options.settle_seconds - time.monotonic()))
+        before = self.incarnations()
         written, cpu, began = self.written_bytes(), self.cpu_seconds(), time.monotonic()
         memory: collections.Counter[str] = collections.Counter()
         for _ in range(10):
@@ -123,9 +126,17 @@ class Homelab(contextlib.ExitStack):
         note("  MiB: " + ", ".join(f"{name} {size / 2**20:.0f}" for name, size in memory.most_common()))
         if operators.child.poll() is not None:
             raise ClusterError(f"the operators ended: {operators.lines[-5:]}")
-        if any(machine.start_services() for machine in self.machines) or self.count_ready("pods") != workload.PODS:
+        ended = any(machine.start_services() for machine in self.machines)
+        if ended or self.incarnations() != before or self.count_ready("pods") != workload.PODS:
             raise ClusterError("a service or a pod failed during the measurement")
         return figures
+
+    def incarnations(self) -> list[object]:
+        """Changes when a container or tripod's server is restarted."""
+        self.apis[0].close()  # the server may have closed the idle connection
+        pods = self.apis[0].must("GET", "/api/v1/pods")["items"]
+        return [*(each["containerID"] for pod in pods for each in pod["status"]["containerStatuses"]),
+                *(machine.services[0].log_file.read_text().count("node started") for machine in self.machines)]
 
     def cpu_seconds(self) -> float:
         return sum(machine.cpu_seconds() for machine in self.machines)
@@ -145,7 +156,7 @@ def measure(side: str, options: argparse.Namespace) -> dict[str, float]:
             started = lab.start()
             note(f"{side}: {started}; {lab.restarts} restarts of services")
             figures = lab.idle(options) | started
-        except ClusterError:
+        except (ClusterError, RuntimeError):
             for machine in lab.machines:
                 note("\n".join(f"--- {service.name}\n{service.log_tail(5)}" for service in machine.services))
             raise
@@ -157,8 +168,8 @@ def main() -> None:
     choice = parser.add_mutually_exclusive_group()
     choice.add_argument("--only", choices=SIDES, help="one side")
     choice.add_argument("--write", action="store_true", help=bench_page.HELP)
-    parser.add_argument("--settle-seconds", type=int, default=120, help="before the idle measurement")
-    parser.add_argument("--idle-seconds", type=int, default=300, help="the default holds one compaction of etcd")
+    parser.add_argument("--settle-seconds", type=int, default=480, help="from the start to the idle measurement")
+    parser.add_argument("--idle-seconds", type=int, default=300, help="with the defaults, it holds one compaction of etcd")
     options = parser.parse_args()
     if options.idle_seconds < 1 or options.settle_seconds < 0:
         parser.error("expected --idle-seconds of at least 1, and --settle-seconds of at least 0")
@@ -180,5 +191,5 @@ def main() -> None:
 if __name__ == "__main__":
     try:
         main()
-    except ClusterError as error:
+    except (ClusterError, RuntimeError) as error:
         sys.exit(f"tools/bench: {error}")

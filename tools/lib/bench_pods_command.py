@@ -116,7 +116,7 @@ def containerd_config(folder: Path, subnet: str) -> Path:
     """Of a containerd with its data and containerd.sock in the folder, and pods on a bridge."""
     (folder / "cni").mkdir()
     (folder / "cni/pods.conflist").write_text(json.dumps({"cniVersion": "1.0.0", "name": "pods", "plugins": [{
-        "type": "bridge", "bridge": "cni0", "isGateway": True,
+        "type": "bridge", "bridge": "cni0", "isDefaultGateway": True,
         "ipam": {"type": "host-local", "subnet": subnet, "dataDir": str(folder / "addresses")}}]}))
     (folder / "containerd.toml").write_text(f"""version = 2
 root = "{folder}/containerd"
