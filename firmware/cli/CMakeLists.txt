@@ -9,7 +9,7 @@ tripod_library(cli COLD
   SOURCES
     admin.cpp arguments.cpp cli.cpp commands/address.cpp commands/api.cpp commands/image.cpp
     commands/image_send.cpp commands/init.cpp commands/pki.cpp commands/reset.cpp commands/session.cpp
-    commands/install.cpp commands/snapshot.cpp commands/update.cpp completion.cpp connections.cpp
+    commands/install.cpp commands/snapshot.cpp commands/update.cpp completion.cpp connections.cpp help.cpp
     manage/adopt.cpp manage/certs.cpp manage/config.cpp manage/diagnostics.cpp manage/manage.cpp
     manage/membership.cpp manage/power.cpp manage/status.cpp manage/dashboard/dashboard.cpp
     manage/backup/backup.cpp manage/backup/backup_file.cpp manage/backup/restore.cpp manage/backup/targets.cpp

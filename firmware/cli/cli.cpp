@@ -22,6 +22,7 @@
 #include "firmware/cli/commands/snapshot.h"
 #include "firmware/cli/commands/update.h"
 #include "firmware/cli/completion.h"
+#include "firmware/cli/help.h"
 #include "firmware/cli/manage/manage.h"
 #include "firmware/cli/version.h"
 #include "firmware/node/check_files.h"
@@ -61,74 +62,6 @@ constexpr int exit_usage = 2;
 constexpr std::string_view keeper_command = "keep-containers";
 constexpr std::string_view volume_command = "volume-job";
 constexpr std::string_view replica_command = "replica-job";
-
-constexpr std::string_view usage =
-    "usage: tripod COMMAND\n"
-    "  run --config FILE [--section.key=value ...]     run this board\n"
-    "  supervise [--config FILE] [--listen IP]         the same, with the management API\n"
-    "  check-config FILE [--no-files] [--section.key=value ...]\n"
-    "                                                  say what is wrong with a configuration;\n"
-    "                                                  --no-files: without the files that it "
-    "names\n"
-    "  init --dir DIR --address IP/PREFIX[,IP/PREFIX...] [--boards N] [--gateway IP]\n"
-    "       [--nameservers IP,...] [--ntp-servers NAME,...] [--names NAME,...]\n"
-    "       [--service-cidr 10.96.0.0/16] [--token tripod] [--signers N]\n"
-    "       [--virtual-ip IP] [--load-balancer-pool FIRST-LAST,...] [--encrypt-secrets] [--pods]\n"
-    "                                                  make what the cards of a new cluster need;\n"
-    "                                                  the first N boards (all) hold the keys of\n"
-    "                                                  the authorities, and sign; IP is the\n"
-    "                                                  address of whichever board balances;\n"
-    "                                                  --pods: the boards run pods themselves\n"
-    "  pki init --dir DIR --board NAME=IP[,NAME=IP...] [--service-cidr 10.96.0.0/16]\n"
-    "           [--names NAME,...] [--lifetime 8760h]  make authorities and certificates\n"
-    "  pki update-key --dir DIR                        make the key that signs updates\n";
-constexpr std::string_view usage_end =
-    "  completion SHELL                                print the script for bash, zsh or fish\n"
-    "  version                                         print the version\n"
-    "  help [COMMAND]                                  this, or what is about one command\n";
-
-constexpr std::string_view about_kubeconfig =
-    "Without --kubeconfig: the files that KUBECONFIG lists, else admin.conf, else "
-    "~/.kube/config.\n--context NAME "
-    "chooses a context.\n";
-
-std::string whole_usage() {
-  return std::format("{}{}{}{}{}{}{}{}{}{}{}", usage, install_usage, api_usage, address_usage,
-                     image_usage, reset_usage, snapshot_usage, update_usage, manage::usage(),
-                     usage_end, about_kubeconfig);
-}
-
-/// The commands of the usage, each once, and where to read on.
-std::string hint_of_help() {
-  const std::string whole = whole_usage();
-  std::vector<std::string_view> names;
-  for (const auto part : std::views::split(whole, '\n')) {
-    std::string_view line(part.begin(), part.end());
-    if (!line.starts_with("  ") || line.starts_with("   ")) continue;
-    line.remove_prefix(2);
-    const std::string_view name = line.substr(0, line.find(' '));
-    if (!std::ranges::contains(names, name)) names.push_back(name);
-  }
-  return std::format("commands: {}; `tripod help COMMAND` shows one, `tripod help` all\n",
-                     join(names, ", "));
-}
-
-/// Of one command: its entries, a line that begins with two blanks and those below it that are
-/// indented further. Empty if there is none such.
-std::string usage_of(std::string_view command) {
-  const std::string whole = whole_usage();
-  std::string out;
-  bool inside = false;
-  for (const auto part : std::views::split(whole, '\n')) {
-    const std::string_view line(part.begin(), part.end());
-    const bool goes_on = line.starts_with("   ");
-    if (!goes_on) inside = line.starts_with(std::format("  {} ", command));
-    if (inside) out += std::format("{}\n", line);
-  }
-  if (out.empty()) return "";
-  return std::format("usage: tripod ...\n{}{}", out,
-                     out.contains("--kubeconfig") ? about_kubeconfig : "");
-}
 
 void print(std::FILE* to, std::string_view text) {
   std::fwrite(text.data(), 1, text.size(), to);

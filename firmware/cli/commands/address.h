@@ -10,13 +10,11 @@
 namespace tripod::cli {
 
 inline constexpr std::string_view address_usage =
-    "  address show [--kubeconfig admin.conf]          which address all boards share, if any, "
-    "and\n"
-    "                                                  which of them has it\n"
+    "  address show [--kubeconfig admin.conf]          show the virtual IP and its holder\n"
     "  address set IP[,IP...] [--kubeconfig admin.conf]\n"
-    "                                                  a new one, at once and without a restart;\n"
-    "                                                  the kubeconfig names it then\n"
-    "  address remove [--kubeconfig admin.conf]        gives it up\n";
+    "                                                  change the virtual IP without a restart,\n"
+    "                                                  and update the kubeconfig\n"
+    "  address remove [--kubeconfig admin.conf]        remove the virtual IP\n";
 
 /// What to print on success; runs the loop while it lasts.
 Result<std::string> address_command(linux_os::Machine& machine,

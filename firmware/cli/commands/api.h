@@ -24,14 +24,14 @@ inline constexpr std::string_view api_usage =
     "                                                  tripod.ini, or with --board as that "
     "board's\n"
     "                                                  whole file; --nodes: kubelets, not boards\n"
-    "  token list [--kubeconfig admin.conf]            the tokens that there are\n"
-    "  token delete ID [--kubeconfig admin.conf]       ends one before its time\n"
+    "  token list [--kubeconfig admin.conf]            list the tokens\n"
+    "  token delete ID [--kubeconfig admin.conf]       revoke a token\n"
     "  token new-key [--kubeconfig admin.conf]         a new key signs tokens of service\n"
-    "                                                  accounts; older tokens go on\n"
+    "                                                  accounts; older tokens stay valid\n"
     "  board remove NAME [--force] [--kubeconfig admin.conf]\n"
     "                                                  takes a board out of the cluster\n"
-    "  secrets rewrite [--kubeconfig admin.conf]       encrypts anew what etcd has by an old key,\n"
-    "                                                  or by none\n";
+    "  secrets rewrite [--kubeconfig admin.conf]       re-encrypt objects stored with an old key\n"
+    "                                                  or unencrypted\n";
 
 /// What to print on success; runs the loop while it lasts. `command` is "token", "board" or
 /// "secrets".

@@ -17,7 +17,7 @@ inline constexpr std::string_view image_usage =
     "                                                  other nodes copy the images from them\n"
     "  image pull NAME [--registry NAME=URL[,...]] [--pull-secret FILE] [--cacert FILE] [--dir "
     "DIR]\n"
-    "                                                  fetch an image; --registry: the place of a\n"
+    "                                                  fetch an image; --registry: the URL of a\n"
     "                                                  mirror, or of a registry without TLS;\n"
     "                                                  --pull-secret: Docker's config.json\n"
     "  image list [--dir DIR]                          names, ids and sizes\n"

@@ -12,7 +12,7 @@ namespace tripod::cli {
 
 inline constexpr std::string_view install_usage =
     "  install FOLDER [--root DIR]                     make this machine the board whose FOLDER\n"
-    "                                                  `tripod init` made, as home/board-1;\n"
+    "                                                  `tripod init` made, e.g. home/board-1;\n"
     "                                                  DIR: a mounted system, instead of /\n"
     "  install --unclaimed [--root DIR]                let `tripod adopt` claim this machine\n";
 

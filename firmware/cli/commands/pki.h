@@ -1,6 +1,6 @@
 #pragma once
 // `tripod pki init`: the two authorities and every certificate of a cluster, in one folder.
-// config/README.md has the table.
+// docs/certificates.md has the table.
 
 #include <chrono>
 #include <span>

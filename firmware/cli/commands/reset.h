@@ -12,11 +12,11 @@ namespace tripod::cli {
 
 inline constexpr std::string_view reset_usage =
     "  reset --config FILE [--yes] [--force] [--keep-pki]\n"
-    "                                                  takes this board, which does not run, out "
-    "of\n"
-    "                                                  its cluster, ends its pods and removes its\n"
-    "                                                  data, but for volumes of claims; --force:\n"
-    "                                                  even if the others cannot be told\n";
+    "                                                  remove this stopped board from its "
+    "cluster,\n"
+    "                                                  and delete its pods and data, but not its\n"
+    "                                                  volumes; --force: even if the cluster is\n"
+    "                                                  unreachable\n";
 
 /// What to print on success; prints what will go, and asks on standard input unless --yes.
 Result<std::string> reset_command(linux_os::Machine& machine,

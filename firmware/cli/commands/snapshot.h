@@ -12,17 +12,14 @@ namespace tripod::cli {
 
 inline constexpr std::string_view snapshot_usage =
     "  snapshot save FILE --endpoints URL [--cacert FILE --cert FILE --key FILE]\n"
-    "                                                  the state of a running member as a file\n"
-    "  snapshot status FILE [-w simple|json|table]     hash, revision, keys and size of such a "
-    "file\n"
+    "                                                  save a snapshot of a running member\n"
+    "  snapshot status FILE [-w simple|json|table]     show its hash, revision, keys and size\n"
     "  snapshot restore FILE --data-dir DIR --name NAME --initial-cluster NAME=URL[,...]\n"
     "      [--initial-cluster-token tripod] [--initial-advertise-peer-urls URL[,...]] "
     "[--skip-hash-check]\n"
-    "      [--bump-revision N --mark-compacted]        the data directory of a new cluster's "
-    "member\n"
+    "      [--bump-revision N --mark-compacted]        write a new member's data directory\n"
     "  snapshot import FILE --from URL[,URL...] [--cacert FILE --cert FILE --key FILE]\n"
-    "                                                  a running etcd's keys and leases as such a "
-    "file\n";
+    "                                                  make a snapshot from a running etcd\n";
 
 /// What to print on success; runs the loop while it lasts. `invalid` for wrong usage.
 Result<std::string> snapshot_command(linux_os::Machine& machine,

@@ -13,8 +13,7 @@ namespace tripod::cli {
 inline constexpr std::string_view update_usage =
     "  update FILE [--kubeconfig admin.conf] [--boards IP[:6444],...]\n"
     "                                                  update boards, one after another, the "
-    "leader "
-    "last;\n"
+    "leader last;\n"
     "                                                  all that the cluster names, or these\n"
     "  update status [--kubeconfig admin.conf] [--boards IP[:6444],...]\n"
     "                                                  what boards run, and how their last update "
@@ -24,8 +23,7 @@ inline constexpr std::string_view update_usage =
     "                                                  sign a boot slot's image, as tools/image "
     "does\n"
     "  update-file show FILE [--key update.pub]        what an update file holds, and whether it "
-    "is "
-    "whole\n";
+    "is intact\n";
 
 /// What to print on success; runs the loop while it lasts. `invalid` for wrong usage.
 Result<std::string> update_command(linux_os::Machine& machine,

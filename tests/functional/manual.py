@@ -1,0 +1,30 @@
+"""The manual agrees with the product."""
+
+import re
+
+import docs_command
+from harness import ROOT, run, tripod_cluster
+
+CLUSTER = False
+
+
+def test_generated_pages_are_current(t):
+    for path, generate in docs_command.PAGES.items():
+        assert (ROOT / path).read_text() == generate(), f"{path} is out of date: run tools/docs"
+
+
+def test_every_setting_is_listed(t):
+    offered = set(re.findall(r"(?m)^(\w[\w-]*)\.(.*)", run([tripod_cluster.program("tripod"), "__complete", "config", "set"]).out))
+    assert offered == set(docs_command.settings())
+
+
+def test_examples_name_only_commands_flags_and_settings_that_exist(t):
+    usage, settings, checked = docs_command.commands_page(), docs_command.settings(), 0
+    for page in [ROOT / "README.md", *(ROOT / "docs").glob("*.md")]:
+        blocks = "".join(re.findall(r"(?ms)^```.*?^```", page.read_text())).replace("\\\n", "")
+        for line in re.findall(r"(?m)^tripod ([^#|\n]*)", blocks):
+            rows = "".join(row for name, row in re.findall(r"(?m)^\| `(.*?)` (.*)", usage) if f"{line} ".startswith(f"{name} "))
+            assert rows and set(re.findall(r"--[\w-]+", line)) <= set(re.findall(r"--[\w-]+", rows)), (page.name, line)
+            assert set(re.findall(r"[ \[](\w[\w-]*)\.([\w-]+)=", line.partition(" --")[0])) <= set(settings), (page.name, line)
+            checked += 1
+    assert checked > 40
