@@ -11,7 +11,7 @@ groups:
           summary: "{{ $labels.instance }} does not answer"
           description: >-
             Look at its power, its cable and its screen. The cluster works while most boards are there. A board that will not come
-            back: `tripod board remove {{ $labels.instance }}`.
+            back: `tripod board replace {{ $labels.instance }}`.
 
       - alert: RestartsOften
         expr: resets(process_cpu_seconds_total{job="kubernetes-apiserver"}[1h]) >= 3

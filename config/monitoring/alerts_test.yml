@@ -23,7 +23,7 @@ tests:
               summary: board-3 does not answer
               description: >-
                 Look at its power, its cable and its screen. The cluster works while most boards are there. A board that will not come
-                back: `tripod board remove board-3`.
+                back: `tripod board replace board-3`.
       - eval_time: 14m
         alertname: ApiserverDown
 

@@ -19,7 +19,7 @@ struct Text {
 constexpr Text texts[] = {
     {Kind::board_gone, "BoardGone", "warning", "does not answer the other boards",
      "Look at its power, its cable and its screen. The cluster works while most boards are there. "
-     "A board that will not come back: tripod board remove."},
+     "A board that will not come back: tripod board replace."},
     {Kind::no_quorum, "NoQuorum", "critical", "The cluster has no leader: too few boards are there",
      "Nothing can be changed until most of the boards run and reach one another. Bring one back; "
      "pods go on meanwhile."},

@@ -221,6 +221,14 @@ def test_a_kubeconfig_is_found_as_kubectl_finds_it(t):
     assert done.code == 1 and "/no/such.conf" in done.err, done
 
 
+def test_commands_say_when_they_do_nothing_to_the_cluster(t):
+    env = {"KUBECONFIG": str(t.cluster.admin_conf)}
+    pull = [t.cluster.binary, "image", "pull", "127.0.0.1:1/web", "--registry", "malformed"]  # fails before it opens a store
+    assert "on this machine; KUBECONFIG is ignored" in run(pull, env=env, check=False).err
+    assert "KUBECONFIG" not in run([*pull, "--dir", t.folder], env=env, check=False).err
+    assert "encryption is off" in run([t.cluster.binary, "secrets", "rewrite"], env=env).out
+
+
 def line_with(text, start):
     return next(n for n, line in enumerate(text.splitlines(), 1) if line.startswith(start))
 

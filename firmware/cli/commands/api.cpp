@@ -286,6 +286,10 @@ Task<Result<std::string>> rewrite_secrets(Session session) {
     objects += json::get_int(done, "objects").value_or(0);
     if (json::get_bool(done, "complete")) break;
   }
+  if (objects == 0) {
+    co_return "0 objects rewritten: all have the current key, or encryption is off; see "
+              "`tripod config get apiserver.encryption-provider-config`\n";
+  }
   co_return std::format(
       "{} object{} encrypted anew; what etcd has by an old key is gone with its history, in ten "
       "minutes\n",

@@ -1,6 +1,7 @@
 #include "firmware/cli/commands/image.h"
 
 #include <algorithm>
+#include <cstdio>
 #include <format>
 
 #include "firmware/cli/arguments.h"
@@ -106,6 +107,13 @@ Result<std::string> image_command(linux_os::Machine& machine,
       .prefer_chacha20 = !linux_os::Machine::has_aes_instructions(),
       .unpack_memory_bytes = std::size_t{1} << archive::ZstdReader::window_bits_max};
   options.folder = flags.get("dir", options.folder);
+  if (!flags.has("dir") && !world.board.environment("KUBECONFIG").empty()) {
+    const std::string warning = std::format(
+        "tripod: warning: this uses {} on this machine; KUBECONFIG is ignored. "
+        "`tripod image import FILE --kubeconfig FILE` sends images to a cluster\n",
+        options.folder);
+    std::fputs(warning.c_str(), stderr);
+  }
   options.authorities_file = flags.get("cacert", options.authorities_file);
   if (flags.has("registry")) options.registries.push_back(TRY(read_place(flags.get("registry"))));
   linux_os::DirectoryTrees trees;

@@ -10,8 +10,8 @@
 namespace tripod::cli {
 
 inline constexpr std::string_view image_usage =
-    "  image import FILE [--dir DIR]                   take the images of an archive, as\n"
-    "                                                  `docker save` or `podman save` write it\n"
+    "  image import FILE [--dir DIR]                   import an archive of `docker save` or\n"
+    "                                                  `podman save` on this machine\n"
     "  image import FILE --kubeconfig admin.conf [--nodes NAME,...]\n"
     "                                                  the same on the nodes of a cluster (all);\n"
     "                                                  other nodes copy the images from them\n"

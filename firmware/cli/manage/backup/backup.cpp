@@ -69,7 +69,7 @@ Task<Result<Backup>> capture_cluster(Context* context, const Cluster* cluster) {
     if (const auto board = cluster->find(member.address))
       profile = co_await fetch_profile(context, *board);
     if (!profile || !management::identity_in(*profile)) {
-      progress(std::format("warning: {} gives no valid settings; derived from those of {}",
+      progress(std::format("warning: {} is down or has invalid settings; derived from those of {}",
                            member.name, source->name));
       profile = derive_profile(*context, model, member, authorities);
     }

@@ -75,8 +75,8 @@ Result<Volume> find_volume(const Volumes& volumes, std::string_view wanted) {
   if (names.size() > 1)
     return refuse("several volumes were made for {}; name one of {}", wanted, join(names, ", "));
   return fail(ErrorCode::not_found,
-              std::format("no replicated volume is bound to \"{}\"; expected NAMESPACE/CLAIM as in "
-                          "`tripod volume list`",
+              std::format("no replicated volume is bound to \"{}\"; expected NAMESPACE/CLAIM of a "
+                          "Bound claim of the class `replicated`, as in `tripod volume list`",
                           wanted));
 }
 
