@@ -12,6 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstring>
 #include <set>
 
@@ -494,7 +495,13 @@ void Keeper::await_terminal(const std::string& folder) {
 }
 
 void Keeper::reap() {
-  for (const ChildEnd& end : reap_children()) {
+  std::vector<ChildEnd> ends = reap_children();
+  // Runtimes go last: runtime_ended() needs the exit code of a container that was reaped with it.
+  std::ranges::stable_partition(ends, [&](const ChildEnd& end) {
+    return std::ranges::none_of(
+        kept_, [&](const auto& entry) { return entry.second->runtime == end.pid; });
+  });
+  for (const ChildEnd& end : ends) {
     const int code = end.signal != 0 ? 128 + end.signal : end.exit_code;
     const auto found = std::ranges::find_if(kept_, [&](const auto& entry) {
       return entry.second->runtime == end.pid || entry.second->process == end.pid;
