@@ -1,6 +1,9 @@
 #include "firmware/controllers/garbage/namespace.h"
 
+#include <algorithm>
+
 #include "firmware/kube/client/pager.h"
+#include "firmware/kube/values/seconds.h"
 #include "platform/base/text.h"
 
 namespace tripod::controllers {
@@ -9,13 +12,24 @@ namespace {
 using kube::ApiResult;
 
 constexpr std::string_view finalizer = "kubernetes";
-constexpr std::chrono::seconds look_again{1};
+constexpr Duration poll_interval_min = std::chrono::seconds(1);
+constexpr Duration poll_interval_max = std::chrono::seconds(10);
+// A namespace takes requests for every kind. As upstream, they have a higher rate limit of their
+// own, so that the other controllers do not wait behind them.
+constexpr int rate_limit_factor = 20;
 
 bool has_spec_finalizer(const json::Value& object) {
   const json::Array* all = json::get_array(object, "spec", "finalizers");
   return all && std::ranges::any_of(*all, [](const json::Value& each) {
            return json::as_string(each) == finalizer;
          });
+}
+
+/// Grows with the time since the deletion: a finalizer may hold a namespace for good.
+Duration poll_interval(const json::Value& object, WallTime now) {
+  const WallTime since = kube::time_at(object, {"metadata", "deletionTimestamp"}).value_or(now);
+  return std::clamp<Duration>(kube::time_between(since, now) / 10, poll_interval_min,
+                              poll_interval_max);
 }
 
 /// "pods has 2 resource instances, secrets has 1 resource instances", as upstream words it.
@@ -46,7 +60,8 @@ struct NamespaceController::Emptied {
 
 NamespaceController::NamespaceController(Hub& hub)
     : Controller(hub, "namespace", "namespace-controller"),
-      namespaces_(hub.informer(kube::resources::namespaces).store()) {
+      namespaces_(hub.informer(kube::resources::namespaces).store()),
+      client_(hub.client().with_own_rate_limit(rate_limit_factor)) {
   namespaces_.add_handler([this](const kube::Change& change) {
     if (change.now && kube::is_deleting(*change.now))
       queue().add(std::string(kube::name_of(*change.now)));
@@ -59,13 +74,18 @@ Task<NamespaceController::Emptied> NamespaceController::empty(std::string ns,
   result.undiscovered = discovery->missing();
   for (const Discovery::Kind& kind : discovery->kinds()) {
     if (!kind.resource.namespaced || !kind.can("list") || !kind.can("delete")) continue;
+    const auto make_pager = [&] {
+      return kube::Pager(client_, kind.resource, ns, {.limit = 500, .metadata_only = true});
+    };
+    if (kube::Pager before = make_pager(); co_await before.next() && before.items().empty())
+      continue;
     if (kind.can("deletecollection")) {
-      auto removed = co_await hub().client().remove_collection(
-          kind.resource, ns, {.propagation_policy = "Background"});
+      auto removed = co_await client_.remove_collection(kind.resource, ns,
+                                                        {.propagation_policy = "Background"});
       if (!removed && !removed.error().is_not_found())
         result.failures.push_back(removed.error().message);
     }
-    kube::Pager pager(hub().client(), kind.resource, ns, {.limit = 500, .metadata_only = true});
+    kube::Pager pager = make_pager();
     const auto left = co_await pager.next();  // the first page is enough
     if (!left) {
       if (!left.error().is_not_found()) result.failures.push_back(left.error().message);
@@ -75,8 +95,8 @@ Task<NamespaceController::Emptied> NamespaceController::empty(std::string ns,
     result.remaining[kind.resource.group_resource()] = static_cast<int>(pager.items().size());
     for (const json::Value& item : pager.items()) {
       if (!kind.can("deletecollection") && !kube::is_deleting(item)) {
-        (void)co_await hub().client().remove(kind.resource, ns, std::string(kube::name_of(item)),
-                                             {.uid = std::string(kube::uid_of(item))});
+        (void)co_await client_.remove(kind.resource, ns, std::string(kube::name_of(item)),
+                                      {.uid = std::string(kube::uid_of(item))});
       }
       if (const json::Array* holders = json::get_array(item, "metadata", "finalizers")) {
         for (const json::Value& holder : *holders)
@@ -118,20 +138,21 @@ Task<ApiResult<>> NamespaceController::report(json::Value object, Emptied emptie
       "All content-preserving finalizers finished");
   if (json::equal_semantic(json::find(before, "status"), json::find(object, "status")))
     co_return ApiResult<>{};
-  CO_TRY(co_await hub().client().update_status(kube::resources::namespaces, std::move(object)));
+  CO_TRY(co_await client_.update_status(kube::resources::namespaces, std::move(object)));
   co_return ApiResult<>{};
 }
 
 Task<ApiResult<>> NamespaceController::sync(std::string key) {
-  auto live = co_await hub().client().get(kube::resources::namespaces, {}, key);
+  auto live = co_await client_.get(kube::resources::namespaces, {}, key);
   if (!live && live.error().is_not_found()) co_return ApiResult<>{};
   if (!live) co_return std::unexpected(live.error());
   if (!kube::is_deleting(*live) || !has_spec_finalizer(*live)) co_return ApiResult<>{};
-  auto discovery = CO_TRY(co_await Discovery::ask(&hub().client(), &hub().names()));
+  auto discovery = CO_TRY(co_await Discovery::ask(&client_, &hub().names()));
   Emptied emptied = co_await empty(key, discovery.get());
   if (!emptied.done()) {
+    const Duration interval = poll_interval(*live, hub().clock().wall_now());
     auto reported = co_await report(std::move(*live), std::move(emptied));
-    queue().add_after(key, look_again);
+    queue().add_after(key, interval);
     if (!reported && !reported.error().is_conflict()) co_return reported;
     co_return ApiResult<>{};
   }
@@ -141,7 +162,7 @@ Task<ApiResult<>> NamespaceController::sync(std::string key) {
   }
   json::set(*live, {"spec", "finalizers"}, json::Value(std::move(kept)));
   auto finalized =
-      co_await hub().client().update(kube::resources::namespaces, std::move(*live), "finalize");
+      co_await client_.update(kube::resources::namespaces, std::move(*live), "finalize");
   if (!finalized && !finalized.error().is_not_found()) co_return std::unexpected(finalized.error());
   co_return ApiResult<>{};
 }

@@ -18,6 +18,7 @@ class NamespaceController final : public Controller {
   Task<kube::ApiResult<>> report(json::Value object, Emptied emptied);
 
   kube::Store& namespaces_;
+  kube::Client client_;
 };
 
 }  // namespace tripod::controllers

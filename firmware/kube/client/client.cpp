@@ -134,6 +134,13 @@ Client::Client(http::Transport& transport, os::Clock& clock, Options options)
       options_(std::move(options)),
       limiter_(options_.requests_per_second, options_.burst) {}
 
+Client Client::with_own_rate_limit(int factor) const {
+  Options options = options_;
+  options.requests_per_second *= factor;
+  options.burst *= factor;
+  return {transport_, clock_, std::move(options)};
+}
+
 http::RequestHead Client::head_of(const Request& request) const {
   http::RequestHead head{.method = request.method,
                          .path = request.path,

@@ -101,6 +101,8 @@ class Client {
   };
 
   Client(http::Transport& transport, os::Clock& clock, Options options);
+  /// The same client with a rate limiter of its own, whose rate and burst are `factor` times these.
+  Client with_own_rate_limit(int factor) const;
 
   Task<ApiResult<json::Value>> get(Resource resource, std::string ns, std::string name);
   /// One page: the whole List object. Use a Pager (pager.h) for what users can make large.

@@ -243,6 +243,42 @@ TEST_F(GarbageTest, namespace_is_emptied_then_goes) {
   EXPECT_FALSE(has("serviceaccounts", "default"));
 }
 
+json::Value terminating_namespace(std::string_view name, WallTime since) {
+  return GarbageTest::parse(std::format(R"({{"metadata":{{"name":"{}","deletionTimestamp":"{}"}},
+      "spec":{{"finalizers":["kubernetes"]}},"status":{{"phase":"Terminating"}}}})",
+                                        name, to_rfc3339(since)));
+}
+
+TEST_F(GarbageTest, namespaces_are_deleted_beyond_the_rate_limit_of_other_controllers) {
+  Config config = patient();
+  config.requests_per_second = 5;
+  config.burst = 100;
+  start("a", config);
+  loop.run_for(60s);
+  api.writes.clear();
+  for (int i = 0; i < 40; ++i)
+    api.put("namespaces", terminating_namespace(std::format("old-{}", i), loop.wall_now()));
+  EXPECT_TRUE(loop.run_until([&] { return api.list("namespaces").empty(); }, 5s));
+  for (const std::string& write : api.writes)
+    EXPECT_FALSE(write.starts_with("DELETE ")) << "nothing was there to delete: " << write;
+}
+
+TEST_F(GarbageTest, namespace_that_is_held_for_long_is_polled_less_often) {
+  put("configmaps", "held");
+  api.modify("configmaps", "default/held",
+             [](json::Value& object) { kube::add_finalizer(object, "example.com/hold"); });
+  api.put("namespaces", terminating_namespace("default", loop.wall_now()));
+  start();
+  loop.run_for(120s);
+  int polls = 0;
+  api.intercept = [&](const http::RequestHead& head) {
+    polls += head.path == "/api/v1/namespaces/default" ? 1 : 0;
+    return 0;
+  };
+  loop.run_for(100s);
+  EXPECT_NEAR(polls, 10, 1);
+}
+
 TEST_F(GarbageTest, default_service_account_and_root_certificate_come_back) {
   api.put("namespaces", parse(R"({"metadata":{"name":"default"},"status":{"phase":"Active"}})"));
   Config config;
