@@ -18,10 +18,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "the server of {{ $labels.instance }} was started anew {{ $value }} times in an hour"
+          summary: "the server of {{ $labels.instance }} was restarted {{ $value }} times in an hour"
           description: >-
-            Its last words are in `/var/lib/tripod/board/crashes`, and on the screen. Damaged data do not mend: remove the board, give
-            it a new card, and let it join anew.
+            `tripod logs BOARD --previous` shows its last crash. If its data are damaged, give it a new card and run
+            `tripod board replace BOARD`.
 
       - alert: NoLeader
         expr: etcd_server_has_leader == 0
@@ -76,8 +76,8 @@ groups:
         annotations:
           summary: "the disk of {{ $labels.instance }} takes {{ $value | humanizeDuration }} for a write"
           description: >-
-            Worn or cheap cards become slow before they die. Give the board another card, better a disk: remove it, and let it join
-            anew.
+            Worn or cheap cards become slow before they die. Give the board another card, or better an SSD, and run
+            `tripod board replace BOARD`.
 
       - alert: DifferentHistories
         expr: tripod_etcd_history_conflicts > 0

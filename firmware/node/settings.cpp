@@ -22,7 +22,7 @@ Result<apiserver::WebhookServer> read_webhook(os::Storage& storage, const std::s
   kube::Kubeconfig config = TRY(kube::Kubeconfig::load(storage, std::span(&file, 1)));
   if (config.certificate_authority_data.empty()) {
     return fail(ErrorCode::invalid,
-                "expected certificate-authority of the cluster: who vouches for the webhook");
+                "expected certificate-authority of the cluster: the webhook's CA");
   }
   https::Url url = TRY(https::parse_url(config.server));
   return apiserver::WebhookServer{

@@ -159,7 +159,7 @@ Task<Result<Caller>> Preparation::token_caller() {
   if (*pin != config_.join_ca_hash) {
     co_return fail(ErrorCode::denied,
                    std::format("{}: the authority of {} has {}: this is another cluster, or "
-                               "somebody is in between",
+                               "a man-in-the-middle attack",
                                config_.where(&config_.join_ca_hash), config_.join, *pin));
   }
   auto proven = CO_TRY(calling_context(world_, info.authority_pem));
@@ -232,7 +232,7 @@ Result<> Preparation::keep_encryption(std::string_view text) {
   if (file.empty()) {
     return fail(ErrorCode::invalid,
                 std::format("{}: this cluster encrypts its Secrets; expected where to keep the "
-                            "keys, as /var/lib/tripod/pki/encryption.yaml",
+                            "keys, for example /var/lib/tripod/pki/encryption.yaml",
                             config_.where(&file)));
   }
   return write(file, text, private_mode);
