@@ -137,7 +137,7 @@ def catch_up_part(options):
     if options.behind_revisions:
         entries, value_bytes = options.behind_revisions, 256
         what = f"{entries:,} revisions of 256 B"
-    table = Table(SIDES, "Behind", "what", [("seconds", "seconds", "{:.2f}"), ("resident MiB at most", "resident", "{:.0f}"),
+    table = Table(SIDES, "Catch-up and snapshot", "what", [("seconds", "seconds", "{:.2f}"), ("resident MiB at most", "resident", "{:.0f}"),
                                      ("MiB written", "written", "{:.0f}")])
     for number, side in in_turn(SIDES, min(options.rounds, 2)):
         with Members(side, options.dir, 0, options.first) as members:
