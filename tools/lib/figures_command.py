@@ -65,7 +65,7 @@ class Figures:
             cluster.wait_ready(60)
             harness = Harness(cluster, folder)
             stack.enter_context(harness.cleanups)
-            for part in (self.idle, self.loaded, self.starts, self.failovers, self.kinds):
+            for part in (self.idle, self.loaded, self.starts, self.failovers, self.namespaces, self.kinds):
                 if only in ("", part.__name__):
                     part(cluster, harness)
 
@@ -135,6 +135,21 @@ class Figures:
             cluster.board(holder).start()
             cluster.wait_ready(60)
 
+    def namespaces(self, cluster, _):
+        api = Api(cluster.tls(), cluster.board(1).address, tripod_cluster.API_PORT)
+        paths = [f"/api/v1/namespaces/brief-{number}" for number in range(500)]
+        for path in paths:
+            api.must("POST", "/api/v1/namespaces", {"metadata": {"name": path.rpartition("/")[2]}})
+        wait_for("they have their ConfigMap", lambda: api.get(f"{paths[-1]}/configmaps/kube-root-ca.crt")[0] == 200, 120)
+        begin, cpu = time.monotonic(), sum(cpu_seconds(b.pid()) for b in cluster.boards)
+        for path in paths:
+            api.must("DELETE", path)
+        for path in paths:
+            wait_for(f"{path} is gone", lambda p=path: api.get(p)[0] == 404, 900)
+        cpu = sum(cpu_seconds(b.pid()) for b in cluster.boards) - cpu
+        self.add("500 namespaces deleted", f"{time.monotonic() - begin:.0f} s, with {cpu:.0f} s of CPU on all boards")
+        api.close()
+
     def kinds(self, cluster, _):
         """Of boards that have just started, with and without them."""
         bare = self.after_start(cluster)
@@ -175,7 +190,7 @@ class Figures:
 def main():
     parser = argparse.ArgumentParser(prog="tools/figures", description=__doc__)
     parser.add_argument("--seconds", type=int, default=60, help="of each idle measurement")
-    parser.add_argument("--only", default="", choices=["idle", "loaded", "starts", "failovers", "kinds"], help="one part")
+    parser.add_argument("--only", default="", choices=["idle", "loaded", "starts", "failovers", "namespaces", "kinds"], help="one part")
     options = parser.parse_args()
     figures = Figures(options.seconds)
     with tempfile.TemporaryDirectory(prefix="tripod-figures-") as folder:
