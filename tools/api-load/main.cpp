@@ -15,6 +15,7 @@ namespace tripod::load {
 namespace {
 
 constexpr std::size_t answer_bytes_max = 256 * 1024 * 1024;
+constexpr std::size_t list_head_bytes = 4096;
 constexpr std::chrono::seconds preparation_max{120};
 constexpr std::chrono::milliseconds relist_backoff{800};
 constexpr std::string_view name_space = "api-load";
@@ -121,10 +122,16 @@ class Run {
     http::RequestHead head{.method = "GET",
                            .path = std::format("/api/v1/namespaces/{}/pods", name_space),
                            .query = std::move(query)};
-    const auto list =
-        CO_TRY(co_await http::fetch(*connection, std::move(head), {}, answer_bytes_max));
-    std::string version = resource_version_of(list.body);
-    if (version.empty()) co_return fail(ErrorCode::unavailable, list.body.substr(0, 500));
+    const auto call = CO_TRY(co_await connection->open(std::move(head), Bytes()));
+    CO_TRY(co_await call->head());
+    Bytes beginning;  // a thousand watchers may list everything at once
+    while (true) {
+      const auto piece = CO_TRY(co_await call->read());
+      if (!piece) break;
+      if (beginning.size() < list_head_bytes) beginning += *piece;
+    }
+    std::string version = resource_version_of(beginning);
+    if (version.empty()) co_return fail(ErrorCode::unavailable, beginning.substr(0, 500));
     co_return version;
   }
 

@@ -179,6 +179,8 @@ def main():
                         crowded.add(crowd[0], side, servers.run_in_crowd(*crowd, options))
                 run = servers.run(what, load, options)
                 table.add(what, side, run)
+                if load[0] in ("create", "patch", "delete") and run["events_each"] < 0.95 * options.watchers:
+                    note(f"  {side}: its watchers got only {run['events_each']:.1f} events a write, so its cost is understated")
                 note(f"  round {number} {side:8} {what:28} {run['throughput']:9,.0f}/s  p99 {run['p99_ms']:7.1f} ms  "
                      f"{run['cpu']:.3f} ms of CPU")
     print(f"{begin:%Y-%m-%d %H:%M} UTC, {os.cpu_count()} cores, load average {load_average:.1f} before; three boards, "
