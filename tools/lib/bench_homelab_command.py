@@ -1,5 +1,5 @@
-"""A home lab on tripod and on the whole of Kubernetes, in turn: three nodes, 100 large CRDs, 60 pods, 30 informers and 10 leader elections.
-Needs root, micromamba and 12 GiB of memory. Takes 30 minutes."""
+"""A home lab on tripod and on the whole of Kubernetes: three nodes, 100 large CRDs, 60 pods, 30 informers and 10 leader elections.
+The two start one after the other, and are then measured idle side by side. Needs root, micromamba and 12 GiB of memory. Takes 20 minutes."""
 
 import argparse
 import collections
@@ -29,26 +29,26 @@ from homelab_machine import Machine  # noqa: E402
 from netlab import Lab, ip  # noqa: E402
 
 SIDES = {"tripod": install_tripod, "original": install_original}
-TIMEOUT, RESTARTS_MAX = 900, 30
+TIMEOUT, RESTARTS_MAX, MEMORY_SAMPLES = 900, 30, 10
 
 
 class Homelab(contextlib.ExitStack):
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, side: str, folder: Path) -> None:
         super().__init__()
-        self.folder, self.home = folder, folder / "home"
+        self.side, self.folder, self.home = side, folder / side, folder / side / "home"
         self.machines: list[Machine] = []
         self.apis: list[Api] = []
-        self.restarts, self.began = 0, 0.0
+        self.restarts = 0
 
-    def prepare(self, side: str) -> None:
-        self.enter_context(pod_lab.inside())
-        network = self.enter_context(Lab(3))
-        run([program("tripod"), "init", "--dir", self.home, "--address", f"{network.addresses[0]}/24", "--boards", "3", "--pods",
+    def prepare(self, network: Lab, hosts: slice) -> None:
+        self.folder.mkdir()
+        names, addresses = network.names[hosts], network.addresses[hosts]
+        run([program("tripod"), "init", "--dir", self.home, "--address", f"{addresses[0]}/24", "--boards", "3", "--pods",
              "--virtual-ip", f"{network.subnet}.10"])
         tls = ssl.create_default_context(cafile=self.home / "pki/ca.crt")
         tls.load_cert_chain(self.home / "pki/admin.crt", self.home / "pki/admin.key")
         image = image_files.Image(pod_lab.busybox_image().layers, {"Cmd": ["/bin/sleep", "1000000"]})  # containerd's sandbox, too
-        for number, (name, address) in enumerate(zip(network.names, network.addresses), 1):
+        for number, (name, address) in enumerate(zip(names, addresses), 1):
             ip("-n", name, "route", "add", "default", "via", f"{network.subnet}.1")
             machine = self.enter_context(Machine(f"board-{number}", address, f"/run/netns/{name}", self.folder))
             machine.boot()
@@ -57,15 +57,18 @@ class Homelab(contextlib.ExitStack):
             self.machines.append(machine)
             self.apis.append(Api(tls, address, API_PORT, 90))
         for machine in self.machines:
-            SIDES[side](machine, self.machines, self.home)
+            SIDES[self.side](machine, self.machines, self.home)
         self.written_bytes()
 
+    def restart_services(self) -> None:
+        """Those that have ended, as systemd would."""
+        self.restarts += sum(machine.start_services() for machine in self.machines)
+        if self.restarts > RESTARTS_MAX:
+            raise RuntimeError(f"{self.side}: services keep ending")
+
     def until(self, what: str, condition: Callable[[], object]) -> None:
-        """Meanwhile, a service that ends is started again."""
         def attempt() -> object:
-            self.restarts += sum(machine.start_services() for machine in self.machines)
-            if self.restarts > RESTARTS_MAX:
-                raise RuntimeError("services keep ending")
+            self.restart_services()
             return condition()
         wait_for(what, attempt, TIMEOUT, 0.25)
 
@@ -93,7 +96,7 @@ class Homelab(contextlib.ExitStack):
 
     def start(self) -> dict[str, float]:
         definitions = [(path, json.dumps(body)) for path, body in workload.definitions()]
-        began = self.began = time.monotonic()
+        began = time.monotonic()
         for machine in self.machines:
             machine.start_services()
         self.until("the nodes are ready", lambda: all(api.get("/readyz")[0] == 200 for api in self.apis) and self.count_ready("nodes") == 3)
@@ -104,32 +107,19 @@ class Homelab(contextlib.ExitStack):
         self.until("the pods are ready", self.watch_until_pods_are_ready)
         end = time.monotonic()
         return {"start to all pods ready, s": end - began, "- until the nodes are ready": nodes - began, "- creating the CRDs": installed - nodes,
-                "- starting the pods": end - installed}
+                "- starting the pods": end - installed, "- restarts of services": self.restarts}
 
-    def idle(self, options: argparse.Namespace) -> dict[str, float]:
+    def start_operators(self) -> None:
         self.create(workload.custom_objects())
-        operators = self.enter_context(Background([peer("operator-load"), self.home / "admin.conf", *(
+        self.operators = self.enter_context(Background([peer("operator-load"), self.home / "admin.conf", *(
             f"https://{self.machines[number % 3].address}:{API_PORT},{project},{project}.example,things0"
             for number, project in enumerate(workload.PROJECTS))]))
-        self.until("the operators are ready", lambda: "ready" in operators.lines or operators.child.poll() is not None)
-        time.sleep(max(60, self.began + options.settle_seconds - time.monotonic()))
-        before = self.incarnations()
-        written, cpu, began = self.written_bytes(), self.cpu_seconds(), time.monotonic()
-        memory: collections.Counter[str] = collections.Counter()
-        for _ in range(10):
-            time.sleep(options.idle_seconds / 10)
-            for machine in self.machines:
-                memory.update({name: size // 10 for name, size in machine.pss_bytes().items()})
-        seconds = time.monotonic() - began
-        figures = {"memory (PSS), MiB": memory.total() / 2**20, "idle CPU, % of a core": 100 * (self.cpu_seconds() - cpu) / seconds,
-                   "written a day, GB": (self.written_bytes() - written) / seconds * 86400 / 1e9}
-        note("  MiB: " + ", ".join(f"{name} {size / 2**20:.0f}" for name, size in memory.most_common()))
-        if operators.child.poll() is not None:
-            raise ClusterError(f"the operators ended: {operators.lines[-5:]}")
-        ended = any(machine.start_services() for machine in self.machines)
-        if ended or self.incarnations() != before or self.count_ready("pods") != workload.PODS:
-            raise ClusterError("a service or a pod failed during the measurement")
-        return figures
+        self.until("the operators are ready", lambda: "ready" in self.operators.lines or self.operators.child.poll() is not None)
+        self.check_operators()
+
+    def check_operators(self) -> None:
+        if self.operators.child.poll() is not None:
+            raise RuntimeError(f"{self.side}: the operators ended: {self.operators.lines[-5:]}")
 
     def incarnations(self) -> list[object]:
         """Changes when a container or tripod's server is restarted."""
@@ -149,15 +139,64 @@ def is_ready(item: workload.Object) -> bool:
     return any((each["type"], each["status"]) == ("Ready", "True") for each in item["status"].get("conditions", []))
 
 
-def measure(side: str, options: argparse.Namespace) -> dict[str, float]:
-    with tempfile.TemporaryDirectory(prefix="tripod-bench-") as folder, Homelab(Path(folder)) as lab:
+class IdleMeasurement:
+    """From its construction to `figures`."""
+
+    def __init__(self, lab: Homelab) -> None:
+        self.lab, self.incarnations = lab, lab.incarnations()
+        self.written, self.cpu, self.began = lab.written_bytes(), lab.cpu_seconds(), time.monotonic()
+        self.memory: collections.Counter[str] = collections.Counter()
+
+    def sample_memory(self) -> None:
+        for machine in self.lab.machines:
+            self.memory.update({name: size // MEMORY_SAMPLES for name, size in machine.pss_bytes().items()})
+
+    def figures(self) -> dict[str, float]:
+        lab, seconds = self.lab, time.monotonic() - self.began
+        figures = {"memory (PSS), MiB": self.memory.total() / 2**20, "idle CPU, % of a core": 100 * (lab.cpu_seconds() - self.cpu) / seconds,
+                   "written a day, GB": (lab.written_bytes() - self.written) / seconds * 86400 / 1e9}
+        note(f"{lab.side}: {figures}; MiB: " + ", ".join(f"{name} {size / 2**20:.0f}" for name, size in self.memory.most_common()))
+        lab.check_operators()
+        ended = any(machine.start_services() for machine in lab.machines)
+        if ended or lab.incarnations() != self.incarnations or lab.count_ready("pods") != workload.PODS:
+            raise ClusterError(f"{lab.side}: a service or a pod failed during the measurement")
+        return figures
+
+
+def measure(labs: list[Homelab], options: argparse.Namespace) -> list[dict[str, float]]:
+    starts = []
+    for lab in labs:
+        settled = time.monotonic() + options.settle_seconds
+        starts.append(lab.start())
+        note(f"{lab.side}: {starts[-1]}")
+    for lab in labs:
+        lab.start_operators()
+    settled = max(settled, time.monotonic() + 60)
+    while time.monotonic() < settled:
+        time.sleep(1)
+        for lab in labs:
+            lab.restart_services()
+            lab.check_operators()
+    measurements = [IdleMeasurement(lab) for lab in labs]
+    for _ in range(MEMORY_SAMPLES):
+        time.sleep(options.idle_seconds / MEMORY_SAMPLES)
+        for measurement in measurements:
+            measurement.sample_memory()
+    return [measurement.figures() | start for measurement, start in zip(measurements, starts)]
+
+
+def run_sides(sides: list[str], options: argparse.Namespace) -> list[dict[str, float]]:
+    with contextlib.ExitStack() as stack:
+        folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="tripod-bench-")))
+        stack.enter_context(pod_lab.inside())
+        network = stack.enter_context(Lab(3 * len(sides)))
+        labs = [stack.enter_context(Homelab(side, folder)) for side in sides]
         try:
-            lab.prepare(side)
-            started = lab.start()
-            note(f"{side}: {started}; {lab.restarts} restarts of services")
-            figures = lab.idle(options) | started
+            for number, lab in enumerate(labs):
+                lab.prepare(network, slice(3 * number, 3 * number + 3))
+            figures = measure(labs, options)
         except (ClusterError, RuntimeError):
-            for machine in lab.machines:
+            for machine in (machine for lab in labs for machine in lab.machines):
                 note("\n".join(f"--- {service.name}\n{service.log_tail(5)}" for service in machine.services))
             raise
     return figures
@@ -168,7 +207,8 @@ def main() -> None:
     choice = parser.add_mutually_exclusive_group()
     choice.add_argument("--only", choices=SIDES, help="one side")
     choice.add_argument("--write", action="store_true", help=bench_page.HELP)
-    parser.add_argument("--settle-seconds", type=int, default=480, help="from the start to the idle measurement")
+    parser.add_argument("--settle-seconds", type=int, default=640,
+                        help="from the later start to the idle measurement; by default, etcd has compacted the history of the start")
     parser.add_argument("--idle-seconds", type=int, default=300, help="with the defaults, it holds one compaction of etcd")
     options = parser.parse_args()
     if options.idle_seconds < 1 or options.settle_seconds < 0:
@@ -180,8 +220,8 @@ def main() -> None:
     for name in ("busybox", "crun", "kubernetes-api", "operator-load", *((*ORIGINAL_PEERS, "cni-plugins", "nft") if "original" in sides else ())):
         peer(name)
     table = Table(sides, "Three nodes together", "figure", [("measured", "value", "{:,.1f}")])
-    for side in sides:
-        for row, value in measure(side, options).items():
+    for side, figures in zip(sides, run_sides(sides, options)):
+        for row, value in figures.items():
             table.add(row, side, {"value": value})
     print(table)
     if options.write:

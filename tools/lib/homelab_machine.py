@@ -22,7 +22,7 @@ class Machine(contextlib.ExitStack):
     def __init__(self, name: str, address: str, network_namespace: str, folder: Path) -> None:
         super().__init__()
         self.name, self.address, self.network_namespace, self.folder = name, address, network_namespace, folder
-        self.disk, self.group = folder / name / "disk", f"tripod-{os.getpid()}-{name}"
+        self.disk, self.group = folder / name / "disk", f"tripod-{os.getpid()}-{folder.name}-{name}"
         self.changes = {("kubelet", "cgroup-root"): f"/{self.group}"}  # for small_machine
         self.services: list[Process] = []
         self.init_pid = ""
