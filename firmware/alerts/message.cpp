@@ -24,7 +24,7 @@ constexpr Text texts[] = {
      "Nothing can be changed until most of the boards run and reach one another. Bring one back; "
      "pods go on meanwhile."},
     {Kind::data_damaged, "DataDamaged", "critical", "has damaged data",
-     "The others have them whole. Remove the board, give it a new card, and let it join anew."},
+     "The other boards have intact copies. Give it a new card, and run: tripod board replace"},
     {Kind::disk_nearly_full, "DiskNearlyFull", "warning", "has little room left on its disk",
      "Writes are refused once it is full. Remove what you do not need, or take a larger card."},
     {Kind::certificate_ends, "CertificateEnds", "warning", "has a certificate that ends soon",

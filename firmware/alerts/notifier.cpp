@@ -97,7 +97,8 @@ Task<bool> Notifier::tell(std::vector<Alert> alerts) {
   const auto sent = co_await post(message(alerts));
   if (!sent) {
     if (sent.error() == ErrorCode::cancelled) co_return false;
-    if (pause_ == Duration()) log_.warn("not told yet", LogField("why", sent.error().message));
+    if (pause_ == Duration())
+      log_.warn("sending alerts failed", LogField("why", sent.error().message));
     pause_ = std::clamp<Duration>(pause_ * 2, std::chrono::seconds(1), pause_max);
     next_try_ = world_.clock.now() + pause_;
     co_return false;
@@ -105,7 +106,7 @@ Task<bool> Notifier::tell(std::vector<Alert> alerts) {
   pause_ = {};
   for (Alert& alert : alerts) {
     const Subject subject = alert.subject();
-    log_.info(alert.ended ? "told that it is over" : "told", LogField("alert", name_of(subject)));
+    log_.info(alert.ended ? "alert resolved" : "alert sent", LogField("alert", name_of(subject)));
     std::erase_if(unnoted_, [&](const Alert& other) { return other.subject() == subject; });
     std::erase(over_, subject);
     if (alert.ended) {

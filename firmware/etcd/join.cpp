@@ -18,7 +18,7 @@ using Found = Result<std::shared_ptr<const ClusterDescription>>;
 /// One round of questions: the first list that has a place for this member, or the best reason why
 /// there is none.
 Task<Found> ask_all(os::World world, Options options, PeerTls tls, ClusterPlan plan) {
-  Error trouble{ErrorCode::unavailable, "initial-cluster names nobody else"};
+  Error trouble{ErrorCode::unavailable, "initial-cluster names no other member"};
   for (const PlannedMember& member : plan.members) {
     if (member.id == plan.self) continue;
     for (const os::Address& address : member.addresses) {

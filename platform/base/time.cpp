@@ -101,7 +101,8 @@ Result<WallTime> parse_rfc3339(std::string_view text) {
   if (!shape || !date.ok() || hour > 23 || minute > 59 || second > 60) {
     return fail(
         ErrorCode::invalid,
-        std::format("\"{}\" is not a time; expected RFC 3339, as 2006-01-02T15:04:05Z", text));
+        std::format("\"{}\" is not a time; expected RFC 3339, for example 2006-01-02T15:04:05Z",
+                    text));
   }
   return WallTime(std::chrono::sys_days(date)) + std::chrono::hours(hour) +
          std::chrono::minutes(minute) + std::chrono::seconds(second) + fraction - offset;

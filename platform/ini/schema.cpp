@@ -199,11 +199,12 @@ std::string expectation(const Setting& setting) {
     case Kind::decimal: return std::format("a number {}", bounds(setting, ""));
     case Kind::duration:
       return std::format("a duration as 10s or 100ms, {}", bounds(setting, "ms"));
-    case Kind::address: return "IP:port, as 127.0.0.1:6443";
-    case Kind::ip: return "an IP address, as 192.168.1.11";
-    case Kind::cidr: return "an IP address and a prefix length, as 10.96.0.0/16";
-    case Kind::addresses: return "a list of IP:port, as 127.0.0.11:6444, 127.0.0.12:6444";
-    case Kind::urls: return "a list of URLs with IP addresses and ports, as https://127.0.0.1:2379";
+    case Kind::address: return "IP:port, for example 127.0.0.1:6443";
+    case Kind::ip: return "an IP address, for example 192.168.1.11";
+    case Kind::cidr: return "an IP address and a prefix length, for example 10.96.0.0/16";
+    case Kind::addresses: return "a list of IP:port, for example 127.0.0.11:6444, 127.0.0.12:6444";
+    case Kind::urls:
+      return "a list of URLs with IP addresses and ports, for example https://127.0.0.1:2379";
     case Kind::path: return "a path";
     case Kind::list:
       return setting.accepts.empty()

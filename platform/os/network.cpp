@@ -65,8 +65,10 @@ std::string Address::to_string() const {
 
 Result<Address> parse_address(std::string_view text) {
   auto wrong = [&] {
-    return fail(ErrorCode::invalid,
-                std::format("\"{}\" is not an address; expected IP:port, as 127.0.0.1:2379", text));
+    return fail(
+        ErrorCode::invalid,
+        std::format("\"{}\" is not an address; expected IP:port, for example 127.0.0.1:2379",
+                    text));
   };
   std::size_t colon = text.rfind(':');
   if (colon == std::string_view::npos || colon == 0) return wrong();

@@ -87,8 +87,7 @@ void Session::send_output() {
 Task<Result<>> Session::handshake() {
   lower_->start(*this);
   if (visitor_ && !visitor_->arrive()) {
-    lower_ended_ =
-        Error{ErrorCode::exhausted, "too many connections that have not shown who they are"};
+    lower_ended_ = Error{ErrorCode::exhausted, "too many unauthenticated connections"};
     co_return std::unexpected(*lower_ended_);
   }
   if (context_->side() == Context::Side::server) CO_TRY(co_await come_in());
@@ -108,7 +107,7 @@ Task<Result<>> Session::come_in() {
   if (arrived_.size() > greeting_bytes_max) {
     arrived_ = {};
     co_return fail(ErrorCode::invalid,
-                   std::format("{} says too much before it is answered", remote().to_string()));
+                   std::format("{} sent too much data before the handshake", remote().to_string()));
   }
   lower_->set_reading(false);
   CO_TRY(co_await visitor_->turn());
@@ -234,7 +233,7 @@ Result<> Session::take_peer(std::uint32_t flags) {
     info_.certificate = describe_peer(*certificate);
   } else if (!door_ || door_->lines().next(remote().ip, world_.clock.now())) {  // it proves nothing
     Logger(world_.log, "tls")
-        .info("certificate does not count", LogField("reason", peer_error(flags).message));
+        .info("client certificate rejected", LogField("reason", peer_error(flags).message));
   }
   return {};
 }
@@ -354,7 +353,7 @@ void Session::decrypt() {
   replied_bytes_ += output_.size();
   if (replied_bytes_ > replied_bytes_max && !broken_) {
     broken_ =
-        Error{ErrorCode::io, std::format("{} makes TLS talk to itself", remote().to_string())};
+        Error{ErrorCode::io, std::format("{} triggers too many TLS replies", remote().to_string())};
   }
   send_output();  // alerts
   if (broken_) {

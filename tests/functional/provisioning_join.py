@@ -134,8 +134,8 @@ def test_a_token_is_an_identity_and_no_more_than_that(t):
 
 def test_bad_lines_are_named(t):
     good = joining_ini(t, t.cluster.board(4))
-    for key, value, expected in (("join", "http://192.168.1.11:6443", "as https://192.168.1.11:6443"),
-                                 ("join-token", "abc", "as abcdef.0123456789abcdef"),
+    for key, value, expected in (("join", "http://192.168.1.11:6443", "for example https://192.168.1.11:6443"),
+                                 ("join-token", "abc", "for example abcdef.0123456789abcdef"),
                                  ("join-ca-hash", "sha256:12", "64 hexadecimal digits"),
                                  ("client-cert-file", None, "expected a file")):
         path = t.write("bad.ini", render_ini(re.sub(rf"(?m)^{key} = .*\n", "", good), {("node", key): value}))
@@ -143,7 +143,7 @@ def test_bad_lines_are_named(t):
         assert done.code != 0 and f"{key}" in done.err and expected in done.err, done
     assert tripod(t, "check-config", t.write("good.ini", good), "--no-files").out.endswith("ok\n")
     done = tripod(t, "token", "create", "--ttl", "soon", check=False)
-    assert done.code != 0 and "--ttl" in done.err and "as 24h" in done.err, done
+    assert done.code != 0 and "--ttl" in done.err and "for example 24h" in done.err, done
     done = tripod(t, "board", "remove", "board-9", "--kubeconfig", t.cluster.admin_conf, check=False)
     assert done.code != 0 and 'no board "board-9"; the members are board-' in done.err, done
 

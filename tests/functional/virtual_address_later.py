@@ -62,11 +62,11 @@ def refuses_bad_addresses(home):
     for address, expected in (
             (f"{subnet}.1", "another machine has"), (f"{subnet}.23", "another machine has|own.*expected one that no board has"),
             ("10.99.1.2", "in none of this board's networks.*/24"), (f"{subnet}.30/16", rf"expected {subnet}.30/24"),
-            (f"{subnet}.255", "broadcast"), ("127.0.0.5", "the network that boards are in"), ("home", "as 192.168.1.10"),
-            (f"{subnet}.30,x", "as 192.168.1.10")):
+            (f"{subnet}.255", "broadcast"), ("127.0.0.5", "the network that boards are in"), ("home", "for example 192.168.1.10"),
+            (f"{subnet}.30,x", "for example 192.168.1.10")):
         done = home.address("set", address, check=False)
         assert done.code != 0 and re.search(expected, done.err), (address, str(done))
-    assert "share no address" in home.address("show").out
+    assert "no virtual IP is set" in home.address("show").out
 
 
 def test_a_cluster_gets_an_address_while_it_runs(t):
@@ -119,7 +119,7 @@ def test_a_cluster_gets_an_address_while_it_runs(t):
     assert home.server() == f"https://{cluster.board(1).address}:{tripod_cluster.BALANCER_PORT}", home.server()
     home.kubectl("get", "cm", "first", "-n", "default")
     t.eventually("nobody answers there", lambda: not is_answered(home.second), 10)
-    assert "share no address" in home.address("show").out
+    assert "no virtual IP is set" in home.address("show").out
     other.kill()
     begin = len(other.log_file.read_text())
     other.start()

@@ -123,10 +123,8 @@ Log::~Log() = default;
 
 void Log::say_short() {
   if (std::exchange(said_short_, true)) return;
-  log_.warn(
-      "the audit log says less for a while: audit-log-maxday is nearly reached. Objects go first, "
-      "then requests that read",
-      LogField("audit-log-maxday", options_.audit_log_maxday));
+  log_.warn("audit-log-maxday is nearly reached: omitting objects, then read requests",
+            LogField("audit-log-maxday", options_.audit_log_maxday));
 }
 
 Level Log::bound(Level wanted, bool changes) {

@@ -33,7 +33,7 @@ json::Value describe_elected(const Call& call, std::string_view name,
   const bool works = renewed && call.render.now < *renewed + patience + skew_max &&
                      !json::get_string(held, "spec", "holderIdentity").empty();
   return works ? describe(call, name, "True", "message", "ok")
-               : describe(call, name, "False", "message", "nobody renews its lease");
+               : describe(call, name, "False", "message", "its lease is not renewed");
 }
 
 /// By name.

@@ -87,9 +87,8 @@ Task<Result<>> wait_for(Session session, std::string address) {
     CO_TRY(co_await async::sleep_for(clock, pause));
   } while (clock.now() < limit);
   co_return fail(ErrorCode::unavailable,
-                 std::format("the boards have been told, but are not all there yet; nothing names "
-                             "the address so far. Expected the same command again, once this is "
-                             "over:\n{}",
+                 std::format("not all boards have applied the address yet, so no kubeconfig was "
+                             "changed. Run the command again once this is fixed:\n{}",
                              trouble));
 }
 
@@ -155,8 +154,8 @@ Task<Result<std::string>> tell_everybody(Session session, bool shared) {
   const std::string url = node::url_of(session.server);
   CO_TRY(co_await publish_server(session, url, shared));
   co_return std::format(
-      "{0} and what nodes are told when they join name {1} now.\n"
-      "Nodes that are there have another one in their kubeconfig; on each:\n"
+      "{0} and cluster-info now name {1}.\n"
+      "On each existing worker node, run:\n"
       "  sed -i 's|server: .*|server: {1}|' /etc/kubernetes/kubelet.conf\n"
       "  systemctl restart kubelet\n",
       session.file, url);
@@ -166,7 +165,7 @@ Task<Result<std::string>> tell_everybody(Session session, bool shared) {
 
 Task<Result<std::string>> show(Session session) {
   const Shared shared = CO_TRY(co_await look(std::move(session)));
-  if (shared.addresses.empty()) co_return "the boards share no address\n";
+  if (shared.addresses.empty()) co_return "no virtual IP is set\n";
   co_return std::format("{}, port {}, at {}\n{}", join(shared.addresses, ", "), shared.port,
                         shared.holder.empty() ? "no board" : shared.holder, shared.troubles);
 }
@@ -195,7 +194,7 @@ Task<Result<node::EtcdServer>> find_other(Session session, Shared shared) {
 
 Task<Result<std::string>> give_up(Session session) {
   const Shared shared = CO_TRY(co_await look(session));
-  if (shared.addresses.empty()) co_return "the boards share no address\n";
+  if (shared.addresses.empty()) co_return "no virtual IP is set\n";
   if (std::ranges::contains(shared.addresses, session.server.host)) {
     session.server = CO_TRY(co_await find_other(session, shared));
   }
@@ -229,7 +228,7 @@ Result<std::string> address_command(linux_os::Machine& machine,
     std::ranges::move(ini::split_list(text), std::back_inserter(addresses));
   }
   if (sets == addresses.empty()) {
-    return fail(ErrorCode::invalid, sets ? "set: expected an address, as 192.168.1.10"
+    return fail(ErrorCode::invalid, sets ? "set: expected an address, for example 192.168.1.10"
                                          : std::format("{}: expected flags only", verb));
   }
   auto session = TRY(open_session(machine.world(), flags));

@@ -111,7 +111,8 @@ Result<std::chrono::milliseconds> ttl_of(const Flags& flags) {
   if (text == "0") return std::chrono::milliseconds(0);
   auto ttl = ini::parse_duration(text);
   if (!ttl || ttl->count() < 0) {
-    return wrong(std::format("--ttl \"{}\": expected a duration, as 24h; 0 for ever", text));
+    return wrong(
+        std::format("--ttl \"{}\": expected a duration, for example 24h; 0 for ever", text));
   }
   return ttl;
 }
@@ -128,8 +129,8 @@ Result<std::optional<ClusterPlan>> board_of(os::World world, const Flags& flags)
   }
   const std::size_t equals = text.find('=');
   if (equals == std::string::npos || equals == 0) {
-    return wrong(
-        std::format("--board \"{}\": expected NAME=IP/PREFIX, as board-4=192.168.1.14/24", text));
+    return wrong(std::format(
+        "--board \"{}\": expected NAME=IP/PREFIX, for example board-4=192.168.1.14/24", text));
   }
   auto boards = plan_boards(text.substr(equals + 1), 1);
   if (!boards) return wrap("--board", boards.error());

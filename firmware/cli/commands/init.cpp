@@ -23,7 +23,8 @@ constexpr std::size_t pem_file_bytes_max = 64 * 1024;
 constexpr unsigned public_mode = 0644;
 constexpr unsigned private_mode = 0600;
 constexpr std::string_view encryption_name = "encryption.yaml";
-constexpr std::string_view address_form = "expected an address with its prefix, as 192.168.1.11/24";
+constexpr std::string_view address_form =
+    "expected an address with its prefix, for example 192.168.1.11/24";
 
 bool is_v6(std::string_view ip) {
   return ip.contains(':');

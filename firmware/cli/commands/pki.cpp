@@ -27,8 +27,9 @@ Result<std::vector<BoardName>> parse_boards(std::string_view text) {
     std::string ip = equals == std::string::npos ? "" : item.substr(equals + 1);
     std::string port_form = ip.contains(':') ? std::format("[{}]:1", ip) : ip + ":1";
     if (equals == 0 || !os::parse_address(port_form)) {
-      return fail(ErrorCode::invalid,
-                  std::format("--board \"{}\": expected name=IP, as board-1=192.168.1.11", item));
+      return fail(
+          ErrorCode::invalid,
+          std::format("--board \"{}\": expected name=IP, for example board-1=192.168.1.11", item));
     }
     boards.push_back({item.substr(0, equals), ip});
   }
@@ -45,7 +46,8 @@ Result<std::string> first_service_address(std::string_view cidr) {
       !os::parse_address(std::format("{}:1", ip))) {
     return fail(
         ErrorCode::invalid,
-        std::format("--service-cidr \"{}\": expected an IPv4 range, as 10.96.0.0/16", cidr));
+        std::format("--service-cidr \"{}\": expected an IPv4 range, for example 10.96.0.0/16",
+                    cidr));
   }
   return std::format("{}.1", ip.substr(0, dot));
 }
@@ -211,7 +213,7 @@ Result<std::string> pki_init(os::World world, std::span<const std::string> argum
   if (!lifetime || *lifetime < std::chrono::seconds(10)) {
     return fail(ErrorCode::invalid,
                 std::format("--lifetime \"{}\": expected a duration of at least "
-                            "10s, as 8760h",
+                            "10s, for example 8760h",
                             flags.get("lifetime")));
   }
   PkiPlan plan{.folder = flags.get("dir"),

@@ -62,8 +62,8 @@ Result<etcd::RemoteOptions> remote_options(linux_os::Machine& machine, const Fla
     options.endpoints.push_back({server->host, server->port, server->tls});
   }
   if (options.endpoints.empty()) {
-    return wrong(
-        std::format("--{}: expected where etcd listens, as https://192.168.1.21:2379", flag));
+    return wrong(std::format(
+        "--{}: expected where etcd listens, for example https://192.168.1.21:2379", flag));
   }
   if (!needs_tls) return options;
   auto context = TRY(tls_context(machine, flags));

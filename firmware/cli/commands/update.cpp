@@ -39,7 +39,7 @@ Result<os::Address> parse_board(const std::string& text) {
     if (auto address = os::parse_address(form)) return *address;
   }
   return wrong(
-      std::format("--boards \"{}\": expected an IP address, as 192.168.1.11 or "
+      std::format("--boards \"{}\": expected an IP address, for example 192.168.1.11 or "
                   "192.168.1.11:6444",
                   text));
 }

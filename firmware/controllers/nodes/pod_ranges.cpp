@@ -48,8 +48,9 @@ Result<std::vector<PodRange>> parse_pod_ranges(const std::vector<std::string>& c
   for (const std::string& text : cluster) {
     const auto range = kube::parse_cidr(text);
     if (!range) {
-      return fail(ErrorCode::invalid,
-                  std::format("\"{}\": expected a range of addresses, as 10.244.0.0/16", text));
+      return fail(
+          ErrorCode::invalid,
+          std::format("\"{}\": expected a range of addresses, for example 10.244.0.0/16", text));
     }
     const auto bits = static_cast<unsigned>(range->family == 4 ? node_bits_ipv4 : node_bits_ipv6);
     if (bits <= range->bits || bits - range->bits > parts_bits_max) {

@@ -41,8 +41,9 @@ Result<BootstrapToken> parse_token(std::string_view text) {
   if (dot != std::string_view::npos) token.secret = text.substr(dot + 1);
   if (token.id.size() != id_characters || token.secret.size() != secret_characters ||
       !made_of_alphabet(token.id) || !made_of_alphabet(token.secret)) {
-    return fail(ErrorCode::invalid,
-                "expected a token of six and sixteen of a-z and 0-9, as abcdef.0123456789abcdef");
+    return fail(
+        ErrorCode::invalid,
+        "expected a token of six and sixteen of a-z and 0-9, for example abcdef.0123456789abcdef");
   }
   return token;
 }

@@ -222,7 +222,7 @@ Task<Result<>> Images::use_pulled(Attempt* attempt) {
     const std::string id = CO_TRY(co_await pull(attempt, {}));
     if (co_await use(attempt, id)) co_return Result<>();
   }
-  co_return fail(ErrorCode::conflict, "somebody removes it whenever it has come");
+  co_return fail(ErrorCode::conflict, "the image was removed after each pull");
 }
 
 Task<Result<>> Images::prepare(Attempt* attempt) {

@@ -118,8 +118,8 @@ Task<Result<std::string>> AddressService::accept(std::string address) {
                    (reached.error() == ErrorCode::refused && is_loopback(place.ip)));
   if (nobody) co_return whole;
   co_return fail(ErrorCode::invalid,
-                 std::format("another machine has {}, or had it a moment ago: expected an address "
-                             "that nobody has",
+                 std::format("another machine has {}, or had it a moment ago: expected an unused "
+                             "address",
                              place.ip));
 }
 
@@ -141,10 +141,10 @@ Task<apiserver::Extension::Answer> AddressService::change(Bytes body) {
   Result<std::int64_t> written = 0;
   if (before) written = co_await record.replace(before->version, join(addresses, ", "));
   if (!before || !written || *written == 0) {
-    co_return refuse(kube::errors::service_unavailable(!before ? before.error().message
-                                                       : !written
-                                                           ? written.error().message
-                                                           : "somebody else changed it just now"));
+    co_return refuse(
+        kube::errors::service_unavailable(!before    ? before.error().message
+                                          : !written ? written.error().message
+                                                     : "it was changed concurrently; try again"));
   }
   log_.info("all boards are to share another address",
             LogField("address", addresses.empty() ? "none" : join(addresses, ", ")));

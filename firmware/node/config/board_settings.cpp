@@ -65,14 +65,15 @@ class BoardReader {
     for (const std::string& server : settings_.nameservers) {
       if (!boards::parse_ip(server)) {
         wrong(&board_.nameservers,
-              std::format("\"{}\": expected an IP address, as 192.168.1.1", server));
+              std::format("\"{}\": expected an IP address, for example 192.168.1.1", server));
       }
     }
     settings_.ntp_servers = board_.ntp_servers;
     for (const std::string& server : settings_.ntp_servers) {
       if (!is_host(server) && !boards::parse_ip(server)) {
         wrong(&board_.ntp_servers,
-              std::format("\"{}\": expected a name or an IP address, as pool.ntp.org", server));
+              std::format("\"{}\": expected a name or an IP address, for example pool.ntp.org",
+                          server));
       }
     }
     for (const auto* list : {&board_.nameservers, &board_.ntp_servers}) {
@@ -86,7 +87,7 @@ class BoardReader {
       if (equals == std::string::npos || !is_host(item.substr(0, equals)) ||
           !boards::parse_ip(item.substr(equals + 1))) {
         wrong(&board_.hosts,
-              std::format("\"{}\": expected name=IP, as board-2=192.168.1.12", item));
+              std::format("\"{}\": expected name=IP, for example board-2=192.168.1.12", item));
         continue;
       }
       settings_.hosts.push_back(item.substr(equals + 1) + " " + item.substr(0, equals));
@@ -99,7 +100,8 @@ class BoardReader {
     if (!path.starts_with("/dev/") || path.ends_with('/') ||
         path.find_first_of(" \t*") != std::string::npos) {
       wrong(&board_.data_disk,
-            "expected one disk or partition, as /dev/nvme0n1, /dev/sda or /dev/disk/by-id/NAME");
+            "expected one disk or partition, for example /dev/nvme0n1, /dev/sda or "
+            "/dev/disk/by-id/NAME");
     }
   }
 
@@ -142,7 +144,8 @@ Result<std::uint64_t> parse_memory(std::string_view text) {
   }
   if (!number || shift < 0 || *number > (std::uint64_t{1} << 40) >> shift ||
       *number << shift < memory_bytes_min) {
-    return fail(ErrorCode::invalid, "expected an amount of memory from 32Mi on, as 192Mi or 1Gi");
+    return fail(ErrorCode::invalid,
+                "expected an amount of memory from 32Mi on, for example 192Mi or 1Gi");
   }
   return *number << shift;
 }

@@ -39,10 +39,11 @@ void complete(Config& config) {
 
 Result<EtcdServer> parse_endpoint(std::string_view text) {
   const auto wrong = [&] {
-    return fail(ErrorCode::invalid,
-                std::format("\"{}\": expected http:// or https:// with a host and a port, as "
-                            "https://192.168.1.21:2379",
-                            text));
+    return fail(
+        ErrorCode::invalid,
+        std::format("\"{}\": expected http:// or https:// with a host and a port, for example "
+                    "https://192.168.1.21:2379",
+                    text));
   };
   EtcdServer server;
   if (auto url = ini::parse_url(text)) {
@@ -74,7 +75,8 @@ Result<etcd::AutoCompactionSetting> parse_auto_compaction(etcd::AutoCompactionSe
   if (mode == etcd::AutoCompactionSetting::Mode::revision) {
     setting.revisions = number;
     if (bare) return setting;
-    return fail(ErrorCode::invalid, "expected a number of revisions, as 10000; 0 for never");
+    return fail(ErrorCode::invalid,
+                "expected a number of revisions, for example 10000; 0 for never");
   }
   if (bare && number <= hours_max) {
     setting.period = std::chrono::hours(number);
@@ -83,8 +85,9 @@ Result<etcd::AutoCompactionSetting> parse_auto_compaction(etcd::AutoCompactionSe
   auto period = ini::parse_duration(retention);
   if (bare || !period || *period > std::chrono::hours(hours_max) ||
       (period->count() != 0 && *period < std::chrono::seconds(1))) {
-    return fail(ErrorCode::invalid,
-                "expected a duration of at least 1s, as 10m, or a number of hours; 0 for never");
+    return fail(
+        ErrorCode::invalid,
+        "expected a duration of at least 1s, for example 10m, or a number of hours; 0 for never");
   }
   setting.period = *period;
   return setting;

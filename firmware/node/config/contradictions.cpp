@@ -49,7 +49,7 @@ class Checker {
     if (config_.has(Role::kubelet)) check_kubelet();
     if (auto board = read_board_settings(config_); !board) problems_.add(board.error().message);
     if (!config_.metrics.listen.ip.starts_with("127.")) {
-      wrong(&config_.metrics.listen, "expected a loopback address, as 127.0.0.1:10249");
+      wrong(&config_.metrics.listen, "expected a loopback address, for example 127.0.0.1:10249");
     }
     return problems_.text();
   }
@@ -84,7 +84,8 @@ class Checker {
     }
     if (config_.external_etcd() && config_.apiserver.etcd_servers.empty()) {
       wrong(roles,
-            "apiserver needs the role etcd on the same board, or [apiserver] etcd-servers, as "
+            "apiserver needs the role etcd on the same board, or [apiserver] etcd-servers, for "
+            "example "
             "https://192.168.1.21:2379");
     }
   }
@@ -98,8 +99,9 @@ class Checker {
       return;
     }
     if (auto endpoint = parse_endpoint(config_.join); !endpoint || !endpoint->tls) {
-      wrong(&config_.join,
-            "expected the API server of a cluster that runs, as https://192.168.1.11:6443");
+      wrong(
+          &config_.join,
+          "expected the API server of a cluster that runs, for example https://192.168.1.11:6443");
     }
     if (auto token = kube::parse_token(config_.join_token); !token) {
       wrong(&config_.join_token, token.error().message);
@@ -205,10 +207,10 @@ class Checker {
     const auto check_pause = [&](const Duration& pause, std::string_view what) {
       if (pause.count() > 0 && pause < std::chrono::seconds(1)) wrong(&pause, what);
     };
-    check_pause(options.corrupt_check_time, "expected 0 for never, or at least 1s, as 5m");
+    check_pause(options.corrupt_check_time, "expected 0 for never, or at least 1s, for example 5m");
     check_pause(etcd.experimental_corrupt_check_time,
-                "expected 0 for never, or at least 1s, as 5m");
-    check_pause(options.snapshot_interval, "expected 0 for never, or at least 1s, as 6h");
+                "expected 0 for never, or at least 1s, for example 5m");
+    check_pause(options.snapshot_interval, "expected 0 for never, or at least 1s, for example 6h");
     if (options.snapshot_interval.count() == 0 && !options.snapshot_dir.empty()) {
       wrong(&options.snapshot_dir, "is for scheduled snapshots; expected snapshot-interval, too");
     }
@@ -222,8 +224,10 @@ class Checker {
     for (const std::string& item : ini::split_list(options.initial_cluster)) {
       const std::size_t equals = item.find('=');
       if (equals == std::string::npos || !ini::parse_url(item.substr(equals + 1))) {
-        wrong(&options.initial_cluster,
-              std::format("\"{}\": expected name=url, as board-1=https://192.168.1.11:2380", item));
+        wrong(
+            &options.initial_cluster,
+            std::format("\"{}\": expected name=url, for example board-1=https://192.168.1.11:2380",
+                        item));
         return;
       }
       if (item.substr(0, equals) == options.name) own = item.substr(equals + 1);
@@ -251,7 +255,8 @@ class Checker {
               std::format("overlaps the addresses of services, {}", services));
     }
     if (!options.local_volume_dir.empty() && !options.local_volume_dir.starts_with('/'))
-      wrong(&options.local_volume_dir, "expected an absolute path, as /var/lib/tripod/volumes");
+      wrong(&options.local_volume_dir,
+            "expected an absolute path, for example /var/lib/tripod/volumes");
     check_load_balancer_pool();
   }
 
@@ -292,13 +297,14 @@ class Checker {
     check_service_range();
     const std::string& prefix = config_.apiserver.etcd_prefix;
     if (!prefix.starts_with('/') || prefix.size() < 2 || prefix.ends_with('/')) {
-      wrong(&prefix, "expected a key that begins with '/', as /registry");
+      wrong(&prefix, "expected a key that begins with '/', for example /registry");
     }
     const std::string& audit_log = config_.apiserver.options.audit_log.audit_log_path;
     if (!audit_log.empty() && config_.apiserver.audit_policy_file.empty())
       wrong(&audit_log, "tells nothing without a policy; expected audit-policy-file, too");
     if (!audit_log.empty() && (!audit_log.starts_with('/') || audit_log.ends_with('/')))
-      wrong(&audit_log, "expected the absolute path of a file, as /var/lib/tripod/audit/audit.log");
+      wrong(&audit_log,
+            "expected the absolute path of a file, for example /var/lib/tripod/audit/audit.log");
   }
 
   /// Whom the API server asks about callers.
@@ -307,7 +313,7 @@ class Checker {
     const apiserver::OidcOptions& oidc = apiserver.options.oidc;
     if (!oidc.issuer_url.empty()) {
       if (!https::parse_url(oidc.issuer_url))
-        wrong(&oidc.issuer_url, "expected a URL as https://login.example.org/realm");
+        wrong(&oidc.issuer_url, "expected a URL, for example https://login.example.org/realm");
       need({&oidc.client_id, &apiserver.oidc_ca_file}, "expected a value, for oidc-issuer-url");
     } else if (!oidc.client_id.empty()) {
       wrong(&oidc.client_id, "is for oidc-issuer-url, and there is none");
@@ -332,8 +338,8 @@ class Checker {
     const std::string_view length = std::string_view(range).substr(range.find('/') + 1);
     const int bits = to_number<int>(length).value_or(0);
     if (range.contains(':') || bits < bits_min || bits > bits_max) {
-      wrong(&range, std::format("expected an IPv4 range of /{} to /{}, as 10.96.0.0/16", bits_min,
-                                bits_max));
+      wrong(&range, std::format("expected an IPv4 range of /{} to /{}, for example 10.96.0.0/16",
+                                bits_min, bits_max));
     }
   }
 
@@ -378,7 +384,7 @@ class Checker {
     if (alerts.webhook.empty()) return;
     const auto url = https::parse_web_url(alerts.webhook);
     if (!url) {
-      wrong(&alerts.webhook, "expected a URL as http://192.168.1.5:8080/hook");
+      wrong(&alerts.webhook, "expected a URL, for example http://192.168.1.5:8080/hook");
     } else if (url->tls) {
       need({&alerts.webhook_ca_file}, "expected the CA file of the webhook's certificate");
     }
@@ -443,15 +449,15 @@ class Checker {
     for (const std::vector<std::string>* list : {&ips, &config_.kubelet.options.cluster_dns}) {
       for (const std::string& ip : *list) {
         if (!kube::parse_ip(ip))
-          wrong(list, std::format("\"{}\": expected an address, as 192.168.1.11", ip));
+          wrong(list, std::format("\"{}\": expected an address, for example 192.168.1.11", ip));
       }
     }
     const kubelet::Options& options = config_.kubelet.options;
     if (!dns::is_valid_name("hostmaster." + options.cluster_domain))
       wrong(&options.cluster_domain,
-            "expected a domain without a dot at its end, as cluster.local");
+            "expected a domain without a dot at its end, for example cluster.local");
     if (!options.resolv_conf.starts_with('/'))
-      wrong(&options.resolv_conf, "expected an absolute path, as /etc/resolv.conf");
+      wrong(&options.resolv_conf, "expected an absolute path, for example /etc/resolv.conf");
   }
 
   void check_balancer() {
@@ -501,7 +507,7 @@ Result<> check_shared_address(const Config& config, const std::string& text) {
   const auto wrong = [](std::string why) { return fail(ErrorCode::invalid, std::move(why)); };
   if (!address) {
     return wrong(
-        std::format("\"{}\": expected an address with the length of its network, as "
+        std::format("\"{}\": expected an address with the length of its network, for example "
                     "192.168.1.10/24",
                     text));
   }

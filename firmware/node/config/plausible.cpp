@@ -51,11 +51,10 @@ class PlausibilityCheck {
     if (settings_.network.has_dhcp() || !settings_.nameservers.empty()) return;
     for (const std::string& server : settings_.ntp_servers) {
       if (boards::parse_ip(server) || in_hosts(server)) continue;
-      wrong(
-          &config_.board.ntp_servers,
-          std::format("\"{}\": nobody is there to ask for a name; expected an address, or [board] "
-                      "nameservers",
-                      server));
+      wrong(&config_.board.ntp_servers,
+            std::format("\"{}\": no DNS server to resolve it; expected an address, or [board] "
+                        "nameservers",
+                        server));
     }
   }
 
@@ -87,7 +86,7 @@ class PlausibilityCheck {
       const auto ip = boards::parse_ip(url.address.ip);
       if (url.tls || (ip && ip->is_loopback())) continue;
       wrong(&etcd.options.client_cert_auth,
-            std::format("contradicts {}: whoever connects there shows no certificate; expected "
+            std::format("contradicts {}: clients send no certificate over http://; expected "
                         "https://, or false",
                         config_.where(&etcd.listen_client_urls)));
       return;
@@ -118,7 +117,7 @@ class PlausibilityCheck {
       const auto shared = boards::parse_prefix(text);
       if (!shared || shared->ip.is_loopback()) continue;
       if (std::ranges::contains(settings_.network.gateways, shared->ip)) {
-        wrong(&addresses, std::format("{} is the gateway's, as {}; expected one that nobody has",
+        wrong(&addresses, std::format("{} is the gateway's, as {}; expected an unused address",
                                       text, config_.where(&config_.board.gateway)));
       }
       const auto beside = [&](const boards::IpPrefix& own) {

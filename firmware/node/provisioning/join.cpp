@@ -232,7 +232,7 @@ Result<> Preparation::keep_encryption(std::string_view text) {
   if (file.empty()) {
     return fail(ErrorCode::invalid,
                 std::format("{}: this cluster encrypts its Secrets; expected where to keep the "
-                            "keys, as /var/lib/tripod/pki/encryption.yaml",
+                            "keys, for example /var/lib/tripod/pki/encryption.yaml",
                             config_.where(&file)));
   }
   return write(file, text, private_mode);

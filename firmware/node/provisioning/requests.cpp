@@ -69,7 +69,7 @@ Result<EtcdServer> parse_api_url(std::string_view text) {
   auto server = parse_endpoint(text);
   if (!server || !server->tls) {
     return fail(ErrorCode::invalid,
-                std::format("\"{}\": expected https:// with a host and a port, as "
+                std::format("\"{}\": expected https:// with a host and a port, for example "
                             "https://192.168.1.11:6443",
                             text));
   }
@@ -131,7 +131,7 @@ Task<Result<ApiAnswer>> call_api(Caller caller, EtcdServer server, std::string m
 Task<Result<json::Value>> ask_boards(Caller caller, std::vector<EtcdServer> servers,
                                      kube::BoardService service, std::string board,
                                      json::Value body) {
-  Error trouble{ErrorCode::unavailable, "there is nobody to ask"};
+  Error trouble{ErrorCode::unavailable, "no API server is known"};
   std::vector<std::string> known;
   for (const EtcdServer& server : servers) known.push_back(url_of(server));
   for (std::size_t i = 0; i < servers.size() && i < servers_max; ++i) {

@@ -358,7 +358,7 @@ void Crun::reach_keeper() {
   }
   if (tries_++ % tries_per_keeper == 0) {
     if (auto started = start_keeper(); !started)
-      log_.error("no keeper of containers", LogField("error", started.error().message));
+      log_.error("no container shim", LogField("error", started.error().message));
   }
   again_ = loop_.call_at(loop_.now() + try_again, [this] { reach_keeper(); });
   if (tries_ > tries_max) give_up();
@@ -372,7 +372,7 @@ Result<> Crun::start_keeper() {
   for (std::string& word : words) arguments.push_back(word.data());
   arguments.push_back(nullptr);
   const int pid = ::fork();
-  if (pid < 0) return os_failure("starting the keeper of containers");
+  if (pid < 0) return os_failure("starting the container shim");
   if (pid == 0) {
     ::setsid();
     if (::fork() != 0) ::_exit(0);
@@ -403,7 +403,7 @@ void Crun::hear(std::string_view line) {
 }
 
 void Crun::lost_keeper() {
-  log_.warn("the keeper of containers is gone");
+  log_.warn("the container shim is gone");
   control_.reset();
   reach_keeper();
 }
@@ -412,7 +412,7 @@ void Crun::lost_keeper() {
 void Crun::give_up() {
   tries_ = 0;
   for (auto& [folder, starting] : std::exchange(starting_, {}))
-    starting.done(fail(ErrorCode::unavailable, "the keeper of containers does not start"));
+    starting.done(fail(ErrorCode::unavailable, "the container shim does not start"));
 }
 
 }  // namespace tripod::boards

@@ -29,7 +29,8 @@ Result<> add_item(NetworkPlan& plan, std::string_view item, std::string_view int
     if (!is_interface_name(interface)) {
       return fail(
           ErrorCode::invalid,
-          std::format("\"{}\": expected an interface behind @, as 10.0.0.11/24@eth1", item));
+          std::format("\"{}\": expected an interface behind @, for example 10.0.0.11/24@eth1",
+                      item));
     }
   }
   InterfacePlan& own = plan_of(plan, interface);
@@ -39,10 +40,11 @@ Result<> add_item(NetworkPlan& plan, std::string_view item, std::string_view int
   }
   auto address = parse_prefix(word);
   if (!address) {
-    return fail(ErrorCode::invalid,
-                std::format("\"{}\": expected dhcp or an address with its network's length, as "
-                            "192.168.1.11/24 or fd00::11/64",
-                            item));
+    return fail(
+        ErrorCode::invalid,
+        std::format("\"{}\": expected dhcp or an address with its network's length, for example "
+                    "192.168.1.11/24 or fd00::11/64",
+                    item));
   }
   own.addresses.push_back(*address);
   return {};
@@ -95,7 +97,7 @@ Result<NetworkPlan> parse_network(const std::vector<std::string>& items, std::st
   NetworkPlan plan;
   if (!interface.empty() && !is_interface_name(interface)) {
     return fail(ErrorCode::invalid,
-                std::format("\"{}\": expected an interface's name, as eth0", interface));
+                std::format("\"{}\": expected an interface's name, for example eth0", interface));
   }
   for (const std::string& item : items) {
     TRY(add_item(plan, item, interface));
@@ -105,7 +107,7 @@ Result<NetworkPlan> parse_network(const std::vector<std::string>& items, std::st
     auto gateway = parse_ip(text);
     if (!gateway) {
       return fail(ErrorCode::invalid,
-                  std::format("\"{}\": expected an IP address, as 192.168.1.1", text));
+                  std::format("\"{}\": expected an IP address, for example 192.168.1.1", text));
     }
     if (std::ranges::any_of(plan.gateways,
                             [&](const Ip& other) { return other.v6 == gateway->v6; })) {

@@ -34,7 +34,7 @@ Result<std::optional<Origin>> restored_origin(const os::World& world, const std:
 Result<Origin> origin_of_joiner(const ClusterPlan& plan, const Options& options,
                                 const ClusterDescription* existing) {
   if (existing == nullptr) {
-    return fail(ErrorCode::unavailable, "etcd: nobody said who is in the cluster that exists");
+    return fail(ErrorCode::unavailable, "etcd: no peer returned the member list");
   }
   auto self = TRY(find_place(plan, options, *existing));
   return Origin{.cluster = existing->cluster,

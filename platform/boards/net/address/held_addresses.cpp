@@ -118,7 +118,7 @@ Result<std::string> HeldAddresses::complete(const std::string& address) {
   const auto ip = parse_ip(address.substr(0, address.find('/')));
   if (!ip) {
     return fail(ErrorCode::invalid,
-                std::format("\"{}\": expected an address, as 192.168.1.10", address));
+                std::format("\"{}\": expected an address, for example 192.168.1.10", address));
   }
   std::string networks;
   for (const auto& [network, link] : TRY(own_addresses())) {

@@ -179,7 +179,7 @@ TEST_F(ApiServerTest, components_work_while_somebody_leads) {
                 ->size(),
             1U);
   loop_.run_for(std::chrono::seconds(31));
-  EXPECT_TRUE(get(components + "/scheduler").text.contains("nobody renews its lease"));
+  EXPECT_TRUE(get(components + "/scheduler").text.contains("its lease is not renewed"));
   EXPECT_EQ(get(components + "/nobody").code, 404);
   EXPECT_EQ(get(components + "?watch=1").code, 405);
   EXPECT_EQ(remove(components + "/scheduler").code, 405);

@@ -27,7 +27,8 @@ TEST(Token, is_six_and_sixteen_small_letters_and_digits) {
         "abcdef.0123456789abcde", "abcdef.0123456789abcdef0", "abcdef.0123456789abcde."}) {
     auto refused = parse_token(bad);
     ASSERT_FALSE(refused.has_value()) << bad;
-    EXPECT_NE(refused.error().message.find("as abcdef.0123456789abcdef"), std::string::npos);
+    EXPECT_NE(refused.error().message.find("for example abcdef.0123456789abcdef"),
+              std::string::npos);
   }
   CountingEntropy entropy;
   auto made = make_token(entropy);

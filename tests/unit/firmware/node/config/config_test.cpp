@@ -296,7 +296,7 @@ TEST(BoardSettings, of_a_network_are_held_against_the_other_sections) {
        {std::pair("--apiserver.bind-address=192.168.1.99",
                   "192.168.1.99 is none of the board's addresses; expected one of 192.168.1.11"),
         std::pair("--etcd.listen-peer-urls=http://192.168.1.99:2380", "[etcd] listen-peer-urls"),
-        std::pair("--board.ntp-servers=pool.ntp.org", "nobody is there to ask for a name"),
+        std::pair("--board.ntp-servers=pool.ntp.org", "no DNS server to resolve it"),
         std::pair("--apiserver.service-cluster-ip-range=192.168.0.0/16",
                   "addresses of Services")}) {
     auto config = load(board, {argument});
@@ -331,8 +331,8 @@ TEST(Config, of_a_board_that_joins_needs_no_list_of_members) {
 
 TEST(Config, of_a_board_that_joins_says_what_is_wrong_with_its_lines) {
   for (auto [argument, expected] :
-       {std::pair("--node.join=http://192.168.1.11:6443", "as https://192.168.1.11:6443"),
-        std::pair("--node.join-token=abc", "as abcdef.0123456789abcdef"),
+       {std::pair("--node.join=http://192.168.1.11:6443", "for example https://192.168.1.11:6443"),
+        std::pair("--node.join-token=abc", "for example abcdef.0123456789abcdef"),
         std::pair("--node.join-ca-hash=sha256:00", "64 hexadecimal digits"),
         std::pair("--node.roles=apiserver", "is for boards with the roles"),
         std::pair("--etcd.initial-cluster=a=http://127.0.0.1:2380", "expected none"),
