@@ -118,6 +118,12 @@ std::string free_temporary_name(const std::string& path) {
   }
 }
 
+bool links_to(const std::string& path, const std::string& target) {
+  std::string found(target.size() + 1, '\0');
+  return ::readlink(path.c_str(), found.data(), found.size()) == std::ssize(target) &&
+         found.starts_with(target);
+}
+
 /// Makes the folders of `path` that are missing. `resolve` says where links may lead.
 Result<> make_below(int folder, const std::string& path, mode_t mode, std::uint64_t resolve) {
   for (std::size_t end = 0; end != std::string::npos;) {
@@ -233,6 +239,8 @@ Result<> PodGround::write_file(const std::string& path, BytesView content, unsig
 }
 
 Result<> PodGround::link(const std::string& target, const std::string& path) {
+  // Only a replacement needs a temporary name, which a crash would leave behind.
+  if (::symlink(target.c_str(), path.c_str()) == 0 || links_to(path, target)) return {};
   const std::string temporary = free_temporary_name(path);
   if (::symlink(target.c_str(), temporary.c_str()) == 0 &&
       ::rename(temporary.c_str(), path.c_str()) == 0)

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
+#include <sys/inotify.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -135,6 +136,18 @@ TEST_F(PodGroundTest, writes_and_links_without_touching_other_names) {
   EXPECT_EQ(content("data/pod/volumes/a"), "a");
   EXPECT_EQ(content("precious/file"), "mine");
   EXPECT_EQ(ground_.names_in(path("data/pod/volumes")).size(), 4U);
+}
+
+TEST_F(PodGroundTest, uses_a_temporary_name_only_to_replace_a_link) {
+  const Descriptor renames(::inotify_init1(IN_NONBLOCK | IN_CLOEXEC));
+  ASSERT_GE(::inotify_add_watch(renames.get(), path("data/pod").c_str(), IN_MOVED_FROM), 0);
+  for (const auto& [target, replaces] :
+       {std::pair("first", false), {"first", false}, {"firs", true}, {"first", true}}) {
+    ASSERT_TRUE(ground_.link(target, path("data/pod/log")));
+    EXPECT_EQ(fs::read_symlink(path("data/pod/log")), target);
+    std::array<char, 4096> events{};
+    EXPECT_EQ(::read(renames.get(), events.data(), events.size()) > 0, replaces) << target;
+  }
 }
 
 TEST_F(PodGroundTest, removes_a_folder_with_more_names_than_are_listed_at_a_time) {
