@@ -1,10 +1,11 @@
-"""tools/figures: measures the release build on this machine and prints the table of docs/performance.md. Takes five minutes."""
+"""tools/figures: measures the release build on this machine and prints the table of docs/performance.md. Takes ten minutes."""
 
 import argparse
 import contextlib
 import json
 import os
 import platform
+import re
 import signal
 import sys
 import tempfile
@@ -15,6 +16,7 @@ sys.dont_write_bytecode = True
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/functional"))
 
+import homelab_workload  # noqa: E402
 import many_kinds  # noqa: E402
 from harness import Api, Harness, tripod_cluster, wait_for  # noqa: E402
 from measure import cpu_seconds, written_bytes  # noqa: E402
@@ -65,7 +67,7 @@ class Figures:
             cluster.wait_ready(60)
             harness = Harness(cluster, folder)
             stack.enter_context(harness.cleanups)
-            for part in (self.idle, self.loaded, self.starts, self.failovers, self.namespaces, self.kinds):
+            for part in (self.idle, self.loaded, self.starts, self.failovers, self.namespaces, self.kinds, self.crds):
                 if only in ("", part.__name__):
                     part(cluster, harness)
 
@@ -162,6 +164,25 @@ class Figures:
         self.add("the same: discovery", f"{full[2] * 1000:.1f} ms, {full[3] / 1000:.0f} kB "
                                         f"(without them {bare[2] * 1000:.1f} ms, {bare[3] / 1000:.0f} kB)")
 
+    def crds(self, cluster: tripod_cluster.Cluster, _: Harness) -> None:
+        """The large CRDs of `tools/bench homelab`, on empty boards."""
+        def memory() -> str:
+            time.sleep(self.seconds)
+            peak_kib = max(int(re.findall(r"VmHWM:\s+(\d+)", Path(f"/proc/{b.pid()}/status").read_text())[0]) for b in cluster.boards)
+            return f"{mib(resident(cluster))}, with a peak of {mib(1024 * peak_kib)}"
+        cluster.destroy()
+        cluster.prepare()
+        cluster.start()
+        cluster.wait_ready(60)
+        with contextlib.closing(Api(cluster.tls(), cluster.board(1).address, tripod_cluster.API_PORT, 60)) as api:
+            for path, definition in homelab_workload.definitions():
+                api.must("POST", path, definition)
+        self.add("100 large CRDs, 10 MB in all: memory of a board", memory())
+        cluster.stop()
+        cluster.start()
+        cluster.wait_ready(60)
+        self.add("the same, after a restart", memory())
+
     def after_start(self, cluster):
         """(memory of the boards from the least, seconds that one needed to be ready, seconds and bytes of a discovery)"""
         cluster.stop()
@@ -190,7 +211,7 @@ class Figures:
 def main():
     parser = argparse.ArgumentParser(prog="tools/figures", description=__doc__)
     parser.add_argument("--seconds", type=int, default=60, help="of each idle measurement")
-    parser.add_argument("--only", default="", choices=["idle", "loaded", "starts", "failovers", "namespaces", "kinds"], help="one part")
+    parser.add_argument("--only", default="", choices=["idle", "loaded", "starts", "failovers", "namespaces", "kinds", "crds"], help="one part")
     options = parser.parse_args()
     figures = Figures(options.seconds)
     with tempfile.TemporaryDirectory(prefix="tripod-figures-") as folder:
