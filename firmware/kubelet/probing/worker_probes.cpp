@@ -9,6 +9,9 @@ namespace tripod::kubelet {
 namespace {
 
 constexpr Duration hook_patience = std::chrono::minutes(10);
+// The first readiness probe usually comes before the program listens. Kubernetes allows more
+// probes while a container is not ready, so their interval begins here and doubles up to the period.
+constexpr Duration first_readiness_retry = std::chrono::milliseconds(250);
 
 bool has_probe(const json::Value& container, std::string_view which) {
   return json::get_object(container, which) != nullptr;
@@ -76,6 +79,9 @@ Task<void> PodWorker::probe(std::string container, std::string id, Probe which) 
     const ContainerView& own = view_.of(container);
     return own.runs() && own.latest->id == id;
   };
+  const bool awaits_readiness = which == Probe::readiness && !view_.of(container).ready;
+  Duration interval = awaits_readiness ? first_readiness_retry : times.period;
+  bool is_early = false;  // such a failure gets no event
   if (!co_await async::sleep_for(clock, times.delay)) co_return;
   while (lives()) {
     // Nobody starts it again; who asks it for something should know that it goes.
@@ -87,7 +93,7 @@ Task<void> PodWorker::probe(std::string container, std::string id, Probe which) 
     const auto good = co_await checker_.check(&wanted, &checked, times.timeout);
     if ((!good && good.error() == ErrorCode::cancelled) || !lives()) co_return;
     ++view_.containers[container].probes[{name, good.has_value()}];
-    if (!good) {
+    if (!good && !is_early) {
       commons_.note(*pod, kube::EventType::warning, "Unhealthy",
                     std::format("{} probe failed: {}", name, good.error().message));
     }
@@ -95,7 +101,10 @@ Task<void> PodWorker::probe(std::string container, std::string id, Probe which) 
       heed(container, which, *sum);
       if (which == Probe::startup || (which == Probe::liveness && !*sum)) co_return;
     }
-    if (!co_await async::sleep_for(clock, times.period)) co_return;
+    if (good) interval = times.period;
+    is_early = interval < times.period;
+    if (!co_await async::sleep_for(clock, interval)) co_return;
+    interval = std::min(2 * interval, times.period);
   }
 }
 

@@ -80,17 +80,21 @@ class NfsNetwork final : public os::Network {
     return fail(ErrorCode::unsupported, "nobody listens in this test");
   }
   std::unique_ptr<os::Operation> connect(const os::Address& address, Connected done) override {
-    return clock_.call_at(clock_.now(),
-                          [nfs = address.port == 2049, done = std::move(done)]() mutable {
-                            if (nfs) return done(std::unique_ptr<os::Stream>());
-                            done(fail(ErrorCode::refused, "only NFS is served"));
-                          });
+    ++attempts;
+    return clock_.call_at(
+        clock_.now(), [nfs = listens && address.port == 2049, done = std::move(done)]() mutable {
+          if (nfs) return done(std::unique_ptr<os::Stream>());
+          done(fail(ErrorCode::refused, "only NFS is served"));
+        });
   }
   std::unique_ptr<os::Operation> resolve(const std::string&, Resolved done) override {
     return clock_.call_at(clock_.now(), [done = std::move(done)]() mutable {
       done(std::vector<std::string>{"192.168.1.5"});
     });
   }
+
+  bool listens = true;
+  int attempts = 0;
 
  private:
   os::Clock& clock_;
