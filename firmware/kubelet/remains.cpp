@@ -31,6 +31,13 @@ void remove_logs(const Commons& commons, const std::string& logs) {
   }
 }
 
+/// The file that names a pod's log folder is not synced, so a power cut may leave it empty.
+void find_and_remove_logs(const Commons& commons, const std::string& uid) {
+  const std::string& folder = commons.options.log_folder;
+  for (const std::string& name : commons.ground.names_in(folder))
+    if (name.ends_with("_" + uid)) remove_logs(commons, std::format("{}/{}", folder, name));
+}
+
 }  // namespace
 
 Task<void> remove_run(Commons* commons, std::string pod_uid, std::string id) {
@@ -103,6 +110,8 @@ Task<void> sweep_pod(Commons* commons, std::string uid) {
     const auto logs = ground.read_piece(folder + "/logs", 0, path_bytes_max);
     if (logs && logs->bytes.starts_with(commons->options.log_folder + "/"))
       remove_logs(*commons, logs->bytes);
+    else
+      find_and_remove_logs(*commons, uid);
     return ground.remove_tree(folder);
   });
 }

@@ -10,7 +10,7 @@ namespace {
 
 constexpr Duration hook_patience = std::chrono::minutes(10);
 // The first readiness probe usually comes before the program listens. Kubernetes allows more
-// probes while a container is not ready, so their interval begins here and doubles up to the period.
+// probes while a container is not ready, so the interval starts here and doubles up to the period.
 constexpr Duration first_readiness_retry = std::chrono::milliseconds(250);
 
 bool has_probe(const json::Value& container, std::string_view which) {

@@ -227,6 +227,26 @@ TEST_F(KubeletTest, keeps_the_logs_of_two_runs_and_none_of_pods_that_are_gone) {
   EXPECT_EQ(traces(), std::vector<std::string>());
 }
 
+TEST_F(KubeletTest, removes_logs_whose_record_a_power_cut_has_emptied) {
+  std::vector<std::string> logs;
+  machine.fate = [&](const os::ContainerOrder& order) {
+    machine.files[logs.emplace_back(order.log)] = "text";
+    return sim::PodMachine::Fate();
+  };
+  for (const char* name : {"deleted", "kept"}) {
+    pod(name);
+    ASSERT_TRUE(becomes(name, "Running"));
+  }
+  cut_power([&] {
+    const std::string_view uid = kube::uid_of(*api.find("pods", "default/deleted"));
+    machine.files.at(std::format("/data/kubelet/pods/{}/logs", uid)).clear();
+    api.remove("pods", "default/deleted");
+  });
+  loop.run_for(10s);
+  EXPECT_FALSE(machine.files.contains(logs.at(0)));
+  EXPECT_TRUE(machine.files.contains(logs.at(1)));
+}
+
 TEST_F(KubeletTest, evicts_one_pod_and_sees_whether_that_is_enough) {
   machine.fate = [](const auto&) { return sim::PodMachine::Fate{.stubborn = true}; };
   for (const char* name : {"a", "b"}) {
