@@ -10,7 +10,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer"
           description: >-
-            Look at its power, its cable and its screen. The cluster works while most boards are there. A board that will not come
+            Look at its power, its cable and its screen. The cluster works while most boards are up. A board that will not come
             back: `tripod board replace {{ $labels.instance }}`.
 
       - alert: RestartsOften

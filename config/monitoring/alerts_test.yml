@@ -22,7 +22,7 @@ tests:
             exp_annotations:
               summary: board-3 does not answer
               description: >-
-                Look at its power, its cable and its screen. The cluster works while most boards are there. A board that will not come
+                Look at its power, its cable and its screen. The cluster works while most boards are up. A board that will not come
                 back: `tripod board replace board-3`.
       - eval_time: 14m
         alertname: ApiserverDown

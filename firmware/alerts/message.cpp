@@ -18,16 +18,17 @@ struct Text {
 
 constexpr Text texts[] = {
     {Kind::board_gone, "BoardGone", "warning", "does not answer the other boards",
-     "Look at its power, its cable and its screen. The cluster works while most boards are there. "
+     "Look at its power, its cable and its screen. The cluster works while most boards are up. "
      "A board that will not come back: tripod board replace."},
-    {Kind::no_quorum, "NoQuorum", "critical", "The cluster has no leader: too few boards are there",
+    {Kind::no_quorum, "NoQuorum", "critical", "The cluster has no leader: too few boards are up",
      "Nothing can be changed until most of the boards run and reach one another. Bring one back; "
      "pods go on meanwhile."},
     {Kind::data_damaged, "DataDamaged", "critical", "has damaged data",
-     "The other boards have intact copies. Give it a new card, and run: tripod board replace"},
+     "The other boards have intact copies. To give this board a new copy, run: tripod board "
+     "replace"},
     {Kind::disk_nearly_full, "DiskNearlyFull", "warning", "has little room left on its disk",
      "Writes are refused once it is full. Remove what you do not need, or take a larger card."},
-    {Kind::certificate_ends, "CertificateEnds", "warning", "has a certificate that ends soon",
+    {Kind::certificate_ends, "CertificateEnds", "warning", "has a certificate that expires soon",
      "It should have been renewed long ago. The board's log says why it was not."},
     {Kind::hardware_problem, "HardwareProblem", "warning", "is too hot or short of power",
      "Check its cooling, its power supply and the cable. Undervoltage can damage data."},

@@ -109,7 +109,7 @@ def test_a_cluster_gets_an_address_while_it_runs(t):
         ("balancer", "virtual-ip"): f"{home.lab.subnet}.40/24"})
     home.start()
     t.eventually("the address is back", lambda: home.kubectl("get", "cm", "first", "-n", "default", "--request-timeout=2s"), 30)
-    wait_for("the file is contradicted", lambda: re.search(r"virtual-ip.*does not count", other.log_file.read_text()), 20)
+    wait_for("the file is contradicted", lambda: re.search(r"virtual-ip.*ignored, because", other.log_file.read_text()), 20)
 
     # Another one, by way of the first; then none.
     home.address("set", home.second)

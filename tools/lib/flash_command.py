@@ -251,7 +251,7 @@ def flash(image, target, options, machine):
     elif target.exists() and stat.S_ISBLK(target.stat().st_mode):
         name = check_disk(machine, target.resolve().name, source.size, options.size_max, options.not_removable)
     else:
-        raise FlashError(f"{target}: no such disk; expected a card's device, as /dev/sdb or /dev/mmcblk0, or a file that is there")
+        raise FlashError(f"{target}: no such disk; expected a card's device, such as /dev/sdb or /dev/mmcblk0, or a file that is there")
     if not options.yes:
         print(f"All that is on {name} will be lost. Write {image} to it? Type yes: ", end="", flush=True)
         if sys.stdin.readline().strip() != "yes":
@@ -267,7 +267,7 @@ def flash(image, target, options, machine):
 def main():
     parser = argparse.ArgumentParser(prog="tools/flash", description=__doc__, allow_abbrev=False)
     parser.add_argument("image", type=Path, metavar="IMAGE", help="FILE.img or FILE.img.xz; FILE.bmap beside it saves time")
-    parser.add_argument("device", type=Path, metavar="DEVICE", help="the whole card, as /dev/sdb, or a file that is there")
+    parser.add_argument("device", type=Path, metavar="DEVICE", help="the whole card, such as /dev/sdb, or a file that is there")
     parser.add_argument("--yes", action="store_true", help="do not ask")
     parser.add_argument("--size-max", type=int, default=SIZE_MAX_GIB, metavar="GIB",
                         help="larger disks are no cards; %(default)s by default")

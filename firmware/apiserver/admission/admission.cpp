@@ -112,7 +112,7 @@ Result<Plugins> Plugins::choose(const Options& options) {
   if (std::ranges::contains(options.enable_admission_plugins, "EventRateLimit") &&
       options.event_limits.empty()) {
     return fail(ErrorCode::invalid,
-                "enable-admission-plugins: EventRateLimit wants its limits in "
+                "enable-admission-plugins: EventRateLimit needs its limits in "
                 "admission-control-config-file");
   }
   Plugins plugins;

@@ -76,7 +76,7 @@ inline constexpr std::array component{
     name,
     Column{"Status", "string", "", 0, "Whether it works."},
     Column{"Message", "string", "", 0, "What it says."},
-    Column{"Error", "string", "", 0, "Why nobody knows."},
+    Column{"Error", "string", "", 0, "Why the health check failed."},
 };
 inline constexpr std::array config_map{name, Column{"Data", "string", "", 0, "Number of entries."},
                                        age};

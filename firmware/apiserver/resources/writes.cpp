@@ -447,7 +447,7 @@ Task<Result<>> create_together(const Backend* backend, std::vector<json::Value> 
   }
   auto response = co_await backend->etcd.txn(std::move(txn));
   if (!response) co_return fail(ErrorCode::unavailable, response.error().message);
-  if (!response->succeeded) co_return fail(ErrorCode::exists, "somebody else has made them");
+  if (!response->succeeded) co_return fail(ErrorCode::exists, "they already exist");
   co_return Result<>{};
 }
 

@@ -37,7 +37,7 @@ Task<Result<Reading>> read(http::Transport* kubelet, WallTime now) {
     const std::optional<Bytes> piece = CO_TRY(co_await call->read());
     if (!piece) break;
     bytes += piece->size();
-    if (bytes > answer_bytes_max) co_return fail(ErrorCode::too_large, "it says too much");
+    if (bytes > answer_bytes_max) co_return fail(ErrorCode::too_large, "response too large");
     parser.add(*piece);
   }
   co_return std::move(parser).take();

@@ -59,7 +59,7 @@ Result<AddressPool> AddressPool::parse(const std::vector<std::string>& entries) 
     };
     const auto range = parse_entry(entry);
     if (!range) {
-      return wrong("expected addresses as 192.168.1.200-192.168.1.220, or as 192.168.1.192/27");
+      return wrong("expected addresses such as 192.168.1.200-192.168.1.220 or 192.168.1.192/27");
     }
     if (range->last.address < range->first.address)
       return wrong("expected the lower address first");

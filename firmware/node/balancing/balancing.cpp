@@ -110,7 +110,7 @@ Task<void> Balancing::follow_address(Sharing sharing) {
       if (sharing_.cancelled()) break;
       if (*now != of_file && !of_file.empty()) {
         log.warn(
-            std::format("{}: does not count, for the cluster has been given {}; expected the "
+            std::format("{}: ignored, because the cluster has been given {}; expected the "
                         "same, or no such line",
                         config_.where(&configured), now->empty() ? "none" : join(*now, ", ")));
       }

@@ -85,8 +85,7 @@ class Checker {
     if (config_.external_etcd() && config_.apiserver.etcd_servers.empty()) {
       wrong(roles,
             "apiserver needs the role etcd on the same board, or [apiserver] etcd-servers, for "
-            "example "
-            "https://192.168.1.21:2379");
+            "example https://192.168.1.21:2379");
     }
   }
 

@@ -278,7 +278,7 @@ Result<std::unique_ptr<Keeper>> Keeper::open(linux_os::Loop& loop, std::string f
   TRY(make_folders(folder, 0700));
   Descriptor lock = TRY(open_file(folder + "/lock", O_RDWR | O_CREAT));
   if (::flock(lock.get(), LOCK_EX | LOCK_NB) != 0)
-    return fail(ErrorCode::conflict, folder + " has a keeper already");
+    return fail(ErrorCode::conflict, folder + " already has a container shim");
   std::unique_ptr<Keeper> keeper(new Keeper(loop, std::move(folder), std::move(lock)));
   TRY(keeper->listen());
   stand_alone();

@@ -65,7 +65,8 @@ Result<> check_required(const json::Value& claims, const OidcOptions& options) {
 
 Result<std::string> user_in(const json::Value& claims, const OidcOptions& options) {
   const std::string_view user = json::get_string(claims, options.username_claim);
-  if (user.empty()) return refused(std::format("claim {} is empty", options.username_claim));
+  if (user.empty())
+    return refused(std::format("claim {} is missing or empty", options.username_claim));
   const bool by_email = options.username_claim == "email";
   const json::Value* verified = by_email ? json::find(claims, "email_verified") : nullptr;
   if (verified != nullptr && !(verified->is_bool() && verified->get_bool()))

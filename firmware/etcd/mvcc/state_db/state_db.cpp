@@ -145,7 +145,7 @@ Result<> StateDb::make_durable() {
   read_head_.reset();
   auto counts = TRY(database_->checkpoint(sqlite::Checkpoint::truncate));
   if (counts.checkpointed_pages < counts.wal_pages) {
-    return fail(ErrorCode::unavailable, database_->path() + ": somebody reads it");
+    return fail(ErrorCode::unavailable, database_->path() + ": a reader is active");
   }
   return {};
 }

@@ -149,7 +149,7 @@ Result<> check_and_mark(const std::string& path, const std::string& vfs,
       term_fact, static_cast<std::int64_t>(wanted.term))));
   auto counts = TRY(database.checkpoint(sqlite::Checkpoint::truncate));
   if (counts.checkpointed_pages < counts.wal_pages) {
-    return fail(ErrorCode::unavailable, path + ": somebody reads it");
+    return fail(ErrorCode::unavailable, path + ": a reader is active");
   }
   return {};
 }

@@ -79,7 +79,8 @@ Result<HeldAddresses::Held*> HeldAddresses::find(const std::string& address) {
   auto held = held_.find(address);
   if (held == held_.end()) {
     const auto prefix = parse_prefix(address);
-    if (!prefix) return fail(ErrorCode::invalid, address + ": expected an address as 10.0.0.5/24");
+    if (!prefix)
+      return fail(ErrorCode::invalid, address + ": expected an address such as 10.0.0.5/24");
     auto link = TRY(find_link(*prefix));
     held = held_.emplace(address, Held{prefix->ip, std::move(link)}).first;
   }

@@ -67,7 +67,7 @@ TEST(IdToken, of_others_or_out_of_time_proves_nothing) {
       {R"("iss":"https://login.test","aud":"tripod","exp":1000001,"tenant":"c")",
        "oidc: required claim tenant has another value"},
       {R"("iss":"https://login.test","aud":"tripod","exp":1000001,"tenant":"a=b")",
-       "oidc: claim sub is empty"}};
+       "oidc: claim sub is missing or empty"}};
   for (const auto& [claims, expected] : cases)
     EXPECT_EQ(outcome(wanted, std::format("{{{}}}", claims)), expected);
 }

@@ -106,12 +106,10 @@ TEST(Ini, names_file_line_key_value_and_what_is_accepted) {
        "t.ini:2: [scheduler] leader-elect = \"maybe\": expected true or false"},
       {"[node]\ncidr = 10.96.0.0\n",
        "t.ini:2: [node] cidr = \"10.96.0.0\": expected an IP address and a prefix length, for "
-       "example "
-       "10.96.0.0/16"},
+       "example 10.96.0.0/16"},
       {"[node]\ncidr = 10.96.0.0/33\n",
        "t.ini:2: [node] cidr = \"10.96.0.0/33\": expected an IP address and a prefix length, for "
-       "example "
-       "10.96.0.0/16"},
+       "example 10.96.0.0/16"},
       {"[etcd]\nwhat is this\n", "t.ini:2: expected \"[section]\", \"key = value\" or a comment"},
   };
   for (const Case& c : cases) {

@@ -97,7 +97,7 @@ TEST(InitIni, the_pool_of_load_balancers_holds_no_address_that_is_in_use) {
                                   {"192.168.1.10", "address of the API"},
                                   {"192.168.1.0/30", "the gateway"},
                                   {"10.244.7.0/24", "overlaps 10.244.0.0/16"},
-                                  {"192.168.1.200-220", "expected addresses as"}}) {
+                                  {"192.168.1.200-220", "expected addresses such as"}}) {
     plan.load_balancer_pool = pool;
     const auto checked = check_plan(plan);
     ASSERT_FALSE(checked) << pool;
