@@ -505,14 +505,18 @@ void Appliance::feed() {
 
 void Appliance::wait_for_person() {
   show_light(boards::Light::fast);
-  log_.error("this board waits for a person:");
+  // A blank card is how an installation begins, and no fault.
+  const auto say = [this](std::string_view line) {
+    booted_.blank ? log_.info(line) : log_.error(line);
+  };
+  say("this board waits for a person:");
   std::string_view rest = booted_.problem;
   while (!rest.empty()) {
     std::size_t end = rest.find('\n');
-    log_.error(rest.substr(0, end));
+    say(rest.substr(0, end));
     rest = end == std::string_view::npos ? std::string_view() : rest.substr(end + 1);
   }
-  log_.error("mend it and switch the board off and on");
+  if (!booted_.blank) say("fix it and switch the board off and on");
   show();
   reminder_ = loop_.call_at(loop_.now() + reminder_interval, [this] { wait_for_person(); });
 }

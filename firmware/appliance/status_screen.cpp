@@ -57,7 +57,7 @@ std::string render_status(const StatusFacts& facts, std::size_t columns) {
   if (!facts.update.empty()) screen.row("update", facts.update);
   if (!facts.fingerprint.empty()) screen.row("unclaimed", "fingerprint " + facts.fingerprint);
   std::string_view rest = facts.problem;
-  std::string_view label = "MEND";
+  std::string_view label = facts.fingerprint.empty() ? "PROBLEM" : "setup";
   while (!rest.empty()) {
     std::size_t end = rest.find('\n');
     screen.row(label, rest.substr(0, end));

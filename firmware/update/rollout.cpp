@@ -175,7 +175,7 @@ Task<Result<>> Rollout::run() {
     if (!known.status.ready) {
       co_return fail(
           ErrorCode::unavailable,
-          std::format("{} is not ready; mend it before boards are updated", known.status.name));
+          std::format("{} is not ready; fix it before boards are updated", known.status.name));
     }
     // Of one that runs it already, too: it may be a file for other boards, or by another key.
     auto answer =

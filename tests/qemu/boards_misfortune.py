@@ -30,7 +30,7 @@ def say(board, *texts, seconds=TEXT_SECONDS):
 
 def stays_calm(board, *texts):
     """It waits: no reboot, no server, the same words again a minute later, and the power button works."""
-    say(board, *texts, "this board waits for a person", "mend it and switch the board off and on")
+    say(board, *texts, "this board waits for a person", "fix it and switch the board off and on")
     time.sleep(CALM_SECONDS)
     said = board.console_text().count("this board waits for a person")
     if board.boots() != 1 or not board.pid() or said < 2 or said > 4:

@@ -156,12 +156,19 @@ TEST(StatusScreen, shows_what_a_person_asks_for) {
             "------------------------------------------------------------\n");
 }
 
+TEST(StatusScreen, an_unclaimed_board_asks_for_its_setup) {
+  StatusFacts facts{.version = "0.1.0"};
+  facts.fingerprint = "164f";
+  facts.problem = "run `tripod adopt`";
+  EXPECT_TRUE(render_status(facts, 40).contains("setup     run `tripod adopt`"));
+}
+
 TEST(StatusScreen, folds_what_is_too_long_and_says_what_to_mend) {
   StatusFacts facts{.version = "0.1.0"};
   facts.health = "the server does not run";
   facts.problem = "tripod.ini:3: [board] address = \"x\": expected dhcp\nsecond";
   const std::string screen = render_status(facts, 40);
-  EXPECT_NE(screen.find("MEND      tripod.ini:3: [board] address \n          = "),
+  EXPECT_NE(screen.find("PROBLEM   tripod.ini:3: [board] address \n          = "),
             std::string::npos)
       << screen;
   EXPECT_NE(screen.find("          second\n"), std::string::npos) << screen;
