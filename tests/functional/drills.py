@@ -88,6 +88,7 @@ def two_cards_dead(lab):
     lab.insert_blank(2, 3)
     lab.wait_problem("tripod recover")
     lab.wait_discovered(2)
+    lab.refused("serves again, but lacks these boards", "recover", stdin="yes\nno\n")
     interrupt(lab, "board-2: waiting until it is ready", "recover", "--yes")
     lab.tripod("recover", "--yes")
     lab.check_data()

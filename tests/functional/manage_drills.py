@@ -1,5 +1,7 @@
 """The drills, on machines that run the package's service. tests/qemu/boards_drills.py has them on cards."""
 
+import re
+
 import drills
 from managed_lab import Place
 
@@ -37,6 +39,14 @@ def test_two_machines_dead(t):
 
 def test_all_machines_dead(t):
     drills.all_cards_dead(t.cluster)
+
+
+def test_a_move_warns_of_settings_that_name_the_old_network(t):
+    lab = t.cluster
+    lab.tripod("config", "set", f"backup.s3-endpoint=https://{lab.subnet}.5:9000", "--board", "board-1")
+    for subnet, expected in (("10.78.0", ["backup.s3-endpoint"]), (lab.subnet, [])):
+        done = lab.refused("does not have", "move", "--address", f"{subnet}.51/24", "--virtual-ip", f"{subnet}.50")
+        assert re.findall(r"warning: (\S+) names the old network", done.err) == expected, done
 
 
 def test_another_subnet(t):

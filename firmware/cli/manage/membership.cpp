@@ -160,7 +160,11 @@ Task<Result<>> bring_back(Context* context, std::vector<Member> members) {
     if ((*boards)[i].name.empty() && !sole.claims.empty())
       plan += "; the old board has the only current copy of " + join(sole.claims, ", ");
   }
-  CO_TRY(context->confirm(plan));
+  if (!context->confirm(plan)) {
+    co_return fail(ErrorCode::cancelled,
+                   "the cluster serves again, but lacks these boards; run `tripod recover` again "
+                   "to add them");
+  }
   for (std::size_t i = 0; i < missing.size(); ++i)
     CO_TRY(co_await rejoin(context, &cluster, missing[i], (*boards)[i]));
   co_return Result<>{};

@@ -259,7 +259,7 @@ Command status(Context* context) {
           json::Object{{"severity", "error"},
                        {"subject", "kubeconfig"},
                        {"message", "its server does not answer: " + reached.error().message},
-                       {"fix", "after a failover, wait a moment; else: tripod address show"}});
+                       {"fix", "after a failover, wait a moment; else: tripod logs BOARD"}});
     }
     std::ranges::copy(more, std::back_inserter(json::ensure_array(output.json, {"problems"})));
   }

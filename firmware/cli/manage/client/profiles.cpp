@@ -1,6 +1,7 @@
 #include "firmware/cli/manage/client/profiles.h"
 
 #include <algorithm>
+#include <set>
 
 #include "firmware/appliance/boot/drop_ins.h"
 #include "firmware/cli/commands/init.h"
@@ -115,6 +116,32 @@ Result<> move_profile(const Context& context, const Site& site, Profile& profile
        {"board.gateway", "board.nameservers", "board.ntp-servers", "services.load-balancer-pool"}) {
     const std::string_view flag = name.substr(name.find('.') + 1);
     if (context.flags.has(flag)) TRY(profile.set(name, context.flags.get(flag)));
+  }
+  return {};
+}
+
+/// A Debian machine's settings do not have its prefix length: a home network's is assumed.
+std::optional<boards::IpPrefix> network_of(const node::Config& config) {
+  const std::string& own = config.apiserver.options.advertise_address;
+  for (const std::string& prefix : config.board.address)
+    if (ip_of(prefix) == own) return boards::parse_prefix(prefix.substr(0, prefix.find('@')));
+  return boards::parse_prefix(own + "/24");
+}
+
+/// Adds the settings that name an IPv4 address of the network which the board has left.
+Result<> find_stale_settings(const node::Config& old, const Profile& moved,
+                             std::set<std::string>& names) {
+  const auto before = network_of(old);
+  const auto after = network_of(TRY(moved.config()));
+  if (!before || !after) return {};
+  for (ini::Entry& entry : TRY(ini::parse(moved.settings, moved.settings_file))) {
+    std::ranges::replace_if(
+        entry.value, [](unsigned char c) { return std::isalnum(c) == 0 && c != '.'; }, ' ');
+    for (const std::string_view word : split(entry.value, ' ')) {
+      const auto ip = boards::parse_ip(word);
+      if (ip && boards::holds(*before, *ip) && !boards::holds(*after, *ip))
+        names.insert(entry.section + "." + entry.key);
+    }
   }
   return {};
 }
@@ -259,7 +286,9 @@ Result<> relocate(const Context& context, Site& site, const Authorities& authori
   std::vector<Member> members;
   std::vector<std::string> addresses;
   std::optional<os::Address> endpoint;
+  std::vector<node::Config> old;
   for (Profile& profile : site.profiles) {
+    old.push_back(TRY(profile.config()));
     TRY(move_profile(context, site, profile, renames));
     const node::Config config = TRY(profile.config());
     TRY(node::check_plausible(config));
@@ -276,9 +305,16 @@ Result<> relocate(const Context& context, Site& site, const Authorities& authori
   const auto server = node::parse_endpoint(site.server);
   if (!renames.empty() && server && boards::parse_ip(server->host))
     site.server = endpoint ? "https://" + endpoint->to_string() : rename_in(site.server, renames);
-  for (Profile& profile : site.profiles) {
+  std::set<std::string> stale;
+  for (std::size_t i = 0; i < site.profiles.size(); ++i) {
+    Profile& profile = site.profiles[i];
     TRY(set_members(profile, members, state));
     TRY(reissue(context.world, profile, authorities, addresses));
+    TRY(find_stale_settings(old[i], profile, stale));
+  }
+  for (const std::string& name : stale) {
+    progress(std::format(
+        "warning: {0} names the old network; afterwards, run: tripod config set {0}=VALUE", name));
   }
   return {};
 }
