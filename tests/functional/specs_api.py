@@ -155,7 +155,13 @@ class Life:
         live = self.reader.must("GET", f"{self.one}/status")
         ignored = self.writer.must("PATCH", self.one, {"status": self.told(live)})
         assert not self.is_told(ignored), ignored
-        patched = self.writer.must("PATCH", f"{self.one}/status", {"status": self.told(live)})
+
+        def patch():
+            """With a precondition: an old status, merged into what a controller has written since, may be invalid."""
+            current = self.writer.must("GET", f"{self.one}/status")
+            return self.writer.must("PATCH", f"{self.one}/status", {
+                "metadata": {"resourceVersion": current["metadata"]["resourceVersion"]}, "status": self.told(current)})
+        patched = self.t.eventually(f"the status of {self.one} is patched", patch)
         assert self.is_told(patched), patched
         specs = []  # as each attempt read it: controllers change the spec of a node meanwhile
 
@@ -380,6 +386,7 @@ def test_a_namespace_waits_for_its_finalizers(t):
 
     def finalize(change):
         live = api.must("GET", one)
+        del live["metadata"]["resourceVersion"]  # the controller writes the status meanwhile
         live["spec"]["finalizers"] = change(live["spec"]["finalizers"])
         return api.must("PUT", f"{one}/finalize", live)["spec"]["finalizers"]
     assert finalize(lambda known: [*known, held]) == ["kubernetes", held]
