@@ -71,28 +71,33 @@ bool NetworkTransport::may_connect() const {
 }
 
 Task<void> NetworkTransport::connect() {
-  auto stream = co_await async::with_timeout(clock_, options_.connect_timeout, connect_stream());
+  std::string step;
+  auto stream =
+      co_await async::with_timeout(clock_, options_.connect_timeout, connect_stream(&step));
   if (stream && !stopped_) {
     adopt(std::move(*stream));
     wake_all({});
   } else if (stream) {
     wake_all(fail(ErrorCode::closed, "the transport stops"));
   } else if (stream.error() == ErrorCode::timeout) {
-    wake_all(fail(ErrorCode::timeout, std::format("connecting to {}: timed out after {}",
-                                                  authority_, options_.connect_timeout)));
+    wake_all(fail(ErrorCode::timeout,
+                  std::format("{}: timed out after {}", step, options_.connect_timeout)));
   } else {
     wake_all(std::unexpected(std::move(stream.error())));
   }
 }
 
-Task<Result<std::unique_ptr<os::Stream>>> NetworkTransport::connect_stream() {
+Task<Result<std::unique_ptr<os::Stream>>> NetworkTransport::connect_stream(std::string* step) {
+  *step = std::format("DNS lookup of {}", options_.host);
   auto addresses = CO_TRY(co_await async::resolve(network_, options_.host));
   Error last{ErrorCode::unavailable, "the name has no address"};
   while (!addresses.empty()) {
+    *step = std::format("connecting to {}", authority_);
     auto stream = co_await connect_to_any(&clock_, &network_, &addresses, options_.port);
     if (stream && options_.tls) {
+      *step = std::format("TLS with {}", authority_);
       stream = co_await options_.tls(std::move(*stream));
-      if (!stream) stream = wrap(std::format("TLS with {}", authority_), std::move(stream.error()));
+      if (!stream) stream = wrap(*step, std::move(stream.error()));
     }
     if (stream) co_return stream;
     last = std::move(stream.error());

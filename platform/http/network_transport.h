@@ -28,7 +28,7 @@ struct NetworkOptions {
   TlsConnect tls;                                   // plain without
   bool http2_without_tls = false;                   // by prior knowledge; else HTTP/1.1
   std::size_t connections_max = 8;                  // of HTTP/1.1
-  std::chrono::milliseconds connect_timeout{5000};  // TCP and TLS
+  std::chrono::milliseconds connect_timeout{5000};  // DNS, TCP and TLS
   std::chrono::seconds idle_timeout{90};
   std::chrono::seconds ping_interval{30};
   std::chrono::seconds ping_timeout{15};
@@ -59,7 +59,8 @@ class NetworkTransport final : public Transport {
   ClientProtocol* pick() const;
   bool may_connect() const;
   Task<void> connect();
-  Task<Result<std::unique_ptr<os::Stream>>> connect_stream();
+  /// Sets `step` to what it is waiting for, in the words of an error.
+  Task<Result<std::unique_ptr<os::Stream>>> connect_stream(std::string* step);
   void adopt(std::unique_ptr<os::Stream> stream);
   std::unique_ptr<Protocol> make_protocol(Entry& entry, ProtocolHost& host, bool second);
   void remove(Entry& entry);
