@@ -373,7 +373,7 @@ Task<void> Kubelet::sweep() {
       left = left || !released;  // its driver has not come yet
       if (!released || workers_.contains(uid)) continue;
       std::ignore = co_await machine_.network.detach(uid, commons_.network_namespace(uid));
-      co_await sweep_pod(&commons_, uid);
+      if (!co_await sweep_pod(&commons_, uid)) left = true;
     }
   } while (left && co_await async::sleep_for(world_.clock, sweep_pause));
 }

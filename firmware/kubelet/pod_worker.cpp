@@ -630,7 +630,7 @@ Task<void> PodWorker::finish() {
 
 Task<void> PodWorker::clean() {
   const std::string uid(kube::uid_of(*pod_));
-  co_await sweep_pod(&commons_, uid);
+  std::ignore = co_await sweep_pod(&commons_, uid);
   std::vector<std::string> folders{commons_.log_folder(*pod_)};
   for (const auto& [name, own] : view_.containers) {
     for (const std::string& id : {own.latest ? own.latest->id : "", own.before_id})

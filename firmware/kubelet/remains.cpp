@@ -93,19 +93,17 @@ Task<Result<>> release_from_plugins(Commons* commons, std::string uid) {
 }
 
 /// The folder on the disk goes last: it leads to the rest.
-Task<void> sweep_pod(Commons* commons, std::string uid) {
+Task<Result<>> sweep_pod(Commons* commons, std::string uid) {
   const Result<> unmounted = co_await unmount_volumes(commons, uid);
   if (!unmounted && unmounted.error() == ErrorCode::cancelled)
-    co_return;  // the next server goes on
-  std::ignore = co_await commons->on_lane([&]() -> Result<> {
+    co_return unmounted;  // the next server goes on
+  co_return co_await commons->on_lane([&]() -> Result<> {
     os::PodGround& ground = commons->ground;
     std::ignore = ground.remove_tree(reachable_folder(*commons, uid));
     std::ignore = ground.remove_place(commons->run_folder(uid));
     std::ignore = ground.remove_tree(commons->run_folder(uid));
-    for (const char* quality : {"", "burstable/", "besteffort/"}) {
-      std::ignore =
-          ground.remove_group(std::format("{}/{}pod{}", commons->all_pods_group(), quality, uid));
-    }
+    for (const char* quality : {"", "burstable/", "besteffort/"})
+      TRY(ground.remove_group(std::format("{}/{}pod{}", commons->all_pods_group(), quality, uid)));
     const std::string folder = commons->disk_folder(uid);
     const auto logs = ground.read_piece(folder + "/logs", 0, path_bytes_max);
     if (logs && logs->bytes.starts_with(commons->options.log_folder + "/"))

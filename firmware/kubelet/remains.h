@@ -16,7 +16,8 @@ Task<void> sweep_roots(Commons* commons, std::set<std::string> living);
 Task<std::set<std::string>> uids_with_folders(Commons* commons);
 /// Gives back its devices and CSI volumes. Before sweep_pod(), which removes their records.
 Task<Result<>> release_from_plugins(Commons* commons, std::string uid);
-/// Everything of a pod that nothing runs of: mounts, control groups, folders and logs.
-Task<void> sweep_pod(Commons* commons, std::string uid);
+/// Everything of a pod that nothing runs of: mounts, control groups, folders and logs. If it
+/// fails, uids_with_folders() still has the pod.
+Task<Result<>> sweep_pod(Commons* commons, std::string uid);
 
 }  // namespace tripod::kubelet

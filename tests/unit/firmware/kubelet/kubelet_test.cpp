@@ -376,6 +376,17 @@ TEST_F(KubeletTest, does_not_forget_a_pod_of_which_something_is_left) {
   EXPECT_EQ(traces(), std::vector<std::string>());
 }
 
+TEST_F(KubeletTest, removes_the_cgroup_of_an_orphaned_pod_once_it_is_empty) {
+  machine.files["/data/kubelet/pods/orphan/logs"] = "";
+  machine.groups.insert("/kubepods/besteffort/podorphan");
+  machine.groups_busy = true;
+  kill_and_begin();
+  loop.run_for(20s);
+  machine.groups_busy = false;
+  loop.run_for(10s);
+  EXPECT_EQ(traces(), std::vector<std::string>());
+}
+
 /// As the controllers say of the pods of a node that they did not hear of for a while.
 TEST_F(KubeletTest, contradicts_who_says_that_a_pod_is_not_ready) {
   pod("web");
