@@ -45,6 +45,7 @@
 #include "platform/boards/replication/jobs.h"
 #include "platform/boards/replication/replicas.h"
 #include "platform/boards/supervise/heartbeat.h"
+#include "platform/boards/system/host.h"
 #include "platform/ini/problems.h"
 #include "platform/linux/crash/backtrace.h"
 #include "platform/linux/crash/hang_detector.h"
@@ -419,6 +420,8 @@ int run_command(std::string_view program, std::span<const std::string> arguments
   if (appliance::is_board(program)) appliance::run_board(std::string(version));
   if (arguments.empty()) return wrong_usage("expected a command");
   const std::string& command = arguments[0];
+  if (program == "/proc/self/exe")
+    boards::set_process_name(command == keeper_command ? "tripod-shim" : "tripod");
   // Before --help is looked for: its arguments come from pods.
   if (command == volume_command) return boards::run_volume_job(arguments.subspan(1));
   if (command == replica_command) return boards::replication::run_job(arguments.subspan(1));

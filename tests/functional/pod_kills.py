@@ -194,3 +194,10 @@ def test_a_new_server_hears_of_the_end_of_an_old_container(t):
     for pid in processes_of_pods(board):
         kill(pid)
     t.eventually("it has failed", lambda: api.must("GET", f"{path}/waits")["status"]["phase"] == "Failed", PATIENCE)
+
+
+def test_the_shim_has_a_process_name(t):
+    node = Node(t)
+    node.create("named", job=False)
+    node.check("named")
+    t.eventually("ps names it", lambda: {Path(f"/proc/{pid}/comm").read_text() for pid in node.keepers()} == {"tripod-shim\n"}, PATIENCE)

@@ -105,6 +105,10 @@ void end_with_parent() {
   ::prctl(PR_SET_PDEATHSIG, SIGKILL);
 }
 
+void set_process_name(const char* name) {
+  ::prctl(PR_SET_NAME, name);
+}
+
 bool run_shell(const std::string& command, const std::string& argument) {
   const char* const arguments[] = {"sh", "-c", command.c_str(), "sh", argument.c_str(), nullptr};
   pid_t pid = 0;

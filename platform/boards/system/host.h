@@ -31,6 +31,8 @@ std::string default_gateway();
 Result<> use_private_mounts();
 /// This process gets SIGKILL when its parent ends.
 void end_with_parent();
+/// For ps and the kernel's log; at most 15 bytes. On the main thread, before it starts others.
+void set_process_name(const char* name);
 
 /// Runs a shell command on this process's terminal, with `argument` as $1. True: it succeeded.
 bool run_shell(const std::string& command, const std::string& argument);
