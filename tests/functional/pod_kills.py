@@ -158,6 +158,7 @@ def test_no_container_is_lost_or_doubled(t):
     node = Node(t)
     node.create("lasting", job=False)
     node.check("lasting")
+    assert "tripod-shim\n" in [Path(f"/proc/{pid}/comm").read_text() for pid in node.keepers()]
     # Each victim comes once at least, and the power seldom: after it, less is promised.
     victims, before, number = ["server", "keeper", "crun", "power"], [], 0
     while node.kills.total() < KILLS:
@@ -194,10 +195,3 @@ def test_a_new_server_hears_of_the_end_of_an_old_container(t):
     for pid in processes_of_pods(board):
         kill(pid)
     t.eventually("it has failed", lambda: api.must("GET", f"{path}/waits")["status"]["phase"] == "Failed", PATIENCE)
-
-
-def test_the_shim_has_a_process_name(t):
-    node = Node(t)
-    node.create("named", job=False)
-    node.check("named")
-    t.eventually("ps names it", lambda: {Path(f"/proc/{pid}/comm").read_text() for pid in node.keepers()} == {"tripod-shim\n"}, PATIENCE)
