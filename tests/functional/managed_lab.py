@@ -99,10 +99,13 @@ class Machine(tripod_cluster.Process):
         (self.root / "bin/systemctl").chmod(0o755)
         run(["mount", "-t", "tmpfs", "-o", "size=200m", "none", self.data])
 
-    def erase(self):
+    def wipe(self):
         self.kill()
         self.settings.unlink(missing_ok=True)
         run(["find", self.data, "-mindepth", "1", "-delete"])
+
+    def erase(self):
+        self.wipe()
         self.fingerprint = self.lab.tripod("install", "--unclaimed", "--root", self.root).out.split()[4]
 
 
