@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Records what the binary of a commit stores, as COMMIT.tar.xz in this folder."""
+"""Records what the binary of a commit stores, as COMMIT.tar.xz in this folder.
+c7be7b7a builds only with cli.cpp of the next commit, and with platform/quota added to CMake."""
 
 import argparse
 import json

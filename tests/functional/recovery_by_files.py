@@ -1,8 +1,9 @@
-"""The procedures of docs/recovery.md that do without the management API, on machines that run the package's service."""
+"""The procedures of docs/recovery.md that do without the management API, on machines that run the package's service.
+The tests build on each other."""
 
 from managed_lab import Place
 
-PLACE, CLUSTER = Place(), False
+PLACE, CLUSTER, SECONDS_MAX = Place(), False, 480
 
 
 def install_from_init(lab, cluster_state):
