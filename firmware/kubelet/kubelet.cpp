@@ -364,6 +364,7 @@ Task<void> Kubelet::watch() {
 }
 
 Task<void> Kubelet::sweep() {
+  std::set<std::string> reported;
   bool left = false;
   do {
     left = false;
@@ -373,7 +374,12 @@ Task<void> Kubelet::sweep() {
       left = left || !released;  // its driver has not come yet
       if (!released || workers_.contains(uid)) continue;
       std::ignore = co_await machine_.network.detach(uid, commons_.network_namespace(uid));
-      if (!co_await sweep_pod(&commons_, uid)) left = true;
+      const Result<> swept = co_await sweep_pod(&commons_, uid);
+      if (swept || swept.error() == ErrorCode::cancelled) continue;
+      left = true;
+      if (reported.insert(uid).second)
+        commons_.log.warn("cannot clean up an orphaned pod; retrying", LogField("uid", uid),
+                          LogField("error", swept.error().message));
     }
   } while (left && co_await async::sleep_for(world_.clock, sweep_pause));
 }
