@@ -80,7 +80,7 @@ def test_boards_that_cannot_be_planned(t):
         assert not (t.folder / "planned").exists(), words
     for boards, left in (("3", []), ("2", ["board-3"])):
         done = tripod(t, "init", "--dir", t.folder / "fewer", "--boards", boards, "--address", "192.168.1.11/24")
-        said = [name for name in ("board-1", "board-2", "board-3") if f"{name} is not of this run" in done.out]
+        said = [name for name in ("board-1", "board-2", "board-3") if f"{name} is from an earlier run" in done.out]
         assert done.code == 0 and said == left, done
     assert "no time server is named" in done.out, done
     done = tripod(t, "init", "--dir", "", "--boards", "2", "--address", "192.168.1.11/24")
@@ -105,11 +105,11 @@ def test_a_file_that_somebody_edited_is_kept(t):
     mine = ini.read_text() + "# mine\n"
     ini.write_text(mine)
     said = init("--ntp-servers", "192.168.1.1")
-    assert said.count("was another: it is ") == 2 and "no time server" not in said, said
+    assert said.count("was replaced; the old file is ") == 2 and "no time server" not in said, said
     assert "ntp-servers = 192.168.1.1\n" in ini.read_text()
     assert "tripod.ini.old-2 now" in init()
     assert ini.with_suffix(".ini.old").read_text() == mine
-    assert "was another" not in init()
+    assert "was replaced" not in init()
 
 
 def test_a_network_that_cannot_work_is_named(t):

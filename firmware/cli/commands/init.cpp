@@ -157,7 +157,8 @@ class Copies {
         old = std::format("{}.old-{}", name, n);
       }
       TRY(write(old, *before, public_mode));
-      replaced_.push_back(std::format("{} was another: it is {}/{} now", path, folder_, old));
+      replaced_.push_back(
+          std::format("{} was replaced; the old file is {}/{}", path, folder_, old));
     }
     return write(name, text, public_mode);
   }
@@ -259,7 +260,8 @@ std::string about_leftovers(os::Storage& storage, const std::string& folder,
     if (std::ranges::contains(plan.boards, name, &PlannedBoard::name)) continue;
     auto files = storage.list(folder + "/" + name);
     if (!files || !std::ranges::contains(*files, "tripod.ini")) continue;
-    text += std::format("  {}/{} is not of this run: no board for this cluster\n", folder, name);
+    text +=
+        std::format("  {}/{} is from an earlier run, and not part of this cluster\n", folder, name);
   }
   return text;
 }

@@ -80,7 +80,7 @@ constexpr Row rows[] = {
      "[BOARD...] [--all] [--dir DIR] [--force] [--timeout 5m]",
      "your certificate, and boards' that are due"},
     {"certs rotate", certs_rotate, 0, 0, "[--finish] [--dir DIR] [--force] [--yes] [--timeout 5m]",
-     "replace the authorities, in two steps"},
+     "replace the CAs, in two steps"},
     {"kubeconfig", kubeconfig, 1, 1, "USER [--group GROUP] [--ttl 8760h] [--dir DIR]",
      "print a kubeconfig for another user"},
     {"support", support, 0, 1, "[FILE] [--yes]", "save an archive for a bug report"},
