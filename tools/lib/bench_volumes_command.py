@@ -22,9 +22,11 @@ import volume_lab  # noqa: E402
 from volume_lab import PODS, Lab  # noqa: E402
 
 SLEEP = "exec sleep 1d"
-LOADS = {"4 KiB writes, each synced": "--rw=randwrite --bs=4k --fdatasync=1", "4 KiB writes, 16 at once": "--rw=randwrite --bs=4k --iodepth=16",
-         "1 MiB writes": "--rw=write --bs=1m --iodepth=4", "4 KiB reads, 16 at once": "--rw=randread --bs=4k --iodepth=16"}
-FIO = "fio --name=file --size=32m --ioengine=libaio --direct=1 --end_fsync=1 --output-format=json"
+READS, WRITES = "--rw=randread --bs=4k --iodepth=16", "--rw=randwrite --bs=4k --iodepth=16"
+LOADS = {"4 KiB writes, each synced": "--rw=randwrite --bs=4k --fdatasync=1", "4 KiB writes, 16 at once": WRITES,
+         "1 MiB writes": "--rw=write --bs=1m --iodepth=4", "4 KiB reads, 16 at once": READS}
+COMMON = "--ioengine=libaio --direct=1 --output-format=json"
+FIO = f"fio --name=file --size=32m --end_fsync=1 {COMMON}"
 DRBDSETUP = "nsenter -t 1 -m /lib/drbd/drbdsetup-84"
 BY_HAND = f"""file=/proc/1/root/var/lib/tripod/by-hand; fallocate -l 134217728 $file; loop=$(/usr/sbin/losetup --direct-io=on --show -f $file)
 nsenter -t 1 -m /sbin/drbdmeta --force - v08 $loop internal create-md
@@ -51,7 +53,38 @@ def fio(lab: Lab, options: argparse.Namespace) -> None:
     for name, flags in LOADS.items():
         local, by_hand, own = map(statistics.median, zip(*([iops(folder, flags) for folder in folders] for _ in range(options.rounds))))
         print(f"| {name} | {local:.0f} | {by_hand:.0f} | {own:.0f} | {own / by_hand:.2f} |", flush=True)
+    if options.profile:
+        profile_reads(lab, options.rounds)
+        profile_writes(lab, folders[1:])
     lab.delete_pod("fio")
+
+
+def profile_reads(lab: Lab, rounds: int) -> None:
+    """Reads the volume at each of its block devices, so that the differences are the cost of the layers."""
+    devices = {}
+    folder = lab.shell("fio", "realpath /sys/dev/block/$(awk '$5 == \"/replicated\" {print $3}' /proc/self/mountinfo)")
+    for layer in ("DRBD", "linear", "snapshot origin", "multipath", "loop"):
+        # Below the linear layer, the data are behind DRBD's metadata.
+        devices[layer] = f"--filename=/dev/layer-{len(devices)} --offset={0 if len(devices) < 2 else volume_lab.METADATA_BYTES}"
+        folder = lab.shell("fio", f"cd {folder}; mknod /dev/layer-{len(devices) - 1} b $(tr : ' ' < dev); "
+                                  "for lower in slaves/*; do grep -qs meta $lower/dm/name || echo $PWD/$lower; done")
+    # Blocks that were never written are read without the disk.
+    lab.shell("fio", "dd if=/dev/zero of=/replicated/rest bs=1M oflag=direct 2> /dev/null || sync")
+    jobs = " ".join(f"--name='{layer}' {flags} --stonewall" for layer, flags in [*devices.items()] * 5 * rounds)
+    results = json.loads(lab.shell("fio", f"fio {COMMON} --readonly --size=128m --time_based --runtime=1 {READS} {jobs}"))["jobs"]
+    for layer in reversed(devices):
+        rates = sorted(job["read"]["iops"] for job in results if job["jobname"] == layer)
+        print(f"a read of the {layer} device: {1e6 / statistics.median(rates):.0f} µs ({1e6 / rates[-1]:.0f} to {1e6 / rates[0]:.0f})", flush=True)
+
+
+def profile_writes(lab: Lab, folders: tuple[str, ...]) -> None:
+    """Counts what reaches the primary's disk, etcd's share included."""
+    primary, _ = lab.wait_state("replicated")
+    for folder in folders:
+        before = primary.statistics()
+        job = json.loads(lab.shell("fio", f"{FIO} --directory=/{folder} --time_based --runtime=20 {WRITES}"))["jobs"][0]["write"]
+        writes, flushes = ((primary.statistics()[name] - before[name]) / job["total_ios"] for name in ("writes", "flushes"))
+        print(f"a write to {folder}, at {job['iops']:.0f} IOPS: {writes:.2f} writes and {flushes:.2f} flushes of the disk", flush=True)
 
 
 def idle(lab: Lab, _: argparse.Namespace) -> None:
@@ -125,6 +158,7 @@ def main() -> None:
     parser.add_argument("--part", action="append", choices=parts, help="by default all, which takes an hour")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--minutes", type=int, default=30, help="of the load")
+    parser.add_argument("--profile", action="store_true", help="after fio, time each block layer and count the flushes")
     options = parser.parse_args()
     images = {"fio": volume_lab.debian_image(["fio"], ["usr/bin/fio"]), "losetup": volume_lab.debian_image(["mount"], ["usr/sbin/losetup"])}
     with contextlib.ExitStack() as stack:
