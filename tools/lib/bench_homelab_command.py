@@ -1,5 +1,5 @@
 """A home lab on tripod and on the whole of Kubernetes: three nodes, 100 large CRDs, 60 pods, 30 informers and 10 leader elections.
-The two start one after the other, and are then measured idle side by side. Needs root, micromamba and 12 GiB of memory. Takes 22 minutes."""
+The two start one after the other, and are then measured idle side by side. Needs root, micromamba and 12 GiB of memory. Takes 47 minutes."""
 
 import argparse
 import collections
@@ -209,7 +209,7 @@ def main() -> None:
     choice.add_argument("--write", action="store_true", help=bench_page.HELP)
     parser.add_argument("--settle-seconds", type=int, default=940,
                         help="from the later start to the idle measurement; by default, the history of the start is compacted and vacuumed")
-    parser.add_argument("--idle-seconds", type=int, default=300, help="with the defaults, it holds one compaction of etcd")
+    parser.add_argument("--idle-seconds", type=int, default=1800, help="a much shorter time can miss the checkpoints of state.db")
     options = parser.parse_args()
     if options.idle_seconds < 1 or options.settle_seconds < 0:
         parser.error("expected --idle-seconds of at least 1, and --settle-seconds of at least 0")
