@@ -107,7 +107,7 @@ def test_a_file_that_somebody_edited_is_kept(t):
     said = init("--ntp-servers", "192.168.1.1")
     assert said.count("was replaced; the old file is ") == 2 and "no time server" not in said, said
     assert "ntp-servers = 192.168.1.1\n" in ini.read_text()
-    assert "tripod.ini.old-2 now" in init()
+    assert "tripod.ini.old-2\n" in init()
     assert ini.with_suffix(".ini.old").read_text() == mine
     assert "was replaced" not in init()
 

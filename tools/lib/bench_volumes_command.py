@@ -61,7 +61,7 @@ def fio(lab: Lab, options: argparse.Namespace) -> None:
 
 def profile_reads(lab: Lab, rounds: int) -> None:
     """Reads the volume at each of its block devices, so that the differences are the cost of the layers."""
-    devices = {}
+    devices: dict[str, str] = {}
     folder = lab.shell("fio", "realpath /sys/dev/block/$(awk '$5 == \"/replicated\" {print $3}' /proc/self/mountinfo)")
     for layer in ("DRBD", "linear", "snapshot origin", "multipath", "loop"):
         # Below the linear layer, the data are behind DRBD's metadata.
