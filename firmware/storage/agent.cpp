@@ -1,7 +1,6 @@
 #include "firmware/storage/agent.h"
 
 #include <format>
-#include <limits>
 
 #include "firmware/kube/fencing.h"
 #include "firmware/kube/replicated_volumes.h"
@@ -221,9 +220,7 @@ Result<json::Value> Agent::list() const {
 }
 
 void Agent::set_metrics() {
-  // Those of deleted volumes stay so.
-  for (metrics::Gauge* gauge : std::exchange(gauges_, {}))
-    gauge->set(std::numeric_limits<double>::quiet_NaN());
+  dependencies_.metrics.remove_families("tripod_volume_");
   for (const auto& [name, entry] : records_.entries()) {
     if (!entry.record || entry.record->phase != Phase::ready || context_.history.empty()) continue;
     const auto [name_space, claim] = kube::split_key(entry.record->claim);
@@ -231,8 +228,7 @@ void Agent::set_metrics() {
                                  {"persistentvolumeclaim", std::string(claim)},
                                  {"volume", name}};
     const auto set = [&](std::string_view family, std::string_view help, auto value) {
-      (*gauges_.insert(&dependencies_.metrics.gauge(family, help, labels)).first)
-          ->set(static_cast<double>(value));
+      dependencies_.metrics.gauge(family, help, labels).set(static_cast<double>(value));
     };
     set("tripod_volume_current_copies", "Copies with every write, on boards that are up.",
         health_of(*entry.record, context_.boards, context_.history).current_copies);

@@ -66,7 +66,6 @@ class Agent {
   Routes routes_;
   std::map<std::string, NodeFacts> nodes_;
   std::optional<std::string> problem_;  // of this board, once it is probed; empty: none
-  std::set<metrics::Gauge*> gauges_;
   Scope* workers_ = nullptr;
 };
 

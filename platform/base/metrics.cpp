@@ -96,6 +96,10 @@ Histogram& Registry::histogram(std::string_view name, std::string_view help,
   return family(name, help, 'h').histograms.try_emplace(render(labels), bounds).first->second;
 }
 
+void Registry::remove_families(std::string_view prefix) {
+  std::erase_if(families_, [&](const auto& family) { return family.first.starts_with(prefix); });
+}
+
 void Registry::on_collect(std::function<void()> refresh) {
   refreshers_.push_back(std::move(refresh));
 }

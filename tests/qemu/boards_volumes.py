@@ -20,6 +20,10 @@ def container_of(lab):
     return lab.request("GET", f"{PODS}/app-0")["status"]["containerStatuses"][0]["containerID"]
 
 
+def volume_series(board):
+    return "".join(re.findall(r"(?m)^tripod_volume_.*\n", board.get("/metrics", timeout=60)[1]))
+
+
 def test_a_claim_gets_two_copies_and_its_size_is_enforced(t):
     lab = lab_of(t)
     lab.claim("data", "32Mi")
@@ -28,7 +32,7 @@ def test_a_claim_gets_two_copies_and_its_size_is_enforced(t):
     assert lab.shell("app-0", "ls -A /data") == ""
     assert "No space left" in lab.shell("app-0", "dd if=/dev/zero of=/data/big bs=1M count=33 2>&1 || rm /data/big")
     lab.shell("app-0", WRITE)
-    assert re.search(r'tripod_volume_current_copies{namespace="default",persistentvolumeclaim="data",\S+ 2', board.get("/metrics", timeout=60)[1])
+    assert re.search(r'tripod_volume_current_copies{namespace="default",persistentvolumeclaim="data",\S+ 2', volume_series(board))
 
 
 def test_it_grows_while_it_is_in_use(t):
@@ -95,10 +99,12 @@ def test_a_local_path_claim_is_copied_and_the_copy_deleted(t):
     lab.delete_pod("old")
     assert lab.shell("new", f"cd /new; {listing}") == before
     holders, name = lab.wait_state("new"), lab.volumes()["new"]["name"]
+    lab.until("it has series", lambda: all(name in volume_series(board) for board in holders))
     lab.delete_pod("new")
     lab.request("DELETE", f"{CLAIMS}/new")
     lab.until("the volume is gone", lambda: "new" not in lab.volumes() and not lab.request("GET", f"/api/v1/persistentvolumes/{name}"))
     assert not any(name in lab.host_shell(board, f"{COPIES}; cat /sys/block/*/dm/name || true") for board in holders)
+    lab.until("its series are gone", lambda: not any(name in volume_series(board) for board in holders))
 
 
 def test_claims_that_cannot_be_met_say_why(t):

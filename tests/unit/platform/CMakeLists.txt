@@ -1,5 +1,6 @@
 tripod_test(platform_base_test LABEL unit
-  SOURCES base/crc32c_test.cpp base/sha256_test.cpp base/shrink_test.cpp base/text_test.cpp base/time_test.cpp
+  SOURCES base/crc32c_test.cpp base/metrics_test.cpp base/sha256_test.cpp base/shrink_test.cpp base/text_test.cpp
+          base/time_test.cpp
   DEPS tripod_base)
 tripod_test(platform_async_test LABEL unit
   SOURCES async/one_by_one_test.cpp async/steps_test.cpp async/task_test.cpp
