@@ -438,7 +438,7 @@ int run_command(std::string_view program, std::span<const std::string> arguments
   if (command == keeper_command) return keep_containers(arguments.subspan(1));
   if (command == "check-config") return check_config(arguments.subspan(1));
   if (command == "init") return init(arguments.subspan(1));
-  if (command == "token" || command == "board" || command == "secrets" || command == "address")
+  if (command == "token" || command == "secrets" || command == "address")
     return api(command, arguments.subspan(1));
   if (command == "reset") return reset(arguments.subspan(1));
   if (command == "pki") return pki(arguments.subspan(1));

@@ -132,6 +132,11 @@ def test_board_remove_deletes_the_node(t):
     lab.cut_power(2)
     assert "Node deleted" in lab.until("it is removed", lambda: lab.tripod("board", "remove", "board-2")).out
     assert lab.kubectl("get", "nodes", "-o=name").out == ""
+    lab.kubectl("create", "-f-", stdin='{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "board-2"}}')
+    again = lab.tripod("board", "remove", "board-2", "-o", "json", "--boards", lab.address(3)).json()
+    assert (again["name"], again["memberRemoved"], again["nodeDeleted"]) == ("board-2", False, True), again
+    unknown = lab.tripod("board", "remove", "board-2", "-o", "json", check=False)
+    assert unknown.code == 1 and 'no board "board-2"' in unknown.json()["error"], unknown
     lab.power_on(2)
     lab.wait_problem("tripod board replace board-2")
     lab.tripod("board", "replace", "board-2", "--yes")

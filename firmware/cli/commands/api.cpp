@@ -9,7 +9,6 @@
 #include "firmware/cli/commands/pki.h"
 #include "firmware/cli/commands/session.h"
 #include "firmware/cli/loop_task.h"
-#include "firmware/cli/manage/volumes/volume_api.h"
 #include "firmware/kube/client/config/cluster_info.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
@@ -252,32 +251,6 @@ Task<Result<std::string>> renew_key(Session session) {
                         json::get_string(made, "kid"));
 }
 
-// --- boards ---
-
-Task<Result<std::string>> remove_board(Session session, std::string name, bool force) {
-  if (!force) CO_TRY(co_await manage::check_spare_copies(session, name));
-  const auto removed = co_await remove_member(session, name);
-  if (!removed && removed.error() != ErrorCode::not_found)
-    co_return std::unexpected(removed.error());
-  const auto node = co_await remove_node(session, name);
-  const std::string of_node = !node   ? node.error().message + "\n"
-                              : *node ? name + ": Node deleted\n"
-                                      : "";
-  if (!removed && node == true) co_return of_node;
-  const json::Value gone = CO_TRY(removed);
-  std::string left;
-  const json::Array* members = json::get_array(gone, "members");
-  for (const json::Value& member : members != nullptr ? *members : json::Array()) {
-    left += std::format("{}{}", left.empty() ? "" : ", ", json::as_string(member));
-  }
-  co_return std::format(
-      "{0}: etcd member {1} removed; the members are {2}\n{3}"
-      "Its server stops by itself and does not start again with its data: `tripod reset`, or the\n"
-      "file factory-reset on its boot partition, removes them; a new token brings it in again.\n"
-      "Its certificates stay valid until they end, and are not renewed: destroy a lost card.\n",
-      name, json::get_string(gone, "id"), left, of_node);
-}
-
 // --- encryption at rest ---
 
 Task<Result<std::string>> rewrite_secrets(Session session) {
@@ -335,18 +308,15 @@ Result<std::string> api_command(linux_os::Machine& machine, std::string_view com
   const os::World world = machine.world();
   const std::string verb = arguments.empty() ? std::string() : arguments[0];
   const bool creates = command == "token" && verb == "create";
-  const bool names_one =
-      (command == "token" && verb == "delete") || (command == "board" && verb == "remove");
+  const bool names_one = command == "token" && verb == "delete";
   const bool renews = command == "token" && verb == "new-key";
   const bool rewrites = command == "secrets" && verb == "rewrite";
   if (!creates && !names_one && !renews && !rewrites && !(command == "token" && verb == "list")) {
-    return wrong(command == "token"   ? "expected create, list, delete or new-key"
-                 : command == "board" ? "expected remove, reset or replace"
-                                      : "expected rewrite");
+    return wrong(command == "token" ? "expected create, list, delete or new-key"
+                                    : "expected rewrite");
   }
   const auto rest = arguments.subspan(1);
   const auto parse = [&] {
-    if (command == "board") return parse_arguments(rest, {"kubeconfig", "context"}, {"force"});
     if (!creates) return parse_arguments(rest, {"kubeconfig", "context"}, {});
     return parse_arguments(
         rest,
@@ -370,8 +340,6 @@ Result<std::string> api_command(linux_os::Machine& machine, std::string_view com
   if (renews) return run_task(machine, renew_key(std::move(session)));
   if (!names_one) return run_task(machine, show_tokens(std::move(session)));
   std::string name = flags.plain()[0];
-  if (command == "board")
-    return run_task(machine, remove_board(std::move(session), std::move(name), flags.on("force")));
   // A whole token names itself, too.
   return run_task(machine, delete_token(std::move(session), name.substr(0, name.find('.'))));
 }

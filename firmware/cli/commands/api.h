@@ -3,7 +3,6 @@
 //
 //   tripod token create|list|delete   bootstrap tokens, by which boards and nodes join
 //   tripod token new-key              another key signs the tokens of service accounts
-//   tripod board remove NAME          takes a board out of the cluster
 //   tripod secrets rewrite            after encryption-provider-config has changed
 
 #include <span>
@@ -28,13 +27,10 @@ inline constexpr std::string_view api_usage =
     "  token delete ID [--kubeconfig admin.conf]       revoke a token\n"
     "  token new-key [--kubeconfig admin.conf]         a new key signs tokens of service\n"
     "                                                  accounts; older tokens stay valid\n"
-    "  board remove NAME [--force] [--kubeconfig admin.conf]\n"
-    "                                                  takes a board out of the cluster\n"
     "  secrets rewrite [--kubeconfig admin.conf]       re-encrypt objects stored with an old key\n"
     "                                                  or unencrypted\n";
 
-/// What to print on success; runs the loop while it lasts. `command` is "token", "board" or
-/// "secrets".
+/// What to print on success; runs the loop while it lasts. `command` is "token" or "secrets".
 Result<std::string> api_command(linux_os::Machine& machine, std::string_view command,
                                 std::span<const std::string> arguments);
 

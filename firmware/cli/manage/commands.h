@@ -41,6 +41,7 @@ Command discover(Context* context);
 Command adopt(Context* context);
 
 // membership.cpp
+Command board_remove(Context* context);
 Command board_replace(Context* context);
 Command recover(Context* context);
 Command move_cluster(Context* context);

@@ -27,6 +27,8 @@ struct Row {
 #define CHANGE_FLAGS " [--dry-run] [--no-rollback] [--force] [--timeout 5m]"
 
 constexpr Row rows[] = {
+    {"board remove", board_remove, 1, 1, "NAME [--force]",
+     "remove the member and Node of a lost board"},
     {"board reset", board_reset, 1, 1, "BOARD [--no-drain] [--force] [--yes] [--timeout 5m]",
      "remove a board from the cluster and erase it"},
     {"board replace", board_replace, 1, any_count,
@@ -182,7 +184,7 @@ std::optional<int> run(std::span<const std::string> arguments) {
       return run_row(row, arguments.subspan(words.size()));
     verbs.push_back(words[1]);
   }
-  if (verbs.empty() || arguments[0] == "board") return std::nullopt;
+  if (verbs.empty()) return std::nullopt;
   progress(std::format("tripod: {0}: expected one of {1}; see `tripod help {0}`", arguments[0],
                        join(verbs, ", ")));
   return 2;

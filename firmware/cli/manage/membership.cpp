@@ -1,4 +1,4 @@
-// `tripod board replace`, `recover` and `move`: who the members are, and where.
+// `tripod board remove`, `board replace`, `recover` and `move`: who the members are, and where.
 
 #include <algorithm>
 
@@ -9,6 +9,7 @@
 #include "firmware/management/protocol.h"
 #include "platform/base/text.h"
 #include "platform/boards/net/ip.h"
+#include "platform/json/items.h"
 
 namespace tripod::cli::manage {
 namespace {
@@ -170,7 +171,48 @@ Task<Result<>> bring_back(Context* context, std::vector<Member> members) {
   co_return Result<>{};
 }
 
+/// The kubeconfig's server needs no management API, and takes tokens.
+Task<Result<Session>> session_for_removal(Context* context, std::string name) {
+  if (!context->flags.has("boards")) co_return open_session(context->world, context->flags);
+  const Cluster cluster = CO_TRY(co_await find_cluster(context));
+  co_return cluster.api(*context, name);
+}
+
+std::string describe_removal(const std::string& name, const json::Value& removed) {
+  std::vector<std::string_view> members;
+  for (const json::Value& member : json::items_of(removed, "members"))
+    members.push_back(json::as_string(member));
+  return std::format("{}: etcd member {} removed; the members are {}\n", name,
+                     json::get_string(removed, "id"), join(members, ", "));
+}
+
 }  // namespace
+
+/// Does not ask: scripts written for released versions call it without --yes.
+Command board_remove(Context* context) {
+  const std::string name = context->flags.plain()[0];
+  const Session session = CO_TRY(co_await session_for_removal(context, name));
+  if (!context->flags.on("force")) CO_TRY(co_await check_spare_copies(session, name));
+  const auto member = co_await remove_member(session, name);
+  if (!member && member.error() != ErrorCode::not_found) co_return std::unexpected(member.error());
+  const auto node = co_await remove_node(session, name);
+  const bool node_deleted = node.value_or(false);
+  if (!member && !node_deleted) co_return std::unexpected(member.error());
+  std::string text = member ? describe_removal(name, *member) : "";
+  if (node_deleted) text += name + ": Node deleted\n";
+  if (!node) text += node.error().message + "\n";
+  if (member) {
+    text +=
+        "Its server stops and does not start again with its data. To add the board again, run\n"
+        "`tripod board replace`, or reset it and let it join by a new token.\n"
+        "Its certificates stay valid until they expire: after a theft, run `tripod certs "
+        "rotate`.\n";
+  }
+  co_return Output{text, json::Object{{"name", name},
+                                      {"memberRemoved", member.has_value()},
+                                      {"nodeDeleted", node_deleted},
+                                      {"message", trim(text)}}};
+}
 
 Command board_replace(Context* context) {
   const Cluster cluster = CO_TRY(co_await find_cluster(context, Browse::always));
