@@ -231,8 +231,7 @@ Result<ClusterPlan> plan_of(const Flags& flags) {
   const auto signers = to_number<unsigned>(flags.get("signers", std::to_string(boards->size())));
   if (!signers || *signers > boards->size()) {
     return fail(ErrorCode::invalid,
-                std::format("--signers \"{}\": expected 0 to {}, how many boards hold the keys "
-                            "of the authorities",
+                std::format("--signers \"{}\": expected 0 to {}, how many boards hold the CA keys",
                             flags.get("signers"), boards->size()));
   }
   auto virtual_ip = plan_virtual_ip(flags.get("virtual-ip"), boards->front());
@@ -405,7 +404,7 @@ Result<std::string> init_cluster(os::World world, std::span<const std::string> a
       "  admin.conf is for kubectl, pki/update.key for `tools/image --update-key`;"
       " keep both, and pki/, off the boards\n";
   text += std::format(
-      "  {} of the boards hold the authorities' keys and sign: renewals, and boards that join\n",
+      "  {} of the boards hold the CA keys, and sign for renewals and for boards that join\n",
       plan.signers);
   if (plan.runs_pods && plan.nameservers.empty()) {
     text +=

@@ -44,7 +44,7 @@ Result<std::shared_ptr<const tls::Context>> tls_context(linux_os::Machine& machi
     if (!content) return wrap(std::format("--{}", flag), content.error());
     *out = std::move(*content);
   }
-  if (options.authority_pem.empty()) return wrong("--cacert: expected the file of the authority");
+  if (options.authority_pem.empty()) return wrong("--cacert: expected the CA certificate's file");
   if (options.certificate_pem.empty() != options.key_pem.empty()) {
     return wrong("--cert and --key: expected both or none");
   }

@@ -149,9 +149,9 @@ Command certs_rotate(Context* context) {
   if (finish && !context->world.storage.exists(context->home() + "/pki/next-ca.crt"))
     co_return refuse("no rotation has begun in {}; run it without --finish first", context->home());
   CO_TRY(context->confirm(
-      finish ? "All certificates of the old authorities stop working: other kubeconfigs, "
-               "and nodes that are no boards. Each board restarts its server twice."
-             : "Each board restarts its server, and then also trusts two new authorities."));
+      finish ? "All certificates of the old CAs stop working, those of other kubeconfigs and "
+               "of worker nodes too. Each board restarts its server twice."
+             : "Each board restarts its server, and then also trusts two new CAs."));
   const Authorities next = CO_TRY(next_authorities(*context));
   const std::string& certificate = next.kubernetes.pair().certificate_pem;
   const std::string both =
@@ -160,7 +160,7 @@ Command certs_rotate(Context* context) {
   CO_TRY(co_await rotate_boards(context, &next, Rotation::trust_both));
   if (!finish) {
     co_return Output{
-        "The boards trust the old and the new authorities. Restart the pods that use the "
+        "The boards trust the old and the new CAs. Restart the pods that use the "
         "Kubernetes API,\nso that they read both. Then run `tripod certs rotate --finish`.\n"};
   }
   CO_TRY(update_kubeconfig(*context, both, &next.kubernetes));
@@ -173,8 +173,7 @@ Command certs_rotate(Context* context) {
   CO_TRY(co_await publish_server(session, context->admin.server, !cluster.virtual_ip.empty()));
   for (const char* name : {"ca.crt", "ca.key", "etcd-ca.crt", "etcd-ca.key"})
     CO_TRY(context->world.storage.remove_file(context->home() + "/pki/next-" + name));
-  co_return Output{
-      "The authorities are replaced. Make a new backup: older ones have the old keys.\n"};
+  co_return Output{"The CAs are replaced. Make a new backup: older ones have the old keys.\n"};
 }
 
 Command kubeconfig(Context* context) {

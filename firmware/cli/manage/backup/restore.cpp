@@ -22,7 +22,7 @@ Result<Backup> open_backup(const Context& context, BackupReader& reader) {
   const auto key = context.world.storage.read_file(context.home() + "/pki/ca.key", 1 << 20);
   if (key && *key != backup->authorities.kubernetes.pair().key_pem)
     return refuse(
-        "{} has other authorities than the backup, which is of another cluster or older than "
+        "{} has other CAs than the backup, which is of another cluster or older than "
         "`tripod certs rotate`. It needs a new folder, and blank boards (`tripod board reset`)",
         context.home());
   return backup;
@@ -183,7 +183,7 @@ Command restore(Context* context) {
   if (context->flags.on("keys-only")) {
     CO_TRY(write_home(*context, backup, kubeconfig));
     const char* verdict = context->flags.on("no-volumes") ? "" : "The backup is whole. ";
-    co_return Output{verdict + home + " has its authorities and a new admin.conf.\n", result};
+    co_return Output{verdict + home + " has its CAs and a new admin.conf.\n", result};
   }
   const auto boards = CO_TRY(co_await agree_on_targets(context, &backup, &saved));
   CO_TRY(write_home(*context, backup, kubeconfig));

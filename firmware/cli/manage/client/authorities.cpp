@@ -76,7 +76,7 @@ Result<Authorities> local_authorities(const Context& context) {
     return found;
   }
   return refuse(
-      "{}/pki has no keys of this cluster's authorities; name the folder of `tripod adopt` "
+      "{}/pki has no keys of this cluster's CAs; name the folder of `tripod adopt` "
       "or `tripod init` by --dir",
       context.home());
 }
