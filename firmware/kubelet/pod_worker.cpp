@@ -630,7 +630,10 @@ Task<void> PodWorker::finish() {
 
 Task<void> PodWorker::clean() {
   const std::string uid(kube::uid_of(*pod_));
-  std::ignore = co_await sweep_pod(&commons_, uid);
+  const Result<> swept = co_await sweep_pod(&commons_, uid);
+  if (!swept && swept.error() != ErrorCode::cancelled)
+    commons_.log.warn("cannot clean up a deleted pod; the next start retries", LogField("uid", uid),
+                      LogField("error", swept.error().message));
   std::vector<std::string> folders{commons_.log_folder(*pod_)};
   for (const auto& [name, own] : view_.containers) {
     for (const std::string& id : {own.latest ? own.latest->id : "", own.before_id})
