@@ -44,8 +44,8 @@ def test_the_majority_is_lost(t):
     for board in others:
         folder = t.folder / f"joining-{board.number}"
         folder.mkdir()
-        (folder / "tripod.ini").write_text(lab.tripod("token", "create", "--board", f"board-{board.number}={lab.address(board.number)}/24",
-                                                      "--virtual-ip", f"{lab.subnet}.10").out)
+        create = ["token", "create", "--board", f"board-{board.number}={lab.address(board.number)}/24", "--virtual-ip", f"{lab.subnet}.10"]
+        (folder / "tripod.ini").write_text(lab.until("a token", lambda: lab.tripod(*create)).out)
         board.wipe()
         lab.tripod("install", folder, "--root", board.root)
     lab.power_on(2, 3)
