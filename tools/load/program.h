@@ -1,5 +1,6 @@
 #pragma once
-// What the main() functions of load generators share.
+// What the main() functions of load generators share. Nothing in this folder knows what an
+// operation is.
 
 #include <cstdio>
 #include <span>
