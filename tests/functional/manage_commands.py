@@ -130,6 +130,8 @@ def test_board_remove_deletes_the_node(t):
     lab = t.cluster
     lab.kubectl("create", "-f-", stdin='{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "board-2"}}')
     lab.cut_power(2)
+    lab.write_data()
+    lab.until("a refusal", lambda: lab.refused("the other boards would have no quorum", "board", "remove", "board-3", "--force"))
     assert "Node deleted" in lab.until("it is removed", lambda: lab.tripod("board", "remove", "board-2")).out
     assert lab.kubectl("get", "nodes", "-o=name").out == ""
     lab.kubectl("create", "-f-", stdin='{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "board-2"}}')

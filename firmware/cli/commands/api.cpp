@@ -297,8 +297,13 @@ Task<Result<bool>> remove_node(Session session, std::string name) {
     const auto gone =
         co_await ask(session, "DELETE", "/api/v1/nodes/" + http::percent_encode(name), {});
     if (gone || gone.error() == ErrorCode::not_found) co_return gone.has_value();
-    if (attempt == attempts_max)
-      co_return wrap(std::format("run `kubectl delete node {}`", name), gone.error());
+    if (attempt == attempts_max) {
+      co_return wrap(
+          std::format(
+              "the Node was not deleted; run `kubectl delete node {}` against a remaining board",
+              name),
+          gone.error());
+    }
     CO_TRY(co_await async::sleep_for(session.caller.world.clock, std::chrono::seconds(attempt)));
   }
 }

@@ -28,7 +28,7 @@ struct Row {
 
 constexpr Row rows[] = {
     {"board remove", board_remove, 1, 1, "NAME [--force]",
-     "remove the member and Node of a lost board"},
+     "remove its member and Node, without a drain"},
     {"board reset", board_reset, 1, 1, "BOARD [--no-drain] [--force] [--yes] [--timeout 5m]",
      "remove a board from the cluster and erase it"},
     {"board replace", board_replace, 1, any_count,

@@ -178,6 +178,19 @@ Task<Result<Session>> session_for_removal(Context* context, std::string name) {
   co_return cluster.api(*context, name);
 }
 
+/// etcd's refusals name no remedy.
+std::unexpected<Error> with_remedy(Error error) {
+  if (error.message.contains("unhealthy cluster")) {
+    error.message +=
+        "; the other boards would have no quorum. Start or remove those that are down first, and "
+        "wait five seconds after a start";
+  } else if (error.message.starts_with("etcdserver: ") &&
+             (error.message.contains("timed out") || error.message.contains("no leader"))) {
+    error.message += "; without a quorum, start the other boards or run `tripod recover`";
+  }
+  return std::unexpected(std::move(error));
+}
+
 std::string describe_removal(const std::string& name, const json::Value& removed) {
   std::vector<std::string_view> members;
   for (const json::Value& member : json::items_of(removed, "members"))
@@ -194,7 +207,7 @@ Command board_remove(Context* context) {
   const Session session = CO_TRY(co_await session_for_removal(context, name));
   if (!context->flags.on("force")) CO_TRY(co_await check_spare_copies(session, name));
   const auto member = co_await remove_member(session, name);
-  if (!member && member.error() != ErrorCode::not_found) co_return std::unexpected(member.error());
+  if (!member && member.error() != ErrorCode::not_found) co_return with_remedy(member.error());
   const auto node = co_await remove_node(session, name);
   const bool node_deleted = node.value_or(false);
   if (!member && !node_deleted) co_return std::unexpected(member.error());

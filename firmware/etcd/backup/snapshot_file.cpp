@@ -34,7 +34,8 @@ Result<> read_digest(os::FileReader& file, const std::string& path, Sha256& hash
   const Bytes found = hash.finish();
   if (digest == found) return {};
   return fail(ErrorCode::corrupt,
-              std::format("{}: expected sha256 {}, got {}", path, hex(digest), hex(found)));
+              std::format("{}: the file is damaged or incomplete: expected sha256 {}, got {}", path,
+                          hex(digest), hex(found)));
 }
 
 /// Adds every row of a query to the hash, and counts them.
