@@ -81,7 +81,15 @@ class Bystanders:
         return slowest, refused
 
 
+def wait_for_freed_memory(t):
+    """Boards return freed memory every 30 s. Until then, that of earlier attacks would count for the next one."""
+    deadline = time.monotonic() + 35
+    while max(b.resident_bytes() >> 20 for b in t.cluster.boards) >= RETURNED_MIB_MAX and time.monotonic() < deadline:
+        time.sleep(0.5)
+
+
 def withstand(t, attack, *arguments, resident_max=RESIDENT_MAX):
+    wait_for_freed_memory(t)
     board = t.cluster.board(2)
     bystanders = Bystanders(t, board.address)
     leader, (usual, refused) = t.leader(), bystanders.watch(USUAL_SECONDS)
