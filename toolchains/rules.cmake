@@ -1,4 +1,4 @@
-# How everything in the house is compiled and linked, and the three functions that declare it.
+# How everything in the house is compiled and linked, and the functions that declare it.
 
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -73,9 +73,6 @@ tripod_precompiled(tripod_pch "" ${tripod_headers})
 if(tripod_small)
   tripod_precompiled(tripod_pch_small "${tripod_small}" ${tripod_headers})
 endif()
-if(TRIPOD_TESTS)
-  tripod_precompiled(tripod_pch_test "" ${tripod_headers} <gtest/gtest.h> <gmock/gmock.h>)
-endif()
 
 # tripod_library(NAME [COLD] [SELDOM path...] SOURCES file... DEPS target...): the static library tripod_NAME of one
 # folder. COLD code runs seldom: the product has it small rather than fast. SELDOM: so do the sources whose paths begin
@@ -114,15 +111,4 @@ function(tripod_program name)
       COMMAND llvm-objcopy-19 --only-keep-debug $<TARGET_FILE:${name}> $<TARGET_FILE:${name}>.debug
       COMMAND llvm-objcopy-19 --strip-all --add-gnu-debuglink=$<TARGET_FILE:${name}>.debug $<TARGET_FILE:${name}>)
   endif()
-endfunction()
-
-# tripod_test(NAME LABEL label SOURCES file... DEPS target...): a GoogleTest program, one ctest entry per program.
-function(tripod_test name)
-  cmake_parse_arguments(arg "" "LABEL" "SOURCES;DEPS" ${ARGN})
-  add_executable(${name} ${arg_SOURCES})
-  target_link_libraries(${name} PRIVATE tripod_flags ${arg_DEPS} dep_gtest)
-  target_compile_options(${name} PRIVATE -Xclang -fno-pch-timestamp -Wno-global-constructors)
-  target_precompile_headers(${name} REUSE_FROM tripod_pch_test)
-  add_test(NAME ${name} COMMAND ${name} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-  set_tests_properties(${name} PROPERTIES LABELS "${arg_LABEL}" TIMEOUT 2700)
 endfunction()

@@ -17,5 +17,6 @@ endforeach()
 tripod_schema(${CMAKE_CURRENT_BINARY_DIR}/schema_tables.cpp ${tables})
 
 tripod_program(vectors SOURCES vectors.cpp ${CMAKE_CURRENT_BINARY_DIR}/schema_tables.cpp DEPS tripod_kube tripod_yaml)
-add_test(NAME vectors COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run.py $<TARGET_FILE:vectors>)
-set_tests_properties(vectors PROPERTIES LABELS vectors TIMEOUT 600)
+tripod_ctest(vectors PROGRAM vectors LABEL vectors TIMEOUT 600
+  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run.py $<TARGET_FILE:vectors>)
+set_tests_properties(vectors PROPERTIES SKIP_RETURN_CODE 69)  # EX_UNAVAILABLE of tools/peers

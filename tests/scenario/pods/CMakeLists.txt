@@ -1,6 +1,4 @@
 add_executable(pod_scenario main.cpp)
+tripod_test_code(pod_scenario)
 target_link_libraries(pod_scenario PRIVATE scenario_runner tripod_kubelet)
-target_compile_options(pod_scenario PRIVATE -Xclang -fno-pch-timestamp)
-target_precompile_headers(pod_scenario REUSE_FROM tripod_pch)
-add_test(NAME pod_scenario COMMAND pod_scenario WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-set_tests_properties(pod_scenario PROPERTIES LABELS scenario TIMEOUT 60)
+tripod_ctest(pod_scenario PROGRAM pod_scenario LABEL scenario TIMEOUT 60 COMMAND pod_scenario)

@@ -1,5 +1,4 @@
-tripod_program(raft_scenario
-  SOURCES describe.cpp theatre.cpp verbs.cpp
-  DEPS scenario_runner tripod_raft)
-add_test(NAME raft_scenario COMMAND raft_scenario WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-set_tests_properties(raft_scenario PROPERTIES LABELS scenario TIMEOUT 60)
+add_executable(raft_scenario describe.cpp theatre.cpp verbs.cpp)
+tripod_test_code(raft_scenario)
+target_link_libraries(raft_scenario PRIVATE scenario_runner tripod_raft)
+tripod_ctest(raft_scenario PROGRAM raft_scenario LABEL scenario TIMEOUT 60 COMMAND raft_scenario)

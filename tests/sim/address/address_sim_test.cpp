@@ -2,25 +2,19 @@
 
 #include <gtest/gtest.h>
 
-#include <cstdlib>
-
 #include "tests/sim/address/cluster.h"
+#include "tests/sim/seeds.h"
 
 namespace tripod::balancer::sim {
 namespace {
 
 using std::chrono::minutes;
 
-std::uint64_t setting(const char* name, std::uint64_t otherwise) {
-  const char* text = std::getenv(name);
-  return text ? std::strtoull(text, nullptr, 10) : otherwise;
-}
-
 /// Runs the seeds and returns in how many two boards answered.
 int run_all(Rules rules, bool expect_peace) {
-  const std::uint64_t only = setting("TRIPOD_SEED", 0);
+  const std::uint64_t only = test::number_from_environment("TRIPOD_SEED", 0);
   const std::uint64_t first = only != 0 ? only : 1;
-  const std::uint64_t last = only != 0 ? only : setting("TRIPOD_SEEDS", 100);
+  const std::uint64_t last = only != 0 ? only : test::seeds_to_run(100);
   int bad = 0;
   int moves = 0;
   for (std::uint64_t seed = first; seed <= last; ++seed) {

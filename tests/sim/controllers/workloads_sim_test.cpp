@@ -2,26 +2,20 @@
 
 #include <gtest/gtest.h>
 
-#include <cstdlib>
-
 #include "tests/sim/controllers/cluster.h"
+#include "tests/sim/seeds.h"
 
 namespace tripod::controllers::sim {
 namespace {
-
-std::uint64_t setting(const char* name, std::uint64_t otherwise) {
-  const char* text = std::getenv(name);
-  return text ? std::strtoull(text, nullptr, 10) : otherwise;
-}
 
 Outcome run(std::uint64_t seed) {
   return Cluster(seed).run(std::chrono::seconds(60));
 }
 
 TEST(Workloads, are_as_they_were_asked_for_whatever_happens_to_their_controllers) {
-  const std::uint64_t only = setting("TRIPOD_SEED", 0);
+  const std::uint64_t only = test::number_from_environment("TRIPOD_SEED", 0);
   const std::uint64_t first = only != 0 ? only : 1;
-  const std::uint64_t last = only != 0 ? only : setting("TRIPOD_SEEDS", 200);
+  const std::uint64_t last = only != 0 ? only : test::seeds_to_run(200);
   std::size_t writes = 0;
   int changes_of_leader = 0;
   for (std::uint64_t seed = first; seed <= last; ++seed) {

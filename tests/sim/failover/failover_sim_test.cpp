@@ -2,19 +2,13 @@
 
 #include <gtest/gtest.h>
 
-#include <cstdlib>
-
 #include "tests/sim/failover/cluster.h"
+#include "tests/sim/seeds.h"
 
 namespace tripod::storage::sim {
 namespace {
 
 using std::chrono::seconds;
-
-std::uint64_t setting(const char* name, std::uint64_t otherwise) {
-  const char* text = std::getenv(name);
-  return text != nullptr ? std::strtoull(text, nullptr, 10) : otherwise;
-}
 
 Cluster after_faults(std::uint64_t seed, Bug bug) {
   Cluster cluster(seed, bug);
@@ -44,8 +38,8 @@ bool writes_go_on(Cluster& cluster) {
 }
 
 TEST(Failover, loses_no_write_and_has_one_writer_under_any_faults) {
-  const std::uint64_t only = setting("TRIPOD_SEED", 0);
-  const std::uint64_t last = only != 0 ? only : setting("TRIPOD_SEEDS", 40);
+  const std::uint64_t only = test::number_from_environment("TRIPOD_SEED", 0);
+  const std::uint64_t last = only != 0 ? only : test::seeds_to_run(40);
   int failovers = 0;
   for (std::uint64_t seed = only != 0 ? only : 1; seed <= last; ++seed) {
     Cluster cluster = after_faults(seed, Bug::none);

@@ -4,6 +4,7 @@
 #include <format>
 
 #include "tests/sim/raft/cluster.h"
+#include "tests/sim/seeds.h"
 
 namespace tripod::etcd::raft::sim {
 namespace {
@@ -28,7 +29,7 @@ RunOptions options_of(std::uint64_t seed) {
 class RaftSimulation : public testing::TestWithParam<std::uint64_t> {};
 
 TEST_P(RaftSimulation, every_seed_keeps_every_promise_and_repeats_exactly) {
-  constexpr std::uint64_t share = seeds / 4;
+  const std::uint64_t share = (test::seeds_to_run(seeds) + 3) / 4;
   std::size_t acknowledged = 0;
   std::size_t reads = 0;
   std::size_t terms = 0;
