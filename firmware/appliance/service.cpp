@@ -88,7 +88,8 @@ class Service final : public management::Host {
             .server_pid = server_.pid(),
             .heartbeat = heartbeat_,
             .restarts = server_.restarts(),
-            .last_end = server_.last_end()};
+            .last_end = server_.last_end(),
+            .shared_machine = options_.shared_machine};
   }
   bool needs_reboot(const node::Config&) const override { return false; }
   Task<void> stop_server() override { return server_.stop(service_stop_timeout, false); }
@@ -103,6 +104,8 @@ class Service final : public management::Host {
       scope_.spawn(reset());
       return {};
     }
+    if (options_.shared_machine)
+      return fail(ErrorCode::denied, "this board shares its machine (--shared-machine)");
     const auto outcome = boards::run_to_completion(
         {systemctl, "--no-block", action == PowerAction::reboot ? "reboot" : "poweroff"},
         std::chrono::seconds(20));

@@ -12,7 +12,8 @@ struct ServiceOptions {
   std::string program;  // this binary
   std::string version;
   std::string settings_file;
-  std::string listen_ip;  // empty: all
+  std::string listen_ip;        // empty: all
+  bool shared_machine = false;  // the machine is not the board's to reboot or power off
 };
 
 /// Returns after SIGTERM, SIGINT or SIGUSR1. Only the last one ends the pods.

@@ -25,6 +25,7 @@
 #include "firmware/cli/help.h"
 #include "firmware/cli/manage/manage.h"
 #include "firmware/cli/version.h"
+#include "firmware/management/commit.h"
 #include "firmware/node/check_files.h"
 #include "firmware/node/config/config.h"
 #include "firmware/node/config/plausible.h"
@@ -322,15 +323,18 @@ int run(std::span<const std::string> arguments) {
 }
 
 int supervise(std::string_view program, std::span<const std::string> arguments) {
-  const auto flags = parse_flags(arguments, {"config", "listen"});
+  const auto flags = parse_arguments(arguments, {"config", "listen"}, {"shared-machine"});
   if (!flags) return wrong_usage(flags.error().message, "supervise");
+  if (!flags->plain().empty())
+    return wrong_usage("unexpected argument " + flags->plain()[0], "supervise");
   if (flags->has("listen") && !boards::parse_ip(flags->get("listen")))
     return wrong_usage("--listen: expected an IP address", "supervise");
   const auto ended = appliance::run_service(
       {.program = std::string(program.starts_with('/') ? program : "/proc/self/exe"),
        .version = std::string(version),
        .settings_file = flags->get("config", "/etc/tripod/tripod.ini"),
-       .listen_ip = flags->get("listen")});
+       .listen_ip = flags->get("listen"),
+       .shared_machine = flags->on("shared-machine")});
   return ended ? 0 : complain(ended.error().message);
 }
 
@@ -448,7 +452,7 @@ int run_command(std::string_view program, std::span<const std::string> arguments
   if (command == "update") return verb(arguments, update_command);
   if (command == "update-file") return verb(arguments, update_file_command);
   if (command == "version" || command == "--version") {
-    print(stdout, std::format("tripod {}\n", version));
+    print(stdout, std::format("tripod {} (commit {})\n", version, management::source_commit()));
     return 0;
   }
   if (command == "help" || command == "--help" || command == "-h") {

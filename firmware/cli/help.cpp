@@ -34,7 +34,10 @@ constexpr HelpTopic help_topics[] = {
 
 constexpr std::string_view basic_usage =
     "  run --config FILE [--section.key=value ...]     run this board\n"
-    "  supervise [--config FILE] [--listen IP]         run this board with the management API\n"
+    "  supervise [--config FILE] [--listen IP] [--shared-machine]\n"
+    "                                                  run this board with the management API;\n"
+    "                                                  --shared-machine: refuse reboot and "
+    "shutdown\n"
     "  check-config FILE [--no-files] [--section.key=value ...]\n"
     "                                                  validate a configuration; --no-files:\n"
     "                                                  without the files that it names\n"
@@ -49,7 +52,7 @@ constexpr std::string_view basic_usage =
     "           [--names NAME,...] [--lifetime 8760h]  create CAs and certificates\n"
     "  pki update-key --dir DIR                        create the key that signs updates\n"
     "  completion SHELL                                print the script for bash, zsh or fish\n"
-    "  version                                         print the version\n"
+    "  version                                         print the version and the commit\n"
     "  help [COMMAND]                                  list all commands, or show one\n";
 
 constexpr std::string_view about_kubeconfig =

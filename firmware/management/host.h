@@ -32,6 +32,7 @@ struct HostFacts {
   std::string last_end;  // of the server
   std::string problem;   // why it is not started
   bool update_on_trial = false;
+  bool shared_machine = false;  // it refuses to reboot and to shut down
 };
 
 enum class PowerAction : std::uint8_t { reboot, shutdown, reset };

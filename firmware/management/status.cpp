@@ -1,5 +1,6 @@
 #include "firmware/management/status.h"
 
+#include "firmware/management/commit.h"
 #include "firmware/management/profile.h"
 #include "firmware/management/protocol.h"
 #include "firmware/node/provisioning/certificates.h"
@@ -137,7 +138,9 @@ Task<json::Value> read_status(os::World world, Layout layout, HostFacts facts) {
   json::Object status{{"name", ""},
                       {"hostname", world.board.hostname()},
                       {"version", facts.version},
+                      {"commit", source_commit()},
                       {"model", facts.model},
+                      {"sharedMachine", facts.shared_machine},
                       {"state", state_of(facts)},
                       {"detail", to_utf8(facts.heartbeat.text)},
                       {"problem", to_utf8(facts.problem)},

@@ -1,15 +1,17 @@
 """The management commands of every day, on machines that run the package's service."""
 
+import contextlib
 import http.client
 import json
 import os
 import signal
+import ssl
 import tarfile
 from pathlib import Path
 from urllib.parse import urlsplit
 
 import drills
-from harness import run
+from harness import Api, run
 from managed_lab import Place
 
 PLACE, CLUSTER, LONG, SECONDS_MAX = Place(), False, True, 480
@@ -113,6 +115,26 @@ def test_reboot_drains_first(t):
         board.start()
         reboot.wait_for_line("its end", lambda line: line == "rebooted board-3", 120)
     assert lab.kubectl("get", "pods", "-o=name").out == "pod/bare\n" and "SchedulingDisabled" not in lab.kubectl("get", "nodes").out
+
+
+def test_a_shared_machine_is_not_rebooted(t):
+    lab, board = t.cluster, t.cluster.boards[1]
+
+    def restart(command):
+        board.stop()
+        board.command = command
+        board.start()
+        lab.wait_healthy()
+    t.cleanups.callback(restart, board.command)
+    restart([*board.command, "--shared-machine"])
+    for words in (["reboot", "board-2"], ["reboot", "--all", "--force"], ["shutdown", "board-2", "--yes"], ["shutdown", "--all", "--yes"]):
+        assert "draining" not in lab.refused("board-2 shares its machine", *words).err
+    context = ssl.create_default_context(cafile=lab.pki / "ca.crt")
+    context.load_cert_chain(lab.pki / "admin.crt", lab.pki / "admin.key")
+    with contextlib.closing(Api(context, lab.address(2), 6445)) as api:  # as an older command would ask
+        for action in ("reboot", "shutdown"):
+            api.refused(403, "shares its machine", "POST", "/v1/power", {"action": action})
+    assert all(each.pid() for each in lab.boards) and not (board.root / "asked").exists()
 
 
 def test_a_board_is_reset_and_comes_back(t):

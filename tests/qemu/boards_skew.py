@@ -23,7 +23,7 @@ acknowledged = []  # by all tests: each looks for what those before it have writ
 
 
 def new_version():
-    return tripod("version").out.split()[-1]
+    return tripod("version").out.split()[1]
 
 
 def new_file(t):
@@ -136,7 +136,7 @@ def test_the_older_release_refuses_moved_files_and_the_board_goes_back(t):
     if done.code == 0 or "board-3 went back to what it had" not in done.err:
         raise Failure(f"the older release was kept:\n{done}")
     said = board.console.with_suffix(".console.before").read_text(errors="replace") + board.console_text()
-    if "format 4 is unknown, this release writes format 1" not in said:
+    if "format 4 is unknown, this release writes format 2" not in said:
         raise Failure(f"it does not say why:\n{board.log_tail()}")
     t.cluster.wait_ready(BACK_SECONDS)
     expect_versions(t, [new_version()] * 3)

@@ -11,7 +11,7 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 from tripod_cluster import ROOT  # noqa: E402
 
-VERSION, COMMIT = "0.1.0", "6cd6f104af05315edbf9a98146c7bbf85982b63c"  # the last one that wrote raft.db in format 1
+VERSION, COMMIT = "0.2.0", "7c76e5413f63fa1af272f17a69aa5cf401338840"  # the first 0.2.0; it writes raft.db in format 2
 PRESETS = ("release", "aarch64", "armhf")
 RELEASES = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "tripod/releases"
 

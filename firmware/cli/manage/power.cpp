@@ -75,6 +75,13 @@ Result<std::vector<Board>> chosen_boards(const Context& context, const Cluster& 
     if (board.answers()) boards.insert(board.leads() ? boards.end() : boards.begin(), board);
     if (!board.answers()) progress(board.label() + ": does not answer; left out");
   }
+  for (const Board& board : boards) {
+    if (!json::get_bool(board.status, "sharedMachine")) continue;
+    return refuse(
+        "{} shares its machine (`tripod supervise --shared-machine`), so it does not reboot or "
+        "power off; stop and start its process instead, for example with tools/cluster",
+        board.label());
+  }
   return boards;
 }
 

@@ -195,7 +195,8 @@ std::vector<std::string> status_row(const json::Value& board, WallTime now) {
   row.insert(row.end(), {human_size(json::get_int(board, "disk", "freeBytes").value_or(0)),
                          std::format("{:+} s", *json::get_int(board, "clockOffsetSeconds")),
                          celsius != nullptr ? json::serialize(*celsius).substr(0, 4) + " C" : "",
-                         days ? std::format("{} days", *days) : "", text_at(board, "version")});
+                         days ? std::format("{} days", *days) : "", text_at(board, "version"),
+                         text_at(board, "commit")});
   return row;
 }
 
@@ -264,7 +265,8 @@ Command status(Context* context) {
     std::ranges::copy(more, std::back_inserter(json::ensure_array(output.json, {"problems"})));
   }
   const json::Value& report = output.json;
-  Table boards = {{"BOARD", "ADDRESS", "STATE", "DISK FREE", "CLOCK", "TEMP", "CERTS", "VERSION"}};
+  Table boards = {
+      {"BOARD", "ADDRESS", "STATE", "DISK FREE", "CLOCK", "TEMP", "CERTS", "VERSION", "COMMIT"}};
   for (const json::Value& board : json::items_of(report, "boards"))
     boards.push_back(status_row(board, context->world.clock.wall_now()));
   const std::string holder = text_at(report, "holder");

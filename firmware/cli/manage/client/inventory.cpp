@@ -221,8 +221,7 @@ Task<Result<Cluster>> find_cluster(Context* context, Browse browse) {
   }
   co_return refuse(
       "no board of this cluster answers on port {}. Is {} a current administrator's kubeconfig? "
-      "--boards names other addresses. Boards started by `tripod run` or tools/cluster have no "
-      "management API{}",
+      "--boards names other addresses. Boards started by `tripod run` have no management API{}",
       management::port, context->admin.server_file, cluster.unreachable);
 }
 
