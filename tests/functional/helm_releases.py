@@ -3,7 +3,7 @@
 import base64
 import shutil
 
-from harness import ROOT, Failure, Skip, run
+from harness import ROOT, Failure, run
 
 NODES = 2
 VARIANTS = ["helm-3", "helm-4"]
@@ -78,8 +78,6 @@ def somebody_else_scaled(t, helm, version):
 def test_life_of_a_release(t):
     version = t.kubectl_name
     t.kubectl_name = "kubectl-1.36"
-    if not shutil.which("micromamba"):
-        raise Skip(f"{version} comes from conda-forge by micromamba, which is not on PATH")
     helm = Helm(t, version, t.namespace())
     sources = t.folder / f"charts-{version}"
     shutil.copytree(CHARTS, sources)

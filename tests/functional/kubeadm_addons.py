@@ -1,9 +1,8 @@
 """What kubeadm brings to a cluster whose boards it did not set up: kube-proxy on each node, and names for services."""
 
 import json
-import shutil
 
-from harness import Skip, run
+from harness import run
 
 NODES = 1
 VERSION = "v1.34.3"
@@ -25,8 +24,6 @@ def have_own_dns_service(t):
 
 
 def test_proxy_and_names(t):
-    if not shutil.which("micromamba"):
-        raise Skip("kubeadm comes from conda-forge by micromamba, which is not on PATH")
     address = f"{t.cluster.api_address}:6443"
     config = t.write("kubeadm.yaml", configuration(address))
     have_own_dns_service(t)

@@ -11,7 +11,8 @@ from pathlib import Path
 
 PEERS = Path(__file__).resolve().parents[2] / "tools/peers"
 
-oracle = subprocess.run([PEERS, "path", "oracle"], check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
+brought = subprocess.run([PEERS, "path", "oracle"], stdout=subprocess.PIPE, text=True)
+oracle = brought.stdout.strip() if brought.returncode == 0 else sys.exit(brought.returncode)
 which = [os.environ.get("TRIPOD_ORACLE_SEED", "1"), os.environ.get("TRIPOD_ORACLE_QUESTIONS", "20000")]
 asking = subprocess.Popen([sys.argv[1], "ask", *which], stdout=subprocess.PIPE)
 answering = subprocess.Popen([oracle], stdin=asking.stdout, stdout=subprocess.PIPE)

@@ -10,7 +10,8 @@ FOLDERS = {"kubernetes-api": "testdata/HEAD", "kubernetes-apiextensions-apiserve
 
 
 def path_of(peer):
-    return subprocess.run([PEERS, "path", peer], check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
+    done = subprocess.run([PEERS, "path", peer], stdout=subprocess.PIPE, text=True)
+    return done.stdout.strip() if done.returncode == 0 else sys.exit(done.returncode)
 
 
 sys.exit(subprocess.run([sys.argv[1], *(f"{path_of(peer)}/{folder}" for peer, folder in FOLDERS.items())]).returncode)

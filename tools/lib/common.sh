@@ -3,6 +3,7 @@
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/tripod
+PATH=$PATH:/usr/sbin:/sbin # mke2fs and depmod need no root, but Debian has them on root's PATH alone
 
 say() { printf '%s\n' "$*" >&2; }
 die() { say "$(basename "$0"): $*"; exit 1; }
@@ -22,8 +23,21 @@ python_help() {
   shell_help --help
 }
 
+# as_root COMMAND...: through sudo, unless this is root. sudo would drop the proxy settings.
+as_root() {
+  if [ "$(id -u)" -eq 0 ]; then
+    env "$@"
+    return
+  fi
+  local name settings=()
+  for name in http_proxy https_proxy no_proxy; do
+    [ -z "${!name:-}" ] || settings+=("$name=${!name}")
+  done
+  sudo env "${settings[@]}" "$@"
+}
+
 # install_packages PACKAGE...: installs the ones that are missing, refreshing apt's lists at most once and
-# only then. Without root it says what to type.
+# only then. It names them before sudo asks for a password.
 install_packages() {
   local missing=() package installed
   installed=" $(dpkg-query -W -f '${db:Status-Status}:${Package} ' "$@" 2>/dev/null || true)"
@@ -31,14 +45,20 @@ install_packages() {
     [[ $installed == *" installed:$package "* ]] || missing+=("$package")
   done
   [ ${#missing[@]} -eq 0 ] && return 0
-  [ "$(id -u)" -eq 0 ] || die "missing packages; run: sudo apt-get install ${missing[*]}"
-  say "installing ${missing[*]}"
+  if [ "$(id -u)" -eq 0 ]; then
+    say "installing ${missing[*]}"
+  else
+    local advice="run as root: apt-get update && apt-get install ${missing[*]}"
+    command -v sudo >/dev/null || die "packages are missing, and so is sudo; $advice"
+    say "installing with sudo apt-get: ${missing[*]}"
+    sudo true || die "sudo refused; $advice"
+  fi
   local log
   log=$(mktemp)
   {
-    [ -n "${apt_lists_are_fresh:-}" ] || apt-get update -qq
+    [ -n "${apt_lists_are_fresh:-}" ] || as_root apt-get update -qq
     apt_lists_are_fresh=yes
-    DEBIAN_FRONTEND=noninteractive apt-get install -qq -y --no-install-recommends "${missing[@]}"
+    as_root DEBIAN_FRONTEND=noninteractive apt-get install -qq -y --no-install-recommends "${missing[@]}"
   } >"$log" 2>&1 </dev/null || { tail -20 "$log" >&2; rm -f "$log"; die "apt-get failed"; }
   rm -f "$log"
 }

@@ -18,10 +18,28 @@ ROOT = Path(__file__).resolve().parents[2]
 HERE = debian_archive.CACHE / "peers"
 BIN = HERE / "bin"
 STAMP = ".tripod-stamp"
+KUBERNETES_LIBRARIES = "0.36."
+UNSTABLE_SUITES = ("forky", "sid")
 
 
 class PeerError(Exception):
     pass
+
+
+class Unavailable(PeerError):
+    """Debian sid has moved on, or conda-forge is out of reach. The tests that need the peer are skipped."""
+
+
+@contextlib.contextmanager
+def apt_with(suite: str):
+    """Only a stable suite promises to keep its packages."""
+    try:
+        with debian_archive.apt_of(HOST_ARCH, suite) as apt:
+            yield apt
+    except (PeerError, debian_archive.ArchiveError) as error:
+        if suite in UNSTABLE_SUITES:
+            raise Unavailable(str(error)) from None
+        raise
 
 
 def say(text):
@@ -57,7 +75,7 @@ class Program:
 
     def bring(self):
         folder = HERE / self.name
-        with debian_archive.apt_of(HOST_ARCH, self.suite) as apt:
+        with apt_with(self.suite) as apt:
             version = apt.record(self.package)["Version"]
             if not version.startswith(self.version_prefix):
                 raise PeerError(f"{self.suite} has {self.package} {version}, and no {self.version_prefix}*")
@@ -80,7 +98,7 @@ class Program:
         self.path.write_text(f'#!/bin/sh\nexec {loader} --library-path {loader.parent} {program} "$@"\n')
         self.path.chmod(0o755)
         if not starts(self.path):
-            raise PeerError(f"{self.name} does not start: {self.path}")
+            raise (Unavailable if self.suite in UNSTABLE_SUITES else PeerError)(f"{self.name} does not start: {self.path}")
 
 
 class Kubectl:
@@ -189,13 +207,13 @@ class CondaProgram:
 
     def bring(self):
         if not shutil.which("micromamba"):
-            raise PeerError(f"{self.name} comes from conda-forge by micromamba, which is not on PATH")
+            raise Unavailable("it comes from conda-forge by micromamba, which is not on PATH")
         say(f"  {self.name}: {self.package} {self.version} by micromamba")
         shutil.rmtree(self.folder, ignore_errors=True)
         done = subprocess.run(["micromamba", "create", "-y", "-q", "-p", self.folder, "--override-channels", "-c", "conda-forge",
                                f"{self.package}={self.version}"], capture_output=True, text=True)
         if done.returncode != 0:
-            raise PeerError(f"{done.stdout}{done.stderr}micromamba failed")
+            raise Unavailable(f"{done.stdout}{done.stderr}micromamba failed")
         (self.folder / STAMP).touch()
 
 
@@ -226,9 +244,11 @@ class GoLibraries:
         return stamp.exists() and stamp.read_text().strip() == self.stamp()
 
     def bring(self):
-        with debian_archive.apt_of(HOST_ARCH, "sid") as apt:
+        with apt_with("sid") as apt:
             compiler = re.search(r"golang-[0-9.]+(?=-go)", apt.record("golang-go")["Depends"])[0]
             version = apt.record("golang-k8s-client-go-dev")["Version"]
+            if not version.startswith(KUBERNETES_LIBRARIES):
+                raise PeerError(f"sid has client-go {version}, and no {KUBERNETES_LIBRARIES}*")
             say(f"  {self.name}: {compiler} and {len(self.packages)} libraries, client-go {version}")
             apt.unpack_all([f"{compiler}-go", f"{compiler}-src", *self.packages], apt.folder / "unpacked")
             shutil.rmtree(self.path, ignore_errors=True)
@@ -291,7 +311,7 @@ PEERS = {peer.name: peer for peer in [
     Program("busybox", "trixie", "busybox-static", "1:1.3", "usr/bin/busybox"),
     Program("prometheus", "bookworm", "prometheus", "2.", "usr/bin/prometheus"),
     # The Go types of Kubernetes' API, with upstream's vectors of every kind.
-    *[Program(f"kubernetes-{name}", "sid", f"golang-k8s-{name}-dev", "0.36.", f"usr/share/gocode/src/k8s.io/{name}")
+    *[Program(f"kubernetes-{name}", "sid", f"golang-k8s-{name}-dev", KUBERNETES_LIBRARIES, f"usr/share/gocode/src/k8s.io/{name}")
       for name in ("api", "apimachinery", "apiextensions-apiserver")],
     NodeModules("node-etcd3", "tests/functional/etcd_clients"),
     NodeModules("node-kubernetes", "tests/functional/kubernetes_clients"),
@@ -329,23 +349,26 @@ ONLY_BY_NAME = {"cni-plugins", "containerd", "coredns", "dnsperf", "haproxy", "i
 
 
 def for_tests():
-    """What tests use; without micromamba they leave out what comes by it, and say so."""
-    conda = shutil.which("micromamba")
-    return [name for name, peer in PEERS.items()
-            if name not in ONLY_BY_NAME and (conda or not isinstance(peer, CondaProgram))]
+    return [name for name in PEERS if name not in ONLY_BY_NAME]
 
 
-def bring(names):
+def bring(names) -> bool:
+    """False if one of them is unavailable; the others are brought all the same."""
     if all(PEERS[name].is_here() for name in names):
-        return
+        return True
     install("debian-archive-keyring", "ca-certificates")
+    complete = True
     with debian_archive.locked("peers"):
         say(f"bringing clients and peers into {HERE}")
         HERE.mkdir(exist_ok=True)
         for name in names:
-            if PEERS[name].is_here():
-                continue
-            PEERS[name].bring()
+            try:
+                if not PEERS[name].is_here():
+                    PEERS[name].bring()
+            except Unavailable as error:
+                say(f"  {name} is unavailable: {error}")
+                complete = False
+    return complete
 
 
 def main(words):
@@ -357,11 +380,13 @@ def main(words):
     if unknown := [name for name in names if name not in PEERS]:
         sys.exit(f"tools/peers: no peer {', '.join(unknown)}; known: {' '.join(PEERS)}")
     try:
-        bring(names)
+        complete = bring(names)
     except (PeerError, debian_archive.ArchiveError, OSError) as error:
         sys.exit(f"tools/peers: {error}")
     except subprocess.CalledProcessError as error:
         sys.exit(f"tools/peers: {os.path.basename(error.cmd[0])} failed")
+    if words and not complete:
+        sys.exit(os.EX_UNAVAILABLE)
     if asked_for_path:
         print(PEERS[names[0]].path)
 

@@ -59,11 +59,23 @@ def program(name, preset="release"):
     return ROOT / "build" / preset / places[name]
 
 
+class Unavailable(Exception):
+    """A peer that Debian sid or conda-forge does not offer. No ClusterError, which conditions take for "not yet"."""
+
+
 @functools.cache
+def ask_for_peer(name: str) -> subprocess.CompletedProcess:
+    return subprocess.run([ROOT / "tools/peers", "path", name], capture_output=True, text=True)
+
+
 def peer(name):
     """The path of an unmodified client or peer, brought when it is not there; see tools/peers."""
-    return subprocess.run([ROOT / "tools/peers", "path", name], check=True, capture_output=True,
-                          text=True).stdout.strip()
+    done = ask_for_peer(name)
+    if done.returncode == os.EX_UNAVAILABLE:
+        raise Unavailable(" ".join(done.stderr.splitlines()[1:]).strip())
+    if done.returncode != 0:
+        raise RuntimeError(done.stderr.strip())
+    return done.stdout.strip()
 
 
 def render_ini(text, overrides):
