@@ -3,21 +3,20 @@ and behind Services."""
 
 import base64
 import json
-import os
 import signal
 import socket
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
 from harness import Skip, tripod_cluster
-from netlab import ip
+from netlab import OwnLoopback, ip, why_not
 from webhook_server import WebhookServer
 
-BOARDS = 1
 VARIANTS = ["kubectl-1.36"]
 SERVERS = []  # one for all tests
 HELD = threading.Event()  # what /held waits for
 SERVICES = "hooks"  # the namespace of the Services in front of it
+PLACE = OwnLoopback(1, ["kubectl-1.36"])
 OUTSIDE = "198.51.100.77"  # Endpoints may not name loopback addresses; this one is put on that interface
 
 
@@ -231,8 +230,9 @@ def test_services(t):
     client = {"service": {"namespace": SERVICES, "name": "inside", "path": "/deny"}}
     namespace = configure(t, "Validating", webhook(t, "/deny", client=client))
     refused(make(t, namespace, "a", check=False), 'service "inside" not found')
-    if os.geteuid() != 0 or not ip("address", "add", f"{OUTSIDE}/32", "dev", "lo", check=False):
+    if why_not():
         raise Skip("the rest wants root for an address of its own")
+    ip("address", "add", f"{OUTSIDE}/32", "dev", "lo")
     t.cleanups.callback(ip, "address", "del", f"{OUTSIDE}/32", "dev", "lo")
     t.kubectl("apply", "-n", SERVICES, "-f", "-", stdin=json.dumps({"apiVersion": "v1", "kind": "List", "items": [
         {"apiVersion": "v1", "kind": "Service", "metadata": {"name": "inside"}, "spec": {"ports": [{"name": "tls", "port": 443}]}},

@@ -10,7 +10,6 @@ import subprocess
 
 from harness import Background, Failure, peer, run, tripod_cluster, wait_for
 from netlab import Lab, ip, why_not
-from pod_lab import inside
 
 
 class Operator:
@@ -165,6 +164,5 @@ class Place:
     def cluster(self, folder, _preset, _overrides):
         for name in ("kubectl-1.32", "busybox"):
             peer(name)
-        with inside(), Lab(3) as network:
-            ip("link", "set", "lo", "up")
+        with Lab(3) as network:
             yield Machines(folder, network)

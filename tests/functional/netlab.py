@@ -1,7 +1,8 @@
 """Members of etcd in network namespaces of their own, on a bridge of their own, whose links can be cut one way: all made
-and removed here. Wants root."""
+and removed here. The bridge is in a new namespace, too, so no packet reaches the host. Wants root."""
 
 import contextlib
+import ctypes
 import os
 import random
 import subprocess
@@ -9,6 +10,8 @@ import subprocess
 from harness import Failure, tripod_cluster
 
 NOWHERE = "02:00:00:00:00:fe"  # a hardware address nobody has
+CLONE_NEWNET = 0x40000000
+LIBC = ctypes.CDLL(None, use_errno=True)
 
 
 def ip(*arguments, check=True):
@@ -29,8 +32,45 @@ def why_not():
     return ""
 
 
+@contextlib.contextmanager
+def inside(namespace=None):
+    """This thread, and what it starts, is in the network namespace of that file. None: in a new one."""
+    with open("/proc/thread-self/ns/net") as before, open(namespace or os.devnull) as wanted:
+        if LIBC.setns(wanted.fileno(), CLONE_NEWNET) if namespace else LIBC.unshare(CLONE_NEWNET):
+            raise OSError(ctypes.get_errno(), f"entering the network namespace {namespace or ''}")
+        try:
+            yield
+        finally:
+            LIBC.setns(before.fileno(), CLONE_NEWNET)
+
+
+class OwnLoopback:
+    """The PLACE of a file that adds addresses to `lo`: a namespace of its own, if why_not() allows one. `peers`: all that it needs."""
+
+    def __init__(self, count, peers):
+        self.count, self.peers = count, peers
+
+    def why_not(self):
+        return ""
+
+    @contextlib.contextmanager
+    def cluster(self, folder, preset, overrides):
+        for name in self.peers:
+            tripod_cluster.peer(name)
+        with contextlib.ExitStack() as stack:
+            if not why_not():
+                stack.enter_context(inside())
+                ip("link", "set", "lo", "up")
+            prefix = tripod_cluster.free_subnet()
+            yield tripod_cluster.Cluster(folder, [f"{prefix}{11 + n}" for n in range(self.count)], preset, overrides)
+
+    def bring_up(self, _cluster):
+        pass
+
+
 class Lab:
-    """`count` namespaces at .21, .22, ... of a free subnet; this process is on the bridge, too, at .1."""
+    """`count` namespaces at .21, .22, ... of a free subnet; this thread is on the bridge, too, at .1, and until the lab ends it
+    reaches nothing else: neither the host's loopback nor what tools/peers fetches."""
 
     def __init__(self, count):
         self.tag = f"tp{os.getpid() % 100000}"
@@ -40,8 +80,10 @@ class Lab:
         self.names = [f"{self.tag}-{n}" for n in range(1, count + 1)]
 
     def __enter__(self):
-        with contextlib.ExitStack() as on_failure:
-            on_failure.callback(self.__exit__)
+        with contextlib.ExitStack() as stack:
+            stack.enter_context(inside())
+            stack.callback(self.remove_boards)
+            ip("link", "set", "lo", "up")
             ip("link", "add", self.tag, "type", "bridge")
             ip("address", "add", f"{self.subnet}.1/24", "dev", self.tag)
             ip("link", "set", self.tag, "up")
@@ -53,14 +95,15 @@ class Lab:
                 ip("-n", name, "link", "set", "lo", "up")
                 ip("-n", name, "address", "add", f"{address}/24", "dev", "eth0")
             self.heal()
-            on_failure.pop_all()
+            self.cleanups = stack.pop_all()
         return self
 
     def __exit__(self, *_):
+        self.cleanups.close()
+
+    def remove_boards(self):
         for name in self.names:
             ip("netns", "del", name, check=False)
-            ip("link", "del", f"{name}o", check=False)
-        ip("link", "del", self.tag, check=False)
 
     def launcher(self, node):
         return ["ip", "netns", "exec", self.names[node]]

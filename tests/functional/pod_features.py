@@ -10,7 +10,8 @@ from pathlib import Path
 
 import image_files
 from harness import DEBIAN_PYTHON, Background, Skip, run, tripod_cluster
-from pod_lab import IMAGE, LIBC, apply, fresh_namespace, pod, status, wait_phase
+from netlab import LIBC
+from pod_lab import IMAGE, apply, fresh_namespace, pod, status, wait_phase
 from small_machine import SmallBoards
 
 PLACE = SmallBoards(1, peers=("python-grpc",), disk_bytes=400 << 20)

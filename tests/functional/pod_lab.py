@@ -5,7 +5,6 @@ One board lives on loopback. Several have a network namespace each, on one link,
 that link. Each board has the image IMAGE, which is Debian's busybox. Wants root; stories are left out where containers cannot be made."""
 
 import contextlib
-import ctypes
 import functools
 import http.server
 import json
@@ -18,13 +17,11 @@ from pathlib import Path
 
 import image_files
 from harness import peer, run, tripod_cluster, wait_for
-from netlab import Lab, ip, why_not
+from netlab import Lab, inside, ip, why_not
 
 REGISTRY_PORT = 5000
 IMAGE = f"127.0.0.1:{REGISTRY_PORT}/busybox:1"
 SHARED_HOST = 10  # the last number of the address that boards share
-CLONE_NEWNET = 0x40000000
-LIBC = ctypes.CDLL(None, use_errno=True)
 
 
 def may_contain():
@@ -91,18 +88,6 @@ class Answers(http.server.BaseHTTPRequestHandler):
         pass
 
 
-@contextlib.contextmanager
-def inside(namespace=None):
-    """This thread, and what it starts, is in the network namespace of that file. None: in a new one."""
-    with open("/proc/thread-self/ns/net") as before, open(namespace or os.devnull) as wanted:
-        if LIBC.setns(wanted.fileno(), CLONE_NEWNET) if namespace else LIBC.unshare(CLONE_NEWNET):
-            raise OSError(ctypes.get_errno(), f"entering the network namespace {namespace or ''}")
-        try:
-            yield
-        finally:
-            LIBC.setns(before.fileno(), CLONE_NEWNET)
-
-
 class PodCluster(tripod_cluster.Cluster):
     """`lab`: the link that its boards are on; None for one board on loopback."""
 
@@ -154,9 +139,9 @@ class Boards:
         for name in self.peers:
             peer(name)
         with contextlib.ExitStack() as stack:
-            stack.enter_context(inside())
-            ip("link", "set", "lo", "up")
             if self.count == 1:
+                stack.enter_context(inside())
+                ip("link", "set", "lo", "up")
                 stack.enter_context(Registry(busybox_image()))
                 yield PodCluster(folder, ["127.0.0.11"], preset, overrides, pods=True)
                 return

@@ -67,6 +67,7 @@ def test_notices_cover_what_is_linked(t):
 def test_the_package_alone_runs_a_cluster(t):
     if reason := why_not():
         raise Skip(reason)
+    peer("kubectl")  # the lab has no route to fetch it
     lab = t.cleanups.enter_context(Lab(3))
     roots = [unpack(t, f"machine-{number}") for number in (1, 2, 3)]
     run(["chroot", roots[0], "/usr/bin/tripod", "init", "--dir", "lab", "--boards", "3", "--address", f"{lab.addresses[0]}/24"])

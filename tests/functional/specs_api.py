@@ -5,15 +5,15 @@ import base64
 import concurrent.futures
 import http.server
 import json
-import os
 import ssl
 import threading
 from urllib.parse import quote
 
 from harness import Api, Skip, run, tripod_cluster
 from kubectl_kinds import manifests
-from netlab import ip
+from netlab import OwnLoopback, ip, why_not
 
+PLACE = OwnLoopback(3, ["kubectl-1.32", "etcdctl"])
 OUTSIDE = "198.51.100.78"  # nobody is led to loopback addresses; this one is put on that interface
 TOLD = {"type": "Told", "status": "True", "reason": "Story", "message": "told", "lastTransitionTime": "2026-01-01T00:00:00Z"}
 # What is written into a status that has no conditions.
@@ -464,8 +464,9 @@ class Echo(http.server.BaseHTTPRequestHandler):
 
 def test_pods_and_services_answer_through_the_api_server(t):
     """Every method, with and without a path."""
-    if os.geteuid() != 0 or not ip("address", "add", f"{OUTSIDE}/32", "dev", "lo", check=False):
+    if why_not():
         raise Skip("wants root for an address of its own")
+    ip("address", "add", f"{OUTSIDE}/32", "dev", "lo")
     t.cleanups.callback(ip, "address", "del", f"{OUTSIDE}/32", "dev", "lo")
     server = http.server.ThreadingHTTPServer((OUTSIDE, 0), Echo)
     server.daemon_threads = True

@@ -19,6 +19,7 @@ class Home:
     """The cluster, and `tripod address` on this machine."""
 
     def __init__(self, t):
+        t.client(t.kubectl_name)  # the lab has no route to fetch it
         self.t, self.lab = t, t.cleanups.enter_context(Lab(3))
         self.first, self.second = (f"{self.lab.subnet}.{host}" for host in HOSTS)
         self.cluster = tripod_cluster.Cluster(t.folder / "lab", self.lab.addresses, t.cluster.preset, {

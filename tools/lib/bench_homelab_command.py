@@ -26,7 +26,7 @@ import pod_lab  # noqa: E402
 from harness import Api, Background, run  # noqa: E402
 from homelab_clusters import ORIGINAL_PEERS, install_original, install_tripod  # noqa: E402
 from homelab_machine import Machine  # noqa: E402
-from netlab import Lab, ip  # noqa: E402
+from netlab import Lab, inside, ip  # noqa: E402
 
 SIDES = {"tripod": install_tripod, "original": install_original}
 TIMEOUT, RESTARTS_MAX, MEMORY_SAMPLES = 900, 30, 10
@@ -52,7 +52,7 @@ class Homelab(contextlib.ExitStack):
             ip("-n", name, "route", "add", "default", "via", f"{network.subnet}.1")
             machine = self.enter_context(Machine(f"board-{number}", address, f"/run/netns/{name}", self.folder))
             machine.boot()
-            with pod_lab.inside(machine.network_namespace):
+            with inside(machine.network_namespace):
                 self.enter_context(pod_lab.Registry(image))
             self.machines.append(machine)
             self.apis.append(Api(tls, address, API_PORT, 90))
@@ -188,7 +188,6 @@ def measure(labs: list[Homelab], options: argparse.Namespace) -> list[dict[str, 
 def run_sides(sides: list[str], options: argparse.Namespace) -> list[dict[str, float]]:
     with contextlib.ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="tripod-bench-")))
-        stack.enter_context(pod_lab.inside())
         network = stack.enter_context(Lab(3 * len(sides)))
         labs = [stack.enter_context(Homelab(side, folder)) for side in sides]
         try:
