@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""tests/functional/run.py [STORY...] [--only TEST] [--preset release] [--topology T] [--jobs N] [--keep] [--list]: runs the
-stories of this folder against build/PRESET, several side by side. A story's tests share one cluster; a failed test shows the
-ends of the boards' logs. The last line is `N passed, N failed, N skipped`."""
+"""tests/functional/run.py [STORY...] [--only TEST] [--tier smoke|rest] [--preset release] [--topology T] [--jobs N] [--keep] [--list]:
+runs the stories of this folder against build/PRESET, several side by side. A story's tests share one cluster; a failed test shows
+the ends of the boards' logs. Each story ends with its wall and CPU time. The last line is `N passed, N failed, N skipped`."""
 
 import argparse
 import concurrent.futures
@@ -23,10 +23,14 @@ HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE))
 
 from harness import Failure, Harness, Skip, diagnostics, tripod_cluster  # noqa: E402
+import tiers  # noqa: E402
+from stopwatch import Stopwatch, children_cpu_seconds  # noqa: E402
 
 NOT_STORIES = {"attackers", "csi_driver", "device_drivers", "harness", "image_files", "login_services", "netlab", "pair", "pod_lab",
-               "property_objects", "run", "siege", "small_machine", "wall_clock", "web_lab", "webhook_server", "workload", "drills", "managed_lab"}
+               "property_objects", "run", "siege", "small_machine", "wall_clock", "web_lab", "webhook_server", "workload", "drills",
+               "managed_lab", "tiers"}
 TEST_SECONDS_MAX = 240
+SKIPS = (Skip, tripod_cluster.Unavailable)
 JOBS = 4  # stories wait more than they compute
 
 
@@ -66,14 +70,21 @@ class Run:
         if not tests:
             return
         print(f"{name}", flush=True)
-        if reason := self.why_not(module):
-            print(f"  skipped: {reason}")
-            self.skipped += [f"{name}.{t[0]}" for t in tests]
-            return
+        stopwatch = Stopwatch(children_cpu_seconds)
         folder = Path(tempfile.mkdtemp(prefix=f"tripod-{name}-"))
         folder.chmod(0o700)  # without the set-group-ID bit that it may have inherited, and would pass on
-        with self.cluster_of(module, folder / "cluster") as cluster:
+        with contextlib.ExitStack() as stack:
+            try:
+                if reason := self.why_not(module):
+                    raise Skip(reason)
+                cluster = stack.enter_context(self.cluster_of(module, folder / "cluster"))
+            except SKIPS as reason:
+                print(f"  skipped: {reason}")
+                self.skipped += [f"{name}.{t[0]}" for t in tests]
+                shutil.rmtree(folder)
+                return
             self.tests(name, module, tests, cluster, folder)
+        print(f"  time   {' '.join(filter(None, [name, self.options.only]))}: {stopwatch}", flush=True)
 
     def why_not(self, module):
         return hasattr(module, "PLACE") and module.PLACE.why_not()
@@ -92,7 +103,7 @@ class Run:
             if self.attempt(name, "cluster starts", lambda: self.bring_up(module, cluster), cluster):
                 for test, function, variant in tests:
                     self.one(name, test, function, variant, cluster, folder)
-            else:
+            elif f"{name}.cluster starts" in self.failed:
                 self.failed += [f"{name}.{t[0]} (no cluster)" for t in tests]
         finally:
             self.leave(cluster, folder)
@@ -130,7 +141,7 @@ class Run:
         signal.alarm(self.seconds_max)
         try:
             body()
-        except Skip as reason:
+        except SKIPS as reason:
             self.skipped.append(f"{story}.{test}")
             print(f"  skipped {test}: {reason}", flush=True)
             return False
@@ -192,7 +203,8 @@ def side_by_side(names, options):
     long_first = sorted(set(names) - set(alone), key=lambda name: (not getattr(modules[name], "LONG", False), name))
     passed, failed, skipped = 0, [], []
     for group, jobs in ((long_first, options.jobs), (alone, 1)):
-        parts = [(name, only) for name in group for only in parts_of(modules[name], options.only)]
+        parts = [(name, only) for name in group for only in parts_of(modules[name], options.only)
+                 if options.tier in (None, tiers.tier_of(name, only))]
         with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
             for done in concurrent.futures.as_completed([pool.submit(apart, *part, options) for part in parts]):
                 count, names_failed, names_skipped, text = done.result()
@@ -211,6 +223,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("stories", nargs="*", metavar="STORY")
     parser.add_argument("--only", help="tests whose name contains this")
+    parser.add_argument("--tier", choices=("smoke", "rest"), help="those of the default tools/test, or the others")
     parser.add_argument("--preset", default="release")
     parser.add_argument("--topology", choices=tripod_cluster.TOPOLOGIES, help="only stories that can live on it")
     parser.add_argument("--jobs", type=int, default=JOBS, help="stories side by side; %(default)s by default")
@@ -221,7 +234,9 @@ def main():
     options = parser.parse_args()
     names = [Path(s).stem for s in options.stories] or [
         name for name in story_names() if options.all or not getattr(importlib.import_module(name), "ON_REQUEST", False)]
-    unknown = set(names) - set(story_names())
+    if options.tier and (options.stories or options.only or options.keep or options.list or options.topology):
+        parser.error("--tier chooses the stories itself; it goes with --jobs, --preset and --all")
+    unknown = {*names, *tiers.SMOKE} - set(story_names())
     if unknown:
         sys.exit(f"no such story: {', '.join(sorted(unknown))}")
     if options.list:
@@ -234,7 +249,7 @@ def main():
             sys.exit(f"not on topology {options.topology}: {', '.join(sorted(set(names) - set(fit)))}")
         names = fit
     signal.signal(signal.SIGALRM, on_alarm)
-    several = len(names) > 1 and options.jobs > 1 and not options.keep
+    several = options.tier or len(names) > 1 and options.jobs > 1 and not options.keep
     return close(*(side_by_side if several else in_turn)(names, options), options.summary)
 
 

@@ -18,7 +18,7 @@ TEST_SECONDS_MAX = 900  # the first test may have to fetch a kernel
 
 def test_a_generic_image_and_copied_files_become_a_cluster(t):
     image = t.folder / "generic.img"
-    image_command.write_generic("qemu-virt", image, compress=False)
+    image_command.write_generic(t.cluster.options.boards[0], image, compress=False)
     listed = run(["mdir", "-b", "-i", f"{image}@@{board_firmware.first_byte(image, 1)}", "::"]).out.split()
     assert sorted(listed) == ["::/README.txt", "::/autoboot.txt"], listed
     for board in t.cluster.run_init():

@@ -22,6 +22,7 @@ sys.path.append(str(HERE))
 
 import run as functional  # noqa: E402 - the runner of tests/functional, whose harness these stories use
 import emulated_boards  # noqa: E402
+from stopwatch import Stopwatch, machine_cpu_seconds  # noqa: E402
 
 NOT_STORIES = {"run", "segment", "cluster_checks", "update_steps", "pod_steps", "web_steps", "single_board", "device_tree", "browser",
                "managed_cards", "postgres", "volume_lab"}
@@ -39,6 +40,7 @@ class Run(functional.Run):
         folder = Path(tempfile.mkdtemp(prefix=f"tripod-{name}-"))
         cluster = emulated_boards.EmulatedCluster(folder / "cluster", options=getattr(module, "OPTIONS", None))
         print(name, flush=True)
+        stopwatch = Stopwatch(machine_cpu_seconds)  # an emulator that loses its power is waited for by nobody
         try:
             if self.attempt(name, "boards start", lambda: self.bring_up(module, cluster), cluster):
                 for test, function, variant in tests:
@@ -47,6 +49,7 @@ class Run(functional.Run):
                 self.failed += [f"{name}.{t[0]} (no boards)" for t in tests]
         finally:
             self.leave(cluster, folder)
+        print(f"  time   {name}: {stopwatch}", flush=True)
 
     def bring_up(self, module, cluster):
         if not getattr(module, "CLUSTER", True):

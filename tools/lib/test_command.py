@@ -1,48 +1,62 @@
 """tools/test: lints, builds what the chosen labels need, runs them, counts. No test runs beside a compiler."""
 
+import contextlib
 import json
 import os
 import re
 import subprocess
 import sys
 import tempfile
-import time
 import xml.etree.ElementTree as ElementTree
 from pathlib import Path
 
 sys.dont_write_bytecode = True
 from project import HOST_ARCH, ROOT, preset_for  # noqa: E402
+from stopwatch import Stopwatch, machine_cpu_seconds  # noqa: E402
 
-CTEST_LABELS = ["unit", "scenario", "sim", "fuzz-smoke", "vectors", "oracle"]
-ON_REQUEST = ["armhf", "qemu", "oracle", "original", "long"]
+sys.path.append(str(ROOT / "tests/functional"))
+from tiers import SMOKE_PEERS  # noqa: E402
+
+SANITIZED = ["unit", "scenario", "sim", "fuzz-smoke", "vectors"]
+CTEST_LABELS = [*SANITIZED, "oracle"]
+DEFAULT = ["lint-changed", "unit", "scenario", "sim-smoke", "fuzz-smoke", "functional-smoke", "boot-native"]
+SMOKE_SEEDS_PERCENT = 20
 EMULATORS = {"aarch64": "qemu-aarch64-static", "armhf": "qemu-arm-static"}
 BOARD = ["tripod", "hollow-node"]
 CLIENTS = [*BOARD, "etcd-load", "api-load", "balancer-load", "history_check", "faulty_board"]
+NATIVE = {preset_for(HOST_ARCH): ["tripod"]}  # what tools/release and tools/image take
 # label -> preset -> targets
 BUILDS = {
     "lint": {},
-    **{label: {"dev": ["all"]} for label in CTEST_LABELS},
-    "functional": {preset_for(HOST_ARCH): BOARD} | {"release": CLIENTS},  # the first for tools/release
-    **{preset: {preset: BOARD} for preset in EMULATORS},
-    "boot": {"release": BOARD, "aarch64": BOARD},
+    "lint-changed": {},
+    **{label: {"release": [f"tests-{label}"]} for label in CTEST_LABELS},
+    "sim-smoke": {"release": ["tests-sim"]},
+    "sanitizers": {"dev": [f"tests-{label}" for label in SANITIZED]},
+    "programs": {"release": ["all"]},
+    "functional-smoke": {"release": BOARD},
+    "functional-rest": NATIVE | {"release": CLIENTS},
+    **{preset: {preset: ["tripod"]} for preset in EMULATORS},
+    "boot-native": NATIVE | {"release": BOARD},
+    "boot": {"release": BOARD, "aarch64": ["tripod"]},
     "qemu": {"release": BOARD, "aarch64": BOARD},
     "original": {"release": BOARD},
     "long": {"release": [*CLIENTS, "property_sim"], "aarch64": BOARD, "armhf": BOARD},
 }
 LABELS = list(BUILDS)
-GROUPS = {"cross": list(EMULATORS), "all": LABELS}
+GROUPS = {"functional": ["functional-smoke", "functional-rest"], "cross": list(EMULATORS), "all": LABELS}
+EMULATED = {"boot-native", "boot", "qemu", "long"}
 
 
-def cpu_seconds() -> float:
-    times = os.times()
-    return times.children_user + times.children_system
+class Stop(Exception):
+    """A step has failed, and no other one is to run."""
 
 
 class Lane:
     """Steps one after another, and how they went."""
 
-    def __init__(self):
-        self.passed, self.failed, self.skipped = 0, [], []
+    def __init__(self, fail_fast: bool):
+        self.passed, self.failed, self.skipped, self.times = 0, [], [], []
+        self.fail_fast = fail_fast
 
     def add(self, name, good):
         if good:
@@ -53,10 +67,13 @@ class Lane:
 
     def run(self, title, command, env=None):
         """The exit code."""
-        begin, cpu = time.monotonic(), cpu_seconds()
+        if self.failed and self.fail_fast:
+            raise Stop
+        stopwatch = Stopwatch(machine_cpu_seconds)
         print(f"\n=== {title}", flush=True)
         code = subprocess.run(command, env=os.environ | (env or {})).returncode
-        print(f"=== {time.monotonic() - begin:.0f} s, {cpu_seconds() - cpu:.0f} s of CPU", flush=True)
+        self.times.append(f"{stopwatch}: {title}")
+        print(f"=== {self.times[-1]}", flush=True)
         return code
 
     def step(self, title, command):
@@ -68,8 +85,23 @@ class Lane:
         return self.run(title, [ROOT / "tools" / tool, *arguments]) == 0 or self.add(title, False)
 
 
-def run_lint(lane: Lane) -> bool:
-    return all([lane.step("tests/lint", [sys.executable, ROOT / "tests/lint/lint.py"]), lane.step("tools/lint", [ROOT / "tools/lint"])])
+def fetch(lane: Lane, chosen: set[str]) -> None:
+    """It comes first, so that sudo asks for its password while the user is there. After a failure, the tests that need nothing
+    of it still run."""
+    if chosen & EMULATED:
+        lane.prepare("qemu", "install")
+    if chosen & {"functional-rest", "qemu", "long"}:
+        lane.prepare("peers")
+    elif chosen & {"functional-smoke", *EMULATED}:
+        lane.prepare("peers", *SMOKE_PEERS)
+
+
+def run_lint(lane: Lane, chosen: set[str]) -> bool:
+    if not chosen & {"lint", "lint-changed"}:
+        return True
+    selection = [] if "lint" in chosen else ["--changed"]
+    return all([lane.step("tests/lint", [sys.executable, ROOT / "tests/lint/lint.py"]),
+                lane.step(" ".join(["tools/lint", *selection]), [ROOT / "tools/lint", *selection])])
 
 
 def build(lane: Lane, chosen: set[str]) -> bool:
@@ -77,11 +109,6 @@ def build(lane: Lane, chosen: set[str]) -> bool:
         targets = sorted({target for label in chosen for target in BUILDS[label].get(preset, [])})
         if targets and not lane.prepare("build", preset, *targets):
             return False
-    tools = [({"functional", "boot", "qemu", "long"}, ["peers"]), ({"oracle"}, ["peers", "oracle"]),
-             ({"boot", "qemu", "long"}, ["qemu", "install"])]
-    for labels, command in tools:
-        if labels & chosen:
-            lane.prepare(*command)  # if it fails, the tests that need nothing of it still run
     return True
 
 
@@ -89,6 +116,9 @@ def count_ctest(lane: Lane, reports: Path) -> None:
     """A GoogleTest program that passes counts by its tests, of which some may have been skipped."""
     for program in ElementTree.parse(reports / "ctest.xml").iter("testcase"):
         name, good = program.get("name"), program.get("status") == "run" and program.find("failure") is None
+        if (skipped := program.find("skipped")) is not None and skipped.get("message").startswith("SKIP_RETURN_CODE"):
+            lane.skipped.append(name)
+            continue
         if not good or not (reports / f"{name}.xml").exists():
             lane.add(name, good)
             continue
@@ -99,16 +129,17 @@ def count_ctest(lane: Lane, reports: Path) -> None:
                 lane.skipped.append(f"{name}: {case.get('classname')}.{case.get('name')}")
 
 
-def run_ctest(lane, labels):
-    ctest = ["ctest", "--test-dir", ROOT / "build/dev", "-L", f"^({'|'.join(labels)})$"]
+def run_ctest(lane, preset, labels, seeds_percent=100):
+    ctest = ["ctest", "--test-dir", ROOT / "build" / preset, "-L", f"^({'|'.join(labels)})$"]
     listed = json.loads(subprocess.run([*ctest, "--show-only=json-v1"], capture_output=True, check=True).stdout)
     properties = [p for test in listed["tests"] for p in test["properties"] if p["name"] == "LABELS"]
     for label in set(labels) - {label for p in properties for label in p["value"]}:
         lane.add(f"no test with the label {label}", False)
     with tempfile.TemporaryDirectory() as reports:
-        lane.run(f"ctest {' '.join(labels)}",
-                 [*ctest, "--output-on-failure", "-j", str(os.cpu_count()), "--output-junit", f"{reports}/ctest.xml"],
-                 {"GTEST_OUTPUT": f"xml:{reports}/"})
+        lane.run(f"ctest {preset} {' '.join(labels)}",
+                 [*ctest, "--output-on-failure", "-j", str(os.cpu_count()), "--output-junit", f"{reports}/ctest.xml",
+                  *(["--stop-on-failure"] if lane.fail_fast else [])],
+                 {"GTEST_OUTPUT": f"xml:{reports}/", "TRIPOD_SEEDS_PERCENT": str(seeds_percent)})
         count_ctest(lane, Path(reports))
 
 
@@ -135,15 +166,20 @@ def run_cross(lane, chosen):
 
 def run_tests(lane: Lane, chosen: set[str]) -> None:
     run_cross(lane, chosen)
-    if ctest := [label for label in CTEST_LABELS if label in chosen]:
-        run_ctest(lane, ctest)
+    if "sim-smoke" in chosen and "sim" not in chosen:
+        run_ctest(lane, "release", [label for label in CTEST_LABELS if label in {*chosen, "sim"}], SMOKE_SEEDS_PERCENT)
+    elif labels := [label for label in CTEST_LABELS if label in chosen]:
+        run_ctest(lane, "release", labels)
+    if "sanitizers" in chosen:
+        run_ctest(lane, "dev", SANITIZED)
     long = ["--all"] if "long" in chosen else []
-    if chosen & {"functional", "long"}:
-        run_stories(lane, "functional", *long)
+    tiers = [tier for tier in ("smoke", "rest") if long or f"functional-{tier}" in chosen]
+    if tiers:
+        run_stories(lane, "functional", *long, *(["--tier", *tiers] if len(tiers) == 1 else []))
     if chosen & {"qemu", "long"}:
         run_stories(lane, "qemu", *long)
-    elif "boot" in chosen:
-        run_stories(lane, "qemu", "generic_image")
+    elif boots := [story for label, story in (("boot-native", "generic_image_native"), ("boot", "generic_image")) if label in chosen]:
+        run_stories(lane, "qemu", *boots)
     if "original" in chosen:
         run_stories(lane, "original")
         if (code := lane.run("original/node", [sys.executable, ROOT / "tests/original/node/run.py"])) == os.EX_UNAVAILABLE:
@@ -155,16 +191,20 @@ def run_tests(lane: Lane, chosen: set[str]) -> None:
         lane.step("property_objects", [sys.executable, ROOT / "tests/functional/property_objects.py", "--seconds", "1800", *without_root])
 
 
-def main(labels):
-    labels = [each for label in labels for each in GROUPS.get(label, [label])]
+def main(words):
+    labels = [each for word in words if word != "--fail-fast" for each in GROUPS.get(word, [word])]
     unknown = set(labels) - set(LABELS)
     if unknown:
         sys.exit(f"tools/test: no label {', '.join(sorted(unknown))}; there are {', '.join([*LABELS, *GROUPS])}")
-    chosen = set(labels) or set(LABELS) - set(ON_REQUEST)
-    begin, lane = time.monotonic(), Lane()
-    if ("lint" not in chosen or run_lint(lane)) and build(lane, chosen):
-        run_tests(lane, chosen)
-    print(f"\n=== {time.monotonic() - begin:.0f} s in all, {cpu_seconds():.0f} s of CPU")
+    chosen = set(labels or DEFAULT)
+    stopwatch, lane = Stopwatch(machine_cpu_seconds), Lane("--fail-fast" in words)
+    with contextlib.suppress(Stop):
+        if not lane.prepare("install-deps"):
+            raise Stop
+        fetch(lane, chosen)
+        if run_lint(lane, chosen) and build(lane, chosen):
+            run_tests(lane, chosen)
+    print(f"\n=== {stopwatch} in all", *(f"  {line}" for line in lane.times), sep="\n")
     print(*(f"skipped: {name}" for name in lane.skipped), *(f"failed: {name}" for name in lane.failed), sep="\n")
     print(f"{lane.passed} passed, {len(lane.failed)} failed, {len(lane.skipped)} skipped", flush=True)
     return 1 if lane.failed else 0
