@@ -2,12 +2,32 @@
 to do when a majority is missing."""
 
 import base64
+import contextlib
 import json
 import os
 import re
 from pathlib import Path
 
 from harness import peer, run, tripod_cluster, wait_for
+from supervised_cluster import SupervisedCluster
+
+
+class Supervised:
+    """Boards as tools/cluster starts them, but without a virtual IP, and without the file of addresses."""
+
+    def why_not(self):
+        return ""
+
+    @contextlib.contextmanager
+    def cluster(self, folder, _preset, _overrides):
+        prefix = tripod_cluster.free_subnet()
+        yield SupervisedCluster(folder, [f"{prefix}{host}" for host in (11, 12, 13)])
+
+    def bring_up(self, cluster):
+        (cluster.folder / "addresses").unlink()
+
+
+PLACE = Supervised()
 
 
 def tool(t, *arguments, data=None, check=True):

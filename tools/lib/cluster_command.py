@@ -16,8 +16,9 @@ import time
 from pathlib import Path
 
 sys.dont_write_bytecode = True
-from tripod_cluster import (API_PORT, BALANCER_PORT, OPERATORS_CLIENTS, ROOT, TOPOLOGIES, Cluster,  # noqa: E402
-                            ClusterError, end_rules, peer, wait_for)
+from supervised_cluster import SupervisedBoard, SupervisedCluster  # noqa: E402
+from tripod_cluster import (API_PORT, BALANCER_PORT, OPERATORS_CLIENTS, ROOT, TOPOLOGIES, ClusterError, end_rules,  # noqa: E402
+                            peer, wait_for)
 
 
 DATA, PREFIX = ROOT / "build/cluster", "127.0.0."
@@ -41,7 +42,9 @@ def prefix_of(text):
 
 
 def recorded_addresses(folder):
-    """The boards' addresses as their own files have them; none where no cluster is."""
+    """The boards' addresses as `up` recorded them, else as their own files have them; none where no cluster is."""
+    with contextlib.suppress(FileNotFoundError):
+        return (folder / "addresses").read_text().split()
     files = sorted(folder.glob("board-*.ini"), key=lambda file: int(re.sub(r"\D", "", file.name) or 0))
     found = [re.search(r"(?m)^bind-address = (\S+)$", file.read_text()) for file in files]
     if not all(found):
@@ -85,13 +88,18 @@ def settings(folder):
 
 def recorded_cluster(folder, addresses):
     """One of before there was an address that outlives its board goes on without."""
-    shared = re.search(r"(?m)^virtual-ip = (\S+)$", (folder / "board-1.ini").read_text())
-    return Cluster(folder, addresses, topology=topology_of(folder), virtual_ip=shared and shared.group(1),
-                   pods=runs_pods(folder), overrides=settings(folder), etcd_peer="etcd-stable")
+    shared = re.search(r"(?m)^virtual-ip = (\S+)$", all_settings(folder))
+    return SupervisedCluster(folder, addresses, topology=topology_of(folder), virtual_ip=shared and shared.group(1),
+                             pods=runs_pods(folder), overrides=settings(folder), etcd_peer="etcd-stable")
+
+
+def all_settings(folder: Path) -> str:
+    """Those of all boards, since `tripod board reset` empties a board's file."""
+    return "\n".join(file.read_text(errors="replace") for file in sorted(folder.glob("board-*.ini")))
 
 
 def runs_pods(folder):
-    return bool(re.search(r"(?m)^roles = .*\bkubelet\b", (folder / "board-1.ini").read_text()))
+    return bool(re.search(r"(?m)^roles = .*\bkubelet\b", all_settings(folder)))
 
 
 def topology_of(folder):
@@ -114,8 +122,8 @@ def chosen_cluster(options):
     addresses = recorded_addresses(options.data)
     if not addresses:
         prefix = options.prefix or PREFIX
-        return Cluster(options.data, addresses_of(options.boards, prefix), topology=options.topology,
-                       virtual_ip=f"{prefix}10/8", pods=options.pods, overrides=settings(options.data), etcd_peer="etcd-stable")
+        return SupervisedCluster(options.data, addresses_of(options.boards, prefix), topology=options.topology,
+                                 virtual_ip=f"{prefix}10/8", pods=options.pods, overrides=settings(options.data), etcd_peer="etcd-stable")
     remove = f"remove it first: {hint(options, 'down --wipe')}"
     check_prefix(options, addresses)
     if len(addresses) != options.boards:
@@ -124,7 +132,16 @@ def chosen_cluster(options):
         raise ClusterError(f"a cluster whose boards run no pods is here; {remove}")
     if topology_of(options.data) != options.topology:
         raise ClusterError(f"a cluster of topology {topology_of(options.data)} is here; {remove}")
-    return recorded_cluster(options.data, addresses)
+    cluster = recorded_cluster(options.data, addresses)
+    for board in cluster.boards:
+        check_not_reset(board, options)
+    return cluster
+
+
+def check_not_reset(process, options) -> None:
+    if isinstance(process, SupervisedBoard) and process.was_reset():
+        raise ClusterError(f"{process.name} was reset; while the others run, add it again: {hint(options, 'replace', str(process.number))}; "
+                           f"or remove the cluster: {hint(options, 'down --wipe')}")
 
 
 def up(options):
@@ -148,6 +165,7 @@ def up(options):
     print("waiting for the boards", flush=True)
     cluster.wait_ready(60)
     cluster.wait_balancer()
+    cluster.wait_management_api()
     if options.nodes is None:  # beside real nodes, their pods would be endpoints that nobody answers at
         options.nodes = 0 if options.pods else 2
     if cluster.nodes.runs_old_build() or not options.nodes:
@@ -178,6 +196,7 @@ def print_next(cluster, options):
     peers = Path(peer("kubectl")).parent
     here = shlex.quote(os.path.relpath(cluster.folder))
     others = direct(cluster, cluster.boards[0])
+    backup = "" if cluster.stores else f"\n  tripod backup {shlex.quote(os.path.relpath(cluster.folder.with_suffix('.backup')))}"
     if cluster.virtual_ip:
         balances = "One board answers there, board 1 when it is well; each answers for itself on"
         balances += f" {API_PORT}:\n{direct(cluster, None)}"
@@ -188,8 +207,13 @@ def print_next(cluster, options):
 {len(cluster.boards)} boards are up{STORED[cluster.topology]}; the API is https://{cluster.api_address}:{BALANCER_PORT}.
 {balances}. Type next:
 
-  export PATH={peers}:$PATH KUBECONFIG={shlex.quote(str(cluster.admin_conf))}
+  export PATH={shlex.quote(f"{Path(cluster.binary).parent}:{peers}")}:$PATH KUBECONFIG={shlex.quote(str(cluster.admin_conf))}
   . {here}/etcdctl.env
+
+  tripod status
+  tripod dashboard
+  tripod logs board-1
+  tripod config set node.log-level=debug{backup}
 
   kubectl get nodes
   kubectl create deployment web --image=nginx --replicas=3
@@ -201,7 +225,9 @@ def print_next(cluster, options):
 """)
     if cluster.pods:
         print("The boards run pods, with images from registries: kubectl run web --image=nginx\n"
-              f"Without internet: {os.path.relpath(cluster.binary)} image import FILE.tar --kubeconfig $KUBECONFIG\n")
+              "Without internet: tripod image import FILE.tar\n")
+    elif options.nodes:
+        print("The nodes are simulated: pods become Running, but no container runs. For real pods: `up --pods`, as root.\n")
 
 
 def down(options):
@@ -288,6 +314,7 @@ def wait_quorum_and_ready(cluster, process, options):
 
 
 def start(options, cluster, process):
+    check_not_reset(process, options)
     if pid := process.pid():
         if is_paused(pid):
             raise ClusterError(f"{process.name} is paused; run: {hint(options, 'resume', options.name)}")
@@ -360,6 +387,7 @@ def replace(options):
                            f"{len(others)} of {len(cluster.boards)} do")
     board.kill()
     board.lose_etcd_data()
+    cluster.provision(board)
     print(f"{board.name} killed, its etcd data are gone; adding it anew", flush=True)
     cluster.replace_member(board, others[0])
     wait_quorum_and_ready(cluster, board, options)
