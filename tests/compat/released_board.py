@@ -11,6 +11,9 @@ HERE = Path(__file__).resolve().parent
 INTERFACE = HERE / "interface.txt"
 CARD_ADDRESS = "192.0.2.11"  # in the stored tripod.ini, since `tripod init` refuses loopback; nothing is sent there
 ADDRESS = "127.2.0.11"  # replaces it, and is part of the stored data
+PASSPHRASE = "gr\u00fcne Wiese\n"  # of the recorded backups
+# offset -> block of the volume in the recorded backups; the last one lies beyond 32 bits
+VOLUME_BLOCKS = {offset: offset.to_bytes(8, "big") * (32 << 10) for offset in (256 << 10, 7 << 20, 9 << 29)}
 
 
 @contextlib.contextmanager

@@ -17,7 +17,7 @@ BOARDS = 1
 def recordings(t, purpose):
     """(folder, tripod.ini, what it must hold) of each, freshly unpacked."""
     archives = sorted(released_board.HERE.glob("*.tar.xz"))
-    assert len(archives) >= 4
+    assert len(archives) >= 5
     for archive in archives:
         folder = t.folder / purpose / archive.name.partition(".")[0]
         folder.mkdir(parents=True)

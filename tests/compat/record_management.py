@@ -1,0 +1,69 @@
+#!/usr/bin/env python3
+"""Records what the binary of a release stores beside etcd, as management/COMMIT.tar.xz: a backup with a passphrase and one without, and
+the management state of a board that lost its power during a change of its settings. Needs root."""
+
+import argparse
+import contextlib
+import json
+import shutil
+import sys
+import tempfile
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+sys.path.append(str(Path(__file__).resolve().parents[1] / "functional"))
+
+import released_board  # noqa: E402
+from harness import Harness, run  # noqa: E402
+from manage_volumes import Mock  # noqa: E402
+from managed_lab import Place  # noqa: E402
+
+
+def record_backups(t, kept):
+    """The released command writes them. A mock serves the volume's blocks, which would need DRBD."""
+    mock = Mock(t)
+    mock.add("pvc-1", "shop/db", released_board.VOLUME_BLOCKS)
+    mock.tripod("backup", kept / "plain.backup")
+    mock.tripod("backup", kept / "encrypted.backup", "--passphrase-file", t.write("passphrase", released_board.PASSPHRASE))
+
+
+def record_state(lab, kept):
+    board = lab.boards[0]
+    lab.tripod("config", "set", "alerts.patience=4m", "--board", "board-1")
+    status, = (each for each in lab.status()["boards"] if each["name"] == "board-1")
+    expected = {"settings": board.settings.read_text(), "lastBackup": status["lastBackup"]}
+    with lab.background("config", "set", lab.cut_off, "--board", "board-1"):
+        lab.until("the change is on trial", lambda: board.settings.read_text() != expected["settings"])
+        lab.until("the log is saved", lambda: "confirmed" in (board.data / "log/tripod.log").read_text())
+        expected["changes"] = lab.tripod("logs", "board-1", "--changes").out
+        lab.cut_power(1, 2, 3)
+    for path in (board.settings.parent, *(board.data / name for name in ("board", "log", "pki"))):
+        shutil.copytree(path, kept / "machine" / path.relative_to(board.root))
+    return expected
+
+
+def record(options, folder):
+    kept = folder / "kept"
+    kept.mkdir()
+    with Place().cluster(folder / "lab", None, None) as lab, contextlib.ExitStack() as stack:
+        lab.binary = options.binary
+        stack.callback(lab.destroy)
+        lab.prepare()
+        t = Harness(lab, folder)
+        with t.cleanups:
+            record_backups(t, kept)
+        expected = {"subnet": lab.subnet, "secrets": lab.written, **record_state(lab, kept)}
+    (kept / "expected.json").write_text(json.dumps(expected))
+    run(["tar", "-cJf", released_board.HERE / f"management/{options.commit}.tar.xz", "--numeric-owner", "-C", kept, "."])
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("commit")
+    parser.add_argument("binary", type=lambda text: Path(text).resolve())
+    with tempfile.TemporaryDirectory() as folder:
+        record(parser.parse_args(), Path(folder))
+
+
+if __name__ == "__main__":
+    main()

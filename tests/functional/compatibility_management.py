@@ -1,0 +1,81 @@
+"""The backups and the management state of earlier releases open whole (tests/compat/management)."""
+
+import base64
+import contextlib
+import json
+import shutil
+import ssl
+import sys
+
+from harness import ROOT, Api, run
+from manage_volumes import Mock
+from managed_lab import Place
+
+sys.path.append(str(ROOT / "tests/compat"))
+
+import released_board  # noqa: E402
+
+PLACE, CLUSTER, LONG = Place(), False, True
+
+
+def recordings(t):
+    """(folder, what it must hold) of each, with the lab on its network."""
+    archives = sorted((released_board.HERE / "management").glob("*.tar.xz"))
+    assert archives
+    for archive in archives:
+        folder = t.folder / archive.name.partition(".")[0]
+        folder.mkdir(exist_ok=True)
+        run(["tar", "-xf", archive, "-C", folder])
+        expected = json.loads((folder / "expected.json").read_text())
+        t.cluster.change_subnet(expected["subnet"])
+        yield folder, expected
+
+
+def check_restores(t, name, *passphrase):
+    lab = t.cluster
+    for folder, expected in recordings(t):
+        shutil.rmtree(lab.home, ignore_errors=True)
+        lab.insert_blank(1, 2, 3)
+        lab.wait_discovered(3)
+        # These machines have no DRBD, so the volume goes to a mock afterwards.
+        lab.tripod("restore", folder / name, "--dir", lab.home, "--no-volumes", "--yes", *passphrase)
+        lab.written = dict(expected["secrets"])
+        assert lab.written
+        lab.check_data()
+        with t.cleanups:
+            mock = Mock(t)
+            mock.add("pvc-2", "shop/db", {})
+            mock.tripod("volume", "restore", "shop/db", folder / name, "--yes", *passphrase)
+            assert mock.images["pvc-2"] == released_board.VOLUME_BLOCKS
+
+
+def test_a_backup_without_a_passphrase_is_restored(t):
+    check_restores(t, "plain.backup")
+
+
+def test_a_backup_with_a_passphrase_is_restored(t):
+    check_restores(t, "encrypted.backup", "--passphrase-file", t.write("passphrase", released_board.PASSPHRASE))
+
+
+def test_the_management_state_opens_and_its_open_change_is_rolled_back(t):
+    lab, board = t.cluster, t.cluster.boards[0]
+    for folder, expected in recordings(t):
+        for each in lab.boards:
+            each.wipe()
+        shutil.copytree(folder / "machine", board.root, dirs_exist_ok=True)
+        assert board.settings.read_text() != expected["settings"]
+        journal, saved_log = json.loads((board.data / "board/change.json").read_text()), (board.data / "log/tripod.log").read_text()
+        board.start()
+        # The board's recorded certificate expires, so the client verifies none.
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        lab.pki = board.data / "pki"
+        t.cleanups.callback(setattr, lab, "pki", lab.home / "pki")
+        context.load_cert_chain(*t.issue("admin", "/O=system:masters/CN=admin"))
+        with contextlib.closing(Api(context, lab.address(1), 6445)) as api:
+            status = lab.until("the board answers", lambda: api.must("GET", "/v1/status"))
+            assert (status["name"], status["claimed"], status["lastBackup"]) == ("board-1", True, expected["lastBackup"]), status
+            assert status["lastChange"]["id"] == journal["id"] and "rolled back" in status["lastChange"]["failure"], status
+            assert base64.b64decode(api.must("GET", "/v1/profile")["settings"]).decode() == expected["settings"]
+            assert api.must("GET", "/v1/logs?source=changes")["text"].startswith(expected["changes"])
+            lab.until("the last start's log is shown", lambda: saved_log in api.must("GET", "/v1/logs?source=previous")["text"])
