@@ -1,6 +1,7 @@
 """tools/peers: unmodified clients and servers that know nothing of tripod, each brought alone when it is asked for."""
 
 import contextlib
+import functools
 import hashlib
 import os
 import re
@@ -30,12 +31,22 @@ class Unavailable(PeerError):
     """Debian sid has moved on, or conda-forge is out of reach. The tests that need the peer are skipped."""
 
 
+OPEN_ARCHIVES = contextlib.ExitStack()  # bring() closes them
+
+
+@functools.cache
+def apt_of(suite: str) -> debian_archive.Apt:
+    """Reading a suite's lists takes seconds, so it is done once."""
+    return OPEN_ARCHIVES.enter_context(debian_archive.apt_of(HOST_ARCH, suite))
+
+
 @contextlib.contextmanager
 def apt_with(suite: str):
     """Only a stable suite promises to keep its packages."""
     try:
-        with debian_archive.apt_of(HOST_ARCH, suite) as apt:
-            yield apt
+        apt = apt_of(suite)
+        shutil.rmtree(apt.folder / "unpacked", ignore_errors=True)  # of a peer that failed
+        yield apt
     except (PeerError, debian_archive.ArchiveError) as error:
         if suite in UNSTABLE_SUITES:
             raise Unavailable(str(error)) from None
@@ -358,7 +369,7 @@ def bring(names) -> bool:
         return True
     install("debian-archive-keyring", "ca-certificates")
     complete = True
-    with debian_archive.locked("peers"):
+    with debian_archive.locked("peers"), OPEN_ARCHIVES:
         say(f"bringing clients and peers into {HERE}")
         HERE.mkdir(exist_ok=True)
         for name in names:

@@ -103,6 +103,7 @@ class SupervisedCluster(Cluster):
         if board.has_keys():
             return
         board.config.write_text(self.ini_of(board))
+        shutil.copy(board.config, board.data / "tripod.ini")  # the commands find the boards' addresses there, as after `tripod adopt`
         others = [each.name for each in [*self.boards, *self.stores] if each is not board]
         shutil.copytree(self.pki, board.pki, ignore=shutil.ignore_patterns("admin.*", "etcd-client.*", "ca.crt", *others),
                         dirs_exist_ok=True)
