@@ -45,20 +45,20 @@ class Figures:
     def __init__(self, seconds):
         self.seconds, self.rows = seconds, []
 
-    def add(self, what, value, budget=""):
-        self.rows.append((what, value, budget))
+    def add(self, what, value):
+        self.rows.append((what, value))
         print(f"  {what}: {value}", file=sys.stderr, flush=True)
 
     def table(self):
-        print(f"| what ({platform.machine()}, {os.cpu_count()} cores, three boards on one machine) | measured | budget |")
-        print("|---|---|---|")
+        print(f"| what ({platform.machine()}, {os.cpu_count()} cores, three boards on one machine) | measured |")
+        print("|---|---|")
         for row in self.rows:
             print("| " + " | ".join(row) + " |")
 
     def measure(self, folder, only):
         prefix = tripod_cluster.free_subnet()
         cluster = tripod_cluster.Cluster(folder / "cluster", [f"{prefix}{n}" for n in (11, 12, 13)], virtual_ip=f"{prefix}10/8")
-        self.add("binary, stripped", mib(cluster.binary.stat().st_size), "20 MiB")
+        self.add("binary, stripped", mib(cluster.binary.stat().st_size))
         with contextlib.ExitStack() as stack:
             stack.callback(cluster.destroy)
             stack.callback(cluster.stop)
@@ -74,15 +74,15 @@ class Figures:
     def idle(self, cluster, _):
         time.sleep(40)  # elections and first lists are over, and what they changed is committed
         cpu, written = over(cluster, self.seconds)
-        self.add("flash written, idle, no nodes", f"{written / 1000:.1f} kB/s", "4 kB/s")
-        self.add("CPU, idle, no nodes", f"{cpu * 100:.2f} % of a core", "")
+        self.add("flash written, idle, no nodes", f"{written / 1000:.1f} kB/s")
+        self.add("CPU, idle, no nodes", f"{cpu * 100:.2f} % of a core")
         cluster.start_nodes(3)
         wait_for("three nodes", lambda: cluster.boards[0].get("/api/v1/nodes")[1].count('"kubeletVersion"') == 3, 30)
         time.sleep(10)
         cpu, written = over(cluster, self.seconds)
-        self.add("resident memory of a board, 3 nodes", mib(resident(cluster)), "32 MiB")
-        self.add("CPU, idle, 3 nodes", f"{cpu * 100:.2f} % of a core", "1 % of a Pi 4 core")
-        self.add("flash written, idle, 3 nodes", f"{written / 1000:.1f} kB/s", "")
+        self.add("resident memory of a board, 3 nodes", mib(resident(cluster)))
+        self.add("CPU, idle, 3 nodes", f"{cpu * 100:.2f} % of a core")
+        self.add("flash written, idle, 3 nodes", f"{written / 1000:.1f} kB/s")
 
     def loaded(self, cluster, harness):
         cluster.nodes.stop()
@@ -91,7 +91,7 @@ class Figures:
         harness.kubectl("create", "deployment", "many", "--image=nginx", "--replicas=1000")
         harness.kubectl("rollout", "status", "deployment/many", "--timeout=180s", timeout=200)
         self.add("1,000 pods created, bound and Ready", f"{time.monotonic() - begin:.1f} s")
-        self.add("resident memory of a board, 1,000 pods", mib(resident(cluster)), "64 MiB")
+        self.add("resident memory of a board, 1,000 pods", mib(resident(cluster)))
         harness.kubectl("delete", "deployment", "many")
         wait_for("no pods", lambda: '"items":[]' in cluster.boards[0].get(
             "/api/v1/namespaces/default/pods")[1].replace(" ", "").replace("\n", ""), 120)
@@ -102,7 +102,7 @@ class Figures:
         begin = time.monotonic()
         board.start()
         wait_for("readyz", board.ready, 30, poll=0.005)
-        self.add("start to `/readyz`, data present", f"{time.monotonic() - begin:.2f} s", "1 s")
+        self.add("start to `/readyz`, data present", f"{time.monotonic() - begin:.2f} s")
         cluster.stop()
         begin = time.monotonic()
         cluster.start()
@@ -119,7 +119,7 @@ class Figures:
         moment = time.monotonic()
         cluster.board(leader).kill()
         wait_for("writes go on", lambda: writer.acknowledged_at[-1] > moment + 1, 30)
-        self.add("write stall, etcd leader killed", f"{writer.stall_after(moment):.2f} s", "2 s")
+        self.add("write stall, etcd leader killed", f"{writer.stall_after(moment):.2f} s")
         writer.finish()
         cluster.board(leader).start()
         cluster.wait_ready(60)
@@ -131,8 +131,7 @@ class Figures:
             cluster.board(holder).send(end)
             wait_for("the lease moves", lambda s=survivor, b=before: ha_failover.lease_holder(
                 harness, board=s)[1] not in ("", b), 40, poll=0.02)
-            self.add(f"controller manager moves, holder {kind}", f"{time.monotonic() - moment:.2f} s",
-                     "17 s" if end == signal.SIGKILL else "2 s")
+            self.add(f"controller manager moves, holder {kind}", f"{time.monotonic() - moment:.2f} s")
             cluster.board(holder).stop()
             cluster.board(holder).start()
             cluster.wait_ready(60)
@@ -158,9 +157,9 @@ class Figures:
         many_kinds.create(cluster, 200, 20)
         full = self.after_start(cluster)
         self.add("200 custom kinds with 20 objects each: memory of the board with the controllers",
-                 f"+{mib(full[0][-1] - bare[0][-1])}", "8 MiB")
-        self.add("the same: of the other boards", f"+{mib(full[0][-2] - bare[0][-2])}", "8 MiB")
-        self.add("the same: start to `/readyz`", f"+{full[1] - bare[1]:.2f} s", "0.2 s")
+                 f"+{mib(full[0][-1] - bare[0][-1])}")
+        self.add("the same: of the other boards", f"+{mib(full[0][-2] - bare[0][-2])}")
+        self.add("the same: start to `/readyz`", f"+{full[1] - bare[1]:.2f} s")
         self.add("the same: discovery", f"{full[2] * 1000:.1f} ms, {full[3] / 1000:.0f} kB "
                                         f"(without them {bare[2] * 1000:.1f} ms, {bare[3] / 1000:.0f} kB)")
 
