@@ -18,13 +18,18 @@ def test_every_setting_is_listed(t):
     assert offered == set(docs_command.settings())
 
 
+def test_every_setting_has_a_text(t):
+    missing = [(section, key) for (section, key), text in docs_command.descriptions().items() if key and not text]
+    assert not missing, f"no comment above these keys in config/board-1.ini or config/external/board-1.ini: {missing}"
+
+
 def test_examples_name_only_commands_flags_and_settings_that_exist(t):
-    usage, settings, checked = docs_command.commands_page(), docs_command.settings(), 0
+    commands, settings, checked = list(docs_command.commands()), docs_command.settings(), 0
     for page in [ROOT / "README.md", *(ROOT / "docs").glob("*.md")]:
         blocks = "".join(re.findall(r"(?ms)^```.*?^```", page.read_text())).replace("\\\n", "")
         for line in re.findall(r"(?m)^tripod ([^#|\n]*)", blocks):
-            rows = "".join(row for name, row in re.findall(r"(?m)^\| `(.*?)` (.*)", usage) if f"{line} ".startswith(f"{name} "))
-            assert rows and set(re.findall(r"--[\w-]+", line)) <= set(re.findall(r"--[\w-]+", rows)), (page.name, line)
+            synopses = [command.arguments for command in commands if f"{line} ".startswith(f"{command.name} ")]
+            assert synopses and set(re.findall(r"--[\w-]+", line)) <= set(re.findall(r"--[\w-]+", " ".join(synopses))), (page.name, line)
             assert set(re.findall(r"[ \[](\w[\w-]*)\.([\w-]+)=", line.partition(" --")[0])) <= set(settings), (page.name, line)
             checked += 1
     assert checked > 40
