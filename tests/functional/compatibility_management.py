@@ -42,6 +42,8 @@ def check_restores(t, name, *passphrase):
         lab.written = dict(expected["secrets"])
         assert lab.written
         lab.check_data()
+        for file in t.issue("admin", "/O=system:masters/CN=admin"):  # the mock's; a restored folder has only admin.conf
+            shutil.copy(file, lab.pki)
         with t.cleanups:
             mock = Mock(t)
             mock.add("pvc-2", "shop/db", {})

@@ -12,6 +12,7 @@ from netlab import ip
 from pod_lab import Boards, apply, fresh_namespace, pod
 
 PLACE = Boards(3)
+LONG = True
 OVERRIDES = {("kubelet", "fencing"): "true", ("apiserver", "default-unreachable-toleration-seconds"): "900",
              ("apiserver", "default-not-ready-toleration-seconds"): "800"}
 TIMEOUT = 90

@@ -1,4 +1,4 @@
-"""Boards of the last release and of this one: one cluster, and its data, settings and snapshots open whole.
+"""Boards of release e720f800 and of this one: one cluster, and its data, settings and snapshots open whole.
 
 On request, because it builds that release from the history first. TRIPOD_OLD_BINARY names a binary instead.
 """

@@ -9,6 +9,7 @@ import contextlib
 import importlib
 import inspect
 import json
+import os
 import shutil
 import signal
 import subprocess
@@ -103,10 +104,15 @@ class Run:
             if self.attempt(name, "cluster starts", lambda: self.bring_up(module, cluster), cluster):
                 for test, function, variant in tests:
                     self.one(name, test, function, variant, cluster, folder)
-            elif f"{name}.cluster starts" in self.failed:
-                self.failed += [f"{name}.{t[0]} (no cluster)" for t in tests]
+            else:
+                self.not_run(name, tests, "no cluster")
         finally:
             self.leave(cluster, folder)
+
+    def not_run(self, name, tests, why):
+        """The tests share the outcome of their cluster's start."""
+        outcomes = self.skipped if self.skipped and self.skipped[-1].startswith(f"{name}.") else self.failed
+        outcomes += [f"{name}.{t[0]} ({why})" for t in tests]
 
     def addresses(self, count):
         prefix = tripod_cluster.free_subnet()
@@ -248,6 +254,8 @@ def main():
         if options.stories and fit != names:
             sys.exit(f"not on topology {options.topology}: {', '.join(sorted(set(names) - set(fit)))}")
         names = fit
+    if options.tier == "smoke":
+        os.environ["TRIPOD_ALLOWED_PEERS"] = " ".join(tiers.SMOKE_PEERS)
     signal.signal(signal.SIGALRM, on_alarm)
     several = options.tier or len(names) > 1 and options.jobs > 1 and not options.keep
     return close(*(side_by_side if several else in_turn)(names, options), options.summary)

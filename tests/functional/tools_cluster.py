@@ -19,9 +19,9 @@ class Supervised:
         return ""
 
     @contextlib.contextmanager
-    def cluster(self, folder, _preset, _overrides):
+    def cluster(self, folder, preset, overrides):
         prefix = tripod_cluster.free_subnet()
-        yield SupervisedCluster(folder, [f"{prefix}{host}" for host in (11, 12, 13)])
+        yield SupervisedCluster(folder, [f"{prefix}{host}" for host in (11, 12, 13)], preset=preset, overrides=overrides)
 
     def bring_up(self, cluster):
         (cluster.folder / "addresses").unlink()

@@ -15,17 +15,16 @@ CLUSTER, LONG = False, True
 
 class FirstRun:
     def __init__(self, t):
-        self.t, self.data = t, t.folder / "first run"
+        self.t, self.data, self.prefix = t, t.folder / "first run", tripod_cluster.free_subnet()
         t.cleanups.callback(self.tool, "down", "--wipe", check=False)
-        self.prefix = tripod_cluster.free_subnet()
-        self.printed = self.up().out
-        self.set_up = re.search(r"(?m)^  export PATH=.*", self.printed)[0]
 
     def tool(self, *words, **how):
         return run([ROOT / "tools/cluster", "--data", self.data, *words], timeout=200, **how)
 
-    def up(self, **how):
-        return self.tool("--prefix", self.prefix, "up", **how)
+    def up(self):
+        self.printed = self.tool("--prefix", self.prefix, "up").out
+        self.set_up = re.search(r"(?m)^  export PATH=.*", self.printed)[0]
+        return self
 
     def shell(self, line):
         return ["bash", "-c", f"{self.set_up}\nHOME={shlex.quote(str(self.t.folder))} exec {line}"]
@@ -41,7 +40,7 @@ class FirstRun:
 
 
 def test_the_next_steps_work(t):
-    first = FirstRun(t)
+    first = FirstRun(t).up()
     assert "The nodes are simulated" in first.printed
     version, commit = re.fullmatch(r"tripod (\S+) \(commit (\S+)\)\n", first.typed("tripod version").out).groups()
     head = run(["git", "-C", ROOT, "rev-parse", "HEAD"], check=False).out.strip() or "unknown"
@@ -67,7 +66,7 @@ def test_the_next_steps_work(t):
 
 
 def test_boards_that_are_killed_blocked_or_reset_come_back(t):
-    first = FirstRun(t)
+    first = FirstRun(t).up()
     # manage_commands.py tests the refusal, on machines whose systemctl is a mock.
     assert [board["sharedMachine"] for board in first.typed("tripod status -o json", check=False).json()["boards"]] == [True] * 3
 
@@ -79,7 +78,25 @@ def test_boards_that_are_killed_blocked_or_reset_come_back(t):
         assert done.code == 1 and "the server of board-3 ended" in done.err and "in use" in done.err, done
     t.eventually("all boards are ready", lambda: first.typed("tripod status"), 60)
 
+    first.typed("tripod certs rotate --yes")
+    first.typed("tripod certs rotate --finish --yes")
     first.typed("tripod board reset board-1 --yes")
-    assert "board-1 was reset" in first.up(check=False).err
+    assert "board-1 was reset" in first.tool("up", check=False).err
     assert "board-1 is ready, as a new member" in first.tool("replace", "1").out
     t.eventually("all boards are ready", lambda: first.typed("tripod status"), 60)
+
+
+def test_the_folder_of_an_earlier_release_keeps_its_data(t):
+    """Its boards shared their keys, and ran without a supervisor."""
+    first = FirstRun(t)
+    old = tripod_cluster.Cluster(first.data, [f"{first.prefix}{host}" for host in (11, 12, 13)], virtual_ip=f"{first.prefix}10/8")
+    old.prepare()
+    old.start()
+    old.wait_ready(60)
+    old.etcdctl("put", "name", "kept")
+    first.tool("kill", "1")
+    for command in ("start", "replace"):
+        assert "board-1 was set up by an earlier release" in first.tool(command, "1", check=False).err
+    first.up()
+    assert old.etcdctl("get", "name") == "name\nkept\n"
+    t.eventually("all boards have the management API", lambda: first.typed("tripod status"), 60)

@@ -1,4 +1,4 @@
-"""Boards of the release before this one and of this one are one cluster while an update is on its way: what falls back finds its
+"""Boards of the minor version before this one and of this one are one cluster while an update is on its way: what falls back finds its
 data as it can read them, either leads, either sends the other a snapshot, and nothing acknowledged is lost. Wants
 `tools/older-release aarch64`, which takes minutes the first time."""
 

@@ -46,7 +46,7 @@ class Run(functional.Run):
                 for test, function, variant in tests:
                     self.one(name, test, function, variant, cluster, folder)
             else:
-                self.failed += [f"{name}.{t[0]} (no boards)" for t in tests]
+                self.not_run(name, tests, "no boards")
         finally:
             self.leave(cluster, folder)
         print(f"  time   {name}: {stopwatch}", flush=True)

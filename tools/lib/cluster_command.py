@@ -144,6 +144,11 @@ def check_not_reset(process, options) -> None:
                            f"or remove the cluster: {hint(options, 'down --wipe')}")
 
 
+def check_migrated(process, options) -> None:
+    if isinstance(process, SupervisedBoard) and not process.pki.exists():
+        raise ClusterError(f"{process.name} was set up by an earlier release; this updates it, and keeps its data: {hint(options, 'up')}")
+
+
 def up(options):
     chosen_cluster(options)  # what contradicts it is said before anything is built
     if options.pods:
@@ -315,6 +320,8 @@ def wait_quorum_and_ready(cluster, process, options):
 
 def start(options, cluster, process):
     check_not_reset(process, options)
+    if not process.pid():
+        check_migrated(process, options)
     if pid := process.pid():
         if is_paused(pid):
             raise ClusterError(f"{process.name} is paused; run: {hint(options, 'resume', options.name)}")
@@ -385,6 +392,7 @@ def replace(options):
     if board not in cluster.boards or 2 * len(others) <= len(cluster.boards):
         raise ClusterError(f"{board.name} is replaced while a majority of the boards beside it runs; "
                            f"{len(others)} of {len(cluster.boards)} do")
+    check_migrated(board, options)
     board.kill()
     board.lose_etcd_data()
     cluster.provision(board)

@@ -34,23 +34,27 @@ class Unavailable(PeerError):
 OPEN_ARCHIVES = contextlib.ExitStack()  # bring() closes them
 
 
-@functools.cache
-def apt_of(suite: str) -> debian_archive.Apt:
-    """Reading a suite's lists takes seconds, so it is done once."""
-    return OPEN_ARCHIVES.enter_context(debian_archive.apt_of(HOST_ARCH, suite))
-
-
-@contextlib.contextmanager
-def apt_with(suite: str):
+def absence_in(suite: str) -> type[PeerError]:
     """Only a stable suite promises to keep its packages."""
+    return Unavailable if suite in UNSTABLE_SUITES else PeerError
+
+
+@functools.cache
+def open_suite(suite: str) -> tuple[debian_archive.Apt, set[str]]:
+    """Its apt and the names of its packages. Reading the lists takes seconds, so it is done once."""
     try:
-        apt = apt_of(suite)
-        shutil.rmtree(apt.folder / "unpacked", ignore_errors=True)  # of a peer that failed
-        yield apt
-    except (PeerError, debian_archive.ArchiveError) as error:
-        if suite in UNSTABLE_SUITES:
-            raise Unavailable(str(error)) from None
-        raise
+        apt = OPEN_ARCHIVES.enter_context(debian_archive.apt_of(HOST_ARCH, suite))
+    except debian_archive.ArchiveError as error:
+        raise absence_in(suite)(str(error)) from None
+    return apt, set(apt.run("apt-cache", "pkgnames").split())
+
+
+def apt_with(suite: str, *packages: str) -> debian_archive.Apt:
+    apt, offered = open_suite(suite)
+    if missing := [name for name in packages if name not in offered]:
+        raise absence_in(suite)(f"{suite} has no {', '.join(missing)}")
+    shutil.rmtree(apt.folder / "unpacked", ignore_errors=True)  # of a peer that failed
+    return apt
 
 
 def say(text):
@@ -86,14 +90,14 @@ class Program:
 
     def bring(self):
         folder = HERE / self.name
-        with apt_with(self.suite) as apt:
-            version = apt.record(self.package)["Version"]
-            if not version.startswith(self.version_prefix):
-                raise PeerError(f"{self.suite} has {self.package} {version}, and no {self.version_prefix}*")
-            say(f"  {self.name}: {self.package} {version}")
-            apt.unpack(self.package, version, apt.folder / "unpacked")
-            shutil.rmtree(folder, ignore_errors=True)
-            (apt.folder / "unpacked").rename(folder)
+        apt = apt_with(self.suite, self.package)
+        version = apt.record(self.package)["Version"]
+        if not version.startswith(self.version_prefix):
+            raise absence_in(self.suite)(f"{self.suite} has {self.package} {version}, and no {self.version_prefix}*")
+        say(f"  {self.name}: {self.package} {version}")
+        apt.unpack(self.package, version, apt.folder / "unpacked")
+        shutil.rmtree(folder, ignore_errors=True)
+        (apt.folder / "unpacked").rename(folder)
         self.write_launcher(folder / self.file)
         (folder / STAMP).write_text(f"{self.stamp}\n")
 
@@ -109,7 +113,7 @@ class Program:
         self.path.write_text(f'#!/bin/sh\nexec {loader} --library-path {loader.parent} {program} "$@"\n')
         self.path.chmod(0o755)
         if not starts(self.path):
-            raise (Unavailable if self.suite in UNSTABLE_SUITES else PeerError)(f"{self.name} does not start: {self.path}")
+            raise absence_in(self.suite)(f"{self.name} does not start: {self.path}")
 
 
 class Kubectl:
@@ -255,15 +259,15 @@ class GoLibraries:
         return stamp.exists() and stamp.read_text().strip() == self.stamp()
 
     def bring(self):
-        with apt_with("sid") as apt:
-            compiler = re.search(r"golang-[0-9.]+(?=-go)", apt.record("golang-go")["Depends"])[0]
-            version = apt.record("golang-k8s-client-go-dev")["Version"]
-            if not version.startswith(KUBERNETES_LIBRARIES):
-                raise PeerError(f"sid has client-go {version}, and no {KUBERNETES_LIBRARIES}*")
-            say(f"  {self.name}: {compiler} and {len(self.packages)} libraries, client-go {version}")
-            apt.unpack_all([f"{compiler}-go", f"{compiler}-src", *self.packages], apt.folder / "unpacked")
-            shutil.rmtree(self.path, ignore_errors=True)
-            (apt.folder / "unpacked").rename(self.path)
+        apt = apt_with("sid", "golang-go", *self.packages)
+        compiler = re.search(r"golang-[0-9.]+(?=-go)", apt.record("golang-go")["Depends"])[0]
+        version = apt.record("golang-k8s-client-go-dev")["Version"]
+        if not version.startswith(KUBERNETES_LIBRARIES):
+            raise Unavailable(f"sid has client-go {version}, and no {KUBERNETES_LIBRARIES}*")
+        say(f"  {self.name}: {compiler} and {len(self.packages)} libraries, client-go {version}")
+        apt.unpack_all([f"{compiler}-go", f"{compiler}-src", *self.packages], apt.folder / "unpacked")
+        shutil.rmtree(self.path, ignore_errors=True)
+        (apt.folder / "unpacked").rename(self.path)
         (self.path / STAMP).write_text(f"{self.stamp()}\n")
 
     def build(self, sources, program):

@@ -58,6 +58,10 @@ class SupervisedBoard(Board):
             wait_for(f"the server of {self.name} ends", lambda: not any(map(command_line, children)), 5, 0.02)
         return pid
 
+    def runs_old_build(self) -> bool:
+        """Also true of a server that runs without a supervisor."""
+        return bool(super().runs_old_build() or (self.pid() and self.pid() == self.server_pid()))
+
     def server_pid(self) -> int | None:
         pid = self.pid()
         return next((each for each in [pid, *children_of(pid)] if command_line(each)[1:2] == [b"run"]), None) if pid else None
@@ -87,22 +91,18 @@ class SupervisedCluster(Cluster):
         super().__init__(folder, addresses, **options)
         self.boards = [SupervisedBoard(self, number, address) for number, address in enumerate(self.addresses, 1)]
 
-    def ini_of(self, board: SupervisedBoard) -> str:
-        if board.has_keys():
-            return str(board.config.read_text())
-        return str(super().ini_of(board)).replace(f"{self.pki}/", f"{board.pki}/")
-
     def prepare(self) -> None:
         super().prepare()
         (self.folder / "addresses").write_text("".join(f"{address}\n" for address in self.addresses))
-        for board in self.boards:
-            self.provision(board)
 
     def provision(self, board: SupervisedBoard) -> None:
         """Gives a board that has no keys its settings and its keys."""
         if board.has_keys():
             return
-        board.config.write_text(self.ini_of(board))
+        if board.was_reset():  # the CAs may have been rotated since its certificates were issued
+            shutil.rmtree(self.pki / board.name, ignore_errors=True)
+            self.make_pki(self.pki)
+        board.config.write_text(self.ini_of(board).replace(f"{self.pki}/", f"{board.pki}/"))
         shutil.copy(board.config, board.data / "tripod.ini")  # the commands find the boards' addresses there, as after `tripod adopt`
         others = [each.name for each in [*self.boards, *self.stores] if each is not board]
         shutil.copytree(self.pki, board.pki, ignore=shutil.ignore_patterns("admin.*", "etcd-client.*", "ca.crt", *others),
@@ -110,7 +110,9 @@ class SupervisedCluster(Cluster):
         shutil.copy(self.pki / "ca.crt", board.pki)  # the last one, so that an interrupted copy is repeated
 
     def configure(self, board: SupervisedBoard, changes: dict[tuple[str, str], str]) -> None:
-        board.config.write_text(render_ini(board.config.read_text(), changes))
+        staged = board.config.with_suffix(".new")
+        staged.write_text(render_ini(board.config.read_text(), changes))
+        staged.replace(board.config)
 
     def alive(self, board: Board) -> bool:
         if isinstance(board, SupervisedBoard) and board.server_failed():

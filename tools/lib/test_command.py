@@ -31,7 +31,7 @@ BUILDS = {
     "lint-changed": {},
     **{label: {"release": [f"tests-{label}"]} for label in CTEST_LABELS},
     "sim-smoke": {"release": ["tests-sim"]},
-    "sanitizers": {"dev": [f"tests-{label}" for label in SANITIZED]},
+    "sanitizers": {"dev": [f"tests-{label}" for label in SANITIZED]},  # and the oracle, if that is chosen, too
     "programs": {"release": ["all"]},
     "functional-smoke": {"release": BOARD},
     "functional-rest": NATIVE | {"release": CLIENTS},
@@ -79,10 +79,10 @@ class Lane:
     def step(self, title, command):
         return self.add(title, self.run(title, command) == 0)
 
-    def prepare(self, tool: str, *arguments: str) -> bool:
+    def prepare(self, tool: str, *arguments: str, good_codes: tuple[int, ...] = (0,)) -> bool:
         """A step that is no test: it counts only when it fails."""
         title = " ".join([f"tools/{tool}", *arguments])
-        return self.run(title, [ROOT / "tools" / tool, *arguments]) == 0 or self.add(title, False)
+        return self.run(title, [ROOT / "tools" / tool, *arguments]) in good_codes or self.add(title, False)
 
 
 def fetch(lane: Lane, chosen: set[str]) -> None:
@@ -94,6 +94,8 @@ def fetch(lane: Lane, chosen: set[str]) -> None:
         lane.prepare("peers")
     elif chosen & {"functional-smoke", *EMULATED}:
         lane.prepare("peers", *SMOKE_PEERS)
+    if "oracle" in chosen:
+        lane.prepare("peers", "oracle", good_codes=(0, os.EX_UNAVAILABLE))
 
 
 def run_lint(lane: Lane, chosen: set[str]) -> bool:
@@ -107,6 +109,8 @@ def run_lint(lane: Lane, chosen: set[str]) -> bool:
 def build(lane: Lane, chosen: set[str]) -> bool:
     for preset in ("release", "dev", *EMULATORS):
         targets = sorted({target for label in chosen for target in BUILDS[label].get(preset, [])})
+        if preset == "dev" and {"sanitizers", "oracle"} <= chosen:
+            targets.append("tests-oracle")
         if targets and not lane.prepare("build", preset, *targets):
             return False
     return True
@@ -171,7 +175,7 @@ def run_tests(lane: Lane, chosen: set[str]) -> None:
     elif labels := [label for label in CTEST_LABELS if label in chosen]:
         run_ctest(lane, "release", labels)
     if "sanitizers" in chosen:
-        run_ctest(lane, "dev", SANITIZED)
+        run_ctest(lane, "dev", CTEST_LABELS if "oracle" in chosen else SANITIZED)
     long = ["--all"] if "long" in chosen else []
     tiers = [tier for tier in ("smoke", "rest") if long or f"functional-{tier}" in chosen]
     if tiers:

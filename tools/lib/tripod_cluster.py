@@ -70,6 +70,8 @@ def ask_for_peer(name: str) -> subprocess.CompletedProcess:
 
 def peer(name):
     """The path of an unmodified client or peer, brought when it is not there; see tools/peers."""
+    if name not in os.environ.get("TRIPOD_ALLOWED_PEERS", name).split():
+        raise RuntimeError(f"{name} is not among the peers of this tier (tests/functional/tiers.py)")
     done = ask_for_peer(name)
     if done.returncode == os.EX_UNAVAILABLE:
         raise Unavailable(" ".join(done.stderr.splitlines()[1:]).strip())
@@ -332,11 +334,14 @@ class Cluster:
                 store.config.write_text(self.store_ini_of(store))
         for board in self.boards:
             board.data.mkdir(exist_ok=True)
-            board.config.write_text(self.ini_of(board))
+            self.provision(board)
             self.write_kubeconfig(board.kubeconfig, f"https://{board.address}:{API_PORT}")
         self.write_kubeconfig(self.admin_conf, f"https://{self.api_address}:{BALANCER_PORT}")
         self.etcdctl_env_file.write_text("".join(
             f"export {key}={shlex.quote(value)}\n" for key, value in self.etcdctl_environment().items()))
+
+    def provision(self, board):
+        board.config.write_text(self.ini_of(board))
 
     def leave_out_unknown_keys(self):
         """For a binary of an older release than the shipped files."""
