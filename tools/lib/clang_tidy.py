@@ -44,6 +44,7 @@ def check_group(members: list[str], checked_headers: set[str]) -> bool:
     shown = set(members).union(*(with_includes(member) & checked_headers for member in members))
     flags = [f"-I{ROOT}/build/tidy/generated", *(f"-include{ROOT / member}" for member in members[:-1])]
     done = subprocess.run(["clang-tidy-19", "--quiet", "-p", "build/tidy", f"--header-filter=/({'|'.join(map(re.escape, sorted(shown)))})$",
+                           "--checks=-bugprone-suspicious-include",  # it would report the members themselves
                            *(f"--extra-arg={flag}" for flag in flags), members[-1]], capture_output=True, text=True)
     if done.returncode != 0 and len(members) > 1 and "[clang-diagnostic-" in done.stdout:
         # Files of different programs may not compile together.
