@@ -188,6 +188,9 @@ Agent::Answer Agent::get_status(Request*) {
                                         {"change", phase},
                                         {"backupFailure", backups_.failure()},
                                         {"backupRunningSeconds", backups_.running_for().count()}});
+  // The list has no loopback addresses, but boards that share a machine have no other ones.
+  if (options_.listen_ip.starts_with("127."))
+    json::ensure_array(status, {"network", "addresses"}).emplace_back(options_.listen_ip + "/8");
   co_return status;
 }
 

@@ -130,7 +130,7 @@ def test_up_brings_only_what_it_runs(t):
     up = [tripod_cluster.ROOT / "tools/cluster", "--data", t.folder / "small"]
     t.cleanups.callback(run, [*up, "down", "--wipe"], check=False)
     done = run([*up, "--prefix", tripod_cluster.free_subnet(), "up", "--boards", "1", "--nodes", "1"], env=environment, timeout=120)
-    assert "1 boards are up" in done.out and "was asked" not in done.err, done
+    assert "1 board is up" in done.out and "was asked" not in done.err, done
     signs_certificates(t, {"KUBECONFIG": str(t.folder / "small/admin.conf")})
 
 

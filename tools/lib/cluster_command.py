@@ -16,7 +16,7 @@ import time
 from pathlib import Path
 
 sys.dont_write_bytecode = True
-from supervised_cluster import SupervisedBoard, SupervisedCluster  # noqa: E402
+from supervised_cluster import SupervisedBoard, SupervisedCluster, command_line  # noqa: E402
 from tripod_cluster import (API_PORT, BALANCER_PORT, OPERATORS_CLIENTS, ROOT, TOPOLOGIES, ClusterError, end_rules,  # noqa: E402
                             peer, wait_for)
 
@@ -173,12 +173,17 @@ def up(options):
     cluster.wait_management_api()
     if options.nodes is None:  # beside real nodes, their pods would be endpoints that nobody answers at
         options.nodes = 0 if options.pods else 2
-    if cluster.nodes.runs_old_build() or not options.nodes:
+    if cluster.nodes.runs_old_build() or running_nodes(cluster) != options.nodes:
         cluster.nodes.stop()
     if options.nodes:
         cluster.start_nodes(options.nodes)
         wait_for("the nodes register", lambda: nodes_ready(cluster, options.nodes), 60)
     print_next(cluster, options)
+
+
+def running_nodes(cluster) -> int:
+    words = command_line(cluster.nodes.pid() or 0)
+    return int(words[words.index(b"--nodes") + 1]) if b"--nodes" in words else 0
 
 
 def nodes_ready(cluster, count):
@@ -209,7 +214,7 @@ def print_next(cluster, options):
         balances = f"Board 1 balances {BALANCER_PORT}"
         balances += f"; while that board is down, the others answer directly on {API_PORT}:\n{others}" if others else ""
     print(f"""
-{len(cluster.boards)} boards are up{STORED[cluster.topology]}; the API is https://{cluster.api_address}:{BALANCER_PORT}.
+{'1 board is' if len(cluster.boards) == 1 else f'{len(cluster.boards)} boards are'} up{STORED[cluster.topology]}; the API is https://{cluster.api_address}:{BALANCER_PORT}.
 {balances}. Type next:
 
   export PATH={shlex.quote(f"{Path(cluster.binary).parent}:{peers}")}:$PATH KUBECONFIG={shlex.quote(str(cluster.admin_conf))}
@@ -388,10 +393,14 @@ def replace(options):
     if cluster.stores:
         raise ClusterError("only boards with a member of etcd of their own are replaced")
     board = cluster.board(int(options.name)) if options.name.isdigit() else process_of(cluster, options.name)
-    others = [b for b in live(cluster.boards) if b is not board]
-    if board not in cluster.boards or 2 * len(others) <= len(cluster.boards):
-        raise ClusterError(f"{board.name} is replaced while a majority of the boards beside it runs; "
-                           f"{len(others)} of {len(cluster.boards)} do")
+    if board not in cluster.boards:
+        raise ClusterError(f"`{options.name}`: expected a board's number")
+    others = [b for b in live(cluster.boards) if b is not board and b.ready()]
+    # After `tripod recover`, not every board is a member.
+    members = cluster.etcdctl("member", "list", boards=others[:1]).splitlines() if others else cluster.boards
+    if 2 * len(others) <= len(members):
+        raise ClusterError(f"{board.name} is replaced only while the others are a majority of etcd's members; "
+                           f"{len(others)} of {len(members)} are ready")
     check_migrated(board, options)
     board.kill()
     board.lose_etcd_data()
