@@ -212,12 +212,18 @@ def side_by_side(names, options):
         parts = [(name, only) for name in group for only in parts_of(modules[name], options.only)
                  if options.tier in (None, tiers.tier_of(name, only))]
         with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
-            for done in concurrent.futures.as_completed([pool.submit(apart, *part, options) for part in parts]):
+            futures = [] if failed and options.fail_fast else [pool.submit(apart, *part, options) for part in parts]
+            for done in concurrent.futures.as_completed(futures):
+                if done.cancelled():
+                    continue
                 count, names_failed, names_skipped, text = done.result()
                 print(text, end="", flush=True)
                 passed += count
                 failed += names_failed
                 skipped += names_skipped
+                if failed and options.fail_fast:
+                    for future in futures:
+                        future.cancel()
     return passed, failed, skipped
 
 
@@ -233,6 +239,7 @@ def main():
     parser.add_argument("--preset", default="release")
     parser.add_argument("--topology", choices=tripod_cluster.TOPOLOGIES, help="only stories that can live on it")
     parser.add_argument("--jobs", type=int, default=JOBS, help="stories side by side; %(default)s by default")
+    parser.add_argument("--fail-fast", action="store_true", help="side by side: start no story after one has failed")
     parser.add_argument("--keep", action="store_true", help="leave the cluster running, say where")
     parser.add_argument("--all", action="store_true", help="also the stories on request")
     parser.add_argument("--list", action="store_true")

@@ -179,7 +179,7 @@ def run_tests(lane: Lane, chosen: set[str]) -> None:
     long = ["--all"] if "long" in chosen else []
     tiers = [tier for tier in ("smoke", "rest") if long or f"functional-{tier}" in chosen]
     if tiers:
-        run_stories(lane, "functional", *long, *(["--tier", *tiers] if len(tiers) == 1 else []))
+        run_stories(lane, "functional", *long, *(["--tier", *tiers] if len(tiers) == 1 else []), *(["--fail-fast"] if lane.fail_fast else []))
     if chosen & {"qemu", "long"}:
         run_stories(lane, "qemu", *long)
     elif boots := [story for label, story in (("boot-native", "generic_image_native"), ("boot", "generic_image")) if label in chosen]:

@@ -160,6 +160,26 @@ TEST(Raft, a_leader_that_stood_still_does_not_take_it_for_the_silence_of_others)
   EXPECT_EQ(member->role(), Role::follower) << "nobody answered";
 }
 
+// A pre-vote usually stops such a candidate, but a transfer has none, and a log grows after one.
+TEST(Raft, a_candidate_whose_log_is_behind_gets_no_vote) {
+  Member member({n1, n2, n3});
+  member.lead();
+  const auto gets_vote = [&](std::uint64_t term, std::uint64_t last_index, std::uint64_t last_term,
+                             bool transfer) {
+    Vote request{.transfer = transfer};
+    request.last.index = {last_index};
+    request.last.term = {last_term};
+    const Actions actions = member.receive(n3, term, request);
+    if (!actions.persist) return false;
+    member.step(Persisted{actions.persist->id});
+    return actions.persist->hard_state && actions.persist->hard_state->vote == n3;
+  };
+  EXPECT_FALSE(gets_vote(2, 0, 0, true));
+  EXPECT_FALSE(gets_vote(3, 0, 0, false));
+  EXPECT_FALSE(gets_vote(4, 9, 0, true)) << "a longer log of an earlier term";
+  EXPECT_TRUE(gets_vote(5, 1, 1, true));
+}
+
 TEST(Raft, a_vote_leaves_only_when_it_is_durable) {
   Member member({n1, n2, n3});
   Actions actions = member.receive(n2, 1, Vote{{}, false});
