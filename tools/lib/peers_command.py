@@ -274,8 +274,8 @@ class GoLibraries:
         root, = (self.path / "usr/lib").glob("go-*")
         environment = {**os.environ, "GOROOT": str(root), "GOPATH": str(self.path / "usr/share/gocode"), "GO111MODULE": "off",
                        "CGO_ENABLED": "0", "GOCACHE": str(HERE / "go-build"), "GOFLAGS": "", "GOTOOLCHAIN": "local"}
-        done = subprocess.run([root / "bin/go", "build", "-trimpath", "-ldflags=-s", "-o", program, "."], cwd=sources,
-                              env=environment, capture_output=True, text=True)
+        done = subprocess.run([root / "bin/go", "build", "-trimpath", "-gcflags=all=-dwarf=false", "-ldflags=-s", "-o", program, "."],
+                              cwd=sources, env=environment, capture_output=True, text=True)
         if done.returncode != 0:
             raise PeerError(f"{done.stdout}{done.stderr}{program.name} does not compile")
 
