@@ -1,6 +1,6 @@
 add_library(etcd_sim_cluster STATIC
   changing.cpp chaos.cpp clients.cpp cluster.cpp history.cpp nemesis.cpp power.cpp watcher.cpp)
-target_link_libraries(etcd_sim_cluster PUBLIC tripod_flags tripod_etcd tripod_sim)
+target_link_libraries(etcd_sim_cluster PUBLIC tripod_flags tripod_etcd tripod_sim tripod_sim_process_network)
 target_compile_options(etcd_sim_cluster PRIVATE -Xclang -fno-pch-timestamp)
 target_precompile_headers(etcd_sim_cluster REUSE_FROM tripod_pch)
 

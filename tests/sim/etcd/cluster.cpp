@@ -12,94 +12,7 @@ std::string ip_of(std::size_t node) {
   return std::format("10.0.0.{}", node + 1);
 }
 
-/// What crashed is never destroyed, only forgotten: its coroutines will not run to their end.
-/// Reachable, so that it does not count as leaked. It costs megabytes a seed: a hunt through
-/// thousands of seeds takes many processes (tools/sim).
-void keep_for_ever(std::shared_ptr<void> thing) {
-  static auto* things = new std::vector<std::shared_ptr<void>>;
-  things->push_back(std::move(thing));
-}
-
 }  // namespace
-
-/// What a crashed member holds on to, without the thing itself.
-template <typename T>
-using Handle = std::shared_ptr<std::unique_ptr<T>>;
-
-class HeldListener final : public os::Listener {
- public:
-  explicit HeldListener(Handle<os::Listener> inner) : inner_(std::move(inner)) {}
-  os::Address address() const override { return (*inner_)->address(); }
-
- private:
-  Handle<os::Listener> inner_;
-};
-
-class HeldStream final : public os::Stream {
- public:
-  explicit HeldStream(Handle<os::Stream> inner) : inner_(std::move(inner)) {}
-  ~HeldStream() override { inner_->reset(); }
-  void start(os::StreamObserver& observer) override { (*inner_)->start(observer); }
-  void write(Bytes data) override {
-    if (*inner_) (*inner_)->write(std::move(data));
-  }
-  std::size_t queued_bytes() const override { return *inner_ ? (*inner_)->queued_bytes() : 0; }
-  void finish() override {
-    if (*inner_) (*inner_)->finish();
-  }
-  void set_reading(bool enabled) override {
-    if (*inner_) (*inner_)->set_reading(enabled);
-  }
-  os::Address remote() const override { return *inner_ ? (*inner_)->remote() : os::Address{}; }
-  os::Address local() const override { return *inner_ ? (*inner_)->local() : os::Address{}; }
-
- private:
-  Handle<os::Stream> inner_;
-};
-
-class SimCluster::BoardNetwork final : public os::Network {
- public:
-  explicit BoardNetwork(os::Network& inner) : inner_(inner) {}
-
-  Result<std::unique_ptr<os::Listener>> listen(const os::Address& address, Accept accept) override {
-    auto listener = inner_.listen(
-        address, [this, accept = std::move(accept)](std::unique_ptr<os::Stream> stream) mutable {
-          accept(hold(std::move(stream)));
-        });
-    if (!listener) return std::unexpected(listener.error());
-    auto handle = std::make_shared<std::unique_ptr<os::Listener>>(std::move(*listener));
-    listeners_.push_back(handle);
-    return std::make_unique<HeldListener>(handle);
-  }
-  std::unique_ptr<os::Operation> connect(const os::Address& address, Connected done) override {
-    return inner_.connect(address, [this, done = std::move(done)](auto result) mutable {
-      if (result) result = hold(std::move(*result));
-      done(std::move(result));
-    });
-  }
-  std::unique_ptr<os::Operation> resolve(const std::string& host, Resolved done) override {
-    return inner_.resolve(host, std::move(done));
-  }
-  void power_off() {
-    for (auto& listener : listeners_) {
-      if (auto held = listener.lock()) held->reset();
-    }
-    for (auto& stream : streams_) {
-      if (auto held = stream.lock()) held->reset();
-    }
-  }
-
- private:
-  std::unique_ptr<os::Stream> hold(std::unique_ptr<os::Stream> stream) {
-    auto handle = std::make_shared<std::unique_ptr<os::Stream>>(std::move(stream));
-    streams_.push_back(handle);
-    return std::make_unique<HeldStream>(handle);
-  }
-
-  os::Network& inner_;
-  std::vector<std::weak_ptr<std::unique_ptr<os::Listener>>> listeners_;
-  std::vector<std::weak_ptr<std::unique_ptr<os::Stream>>> streams_;
-};
 
 SimCluster::SimCluster(std::uint64_t seed, Setup setup)
     : simulation_(seed),
@@ -151,7 +64,7 @@ SimCluster::~SimCluster() {
   }
   run_until([this] { return scope_->idle(); }, std::chrono::minutes(1));
   // Members that crashed hold on to it, and so do streams that nobody has accepted yet.
-  keep_for_ever(std::shared_ptr<void>(std::move(fabric_)));
+  test::leak(std::shared_ptr<void>(std::move(fabric_)));
 }
 
 Options SimCluster::options(std::size_t node) const {
@@ -192,7 +105,7 @@ Result<> SimCluster::boot(std::size_t index, const Change& change) {
   Options wanted = options(index);
   change(wanted);
   Node& node = nodes_[index];
-  node.network = std::make_shared<BoardNetwork>(node.board->world().network);
+  node.network = std::make_shared<test::ProcessNetwork>(node.board->world().network);
   auto found = TRY(wait(find_cluster(world_of(node), wanted, {})));
   return begin(index, std::move(wanted), std::move(found));
 }
@@ -202,7 +115,7 @@ Result<> SimCluster::begin(std::size_t index, Options wanted,
   Node& node = nodes_[index];
   CHECK(!node.member);
   node.metrics = std::make_unique<metrics::Registry>();
-  node.network = std::make_shared<BoardNetwork>(node.board->world().network);
+  node.network = std::make_shared<test::ProcessNetwork>(node.board->world().network);
   auto member =
       TRY(Member::start(world_of(node), std::move(wanted), {}, *node.metrics, std::move(existing)));
   node.member = std::move(member);
@@ -222,7 +135,7 @@ Result<> SimCluster::join(std::size_t index, std::size_t ask, Duration patience)
     if (!node.initial_cluster.empty()) node.initial_cluster += ',';
     node.initial_cluster += name + '=' + member.peer_urls.at(0);
   }
-  node.network = std::make_shared<BoardNetwork>(node.board->world().network);
+  node.network = std::make_shared<test::ProcessNetwork>(node.board->world().network);
   auto found = TRY(wait(find_cluster(world_of(node), options(index), {}, patience)));
   return begin(index, options(index), std::move(found));
 }
@@ -242,11 +155,11 @@ void SimCluster::start(std::size_t node) {
 }
 
 void SimCluster::bury(Node& node) {
-  node.network->power_off();
-  keep_for_ever(std::shared_ptr<void>(std::move(node.leadership)));
-  keep_for_ever(std::move(node.network));
-  keep_for_ever(std::shared_ptr<void>(std::move(node.member)));
-  keep_for_ever(std::shared_ptr<void>(std::move(node.metrics)));
+  node.network->close_all();
+  test::leak(std::shared_ptr<void>(std::move(node.leadership)));
+  test::leak(std::move(node.network));
+  test::leak(std::shared_ptr<void>(std::move(node.member)));
+  test::leak(std::shared_ptr<void>(std::move(node.metrics)));
 }
 
 void SimCluster::crash(std::size_t index) {

@@ -9,6 +9,7 @@
 #include "firmware/etcd/local_client.h"
 #include "firmware/etcd/mvcc/key_space/key_space.h"
 #include "platform/sim/board.h"
+#include "tests/sim/process_network.h"
 
 namespace tripod::etcd {
 
@@ -85,11 +86,9 @@ class SimCluster {
   T wait(Task<T> task);
 
  private:
-  /// The board's network, whose listeners go when the power does.
-  class BoardNetwork;
   struct Node {
     std::unique_ptr<sim::SimBoard> board;
-    std::shared_ptr<BoardNetwork> network;
+    std::shared_ptr<test::ProcessNetwork> network;
     std::unique_ptr<metrics::Registry> metrics;
     std::unique_ptr<Member> member;
     std::string initial_cluster;  // of one that joined; empty for the founders
