@@ -6,6 +6,20 @@
 #include "platform/base/check.h"
 
 namespace tripod::etcd::raft {
+namespace {
+
+Tally tally_of(const std::vector<NodeId>& voters, const std::map<NodeId, bool>& votes) {
+  std::size_t granted = 0;
+  std::size_t rejected = 0;
+  for (NodeId node : voters) {
+    auto vote = votes.find(node);
+    if (vote == votes.end()) continue;
+    (vote->second ? granted : rejected) += 1;
+  }
+  return tally(voters.size(), granted, rejected);
+}
+
+}  // namespace
 
 void Raft::become_follower(Term term, NodeId leader) {
   CHECK(term >= term_);
@@ -59,9 +73,13 @@ bool Raft::may_elect(NodeId candidate, LogPosition last) const {
   return !hooks_.may_elect || hooks_.may_elect(candidate, last);
 }
 
-bool Raft::lease_holds() const {
-  if (role_ == Role::leader) return true;  // check_quorum ends it
-  return leader_ != nobody && moment_.now < leader_contact_ + timing_.election_timeout;
+bool Raft::has_quorum(MonotonicTime now) const {
+  if (role_ == Role::leader) return true;  // until quorum_deadline()
+  return leader_ != nobody && now < leader_contact_ + timing_.election_timeout;
+}
+
+bool Raft::writes_vote() const {
+  return vote_ != nobody && (term_ != hard_durable_.term || vote_ != hard_durable_.vote);
 }
 
 void Raft::reset_election_deadline() {
@@ -99,13 +117,12 @@ void Raft::campaign(bool transfer) {
     return;
   }
   role_ = Role::pre_candidate;
-  votes_.clear();
-  votes_[id_] = true;
+  pre_votes_ = {{id_, true}};
   reset_election_deadline();
   for (NodeId node : conf_.voters) {
     if (node != id_) send(node, term_.next(), PreVote{log_.last()});
   }
-  count_votes();
+  count_pre_votes();
 }
 
 void Raft::start_votes(bool transfer) {
@@ -126,28 +143,25 @@ void Raft::count_own_vote() {
   count_votes();
 }
 
+void Raft::count_pre_votes() {
+  CHECK(role_ == Role::pre_candidate);
+  const Tally result = tally_of(conf_.voters, pre_votes_);
+  if (result == Tally::lost) become_follower(term_, nobody);
+  if (result == Tally::won) start_votes(false);
+}
+
 void Raft::count_votes() {
-  CHECK(role_ == Role::pre_candidate || role_ == Role::candidate);
-  std::size_t granted = 0;
-  std::size_t rejected = 0;
-  for (NodeId node : conf_.voters) {
-    auto vote = votes_.find(node);
-    if (vote == votes_.end()) continue;
-    (vote->second ? granted : rejected) += 1;
-  }
-  switch (tally(conf_.voters.size(), granted, rejected)) {
-    case Tally::open: return;
-    case Tally::lost: become_follower(term_, nobody); return;
-    case Tally::won: break;
-  }
-  if (role_ == Role::pre_candidate) {
-    start_votes(false);
-  } else {
-    become_leader();
-  }
+  CHECK(role_ != Role::follower && vote_ == id_);
+  const Tally result = tally_of(conf_.voters, votes_);
+  if (result == Tally::lost && role_ == Role::candidate) become_follower(term_, nobody);
+  if (result != Tally::won) return;
+  role_ = Role::candidate;
+  become_leader();
 }
 
 void Raft::handle(NodeId from, Term term, const PreVote& body) {
+  // An election is under way, and this disk delays it. Another one would be no faster.
+  if (writes_vote() && leader_ == nobody) return;
   bool free_to_vote = term > term_ || vote_ == from || (vote_ == nobody && leader_ == nobody);
   if (free_to_vote && !lease_holds() && log_.up_to_date(body.last) && may_elect(from, body.last)) {
     send(from, term, PreVoteResponse{.granted = true});
@@ -159,8 +173,8 @@ void Raft::handle(NodeId from, Term term, const PreVote& body) {
 void Raft::handle(NodeId from, Term term, const PreVoteResponse& body) {
   if (role_ != Role::pre_candidate) return;
   if (body.granted && term != term_.next()) return;  // of an earlier attempt
-  votes_.try_emplace(from, body.granted);
-  count_votes();
+  pre_votes_.try_emplace(from, body.granted);
+  count_pre_votes();
 }
 
 void Raft::handle(NodeId from, Term term, const Vote& body) {
@@ -180,7 +194,9 @@ void Raft::handle(NodeId from, Term term, const Vote& body) {
 
 void Raft::handle(NodeId from, Term term, const VoteResponse& body) {
   CHECK(term == term_);
-  if (role_ != Role::candidate) return;
+  // A slow disk may delay a vote until the candidate has begun its next pre-vote.
+  const bool is_late = role_ == Role::pre_candidate && votes_.contains(id_);
+  if (role_ != Role::candidate && !is_late) return;
   votes_.try_emplace(from, body.granted);
   count_votes();
 }
@@ -201,14 +217,46 @@ bool Raft::heard_quorum_after(MonotonicTime time) const {
   return heard >= majority(conf_.voters.size());
 }
 
-void Raft::check_quorum() {
-  if (!heard_quorum_after(moment_.now - timing_.election_timeout)) become_follower(term_, nobody);
+MonotonicTime Raft::quorum_deadline() const {
+  CHECK(role_ == Role::leader);
+  if (conf_.voters.size() == 1) return MonotonicTime::max();
+  // The newest time since which a majority has answered.
+  MonotonicTime heard = MonotonicTime::min();
+  for (const auto& [node, progress] : progress_) {
+    if (progress.last_active > heard && heard_quorum_after(progress.last_active - Duration(1)))
+      heard = progress.last_active;
+  }
+  return heard + timing_.election_timeout;
+}
+
+bool Raft::keeps_up(NodeId node, MonotonicTime now) const {
+  if (role_ != Role::leader || !voter(node)) return false;
+  const Progress& progress = progress_.at(node);
+  const Duration limit = timing_.election_timeout / 2;
+  if (!progress.append_time || *progress.append_time > limit) return false;
+  if (node == id_) return batch_in_flight_ == 0 || now - batch_began_ <= limit;
+  return now - progress.last_active <= limit &&
+         (!progress.timed || now - progress.timed->sent_at <= limit);
+}
+
+/// Such a leader applies nothing, so it can neither renew leases nor free its memory.
+void Raft::hand_over_if_disk_hangs() {
+  if (role_ != Role::leader || transfer_target_ != nobody || batch_in_flight_ == 0) return;
+  // After a transfer that failed, writes go on for a while.
+  if (moment_.now < std::max(batch_began_, transfer_deadline_) + timing_.disk_timeout()) return;
+  if (log_.committed() <= log_.durable()) return;
+  NodeId best;
+  for (NodeId node : conf_.voters) {
+    if (node != id_ && (!best || progress_.at(node).match > progress_.at(best).match)) best = node;
+  }
+  on(TransferLeadership{best});
 }
 
 void Raft::on(TransferLeadership event) {
   if (role_ != Role::leader || event.to == id_ || !voter(event.to)) return;
+  // Writes wait meanwhile, so further requests do not prolong a transfer.
+  if (transfer_target_ == nobody) transfer_deadline_ = moment_.now + timing_.election_timeout;
   transfer_target_ = event.to;
-  transfer_deadline_ = moment_.now + timing_.election_timeout;
   if (progress_.at(event.to).match == log_.last().index) send(event.to, TimeoutNow{});
 }
 

@@ -28,6 +28,7 @@ bool Inflights::full(const Limits& limits) const {
 }
 
 void Progress::become_probe() {
+  timed.reset();
   // After a snapshot the follower holds at least that, even if its answer has not come yet.
   LogIndex known = state == Replication::snapshot ? std::max(match, snapshot_index) : match;
   state = Replication::probe;

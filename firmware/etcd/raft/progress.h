@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <string_view>
 
 #include "firmware/etcd/raft/types.h"
@@ -49,7 +50,16 @@ struct Progress {
   std::uint64_t read_round = 0;  // the last ReadIndex round it confirmed
   MonotonicTime last_active;     // when it answered last
   Inflights inflights;
+  struct Timed {
+    LogIndex last;
+    MonotonicTime sent_at;
+  };
+  std::optional<Timed> timed;           // the Append whose answer is being timed
+  std::optional<Duration> append_time;  // until entries were durable there: the recent worst
 
+  void note_append_time(Duration time) {
+    append_time = std::max(time, append_time.value_or(time) * 3 / 4);
+  }
   void become_probe();
   void become_replicate();
   void become_snapshot();

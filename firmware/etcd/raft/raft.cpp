@@ -69,7 +69,8 @@ Raft::Raft(Setup setup, const Moment& moment)
       vote_(setup.recovered.hard_state.vote),
       conf_(setup.recovered.conf_state),
       log_(setup.recovered, setup.applied, setup.limits),
-      hard_handed_out_(setup.recovered.hard_state) {
+      hard_handed_out_(setup.recovered.hard_state),
+      hard_durable_(setup.recovered.hard_state) {
   CHECK(id_ != nobody);
   CHECK(timing_.heartbeat_interval * 2 <= timing_.election_timeout);
   reset_election_deadline();
@@ -84,6 +85,7 @@ void Raft::step(const Moment& moment, Event event) {
 
 Actions Raft::take_actions(const Moment& moment) {
   moment_ = moment;
+  hand_over_if_disk_hangs();
   flush_reads();
   collect_apply();
   replicate();
@@ -110,7 +112,10 @@ void Raft::check_invariants() const {
 }
 
 MonotonicTime Raft::deadline() const {
-  if (role_ == Role::leader) return heartbeat_deadline_;
+  if (role_ == Role::leader) {
+    const MonotonicTime due = std::min(heartbeat_deadline_, quorum_deadline());
+    return transfer_target_ == nobody ? due : std::min(due, transfer_deadline_);
+  }
   if (reads_.rounds().empty()) return election_deadline_;
   return std::min(election_deadline_, reads_.rounds().front().asked_at + read_retry());
 }
@@ -130,18 +135,18 @@ Status Raft::status() const {
                 .conf_state = conf_};
 }
 
+/// Read rounds postpone the heartbeat, so nothing else may wait for it.
+void Raft::tick_as_leader() {
+  if (moment_.now >= quorum_deadline()) return become_follower(term_, nobody);
+  if (transfer_target_ != nobody && moment_.now >= transfer_deadline_) abort_transfer();
+  if (moment_.now >= heartbeat_deadline_) broadcast_heartbeat();
+}
+
 void Raft::on(Tick) {
-  if (role_ == Role::leader) {
-    if (moment_.now < heartbeat_deadline_) return;
-    check_quorum();
-    if (role_ != Role::leader) return;
-    if (transfer_target_ != nobody && moment_.now >= transfer_deadline_) abort_transfer();
-    broadcast_heartbeat();
-    return;
-  }
+  if (role_ == Role::leader) return tick_as_leader();
   retry_reads();
   if (moment_.now < election_deadline_) return;
-  if (promotable() && may_elect(id_, log_.last())) {
+  if (promotable() && may_elect(id_, log_.last()) && !writes_vote()) {
     campaign(false);
   } else {
     if (!lease_holds()) leader_gone();
@@ -246,6 +251,7 @@ void Raft::collect_persist() {
     return;
   }
   batch.id = batch_in_flight_ = ++batches_;
+  batch_began_ = moment_.now;
   CHECK(messages_in_flight_.empty());
   messages_in_flight_ = std::exchange(messages_after_persist_, {});
   actions_.persist = std::move(batch);
@@ -256,6 +262,10 @@ void Raft::on(Persisted event) {
   batch_in_flight_ = 0;
   log_.persisted();
   conf_durable_ = conf_handed_out_;
+  const bool wrote_vote = writes_vote();
+  hard_durable_ = hard_handed_out_;
+  // The others learn of the vote only now, so the election gets its full time from here.
+  if (wrote_vote && leader_ == nobody) reset_election_deadline();
   for (Message& message : messages_in_flight_) actions_.messages.push_back(std::move(message));
   messages_in_flight_.clear();
   if (std::exchange(own_vote_in_flight_, std::nullopt) == term_) count_own_vote();
@@ -263,6 +273,7 @@ void Raft::on(Persisted event) {
     auto own = progress_.find(id_);
     if (own == progress_.end() || log_.durable() <= own->second.match) return;
     own->second.match = log_.durable();
+    own->second.note_append_time(moment_.now - batch_began_);
     own->second.next = own->second.match.next();
     maybe_commit();
   }

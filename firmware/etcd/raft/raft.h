@@ -83,6 +83,10 @@ class Raft {
   MonotonicTime leader_contact() const { return leader_contact_; }
   /// Of a leader: a majority, itself included, has answered since then.
   bool heard_quorum_after(MonotonicTime time) const;
+  /// This member leads, or has heard its leader within the last election timeout.
+  bool has_quorum(MonotonicTime now) const;
+  /// Of a leader: that voter answers, and its disk is fast enough to win an election in time.
+  bool keeps_up(NodeId node, MonotonicTime now) const;
   Role role() const { return role_; }
   Term term() const { return term_; }
   /// Whether elections can have led from this member's term to that one. Messages of another are
@@ -108,6 +112,7 @@ class Raft {
 
   // raft.cpp: dispatch, terms, persistence
   void on(Tick);
+  void tick_as_leader();
   void on(StoodStill event);
   void on(Receive event);
   void on(Persisted event);
@@ -141,18 +146,23 @@ class Raft {
   void campaign(bool transfer);
   void leader_gone();
   void start_votes(bool transfer);
+  void count_pre_votes();
   void count_votes();
   void count_own_vote();
   bool promotable() const;
   bool may_elect(NodeId candidate, LogPosition last) const;
-  bool lease_holds() const;
+  bool lease_holds() const { return has_quorum(moment_.now); }
+  /// This member has voted, and that is not durable yet.
+  bool writes_vote() const;
   void reset_election_deadline();
   void handle(NodeId from, Term term, const PreVote& body);
   void handle(NodeId from, Term term, const PreVoteResponse& body);
   void handle(NodeId from, Term term, const Vote& body);
   void handle(NodeId from, Term term, const VoteResponse& body);
   void handle(NodeId from, Term term, const TimeoutNow& body);
-  void check_quorum();
+  /// When a leader steps down, unless more followers answer.
+  MonotonicTime quorum_deadline() const;
+  void hand_over_if_disk_hangs();
   void abort_transfer() { transfer_target_ = nobody; }
 
   // replication.cpp
@@ -203,7 +213,8 @@ class Raft {
   NodeId leader_;
   ConfState conf_;
   Log log_;
-  std::map<NodeId, bool> votes_;         // candidates: what came back
+  std::map<NodeId, bool> pre_votes_;     // pre-candidates: what came back
+  std::map<NodeId, bool> votes_;         // of this term; they count during the next pre-vote, too
   std::map<NodeId, Progress> progress_;  // leader: every member, itself included
   ReadQueue reads_;
   NodeId transfer_target_;
@@ -221,7 +232,9 @@ class Raft {
   std::vector<Message> messages_in_flight_;      // wait for the batch under way
   std::uint64_t batch_in_flight_ = 0;            // 0: none
   std::uint64_t batches_ = 0;
+  MonotonicTime batch_began_;
   HardState hard_handed_out_;
+  HardState hard_durable_;
   LogIndex conf_handed_out_;
   LogIndex conf_durable_;
   std::optional<LogPosition> reset_pending_;

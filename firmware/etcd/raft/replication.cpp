@@ -86,6 +86,8 @@ void Raft::accepted(NodeId from, Progress& progress, LogIndex match) {
   if (match < progress.match) return;  // an old answer
   bool news = match > progress.match;
   progress.match = match;
+  if (progress.timed && match >= progress.timed->last)
+    progress.note_append_time(moment_.now - std::exchange(progress.timed, {})->sent_at);
   progress.next = std::max(progress.next, match.next());
   switch (progress.state) {
     case Replication::probe: progress.become_replicate(); break;
@@ -188,6 +190,9 @@ bool Raft::send_append(NodeId to, Progress& progress) {
   body.entries = log_.entries(progress.next, limits_.append_bytes_max, limits_.append_entries_max);
   if (body.entries.empty() && progress.next <= log_.last().index) return false;
   progress.commit_sent = body.commit;
+  // A probe may be repeated for as long as the member is away, which says nothing of its disk.
+  if (!body.entries.empty() && (!progress.timed || progress.state == Replication::probe))
+    progress.timed = {body.entries.back().index, moment_.now};
   if (progress.state == Replication::probe) {
     progress.probe_sent = true;
   } else if (!body.entries.empty()) {

@@ -151,6 +151,11 @@ struct Timing {
   Duration election_timeout = Milliseconds(1000);
   /// A follower waits election_timeout plus a random part of this for a sign of a leader.
   Duration election_spread = Milliseconds(500);
+
+  /// A leader whose write of the log takes longer hands over, if the others commit without it.
+  Duration disk_timeout() const {
+    return std::max<Duration>(std::chrono::seconds(5), 2 * election_timeout);
+  }
 };
 
 }  // namespace tripod::etcd::raft

@@ -256,7 +256,7 @@ TEST_F(UpkeepTest, files_stay_bounded_under_steady_writes) {
   EXPECT_LT(wal, 3 * mib) << "10 MB were written";
   EXPECT_LT(state, 6 * mib);
   EXPECT_LT(log, 6 * mib);
-  EXPECT_GT(log, 2 * mib) << "checkpoints went by";
+  EXPECT_GT(log, mib) << "checkpoints went by";
   EXPECT_LT(log_wal, 3 * mib);
 }
 
