@@ -68,7 +68,7 @@ tripod_library(apiserver
     printers/workloads.cpp
     catalog/catalog.cpp catalog/codec.cpp catalog/encryption.cpp catalog/etcd_errors.cpp
     registry/lifecycle.cpp registry/list_options.cpp
-    catalog/resource.cpp registry/store.cpp
+    catalog/resource.cpp registry/alarm_exemption.cpp registry/store.cpp
     answer/packed_runs.cpp answer/reply.cpp request/request_info.cpp request/turns.cpp
     request/websockets.cpp request_metrics.cpp
     resources/apply.cpp resources/bodies.cpp resources/components.cpp resources/decide.cpp resources/dispatch.cpp

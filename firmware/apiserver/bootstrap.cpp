@@ -147,17 +147,17 @@ Task<void> Bootstrap::announce() {
   }
   etcd::LeaseGrantRequest grant;
   grant.ttl = lease_ttl.count();
+  grant.exemption = etcd::AlarmExemption::no_space;
   auto granted = co_await backend_.etcd.lease_grant(grant);
   if (!granted) co_return;
   json::Value record = named("v1", "Endpoints", {}, options_.advertise_address);
   json::set(record, {"subsets"},
             json::Array{json::Object{
                 {"addresses", json::Array{json::Object{{"ip", options_.advertise_address}}}}}});
-  etcd::PutRequest put;
-  put.key = std::format("{}{}", lease_prefix, options_.advertise_address);
-  put.value = json::serialize(record);
-  put.lease = granted->id;
-  if (!co_await backend_.etcd.put(std::move(put))) co_return;
+  etcd::TxnRequest txn{.exemption = etcd::AlarmExemption::no_space};
+  txn.success.push_back(etcd::put_op(std::format("{}{}", lease_prefix, options_.advertise_address),
+                                     json::serialize(record), granted->id));
+  if (!co_await backend_.etcd.txn(std::move(txn))) co_return;
   lease_ = granted->id;
   announced_ = now;
 }
@@ -249,7 +249,7 @@ Task<void> Bootstrap::compact() {
   while (!scope.cancelled()) {
     if (!co_await async::sleep_for(backend_.world.clock, options_.compaction_interval)) co_return;
     // Whoever still finds the version it saw last may compact; the others learn the new one.
-    etcd::TxnRequest txn;
+    etcd::TxnRequest txn{.exemption = etcd::AlarmExemption::no_space};
     etcd::Compare compare;
     compare.target = etcd::CompareTarget::version;
     compare.key = Bytes(compact_key);

@@ -10,7 +10,8 @@ namespace tripod::apiserver {
 namespace {
 
 constexpr Duration read_patience = std::chrono::seconds(2);
-constexpr Duration read_counts_for = std::chrono::seconds(2);
+constexpr Duration refresh_interval = std::chrono::seconds(2);
+constexpr Duration read_counts_for = std::chrono::seconds(10);
 
 Task<Result<>> read_revision(etcd::Client* etcd) {
   auto revision = co_await etcd->read_revision();
@@ -28,12 +29,28 @@ std::string_view root_of(std::string_view path) {
 }  // namespace
 
 Task<Result<>> EtcdCheck::run() {
-  const MonotonicTime begun = clock_.now();
-  if (begun < good_until_ && etcd_.hears_leader()) co_return Result<>{};
-  good_until_ = MonotonicTime::min();
-  CO_TRY(co_await async::with_timeout(clock_, read_patience, read_revision(&etcd_)));
-  good_until_ = begun + read_counts_for;
+  const MonotonicTime now = clock_.now();
+  if (!read_at_ || now >= *read_at_ + read_counts_for || !etcd_.hears_leader()) {
+    read_at_.reset();
+    co_return co_await read(read_patience);
+  }
+  if (now >= *read_at_ + refresh_interval && !refreshes_ && !scope_.cancelled()) {
+    refreshes_ = true;
+    scope_.spawn(refresh());
+  }
   co_return Result<>{};
+}
+
+Task<Result<>> EtcdCheck::read(Duration timeout) {
+  const MonotonicTime begun = clock_.now();
+  CO_TRY(co_await async::with_timeout(clock_, timeout, read_revision(&etcd_)));
+  read_at_ = std::max(begun, read_at_.value_or(begun));
+  co_return Result<>{};
+}
+
+Task<void> EtcdCheck::refresh() {
+  if (!co_await read(read_counts_for)) read_at_.reset();
+  refreshes_ = false;
 }
 
 Task<Result<>> check_condition(bool holds) {

@@ -36,16 +36,24 @@ class Health {
 };
 
 /// Whether etcd answers a linearizable read. Such a read wakes every board, and balancers ask ten
-/// times a second. So one success counts for two seconds, as long as the member hears its leader.
+/// times a second. So while the member hears its leader, the check reads every two seconds and does
+/// not wait for that: a slow disk may delay a read for seconds, and the server is still healthy.
 class EtcdCheck {
  public:
-  EtcdCheck(etcd::Client& etcd, os::Clock& clock) : etcd_(etcd), clock_(clock) {}
+  /// The reads run in `scope`, which must have ended before this dies.
+  EtcdCheck(etcd::Client& etcd, os::Clock& clock, Scope& scope)
+      : etcd_(etcd), clock_(clock), scope_(scope) {}
   Task<Result<>> run();
 
  private:
+  Task<Result<>> read(Duration timeout);
+  Task<void> refresh();
+
   etcd::Client& etcd_;
   os::Clock& clock_;
-  MonotonicTime good_until_ = MonotonicTime::min();
+  Scope& scope_;
+  std::optional<MonotonicTime> read_at_;  // when the last successful read began
+  bool refreshes_ = false;
 };
 
 }  // namespace tripod::apiserver

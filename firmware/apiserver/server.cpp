@@ -169,7 +169,7 @@ class Server::Impl {
   Caches caches_;
   RequestMetrics requests_;
   Discovery discovery_;
-  EtcdCheck etcd_check_{etcd_, world_.clock};
+  EtcdCheck etcd_check_{etcd_, world_.clock, scope_};
   Health health_;
   https::Client outward_;  // to webhooks and issuers
   webhooks::Client hook_client_{outward_, world_, caches_, catalog_};

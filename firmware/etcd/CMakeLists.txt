@@ -21,5 +21,6 @@ tripod_library(etcd
           server/snapshots/snapshot_exchange.cpp server/snapshots/snapshot_schedule.cpp
           server/snapshots/snapshot_transfer.cpp server/snapshots/snapshots.cpp
           server/upkeep/alarms.cpp server/upkeep/auto_compaction.cpp server/upkeep/comparison.cpp
-          server/upkeep/corruption.cpp server/upkeep/housekeeper.cpp server/upkeep/upkeep.cpp
+          server/upkeep/corruption.cpp server/upkeep/housekeeper.cpp server/upkeep/space_recovery.cpp
+          server/upkeep/upkeep.cpp
   DEPS tripod_etcd_auth tripod_etcd_mvcc tripod_etcd_peer tripod_raft tripod_grpc tripod_pki)

@@ -358,6 +358,12 @@ bool Member::hears_leader() const {
   if (raft.role() == raft::Role::leader) return raft.heard_quorum_after(due);
   return leader() != 0 && raft.leader_contact() > due;
 }
+bool Member::has_quorum() const {
+  return implementation_->consensus.replica().raft().has_quorum(world().clock.now());
+}
+bool Member::keeps_up(MemberId voter) const {
+  return implementation_->consensus.replica().raft().keeps_up({voter}, world().clock.now());
+}
 bool Member::is_learner() const {
   return implementation_->parts->membership.is_learner();
 }
@@ -395,7 +401,8 @@ std::vector<Member::Neighbour> Member::neighbours() const {
   std::vector<Neighbour> others;
   for (const auto& [id, member] : implementation_->ground.store->members().all()) {
     if (id != this->id())
-      others.push_back({id, member.name, implementation_->transport->connected(id)});
+      others.push_back(
+          {id, member.name, implementation_->transport->connected(id), member.is_learner});
   }
   return others;
 }

@@ -129,6 +129,10 @@ class Member {
   bool is_leader() const;
   /// It follows a leader whose last heartbeat came in time, or leads a majority that answered it.
   bool hears_leader() const;
+  /// It leads, or has heard its leader within the last election timeout.
+  bool has_quorum() const;
+  /// Of a leader: that voter answers, and its disk is fast enough to win an election in time.
+  bool keeps_up(MemberId voter) const;
   /// Does not vote yet; etcd's clients may then ask for little more than its status.
   bool is_learner() const;
   /// From the cluster, for ever: it can only be stopped.
@@ -153,6 +157,7 @@ class Member {
     MemberId id = 0;
     std::string name;  // empty: it was added and has not come yet
     bool connected = false;
+    bool is_learner = false;
   };
   std::vector<Neighbour> neighbours() const;
   /// The cluster's alarms as this member knows them, and NOSPACE of its own while its disk is full.

@@ -27,6 +27,7 @@ MemberParts::MemberParts(Ground& ground, Consensus& consensus, Housekeeper& hous
       membership(ground, consensus, transport),
       alarms(ground, consensus, housekeeper),
       upkeep(ground, consensus, housekeeper),
+      space_recovery(ground, consensus, housekeeper, upkeep, alarms),
       comparison(ground, consensus, transport, upkeep, alarms),
       snapshots(ground.world, ground.state_path(),
                 [&ground, &housekeeper] { return commit_state(&ground, &housekeeper); }),

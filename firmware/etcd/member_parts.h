@@ -13,6 +13,7 @@
 #include "firmware/etcd/server/upkeep/alarms.h"
 #include "firmware/etcd/server/upkeep/comparison.h"
 #include "firmware/etcd/server/upkeep/housekeeper.h"
+#include "firmware/etcd/server/upkeep/space_recovery.h"
 #include "firmware/etcd/server/upkeep/upkeep.h"
 
 namespace tripod::etcd {
@@ -27,6 +28,7 @@ struct MemberParts {
   Membership membership;
   Alarms alarms;
   Upkeep upkeep;
+  SpaceRecovery space_recovery;
   Comparison comparison;
   Snapshots snapshots;
   SnapshotExchange exchange;
@@ -92,9 +94,11 @@ struct Member::Implementation final : ReplicaHost, peer::Receiver {
 template <typename Response>
 Task<grpc::Reply<Response>> Member::Implementation::write(CommandRequest request, Credentials who) {
   if (ground.stopping) co_return reject(outcome::stopped);
-  CO_TRY(parts->alarms.admit(request));
-  auto response = CO_TRY(response_of<Response>(
-      co_await parts->authentication.propose(std::move(request), std::move(who))));
+  const bool is_exempted = who.is_board() && parts->alarms.is_exempted(request);
+  if (!is_exempted) CO_TRY(parts->alarms.admit(request, who.is_board()));
+  auto proposal = is_exempted ? parts->alarms.propose_exempted(std::move(request))
+                              : parts->authentication.propose(std::move(request), std::move(who));
+  auto response = CO_TRY(response_of<Response>(co_await std::move(proposal)));
   consensus.fill(response.header);
   co_return response;
 }

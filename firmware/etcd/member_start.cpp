@@ -243,6 +243,7 @@ void Member::Implementation::start() {
   parts->leases.start();
   parts->membership.start();
   parts->upkeep.start();
+  parts->space_recovery.start();
   parts->schedule.start();
   parts->comparison.start();
   consensus.replica().want_turn();

@@ -90,6 +90,9 @@ struct Options {
   /// Writes are refused with NOSPACE while the disk has less than this left: about what raft.db's
   /// WAL may still grow by, where its blocks could not be reserved.
   std::uint64_t disk_reserve_bytes = 48 * 1024 * 1024;
+  /// Under NOSPACE the member compacts, defragments, and disarms the alarm once there is room
+  /// (server/upkeep/space_recovery.h). Otherwise that is left to etcdctl, as in etcd.
+  bool recovers_space = false;
 };
 
 /// How streams between members become TLS sessions with ALPN "tripod-raft/1", both sides proven by

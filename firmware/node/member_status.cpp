@@ -7,6 +7,22 @@
 #include "platform/base/text.h"
 
 namespace tripod::node {
+namespace {
+
+/// Null without an alarm.
+json::Value alarm_details(const etcd::Member& member) {
+  const auto status = member.status();
+  if (!status || member.alarms().empty()) return nullptr;
+  // A full disk shows as one NOSPACE of this member, whatever the quota says.
+  const std::size_t of_disk = member.no_space() ? 1 : 0;
+  return json::Object{{"corrupt", !member.alarms(etcd::AlarmType::corrupt).empty()},
+                      {"overQuota", member.alarms(etcd::AlarmType::no_space).size() > of_disk},
+                      {"diskFull", member.no_space()},
+                      {"sizeBytes", status->db_size},
+                      {"quotaBytes", status->db_size_quota}};
+}
+
+}  // namespace
 
 Task<json::Value> member_status(etcd::Member* member, const Config* config, json::Value volumes) {
   if (member == nullptr) co_return nullptr;
@@ -26,11 +42,11 @@ Task<json::Value> member_status(etcd::Member* member, const Config* config, json
   const metrics::Histogram& syncs =
       member->metrics().histogram("etcd_disk_wal_fsync_duration_seconds", "", {});
   co_return json::Object{
-      {"members", std::move(members)},     {"hasLeader", member->leader() != 0},
+      {"members", std::move(members)},     {"hasLeader", member->has_quorum()},
       {"leads", member->is_leader()},      {"appliedIndex", member->applied_index()},
       {"alarms", member->alarms().size()}, {"syncs", syncs.count()},
       {"syncSeconds", syncs.sum()},        {"virtualIP", join(config->balancer.virtual_ip, ", ")},
-      {"volumes", std::move(volumes)}};
+      {"volumes", std::move(volumes)},     {"alarmDetails", alarm_details(*member)}};
 }
 
 Task<void> record_new_address(etcd::Member* member) {

@@ -607,7 +607,7 @@ boards::Heartbeat Node::health() const {
   const Parts& p = *parts_;
   if (!p.started && !p.waits_for.empty()) return {boards::Health::waiting, p.waits_for};
   if (!p.started) return {boards::Health::starting, "starting"};
-  if (p.member && p.member->leader() == 0) {
+  if (p.member && !p.member->has_quorum()) {
     if (auto problem = p.member->history_problem(); !problem.empty()) {
       return {boards::Health::waiting, std::move(problem)};
     }

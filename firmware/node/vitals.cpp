@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/etcd/api/operations.h"
 #include "platform/async/sync.h"
 #include "platform/json/items.h"
 
@@ -91,8 +92,10 @@ Task<Result<std::vector<Bytes>>> SharedNotes::read() {
 }
 
 Task<Result<>> SharedNotes::put(std::string name, std::string text) {
-  co_return outcome_of(co_await member_->put(
-      {.key = Bytes(notes_prefix) + name, .value = std::move(text)}, etcd::Credentials::board()));
+  // Alerts must go out also while etcd is full.
+  etcd::TxnRequest txn{.exemption = etcd::AlarmExemption::no_space};
+  txn.success.push_back(etcd::put_op(Bytes(notes_prefix) + name, std::move(text)));
+  co_return outcome_of(co_await member_->txn(std::move(txn), etcd::Credentials::board()));
 }
 
 Task<Result<>> SharedNotes::remove(std::string name) {

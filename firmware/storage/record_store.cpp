@@ -22,6 +22,8 @@ Bytes index_key(std::int64_t index) {
 }
 
 Task<Result<etcd::Revision>> propose(etcd::Client* etcd, etcd::TxnRequest request) {
+  // A volume whose other copy fails takes no write until its record says so.
+  request.exemption = etcd::AlarmExemption::no_space;
   const auto done = co_await etcd->txn(std::move(request));
   if (!done) co_return fail(ErrorCode::unavailable, done.error().message);
   if (!done->succeeded) co_return fail(ErrorCode::conflict, "the volume's record has changed");

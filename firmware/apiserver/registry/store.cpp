@@ -4,6 +4,7 @@
 #include <format>
 
 #include "firmware/apiserver/catalog/etcd_errors.h"
+#include "firmware/apiserver/registry/alarm_exemption.h"
 #include "firmware/etcd/api/operations.h"
 #include "firmware/kube/defaults/defaults.h"
 #include "firmware/kube/object.h"
@@ -223,8 +224,9 @@ Task<kube::Outcome<Stored>> Store::create(const Resource* resource, Decide decid
     if (dry_run) co_return Stored{std::move(object), 0};
     const Bytes key = resource->key(kube::namespace_of(object), name);
     auto value = CO_TRY(co_await seal(resource, &object));
-    Receipt receipt(caches_, *resource, std::move(object), value, form);
     etcd::TxnRequest txn = guarded(caches_.codec(), key, 0, claims);
+    txn.exemption = alarm_exemption(*resource, object);
+    Receipt receipt(caches_, *resource, std::move(object), value, form);
     txn.success.push_back(put_op(key, std::move(value), lease));
     auto response = co_await etcd_.txn(std::move(txn));
     if (!response)
@@ -267,6 +269,9 @@ Task<kube::Outcome<std::optional<Changed>>> Store::try_change(const Resource* re
     CO_TRY(cluster_.allocate(removes ? none : decision.object, &current->stored.object, *claims));
   }
   etcd::TxnRequest txn = guarded(caches_.codec(), key, current->stored.revision, *claims);
+  // A deletion may change other objects, such as a quota.
+  txn.exemption =
+      removes ? etcd::AlarmExemption::no_space : alarm_exemption(*resource, decision.object);
   etcd::LeaseId lease = 0;
   Bytes value;
   if (!removes) {

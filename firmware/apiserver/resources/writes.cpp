@@ -431,7 +431,7 @@ Task<Result<>> create_together(const Backend* backend, std::vector<json::Value> 
   const Caller self{.user = "system:apiserver"};
   const WriteContext context{
       .user = self, .now = backend->world.clock.wall_now(), .subresource = {}};
-  etcd::TxnRequest txn;
+  etcd::TxnRequest txn{.exemption = etcd::AlarmExemption::no_space};
   for (json::Value& object : objects) {
     const Resource* row = backend->catalog->find_kind(kube::kind_of(object));
     CHECK(row != nullptr, kube::kind_of(object).kind);

@@ -113,10 +113,15 @@ struct Compare {
 struct RequestOp;
 struct ResponseOp;
 
+/// Which alarms do not refuse a write (server/upkeep/alarms.h). Not on the wire, so only the
+/// member's own board can ask for it.
+enum class AlarmExemption : std::uint8_t { none, no_space, all };
+
 struct TxnRequest {
   std::vector<Compare> compare;
   std::vector<RequestOp> success;
   std::vector<RequestOp> failure;
+  AlarmExemption exemption = AlarmExemption::none;
 };
 
 struct TxnResponse {
@@ -184,6 +189,7 @@ struct WatchResponse {
 struct LeaseGrantRequest {
   std::int64_t ttl = 0;  // seconds
   LeaseId id = 0;        // 0: the server chooses
+  AlarmExemption exemption = AlarmExemption::none;
 };
 
 struct LeaseGrantResponse {

@@ -58,8 +58,9 @@ void Consensus::connect(peer::Transport& transport) {
 
 // --- what goes through the log ---
 
-Task<CommandReply> Consensus::propose(CommandRequest request, OnBehalfOf caller) {
-  return requests_.proposals.propose(std::move(request), std::move(caller));
+Task<CommandReply> Consensus::propose(CommandRequest request, OnBehalfOf caller,
+                                      Envelope envelope) {
+  return requests_.proposals.propose(std::move(request), std::move(caller), std::move(envelope));
 }
 
 Task<grpc::Reply<void>> Consensus::change_members(

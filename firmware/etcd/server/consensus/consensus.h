@@ -23,7 +23,13 @@
 
 namespace tripod::etcd {
 
-enum class Question : char { keep_alive = 1, time_to_live = 2, promote = 3, hash = 16 };
+enum class Question : char {
+  keep_alive = 1,
+  time_to_live = 2,
+  promote = 3,
+  hash = 16,
+  disk_has_room = 17
+};
 
 class Consensus {
  public:
@@ -33,7 +39,8 @@ class Consensus {
 
   /// The result of the command once it was applied here. `caller` as of Command. After "request
   /// timed out" it may still be applied.
-  Task<CommandReply> propose(CommandRequest request, OnBehalfOf caller = {});
+  Task<CommandReply> propose(CommandRequest request, OnBehalfOf caller = {},
+                             Envelope envelope = {});
   /// Decides by `refuses` under the configuration of now, and proposes; again when that changed
   /// meanwhile. Returns once it was applied here.
   Task<grpc::Reply<void>> change_members(

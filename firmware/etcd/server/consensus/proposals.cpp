@@ -27,15 +27,22 @@ Proposals::Proposals(os::Clock& clock, MemberId self, std::uint64_t life, Limits
       failed_(metrics.counter("etcd_server_proposals_failed_total",
                               "The total number of failed proposals seen.")) {}
 
-Task<CommandReply> Proposals::propose(CommandRequest request, OnBehalfOf caller) {
+Task<CommandReply> Proposals::propose(CommandRequest request, OnBehalfOf caller,
+                                      Envelope envelope) {
   if (stopped_) co_return reject(outcome::stopped);
   if (pending_.size() >= limits_.pending_max || pending_bytes_ >= limits_.pending_bytes_max) {
     co_return reject(outcome::too_many_requests);
   }
   Bytes command;
-  append_command(command, {self_, life_, next_sequence_}, request, caller);
+  std::uint64_t next = next_sequence_;
+  for (const CommandRequest& each : envelope.before)
+    append_command(command, {self_, life_, next++}, each);
+  const std::uint64_t sequence = next++;
+  append_command(command, {self_, life_, sequence}, request, caller);
+  for (const CommandRequest& each : envelope.after)
+    append_command(command, {self_, life_, next++}, each);
   if (command.size() > limits_.request_bytes_max) co_return reject(outcome::request_too_large);
-  const std::uint64_t sequence = next_sequence_++;
+  next_sequence_ = next;
   if (collected_.data.size() + command.size() > limits_.batch_bytes_max) close_batch();
 
   async::Oneshot<CommandReply> done;

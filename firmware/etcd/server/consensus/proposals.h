@@ -19,6 +19,12 @@
 
 namespace tripod::etcd {
 
+/// Commands that stand directly before and after another one, in the same entry.
+struct Envelope {
+  std::vector<CommandRequest> before;
+  std::vector<CommandRequest> after;
+};
+
 class Proposals {
  public:
   struct Limits {
@@ -34,7 +40,8 @@ class Proposals {
             metrics::Registry& metrics);
 
   /// The result of the command once it was applied here. `caller` as of Command.
-  Task<CommandReply> propose(CommandRequest request, OnBehalfOf caller = {});
+  Task<CommandReply> propose(CommandRequest request, OnBehalfOf caller = {},
+                             Envelope envelope = {});
 
   /// Gives away what is to be proposed now, in order.
   void take(const std::function<void(raft::Event)>& propose);

@@ -2,6 +2,10 @@
 // The alarms of the cluster as this member raises and shows them, and the quota and the full disk
 // that raise one. What is on is state (mvcc/books/alarm_book.h).
 //
+// A write with an AlarmExemption passes an alarm. Its entry disarms the alarm, makes the write, and
+// raises the alarm again. So members of every release apply it alike, and no other write gets
+// through.
+//
 // Lives on the loop thread.
 
 #include <set>
@@ -20,7 +24,15 @@ class Alarms {
       : ground_(ground), consensus_(consensus), housekeeper_(housekeeper) {}
 
   /// Fails when the request needs more than the quota or the disk has, and raises the alarm.
-  grpc::Reply<void> admit(const CommandRequest& request);
+  grpc::Reply<void> admit(const CommandRequest& request, bool by_board);
+  /// Whether an alarm or a full disk is in the way of that request, and it is exempt.
+  bool is_exempted(const CommandRequest& request) const;
+  /// In place of admit() and a plain proposal, for such a request.
+  Task<CommandReply> propose_exempted(CommandRequest request);
+  /// state.db has had room for a while, so exempt writes no longer raise NOSPACE again.
+  void set_has_room(bool has_room) { has_room_ = has_room; }
+  /// Most members have room on their disks, so this board's writes go on although its own is full.
+  void set_others_have_room(bool have_room) { others_have_room_ = have_room; }
   /// Entries were applied: what was on its way when the quota was passed raises the alarm, too.
   void after_apply();
   void raise(AlarmMember alarm);
@@ -33,12 +45,16 @@ class Alarms {
 
  private:
   Task<void> propose(AlarmMember alarm);
+  /// `none`: all kinds.
+  Envelope envelope_for(AlarmType passed) const;
   bool over_quota(std::size_t cost) const;
 
   Ground& ground_;
   Consensus& consensus_;
   const Housekeeper& housekeeper_;
   std::set<std::pair<AlarmType, MemberId>> on_their_way_;
+  bool has_room_ = false;
+  bool others_have_room_ = false;
 };
 
 }  // namespace tripod::etcd

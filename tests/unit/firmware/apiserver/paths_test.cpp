@@ -92,7 +92,9 @@ TEST_F(ApiServerTest, asks_etcd_for_its_health_unless_it_just_answered_and_hears
     return get("/readyz").code;
   };
   EXPECT_EQ(after_etcd_failed(true, std::chrono::seconds(1)), 200);
-  EXPECT_EQ(after_etcd_failed(true, std::chrono::seconds(2)), 500);
+  EXPECT_EQ(after_etcd_failed(true, std::chrono::seconds(2)), 200) << "it does not wait for etcd";
+  EXPECT_EQ(get("/readyz").code, 500) << "but it has asked";
+  EXPECT_EQ(after_etcd_failed(true, std::chrono::seconds(10)), 500);
   EXPECT_EQ(after_etcd_failed(false, {}), 500);
   etcd_.failure.reset();
 }
