@@ -9,6 +9,8 @@ namespace {
 
 constexpr Duration quiet_time = Milliseconds(20);  // longer than a request waits for its answer
 constexpr Duration knock_patience = Milliseconds(120);
+/// A backend that fails every health check for so long loses its clients to a healthy one.
+constexpr Duration failing_max = std::chrono::seconds(10);
 
 }  // namespace
 
@@ -32,6 +34,7 @@ struct Balancer::Series {
                               {{"backend", backend}})) {}
 
   bool heard_well = false;  // by somebody else, since its last health check was due
+  std::optional<MonotonicTime> failing_since;
   metrics::Gauge& up;
   metrics::Gauge& connections;
   metrics::Counter& sessions;
@@ -52,6 +55,7 @@ class Balancer::Client final : public quota::Place, os::PassageObserver {
 
   std::list<Client>::iterator self;
   const os::Passage& passage() const { return *passage_; }
+  bool is_at(Backends::Index backend) const { return reached_ && backend_ == backend; }
 
   /// Tries the next backend. May destroy this, as all that follows from it.
   void go_on() {
@@ -271,6 +275,19 @@ void Balancer::judge(Backends::Index index, const Result<>& ready) {
   if (backends_.probed(index, ready.has_value())) {
     note(index, ready.has_value(), ready ? "ready" : ready.error().message);
   }
+  std::optional<MonotonicTime>& failing_since = series_[index]->failing_since;
+  if (ready) return failing_since.reset();
+  if (!failing_since) failing_since = world_.clock.now();
+  if (world_.clock.now() >= *failing_since + failing_max) move_clients_from(index);
+}
+
+/// Clients keep a connection for as long as it stays open, also if all their requests fail.
+void Balancer::move_clients_from(Backends::Index index) {
+  bool has_healthy = false;
+  for (Backends::Index i = 0; i < backends_.size(); ++i)
+    has_healthy = has_healthy || (backends_.up(i) && !series_[i]->failing_since);
+  if (has_healthy && !backends_.up(index))
+    end_all([index](const Client& client) { return client.is_at(index); });
 }
 
 void Balancer::note(Backends::Index index, bool good, std::string_view why) {

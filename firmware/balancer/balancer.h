@@ -65,6 +65,7 @@ class Balancer final : public Front {
   Task<void> end_half_open();
   Task<void> watch_backend(Backends::Index index);
   void judge(Backends::Index index, const Result<>& ready);
+  void move_clients_from(Backends::Index index);
   void note(Backends::Index index, bool good, std::string_view why);
 
   Options options_;

@@ -15,6 +15,18 @@ constexpr Duration vacant_pause = Milliseconds(200);
 
 }  // namespace
 
+Times Times::for_election_timeout(Duration timeout) {
+  const auto longer = std::chrono::ceil<std::chrono::seconds>(timeout) - Times().lifetime;
+  return {.extension = std::clamp(longer, std::chrono::seconds(0), Record::extension_max)};
+}
+
+Times Times::extended(std::chrono::seconds by) const {
+  Times times = *this;
+  times.lifetime += by;
+  times.look_max += Duration(by) / 2;
+  return times;
+}
+
 Contest::Contest(Candidate self, bool preferred, Times times)
     : self_(std::move(self)),
       first_tenure_(self_.tenure),
@@ -25,6 +37,12 @@ Contest::Contest(Candidate self, bool preferred, Times times)
 
 void Contest::saw(std::int64_t version, Record record, MonotonicTime began, MonotonicTime now) {
   began_ = began;
+  const bool is_new_holder = version != version_ && record.holder != record_.holder;
+  if (now - began <= times_.extended(wanted_extension()).look_max) {
+    late_since_.reset();
+  } else if (!late_since_ || is_new_holder) {
+    late_since_ = now;
+  }
   if (version == version_) return;
   if (record.holder != record_.holder) {
     misses_ = 0;
@@ -67,7 +85,26 @@ void Contest::leave(MonotonicTime now) {
 }
 
 bool Contest::may_answer(MonotonicTime now) const {
-  return is_holder() && record_.claimant.nobody() && now - began_ <= times_.look_max;
+  return is_holder() && record_.claimant.nobody() && now - began_ <= holder_times().look_max;
+}
+
+std::chrono::seconds Contest::wanted_extension() const {
+  return extension_allowed_ ? times_.extension : std::chrono::seconds(0);
+}
+
+Times Contest::holder_times() const {
+  return times_.extended(std::min(record_.extension, wanted_extension()));
+}
+
+Record Contest::own_record() const {
+  Record record{.holder = self_, .extension = wanted_extension()};
+  if (record_.holder.board == self_.board)
+    record.extension = std::max(record.extension, record_.extension);
+  return record;
+}
+
+Duration Contest::claim_time() const {
+  return times_.extended(std::max(times_.extension, record_.extension)).claim();
 }
 
 bool Contest::is_former_holder() const {
@@ -81,16 +118,35 @@ bool Contest::has_left() const {
 
 Move Contest::next_of_holder(MonotonicTime now) const {
   if (now < unable_until_) return {Move::Kind::give_up, {}};
+  Record ours = own_record();
+  // Its server still answers, so nobody else notices that it cannot renew the address.
+  const bool is_too_slow = late_since_ && now >= *late_since_ + times_.settling;
   if (!record_.claimant.nobody()) {
     // Two boards that are both designated would take the address from each other for ever.
-    const bool yields = leaving_since_ || (record_.preferred && !preferred_) || !well_since_;
+    const bool yields =
+        leaving_since_ || is_too_slow || (record_.preferred && !preferred_) || !well_since_;
     if (yields) return {Move::Kind::give_up, {.holder = record_.claimant}};
-    return {Move::Kind::write, {.holder = self_, .preferred = preferred_}};
+    ours.preferred = preferred_;
+    return {Move::Kind::write, std::move(ours)};
   }
-  if (!leaving_since_) return {};
-  if (!record_.leaving) return {Move::Kind::write, {.holder = self_, .leaving = true}};
+  if (!leaving_since_) {
+    ours.leaving = is_too_slow;
+    if (ours.extension == record_.extension && ours.leaving == record_.leaving) return {};
+    ours.preferred = record_.preferred;
+    return {Move::Kind::write, std::move(ours)};
+  }
+  ours.leaving = true;
+  if (!record_.leaving) return {Move::Kind::write, std::move(ours)};
   if (now >= *leaving_since_ + times_.successor_patience) return {Move::Kind::give_up, {}};
   return {};
+}
+
+Move Contest::next_of_claimant(MonotonicTime now) const {
+  const MonotonicTime ripe = since_ + claim_time();
+  if (now < ripe - knocking) return {};
+  // A holder that answers again was only slow, and its reply to the claim is on its way.
+  if (misses_ < patience_min && now < ripe + times_.settling) return {};
+  return {Move::Kind::take_over, own_record(), ripe};
 }
 
 bool Contest::wants(MonotonicTime now) const {
@@ -98,16 +154,16 @@ bool Contest::wants(MonotonicTime now) const {
   const bool settled = preferred_ && !holder_is_preferred &&
                        now >= std::max(*well_since_, held_since_) + times_.settling;
   const bool invited = record_.leaving && (!leads_ || now >= since_ + times_.courtesy);
-  return invited || misses_ >= patience_ || settled;
+  return misses_ >= patience_ || ((invited || settled) && !late_since_);
 }
 
 Move Contest::next(MonotonicTime now) const {
   if (version_ < 0) return {};
   if (is_holder()) return next_of_holder(now);
-  Record ours{.holder = self_};
+  Record ours = own_record();
   const bool able = !leaving_since_ && well_since_ && now >= unable_until_;
   if (is_former_holder()) {
-    if (!able || !record_.claimant.nobody()) ours.holder = record_.claimant;
+    if (!able || !record_.claimant.nobody()) ours = {.holder = record_.claimant};
     return {Move::Kind::write, std::move(ours)};
   }
   Record changed = record_;
@@ -121,17 +177,13 @@ Move Contest::next(MonotonicTime now) const {
   if (record_.holder.board == self_.board) return {Move::Kind::write, std::move(ours)};
   if (record_.holder.nobody()) {
     // A record that is not there may have been removed under a holder.
-    const Duration wait = (version_ == 0 ? times_.claim() : Duration{}) +
+    const Duration wait = (version_ == 0 ? claim_time() : Duration{}) +
                           (preferred_ ? Duration{} : Duration(times_.head_start));
     if (now < since_ + wait) return {};
     return {Move::Kind::take_over, std::move(ours), now};
   }
-  if (record_.claimant == self_) {
-    const MonotonicTime ripe = since_ + times_.claim();
-    if (now < ripe - knocking) return {};
-    return {Move::Kind::take_over, std::move(ours), ripe};
-  }
-  const bool others_turn = !record_.claimant.nobody() && now < since_ + 2 * times_.claim();
+  if (record_.claimant == self_) return next_of_claimant(now);
+  const bool others_turn = !record_.claimant.nobody() && now < since_ + 2 * claim_time();
   if (others_turn || !wants(now)) return {};
   changed.claimant = self_;
   changed.preferred = preferred_;
@@ -143,7 +195,8 @@ Duration Contest::pause(MonotonicTime now) const {
   if (record_.holder.nobody() || record_.holder.board == self_.board) return vacant_pause;
   if (record_.claimant != self_) return record_.leaving && leads_ ? short_pause : idle_pause;
   if (record_.leaving || record_.preferred) return short_pause;  // the holder is about to yield
-  return std::max(since_ + times_.claim() - knocking - now, short_pause);
+  const Duration left = since_ + claim_time() - knocking - now;
+  return std::max(left, misses_ < patience_min ? vacant_pause : short_pause);
 }
 
 }  // namespace tripod::balancer

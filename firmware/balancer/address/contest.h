@@ -19,6 +19,10 @@
 //    another candidate (Candidate::tenure), so that a late answer to an old write or look gives
 //    nothing back.
 //
+// 5. Slow boards extend these times. A holder uses only an extension that it has seen in the record,
+//    the record's does not shrink while the board stays the holder, and a claimant waits by it.
+//    Older releases do not, so the caller allows an extension only in a cluster without them.
+//
 // What this rests on, and what else is done about it: a kernel that is later than `lateness_max`
 // (an idle core may sleep past it), and a process that is frozen between its look at the clock and
 // its call to the kernel. Hence whoever takes the address without having been given it asks first
@@ -38,6 +42,7 @@ struct Times {
   Duration look_interval = Milliseconds(380);
   Duration look_max = Milliseconds(200);  // a look that took longer proves nothing
   std::chrono::seconds lifetime{1};
+  std::chrono::seconds extension{0};  // of the lifetime, which this board wants because it is slow
   Duration lateness_max = Milliseconds(300);
   Duration successor_patience = Milliseconds(300);  // of a board that stops
   Duration courtesy = Milliseconds(100);  // of the board that leads the store: others succeed first
@@ -45,6 +50,11 @@ struct Times {
   // Before it takes over again, it is well for so long, and the address has not moved.
   Duration settling = std::chrono::seconds(10);
   Duration forgiving = std::chrono::minutes(5);
+
+  /// For boards whose store elects after so long.
+  static Times for_election_timeout(Duration timeout);
+  /// With a lifetime that is so much longer, half of which a look may take.
+  Times extended(std::chrono::seconds by) const;
 
   Duration tenure() const { return look_max + lifetime + lateness_max; }
   Duration claim() const { return tenure() + tenure() / 20; }
@@ -77,6 +87,8 @@ class Contest {
   void set_well(bool well, MonotonicTime now);
   /// Whether this board leads the store, which it would have to hand over with the address.
   void set_leads(bool leads) { leads_ = leads; }
+  /// Whether every board that could claim the address reads the record's extension.
+  void allow_extension(bool allowed) { extension_allowed_ = allowed; }
   /// The kernel refuses the address: others have their turn, each time for longer. From now on this
   /// is a board like the others, or it would take the address from one that can have it.
   void cannot(MonotonicTime now);
@@ -85,8 +97,9 @@ class Contest {
   void gave_up() { ++self_.tenure; }
 
   Move next(MonotonicTime now) const;
-  /// Whether to answer, from now on for `lifetime`.
+  /// Whether to answer, from now on for lifetime().
   bool may_answer(MonotonicTime now) const;
+  std::chrono::seconds lifetime() const { return holder_times().lifetime; }
   bool is_holder() const { return record_.holder == self_; }
   /// This board stops, and the record needs it no more.
   bool has_left() const;
@@ -100,7 +113,14 @@ class Contest {
 
  private:
   Move next_of_holder(MonotonicTime now) const;
+  Move next_of_claimant(MonotonicTime now) const;
   bool wants(MonotonicTime now) const;
+  std::chrono::seconds wanted_extension() const;
+  Times holder_times() const;
+  /// The record with this board as its holder.
+  Record own_record() const;
+  /// How long a claim has to stand.
+  Duration claim_time() const;
   /// The record still names a tenure that this process has given up.
   bool is_former_holder() const;
 
@@ -108,6 +128,7 @@ class Contest {
   std::uint64_t first_tenure_;  // of this process
   bool preferred_;
   bool leads_ = false;
+  bool extension_allowed_ = false;
   Times times_;
 
   std::int64_t version_ = -1;  // nothing seen yet
@@ -122,6 +143,7 @@ class Contest {
   MonotonicTime refuted_;     // when a holder last said that it is well
   std::optional<MonotonicTime> well_since_;
   std::optional<MonotonicTime> leaving_since_;
+  std::optional<MonotonicTime> late_since_;  // every look since then took too long
   MonotonicTime unable_until_;
   Duration unable_pause_;  // the next one
 };

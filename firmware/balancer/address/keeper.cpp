@@ -9,7 +9,7 @@ constexpr Duration write_patience = std::chrono::seconds(1);
 constexpr Duration retry_pause = Milliseconds(100);
 constexpr Duration ask_interval = Milliseconds(250);
 constexpr Duration leader_ask_interval = Milliseconds(1500);  // it comes forward last
-constexpr Duration ask_patience = Milliseconds(200);
+constexpr Duration look_timeout_max = std::chrono::seconds(10);
 constexpr Duration ask_again_pause = Milliseconds(50);
 constexpr Duration drain_patience = Milliseconds(400);
 constexpr Duration farewell_pause = Milliseconds(100);  // for the successor to be there
@@ -26,6 +26,8 @@ Keeper::Keeper(Options options, Means means, os::World world, metrics::Registry&
       contest_(options_.self, options_.preferred, options_.times),
       held_(metrics.gauge("tripod_balancer_virtual_ip_held",
                           "1 while this board answers at the address that all boards share.")),
+      answer_timeout_(options_.times.extended(options_.times.extension).look_max),
+      look_timeout_(answer_timeout_),
       scope_(world.executor) {
   held_.set(0);
   for (const std::string& address : options_.addresses) {
@@ -82,8 +84,11 @@ Task<void> Keeper::run() {
 
 Task<bool> Keeper::look() {
   const MonotonicTime began = clock_.now();
-  auto entry = co_await async::with_timeout(clock_, options_.times.look_max, means_.record.read());
+  auto entry = co_await async::with_timeout(clock_, look_timeout_, means_.record.read());
+  // A late look renews nothing, but it tells a slow board who the holder is.
+  look_timeout_ = entry ? answer_timeout_ : std::min(2 * look_timeout_, look_timeout_max);
   if (!entry) co_return false;
+  contest_.allow_extension(means_.allows_extension());
   contest_.saw(entry->version, to_record(entry->text), began, clock_.now());
   co_return true;
 }
@@ -126,7 +131,7 @@ Task<bool> Keeper::write(Record record) {
 /// What is in the way; empty when this board answers.
 std::string Keeper::take() {
   for (const std::string& address : options_.addresses) {
-    auto held = means_.addresses.hold(address, options_.times.lifetime);
+    auto held = means_.addresses.hold(address, contest_.lifetime());
     if (held) continue;
     contest_.cannot(clock_.now());
     return held.error().to_string();
@@ -147,7 +152,7 @@ void Keeper::prolong() {
     return;
   }
   held_.set(trouble.empty() ? 1 : 0);
-  lapses_at_ = clock_.now() + options_.times.lifetime;
+  lapses_at_ = clock_.now() + contest_.lifetime();
   say_trouble(std::move(trouble));
   if (announcements_ == 0 || !trouble_.empty()) return;
   if (announcements_ == announcements)
@@ -190,7 +195,7 @@ Task<void> Keeper::watch_over_holder() {
     contest_.set_well(means_.is_well(), clock_.now());
     Result<> answered = fail(ErrorCode::timeout, "has no server");
     if (auto server = os::parse_address(holder.server)) {
-      answered = co_await async::with_timeout(clock_, ask_patience, means_.ask(*server));
+      answered = co_await async::with_timeout(clock_, answer_timeout_, means_.ask(*server));
     }
     if (contest_.record().holder != holder) continue;
     contest_.heard(answered.has_value(), clock_.now());

@@ -52,6 +52,8 @@ class Keeper {
     std::function<bool()> is_well;
     std::function<Task<Result<>>(os::Address)> ask;      // an API server
     std::function<bool()> leads = [] { return false; };  // whether this board leads the store
+    /// As Contest::allow_extension(); asked after each look.
+    std::function<bool()> allows_extension = [] { return false; };
   };
 
   Keeper(Options options, Means means, os::World world, metrics::Registry& metrics);
@@ -61,8 +63,10 @@ class Keeper {
   void start();
   /// Hands the address over, if it is here: at once when another board is there to take it.
   Task<void> stop();
-  /// This board has the address, or tries to.
-  bool answers() const { return answers_; }
+  /// The record names this board, as far as it knows.
+  bool is_holder() const { return contest_.is_holder(); }
+  /// The kernel has the address now.
+  bool answers() const { return answers_ && clock_.now() < lapses_at_; }
   /// Who had it before, and may be about to stop; empty when nobody is known.
   const std::string& former_holder() const { return contest_.former_holder(); }
 
@@ -93,6 +97,8 @@ class Keeper {
   MonotonicTime lapses_at_{};  // when the kernel takes the address away, if nothing prolongs it
   int announcements_ = 0;      // still to be made
   std::string trouble_;        // as last logged
+  Duration answer_timeout_;    // of the store, and of the holder
+  Duration look_timeout_;      // longer after looks that failed
   Scope scope_;
 };
 

@@ -2,10 +2,13 @@
 
 #include <format>
 
+#include "platform/base/check.h"
 #include "platform/base/text.h"
 
 namespace tripod::balancer {
 namespace {
+
+constexpr std::uint64_t extension_flag = 0x80;  // in the top byte
 
 std::string line_of(std::string_view name, const Candidate& who) {
   if (who.nobody()) return {};
@@ -15,7 +18,12 @@ std::string line_of(std::string_view name, const Candidate& who) {
 }  // namespace
 
 std::string to_text(const Record& record) {
-  std::string text = line_of("holder", record.holder);
+  Candidate holder = record.holder;
+  if (const auto seconds = static_cast<std::uint64_t>(record.extension.count()); seconds > 0) {
+    CHECK(seconds < extension_flag && holder.tenure < Candidate::tenure_limit);
+    holder.tenure += (extension_flag | seconds) * Candidate::tenure_limit;
+  }
+  std::string text = line_of("holder", holder);
   if (record.leaving) text += "leaving\n";
   text += line_of("claimant", record.claimant);
   if (record.preferred) text += "preferred\n";
@@ -40,6 +48,10 @@ Record to_record(std::string_view text) {
     } else if (!line.empty()) {
       return unreadable;
     }
+  }
+  if (const auto top = record.holder.tenure / Candidate::tenure_limit; top > extension_flag) {
+    record.extension = std::min(std::chrono::seconds(top - extension_flag), Record::extension_max);
+    record.holder.tenure %= Candidate::tenure_limit;
   }
   return record;
 }

@@ -164,7 +164,7 @@ Task<bool> AddressHolder::look() {
 balancer::Contest AddressHolder::new_contest() {
   return {{.board = options_.node_name,
            .server = options_.server.to_string(),
-           .tenure = world_.entropy.next() >> 1U},
+           .tenure = world_.entropy.next() % (balancer::Candidate::tenure_limit / 2)},
           false,
           times};
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "firmware/node/balancing/leader_placement.h"
 #include "firmware/node/provisioning/requests.h"
 #include "firmware/node/shares.h"
 #include "platform/base/text.h"
@@ -12,8 +13,8 @@ namespace {
 
 constexpr Duration look_interval = std::chrono::seconds(5);
 constexpr Duration first_look_interval = std::chrono::seconds(1);  // until somebody knows others
-constexpr Duration lead_interval = std::chrono::seconds(1);
-constexpr Duration lead_again_interval = std::chrono::minutes(1);
+constexpr Duration holder_probe_timeout = std::chrono::seconds(10);
+constexpr Duration holder_answer_age_max = std::chrono::seconds(1);
 constexpr Duration read_patience = std::chrono::seconds(2);
 constexpr Duration read_again_interval = std::chrono::minutes(1);  // should a change get lost
 
@@ -126,20 +127,31 @@ Task<void> Balancing::follow_address(Sharing sharing) {
 void Balancing::keep(const Sharing& sharing, std::vector<std::string> addresses) {
   if (auto begun = begin(); !begun) return;  // only at an address of this board's own, at its start
   record_ = std::make_unique<EtcdRecord>(sharing.store, holder_key);
+  balancer::Times times;
+  if (sharing.member != nullptr)
+    times = balancer::Times::for_election_timeout(sharing.member->options().election_timeout);
+  if (times.extension > Duration{} && !lifetime_support_) {
+    lifetime_support_.emplace(sharing.store, *sharing.member, *api_, own_server().ip);
+    following_.spawn(lifetime_support_->run(!config_.on_trial));
+  }
   keeper_ = std::make_unique<balancer::Keeper>(
-      balancer::Keeper::Options{.addresses = std::move(addresses),
-                                .port = config_.balancer.options.listen.port,
-                                .self = {.board = config_.name,
-                                         .server = own_server().to_string(),
-                                         .tenure = world_.entropy.next() >> 1},
-                                .preferred = config_.balancer.virtual_ip_preferred},
+      balancer::Keeper::Options{
+          .addresses = std::move(addresses),
+          .port = config_.balancer.options.listen.port,
+          .self = {.board = config_.name,
+                   .server = own_server().to_string(),
+                   .tenure = world_.entropy.next() % (balancer::Candidate::tenure_limit / 2)},
+          .preferred = config_.balancer.virtual_ip_preferred,
+          .times = times},
       balancer::Keeper::Means{
           .record = *record_,
           .addresses = sharing.addresses,
           .front = balancer_,
           .is_well = sharing.is_well,
           .ask = [this](os::Address server) { return ask(std::move(server)); },
-          .leads = [member = sharing.member] { return member != nullptr && member->is_leader(); }},
+          .leads = [member = sharing.member] { return member != nullptr && member->is_leader(); },
+          .allows_extension =
+              [this] { return lifetime_support_ && lifetime_support_->is_everywhere(); }},
       world_, metrics_);
   keeper_->start();
   if (sharing.member != nullptr && !std::exchange(leads_elsewhere_, true)) {
@@ -149,32 +161,47 @@ void Balancing::keep(const Sharing& sharing, std::vector<std::string> addresses)
 
 /// The board that has the address is asked more often than the others, so the balancer listens:
 /// the next holder shall not send clients to one that stands still.
+///
+/// A probe outlives a caller who stops waiting, and the next caller gets its answer. Otherwise each
+/// late answer would cost a new TLS handshake, for which a slow holder has even less time.
 Task<Result<>> Balancing::ask(os::Address server) {
-  auto answered = co_await probes_.probe(server);
-  const bool late = !answered && answered.error() == ErrorCode::cancelled;
-  balancer_.heard(server, late ? fail(ErrorCode::timeout, "timed out") : answered);
+  const bool is_current = holder_probe_ && holder_probe_->server == server &&
+                          (!holder_probe_->answer ||
+                           world_.clock.now() < holder_probe_->ended_at + holder_answer_age_max);
+  if (!is_current) {
+    holder_probe_ = std::make_shared<HolderProbe>(server);
+    following_.spawn(probe_holder(holder_probe_));
+  }
+  const std::shared_ptr<HolderProbe> probe = holder_probe_;
+  if (!probe->answer) std::ignore = co_await probe->ended.wait();
+  if (probe->answer) holder_probe_.reset();
+  Result<> answered = probe->answer.value_or(fail(ErrorCode::timeout, "timed out"));
+  balancer_.heard(server, answered);
   co_return answered;
 }
 
-/// The board that has the address does not lead the store. Else a board that dies takes both along,
-/// and the address waits for a new leader before it can move.
+Task<void> Balancing::probe_holder(std::shared_ptr<HolderProbe> probe) {
+  probe->answer = co_await async::with_timeout(world_.clock, holder_probe_timeout,
+                                               probes_.probe(probe->server));
+  probe->ended_at = world_.clock.now();
+  probe->ended.notify();
+}
+
 Task<void> Balancing::lead_elsewhere(etcd::Member* member) {
-  Duration pause = lead_interval;
-  while (co_await async::sleep_for(world_.clock, pause)) {
-    pause = lead_interval;
-    if (!keeper_ || !keeper_->answers() || !member->is_leader()) continue;
-    // One that has just given the address up may be about to stop: it comes last. (Where somebody
-    // gave a board's member another name, the order is any.)
-    std::vector<etcd::Member::Neighbour> others = member->neighbours();
-    std::ranges::stable_partition(others, [&](const etcd::Member::Neighbour& other) {
-      return other.name != keeper_->former_holder();
-    });
-    for (const etcd::Member::Neighbour& other : others) {
-      if (!other.connected || !member->is_leader()) continue;
-      std::ignore = co_await member->move_leader({.target_id = other.id});
+  LeaderPlacement placement;
+  while (co_await async::sleep_for(world_.clock, LeaderPlacement::round_period)) {
+    LeaderPlacement::View view{.is_holder = keeper_ && keeper_->is_holder(),
+                               .leads = member->is_leader()};
+    if (view.is_holder && view.leads) {
+      view.keeps_up = keeper_->answers() && member->keeps_up(member->id());
+      for (const etcd::Member::Neighbour& other : member->neighbours()) {
+        if (other.is_learner) continue;
+        view.peers.push_back({other.id, other.connected, member->keeps_up(other.id),
+                              other.name == keeper_->former_holder()});
+      }
     }
-    // Writes wait for as long as the others are behind.
-    if (member->is_leader()) pause = lead_again_interval;
+    if (const auto target = placement.on_round(view))
+      std::ignore = co_await member->move_leader({.target_id = *target});
   }
 }
 

@@ -9,6 +9,7 @@
 #include "firmware/etcd/member.h"
 #include "firmware/kube/client/client.h"
 #include "firmware/node/balancing/etcd_record.h"
+#include "firmware/node/balancing/lifetime_support.h"
 #include "firmware/node/config/config.h"
 #include "firmware/node/probes.h"
 #include "platform/os/addresses.h"
@@ -42,12 +43,20 @@ class Balancing {
   Task<void> stop();
 
  private:
+  struct HolderProbe {
+    os::Address server;
+    std::optional<Result<>> answer = std::nullopt;
+    MonotonicTime ended_at = {};
+    async::Signal ended = {};
+  };
+
   Result<> begin();
   Task<void> follow_servers(kube::Client* api);
   Task<void> follow_address(Sharing sharing);
   void keep(const Sharing& sharing, std::vector<std::string> addresses);
   Task<void> give_up();
   Task<Result<>> ask(os::Address server);
+  Task<void> probe_holder(std::shared_ptr<HolderProbe> probe);
   Task<void> lead_elsewhere(etcd::Member* member);
   os::Address own_server() const;
 
@@ -61,6 +70,8 @@ class Balancing {
   kube::Client* api_ = nullptr;
   bool begun_ = false;
   bool leads_elsewhere_ = false;
+  std::optional<LifetimeSupport> lifetime_support_;  // with a raised election timeout
+  std::shared_ptr<HolderProbe> holder_probe_;        // under way, or answered and not yet taken
   std::unique_ptr<EtcdRecord> record_;
   std::unique_ptr<balancer::Keeper> keeper_;
   Scope following_;

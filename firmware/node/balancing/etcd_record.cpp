@@ -27,7 +27,7 @@ Task<Result<balancer::SharedRecord::Entry>> EtcdRecord::read() {
 }
 
 Task<Result<std::int64_t>> EtcdRecord::replace(std::int64_t version, std::string text) {
-  etcd::TxnRequest request;
+  etcd::TxnRequest request{.exemption = etcd::AlarmExemption::all};
   request.compare.push_back(etcd::at_mod_revision(Bytes(key_), version));
   request.success.push_back(etcd::put_op(Bytes(key_), std::move(text)));
   auto done = co_await store_.txn(std::move(request));

@@ -77,9 +77,6 @@ struct Client {
 class BalancerTest : public testing::Test {
  public:
   BalancerTest() {
-    options_.listen = {"127.0.0.1", 0};
-    // A free port: nobody else takes it between here and start().
-    options_.listen.port = (*world_.network.listen(options_.listen, [](auto) {}))->address().port;
     options_.health_check_interval = Milliseconds(5);
     options_.health_check_timeout = Milliseconds(50);
     options_.drain_timeout = Milliseconds(200);
@@ -88,6 +85,9 @@ class BalancerTest : public testing::Test {
       options_.backends.push_back(servers_.back()->address());
       ready_[servers_.back()->address()] = true;
     }
+    options_.listen = {"127.0.0.1", 0};
+    // A free port: after the servers have theirs, or one of them might get the same.
+    options_.listen.port = (*world_.network.listen(options_.listen, [](auto) {}))->address().port;
   }
 
   /// Whether the test said so.

@@ -3,7 +3,7 @@ tripod_test(firmware_node_config_test LABEL unit
   DEPS tripod_node_config tripod_linux)
 
 tripod_test(firmware_node_test LABEL unit
-  SOURCES provisioning/certificates_test.cpp provisioning/names_test.cpp
+  SOURCES balancing/leader_placement_test.cpp provisioning/certificates_test.cpp provisioning/names_test.cpp
   DEPS tripod_node)
 
 # Beside whole members on simulated boards: who may ask depends on the list of members.

@@ -63,6 +63,69 @@ TEST_F(ContestTest, silent_holder_is_succeeded_only_when_its_time_is_over) {
   EXPECT_EQ(next().record, Record{.holder = two});
 }
 
+TEST_F(ContestTest, holder_that_answers_again_has_longer_to_refute_the_claim) {
+  see(1, {.holder = one, .claimant = two});
+  contest.heard(true, now);
+  now += times.claim();
+  EXPECT_EQ(next().kind, Kind::none);
+  now += times.settling;
+  EXPECT_EQ(next().kind, Kind::take_over);
+}
+
+TEST_F(ContestTest, holder_whose_looks_stay_late_asks_for_a_successor) {
+  const auto see_late = [this](std::int64_t version, const Record& record) {
+    contest.saw(version, record, now, now + 1s);
+    now += 1s;
+  };
+  for (int look = 0; look < 10; ++look) {
+    see_late(1, {.holder = two});
+    EXPECT_EQ(next().kind, Kind::none);
+  }
+  see_late(1, {.holder = two});
+  ASSERT_EQ(next().record, (Record{.holder = two, .leaving = true}));
+  now += 1min;
+  see_late(2, next().record);
+  EXPECT_EQ(next().kind, Kind::none) << "without a successor it keeps trying";
+  Contest recovered = contest;
+  recovered.saw(2, contest.record(), now, now);
+  EXPECT_EQ(recovered.next(now).record, Record{.holder = two});
+  see_late(3, {.holder = two, .leaving = true, .claimant = three});
+  EXPECT_EQ(next().kind, Kind::give_up);
+  see_late(4, {.holder = three, .leaving = true});
+  EXPECT_EQ(next().kind, Kind::none) << "it is no better a successor";
+}
+
+TEST_F(ContestTest, claimant_waits_by_the_extension_in_the_record) {
+  see(1, {.holder = one, .claimant = two, .extension = 4s});
+  const MonotonicTime claimed = now;
+  contest.heard(false, now);
+  contest.heard(false, now);
+  now += 5s;
+  EXPECT_EQ(next().kind, Kind::none);
+  now = claimed + times.extended(4s).tenure() + 400ms;
+  ASSERT_EQ(next().kind, Kind::take_over);
+  EXPECT_GT(next().when, claimed + times.extended(4s).tenure());
+  EXPECT_EQ(next().record.extension, 0s);
+}
+
+TEST_F(ContestTest, extension_is_used_only_when_it_is_allowed_and_recorded) {
+  contest = Contest(two, false, Times::for_election_timeout(2500ms));
+  contest.set_well(true, now);
+  see(1, {.holder = two});
+  EXPECT_EQ(next().kind, Kind::none);
+  contest.allow_extension(true);
+  EXPECT_EQ(contest.lifetime(), 1s);
+  EXPECT_FALSE(contest.may_answer(now + 1s));
+  ASSERT_EQ(next().record, (Record{.holder = two, .extension = 2s}));
+  see(2, next().record);
+  EXPECT_EQ(contest.lifetime(), 3s);
+  EXPECT_TRUE(contest.may_answer(now + 1s));
+  contest.allow_extension(false);
+  EXPECT_EQ(contest.lifetime(), 1s);
+  see(3, {.holder = two, .claimant = three, .extension = 2s});
+  EXPECT_EQ(next().record.extension, 2s) << "the kernel may still have it for so long";
+}
+
 TEST_F(ContestTest, claim_that_was_refuted_makes_more_patient) {
   see(1, {.holder = one});
   int asked = 0;

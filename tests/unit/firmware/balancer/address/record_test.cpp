@@ -27,5 +27,15 @@ TEST(AddressRecord, that_cannot_be_read_does_not_say_that_the_address_is_free) {
   EXPECT_TRUE(to_record("").holder.nobody());
 }
 
+TEST(Record, extension_fits_the_four_words_that_older_releases_read) {
+  const Record record{.holder = {"board-1", "10.0.0.1:6444", 0xabc},
+                      .extension = std::chrono::seconds(5)};
+  EXPECT_EQ(to_text(record), "holder board-1 10.0.0.1:6444 8500000000000abc\n");
+  EXPECT_EQ(to_record(to_text(record)), record);
+  const Record older = to_record("holder board-1 10.0.0.1:6444 7fffffffffffffff\n");
+  EXPECT_EQ(older.extension, std::chrono::seconds(0));
+  EXPECT_EQ(older.holder.tenure, 0x7fffffffffffffffU);
+}
+
 }  // namespace
 }  // namespace tripod::balancer
