@@ -21,6 +21,10 @@ struct Config {
   std::string resource_namespace = "kube-system";
   std::string resource_name;  // "kube-controller-manager"
   std::string identity;       // make_identity()
+  /// A holder adds this much to its lease and its deadline, and more the slower its writes are.
+  /// Others wait by the duration in the record. Both zero: the lease is exactly as configured.
+  std::chrono::seconds extension_min{0};
+  std::chrono::seconds extension_max{0};
 
   /// How long a holder leaves its lease alone. client-go renews every retry_period; each renewal is
   /// a durable write on every board, so while all goes well half of the deadline has to do. After a

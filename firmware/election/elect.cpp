@@ -13,7 +13,8 @@ std::int64_t transitions_of(const Record& record) {
 }  // namespace
 
 std::chrono::seconds trusted_duration(const Candidate& candidate, const Record& record) {
-  const std::int64_t longest = (candidate.lease_duration * trusted_leases).count();
+  const std::int64_t longest =
+      std::max(candidate.lease_duration * trusted_leases, trusted_duration_min).count();
   return std::chrono::seconds(std::clamp<std::int64_t>(record.lease_duration_seconds, 0, longest));
 }
 

@@ -7,6 +7,8 @@ constexpr double jitter_factor = 1.2;
 constexpr std::string_view leader_annotation = "control-plane.alpha.kubernetes.io/leader";
 constexpr std::chrono::seconds healthy_grace{20};
 constexpr std::chrono::seconds release_timeout{2};
+constexpr std::chrono::seconds extension_step{5};
+constexpr Duration write_time_step = Milliseconds(750);
 
 }  // namespace
 
@@ -50,12 +52,13 @@ Elector::Elector(kube::Client& client, os::Entropy& entropy, Logger logger, Conf
 
 bool Elector::may_write() const {
   if (!leading_) return false;
-  return !config_.leader_elect || clock_.now() < renewed_at_ + config_.renew_deadline;
+  return !config_.leader_elect || clock_.now() < deadline_;
 }
 
 Result<> Elector::healthy() const {
   if (!leading_ || !config_.leader_elect) return {};
-  if (clock_.now() <= renewed_at_ + config_.lease_duration + healthy_grace) return {};
+  if (clock_.now() <= deadline_ + config_.lease_duration - config_.renew_deadline + healthy_grace)
+    return {};
   return fail(ErrorCode::timeout, std::format("failed election to renew leadership on lease {}",
                                               config_.resource_name));
 }
@@ -93,6 +96,8 @@ Task<bool> Elector::stand_by() {
   while (true) {
     auto won = co_await attempt();
     if (scope.cancelled()) co_return false;
+    // After a slow write, the next one has to extend the lease before the work may begin.
+    if (won && *won && extension() > deadline_ - renewed_at_ - config_.renew_deadline) continue;
     if (won && *won) co_return true;
     if (!won) {
       logger_.debug("lease not read or written", LogField("lease", config_.resource_name),
@@ -158,23 +163,25 @@ Task<void> Elector::keep_renewing() {
     (void)co_await never;
     co_return;
   }
-  bool failed = false;
+  missed_deadline_ = false;
+  MonotonicTime next = renewed_at_ + config_.renew_period();
   while (!scope.cancelled()) {
-    const MonotonicTime deadline = renewed_at_ + config_.renew_deadline;
-    const MonotonicTime next = std::min<MonotonicTime>(
-        deadline, clock_.now() + (failed ? config_.retry_period : config_.renew_period()));
-    if (!co_await async::sleep_until(clock_, next)) co_return;
-    if (clock_.now() >= deadline) break;
+    if (!co_await async::sleep_until(clock_, std::min(next, deadline_))) co_return;
+    const MonotonicTime began = clock_.now();
+    missed_deadline_ = began >= deadline_;
+    if (missed_deadline_) break;
     // Half the time at most, so that a lost request is followed by another one in time.
-    const Duration limit = std::min<Duration>(deadline - clock_.now(), config_.renew_deadline / 2);
+    const Duration limit = std::min<Duration>(deadline_ - began, (deadline_ - renewed_at_) / 2);
     auto renewed = co_await async::with_timeout(clock_, limit, attempt());
     if (renewed && !*renewed) {
       logger_.warn("lease was taken", LogField("lease", config_.resource_name),
                    LogField("by", leader()));
       break;
     }
-    failed = !renewed;
-    if (failed && !scope.cancelled()) {
+    next = began + (renewed ? config_.renew_period() : config_.retry_period);
+    // The lease is extended as soon as writes turn out to be slow.
+    if (renewed && extension() > deadline_ - renewed_at_ - config_.renew_deadline) next = began;
+    if (!renewed && !scope.cancelled()) {
       logger_.warn("lease not renewed", LogField("lease", config_.resource_name),
                    LogField("error", renewed.error().to_string()));
     }
@@ -182,12 +189,31 @@ Task<void> Elector::keep_renewing() {
   if (!scope.cancelled()) tell("stopped leading");
 }
 
+MonotonicTime Elector::deadline_of(const Observed& write) const {
+  const auto extension =
+      std::chrono::seconds(write.record.lease_duration_seconds) - candidate_.lease_duration;
+  return write.at + config_.renew_deadline + extension;
+}
+
+/// In steps, so that a little more delay causes no further write.
+std::chrono::seconds Elector::extension() const {
+  const auto for_writes = extension_step * (write_time_ / write_time_step);
+  return std::clamp<std::chrono::seconds>(for_writes, config_.extension_min, config_.extension_max);
+}
+
+/// Otherwise a board with a bad link would keep the lease by renewing it now and then.
+bool Elector::defers_to_standbys() const {
+  return missed_deadline_ && observed_ &&
+         clock_.now() <
+             observed_->at + trusted_duration(candidate_, observed_->record) + config_.retry_period;
+}
+
 /// One try to get or keep the lease. False: somebody else's. An error: not known.
 Task<Result<bool>> Elector::attempt() {
   const MonotonicTime began = clock_.now();
   // Our own lease is renewed without reading it first; its resourceVersion guards the write.
   const bool ours = object_ && observed_ && observed_->record.holder_identity == config_.identity;
-  if (!ours) {
+  if (!ours || missed_deadline_) {
     auto read = co_await client_.get(resource(), config_.resource_namespace, config_.resource_name);
     if (!read && read.error().is_corrupt()) co_return co_await clear_away(read.error().message);
     if (!read && !read.error().is_not_found()) {
@@ -205,18 +231,28 @@ Task<Result<bool>> Elector::attempt() {
   if (observed_) current = observed_->record;
   Action action = elect(candidate_, current, observed_, clock_.now(), clock_.wall_now());
   if (action.step == Step::wait) co_return false;
+  if (action.step == Step::renew && defers_to_standbys()) co_return false;
+  missed_deadline_ = false;
+  action.desired.lease_duration_seconds += extension().count();
+  const Observed wanted{action.desired, began};
+  deadline_ = std::min(deadline_, deadline_of(wanted));  // it may be stored without an answer
+  if (!unanswered_) unanswered_ = wanted;
   auto written = co_await write(std::move(action));
-  if (written && *written) renewed_at_ = began;
+  write_time_ = std::max(clock_.now() - began, write_time_ * 9 / 10);
+  if (written && *written) {
+    renewed_at_ = began;
+    deadline_ = deadline_of(wanted);
+  }
   co_return written;
 }
 
-/// Nobody can renew what is there, so after a lease_duration nobody leads by it.
+/// Nobody can renew what is there, so after the longest lease nobody leads by it.
 Task<Result<bool>> Elector::clear_away(std::string why) {
   object_.reset();
   observed_.reset();
   const MonotonicTime now = clock_.now();
   if (!unreadable_since_) unreadable_since_ = now;
-  if (now >= *unreadable_since_ + config_.lease_duration) {
+  if (now >= *unreadable_since_ + config_.lease_duration + config_.extension_max) {
     logger_.warn("the lease cannot be read and is made anew",
                  LogField("lease", config_.resource_name), LogField("error", why));
     unreadable_since_.reset();
@@ -282,7 +318,14 @@ Task<void> Elector::release_now() {
 }
 
 void Elector::remember(json::Value object, MonotonicTime now) {
-  observed_ = observe(observed_, record_of(object), now);
+  Record record = record_of(object);
+  // A renewal that timed out here has been stored after all.
+  if (unanswered_ && unanswered_->record == record) {
+    renewed_at_ = unanswered_->at;
+    deadline_ = deadline_of(*unanswered_);
+  }
+  if (!observed_ || observed_->record != record) unanswered_.reset();
+  observed_ = observe(observed_, record, now);
   object_ = std::move(object);
 }
 

@@ -6,13 +6,15 @@
 //   // Until the scope is cancelled; then releases and returns.
 //   scope.spawn(elector.run(controllers));
 //
-// What is in the lease's place and cannot be read makes room for a new one after lease_duration.
+// What is in the lease's place and cannot be read makes room for a new one after the longest lease.
 //
 // A standby tries every retry_period, as client-go does, and beyond that watches the record, so
 // that it takes a released lease at once and knows to the moment when a silent holder's runs out.
 //
+// A holder that could not renew in time lets the standbys go first.
+//
 // Work is stopped renew_deadline after the last renewal began, lease_duration - renew_deadline
-// before anyone else may lead. Whoever writes asks may_write() in the same turn, so that a process
+// before anyone else may lead. A slow holder extends both alike (Config::extension_max). Whoever writes asks may_write() in the same turn, so that a process
 // that slept through its lease writes nothing. Loop thread only.
 
 #include <memory>
@@ -67,6 +69,9 @@ class Elector {
   Duration until_next_try();
   Task<void> hold(Elected& work);
   Task<void> keep_renewing();
+  MonotonicTime deadline_of(const Observed& write) const;
+  std::chrono::seconds extension() const;
+  bool defers_to_standbys() const;
   Task<Result<bool>> attempt();
   Task<Result<bool>> write(Action action);
   Task<Result<bool>> clear_away(std::string why);
@@ -88,10 +93,14 @@ class Elector {
   kube::EventRecorder* events_ = nullptr;
   std::optional<json::Value> object_;  // as last read or written
   std::optional<Observed> observed_;
-  async::Signal released_;                         // seen by watch_for_release()
+  std::optional<Observed> unanswered_;  // the first write since then, and when its attempt began
+  async::Signal released_;              // seen by watch_for_release()
   std::optional<MonotonicTime> unreadable_since_;  // what is in the lease's place
   bool leading_ = false;
   MonotonicTime renewed_at_{};  // when the last successful attempt began
+  MonotonicTime deadline_{};    // of the work
+  Duration write_time_{};       // the longest of the recent attempts that wrote
+  bool missed_deadline_ = false;
 };
 
 }  // namespace tripod::election

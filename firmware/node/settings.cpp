@@ -36,6 +36,23 @@ Result<apiserver::WebhookServer> read_webhook(os::Storage& storage, const std::s
       .token = std::move(config.token)};
 }
 
+/// Unless the owner has chosen its times, a lease outlasts an election of etcd and slow writes.
+/// `configured` is part of `config`.
+election::Config election_options(const Config& config, const election::Config& configured,
+                                  os::Entropy& entropy) {
+  election::Config options = configured;
+  options.identity = election::make_identity(config.name, entropy);
+  if (config.sources.is_set(&config, &configured.lease_duration) ||
+      config.sources.is_set(&config, &configured.renew_deadline))
+    return options;
+  using std::chrono::seconds;
+  const auto slower = config.etcd.options.election_timeout - etcd::Options().election_timeout;
+  options.extension_max = std::chrono::floor<seconds>(options.lease_duration);
+  options.extension_min =
+      std::clamp(std::chrono::ceil<seconds>(2 * slower), seconds(0), options.extension_max);
+  return options;
+}
+
 }  // namespace
 
 etcd::Options etcd_options(const Config& config) {
@@ -45,6 +62,7 @@ etcd::Options etcd_options(const Config& config) {
     options.initial_cluster_state = "existing";
   }
   options.log_store.keep_format = config.on_trial;
+  options.recovers_space = config.has(Role::apiserver);
   return options;
 }
 
@@ -119,7 +137,8 @@ etcd::RemoteOptions etcd_remote_options(const Config& config, os::Entropy& entro
 controllers::Config controller_options(const Config& config, os::Entropy& entropy,
                                        std::string root_ca_pem) {
   controllers::Config options = config.controller_manager;
-  options.leader_election.identity = election::make_identity(config.name, entropy);
+  options.leader_election =
+      election_options(config, config.controller_manager.leader_election, entropy);
   options.root_ca_pem = std::move(root_ca_pem);
   options.migrates_storage = config.apiserver.options.turns_on("storagemigration.k8s.io/v1beta1");
   return options;
@@ -127,7 +146,8 @@ controllers::Config controller_options(const Config& config, os::Entropy& entrop
 
 Result<scheduler::Config> scheduler_options(const Config& config, os::World world) {
   scheduler::Config options = config.scheduler;
-  options.leader_election.identity = election::make_identity(config.name, world.entropy);
+  options.leader_election =
+      election_options(config, config.scheduler.leader_election, world.entropy);
   if (const std::string& file = config.scheduler_file; !file.empty()) {
     auto text = world.storage.read_file(file, file_bytes_max);
     if (!text) return wrap(config.where(&file), text.error());

@@ -114,11 +114,14 @@ struct Worker final : Elected {
 };
 
 struct Board {
-  Board(test::VirtualLoop& loop, http::Transport& transport, const std::string& name)
+  Board(test::VirtualLoop& loop, http::Transport& transport, const std::string& name,
+        std::chrono::seconds extension_max = {})
       : world(loop, name),
         client(transport, loop, {.timeout = std::chrono::seconds(5)}),
         elector(client, world.entropy, Logger(world.log, "election"),
-                {.resource_name = "kube-scheduler", .identity = name + "_1"}),
+                {.resource_name = "kube-scheduler",
+                 .identity = name + "_1",
+                 .extension_max = extension_max}),
         worker(loop),
         scope(loop) {
     scope.spawn(elector.run(worker, nullptr));
@@ -205,6 +208,63 @@ TEST_F(ElectorTest, process_that_slept_through_its_lease_may_not_write) {
   EXPECT_TRUE(first.elector.may_write());
   loop.jump(11s);
   EXPECT_FALSE(first.elector.may_write());
+}
+
+/// Delays a board's writes, or loses all of its requests.
+struct SlowLink final : http::Transport {
+  SlowLink(os::Clock& clock_, http::Transport& api_) : clock(clock_), api(api_) {}
+  Task<Result<std::unique_ptr<http::Call>>> open(http::RequestHead head,
+                                                 std::optional<Bytes> body) override {
+    if (is_cut) co_return fail(ErrorCode::unavailable, "cut");
+    if (head.method != "GET") CO_TRY(co_await async::sleep_for(clock, write_delay));
+    co_return co_await api.open(std::move(head), std::move(body));
+  }
+  os::Clock& clock;
+  http::Transport& api;
+  Duration write_delay{};
+  bool is_cut = false;
+};
+
+TEST_F(ElectorTest, slow_leader_extends_its_lease_and_still_stops_before_the_next_starts) {
+  const auto lease_seconds = [&] {
+    return from_lease(*api.find("leases", "kube-system/kube-scheduler")).lease_duration_seconds;
+  };
+  a.scope.cancel();
+  b.scope.cancel();
+  loop.run_for(5s);
+  SlowLink link(loop, api);
+  link.write_delay = 4s;
+  Board slow(loop, link, "slow", 15s);
+  loop.run_for(15s);
+  Board standby(loop, api, "standby");
+  loop.run_for(120s);
+  EXPECT_EQ(slow.worker.terms, 1);
+  EXPECT_EQ(lease_seconds(), 30);
+  link.write_delay = {};
+  loop.run_for(120s);
+  EXPECT_EQ(lease_seconds(), 15);
+  link.write_delay = 4s;
+  loop.run_for(30s);
+  EXPECT_EQ(slow.worker.terms, 1);
+  link.is_cut = true;
+  EXPECT_TRUE(loop.run_until([&] { return standby.worker.working; }, 40s));
+  EXPECT_FALSE(slow.worker.working);
+  EXPECT_GE(loop.now() - slow.worker.stopped_at, 5s);
+  slow.scope.cancel();
+  standby.scope.cancel();
+  loop.run_for(5s);
+}
+
+TEST_F(ElectorTest, leader_that_missed_its_deadline_lets_the_standby_go_first) {
+  loop.run_for(5s);
+  Board& first = leader();
+  Board& second = follower();
+  api.intercept = [](const http::RequestHead& head) { return head.method == "PUT" ? 503 : 0; };
+  ASSERT_TRUE(loop.run_until([&] { return !first.worker.working; }, 15s));
+  api.intercept = {};
+  loop.run_for(10s);
+  EXPECT_TRUE(second.worker.working);
+  EXPECT_EQ(first.worker.terms, 1);
 }
 
 TEST(ElectorConfig, refuses_periods_that_contradict) {
