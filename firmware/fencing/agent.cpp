@@ -44,7 +44,8 @@ void Agent::on_node(const kube::Change& change) {
   if (seen.phase == Phase::off) {
     others_.erase(name);
   } else {
-    if (seen.phase == Phase::suspected) others_[name].detector.on_suspected();
+    if (seen.phase == Phase::suspected && others_[name].seen.phase != Phase::suspected)
+      others_[name].detector.on_suspected();
     others_[name].seen = std::move(seen);
     has_others_.notify();
   }

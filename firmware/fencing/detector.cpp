@@ -11,6 +11,8 @@ constexpr int suspect_after = rounds(1);
 constexpr int clear_after = rounds(3);
 constexpr int fence_after = rounds(6);
 constexpr int hold_off = rounds(20);
+/// After a power cut of all boards, one may boot so much later than the others.
+constexpr int boot_grace = rounds(32);
 /// When Kubernetes evicts by default.
 constexpr int overdue_after = rounds(300);
 
@@ -22,12 +24,21 @@ void count(int& counter, bool holds) {
 
 void Detector::on_suspected() {
   hold_off_ = hold_off;
+  phase_ = Phase::suspected;
+  unchanged_ = 0;
 }
 
 std::optional<Phase> Detector::on_round(const Observation& node) {
-  count(unchanged_, std::exchange(version_, node.version) == node.version && node.has_quorum);
-  count(silent_,
-        node.pings == Pings::silent || (node.pings == Pings::unknown && node.is_unreachable));
+  // By the phase, not the version: any client may keep writing the Node of a dead board.
+  count(unchanged_, phase_ == node.phase && node.has_quorum);
+  if (node.pings == Pings::never && node.has_quorum) count(never_answered_, true);
+  const bool was_active = std::exchange(phase_, node.phase) <= Phase::active;
+  if ((!was_active && node.phase == Phase::active) || node.phase > Phase::fenced)
+    lives_without_pings_ = true;
+  const bool is_unheard = node.pings == Pings::never || node.pings == Pings::unknown;
+  const bool stays_off =
+      node.pings == Pings::never && never_answered_ >= boot_grace && !lives_without_pings_;
+  count(silent_, node.pings == Pings::silent || stays_off || (is_unheard && node.is_unreachable));
   count(answered_, node.pings == Pings::answered);
   count(unreachable_, node.is_unreachable && node.has_quorum);
   hold_off_ = answered_ > 0 ? 0 : std::max(hold_off_ - 1, 0);

@@ -17,7 +17,8 @@ inline constexpr Duration round_period = std::chrono::milliseconds(500);
 enum class Pings : std::uint8_t {
   answered,
   silent,
-  unknown,  // never answered: it may be booting, or behind a firewall
+  never,    // no answer since this process began: it may be off, booting, or behind a firewall
+  unknown,  // it is not pinged
 };
 
 struct Observation {
@@ -33,15 +34,17 @@ class Detector {
   /// Once a round. The phase to write, on condition that the Node still has that version.
   std::optional<Phase> on_round(const Observation& node);
 
-  /// At once: an objection takes less than a round.
+  /// At once, when the phase becomes `suspected`: an objection takes less than a round.
   void on_suspected();
 
  private:
-  std::string version_;
   int unchanged_ = 0;  // rounds, like the others
   int silent_ = 0;
   int answered_ = 0;
   int unreachable_ = 0;
+  int never_answered_ = 0;            // with a quorum, not in a row
+  bool lives_without_pings_ = false;  // it has changed its phase although it never answered
+  Phase phase_ = Phase::off;
   int hold_off_ = 0;  // after a suspicion: only the link to this board may be broken
 };
 

@@ -13,7 +13,8 @@ fencing::Agent::Options fencing_options(const Config& config, PodRole& pods,
   fencing::Agent::Options options{.node = config.name, .enabled = config.kubelet.fencing};
   if (member != nullptr) options.has_quorum = [member] { return member->leader() != 0; };
   options.pings = [&peers = pods.network().peers()](std::string_view node) {
-    if (!peers.has_answered(node)) return fencing::Pings::unknown;
+    if (!peers.has_answered(node))
+      return peers.alive(node) ? fencing::Pings::unknown : fencing::Pings::never;
     return peers.alive(node) ? fencing::Pings::answered : fencing::Pings::silent;
   };
   options.kill_replaced_pods = [&pods] { return pods.kubelet().kill_deleted_pods(); };

@@ -78,11 +78,26 @@ class Diagnosis {
     std::set<std::string> versions;
     for (const Board& board : cluster_.boards) {
       if (board.is_card()) versions.insert(text_at(board.status, "version"));
-      if (board.leads() && json::get_int(board.status, "etcd", "alarms") > 0)
-        add(true, "cluster", "etcd has raised an alarm", "etcdctl alarm list");
+      if (board.leads() && json::get_int(board.status, "etcd", "alarms") > 0) check_alarms(board);
     }
     if (versions.size() > 1)
       add(false, "cluster", "the cards run different builds", "tripod update FILE");
+  }
+
+  /// check_machine() reports a full disk.
+  void check_alarms(const Board& leader) {
+    const json::Value* details = json::find(leader.status, "etcd", "alarmDetails");
+    if (details == nullptr || json::get_bool(*details, "corrupt"))
+      add(true, "cluster", "etcd has raised an alarm", "etcdctl alarm list");
+    if (details == nullptr || !json::get_bool(*details, "overQuota")) return;
+    const std::int64_t quota = json::get_int(*details, "quotaBytes").value_or(0);
+    add(true, "cluster",
+        std::format("etcd has raised the alarm NOSPACE at {} of {}, so writes are refused",
+                    human_size(json::get_int(*details, "sizeBytes").value_or(0)),
+                    human_size(quota)),
+        std::format("delete objects, or: tripod config set etcd.quota-backend-bytes={}; writes "
+                    "resume by themselves within a minute",
+                    2 * quota));
   }
 
   void check_server(const Board& board) {
@@ -136,7 +151,7 @@ class Diagnosis {
   }
 
   void check_volumes() {
-    for (const Volume& volume : parse_volumes(reported_volumes(cluster_))) {
+    for (const Volume& volume : parse_volumes(observed_volumes(cluster_))) {
       if (const auto problem = diagnose_volume(volume, cluster_))
         add(problem->is_error, "volume " + volume.claim, problem->message, problem->fix);
     }
@@ -242,7 +257,7 @@ json::Value status_report(const Context& context, const Cluster& cluster) {
     if (!board.prefix_of(shared).empty()) report["holder"] = board.name;
   }
   report["boards"] = std::move(boards);
-  const json::Value list = reported_volumes(cluster);
+  const json::Value list = observed_volumes(cluster);
   const auto volumes = json::items_of(list, "volumes");
   report["volumes"] = json::Array(volumes.begin(), volumes.end());
   return report;

@@ -1,5 +1,6 @@
 #include "firmware/controllers/nodes/node_health.h"
 
+#include "firmware/kube/fencing.h"
 #include "firmware/kube/match/node_fit.h"
 #include "firmware/kube/values/seconds.h"
 
@@ -111,6 +112,9 @@ std::optional<json::Value> with_taints(const json::Value& node, bool evict, Wall
     if (evicts(each) && (evict || find_present(each.taint, "NoExecute")))
       want(each.taint, "NoExecute");
   }
+  // A node that returns from a fence is Ready before it has stopped its old pods.
+  if (ready_status(node) == "True" && kube::fencing::is_isolated(kube::fencing::phase_of(node)))
+    want("node.kubernetes.io/unreachable", "NoSchedule");
   if (json::get_bool(node, "spec", "unschedulable")) want(cordon_taint, "NoSchedule");
   auto keys_of = [](const json::Array& taints) {
     std::set<std::string> keys;

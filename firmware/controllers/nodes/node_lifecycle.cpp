@@ -1,5 +1,6 @@
 #include "firmware/controllers/nodes/node_lifecycle.h"
 
+#include "firmware/kube/fencing.h"
 #include "platform/async/sync.h"
 
 namespace tripod::controllers {
@@ -34,7 +35,8 @@ NodeLifecycleController::NodeLifecycleController(Hub& hub, NodeLifecycleConfig c
     }
     if (has_no_execute_taint(*change.now)) enqueue_pods(name);
     // A node that becomes ready takes pods at once.
-    if (!change.before || ready_status(*change.before) != ready_status(*change.now))
+    if (!change.before || ready_status(*change.before) != ready_status(*change.now) ||
+        kube::fencing::phase_of(*change.before) != kube::fencing::phase_of(*change.now))
       queue().add(name);
   });
   pods_.add_handler([this](const kube::Change& change) {

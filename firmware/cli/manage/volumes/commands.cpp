@@ -10,7 +10,7 @@ namespace tripod::cli::manage {
 
 Command volume_list(Context* context) {
   const Cluster cluster = CO_TRY(co_await find_cluster(context));
-  json::Value list = reported_volumes(cluster);
+  json::Value list = observed_volumes(cluster);
   if (list.is_null() && !cluster.has_quorum())
     co_return refuse("no board reports volumes; see `tripod status`");
   if (list.is_null()) list = json::Object{{"volumes", json::Array()}};

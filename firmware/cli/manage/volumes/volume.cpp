@@ -65,6 +65,30 @@ json::Value reported_volumes(const Cluster& cluster) {
   return json::Object{{"volumes", *list_of(*best)}};
 }
 
+json::Value observed_volumes(const Cluster& cluster) {
+  json::Value list = reported_volumes(cluster);
+  if (list.is_null()) return list;
+  for (json::Value& volume : json::ensure_array(list, {"volumes"})) {
+    std::vector<std::string> silent;
+    bool has_copy = false;
+    bool primary_is_silent = false;
+    for (const json::Value& copy : json::items_of(volume, "copies")) {
+      const std::string board = text_at(copy, "board");
+      const bool is_down = is_board_down(cluster, board);
+      if (is_down && text_at(copy, "role") == "primary") primary_is_silent = true;
+      if (!json::get_bool(copy, "current")) continue;
+      has_copy = has_copy || !is_down;
+      if (is_down) silent.push_back(board);
+    }
+    if (primary_is_silent) json::set(volume, {"mounted"}, json::Value(false));
+    const std::string state = text_at(volume, "state");
+    if (silent.empty() || (state != "Healthy" && (state != "Degraded" || has_copy))) continue;
+    json::merge_over(volume, json::Object{{"state", has_copy ? "Degraded" : "Unavailable"},
+                                          {"message", "no answer from " + join(silent, " or ")}});
+  }
+  return list;
+}
+
 Result<Volume> find_volume(const Volumes& volumes, std::string_view wanted) {
   std::vector<std::string> names;
   for (const Volume& volume : volumes) {

@@ -33,6 +33,9 @@ using Volumes = std::vector<Volume>;
 Volumes parse_volumes(const json::Value& list);
 /// Such an object, from the status of the board with the newest state. Null if none has one.
 json::Value reported_volumes(const Cluster& cluster);
+/// The same for people: until a board is fenced, the cluster still counts on its copies, but a
+/// copy on a board that does not answer is not shown as healthy or mounted.
+json::Value observed_volumes(const Cluster& cluster);
 /// By claim or by name.
 Result<Volume> find_volume(const Volumes& volumes, std::string_view wanted);
 Table volume_table(const Volumes& volumes);

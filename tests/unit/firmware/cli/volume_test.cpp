@@ -37,6 +37,25 @@ TEST(VolumeDiagnosis, names_the_command_that_helps) {
             "error: tripod volume restore shop/db FILE");
 }
 
+TEST(ObservedVolumes, a_copy_on_a_silent_board_is_neither_healthy_nor_mounted) {
+  const auto shown = [](const char* state, const char* primary, const char* replica, bool current) {
+    Cluster cluster = cluster_without_c();
+    const json::Array copies{
+        json::Object{{"board", primary}, {"role", "primary"}, {"current", true}},
+        json::Object{{"board", replica}, {"role", "replica"}, {"current", current}}};
+    json::Array volumes;
+    volumes.push_back(json::Object{{"state", state}, {"mounted", true}, {"copies", copies}});
+    json::set(cluster.boards[0].status, {"etcd", "volumes"}, json::Value(std::move(volumes)));
+    const Volume volume = parse_volumes(observed_volumes(cluster)).at(0);
+    return volume.state + (volume.mounted ? ", mounted" : "");
+  };
+  EXPECT_EQ(shown("Healthy", "a", "b", true), "Healthy, mounted");
+  EXPECT_EQ(shown("Healthy", "a", "c", true), "Degraded, mounted");
+  EXPECT_EQ(shown("Healthy", "c", "a", true), "Degraded");
+  EXPECT_EQ(shown("Degraded", "c", "a", false), "Unavailable");
+  EXPECT_EQ(shown("Recovering", "c", "a", true), "Recovering");
+}
+
 TEST(SoleCopies, count_only_current_copies_on_boards_that_are_up) {
   const auto verdict = [](const Volume& volume, const char* board) -> std::string {
     const SoleCopies sole = sole_copies({volume}, cluster_without_c(), board);

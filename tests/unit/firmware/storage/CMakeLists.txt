@@ -1,3 +1,3 @@
 tripod_test(storage_test LABEL unit
-  SOURCES objects_test.cpp record_test.cpp released_test.cpp
-  DEPS tripod_storage)
+  SOURCES fencing_detector_test.cpp objects_test.cpp record_test.cpp released_test.cpp
+  DEPS tripod_fencing tripod_storage)

@@ -2,6 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include "firmware/controllers/nodes/node_health.h"
+#include "firmware/kube/fencing.h"
+
 namespace tripod::controllers {
 namespace {
 
@@ -58,6 +61,20 @@ TEST_F(FailoverRules, an_own_toleration_counts_until_the_pod_is_evicted) {
   EXPECT_FALSE(moves());
   set({"metadata", "deletionTimestamp"}, R"("2030-01-01T00:00:00Z")");
   EXPECT_TRUE(moves());
+}
+
+TEST(ReturningNode, takes_no_pod_until_it_is_active_again) {
+  json::Value node = *json::parse(R"({
+    "spec": {"taints": [{"key": "node.kubernetes.io/unreachable", "effect": "NoSchedule"}]},
+    "status": {"conditions": [{"type": "Ready", "status": "True"}]}})");
+  for (const char* phase : {"fenced", "returned", "released"}) {
+    json::set(node, {"metadata", "annotations", kube::fencing::phase_annotation}, phase);
+    EXPECT_FALSE(with_taints(node, false, {})) << "the taint goes while it is " << phase;
+  }
+  json::set(node, {"metadata", "annotations", kube::fencing::phase_annotation}, "active");
+  const auto active = with_taints(node, false, {});
+  ASSERT_TRUE(active);
+  EXPECT_TRUE(json::get_array(*active, "spec", "taints")->empty());
 }
 
 }  // namespace
