@@ -1,10 +1,13 @@
 """Replicated volumes on three emulated boards. Only ratios and counts mean something there. Wants root.
 
 fio: beside local-path, and beside DRBD set up by hand on the same disks. idle: what ten mounted volumes cost. failover: the start of a pod
-after a power cut, beside an undisturbed one. load: whether busy boards are fenced by mistake."""
+after a power cut, beside an undisturbed one. load: whether busy boards are fenced by mistake, or lose
+their leader, the virtual IP or a lease."""
 
 import argparse
+import concurrent.futures
 import contextlib
+import http.client
 import json
 import re
 import statistics
@@ -13,12 +16,14 @@ import tempfile
 import time
 from pathlib import Path
 
-from emulated_boards import EmulatedCluster
+from emulated_boards import SHARED_IP, EmulatedCluster
 from project import ROOT
+from tripod_cluster import BALANCER_PORT
 
 sys.path[:0] = [str(ROOT / "tests/functional"), str(ROOT / "tests/qemu")]
 
 import volume_lab  # noqa: E402
+from harness import Api  # noqa: E402
 from volume_lab import PODS, Lab  # noqa: E402
 
 SLEEP = "exec sleep 1d"
@@ -27,6 +32,8 @@ LOADS = {"4 KiB writes, each synced": "--rw=randwrite --bs=4k --fdatasync=1", "4
          "1 MiB writes": "--rw=write --bs=1m --iodepth=4", "4 KiB reads, 16 at once": READS}
 COMMON = "--ioengine=libaio --direct=1 --output-format=json"
 FIO = f"fio --name=file --size=32m --end_fsync=1 {COMMON}"
+LOAD_EVENTS = {"fences": "{} phase=fenced", "suspicions": "{} phase=suspected", "stale copies": " stale=", "etcd elections": "this member leads",
+               "moves of the virtual IP": "this board takes the address", "lost leases of the controller manager or scheduler": "stopped leading"}
 DRBDSETUP = "nsenter -t 1 -m /lib/drbd/drbdsetup-84"
 BY_HAND = f"""file=/proc/1/root/var/lib/tripod/by-hand; fallocate -l 134217728 $file; loop=$(/usr/sbin/losetup --direct-io=on --show -f $file)
 nsenter -t 1 -m /sbin/drbdmeta --force - v08 $loop internal create-md
@@ -131,10 +138,22 @@ def failover(lab: Lab, options: argparse.Namespace) -> None:
     lab.scale("app", 0)
 
 
+def longest_outage(lab: Lab, end: float) -> float:
+    """Reads through the virtual IP once a second until `end`."""
+    answered, longest = time.monotonic(), 0.0
+    api = Api(lab.cluster.tls(), SHARED_IP, BALANCER_PORT, 10)
+    while time.monotonic() < end:
+        with contextlib.suppress(OSError, http.client.HTTPException):
+            if api.request("GET", "/api/v1/namespaces/default")[0] == 200:
+                longest, answered = max(longest, time.monotonic() - answered), time.monotonic()
+        time.sleep(1)
+    return max(longest, end - answered)
+
+
 def load(lab: Lab, options: argparse.Namespace) -> None:
-    def counts() -> list[int]:
-        return [sum(board.console_text().count(text.format(name)) for name, board in lab.boards.items())
-                for text in ("{} phase=fenced", "{} phase=suspected", " stale=", "this member leads")]
+    def counts() -> dict[str, int]:
+        return {what: sum(len(re.findall(pattern.format(name), board.console_text())) for name, board in lab.boards.items())
+                for what, pattern in LOAD_EVENTS.items()}
     script = ("until [ -e /tmp/go ]; do sleep 1; done; md5sum /dev/zero & "
               "while dd if=/dev/zero of=/{}/file bs=1M count=40 conv=fsync 2> /dev/null; do :; done")
     for name, board in lab.boards.items():
@@ -143,13 +162,15 @@ def load(lab: Lab, options: argparse.Namespace) -> None:
     before, end, requests = counts(), time.monotonic() + 60 * options.minutes, 0
     for name in lab.boards:
         lab.shell(f"{name}-0", "touch /tmp/go")
-    while time.monotonic() < end:
-        requests += 1
-        lab.request("PATCH", "/api/v1/namespaces/default", {"metadata": {"annotations": {"load": str(requests)}}})
-    fenced, suspected, stale, elections = (now - then for now, then in zip(counts(), before))
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        outage = pool.submit(longest_outage, lab, end)
+        while time.monotonic() < end:
+            requests += 1
+            lab.request("PATCH", "/api/v1/namespaces/default", {"metadata": {"annotations": {"load": str(requests)}}})
+    seen = ", ".join(f"{count - before[what]} {what}" for what, count in counts().items())
     restarts = sum(lab.request("GET", f"{PODS}/{name}-0")["status"]["containerStatuses"][0]["restartCount"] for name in lab.boards)
-    print(f"{options.minutes} minutes of busy processors and volumes, and {requests} writes to the API: {fenced} fences, {suspected} suspicions, "
-          f"{stale} stale copies, {elections} etcd elections, {restarts} restarts")
+    print(f"{options.minutes} minutes of busy processors and volumes, and {requests} writes to the API: {seen}, {restarts} restarts; "
+          f"answers through the virtual IP were at most {outage.result():.1f} s apart")
 
 
 def main() -> None:

@@ -55,6 +55,14 @@ kube::Client& Clients::connect(std::string ip, std::uint16_t port) {
   return clients_.emplace_back(transport, machine_.clock(), kube::Client::Options{});
 }
 
+/// A new holder resets the connections that were made to the old one.
+kube::Client* Clients::at_virtual_ip(Session* session) {
+  const std::string holder = cluster_.segment().neighbour(std::string(virtual_prefix));
+  if (std::exchange(session->holder, holder) != holder || session->api == nullptr)
+    session->api = &connect(std::string(virtual_ip), balancer_port);
+  return session->api;
+}
+
 bool Clients::wait_for(Task<void> task, Duration timeout) {
   const auto done = std::make_shared<bool>(false);
   scope_.spawn(run_and_report(std::move(task), done));
@@ -66,16 +74,17 @@ void Clients::start_writes(Duration pause) {
 }
 
 Task<void> Clients::write(Duration pause) {
-  kube::Client& api = connect(std::string(virtual_ip), balancer_port);
+  Session session;
   for (int number = 0; co_await async::sleep_for(machine_.clock(), pause); ++number) {
+    kube::Client* api = at_virtual_ip(&session);
     json::Value patch = json::Object();
     json::set(patch, {"metadata", "annotations", "write"}, json::Value(std::to_string(number)));
     kube::ApiResult<json::Value> answer;
     if (is_full_) {
-      answer = co_await api.get(kube::resources::namespaces, "", "default");
+      answer = co_await api->get(kube::resources::namespaces, "", "default");
     } else {
-      answer = co_await api.patch(kube::resources::namespaces, "", "default",
-                                  kube::PatchType::merge, std::move(patch));
+      answer = co_await api->patch(kube::resources::namespaces, "", "default",
+                                   kube::PatchType::merge, std::move(patch));
       has_written_ = has_written_ || answer.has_value();
     }
     if (answer) {
@@ -86,14 +95,12 @@ Task<void> Clients::write(Duration pause) {
   }
 }
 
-void Clients::start_reads(std::size_t board) {
-  if (!read_boards_.insert(board).second) return;
-  scope_.spawn(read(&connect(Cluster::ip_of(board), api_port)));
+void Clients::start_reads(std::size_t board, Duration interval) {
+  scope_.spawn(read(&connect(Cluster::ip_of(board), api_port), interval));
 }
 
-Task<void> Clients::read(kube::Client* api) {
-  while (co_await async::sleep_for(machine_.clock(), cluster_.election_timeout() / 20))
-    scope_.spawn(read_once(api));
+Task<void> Clients::read(kube::Client* api, Duration interval) {
+  while (co_await async::sleep_for(machine_.clock(), interval)) scope_.spawn(read_once(api));
 }
 
 Task<void> Clients::read_once(kube::Client* api) {
@@ -105,9 +112,10 @@ bool Clients::fill_etcd(Duration timeout) {
 }
 
 Task<void> Clients::fill() {
-  kube::Client& api = connect(std::string(virtual_ip), balancer_port);
+  Session session;
   while (!is_full_) {
-    const auto created = co_await api.create(
+    kube::Client* api = at_virtual_ip(&session);
+    const auto created = co_await api->create(
         kube::resources::config_maps, "default",
         config_map(ballast_name(ballast_count_++), std::string(ballast_bytes, 'x')));
     is_full_ = !created && created.error().message.contains("space exceeded");
@@ -119,10 +127,11 @@ bool Clients::make_room(Duration timeout) {
 }
 
 Task<void> Clients::remove_ballast() {
-  kube::Client& api = connect(std::string(virtual_ip), balancer_port);
+  Session session;
   while (ballast_count_ > 0) {
-    const auto removed = co_await api.remove(kube::resources::config_maps, "default",
-                                             ballast_name(ballast_count_ - 1));
+    kube::Client* api = at_virtual_ip(&session);
+    const auto removed = co_await api->remove(kube::resources::config_maps, "default",
+                                              ballast_name(ballast_count_ - 1));
     if (removed || removed.error().is_not_found()) {
       --ballast_count_;
     } else if (!co_await async::sleep_for(machine_.clock(), retry_pause)) {

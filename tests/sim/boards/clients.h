@@ -21,8 +21,8 @@ class Clients {
   /// Keeps writing through the virtual IP, one request at a time. While etcd is full, a read
   /// stands in for each write.
   void start_writes(Duration pause);
-  /// Keeps reading from that board's own API server, several times in each heartbeat interval.
-  void start_reads(std::size_t board);
+  /// Keeps reading from that board's own API server, without waiting for the answers.
+  void start_reads(std::size_t board, Duration interval);
   /// Creates ConfigMaps until etcd refuses one. False if that does not happen in time.
   bool fill_etcd(Duration timeout);
   /// The disks are full, so that writes are refused until make_room().
@@ -35,10 +35,16 @@ class Clients {
   bool has_written() const { return has_written_; }
 
  private:
+  struct Session {
+    std::string holder;
+    kube::Client* api = nullptr;
+  };
+
   kube::Client& connect(std::string ip, std::uint16_t port);
+  kube::Client* at_virtual_ip(Session* session);
   bool wait_for(Task<void> task, Duration timeout);
   Task<void> write(Duration pause);
-  Task<void> read(kube::Client* api);
+  Task<void> read(kube::Client* api, Duration interval);
   Task<void> read_once(kube::Client* api);
   Task<void> fill();
   Task<void> remove_ballast();
@@ -49,7 +55,6 @@ class Clients {
   std::shared_ptr<const tls::Context> tls_;
   std::list<http::NetworkTransport> transports_;
   std::list<kube::Client> clients_;
-  std::set<std::size_t> read_boards_;
   Scope scope_;
   int ballast_count_ = 0;
   bool is_full_ = false;

@@ -247,7 +247,8 @@ bool Cluster::reports_quorum(std::size_t board) const {
 void Cluster::on_log_line(std::string_view line) {
   constexpr std::string_view prefix = "board-";
   if (!line.starts_with(prefix)) return;
-  Process* process = boards_.at(static_cast<std::size_t>(line[prefix.size()] - '1'))->process.get();
+  const auto board = static_cast<std::size_t>(line[prefix.size()] - '1');
+  Process* process = boards_.at(board)->process.get();
   Duty duty = line.contains("kube-scheduler") ? Duty::scheduler : Duty::controller_manager;
   if (line.contains("became leader")) {
     process->leases.insert(duty);
@@ -260,7 +261,7 @@ void Cluster::on_log_line(std::string_view line) {
   } else {
     return;
   }
-  changes_.push_back({simulation_.now(), duty, std::string(line)});
+  changes_.push_back({simulation_.now(), board, duty, std::string(line)});
 }
 
 }  // namespace tripod::node::sim

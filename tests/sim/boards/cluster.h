@@ -39,6 +39,7 @@ class Cluster {
  public:
   struct Change {
     MonotonicTime when;
+    std::size_t board = 0;
     Duty duty = Duty::etcd_leader;
     std::string what;
   };

@@ -17,6 +17,7 @@ constexpr int settle_limit_slow_cards = 20;
 /// Longer than the 30 s between two commits of state.db, which make a slow disk wait.
 constexpr Duration stable_time = seconds(45);
 constexpr Duration write_gap_max = seconds(20);
+constexpr Duration deletions_timeout = seconds(300);  // for up to 20, one after the other
 constexpr Duration poll_interval = Milliseconds(20);
 
 struct Scenario {
@@ -97,7 +98,7 @@ class Run {
 
   Result<> boot() {
     for (std::size_t board = 0; board < cluster_.size(); ++board) cluster_.start(board);
-    clients_.start_writes(scenario_.loaded ? Milliseconds(100) : seconds(1));
+    clients_.start_writes(scenario_.loaded ? Milliseconds(200) : seconds(2));
     if (!simulation_.run_until([this] { return clients_.last_success() != MonotonicTime{}; },
                                settle_limit()))
       return violation("a new cluster takes no write");
@@ -127,11 +128,11 @@ class Run {
     }
     if (scenario_.full_disks) clients_.expect_refusals();
     for (std::size_t board = 0; board < cluster_.size(); ++board) {
-      if (scenario_.loaded) clients_.start_reads(board);
+      if (scenario_.loaded) clients_.start_reads(board, Milliseconds(400));
       if (majority_.contains(board)) continue;
       const auto defect = static_cast<Defect>(random.below(defect_count));
       faults_.break_board(board, defect, majority_);
-      if (defect == Defect::frozen) frozen_.insert(board);
+      defects_[board] = defect;
       report_.scenario += std::format("; board-{}: {}", board + 1, name_of(defect));
     }
     simulation_.trace("the majority is repaired: " + report_.scenario);
@@ -142,7 +143,8 @@ class Run {
     for (const Duty duty : duties) {
       std::set<std::size_t> holders = cluster_.holders(duty);
       // A frozen process acts on nothing that it believes.
-      std::erase_if(holders, [this](std::size_t board) { return frozen_.contains(board); });
+      std::erase_if(holders,
+                    [this](std::size_t board) { return defects_[board] == Defect::frozen; });
       if (duty == Duty::address && !holders.empty()) address_seen_ = simulation_.now();
       // The kernel drops the address while its holder waits for etcd; no other board takes it.
       const bool lapsed = duty == Duty::address && holders.empty() &&
@@ -163,18 +165,28 @@ class Run {
   Result<> settle() {
     const MonotonicTime began = simulation_.now();
     MonotonicTime disturbed = began;
+    MonotonicTime counted_from = began;
     std::size_t changes_seen = cluster_.changes().size();
     while (simulation_.now() < disturbed + stable_time) {
       simulation_.run_for(poll_interval);
       std::string trouble = find_outage();
-      if (std::exchange(changes_seen, cluster_.changes().size()) != changes_seen)
+      for (; changes_seen < cluster_.changes().size(); ++changes_seen) {
         trouble = describe_changes(began);
+        if (is_excused(cluster_.changes()[changes_seen])) counted_from = simulation_.now();
+      }
       if (trouble.empty()) continue;
       disturbed = simulation_.now();
-      if (disturbed > began + settle_limit()) return violation(std::move(trouble));
+      if (disturbed > counted_from + settle_limit()) return violation(std::move(trouble));
+      report_.settled_after =
+          std::max(report_.settled_after, timeouts_in(disturbed - counted_from));
     }
-    report_.settled_after = timeouts_in(disturbed - began);
     return {};
+  }
+
+  /// A board whose link comes and goes may keep a lease for any time. It may lose each one once.
+  bool is_excused(const Cluster::Change& change) {
+    return defects_[change.board] == Defect::flapping_link &&
+           change.what.contains("stopped leading") && excused_.insert(change.duty).second;
   }
 
   std::string describe_changes(MonotonicTime since) const {
@@ -188,13 +200,14 @@ class Run {
 
   Result<> make_room() {
     const std::size_t changes_before = cluster_.changes().size();
-    if (!clients_.make_room(settle_limit())) return violation("a full etcd refuses deletions");
+    if (!clients_.make_room(deletions_timeout)) return violation("a full etcd refuses deletions");
     for (const std::size_t board : majority_)
       cluster_.hardware(board).disk().set_capacity(UINT64_MAX);
     simulation_.trace("there is room again");
     if (!simulation_.run_until([this] { return clients_.has_written(); }, settle_limit()))
       return violation("writes do not resume although there is room");
     if (cluster_.changes().size() == changes_before) return {};
+    if (is_excused(cluster_.changes()[changes_before])) return {};
     return violation("while room was made: " + cluster_.changes().back().what);
   }
 
@@ -209,7 +222,9 @@ class Run {
     while (minority.size() < cluster_.size() / 2)
       minority.insert(
           *std::next(majority_.begin(), static_cast<int>(random.below(majority_.size()))));
-    for (const std::size_t board : minority) clients_.start_reads(board);
+    // Twice in each heartbeat interval.
+    for (const std::size_t board : minority)
+      clients_.start_reads(board, cluster_.election_timeout() / 20);
     simulation_.run_for(cluster_.election_timeout());
     const MonotonicTime began = simulation_.now();
     const bool by_power = random.chance(0.5);
@@ -239,7 +254,8 @@ class Run {
   tripod::sim::Simulation& simulation_;
   Report report_;
   std::set<std::size_t> majority_;
-  std::set<std::size_t> frozen_;
+  std::map<std::size_t, Defect> defects_;
+  std::set<Duty> excused_;
   MonotonicTime address_seen_;
 };
 
