@@ -101,6 +101,6 @@ def test_an_old_member_applies_the_writes_that_pass_the_alarm(t):
     assert "NOSPACE" in boards.etcdctl("alarm", "list").out
     for name in names:
         assert boards.request("DELETE", f"{SECRETS}/{name}") in (200, 404)
-    t.eventually("writes resume", lambda: boards.request("POST", SECRETS, {"metadata": {"name": "small"}}) == 201, 4 * TIMEOUT)
+    t.eventually("writes resume", lambda: boards.request("POST", SECRETS, {"metadata": {"name": "small"}}) == 201, TIMEOUT)
     boards.members_agree()
     assert not boards.witness.conflicts()

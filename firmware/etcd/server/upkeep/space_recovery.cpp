@@ -54,13 +54,13 @@ Task<void> SpaceRecovery::recover_quota() {
   }
 }
 
-/// Once for each alarm, and again after deletions. It keeps the history of the last round.
+/// Once for each alarm, and again after deletions. It keeps the history of the last round. Every
+/// member does it, because the leader may be of a release that does not.
 Task<void> SpaceRecovery::compact(Episode* episode) {
   const KeySpace& space = ground_.store->space();
   const Revision revision = std::exchange(episode->revision, space.revision());
   const std::uint64_t deletes = std::exchange(episode->deletes, space.counts().deletes);
-  if (episode->rounds < idle_rounds || !consensus_.leads()) co_return;
-  if (episode->compacted_deletes == deletes) co_return;
+  if (episode->rounds < idle_rounds || episode->compacted_deletes == deletes) co_return;
   const CommandReply reply = co_await consensus_.propose(CompactionRequest{.revision = revision});
   if (reply || outcome::compacted.is(reply.error())) episode->compacted_deletes = deletes;
 }

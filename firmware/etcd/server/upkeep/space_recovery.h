@@ -1,7 +1,7 @@
 #pragma once
-// Lets writes resume without etcdctl after NOSPACE, if Options::recovers_space asks for it. The
-// leader compacts the history, each member defragments its state.db, and a member that has room
-// again disarms the alarm. A member whose disk is full asks whether the others' disks are, too.
+// Lets writes resume without etcdctl after NOSPACE, if Options::recovers_space asks for it. Each
+// member compacts the history, defragments its state.db, and disarms the alarm once it has room
+// again. A member whose disk is full asks whether the others' disks are, too.
 //
 // Lives on the loop thread.
 
