@@ -13,8 +13,9 @@ std::int64_t transitions_of(const Record& record) {
 }  // namespace
 
 std::chrono::seconds trusted_duration(const Candidate& candidate, const Record& record) {
+  const bool is_usual = record.lease_duration_seconds <= usual_duration_max.count();
   const std::int64_t longest =
-      std::max(candidate.lease_duration * trusted_leases, trusted_duration_min).count();
+      (is_usual ? usual_duration_max : candidate.lease_duration * trusted_leases).count();
   return std::chrono::seconds(std::clamp<std::int64_t>(record.lease_duration_seconds, 0, longest));
 }
 

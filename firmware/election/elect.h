@@ -5,9 +5,9 @@
 //
 // Other boards' clocks are not trusted: a lease runs from the moment we saw its last change, by our
 // monotonic clock. Nor are durations that no candidate would set: whoever can write the record
-// could keep everybody out for years. A record counts for as long as it says, but at most for
-// `trusted_leases` times our own lease_duration, or 30 s. The factor leaves room for boards that get a new
-// configuration one after the other.
+// could keep everybody out for years. A record counts for as long as it says; one that says more
+// than 30 s counts at most for `trusted_leases` times our own lease_duration. The factor leaves
+// room for boards that get a new configuration one after the other.
 
 #include <optional>
 #include <string>
@@ -53,7 +53,7 @@ struct Action {
 
 inline constexpr int trusted_leases = 4;
 /// What a holder with the default settings may extend its lease to.
-inline constexpr std::chrono::seconds trusted_duration_min{30};
+inline constexpr std::chrono::seconds usual_duration_max{30};
 
 /// How long that record keeps others out after its last change.
 std::chrono::seconds trusted_duration(const Candidate& candidate, const Record& record);

@@ -14,8 +14,9 @@
 // A holder that could not renew in time lets the standbys go first.
 //
 // Work is stopped renew_deadline after the last renewal began, lease_duration - renew_deadline
-// before anyone else may lead. A slow holder extends both alike (Config::extension_max). Whoever writes asks may_write() in the same turn, so that a process
-// that slept through its lease writes nothing. Loop thread only.
+// before anyone else may lead. A slow holder extends both alike (Config::extension_max). Whoever
+// writes asks may_write() in the same turn, so that a process that slept through its lease writes
+// nothing. Loop thread only.
 
 #include <memory>
 

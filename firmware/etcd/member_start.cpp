@@ -209,14 +209,17 @@ Result<> Member::Implementation::open(PeerTls tls) {
                                   consensus.replica(), ground.metrics);
   if (!keeper) return wrap("etcd state", keeper.error());
   housekeeper = std::move(*keeper);
-  transport =
-      std::make_unique<peer::Transport>(ground.world,
-                                        peer::Transport::Setup{.cluster = ground.origin.cluster,
-                                                               .self = ground.self(),
-                                                               .peers = {},
-                                                               .tls = std::move(tls),
-                                                               .history = &history},
-                                        *this, ground.metrics);
+  transport = std::make_unique<peer::Transport>(
+      ground.world,
+      peer::Transport::Setup{
+          .cluster = ground.origin.cluster,
+          .self = ground.self(),
+          .peers = {},
+          .tls = std::move(tls),
+          .history = &history,
+          .silence_timeout = std::max<Duration>(peer::Transport::silence_max,
+                                                5 * ground.options.election_timeout)},
+      *this, ground.metrics);
   consensus.connect(*transport);
   history.connect(*transport);
   parts = std::make_unique<MemberParts>(ground, consensus, *housekeeper, *transport, history);

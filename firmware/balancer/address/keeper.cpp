@@ -14,6 +14,7 @@ constexpr Duration ask_again_pause = Milliseconds(50);
 constexpr Duration drain_patience = Milliseconds(400);
 constexpr Duration farewell_pause = Milliseconds(100);  // for the successor to be there
 constexpr Duration stop_patience = std::chrono::seconds(2);
+constexpr int pause_per_extension = 6;
 constexpr int announcements = 5;  // one a look
 
 }  // namespace
@@ -181,6 +182,19 @@ Task<void> Keeper::withdraw(Duration patience) {
   logger_.info("this board has given the address up");
 }
 
+/// A slow board's process may wait for the disk or the processor for seconds. If its kernel still
+/// accepts connections when the silence begins, the holder gets more time.
+Task<bool> Keeper::is_paused(os::Address server, bool was_silent) {
+  const Duration extension = options_.times.extension;
+  if (extension == Duration{}) co_return false;
+  if (!was_silent) {
+    const auto connected =
+        co_await async::with_timeout(clock_, answer_timeout_, means_.connect(std::move(server)));
+    paused_until_ = clock_.now() + (connected ? pause_per_extension * extension : Duration{});
+  }
+  co_return clock_.now() < paused_until_;
+}
+
 /// The record says nothing of a holder that died.
 Task<void> Keeper::watch_over_holder() {
   Duration pause = ask_interval;
@@ -196,6 +210,9 @@ Task<void> Keeper::watch_over_holder() {
     Result<> answered = fail(ErrorCode::timeout, "has no server");
     if (auto server = os::parse_address(holder.server)) {
       answered = co_await async::with_timeout(clock_, answer_timeout_, means_.ask(*server));
+      silent = !answered && answered.error() == ErrorCode::timeout &&
+               co_await is_paused(*server, was_silent);
+      if (silent) continue;
     }
     if (contest_.record().holder != holder) continue;
     contest_.heard(answered.has_value(), clock_.now());

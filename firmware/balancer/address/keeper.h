@@ -52,6 +52,8 @@ class Keeper {
     std::function<bool()> is_well;
     std::function<Task<Result<>>(os::Address)> ask;      // an API server
     std::function<bool()> leads = [] { return false; };  // whether this board leads the store
+    /// Succeeds if the kernel there accepts a connection. Needed only with Times::extension.
+    std::function<Task<Result<>>(os::Address)> connect = {};
     /// As Contest::allow_extension(); asked after each look.
     std::function<bool()> allows_extension = [] { return false; };
   };
@@ -73,6 +75,7 @@ class Keeper {
  private:
   Task<void> run();
   Task<void> watch_over_holder();
+  Task<bool> is_paused(os::Address server, bool was_silent);
   Task<bool> look();
   Task<bool> move();
   Task<bool> write(Record record);
@@ -94,11 +97,12 @@ class Keeper {
   async::Signal moved_;  // run() has looked at the record, and has done what that asked for
   async::Oneshot<void> left_;
   bool answers_ = false;
-  MonotonicTime lapses_at_{};  // when the kernel takes the address away, if nothing prolongs it
-  int announcements_ = 0;      // still to be made
-  std::string trouble_;        // as last logged
-  Duration answer_timeout_;    // of the store, and of the holder
-  Duration look_timeout_;      // longer after looks that failed
+  MonotonicTime lapses_at_{};     // when the kernel takes the address away, if nothing prolongs it
+  int announcements_ = 0;         // still to be made
+  std::string trouble_;           // as last logged
+  Duration answer_timeout_;       // of the store, and of the holder
+  Duration look_timeout_;         // longer after looks that failed
+  MonotonicTime paused_until_{};  // how long a silent holder counts as paused
   Scope scope_;
 };
 

@@ -26,9 +26,9 @@ std::string_view ready_status(const json::Value& node);
 /// says so already.
 std::optional<json::Value> status_of_silent_node(const json::Value& node, WallTime now);
 
-/// The taints the node should have for its conditions, a fence and spec.unschedulable; others stay. `evict`:
-/// NoExecute taints may be added; those that no longer apply are removed in any case. Nothing if
-/// they are right already.
+/// The taints the node should have for its conditions, a fence and spec.unschedulable; others stay.
+/// `evict`: NoExecute taints may be added; those that no longer apply are removed in any case.
+/// Nothing if they are right already.
 std::optional<json::Value> with_taints(const json::Value& node, bool evict, WallTime now);
 
 /// How long the pod may stay on a node with these NoExecute taints: nothing: for ever; zero: not at

@@ -36,6 +36,20 @@ std::uint64_t id_of(BytesView frame) {
   return id;
 }
 
+/// A peer is silent only if two checks in a row find no news: before the first one, this process
+/// may have stood still and not have read yet what came.
+class SilenceCheck {
+ public:
+  bool is_over(MonotonicTime heard_at, MonotonicTime limit) {
+    rounds_ = std::exchange(heard_at_, heard_at) == heard_at ? rounds_ + 1 : 0;
+    return rounds_ >= 2 && heard_at < limit;
+  }
+
+ private:
+  MonotonicTime heard_at_;
+  int rounds_ = 0;
+};
+
 /// What a member can read in Snappy; each release all that those before it could.
 enum class Unpacks : std::uint64_t { nothing = 0, messages = 1, entries = 2 };
 
@@ -470,10 +484,11 @@ Task<Result<>> Transport::converse(std::shared_ptr<Link> link, Outgoing* peer) {
 
 Task<void> Transport::watch_silence(std::shared_ptr<Link> link, Outgoing* peer) {
   std::uint64_t counted = 0;
+  SilenceCheck silence;
   while (co_await async::sleep_for(world_.clock, ping_interval)) {
     peer->sent_bytes->add(static_cast<double>(link->sent_bytes() - counted));
     counted = link->sent_bytes();
-    if (world_.clock.now() - peer->heard_at > silence_max) {
+    if (silence.is_over(peer->heard_at, world_.clock.now() - setup_.silence_timeout)) {
       link->close({ErrorCode::timeout, "the peer is silent"});
       break;
     }
@@ -520,12 +535,14 @@ Task<void> Transport::serve(std::unique_ptr<os::Stream> stream) {
   auto check = [](Transport* self, std::shared_ptr<Link> watched,
                   Incoming* incoming) -> Task<void> {
     std::uint64_t counted = 0;
+    SilenceCheck silence;
     while (co_await async::sleep_for(self->world_.clock, silence_max)) {
       if (incoming->received_bytes != nullptr) {
         incoming->received_bytes->add(static_cast<double>(watched->received_bytes() - counted));
         counted = watched->received_bytes();
       }
-      if (self->world_.clock.now() - incoming->heard_at > silence_max) {
+      if (silence.is_over(incoming->heard_at,
+                          self->world_.clock.now() - self->setup_.silence_timeout)) {
         watched->close({ErrorCode::timeout, "the peer is silent"});
       }
     }

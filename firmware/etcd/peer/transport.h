@@ -52,18 +52,19 @@ class Receiver {
 
 class Transport {
  public:
+  static constexpr Duration silence_max = std::chrono::seconds(5);  // with the default timing
   struct Setup {
     ClusterId cluster = 0;
     MemberId self = 0;
     std::vector<Peer> peers;  // without this member
     PeerTls tls;
-    HistoryCheck* history = nullptr;  // outlives the transport; null: nothing is checked
+    HistoryCheck* history = nullptr;         // outlives the transport; null: nothing is checked
+    Duration silence_timeout = silence_max;  // of a connection
   };
   static constexpr Duration connect_limit = std::chrono::seconds(3);
   static constexpr Duration backoff_min = Milliseconds(50);
   static constexpr Duration backoff_max = std::chrono::seconds(1);
   static constexpr Duration ping_interval = std::chrono::seconds(2);
-  static constexpr Duration silence_max = std::chrono::seconds(5);
   static constexpr Duration farewell = std::chrono::seconds(1);
   static constexpr std::size_t incoming_max = 128;
   static constexpr std::size_t calls_max = 4096;

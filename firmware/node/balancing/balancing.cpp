@@ -25,6 +25,11 @@ balancer::Options options_of(const Config& config) {
   return options;
 }
 
+Task<Result<>> connect(os::Network* network, os::Address server) {
+  CO_TRY(co_await async::connect(*network, std::move(server)));
+  co_return Result<>{};
+}
+
 }  // namespace
 
 Balancing::Balancing(const Config& config, Credentials::Context context, os::World world,
@@ -150,6 +155,8 @@ void Balancing::keep(const Sharing& sharing, std::vector<std::string> addresses)
           .is_well = sharing.is_well,
           .ask = [this](os::Address server) { return ask(std::move(server)); },
           .leads = [member = sharing.member] { return member != nullptr && member->is_leader(); },
+          .connect =
+              [this](os::Address server) { return connect(&world_.network, std::move(server)); },
           .allows_extension =
               [this] { return lifetime_support_ && lifetime_support_->is_everywhere(); }},
       world_, metrics_);

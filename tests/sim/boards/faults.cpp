@@ -102,13 +102,20 @@ void Faults::slow_down_disk(std::size_t board) {
   cluster_.hardware(board).set_disk_latency(least, random().between(least, sync_max));
 }
 
-void Faults::start_pauses(std::size_t board, Duration run_max) {
+void Faults::start_pauses(std::size_t board) {
+  const Duration timeout = cluster_.election_timeout();
+  const Pauses busy{timeout / 25, timeout * 2 / 25, timeout / 50};
+  const Pauses occasional{{}, timeout * 3 / 10, random().between(timeout / 10, 2 * timeout)};
+  pause_repeatedly(board, random().chance(0.5) ? busy : occasional);
+}
+
+void Faults::pause_repeatedly(std::size_t board, Pauses pauses) {
   if (stopped_) return;
   cluster_.hardware(board).queue().set_paused(true);
-  after(random().between(Duration{}, cluster_.election_timeout() * 3 / 10), [this, board, run_max] {
+  after(random().between(pauses.length_min, pauses.length_max), [this, board, pauses] {
     cluster_.hardware(board).queue().set_paused(false);
-    after(random().between(Milliseconds(10), run_max),
-          [this, board, run_max] { start_pauses(board, run_max); });
+    after(random().between(Milliseconds(1), pauses.run_max),
+          [this, board, pauses] { pause_repeatedly(board, pauses); });
   });
 }
 

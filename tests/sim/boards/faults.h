@@ -38,15 +38,22 @@ class Faults {
   void fill_disk(std::size_t board);
   /// Each disk operation takes up to 2 s from now on.
   void slow_down_disk(std::size_t board);
-  /// The process stops again and again, each time for up to 0.3 election timeouts. Between two
-  /// pauses it runs for up to `run_max`.
-  void start_pauses(std::size_t board, Duration run_max);
+  /// The process stops again and again: now and then for up to 0.3 election timeouts, or, as on a
+  /// busy processor, after every few milliseconds for 0.04 to 0.08.
+  void start_pauses(std::size_t board);
   /// Ends pauses, flapping and crash loops.
   void stop_recurring() { stopped_ = true; }
 
  private:
+  struct Pauses {
+    Duration length_min;
+    Duration length_max;
+    Duration run_max;  // between two of them
+  };
+
   tripod::sim::Random& random() { return cluster_.simulation().random(); }
   void after(Duration delay, os::Callback callback);
+  void pause_repeatedly(std::size_t board, Pauses pauses);
   void flap(std::size_t board, bool isolated);
   void crash_repeatedly(std::size_t board);
 

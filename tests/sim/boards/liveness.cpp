@@ -18,6 +18,8 @@ constexpr int settle_limit_slow_cards = 20;
 constexpr Duration stable_time = seconds(45);
 constexpr Duration write_gap_max = seconds(20);
 constexpr Duration deletions_timeout = seconds(300);  // for up to 20, one after the other
+/// A broken board may win an election, and the holder of the address may hand over.
+constexpr int leaders_max = 4;
 constexpr Duration poll_interval = Milliseconds(20);
 
 struct Scenario {
@@ -79,6 +81,7 @@ class Run {
     repair_majority();
     TRY(settle());
     if (is_full()) TRY(make_room());
+    if (scenario_.settings.slow_card_timing && !scenario_.pauses) TRY(pause_holder());
     TRY(lose_quorum());
     if (cluster_.segment().conflicts() > 0) return violation("two boards had the address");
     return {};
@@ -119,11 +122,10 @@ class Run {
   void repair_majority() {
     tripod::sim::Random& random = simulation_.random();
     while (2 * majority_.size() <= cluster_.size()) majority_.insert(random.below(cluster_.size()));
-    const Duration run_max = random.between(Milliseconds(100), 2 * cluster_.election_timeout());
     for (const std::size_t board : majority_) {
       faults_.repair(board);
       if (scenario_.slow_disks) faults_.slow_down_disk(board);
-      if (scenario_.pauses) faults_.start_pauses(board, run_max);
+      if (scenario_.pauses) faults_.start_pauses(board);
       if (scenario_.full_disks) faults_.fill_disk(board);
     }
     if (scenario_.full_disks) clients_.expect_refusals();
@@ -174,6 +176,8 @@ class Run {
         trouble = describe_changes(began);
         if (is_excused(cluster_.changes()[changes_seen])) counted_from = simulation_.now();
       }
+      if (const auto leaders = count_changes(Duty::etcd_leader, began); leaders > leaders_max)
+        return violation(std::format("etcd has had {} leaders since the repair", leaders));
       if (trouble.empty()) continue;
       disturbed = simulation_.now();
       if (disturbed > counted_from + settle_limit()) return violation(std::move(trouble));
@@ -189,13 +193,16 @@ class Run {
            change.what.contains("stopped leading") && excused_.insert(change.duty).second;
   }
 
+  std::ptrdiff_t count_changes(Duty duty, MonotonicTime since) const {
+    return std::ranges::count_if(cluster_.changes(), [&](const Cluster::Change& each) {
+      return each.duty == duty && each.when > since;
+    });
+  }
+
   std::string describe_changes(MonotonicTime since) const {
     const Cluster::Change& last = cluster_.changes().back();
-    const auto count = std::ranges::count_if(cluster_.changes(), [&](const Cluster::Change& each) {
-      return each.duty == last.duty && each.when > since;
-    });
-    return std::format("the {} keeps changing: {} times, last: {}", name_of(last.duty), count,
-                       last.what);
+    return std::format("the {} keeps changing: {} times, last: {}", name_of(last.duty),
+                       count_changes(last.duty, since), last.what);
   }
 
   Result<> make_room() {
@@ -209,6 +216,20 @@ class Run {
     if (cluster_.changes().size() == changes_before) return {};
     if (is_excused(cluster_.changes()[changes_before])) return {};
     return violation("while room was made: " + cluster_.changes().back().what);
+  }
+
+  /// The holder's process stands still once, as when it waits for a busy card.
+  Result<> pause_holder() {
+    const MonotonicTime began = simulation_.now();
+    for (const std::size_t holder : cluster_.holders(Duty::address)) {
+      if (!majority_.contains(holder)) continue;
+      cluster_.hardware(holder).queue().set_paused(true);
+      simulation_.run_for(3 * cluster_.election_timeout());
+      cluster_.hardware(holder).queue().set_paused(false);
+    }
+    simulation_.run_for(4 * cluster_.election_timeout());
+    if (count_changes(Duty::address, began) == 0) return {};
+    return violation("a pause of the holder moves the address");
   }
 
   /// Leaves a minority connected that includes the leader in most seeds, and reads from it.
