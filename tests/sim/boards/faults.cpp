@@ -8,6 +8,7 @@ namespace {
 using std::chrono::seconds;
 
 constexpr Duration sync_max = seconds(2);
+constexpr Duration run_min = std::chrono::microseconds(100);  // less than any packet takes
 /// Less than etcd's reserve, so that the member calls its disk full.
 constexpr std::uint64_t free_bytes_when_full = std::uint64_t{40} << 20U;
 
@@ -104,7 +105,8 @@ void Faults::slow_down_disk(std::size_t board) {
 
 void Faults::start_pauses(std::size_t board) {
   const Duration timeout = cluster_.election_timeout();
-  const Pauses busy{timeout / 25, timeout * 2 / 25, timeout / 50};
+  const Duration turn_max = timeout > seconds(1) ? Milliseconds(400) : Milliseconds(30);
+  const Pauses busy{turn_max / 2, turn_max, run_min};
   const Pauses occasional{{}, timeout * 3 / 10, random().between(timeout / 10, 2 * timeout)};
   pause_repeatedly(board, random().chance(0.5) ? busy : occasional);
 }
@@ -114,7 +116,7 @@ void Faults::pause_repeatedly(std::size_t board, Pauses pauses) {
   cluster_.hardware(board).queue().set_paused(true);
   after(random().between(pauses.length_min, pauses.length_max), [this, board, pauses] {
     cluster_.hardware(board).queue().set_paused(false);
-    after(random().between(Milliseconds(1), pauses.run_max),
+    after(random().between(run_min, pauses.run_max),
           [this, board, pauses] { pause_repeatedly(board, pauses); });
   });
 }

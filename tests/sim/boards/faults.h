@@ -38,8 +38,8 @@ class Faults {
   void fill_disk(std::size_t board);
   /// Each disk operation takes up to 2 s from now on.
   void slow_down_disk(std::size_t board);
-  /// The process stops again and again: now and then for up to 0.3 election timeouts, or, as on a
-  /// busy processor, after every few milliseconds for 0.04 to 0.08.
+  /// The process stops now and then for up to 0.3 election timeouts. Or its processor is busy, and
+  /// each turn of its loop takes up to 400 ms with the timing for slow cards, else up to 30 ms.
   void start_pauses(std::size_t board);
   /// Ends pauses, flapping and crash loops.
   void stop_recurring() { stopped_ = true; }
