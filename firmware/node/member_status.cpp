@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/etcd/server/upkeep/space_recovery.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
 
@@ -15,11 +16,13 @@ json::Value alarm_details(const etcd::Member& member) {
   if (!status || member.alarms().empty()) return nullptr;
   // A full disk shows as one NOSPACE of this member, whatever the quota says.
   const std::size_t of_disk = member.no_space() ? 1 : 0;
-  return json::Object{{"corrupt", !member.alarms(etcd::AlarmType::corrupt).empty()},
-                      {"overQuota", member.alarms(etcd::AlarmType::no_space).size() > of_disk},
-                      {"diskFull", member.no_space()},
-                      {"sizeBytes", status->db_size},
-                      {"quotaBytes", status->db_size_quota}};
+  return json::Object{
+      {"corrupt", !member.alarms(etcd::AlarmType::corrupt).empty()},
+      {"overQuota", member.alarms(etcd::AlarmType::no_space).size() > of_disk},
+      {"diskFull", member.no_space()},
+      {"sizeBytes", status->db_size},
+      {"resumeBytes", etcd::size_to_resume(status->db_size_quota, member.options())},
+      {"quotaBytes", status->db_size_quota}};
 }
 
 }  // namespace

@@ -149,12 +149,15 @@ Move Contest::next_of_claimant(MonotonicTime now) const {
   return {Move::Kind::take_over, own_record(), ripe};
 }
 
-bool Contest::wants(MonotonicTime now) const {
+bool Contest::takes_back(MonotonicTime now) const {
   const bool holder_is_preferred = record_.preferred && record_.claimant.nobody();
-  const bool settled = preferred_ && !holder_is_preferred &&
-                       now >= std::max(*well_since_, held_since_) + times_.settling;
+  return preferred_ && !holder_is_preferred && misses_ < patience_ &&
+         now >= std::max(*well_since_, held_since_) + times_.settling;
+}
+
+bool Contest::wants(MonotonicTime now) const {
   const bool invited = record_.leaving && (!leads_ || now >= since_ + times_.courtesy);
-  return misses_ >= patience_ || ((invited || settled) && !late_since_);
+  return misses_ >= patience_ || ((invited || takes_back(now)) && !late_since_);
 }
 
 Move Contest::next(MonotonicTime now) const {
@@ -186,7 +189,8 @@ Move Contest::next(MonotonicTime now) const {
   const bool others_turn = !record_.claimant.nobody() && now < since_ + 2 * claim_time();
   if (others_turn || !wants(now)) return {};
   changed.claimant = self_;
-  changed.preferred = preferred_;
+  // A holder yields to this. Silence is no reason for that: the fault may be this board's link.
+  changed.preferred = takes_back(now);
   return {Move::Kind::write, std::move(changed)};
 }
 

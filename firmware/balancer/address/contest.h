@@ -114,6 +114,7 @@ class Contest {
  private:
   Move next_of_holder(MonotonicTime now) const;
   Move next_of_claimant(MonotonicTime now) const;
+  bool takes_back(MonotonicTime now) const;
   bool wants(MonotonicTime now) const;
   std::chrono::seconds wanted_extension() const;
   Times holder_times() const;

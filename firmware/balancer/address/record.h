@@ -37,8 +37,8 @@ struct Record {
   Candidate holder;
   bool leaving = false;  // the holder stops or is too slow, and wants a successor
   Candidate claimant;    // wants to be the next one
-  /// The claimant is the designated board. Without a claimant: the holder is, and has refused
-  /// another one.
+  /// The designated board claims the address back. Without a claimant: the holder is a designated
+  /// board, and has refused another one.
   bool preferred = false;
   /// The holder's kernel may keep the address so much longer after each renewal than usual.
   std::chrono::seconds extension{0};

@@ -91,13 +91,18 @@ class Diagnosis {
       add(true, "cluster", "etcd has raised an alarm", "etcdctl alarm list");
     if (details == nullptr || !json::get_bool(*details, "overQuota")) return;
     const std::int64_t quota = json::get_int(*details, "quotaBytes").value_or(0);
+    const std::int64_t size = json::get_int(*details, "sizeBytes").value_or(0);
+    const std::int64_t excess = size - json::get_int(*details, "resumeBytes").value_or(0);
+    if (quota < 0 || excess < 0) {
+      return add(true, "cluster", "etcd has room again, but its alarm NOSPACE still refuses writes",
+                 "wait half a minute; the boards disarm it");
+    }
     add(true, "cluster",
         std::format("etcd has raised the alarm NOSPACE at {} of {}, so writes are refused",
-                    human_size(json::get_int(*details, "sizeBytes").value_or(0)),
-                    human_size(quota)),
-        std::format("delete objects, or: tripod config set etcd.quota-backend-bytes={}; writes "
-                    "resume by themselves within a minute",
-                    2 * quota));
+                    human_size(size), human_size(quota)),
+        std::format("delete at least {} of objects and wait a minute, or: tripod config set "
+                    "etcd.quota-backend-bytes={}",
+                    human_size(excess), 2 * std::max(quota, size)));
   }
 
   void check_server(const Board& board) {
@@ -276,6 +281,13 @@ Command status(Context* context) {
                        {"subject", "kubeconfig"},
                        {"message", "its server does not answer: " + reached.error().message},
                        {"fix", "after a failover, wait a moment; else: tripod logs BOARD"}});
+      // A board notices the loss of the quorum only after an election timeout.
+      Result<Cluster> later = cluster;
+      if (!cluster.all()) later = co_await find_cluster(context);
+      if (later && !later->has_quorum()) {
+        output.json = status_report(*context, *later);
+        more.clear();
+      }
     }
     std::ranges::copy(more, std::back_inserter(json::ensure_array(output.json, {"problems"})));
   }

@@ -241,7 +241,7 @@ std::set<std::size_t> Cluster::holders(Duty duty) const {
 
 bool Cluster::reports_quorum(std::size_t board) const {
   const boards::Heartbeat health = boards_.at(board)->process->node->health();
-  return health.health != boards::Health::starting && !health.text.contains("no leader");
+  return health.health == boards::Health::ready || health.health == boards::Health::sick;
 }
 
 void Cluster::on_log_line(std::string_view line) {

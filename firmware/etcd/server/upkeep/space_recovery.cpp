@@ -15,6 +15,12 @@ constexpr std::string_view yes = "1";
 
 }  // namespace
 
+/// With less than the largest request or 2 % free, the alarm would be back at once.
+std::int64_t size_to_resume(std::int64_t quota, const Options& options) {
+  const auto request = static_cast<std::int64_t>(options.max_request_bytes);
+  return quota - std::min(std::max(request, quota / 50), quota / 3);
+}
+
 SpaceRecovery::SpaceRecovery(Ground& ground, Consensus& consensus, const Housekeeper& housekeeper,
                              Upkeep& upkeep, Alarms& alarms)
     : ground_(ground),
@@ -75,12 +81,9 @@ Task<void> SpaceRecovery::disarm() {
                    LogField("size-bytes", ground_.store->db().size_bytes()));
 }
 
-/// With less than the largest request or 2 % free, the alarm would be back at once.
 bool SpaceRecovery::has_room() const {
   const std::int64_t quota = alarms_.quota_bytes();
-  const auto request = static_cast<std::int64_t>(ground_.options.max_request_bytes);
-  const std::int64_t needed = std::min(std::max(request, quota / 50), quota / 3);
-  return quota < 0 || ground_.store->db().smaller_than(quota - needed);
+  return quota < 0 || ground_.store->db().smaller_than(size_to_resume(quota, ground_.options));
 }
 
 /// A member stores the others' writes in any case. So if it refused only its own board's, it would

@@ -10,6 +10,9 @@
 
 namespace tripod::etcd {
 
+/// The alarm ends once state.db has fewer bytes than this.
+std::int64_t size_to_resume(std::int64_t quota, const Options& options);
+
 class SpaceRecovery {
  public:
   SpaceRecovery(Ground& ground, Consensus& consensus, const Housekeeper& housekeeper,

@@ -95,6 +95,15 @@ TEST_F(ContestTest, holder_whose_looks_stay_late_asks_for_a_successor) {
   EXPECT_EQ(next().kind, Kind::none) << "it is no better a successor";
 }
 
+TEST_F(ContestTest, designated_board_that_misses_the_holder_makes_an_ordinary_claim) {
+  contest = Contest(two, true, times);
+  contest.set_well(true, now);
+  see(1, {.holder = one});
+  contest.heard(false, now);
+  contest.heard(false, now);
+  EXPECT_EQ(next().record, (Record{.holder = one, .claimant = two}));
+}
+
 TEST_F(ContestTest, claimant_waits_by_the_extension_in_the_record) {
   see(1, {.holder = one, .claimant = two, .extension = 4s});
   const MonotonicTime claimed = now;
