@@ -51,6 +51,7 @@ void write_in_child(const char* path, std::string_view text) {
 }
 
 struct Prepared {
+  int parent;
   const char* program;
   char* const* arguments;
   int output;
@@ -66,6 +67,7 @@ struct Prepared {
   ::setsid();
   if (prepared.grouped) write_in_child("/sys/fs/cgroup/server/cgroup.procs", "0");
   end_with_parent();
+  if (::getppid() != prepared.parent) ::_exit(exit_not_started);  // it died before that
   if (!prepared.inherits_limits)
     write_in_child("/proc/self/oom_score_adj", prepared.killed_last ? "-999" : "900");
   if (prepared.address_space_bytes_max != 0) {
@@ -113,6 +115,7 @@ Result<Child> start_child(const ChildSpec& spec) {
   arguments.push_back(nullptr);
   const bool grouped = spec.memory_bytes_max != 0 && prepare_group(spec.memory_bytes_max);
   const Prepared prepared{
+      .parent = ::getpid(),
       .program = spec.program.c_str(),
       .arguments = arguments.data(),
       .output = output.writer.get(),
