@@ -19,9 +19,9 @@
 //    another candidate (Candidate::tenure), so that a late answer to an old write or look gives
 //    nothing back.
 //
-// 5. Slow boards extend these times. A holder uses only an extension that it has seen in the record,
-//    the record's does not shrink while the board stays the holder, and a claimant waits by it.
-//    Older releases do not, so the caller allows an extension only in a cluster without them.
+// 5. Slow boards extend these times. A holder uses only an extension that it has seen in the
+//    record, the record's does not shrink while the board stays the holder, and a claimant waits
+//    by it. Older releases do not, so the caller allows one only in a cluster without them.
 //
 // What this rests on, and what else is done about it: a kernel that is later than `lateness_max`
 // (an idle core may sleep past it), and a process that is frozen between its look at the clock and

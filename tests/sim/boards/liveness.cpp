@@ -229,6 +229,9 @@ class Run {
     }
     simulation_.run_for(4 * cluster_.election_timeout());
     if (count_changes(Duty::address, began) == 0) return {};
+    // The designated board takes it back if the one board that it reaches has become the leader.
+    if (defects_[0] == Defect::reaches_one_board && cluster_.holders(Duty::address).contains(0))
+      return {};
     return violation("a pause of the holder moves the address");
   }
 
