@@ -406,6 +406,9 @@ std::vector<Member::Neighbour> Member::neighbours() const {
   }
   return others;
 }
+bool Member::has_quota_alarm() const {
+  return implementation_->ground.store->alarms().active(AlarmType::no_space);
+}
 std::vector<AlarmMember> Member::alarms(AlarmType type) const {
   return implementation_->parts->alarms.list(type);
 }

@@ -160,6 +160,8 @@ class Member {
     bool is_learner = false;
   };
   std::vector<Neighbour> neighbours() const;
+  /// NOSPACE is raised in the cluster's state, and not only shown for this member's full disk.
+  bool has_quota_alarm() const;
   /// The cluster's alarms as this member knows them, and NOSPACE of its own while its disk is full.
   std::vector<AlarmMember> alarms(AlarmType type = AlarmType::none) const;
   /// How long there has been no leader; nullopt while there is one.

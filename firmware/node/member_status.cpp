@@ -14,11 +14,9 @@ namespace {
 json::Value alarm_details(const etcd::Member& member) {
   const auto status = member.status();
   if (!status || member.alarms().empty()) return nullptr;
-  // A full disk shows as one NOSPACE of this member, whatever the quota says.
-  const std::size_t of_disk = member.no_space() ? 1 : 0;
   return json::Object{
       {"corrupt", !member.alarms(etcd::AlarmType::corrupt).empty()},
-      {"overQuota", member.alarms(etcd::AlarmType::no_space).size() > of_disk},
+      {"overQuota", member.has_quota_alarm()},
       {"diskFull", member.no_space()},
       {"sizeBytes", status->db_size},
       {"resumeBytes", etcd::size_to_resume(status->db_size_quota, member.options())},

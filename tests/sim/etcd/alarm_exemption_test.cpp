@@ -111,9 +111,17 @@ TEST_F(FullEtcd, corrupt_is_passed_by_the_address_alone_and_never_disarmed) {
   EXPECT_EQ(members_with(AlarmType::corrupt), SimCluster::size);
 }
 
+TEST_F(FullEtcd, a_full_disk_does_not_hide_the_quota_alarm) {
+  start(true);
+  fill();
+  fill_disk(0);
+  EXPECT_TRUE(cluster_.member(0).has_quota_alarm());
+}
+
 TEST_F(FullEtcd, a_full_disk_stops_the_writes_of_its_board_only_if_most_disks_are_full) {
   start(true);
   fill_disk(0);
+  EXPECT_FALSE(cluster_.member(0).has_quota_alarm());
   EXPECT_TRUE(write(AlarmExemption::none));
   EXPECT_FALSE(write(AlarmExemption::none, Credentials::client("", nullptr)));
   fill_disk(1);

@@ -40,8 +40,16 @@ void SpaceRecovery::start() {
 
 Task<void> SpaceRecovery::recover_quota() {
   Episode episode;
+  bool has_disarmed = false;
   while (co_await async::sleep_for(ground_.world.clock, round_interval)) {
-    if (!ground_.store->alarms().active(AlarmType::no_space)) {
+    const bool is_active = ground_.store->alarms().active(AlarmType::no_space);
+    if (has_disarmed) {
+      ground_.log.info(is_active ? "this member has room again, but the alarm NOSPACE is still on"
+                                 : "there is room again, so the alarm NOSPACE is disarmed",
+                       LogField("size-bytes", ground_.store->db().size_bytes()));
+    }
+    has_disarmed = false;
+    if (!is_active) {
       episode = {};
       alarms_.set_has_room(false);
       continue;
@@ -55,6 +63,7 @@ Task<void> SpaceRecovery::recover_quota() {
     alarms_.set_has_room(episode.rounds_with_room >= rounds_with_room_min);
     if (episode.rounds_with_room < rounds_with_room_min) continue;
     co_await disarm();
+    has_disarmed = true;
     episode = {};  // a member with less room may raise it again at once
     alarms_.set_has_room(false);
   }
@@ -77,8 +86,6 @@ Task<void> SpaceRecovery::disarm() {
         .action = AlarmAction::deactivate, .member_id = alarm.member_id, .alarm = alarm.alarm});
     if (!reply) co_return;
   }
-  ground_.log.info("there is room again, so the alarm NOSPACE is disarmed",
-                   LogField("size-bytes", ground_.store->db().size_bytes()));
 }
 
 bool SpaceRecovery::has_room() const {

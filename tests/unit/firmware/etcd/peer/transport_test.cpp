@@ -31,9 +31,8 @@ class TransportTest : public testing::Test {
 
   /// What a long message comes as.
   FrameType meet_one_that_unpacks(std::uint64_t unpacks) {
-    FrameType came = FrameType::hello;
-    const auto on_frame = [&](FrameType type, BytesView) {
-      came = type;
+    const auto on_frame = [this, unpacks](FrameType type, BytesView) {
+      came_ = type;
       if (type != FrameType::hello) return;
       Bytes hello;
       const std::uint64_t fields[] = {1, cluster, 2, 1, unpacks};  // the first is the version
@@ -50,7 +49,7 @@ class TransportTest : public testing::Test {
     simulation_.run_for(Milliseconds(100));
     EXPECT_TRUE(transport_.send(2, Bytes(2000, 'x'), false));
     simulation_.run_for(Milliseconds(100));
-    return came;
+    return came_;
   }
 
   static constexpr ClusterId cluster = 7;
@@ -64,6 +63,7 @@ class TransportTest : public testing::Test {
   Nobody receiver_;
   Transport transport_{ours_.world(), {cluster, 1, {{2, {address_}}}}, receiver_, metrics_};
   std::shared_ptr<Link> link_;
+  FrameType came_ = FrameType::hello;
 };
 
 TEST_F(TransportTest, a_release_without_snappy_gets_none) {
@@ -79,6 +79,23 @@ TEST_F(TransportTest, a_release_that_unpacks_messages_gets_no_packed_entries) {
 TEST_F(TransportTest, a_later_release_reads_all_that_this_one_does) {
   EXPECT_EQ(meet_one_that_unpacks(3), FrameType::packed);
   EXPECT_TRUE(transport_.takes_packed_entries(2));
+}
+
+TEST_F(TransportTest, a_silent_peer_is_disconnected) {
+  meet_one_that_unpacks(0);
+  simulation_.run_for(Transport::silence_max - std::chrono::seconds(1));
+  EXPECT_TRUE(transport_.connected(2));
+  simulation_.run_for(2 * Transport::ping_interval);
+  EXPECT_FALSE(transport_.connected(2));
+}
+
+TEST_F(TransportTest, a_pause_of_this_process_does_not_count_as_silence_of_the_peer) {
+  meet_one_that_unpacks(0);
+  ours_.queue().set_paused(true);
+  simulation_.run_for(2 * Transport::silence_max);
+  ours_.queue().set_paused(false);
+  simulation_.run_for(Milliseconds(100));
+  EXPECT_TRUE(transport_.connected(2));
 }
 
 }  // namespace
