@@ -11,7 +11,8 @@ constexpr int shares_of_lifetime = 6;  // a renewal begins with a third left, or
 constexpr std::pair<std::string_view, Kind> volume_states[] = {
     {"Degraded", Kind::volume_degraded},
     {"Unavailable", Kind::volume_unavailable},
-    {"Lost", Kind::volume_lost}};
+    {"Lost", Kind::volume_lost},
+    {"Damaged", Kind::volume_damaged}};
 
 /// Less is left than a renewal that works would ever leave.
 bool ends_soon(const Certificate& certificate, WallTime now) {
@@ -44,6 +45,9 @@ std::vector<Finding> find(const Facts& facts, WallTime now) {
   if (!facts.hardware_problem.empty())
     found.push_back({{Kind::hardware_problem, self}, facts.hardware_problem, true});
   for (const VolumeFacts& volume : facts.volumes) {
+    if (const Subject subject{Kind::volume_warning, self, volume.claim};
+        !volume.warnings.empty() && !std::ranges::contains(found, subject, &Finding::subject))
+      found.push_back({subject, volume.warnings, true});
     for (const auto& [state, kind] : volume_states) {
       if (volume.state != state) continue;
       const Subject subject{kind, {}, volume.claim};

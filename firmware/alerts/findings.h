@@ -22,6 +22,8 @@ enum class Kind : std::uint8_t {
   volume_degraded,
   volume_unavailable,
   volume_lost,
+  volume_damaged,
+  volume_warning,
 };
 
 /// A board of the cluster.
@@ -41,6 +43,7 @@ struct Certificate {
 /// A replicated volume, as /tripod/v1/volumes lists it.
 struct VolumeFacts {
   std::string claim, state, message;
+  std::string warnings = {};  // those of this board, as sentences
 };
 
 /// What a board knows.

@@ -39,6 +39,9 @@ constexpr Text texts[] = {
      "Its pods wait. Start the board that has the copy. See: tripod status."},
     {Kind::volume_lost, "VolumeLost", "critical", "has no current copy any more",
      "Use a backup (tripod volume restore) or a stale copy (tripod volume promote)."},
+    {Kind::volume_damaged, "VolumeDamaged", "critical", "has a damaged file system",
+     "Its pods wait. Run: tripod volume repair."},
+    {Kind::volume_warning, "VolumeWarning", "warning", "needs attention", "See: tripod status."},
 };
 
 const Text& text_of(Kind kind) {
@@ -61,7 +64,7 @@ json::Object form(const Alert& alert) {
   std::string summary(text.summary);
   if (!subject.board.empty()) {
     labels["instance"] = subject.board;
-    summary = subject.board + " " + summary;
+    if (subject.claim.empty()) summary = subject.board + " " + summary;
   }
   if (!subject.claim.empty()) {
     const std::size_t slash = subject.claim.find('/');

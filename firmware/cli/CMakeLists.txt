@@ -14,7 +14,8 @@ tripod_library(cli COLD
     manage/membership.cpp manage/power.cpp manage/status.cpp manage/dashboard/dashboard.cpp
     manage/backup/backup.cpp manage/backup/backup_file.cpp manage/backup/restore.cpp manage/backup/targets.cpp
     manage/backup/s3_store.cpp manage/backup/sink.cpp
-    manage/volumes/commands.cpp manage/volumes/transfer.cpp manage/volumes/volume.cpp manage/volumes/volume_api.cpp
+    manage/volumes/commands.cpp manage/volumes/repair.cpp manage/volumes/transfer.cpp manage/volumes/volume.cpp
+    manage/volumes/volume_api.cpp
     manage/client/authorities.cpp manage/client/board.cpp manage/client/context.cpp manage/client/inventory.cpp
     manage/client/profiles.cpp manage/client/steps.cpp
   DEPS

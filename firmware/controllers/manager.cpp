@@ -27,6 +27,7 @@
 #include "firmware/controllers/storage/attachments.h"
 #include "firmware/controllers/storage/local_volumes.h"
 #include "firmware/controllers/storage/replicated_class.h"
+#include "firmware/controllers/storage/shared_claims.h"
 #include "firmware/controllers/storage/volumes.h"
 #include "firmware/controllers/workloads/daemon_set/daemon_set.h"
 #include "firmware/controllers/workloads/deployment/deployment.h"
@@ -98,6 +99,7 @@ class ControllerManager::Session {
     add<AttachmentController>();
     if (!config.local_volume_dir.empty()) add<LocalVolumeController>(config.local_volume_dir);
     add<ReplicatedClassController>();
+    add<SharedClaimController>();
     if (config.migrates_storage) add<StorageVersionMigrator>();
     add<PolicyTypeController>();
     add<CertificateController>(config.signer, crypto_lane);

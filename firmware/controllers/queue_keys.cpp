@@ -28,6 +28,7 @@ constexpr auto key_formats = std::to_array<KeyFormat>({
     {"replicaset", "", resources::replica_sets},
     {"replicationmanager", "", resources::replication_controllers},
     {"deployment", "", resources::deployments},
+    {"shared_claims", "", resources::deployments},
     {"daemonset", "", resources::daemon_sets},
     {"statefulset", "", resources::stateful_sets},
     {"job", "pods/", resources::pods},

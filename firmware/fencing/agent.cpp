@@ -8,6 +8,18 @@ namespace {
 constexpr int kills_max = 120;  // a minute
 constexpr Duration write_timeout = std::chrono::seconds(3);
 
+/// What a board may write to the Node of another one.
+void check_foreign_change(const Observation& seen, Phase next) {
+  CHECK(seen.has_quorum && !seen.version.empty());
+  const bool is_resting = seen.phase == Phase::active || seen.phase == Phase::stopping;
+  // A fence follows a suspicion that the node could have objected to, or an unfinished return.
+  if (next == Phase::fenced) CHECK(seen.phase == Phase::suspected || seen.phase > Phase::fenced);
+  if (next == Phase::suspected) CHECK(is_resting);
+  // Only the node itself ends its isolation.
+  if (next == Phase::active) CHECK(seen.phase == Phase::suspected);
+  CHECK(next == Phase::fenced || next == Phase::suspected || next == Phase::active);
+}
+
 Task<Result<>> patch_node(kube::Client* api, std::string node, json::Value patch) {
   const auto done = co_await api->patch(kube::resources::nodes, {}, std::move(node),
                                         kube::PatchType::merge, std::move(patch));
@@ -64,6 +76,7 @@ Task<void> Agent::run() {
       other.seen.pings = options_.pings(name);
       other.seen.has_quorum = options_.has_quorum();
       const std::optional<Phase> next = other.detector.on_round(other.seen);
+      if (next) check_foreign_change(other.seen, *next);
       if (next && !std::exchange(other.is_written, true))
         scope.spawn(change_other(name, *next, other.seen.version));
     }
@@ -90,8 +103,11 @@ Task<void> Agent::answer_for_itself() {
       // A killed process may stay in the kernel for good, as when a file server is gone.
       if (!done && done.error() == ErrorCode::timeout && ++kills > kills_max) done = {};
     }
-    if (done && seen.phase != Phase::fenced && seen.phase != Phase::returned)
+    if (done && seen.phase != Phase::fenced && seen.phase != Phase::returned) {
+      // The isolation ends only after the controller manager has deleted its last pod.
+      CHECK(!kube::fencing::is_isolated(seen.phase) || seen.phase == Phase::released);
       done = co_await write(options_.node, resting_phase(), seen.version);
+    }
     if (done) continue;
     if (!co_await async::sleep_for(api_.clock(), round_period)) co_return;
     own_changed_.notify();

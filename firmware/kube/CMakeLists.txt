@@ -92,7 +92,7 @@ tripod_library(kube
     quota/amounts.cpp quota/usage.cpp
     structural/definition.cpp structural/shape.cpp structural/values.cpp
     protobuf/encode.cpp protobuf/envelope.cpp protobuf/protobuf.cpp protobuf/well_known.cpp protobuf/wire.cpp
-    object.cpp schema/descriptions.cpp schema/schema.cpp status.cpp
+    object.cpp schema/descriptions.cpp schema/schema.cpp shared_claims.cpp status.cpp
     match/field_selector.cpp match/labels.cpp match/node_fit.cpp match/selector.cpp match/selector_parser.cpp
     values/cron.cpp values/json_path.cpp
   DEPS tripod_cel tripod_kube_values tripod_json tripod_regex tripod_os tripod_base)

@@ -35,14 +35,15 @@ Result<json::Value> disk_usage(const Layout& layout, const std::string& path) {
 }
 
 Result<> remove_from_disk(const Layout& layout, const std::string& path) {
-  constexpr std::string_view removable[] = {"host/", "volumes/",   "kubelet/pods/",
-                                            "log/",  "snapshots/", "etcd-replaced-"};
+  constexpr std::string_view removable[] = {
+      "host/",      "volumes/",       "kubelet/pods/",      "log/",
+      "snapshots/", "etcd-replaced-", "replicated-orphans/"};
   if (path.contains('\0') ||
       std::ranges::none_of(removable, [&](auto prefix) { return path.starts_with(prefix); })) {
     return fail(ErrorCode::invalid,
                 path +
                     ": expected etcd-replaced-*, or a path inside host, volumes, kubelet/pods, "
-                    "log or snapshots");
+                    "log, snapshots or replicated-orphans");
   }
   return boards::remove_beneath(layout.data_dir, path);
 }

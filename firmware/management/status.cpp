@@ -7,6 +7,7 @@
 #include "platform/base/encoding/utf8.h"
 #include "platform/base/text.h"
 #include "platform/boards/containers/pod_ground.h"
+#include "platform/boards/disk/write_cache.h"
 #include "platform/boards/net/route/own_addresses.h"
 #include "platform/boards/system/files.h"
 #include "platform/boards/system/host.h"
@@ -63,6 +64,8 @@ void add_machine(json::Object& status, os::Storage& storage, const Layout& layou
                                   {"serverBytes", memory.child_bytes},
                                   {"supervisorBytes", memory.own_bytes}};
   status["disk"] = json::Object{{"totalBytes", disk.total_bytes}, {"freeBytes", disk.free_bytes}};
+  if (const std::string device = boards::unflushed_usb_disk_of(layout.data_dir); !device.empty())
+    status["disk"].as_object()["unflushedUSBDevice"] = device;
   if (readings.celsius) status["celsius"] = *readings.celsius;
   if (const auto found = sensors::diagnose(readings); found && found->problem)
     status["hardwareProblem"] = found->message;

@@ -55,7 +55,7 @@ Failover::Failover(const Config& config, Dependencies dependencies, os::World wo
   kubelet::Kubelet& kubelet = pods_.kubelet();
   storage_.emplace(
       storage::Options{config.name, config.storage.rebuild_delay,
-                       config.storage.resync_mib_per_second},
+                       config.storage.resync_mib_per_second, config.storage.verify_interval},
       storage::Agent::Dependencies{
           .etcd = *dependencies.etcd,
           .api = storage_api_,

@@ -112,6 +112,11 @@ alerts::Facts facts_of(const etcd::Member& member, const Renewal& renewal,
       return std::string(json::get_string(volume, key));
     };
     facts.volumes.push_back({text("claim"), text("state"), text("message")});
+    for (const json::Value& warning : json::items_of(volume, "warnings")) {
+      std::string& all = facts.volumes.back().warnings;
+      all += std::format("{}{}: {}.", all.empty() ? "" : " ", json::get_string(warning, "reason"),
+                         json::get_string(warning, "message"));
+    }
   }
   facts.self = {.id = member.id(), .name = member.options().name};
   for (etcd::Member::Neighbour& other : member.neighbours()) {

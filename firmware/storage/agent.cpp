@@ -19,7 +19,7 @@ constexpr Duration eviction_delay = std::chrono::minutes(6);
 constexpr Duration unmount_timeout = std::chrono::seconds(5);
 
 Task<void> stop_volume(Context* context, std::string name) {
-  const Result<> stopped = co_await run_job(context, {.verb = Verb::stop, .volume = name});
+  const auto stopped = co_await run_job(context, {.verb = Verb::stop, .volume = name});
   if (!stopped)
     context->log.warn("not detached", LogField("volume", name),
                       LogField("error", stopped.error().message));
@@ -43,7 +43,7 @@ Agent::Agent(Options options, Dependencies dependencies, os::World world)
 }
 
 Task<void> Agent::run() {
-  Result<> probed = co_await run_job(&context_, {.verb = Verb::probe});
+  auto probed = co_await run_job(&context_, {.verb = Verb::probe});
   while (!probed && probed.error() != ErrorCode::unsupported) {
     if (!co_await async::sleep_for(context_.world.clock, std::chrono::seconds(10))) co_return;
     probed = co_await run_job(&context_, {.verb = Verb::probe});
@@ -143,6 +143,7 @@ void Agent::update_boards() {
   if (members.history == 0 || !records_.has_synced() || !dependencies_.nodes.has_synced()) return;
   const MonotonicTime now = context_.world.clock.now();
   Boards boards;
+  std::set<std::string> gone;
   for (const std::string& name : members.boards) {
     NodeFacts& node = nodes_[name];
     if (node.since == MonotonicTime()) node.since = now;
@@ -154,6 +155,8 @@ void Agent::update_boards() {
     if (!is_self && node.problem.empty() && !node.holds_copies &&
         std::ranges::none_of(records_.entries(), is_held))
       continue;
+    if (!is_self && node.is_down && (node.is_fenced || now - node.since >= eviction_delay))
+      gone.insert(name);
     const Duration delay =
         std::max(context_.options.rebuild_delay, node.is_fenced ? Duration() : eviction_delay);
     boards[name] = (is_self ? problem_ == "" : !node.is_down) ? Presence::up
@@ -161,7 +164,8 @@ void Agent::update_boards() {
                                                               : Presence::overdue;
   }
   std::string history = std::format("{:016x}", members.history);
-  if (boards == context_.boards && history == context_.history) return;
+  if (boards == context_.boards && gone == context_.gone && history == context_.history) return;
+  context_.gone = std::move(gone);
   context_.boards = std::move(boards);
   context_.history = std::move(history);
   context_.changed.notify();
@@ -214,7 +218,13 @@ Result<json::Value> Agent::list() const {
     const Health health =
         entry.record ? health_of(*entry.record, context_.boards, context_.history)
                      : Health{"Unavailable", "its record has an unknown format; update the boards"};
-    volumes.push_back(describe(name, entry.record.value_or(Record{.claim = name}), health));
+    volumes.push_back(
+        describe(name, entry.record.value_or(Record{.claim = name}), health, context_.boards));
+    if (const auto volume = context_.find(name); volume && entry.record) {
+      const os::ReplicaState& local = volume->local();
+      add_local_facts(volumes.back(), local,
+                      warnings_of(*entry.record, context_.boards, context_.options.board, local));
+    }
   }
   return json::Object{{"supported", problem_ == ""}, {"volumes", std::move(volumes)}};
 }

@@ -1,5 +1,7 @@
 #include "firmware/storage/context.h"
 
+#include "platform/base/text.h"
+
 namespace tripod::storage {
 
 std::shared_ptr<Volume> Context::find(std::string_view name) const {
@@ -7,12 +9,18 @@ std::shared_ptr<Volume> Context::find(std::string_view name) const {
   return found == volumes.end() ? nullptr : found->second;
 }
 
+void Context::report_failure(const std::string& volume, std::string message) {
+  log.warn("a copy has failed", LogField("volume", volume), LogField("error", message));
+  incidents[volume] = std::move(message);
+  changed.notify();
+}
+
 std::int64_t new_generation(os::Entropy& entropy) {
   // It is also DRBD's UUID, whose lowest bit is the role.
   return static_cast<std::int64_t>(entropy.next() >> 2 << 1);
 }
 
-Task<Result<>> run_job(Context* context, os::ReplicaJob job) {
+Task<Result<std::string>> run_job(Context* context, os::ReplicaJob job) {
   // Formatting may copy a claim, and mounting may check the file system.
   const Duration timeout =
       job.verb >= Verb::format ? Duration(std::chrono::hours(24)) : std::chrono::minutes(5);
@@ -22,8 +30,17 @@ Task<Result<>> run_job(Context* context, os::ReplicaJob job) {
       clock.now() + timeout, [&] { done.fail({ErrorCode::timeout, "the disk does not answer"}); });
   const auto running =
       context->replicas.run(job, [&](Result<std::string> result) { done.set(std::move(result)); });
-  CO_TRY(co_await done);
-  co_return Result<>();
+  co_return co_await done;
+}
+
+Task<Result<os::CopyHeader>> inspect_copy(Context* context, std::string volume, std::int64_t copy) {
+  const std::string text = CO_TRY(co_await run_job(
+      context, {.verb = Verb::inspect, .volume = std::move(volume), .copy = copy}));
+  std::vector<std::int64_t> numbers;
+  for (const std::string_view word : split(text, ' '))
+    if (const auto number = to_number<std::int64_t>(word)) numbers.push_back(*number);
+  if (numbers.size() != 3) co_return fail(ErrorCode::io, "the header of a copy reads: " + text);
+  co_return os::CopyHeader{numbers[0], numbers[1], numbers[2] != 0};
 }
 
 }  // namespace tripod::storage

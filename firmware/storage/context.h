@@ -14,6 +14,7 @@ struct Options {
   std::string board;
   Duration rebuild_delay = std::chrono::minutes(10);
   int resync_mib_per_second = 20;
+  Duration verify_interval = {};  // zero: never
 };
 
 /// The kubelet, as far as volumes need it. Both take a pod's uid, and may be called repeatedly.
@@ -31,11 +32,15 @@ struct Context {
   Logger log;
   std::map<std::string, std::shared_ptr<Volume>, std::less<>> volumes = {};
   Boards boards = {};
+  std::set<std::string> gone = {};  // those that are fenced, or have been down for minutes
   std::map<std::string, std::string> addresses = {};  // by board
   std::string history = {};                           // of etcd; empty until all of this is known
   bool is_seen_up = false;                            // by the other boards
   async::Signal changed = {};                         // something that the API shows
+  /// By volume: failures that have passed, until they are reported as events.
+  std::map<std::string, std::string> incidents = {};
 
+  void report_failure(const std::string& volume, std::string message);
   /// Null: it has neither a record nor a copy here.
   std::shared_ptr<Volume> find(std::string_view name) const;
 };
@@ -43,7 +48,8 @@ struct Context {
 /// The id of a copy that starts a new history of data.
 std::int64_t new_generation(os::Entropy& entropy);
 
-/// A job that does not end in time is killed.
-Task<Result<>> run_job(Context* context, os::ReplicaJob job);
+/// Returns what it says. A job that does not end in time is killed.
+Task<Result<std::string>> run_job(Context* context, os::ReplicaJob job);
+Task<Result<os::CopyHeader>> inspect_copy(Context* context, std::string volume, std::int64_t copy);
 
 }  // namespace tripod::storage

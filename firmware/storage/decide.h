@@ -5,7 +5,7 @@
 #include <map>
 #include <variant>
 
-#include "firmware/storage/record.h"
+#include "firmware/storage/steps/transitions.h"
 #include "platform/os/replicas.h"
 
 namespace tripod::storage {
@@ -36,6 +36,22 @@ struct View {
   bool may_resync = true;            // few other volumes do so now
   bool keeps_failing = false;        // its disk, or the attempts to attach the copy
   bool handshake_fails = false;      // again and again, in one session
+  /// Of copy_to_inspect(), read since the record and the attachment last changed.
+  std::optional<os::CopyHeader> header = {};
+  bool replica_is_silent = false;    // the board that the primary waits for is fenced, or late
+  bool has_open_write = false;       // an earlier write of this board may still replace the record
+  std::int64_t failed_copy = 0;      // the last one whose disk has reported an error
+  bool failed_again = false;         // and not for the first time
+  bool repairs = false;              // an administrator has asked for that
+  std::optional<bool> damaged = {};  // by the last mount or repair
+
+  struct Verification {
+    std::int64_t interval_s = 0;  // 0: never
+    std::int64_t now_s = 0;       // since 1970
+    bool has_turn = false;        // no other volume keeps the disk busy
+    bool has_begun = false;       // and the copies have been in sync ever since
+  };
+  Verification verification = {};
 };
 
 struct Wait {};
@@ -52,9 +68,5 @@ bool is_usable(const Record& record, const View& view);
 bool is_rolled_back(const Record& record, const View& view);
 /// Another board may become the replica.
 bool has_vacancy(const Record& record, const Boards& boards);
-/// The replica becomes the primary, and the primary a stale replica.
-Record with_roles_swapped(Record record);
-/// Its holders delete their copies, and then the record.
-Record as_deleted(Record record);
 
 }  // namespace tripod::storage

@@ -39,6 +39,36 @@ void visit_fields(AnyRecord& record, const Visit& visit) {
   visit("history", record.history);
 }
 
+/// The same for those that are stored only if they are not empty or zero.
+template <typename AnyRecord, typename Visit>
+void visit_optional_fields(AnyRecord& record, const Visit& visit) {
+  visit("restoredSession", record.restored_session);
+  visit("primarySyncedSession", record.primary.synced_session);
+  visit("replicaSyncedSession", record.replica.synced_session);
+  visit("primaryComplete", record.primary_complete);
+  visit("waitingAttachment", record.waiting_attachment);
+  visit("previous", record.previous.board);
+  visit("previousID", record.previous.id);
+  visit("previousAttachment", record.previous.attachment);
+  visit("previousSession", record.previous_session);
+  visit("damaged", record.damaged);
+  visit("verifyAt", record.verify_at);
+  visit("verifiedAt", record.verified_at);
+  visit("differingBytes", record.differing_bytes);
+  visit("replicaDiffers", record.replica_differs);
+}
+
+template <typename Field>
+void read_field(const json::Value& object, std::string_view name, Field& value) {
+  if constexpr (std::is_same_v<Field, std::string>) {
+    value = json::get_string(object, name);
+  } else if constexpr (std::is_same_v<Field, bool>) {
+    value = json::get_bool(object, name);
+  } else {
+    value = static_cast<Field>(json::get_int(object, name).value_or(0));
+  }
+}
+
 }  // namespace
 
 const Copy* Record::copy_of(std::string_view board) const {
@@ -57,6 +87,14 @@ std::string encode(const Record& record) {
   json::Array compared;
   for (const std::string& board : record.compared) compared.emplace_back(board);
   object["compared"] = std::move(compared);
+  visit_optional_fields(record, [&]<typename Field>(std::string_view name, const Field& value) {
+    if (value != Field()) object[name] = value;
+  });
+  json::Array checks;
+  for (const auto& [board, check] : record.pending_checks)
+    checks.push_back(
+        json::Object{{"board", board}, {"copy", check.copy}, {"generation", check.generation}});
+  if (!checks.empty()) object["pendingChecks"] = std::move(checks);
   return json::serialize(object);
 }
 
@@ -67,16 +105,17 @@ std::optional<Record> decode(std::string_view text) {
   if (phase == phase_names.end()) return std::nullopt;
   Record record{.phase = static_cast<Phase>(phase - phase_names.begin())};
   bool is_whole = true;
-  visit_fields(record, [&]<typename Field>(std::string_view name, Field& value) {
+  visit_fields(record, [&](std::string_view name, auto& value) {
     is_whole = is_whole && json::find(*object, name) != nullptr;
-    if constexpr (std::is_same_v<Field, std::string>) {
-      value = json::get_string(*object, name);
-    } else if constexpr (std::is_same_v<Field, bool>) {
-      value = json::get_bool(*object, name);
-    } else {
-      value = static_cast<Field>(json::get_int(*object, name).value_or(0));
-    }
+    read_field(*object, name, value);
   });
+  visit_optional_fields(
+      record, [&](std::string_view name, auto& value) { read_field(*object, name, value); });
+  for (const json::Value& each : json::items_of(*object, "pendingChecks")) {
+    CopyCheck& check = record.pending_checks[std::string(json::get_string(each, "board"))];
+    read_field(each, "copy", check.copy);
+    read_field(each, "generation", check.generation);
+  }
   for (const json::Value& board : json::items_of(*object, "compared"))
     record.compared.emplace(json::as_string(board));
   return is_whole ? std::optional(std::move(record)) : std::nullopt;

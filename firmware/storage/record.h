@@ -3,6 +3,7 @@
 // compare-and-swap.
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -14,8 +15,17 @@ struct Copy {
   std::int64_t id = 0;  // names its file, so that a file of an earlier copy is never taken for it
   std::string attachment = {};  // the one that may take part in the session
   std::uint64_t reserved_bytes = 0;
+  std::int64_t synced_session = 0;  // the last one in which both copies were current, if known
 
   bool operator==(const Copy&) const = default;
+};
+
+/// Asks a board whether its copy has gone on alone from that generation of the data.
+struct CopyCheck {
+  std::int64_t copy = 0;
+  std::int64_t generation = 0;
+
+  bool operator==(const CopyCheck&) const = default;
 };
 
 enum class Phase : std::uint8_t { creating, formatting, ready, deleting };
@@ -45,6 +55,31 @@ struct Record {
   std::string history = {};
   std::set<std::string> compared = {};
 
+  // Releases up to 0.3.0 drop the following fields when they write the record. That never lets a
+  // stale copy count as current.
+
+  std::int64_t restored_session = 0;  // the newest one that those boards knew
+  bool primary_complete = false;      // although it is lost, its file has every acknowledged write
+  std::map<std::string, CopyCheck> pending_checks = {};  // by board
+  std::string waiting_attachment = {};  // of the primary, which has asked its replica
+
+  Copy previous = {};                 // the replica before this one, until this one is current
+  std::int64_t previous_session = 0;  // in which it was current; 0: it may have missed writes
+
+  bool damaged = false;               // the file system cannot be mounted without a repair
+  std::int64_t verify_at = 0;         // when to compare the copies, in seconds since 1970
+  std::int64_t verified_at = 0;       // when that was last completed
+  std::uint64_t differing_bytes = 0;  // what it found
+  bool replica_differs = false;       // and the replica has yet to act on that
+
+  /// Its copy may lack an acknowledged write, so only an administrator can put it to use.
+  bool primary_is_stale() const { return primary_lost && !primary_complete; }
+  /// It does not write until the replica has said that it has nothing newer.
+  bool primary_waits() const {
+    return !waiting_attachment.empty() && pending_checks.contains(replica.board);
+  }
+  /// Another copy has every acknowledged write.
+  bool has_successor() const { return replica_current || previous_session > 0; }
   /// Null: that board has none.
   const Copy* copy_of(std::string_view board) const;
   /// The replica counts as stale from now on.

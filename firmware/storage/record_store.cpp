@@ -4,6 +4,7 @@
 
 #include "firmware/etcd/api/operations.h"
 #include "firmware/kube/replicated_volumes.h"
+#include "firmware/storage/steps/transitions.h"
 
 namespace tripod::storage {
 namespace {
@@ -103,6 +104,8 @@ Task<Result<>> RecordStore::create(std::string name, Record record) {
 }
 
 Task<Result<>> RecordStore::replace(std::string name, etcd::Revision version, Record record) {
+  if (const Entry old = get(name); old.version == version && old.record)
+    check_transition(*old.record, record);
   etcd::TxnRequest request;
   request.compare.push_back(etcd::at_mod_revision(record_key(name), version));
   request.success.push_back(etcd::put_op(record_key(name), encode(record)));

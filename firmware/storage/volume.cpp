@@ -1,10 +1,12 @@
 #include "firmware/storage/volume.h"
 
 #include <algorithm>
+#include <array>
 #include <format>
 
 #include "firmware/kube/replicated_volumes.h"
 #include "firmware/storage/health.h"
+#include "firmware/storage/placement.h"
 #include "platform/async/child_scope.h"
 
 namespace tripod::storage {
@@ -20,34 +22,23 @@ constexpr Duration failure_delay = seconds(10);
 constexpr Duration acquire_timeout = seconds(20);
 /// Each board's head start on the next one, when a replica is wanted.
 constexpr Duration turn_length = seconds(4);
+/// A replica that is up and takes longer to answer is of release 0.3.0, or cannot use its disk.
+constexpr Duration replica_answer_timeout = seconds(60);
 constexpr int resyncs_max = 2;
 constexpr int disk_failures_max = 3;
 constexpr Duration disk_failure_memory = std::chrono::hours(1);
 constexpr int failed_handshakes_max = 10;
 constexpr std::int64_t first_minor = 700;  // the low ones are for resources that are made by hand
 
-Task<void> store_outcome(Task<Result<>> task, Result<>* outcome) {
+Task<void> store_outcome(Task<Result<std::string>> task, Result<std::string>* outcome) {
   *outcome = co_await std::move(task);
 }
 
-/// The boards after the primary by name, but first those that share a namespace's other volumes
-/// with it: a pod's volumes can fail over only to a board that has them all.
-std::vector<std::string> replica_candidates(const Context& context, const Record& record) {
-  const std::string name_space = record.claim.substr(0, record.claim.find('/') + 1);
-  const auto shared_count = [&](const std::string& board) {
-    return std::ranges::count_if(context.records.entries(), [&](const auto& entry) {
-      const std::optional<Record>& other = entry.second.record;
-      return other && other->claim.starts_with(name_space) &&
-             other->copy_of(record.primary.board) && other->copy_of(board);
-    });
-  };
-  std::vector<std::string> boards;
-  for (const auto& [board, presence] : context.boards)
-    if (presence == Presence::up && board != record.primary.board) boards.push_back(board);
-  std::ranges::sort(boards, {}, [&](const std::string& board) {
-    return std::tuple(-shared_count(board), board < record.primary.board, board);
-  });
-  return boards;
+/// Before these, the record beside the copy stays as it is.
+bool precedes_saving(const Step& step) {
+  const Verb* verb = std::get_if<Verb>(&step);
+  return verb != nullptr &&
+         std::ranges::contains(std::array{Verb::stop, Verb::prune, Verb::keep}, *verb);
 }
 
 }  // namespace
@@ -71,61 +62,107 @@ Task<void> Volume::run() {
 }
 
 Task<Result<Duration>> Volume::sync() {
-  if (context_.history.empty()) co_return idle_period;
   if (folder_.empty()) CO_TRY(co_await load());
+  if (context_.history.empty()) {
+    CO_TRY(co_await observe(0));
+    if (saved_) mark_if_dropped(*saved_);
+    co_return idle_period;
+  }
   const auto [version, record] = context_.records.get(name_);
   const Copy* own = record ? record->copy_of(context_.options.board) : nullptr;
   const bool was_busy = file_system_busy_;  // then what is observed may be from before its end
-  const auto observed = CO_TRY(co_await async::run_on(context_.replicas.lane(), [&] {
-    return context_.replicas.observe(name_, own == nullptr ? 0 : own->id);
-  }));
-  if (std::exchange(local_, observed).device_bytes != observed.device_bytes)
-    context_.changed.notify();
+  CO_TRY(co_await observe(own == nullptr ? 0 : own->id));
   if (context_.records.get(name_).version != version) co_return Duration::zero();
   if (!local_.mounted) evict_revoked();
   if (version == 0) co_return (co_await retire()).transform([] { return Duration::zero(); });
   if (!record) co_return fail(ErrorCode::unsupported, "its record in etcd has an unknown format");
 
-  View view = view_of(*record);
+  mark_if_dropped(*record);
+  cancel_impossible_repair(*record);
+  if (!record->pending_checks.contains(context_.options.board)) header_before_stop_.reset();
+  View view = view_of(*record, version);
   view.file_system_busy = was_busy;
-  const Step step = next_step(*record, view);
-  const Verb* verb = std::get_if<Verb>(&step);
-  const MonotonicTime now = context_.world.clock.now();
+  Step step = next_step(*record, view);
   const auto job = next_file_system_job(*record, view);
   set_usable(is_usable(*record, view) && job != Verb::unmount);
   if (!job && !was_busy) report(file_system_failure_, {});
-  if (!local_.failed && !is_rolled_back(*record, view) &&
-      (verb == nullptr || (*verb != Verb::stop && *verb != Verb::prune)))
+  if (!local_.failed && !is_rolled_back(*record, view) && !precedes_saving(step))
     CO_TRY(co_await save(*record));
-  if (job && now >= file_system_retry_at_) {
+  if (job && context_.world.clock.now() >= file_system_retry_at_) {
     file_system_busy_ = true;
     jobs_->spawn(run_file_system_job(job_of(*job, *record)));
   }
-  if (verb != nullptr) {
-    if (last_verb_ == *verb && now < repeat_at_) co_return repeat_at_ - now;
-    report(failure_, co_await perform(*verb, *record));
-    const bool is_repeated = std::exchange(last_verb_, *verb) == *verb;
-    repeat_at_ =
-        context_.world.clock.now() + (failure_ && is_repeated ? failure_delay : retry_delay);
-    // A failed attach is followed by a stop, which succeeds.
-    if (failure_ && *verb == Verb::attach)
-      CO_TRY(co_await async::sleep_for(context_.world.clock, failure_delay));
-    co_return Duration::zero();
-  }
+  if (!std::holds_alternative<Wait>(step))
+    co_return co_await take_step(std::move(step), *record, version, std::move(view));
   last_verb_.reset();
   report(failure_, {});
-  if (std::holds_alternative<Wait>(step))
-    co_return record->replica_current && !job ? idle_period : busy_period;
+  const bool is_idle = record->replica_current && !job && !replica_answer_due_;
+  co_return is_idle ? idle_period : busy_period;
+}
+
+Task<Result<Duration>> Volume::take_step(Step step, Record record, etcd::Revision version,
+                                         View view) {
+  if (!std::holds_alternative<Verb>(step))
+    co_return co_await write(std::move(step), std::move(record), version);
+  const Verb verb = std::get<Verb>(step);
+  os::Clock& clock = context_.world.clock;
+  if (last_verb_ == verb && clock.now() < repeat_at_) co_return repeat_at_ - clock.now();
+  if (verb == Verb::inspect) {
+    report(failure_, co_await inspect(record, version));
+  } else if (verb == Verb::keep) {
+    const std::optional<KeptCopy> copy = copy_to_keep(record, view);
+    CHECK(copy.has_value());
+    report(failure_, co_await keep(*copy, record.claim));
+  } else {
+    // Ending held writes begins a generation, as if this copy had gone on alone.
+    if (verb == Verb::stop && local_.suspended && !local_.failed &&
+        record.pending_checks.contains(view.self) && co_await inspect(record, version))
+      header_before_stop_ = inspection_->header;
+    report(failure_, co_await perform(verb, record));
+  }
+  const bool is_repeated = std::exchange(last_verb_, verb) == verb;
+  repeat_at_ = clock.now() + (failure_ && is_repeated ? failure_delay : retry_delay);
+  // A failed attach is followed by a stop, which succeeds.
+  if (failure_ && verb == Verb::attach) CO_TRY(co_await async::sleep_for(clock, failure_delay));
+  co_return Duration::zero();
+}
+
+Task<Result<Duration>> Volume::write(Step step, Record record, etcd::Revision version) {
+  last_verb_.reset();
+  report(failure_, {});
   const Record* next = std::get_if<Record>(&step);
+  has_open_write_ = true;
   const Result<> written = co_await (next ? context_.records.replace(name_, version, *next)
-                                          : context_.records.erase(name_, version, record->index));
-  if (written && next != nullptr &&
-      (next->session != record->session || next->replica_current != record->replica_current)) {
+                                          : context_.records.erase(name_, version, record.index));
+  has_open_write_ = !written;
+  if (!written) co_return retry_delay;
+  if (next == nullptr) co_return Duration::zero();
+  if (next->session != record.session || next->replica_current != record.replica_current) {
     context_.log.info("copies recorded", LogField("claim", next->claim),
                       LogField("session", next->session), LogField("primary", next->primary.board),
                       LogField(next->replica_current ? "current" : "stale", next->replica.board));
   }
-  co_return written ? Duration::zero() : retry_delay;
+  if (next->verified_at != record.verified_at) {
+    context_.log.info("copies compared", LogField("claim", next->claim),
+                      LogField("differing-bytes", next->differing_bytes));
+  }
+  co_return Duration::zero();
+}
+
+Task<Result<>> Volume::observe(std::int64_t copy) {
+  const auto observed = CO_TRY(co_await async::run_on(
+      context_.replicas.lane(), [&] { return context_.replicas.observe(name_, copy); }));
+  const os::ReplicaState before = std::exchange(local_, observed);
+  if (before.device_bytes != local_.device_bytes) context_.changed.notify();
+  if (local_.failed && !before.failed && !local_.attachment.empty()) {
+    failed_again_ = failed_copy_ == local_.attached_copy;
+    failed_copy_ = local_.attached_copy;
+    context_.report_failure(name_, "the disk has reported an error");
+  }
+  if (local_.file_system_stopped && !before.file_system_stopped)
+    context_.report_failure(name_, "its file system has stopped after an error; its pods restart");
+  if (!local_.primary) damaged_.reset();
+  co_return Result<>();
 }
 
 Task<Result<>> Volume::load() {
@@ -143,12 +180,13 @@ Task<Result<>> Volume::load() {
 /// Before a holder acts on a record, so that a restored etcd can be corrected.
 Task<Result<>> Volume::save(Record record) {
   record.mounted = false;
-  if (!local_.exists || record.history != context_.history || saved_ == record)
+  if (!local_.exists || record.history != context_.history || (has_saved_ && saved_ == record))
     co_return Result<>();
   CO_TRY(co_await async::run_on(context_.replicas.lane(), [&] {
-    return context_.world.storage.replace_file(folder_ + "/record.json", encode(record), 0600);
+    return context_.replicas.save_record(name_, encode(record));
   }));
   saved_ = std::move(record);
+  has_saved_ = true;
   co_return Result<>();
 }
 
@@ -172,27 +210,97 @@ Task<Result<>> Volume::perform(Verb verb, Record record) {
     if (file_system_job_ != nullptr) file_system_job_->cancel();
   }
   const bool reconnects = verb == Verb::connect && local_.session == record.session;
-  const Result<> done = co_await run_job(&context_, job_of(verb, record));
+  const Result<std::string> done = co_await run_job(&context_, job_of(verb, record));
   const bool sets_up =
       verb == Verb::attach || verb == Verb::create_blank || verb == Verb::create_zeroed;
-  if (done ? local_.failed && !local_.attachment.empty() : sets_up) {
-    ++disk_failures_;
-    disk_failed_at_ = context_.world.clock.now();
-  }
-  CO_TRY(done);
+  if (done ? local_.failed && !local_.attachment.empty() : sets_up) count_disk_failure();
+  if (!done) co_return std::unexpected(done.error());
   if (reconnects) ++failed_handshakes_;
+  if (verb == Verb::verify) {
+    verified_ = {record.session, record.verify_at};
+    // A comparison that a bad sector has ended would meet it again.
+    verify_again_at_ = context_.world.clock.now() + context_.options.verify_interval / 7;
+  }
   co_return Result<>();
+}
+
+Task<Result<>> Volume::inspect(Record record, etcd::Revision version) {
+  Result<os::CopyHeader> header = header_before_stop_.value_or(os::CopyHeader());
+  if (!header_before_stop_)
+    header =
+        co_await inspect_copy(&context_, name_, copy_to_inspect(record, context_.options.board));
+  if (!header) {
+    count_disk_failure();
+    co_return std::unexpected(header.error());
+  }
+  inspection_ = {version, local_.attachment, *header};
+  co_return Result<>();
+}
+
+Task<Result<>> Volume::keep(KeptCopy copy, std::string claim) {
+  CO_TRY(co_await run_job(
+      &context_,
+      {.verb = Verb::keep, .volume = name_, .copy = copy.id, .source = std::string(copy.reason)}));
+  context_.log.warn("a copy has other data than the primary; it is kept in replicated-orphans",
+                    LogField("claim", claim), LogField("reason", copy.reason));
+  co_return Result<>();
+}
+
+void Volume::mark_if_dropped(const Record& record) {
+  const Copy* own = record.copy_of(context_.options.board);
+  if (own == nullptr || !is_dropped(local_) || own->attachment != local_.attachment ||
+      marked_attachment_ == local_.attachment)
+    return;
+  marked_attachment_ = local_.attachment;
+  jobs_->spawn(mark_dropped(local_.attachment));
+}
+
+/// Until it succeeds, or the record has moved on.
+Task<void> Volume::mark_dropped(std::string attachment) {
+  const os::ReplicaJob job{.verb = Verb::mark_dropped, .volume = name_, .source = attachment};
+  for (bool is_first = true; local_.attachment == attachment || is_first; is_first = false) {
+    const Result<std::string> marked = co_await run_job(&context_, job);
+    if (marked) {
+      co_return context_.log.warn("the kernel has dropped the disk; the copy is marked",
+                                  LogField("volume", name_));
+    }
+    if (is_first) {
+      context_.log.error("the kernel has dropped the disk, and the copy cannot be marked",
+                         LogField("volume", name_), LogField("error", marked.error().message));
+    }
+    if (!co_await async::sleep_for(context_.world.clock, retry_delay)) co_return;
+  }
+}
+
+void Volume::cancel_impossible_repair(const Record& record) {
+  if (repair_.state != Repair::State::running || file_system_busy_) return;
+  if (record.primary.board != context_.options.board)
+    repair_ = {Repair::State::failed, "the volume has moved to " + record.primary.board};
+}
+
+void Volume::count_disk_failure() {
+  ++disk_failures_;
+  disk_failed_at_ = context_.world.clock.now();
 }
 
 Task<void> Volume::run_file_system_job(os::ReplicaJob job) {
   async::ChildScope scope(co_await async::current_scope());
   file_system_job_ = &scope;
-  Result<> outcome;
+  Result<std::string> outcome;
   scope.spawn(store_outcome(run_job(&context_, job), &outcome));
   co_await scope.join();
   file_system_job_ = nullptr;
   file_system_busy_ = false;
-  report(file_system_failure_, outcome);
+  report(file_system_failure_, outcome.transform([](const std::string&) {}));
+  if ((job.verb == Verb::mount || job.verb == Verb::repair) &&
+      (outcome || outcome.error() == ErrorCode::corrupt))
+    damaged_ = !outcome;
+  if (job.verb == Verb::mount && outcome && repair_.state == Repair::State::running)
+    repair_ = {Repair::State::failed, "a pod has mounted it meanwhile"};
+  if (job.verb == Verb::repair) {
+    repair_ = outcome ? Repair{Repair::State::succeeded, *outcome}
+                      : Repair{Repair::State::failed, outcome.error().message};
+  }
   // Each attempt to format may write the whole volume.
   file_system_failures_ =
       file_system_failure_ ? std::min(file_system_failures_ + 1, job.verb == Verb::format ? 14 : 4)
@@ -222,7 +330,7 @@ os::ReplicaJob Volume::job_of(Verb verb, const Record& record) const {
           .source = record.source};
 }
 
-View Volume::view_of(const Record& record) {
+View Volume::view_of(const Record& record, etcd::Revision version) {
   if (local_.session != record.session || local_.link >= LinkState::syncing) failed_handshakes_ = 0;
   if ((local_.link == LinkState::in_sync && !local_.failed) ||
       context_.world.clock.now() > disk_failed_at_ + disk_failure_memory)
@@ -233,6 +341,8 @@ View Volume::view_of(const Record& record) {
   const bool wanted = !shuts_down_ && std::ranges::any_of(users_, [](const auto& user) {
     return user.second != Use::revoked;
   });
+  const bool is_inspected = inspection_ && inspection_->version == version &&
+                            inspection_->attachment == local_.attachment;
   return {.self = context_.options.board,
           .local = local_,
           .boards = context_.boards,
@@ -244,7 +354,43 @@ View Volume::view_of(const Record& record) {
           // What is left to do for a consistent copy is usually little.
           .may_resync = resyncs < resyncs_max || local_.consistent || wanted,
           .keeps_failing = disk_failures_ >= disk_failures_max,
-          .handshake_fails = failed_handshakes_ >= failed_handshakes_max};
+          .handshake_fails = failed_handshakes_ >= failed_handshakes_max,
+          .header = is_inspected ? std::optional(inspection_->header) : std::nullopt,
+          .replica_is_silent = replica_is_silent(record),
+          .has_open_write = has_open_write_,
+          .failed_copy = failed_copy_,
+          .failed_again = failed_again_,
+          .repairs = repair_.state == Repair::State::running && !shuts_down_,
+          .damaged = damaged_,
+          .verification = verification_of(record)};
+}
+
+View::Verification Volume::verification_of(const Record& record) {
+  if (verified_ != std::pair(record.session, record.verify_at) || local_.link != LinkState::in_sync)
+    verified_.reset();
+  const auto is_busy = [](const auto& entry) {
+    const Volume& volume = *entry.second;
+    return volume.transfers_ || volume.local_.verifying || volume.local_.link == LinkState::syncing;
+  };
+  const WallTime now = context_.world.clock.wall_now();
+  return {.interval_s = std::chrono::ceil<seconds>(context_.options.verify_interval).count(),
+          .now_s = std::chrono::floor<seconds>(now.time_since_epoch()).count(),
+          .has_turn = context_.world.clock.now() >= verify_again_at_ &&
+                      std::ranges::none_of(context_.volumes, is_busy),
+          .has_begun = verified_.has_value()};
+}
+
+bool Volume::replica_is_silent(const Record& record) {
+  const std::string& board = (record.previous_session > 0 ? record.previous : record.replica).board;
+  const Presence presence = presence_of(context_.boards, board);
+  const bool waits = record.primary_waits() || (record.primary_lost && record.has_successor());
+  const MonotonicTime now = context_.world.clock.now();
+  if (!waits || presence != Presence::up) {
+    replica_answer_due_.reset();
+    return presence == Presence::removed || context_.gone.contains(board);
+  }
+  if (!replica_answer_due_) replica_answer_due_ = now + replica_answer_timeout;
+  return now >= *replica_answer_due_;
 }
 
 bool Volume::has_turn(const Record& record) {
@@ -325,6 +471,13 @@ void Volume::release(const std::string& pod_uid) {
 
 void Volume::shut_down() {
   shuts_down_ = true;
+  wake();
+}
+
+void Volume::begin_repair() {
+  CHECK(local_.primary && !local_.mounted);
+  repair_ = {Repair::State::running};
+  file_system_retry_at_ = {};
   wake();
 }
 

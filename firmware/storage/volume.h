@@ -3,6 +3,7 @@
 // that says. The kernel goes on while the server does not run. Loop thread only.
 
 #include "firmware/storage/context.h"
+#include "firmware/storage/steps/copy_checks.h"
 
 namespace tripod::storage {
 
@@ -20,6 +21,15 @@ class Volume {
   /// The machine goes down, and the pods have ended: it is unmounted.
   void shut_down();
 
+  struct Repair {
+    enum class State : std::uint8_t { none, running, succeeded, failed };
+    State state = State::none;
+    std::string output = {};
+  };
+  /// Of the primary, while it is not mounted. Waiting pods get it afterwards.
+  void begin_repair();
+  const Repair& repair() const { return repair_; }
+
   /// While true, snapshots and imported copies are not cleaned up.
   void set_transfers(bool transfers);
   const os::ReplicaState& local() const { return local_; }
@@ -31,14 +41,25 @@ class Volume {
 
   /// Returns when to look again, if nothing happens before.
   Task<Result<Duration>> sync();
+  Task<Result<Duration>> take_step(Step step, Record record, etcd::Revision version, View view);
+  Task<Result<Duration>> write(Step step, Record record, etcd::Revision version);
+  Task<Result<>> observe(std::int64_t copy);
   Task<Result<>> load();
   Task<Result<>> save(Record record);
   Task<Result<>> retire();
   Task<Result<>> perform(Verb verb, Record record);
+  Task<Result<>> inspect(Record record, etcd::Revision version);
+  Task<Result<>> keep(KeptCopy copy, std::string claim);
+  void mark_if_dropped(const Record& record);
+  void cancel_impossible_repair(const Record& record);
+  Task<void> mark_dropped(std::string attachment);
   Task<void> run_file_system_job(os::ReplicaJob job);
   Task<Result<>> wait_until_usable();
   os::ReplicaJob job_of(Verb verb, const Record& record) const;
-  View view_of(const Record& record);
+  View view_of(const Record& record, etcd::Revision version);
+  View::Verification verification_of(const Record& record);
+  bool replica_is_silent(const Record& record);
+  void count_disk_failure();
   bool has_turn(const Record& record);
   void set_usable(bool usable);
   void evict_revoked();
@@ -49,6 +70,24 @@ class Volume {
   std::string name_;
   std::string folder_;  // empty until load()
   std::optional<Record> saved_;
+  bool has_saved_ = false;      // since this server started
+  bool has_open_write_ = true;  // perhaps one of an earlier server
+  struct Inspection {
+    etcd::Revision version = 0;
+    std::string attachment;
+    os::CopyHeader header;
+  };
+  std::optional<Inspection> inspection_;
+  std::string marked_attachment_;                    // as dropped
+  std::optional<MonotonicTime> replica_answer_due_;  // while the primary waits for one
+  std::optional<std::pair<std::int64_t, std::int64_t>> verified_;  // session and verify_at
+  MonotonicTime verify_again_at_{};
+  std::int64_t failed_copy_ = 0;
+  bool failed_again_ = false;
+  /// While this board has a question to answer: the header from before it ended its held writes.
+  std::optional<os::CopyHeader> header_before_stop_;
+  std::optional<bool> damaged_;
+  Repair repair_;
   os::ReplicaState local_;
   std::map<std::string, Use> users_;  // by the pod's uid
   bool usable_ = false;

@@ -1,11 +1,14 @@
 #include "firmware/update/rollout.h"
 
+#include <algorithm>
 #include <format>
 
 #include "firmware/update/door.h"
+#include "firmware/update/resyncs.h"
 #include "platform/async/child_scope.h"
 #include "platform/async/sync.h"
 #include "platform/base/hash/sha256.h"
+#include "platform/base/text.h"
 #include "platform/json/json.h"
 
 namespace tripod::update {
@@ -17,6 +20,10 @@ constexpr std::size_t answer_bytes_max = 64 * 1024;
 constexpr std::size_t piece_bytes = 256 * 1024;
 constexpr std::chrono::minutes transfer_timeout{30};
 constexpr int ok_status = 200;
+constexpr int not_found_status = 404;
+constexpr std::size_t volume_list_bytes_max = 2 << 20;
+/// A record lags behind a restart, and a volume that has just moved gets its replica in turns.
+constexpr std::chrono::seconds volume_settling_time{15};
 
 Result<> outcome_of(int status, BytesView body) {
   if (status == ok_status) return {};
@@ -59,6 +66,16 @@ Task<Result<>> upload(http::Transport* transport, const Bytes* file) {
   auto answer = CO_TRY(co_await call->head());
   auto body = CO_TRY(co_await read_answer(call.get()));
   co_return outcome_of(answer.status, body);
+}
+
+/// Null if the board has no replicated volumes.
+Task<Result<json::Value>> list_volumes(http::Transport* transport) {
+  http::RequestHead head{.method = "GET", .path = "/tripod/v1/volumes"};
+  const auto answer =
+      CO_TRY(co_await http::fetch(*transport, std::move(head), {}, volume_list_bytes_max));
+  if (answer.head.status == not_found_status) co_return json::Value();
+  CO_TRY(outcome_of(answer.head.status, answer.body));
+  co_return json::parse(answer.body);
 }
 
 std::string text_of(const json::Value& document, std::string_view key) {
@@ -190,6 +207,11 @@ Task<Result<>> Rollout::run() {
   }
   std::size_t sent = 0;
   for (;; ++sent) {
+    if (options_.waits_for_resyncs &&
+        !std::ranges::all_of(known_, [this](const Known& each) { return runs_it(each.status); })) {
+      CO_TRY(co_await wait_for_resyncs());
+      CO_TRY(co_await wait_until_all_ready());
+    }
     std::vector<RolloutChoice> choices;
     for (const Known& known : known_) {
       choices.push_back({runs_it(known.status), known.status.leader});
@@ -251,6 +273,46 @@ Task<Result<>> Rollout::wait_until_kept(Known* known) {
   co_return fail(ErrorCode::timeout,
                  std::format("{} did not come back within {} s: {}", known->status.name,
                              options_.board_timeout.count(), last));
+}
+
+Task<Result<>> Rollout::wait_for_resyncs() {
+  const MonotonicTime began = clock_.now();
+  MonotonicTime unsettled_at = began;
+  std::chrono::seconds duration_max{0};
+  std::string said;
+  while (true) {
+    Resyncs resyncs;
+    std::string obstacle;
+    bool has_volumes = false;
+    for (const Known& known : known_) {
+      const auto list = co_await async::with_timeout(clock_, options_.request_timeout,
+                                                     list_volumes(known.board.transport));
+      if (!list)
+        obstacle = std::format("the volumes of {}: {}", known.status.name, list.error().message);
+      const json::Array* volumes = list ? json::get_array(*list, "volumes") : nullptr;
+      if (volumes == nullptr || volumes->empty()) continue;
+      has_volumes = true;
+      if (resyncs.claims.empty()) resyncs = find_resyncs(*list);
+    }
+    if (!resyncs.claims.empty())
+      obstacle = "a second current copy of " + join(resyncs.claims, ", ");
+    duration_max = std::max(duration_max, resyncs.duration_max);
+    if (!obstacle.empty()) unsettled_at = clock_.now();
+    if (obstacle.empty() && (!has_volumes || clock_.now() >= unsettled_at + volume_settling_time)) {
+      if (!resyncs.single.empty())
+        options_.say("warning: there is only one copy of " + join(resyncs.single, ", "));
+      co_return Result<>{};
+    }
+    if (!obstacle.empty() && clock_.now() >= began + options_.board_timeout + duration_max) {
+      co_return fail(ErrorCode::timeout,
+                     std::format("no further board was updated, after waiting for {}; see `tripod "
+                                 "status`, and run this command again",
+                                 obstacle));
+    }
+    if (!obstacle.empty() && std::exchange(said, obstacle) != obstacle)
+      options_.say(std::format("waiting for {}; --force goes on without", obstacle));
+    CO_TRY(co_await async::sleep_for(clock_, options_.poll_interval));
+  }
 }
 
 Task<Result<>> Rollout::wait_until_all_ready() {

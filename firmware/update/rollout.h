@@ -1,7 +1,7 @@
 #pragma once
 // An update of all boards of a cluster, from a workstation: every board is asked first whether it
 // would take the file; then one after another gets it, restarts and proves itself, the leader of
-// etcd last. The first that does not come to run it ends the rollout: the others keep what they
+// etcd last, and none while a replicated volume resyncs. The first that does not come to run it ends the rollout: the others keep what they
 // have.
 //
 // Loop thread. A board is a transport to its door (door.h).
@@ -49,6 +49,7 @@ struct RolloutOptions {
   std::chrono::seconds request_timeout{30};
   std::chrono::seconds board_timeout{900};  // from the restart until it is kept or given up
   std::chrono::seconds poll_interval{2};
+  bool waits_for_resyncs = true;
 };
 
 class Rollout {
@@ -73,6 +74,7 @@ class Rollout {
   Task<Result<>> send(http::Transport* transport);
   Task<Result<>> wait_until_kept(Known* known);
   Task<Result<>> wait_until_all_ready();
+  Task<Result<>> wait_for_resyncs();
   bool runs_it(const BoardStatus& status) const;
 
   RolloutOptions options_;

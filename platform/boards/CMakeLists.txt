@@ -4,7 +4,7 @@ tripod_library(boards COLD
           containers/ending.cpp containers/measures.cpp containers/mounts.cpp containers/volume_processes.cpp
           containers/host_paths.cpp containers/unix_listener.cpp containers/volume_folders.cpp
           disk/block_devices.cpp disk/formatting.cpp disk/loop_mount.cpp disk/partition_table.cpp
-          disk/superblock.cpp drivers/drivers.cpp drivers/hardware_report.cpp
+          disk/superblock.cpp disk/write_cache.cpp drivers/drivers.cpp drivers/hardware_report.cpp
           net/address/address_claim.cpp net/address/address_guard.cpp net/address/held_addresses.cpp
           net/dhcp/dhcp_client.cpp net/dhcp/dhcp_message.cpp net/dhcp/dhcp_session.cpp net/ip.cpp
           net/mdns/mdns_answers.cpp net/mdns/mdns_message.cpp net/mdns/mdns_probe.cpp net/mdns/mdns_responder.cpp
@@ -20,7 +20,7 @@ tripod_library(boards COLD
 
 tripod_library(boards_replication COLD
   SOURCES replication/copy_file.cpp replication/drbd.cpp replication/file_system.cpp replication/jobs.cpp
-          replication/layout.cpp replication/mapper.cpp replication/replicas.cpp
+          replication/layout.cpp replication/mapper.cpp replication/notes.cpp replication/replicas.cpp
   DEPS tripod_boards)
 
 tripod_library(boards_pod_network COLD

@@ -3,8 +3,10 @@
 //
 // What users of it rely on: a primary that was in sync and loses its peer completes no further
 // write until the peer is back or `promote` is run. A completed write is on stable storage
-// on each side. Only two sides with the same session connect.
+// on each side, unless the kernel has dropped one side's disk: then the other side goes on alone,
+// in a new generation (CopyHeader). Only two sides with the same session connect.
 
+#include <map>
 #include <set>
 
 #include "platform/os/storage.h"
@@ -24,6 +26,9 @@ struct ReplicaState {
   std::uint64_t other_bytes = 0;  // of other copies of this volume
   std::uint64_t spare_bytes = 0;  // what volumes may still take
   bool has_transfer = false;      // a staged copy or a snapshot
+  std::set<std::int64_t> copies = {};
+  std::map<std::int64_t, std::string> kept = {};  // by `keep`: paths below the data directory
+  std::string dropped_attachment = {};            // of the last `mark_dropped`
 
   // Until `stop` or a reboot.
   bool active = false;  // `attach` has begun
@@ -33,15 +38,28 @@ struct ReplicaState {
   Link link = Link::none;
   bool primary = false;
   bool suspended = false;
-  bool consistent = false;  // it is not in the middle of a resync
-  bool failed = false;      // its disk has reported an error
-  bool formatted = false;   // `format` has succeeded
+  bool consistent = false;    // it is not in the middle of a resync
+  bool failed = false;        // its disk has reported an error; if not `consistent`, it is dropped
+  bool peer_dropped = false;  // connected to a side whose disk is dropped
+  bool verifying = false;
+  bool formatted = false;  // `format` has succeeded
   bool mounted = false;
+  bool file_system_stopped = false;  // it is mounted, but has seen an error
 
   std::uint64_t mapped_bytes = 0;  // what this side offers
   std::uint64_t device_bytes = 0;  // what both sides have agreed on
   std::uint64_t file_system_bytes = 0;
   std::uint64_t out_of_sync_bytes = 0;
+  std::uint64_t used_bytes = 0;  // while it is mounted
+  int used_percent = 0;          // of the space or of the inodes, whichever is more
+};
+
+/// What a copy's file says of its data. Two copies that are in sync have the same generation.
+struct CopyHeader {
+  std::int64_t generation = 0;
+  /// The generation from which it went on without its peer. 0 after a complete resync.
+  std::int64_t base = 0;
+  bool consistent = false;
 };
 
 struct ReplicaJob {
@@ -61,11 +79,17 @@ struct ReplicaJob {
     stop,           // kills the users, so that none sees a held write complete, and detaches
     take_snapshot,  //
     end_transfer,   // removes the snapshot and the staged copy
+    inspect,        // says the three numbers of `copy`'s CopyHeader, with spaces between them
+    keep,           // gives `copy` a second name among the orphans, which has the word `source`
+    remove_kept,    // deletes those names
+    mark_dropped,   // notes the attachment `source` on the disk. Runs beside the others
+    verify,         // begins to compare the copies; what differs counts as out of sync
     // These wait while writes are suspended, so they run beside the others.
     format,  // with the contents of the folder `source`, if any
-    mount,
+    mount,   // fails with `corrupt` if the file system needs `repair`
     unmount,
     grow_file_system,
+    repair,  // says what it has changed
   };
 
   Verb verb = Verb::probe;
@@ -106,13 +130,19 @@ class Replicas {
   virtual std::set<std::string> users(const std::string& volume) = 0;
   virtual Result<> set_user(const std::string& volume, const std::string& user, bool uses) = 0;
   virtual Lane& lane() = 0;
+  virtual Lane& transfer_lane() = 0;
 
   // For lane(), and for start-up.
 
   virtual std::vector<std::string> volumes() = 0;
-  /// Where its copies are or would be; the caller may keep a file there. Undoes `set_aside`.
+  /// Where its copies and record.json are or would be. Undoes `set_aside`.
   virtual std::string folder_of(const std::string& volume) = 0;
+  /// Replaces record.json, whole or not at all. After one success it works on a full disk, too.
+  virtual Result<> save_record(const std::string& volume, const std::string& text) = 0;
   virtual Result<ReplicaState> observe(const std::string& volume, std::int64_t copy) = 0;
+
+  // For transfer_lane(). A read of a bad sector blocks until `stop`.
+
   /// The first data at or after `offset`, before `end`. They are empty after a long run of zeros.
   virtual Result<Extent> read_snapshot(const std::string& volume, std::uint64_t offset,
                                        std::uint64_t end) = 0;

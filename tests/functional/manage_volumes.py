@@ -219,7 +219,7 @@ def test_status_and_promote(t):
     mock = Mock(t)
     assert t.cluster.tripod("volume", "list", "-o=json").json() == {"volumes": []}
     mock.add("pvc-1", "shop/db", {})
-    assert re.search(r"shop/db +5.4 GB +Healthy +no +board-1 +board-2\n", mock.tripod("volume", "list").out)
+    assert re.search(r"shop/db +5.4 GB +Healthy +no +board-1 +board-2 +-\n", mock.tripod("volume", "list").out)
     mock.refused("is Healthy", "volume", "promote", "shop/db", "--yes")
     mock.refused("expected NAMESPACE/CLAIM", "volume", "promote", "db")
     mock.set("pvc-1", "Unavailable", "board-1", "board-3")

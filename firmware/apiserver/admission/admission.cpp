@@ -46,6 +46,7 @@ constexpr Plugin rows[] = {
     {.name = "DefaultStorageClass", .mutate = set_storage_class},
     {.name = "StorageObjectInUseProtection", .mutate = protect_storage},
     {.name = "PersistentVolumeClaimResize", .validate = check_claim_growth},
+    {.name = "SharedClaimWarning", .validate = warn_of_shared_claims},
     {.name = "RuntimeClass", .mutate = apply_runtime_class, .validate = check_runtime_class},
     {.name = "CertificateApproval", .validate = check_approver},
     {.name = "CertificateSigning", .validate = check_signer},

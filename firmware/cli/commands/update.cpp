@@ -97,11 +97,12 @@ void say(std::string_view line) {
   std::fflush(stdout);
 }
 
-Task<Result<std::string>> work(linux_os::Machine* machine, Connections* connections,
-                               std::string given, Bytes file) {
-  auto boards = CO_TRY(co_await choose_boards(machine, connections, std::move(given)));
+Task<Result<std::string>> work(linux_os::Machine* machine, Connections* connections, Flags flags,
+                               Bytes file) {
+  auto boards = CO_TRY(co_await choose_boards(machine, connections, flags.get("boards")));
   const bool only_status = file.empty();
   update::RolloutOptions options{.boards = {}, .file = std::move(file), .say = say};
+  options.waits_for_resyncs = !flags.on("force");
   for (const os::Address& address : boards) {
     options.boards.push_back(
         {address.to_string(), &connections->to(address.ip, address.port, address.ip)});
@@ -123,9 +124,9 @@ Task<Result<std::string>> work(linux_os::Machine* machine, Connections* connecti
                  std::format("{} of {} boards did not say how they are", unknown, found.size()));
 }
 
-Task<void> work_and_stop(linux_os::Machine* machine, Connections* connections, std::string given,
+Task<void> work_and_stop(linux_os::Machine* machine, Connections* connections, Flags flags,
                          Bytes file, Result<std::string>* out) {
-  *out = co_await work(machine, connections, std::move(given), std::move(file));
+  *out = co_await work(machine, connections, std::move(flags), std::move(file));
   co_await connections->drain();
   machine->loop().stop();
 }
@@ -204,7 +205,7 @@ Result<std::string> show(linux_os::Machine& machine, std::span<const std::string
 
 Result<std::string> update_command(linux_os::Machine& machine,
                                    std::span<const std::string> arguments) {
-  auto flags = TRY(parse_arguments(arguments, {"kubeconfig", "context", "boards"}, {}));
+  auto flags = TRY(parse_arguments(arguments, {"kubeconfig", "context", "boards"}, {"force"}));
   if (flags.plain().size() != 1) return wrong("expected one FILE, or \"status\"");
   const os::World world = machine.world();
   Bytes file;
@@ -222,8 +223,7 @@ Result<std::string> update_command(linux_os::Machine& machine,
   Connections connections(machine, std::move(access));
   {
     Scope scope(machine.loop());
-    scope.spawn(
-        work_and_stop(&machine, &connections, flags.get("boards"), std::move(file), &result));
+    scope.spawn(work_and_stop(&machine, &connections, flags, std::move(file), &result));
     machine.loop().run();
   }
   return result;

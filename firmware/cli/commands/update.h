@@ -11,10 +11,11 @@
 namespace tripod::cli {
 
 inline constexpr std::string_view update_usage =
-    "  update FILE [--kubeconfig admin.conf] [--boards IP[:6444],...]\n"
+    "  update FILE [--kubeconfig admin.conf] [--boards IP[:6444],...] [--force]\n"
     "                                                  update boards, one after another, the "
     "leader last;\n"
-    "                                                  all that the cluster names, or these\n"
+    "                                                  all that the cluster names, or these;\n"
+    "                                                  --force waits for no volume's resync\n"
     "  update status [--kubeconfig admin.conf] [--boards IP[:6444],...]\n"
     "                                                  what boards run, and how their last update "
     "ended\n"

@@ -55,6 +55,12 @@ Command kubeconfig(Context* context);
 Command volume_list(Context* context);
 Command volume_restore(Context* context);
 Command volume_promote(Context* context);
+Command volume_repair(Context* context);
+/// Fails unless a backup can be written to a local file of that name.
+Result<> check_backup_name(const Context& context, const std::string& file);
+/// Writes a backup with the data of that volume alone, or fails. It does not count as the last one.
+Task<Result<>> back_up_volume(Context* context, const Cluster* cluster, std::string volume,
+                              std::string file, std::string passphrase);
 
 // backup/ and dashboard/
 Command backup(Context* context);

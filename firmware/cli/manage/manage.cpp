@@ -59,6 +59,9 @@ constexpr Row rows[] = {
      "replace a volume's data by those in a backup"},
     {"volume promote", volume_promote, 1, 1, "NAMESPACE/CLAIM [--yes] [--timeout 5m]",
      "go on from a stale copy; loses newer writes"},
+    {"volume repair", volume_repair, 2, 2,
+     "NAMESPACE/CLAIM FILE [--passphrase-file FILE] [--yes] [--timeout 5m]",
+     "save it to FILE, then repair its file system"},
     {"discover", discover, 0, 0, "", "list the boards on the local network"},
     {"adopt", adopt, 0, any_count,
      "--dir DIR [SECTION.KEY=VALUE...] [--with BOARD,...] [--address IP/PREFIX]" NETWORK_FLAGS

@@ -146,6 +146,13 @@ class Diagnosis {
     if (total > 0 && free < std::max(total / 10, disk_full_bytes))
       add(free < disk_full_bytes, name, "the disk has " + human_size(free) + " left",
           "tripod disk usage " + name);
+    if (const auto usb = json::get_string(board.status, "disk", "unflushedUSBDevice");
+        !usb.empty()) {
+      add(false, name,
+          "its USB disk reports no write cache and gets no flushes; if it has one, a power cut can "
+          "lose synced writes",
+          std::format("add usb-storage.quirks={}:y to the kernel's command line", usb));
+    }
     if (std::abs(board.clock_offset_s) > clock_offset_s_max) {
       add(false, name, std::format("its clock differs from yours by {} s", board.clock_offset_s),
           board.is_card() ? "tripod config set board.ntp-servers=SERVER"
@@ -159,6 +166,8 @@ class Diagnosis {
     for (const Volume& volume : parse_volumes(observed_volumes(cluster_))) {
       if (const auto problem = diagnose_volume(volume, cluster_))
         add(problem->is_error, "volume " + volume.claim, problem->message, problem->fix);
+      for (const Volume::Warning& each : volume.warnings)
+        add(each.reason == "VolumeFull", "volume " + volume.claim, each.message, each.fix);
     }
   }
 

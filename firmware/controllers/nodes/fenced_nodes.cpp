@@ -47,7 +47,16 @@ FencedNodeController::FencedNodeController(Hub& hub, int default_toleration_seco
       queue().add(name);
   });
   pods_.add_handler([this](const kube::Change& change) {
-    if (fenced_.empty() || !change.now) return;
+    if (fenced_.empty()) return;
+    // By this board's own clock: the one that stamped the pod may be ahead of it.
+    const std::string uid(kube::uid_of(change.latest()));
+    for (auto& [name, fenced] : fenced_) {
+      if (!change.now) fenced.later_pods.erase(uid);
+      const bool is_new = !change.before || kube::uid_of(*change.before) != uid;
+      if (is_new && this->hub().clock().now() > fenced.since + scheduling_lag)
+        fenced.later_pods.insert(uid);
+    }
+    if (!change.now) return;
     const std::string node(json::get_string(*change.now, "spec", "nodeName"));
     if (fenced_.contains(node)) queue().add(node);
   });
@@ -74,7 +83,7 @@ Task<kube::ApiResult<>> FencedNodeController::sync(std::string key) {
         kube::resources::nodes, *node,
         kube::fencing::phase_patch(FencingPhase::released, kube::resource_version_of(*node))));
   }
-  fenced_.try_emplace(key, hub().clock().wall_now());
+  fenced_.try_emplace(key, hub().clock().now());
   CO_TRY(co_await mark_unreachable(key));
   kube::ApiResult<> outcome;
   for (const kube::ObjectPtr& pod : pods_.by_index("node", key)) {
@@ -116,7 +125,7 @@ Task<kube::ApiResult<>> FencedNodeController::fail_over(kube::ObjectPtr cached, 
   const std::string uid(kube::uid_of(*cached));
   const auto owner = kube::controller_of(*cached);
   const bool belongs_there = (owner && (owner->kind == "DaemonSet" || owner->kind == "Node")) ||
-                             kube::created_at(*cached) > fenced.since + scheduling_lag;
+                             fenced.later_pods.contains(uid);
   if (!kube::is_deleting(*cached) && (belongs_there || kube::is_pod_finished(*cached)))
     co_return kube::ApiResult<>();
   if (fenced.staying[uid] == kube::resource_version_of(*cached)) co_return kube::ApiResult<>();

@@ -26,7 +26,8 @@ class FencedNodeController final : public Controller {
   kube::Store& claims_;
   kube::Store& volumes_;
   struct Fenced {
-    WallTime since;
+    MonotonicTime since;
+    std::set<std::string> later_pods = {};  // the uids of those that were made after the fence
     std::map<std::string, std::string> staying = {};  // resource versions, by the pod's uid
   };
   std::map<std::string, Fenced> fenced_;  // by node

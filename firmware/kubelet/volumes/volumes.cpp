@@ -123,6 +123,17 @@ Result<> check_volume_mode(const json::Value& pod, std::string_view volume, bool
   return {};
 }
 
+/// A pod keeps the replicated volumes that it has got while it waits for the next one. So two pods
+/// on two boards must ask in the same order.
+std::vector<const json::Value*> in_claim_order(const json::Array& volumes) {
+  std::vector<const json::Value*> ordered;
+  for (const json::Value& volume : volumes) ordered.push_back(&volume);
+  std::ranges::stable_sort(ordered, {}, [](const json::Value* volume) {
+    return json::get_string(*volume, "persistentVolumeClaim", "claimName");
+  });
+  return ordered;
+}
+
 }  // namespace
 
 std::string PodVolumes::path_of(std::string_view volume) const {
@@ -136,7 +147,8 @@ Task<Result<>> PodVolumes::prepare(kube::ObjectPtr pod, bool resync_csi) {
   const Result<> files = co_await files_.update(pod);
   if (!files && !resync_csi) co_return files;
   const std::set<std::string_view> used = used_volumes(*pod);
-  for (const json::Value& volume : *volumes) {
+  for (const json::Value* next : in_claim_order(*volumes)) {
+    const json::Value& volume = *next;
     const std::string_view name = json::get_string(volume, "name");
     if (comes_from_api(volume)) {
       // As in the original. This program writes there as root, so no container may put links there.

@@ -91,6 +91,7 @@ struct KubeletSection {
 struct StorageSection {
   std::chrono::milliseconds rebuild_delay{};
   int resync_mib_per_second = 0;
+  std::chrono::milliseconds verify_interval{};
 };
 
 struct MetricsSection {

@@ -273,6 +273,8 @@ constexpr ini::Setting keys[] = {
      366 * 24 * hour_ms},
     {"storage", "resync-mib-per-second", AT(storage.resync_mib_per_second), Kind::integer, "20", 1,
      4000},
+    {"storage", "verify-interval", AT(storage.verify_interval), Kind::duration, "168h", 0,
+     366 * 24 * hour_ms},
 
     {"registries", "mirrors", AT(registries.mirrors), Kind::list, ""},
     {"registries", "peers", AT(registries.peers), Kind::boolean, "true"},

@@ -4,6 +4,7 @@
 
 #include "firmware/kube/quota/amounts.h"
 #include "firmware/kube/replicated_volumes.h"
+#include "platform/base/time.h"
 #include "platform/json/items.h"
 
 namespace tripod::storage {
@@ -80,22 +81,40 @@ json::Value make_persistent_volume(const Record& record, const json::Value& clai
   return volume;
 }
 
-json::Value describe(const std::string& name, const Record& record, const Health& health) {
+json::Value describe(const std::string& name, const Record& record, const Health& health,
+                     const Boards& boards) {
   json::Array copies;
   const auto add = [&](const Copy& copy, std::string_view role, bool is_current) {
     if (copy.board.empty()) return;
     copies.push_back(json::Object{
         {"board", copy.board}, {"role", role}, {"current", is_current && health.state != "Lost"}});
+    if (!boards.contains(copy.board)) copies.back().as_object()["removed"] = true;
   };
-  add(record.primary, "primary", !record.primary_lost);
+  add(record.primary, "primary", !record.primary_lost && !record.primary_waits());
   add(record.replica, "replica", record.replica_current);
-  return json::Object{{"name", name},
-                      {"claim", record.claim},
-                      {"sizeBytes", record.size_bytes},
-                      {"state", health.state},
-                      {"message", health.message},
-                      {"mounted", record.mounted && health.current_copies > 0},
-                      {"copies", std::move(copies)}};
+  add(record.previous, "previous", record.previous_session > 0);
+  json::Object item{{"name", name},
+                    {"claim", record.claim},
+                    {"sizeBytes", record.size_bytes},
+                    {"state", health.state},
+                    {"message", health.message},
+                    {"mounted", record.mounted && health.current_copies > 0 && !record.damaged},
+                    {"copies", std::move(copies)}};
+  if (record.verified_at > 0)
+    item["verifiedAt"] = to_rfc3339(WallTime(std::chrono::seconds(record.verified_at)));
+  return item;
+}
+
+void add_local_facts(json::Value& item, const os::ReplicaState& local,
+                     const std::vector<Warning>& warnings) {
+  if (local.mounted)
+    json::merge_over(
+        item, json::Object{{"usedBytes", local.used_bytes}, {"usedPercent", local.used_percent}});
+  for (const Warning& each : warnings) {
+    json::ensure_array(item, {"warnings"})
+        .push_back(
+            json::Object{{"reason", each.reason}, {"message", each.message}, {"fix", each.fix}});
+  }
 }
 
 }  // namespace tripod::storage

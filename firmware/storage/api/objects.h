@@ -20,6 +20,10 @@ json::Value make_persistent_volume(const Record& record, const json::Value& clai
 /// "1Gi".
 json::Value size_quantity(std::uint64_t bytes);
 /// An item of GET /tripod/v1/volumes.
-json::Value describe(const std::string& name, const Record& record, const Health& health);
+json::Value describe(const std::string& name, const Record& record, const Health& health,
+                     const Boards& boards);
+/// Adds to it what only this board knows.
+void add_local_facts(json::Value& item, const os::ReplicaState& local,
+                     const std::vector<Warning>& warnings);
 
 }  // namespace tripod::storage

@@ -84,9 +84,7 @@ Task<void> Provisioner::sync_all() {
     if (!record || record->history != context_.history || record->phase == Phase::deleting)
       continue;
     const kube::ObjectPtr claim = claims_.store().get(record->claim);
-    if (const auto volume = context_.find(name);
-        claim && volume && volume->failure() && !is_pending(*claim))
-      report(*claim, "VolumeFailed", wrap(context_.options.board, *volume->failure()));
+    if (claim && !is_pending(*claim)) report_local(*claim, name, *record);
     if (!is_responsible({record->primary.board, record->replica.board})) continue;
     const Result<> synced = co_await sync_volume(name, entry);
     if (claim && !synced && synced.error() == ErrorCode::too_large)
@@ -331,6 +329,18 @@ bool Provisioner::is_responsible(std::initializer_list<std::string_view> preferr
   for (const auto& [board, presence] : context_.boards)
     if (presence == Presence::up) return board == context_.options.board;
   return false;
+}
+
+void Provisioner::report_local(const json::Value& claim, const std::string& name,
+                               const Record& record) {
+  const std::string& self = context_.options.board;
+  const auto volume = context_.find(name);
+  if (!volume) return;
+  if (const auto& failure = volume->failure()) report(claim, "VolumeFailed", wrap(self, *failure));
+  if (const auto incident = context_.incidents.extract(name))
+    report(claim, "VolumeFailed", wrap(self, Error{ErrorCode::io, incident.mapped()}));
+  for (const Warning& each : warnings_of(record, context_.boards, self, volume->local()))
+    report(claim, each.reason, fail(ErrorCode::io, std::format("{}: {}", each.message, each.fix)));
 }
 
 void Provisioner::report(const json::Value& claim, std::string_view reason,

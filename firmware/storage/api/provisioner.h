@@ -35,6 +35,8 @@ class Provisioner {
   Task<Result<>> reschedule(kube::ObjectPtr claim);
   /// This is the first of these boards that is up, or else the first of all.
   bool is_responsible(std::initializer_list<std::string_view> preferred) const;
+  /// What this board knows of a bound claim's volume.
+  void report_local(const json::Value& claim, const std::string& name, const Record& record);
   /// As a warning, unless it is the same as the last one.
   void report(const json::Value& claim, std::string_view reason, const Result<>& outcome);
 

@@ -5,6 +5,7 @@
 #include "firmware/kube/replicated_volumes.h"
 #include "firmware/storage/api/objects.h"
 #include "firmware/storage/volume.h"
+#include "platform/base/encoding/utf8.h"
 #include "platform/base/text.h"
 #include "platform/json/items.h"
 
@@ -22,7 +23,10 @@ Task<Result<Routes::Reply>> Routes::handle(std::string method, std::string path,
   const std::string route =
       std::format("{} {}/{}", method, parts.size() > 1 ? parts[1] : "", parts.size());
   if (route == "DELETE /1") co_return co_await remove(name, entry);
-  if (route == "POST promote/2") co_return co_await promote(name, entry);
+  if (route == "POST promote/2" || route == "GET promote/2")
+    co_return co_await promote(name, entry, method == "GET");
+  if (route == "POST repair/2" || route == "GET repair/2")
+    co_return repair(name, *entry.record, method == "POST");
   if (route == "POST snapshot/2") co_return co_await begin_snapshot(name, *entry.record);
   if (route == "POST import/2") co_return co_await begin_import(name, *entry.record, body);
   const auto found = transfers_.find(name);
@@ -73,15 +77,17 @@ Task<Result<Routes::Reply>> Routes::begin(std::string name, Transfer transfer, V
     co_return fail(ErrorCode::conflict,
                    std::format("another {} of this volume is under way", other->second.kind));
   context_.find(name)->set_transfers(true);
-  const Result<> begun =
+  const auto begun =
       co_await run_job(&context_, {.verb = verb,
                                    .volume = name,
                                    .copy = os::staged_copy,
                                    .bytes = static_cast<std::int64_t>(transfer.size_bytes),
                                    .generation = transfer.id});
   transfers_[name].deadline = context_.world.clock.now() + transfer_timeout;
-  if (!begun) end(name);
-  CO_TRY(begun);
+  if (!begun) {
+    end(name);
+    co_return std::unexpected(begun.error());
+  }
   co_return Reply{
       json::Object{{"id", std::to_string(transfer.id)}, {"sizeBytes", transfer.size_bytes}}};
 }
@@ -110,7 +116,7 @@ Task<Result<Routes::Reply>> Routes::begin_import(std::string name, Record record
 
 Task<Result<Routes::Reply>> Routes::read(std::string name, Transfer transfer,
                                          std::uint64_t offset) {
-  const os::Extent extent = CO_TRY(co_await async::run_on(context_.replicas.lane(), [&] {
+  const os::Extent extent = CO_TRY(co_await async::run_on(context_.replicas.transfer_lane(), [&] {
     return context_.replicas.read_snapshot(name, offset, transfer.size_bytes);
   }));
   Reply reply;
@@ -121,8 +127,9 @@ Task<Result<Routes::Reply>> Routes::read(std::string name, Transfer transfer,
 }
 
 Task<Result<Routes::Reply>> Routes::write(std::string name, os::Extent extent) {
-  const Result<> written = co_await async::run_on(
-      context_.replicas.lane(), [&] { return context_.replicas.write_staged(name, extent); });
+  const Result<> written = co_await async::run_on(context_.replicas.transfer_lane(), [&] {
+    return context_.replicas.write_staged(name, extent);
+  });
   if (!written) end(name);  // the error may be that of an earlier extent
   CO_TRY(written);
   co_return Reply();
@@ -136,12 +143,7 @@ Task<Result<Routes::Reply>> Routes::commit(std::string name, Transfer transfer) 
     co_return fail(ErrorCode::not_found, "the import has expired");
   if (record.primary.id != transfer.id) {
     CO_TRY(check_unmounted(record));
-    record.begin_session();
-    record.primary = {.board = context_.options.board, .id = transfer.id};
-    record.replica = {};
-    record.wanted_by.clear();
-    record.primary_lost = record.pristine = record.mounted = false;
-    record.size_bytes = std::max(record.size_bytes, transfer.size_bytes);
+    record = with_imported_copy(record, {context_.options.board, transfer.id}, transfer.size_bytes);
     if (const auto written = co_await context_.records.replace(name, entry.version, record);
         !written)
       co_return fail(ErrorCode::unavailable, written.error().message);
@@ -151,17 +153,52 @@ Task<Result<Routes::Reply>> Routes::commit(std::string name, Transfer transfer) 
   co_return Reply();
 }
 
-Task<Result<Routes::Reply>> Routes::promote(std::string name, RecordStore::Entry entry) {
+Task<Result<Record>> Routes::with_own_copy_promoted(std::string name, Record record) {
+  const std::string& self = context_.options.board;
+  const os::ReplicaState local = context_.find(name)->local();
+  const Copy* own = record.copy_of(self);
+  if (own != nullptr && local.attached_copy == own->id && local.consistent && !local.failed &&
+      !local.attachment.empty()) {
+    co_return with_forced_primary(own == &record.replica
+                                      ? with_roles_swapped(record)
+                                      : with_primary_attached(record, local.attachment));
+  }
+  if (record.previous.board == self && local.copies.contains(record.previous.id)) {
+    const os::CopyHeader header =
+        CO_TRY(co_await inspect_copy(&context_, name, record.previous.id));
+    if (header.consistent) co_return with_previous_promoted(record);
+  }
+  co_return fail(ErrorCode::conflict, "this board has no complete copy; restore a backup");
+}
+
+Task<Result<Routes::Reply>> Routes::promote(std::string name, RecordStore::Entry entry,
+                                            bool is_dry_run) {
   const Record& record = *entry.record;
-  const os::ReplicaState& local = context_.find(name)->local();
   if (health_of(record, context_.boards, context_.history).current_copies > 0)
     co_return fail(ErrorCode::conflict, "a current copy is available");
-  if (record.replica.board != context_.options.board || local.attached_copy != record.replica.id ||
-      !local.consistent)
-    co_return fail(ErrorCode::conflict, "this board has no complete copy; restore a backup");
-  CO_TRY(co_await context_.records.replace(name, entry.version, with_roles_swapped(record)));
+  const Record promoted = CO_TRY(co_await with_own_copy_promoted(name, record));
+  if (is_dry_run) co_return Reply();
+  CO_TRY(co_await context_.records.replace(name, entry.version, promoted));
   context_.log.warn("an administrator promoted a stale copy", LogField("claim", record.claim));
   co_return Reply();
+}
+
+Result<Routes::Reply> Routes::repair(const std::string& name, const Record& record, bool begins) {
+  constexpr std::string_view states[] = {"none", "running", "succeeded", "failed"};
+  const std::shared_ptr<Volume> volume = context_.find(name);
+  if (begins && volume->repair().state != Volume::Repair::State::running) {
+    if (record.primary.board != context_.options.board || record.primary_lost)
+      return fail(ErrorCode::conflict, "this board is not the volume's primary");
+    if (!volume->local().primary)
+      return fail(ErrorCode::unavailable, "the volume is being attached");
+    if (volume->local().mounted)
+      return fail(ErrorCode::conflict, std::format("{} is mounted on {}: stop its pods first",
+                                                   record.claim, record.primary.board));
+    context_.log.warn("an administrator repairs the file system", LogField("claim", record.claim));
+    volume->begin_repair();
+  }
+  return Reply{json::Object{{"state", states[std::to_underlying(volume->repair().state)]},
+                            {"output", to_utf8(volume->repair().output)}}};
 }
 
 Task<Result<Routes::Reply>> Routes::remove(std::string name, RecordStore::Entry entry) {

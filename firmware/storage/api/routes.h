@@ -35,7 +35,10 @@ class Routes {
   Task<Result<Reply>> read(std::string name, Transfer transfer, std::uint64_t offset);
   Task<Result<Reply>> write(std::string name, os::Extent extent);
   Task<Result<Reply>> commit(std::string name, Transfer transfer);
-  Task<Result<Reply>> promote(std::string name, RecordStore::Entry entry);
+  Task<Result<Reply>> promote(std::string name, RecordStore::Entry entry, bool is_dry_run);
+  /// With a complete copy of this board as the primary.
+  Task<Result<Record>> with_own_copy_promoted(std::string name, Record record);
+  Result<Reply> repair(const std::string& name, const Record& record, bool begins);
   Task<Result<Reply>> remove(std::string name, RecordStore::Entry entry);
   Result<RecordStore::Entry> ready_entry(const std::string& name) const;
   Result<> check_unmounted(const Record& record) const;

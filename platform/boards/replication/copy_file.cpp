@@ -13,6 +13,7 @@
 #include <cstdio>
 #include <format>
 
+#include "platform/base/text.h"
 #include "platform/boards/system/files.h"
 
 namespace tripod::boards::replication {
@@ -73,9 +74,13 @@ Result<> observe_files(const Layout& layout, std::int64_t copy, os::ReplicaState
   if (!state.exists && errno != ENOENT) return os_failure("reading " + layout.file(copy));
   if (state.exists && file.st_size > metadata_bytes)
     state.reserved_bytes = static_cast<std::uint64_t>(file.st_size - metadata_bytes);
-  for (const std::string& name : names_in(layout.folder())) {
+  const std::vector<std::string> names = TRY(list_folder(layout.folder()));
+  for (const std::string& name : names) {
     const std::string path = layout.folder() + "/" + name;
     if (path == layout.file(os::staged_copy)) state.has_transfer = true;
+    if (const auto id = to_number<std::int64_t>(std::string_view(name).substr(0, name.find('.')));
+        id && path == layout.file(*id))
+      state.copies.insert(*id);
     if (name.ends_with(".img") && path != layout.file(copy) && ::stat(path.c_str(), &file) == 0)
       state.other_bytes += static_cast<std::uint64_t>(file.st_blocks) * 512;
   }

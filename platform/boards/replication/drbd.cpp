@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <charconv>
 #include <format>
 
 #include "platform/base/text.h"
@@ -25,6 +26,20 @@ Result<> modprobe(const char* flags) {
     if (::access(std::format("/sys/module/{}/initstate", name).c_str(), F_OK) != 0)
       command.emplace_back(name);
   return command.size() == 2 ? Result<>() : run_tool(std::move(command));
+}
+
+Result<> check_drbd_version() {
+  std::string version(trim(read_text("/sys/module/drbd/version", 64).value_or("")));
+  if (version.empty()) {
+    const CommandOutcome outcome =
+        run_to_completion({"/sbin/modinfo", "-Fversion", "drbd"}, std::chrono::seconds(60));
+    if (!outcome.succeeded) return {};  // attach() checks the loaded module
+    version = outcome.output;
+  }
+  if (version.starts_with("8.4.")) return {};
+  return fail(
+      ErrorCode::unsupported,
+      std::format("the module drbd has version {}; expected the kernel's own 8.4", version));
 }
 
 /// Of "cs:Connected ro:Primary/Secondary ...".
@@ -108,17 +123,40 @@ bool parse_drbd_status(std::string_view status, std::string_view minor, os::Repl
   state.consistent = disks.starts_with("UpToDate/");
   state.suspended = line.substr(line.rfind(' ') + 1).starts_with('s');
   state.out_of_sync_bytes = to_number<std::uint64_t>(field(status, "oos:")).value_or(0) << 10;
-  state.link = connection == "StandAlone"                                  ? Link::none
-               : roles.ends_with("/Unknown")                               ? Link::connecting
-               : connection == "Connected" && disks == "UpToDate/UpToDate" ? Link::in_sync
-                                                                           : Link::syncing;
+  state.peer_dropped = disks == "UpToDate/Diskless" || disks == "UpToDate/Failed";
+  state.verifying = connection.starts_with("Verify");
+  const bool is_settled = connection == "Connected" || state.verifying;
+  state.link = connection == "StandAlone"                   ? Link::none
+               : roles.ends_with("/Unknown")                ? Link::connecting
+               : is_settled && disks == "UpToDate/UpToDate" ? Link::in_sync
+                                                            : Link::syncing;
   return !disks.starts_with("Diskless/") && !disks.starts_with("Failed/");
+}
+
+std::optional<os::CopyHeader> parse_copy_header(std::string_view text) {
+  // The lowest bit of a UUID is the role.
+  const auto generation_of = [](std::string_view digits) -> std::optional<std::int64_t> {
+    std::uint64_t uuid = 0;
+    const char* end = digits.data() + digits.size();
+    if (digits.size() != 16 || std::from_chars(digits.data(), end, uuid, 16).ptr != end)
+      return std::nullopt;
+    return static_cast<std::int64_t>(uuid >> 1);
+  };
+  for (const std::string_view line : split(text, '\n')) {
+    const std::vector<std::string_view> fields = split(line, ':');
+    if (fields.size() < 5) continue;
+    const auto generation = generation_of(fields[0]);
+    const auto base = generation_of(fields[1]);
+    if (generation && base) return os::CopyHeader{*generation, *base, fields[4] == "1"};
+  }
+  return std::nullopt;
 }
 
 Result<> probe(const Layout& layout) {
   if (!modprobe("-an"))
     return fail(ErrorCode::unsupported,
                 "the kernel lacks one of the modules " + join(modules, ", "));
+  TRY(check_drbd_version());
   for (const char* program : {drbdsetup, drbdmeta, dmsetup, mke2fs, e2fsck}) {
     if (::access(program, X_OK) == 0) continue;
     return fail(ErrorCode::unsupported,
@@ -188,6 +226,30 @@ Result<> connect(const Layout& layout, const os::ReplicaJob& job) {
 Result<> resize(const Layout& layout) {
   // The new space is zeros on both sides.
   return run_tool({drbdsetup, "resize", layout.marker("minor"), "--assume-clean"});
+}
+
+Result<> verify(const Layout& layout) {
+  // The peer adopts this. As an option of connect(), it would have to be the same in all releases.
+  TRY(run_tool({drbdsetup, "net-options", layout.marker("own-endpoint"),
+                layout.marker("peer-endpoint"), "--verify-alg=sha256"}));
+  return run_tool({drbdsetup, "verify", layout.marker("minor"), "--start=0"});
+}
+
+Result<std::string> inspect(const Layout& layout, std::int64_t copy) {
+  const CommandOutcome outcome =
+      run_to_completion({drbdmeta, "--force", "-", "v08", layout.file(copy), "0", "get-gi"},
+                        std::chrono::seconds(60));
+  const auto header = parse_copy_header(outcome.output);
+  if (!outcome.succeeded || !header)
+    return fail(ErrorCode::io, "drbdmeta get-gi: " + outcome.output);
+  return std::format("{} {} {:d}", header->generation, header->base, header->consistent);
+}
+
+Result<> release_failed_disk(const Layout& layout) {
+  if (!is_queueing(layout)) return {};
+  layout.remove_marker("attachment");
+  if (is_mounted(layout)) TRY(revoke_file_system(layout));
+  return abandon_disk(layout);
 }
 
 Result<> stop(const Layout& layout) {

@@ -7,13 +7,16 @@
 #include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdio>
 #include <format>
 
 #include "platform/base/text.h"
+#include "platform/boards/disk/little_endian.h"
 #include "platform/boards/replication/copy_file.h"
 #include "platform/boards/system/command.h"
 #include "platform/boards/system/files.h"
@@ -23,6 +26,59 @@ namespace tripod::boards::replication {
 namespace {
 
 constexpr std::chrono::hours whole_volume_timeout{24};
+constexpr int errors_left_uncorrected = 4;  // a bit of e2fsck's exit code
+constexpr int repair_passes_max = 3;
+constexpr std::size_t report_bytes_max = 8192;
+
+/// As the superblock has it. A mounted file system counts on from there.
+Result<std::uint32_t> stored_error_count(const Layout& layout) {
+  constexpr std::uint64_t error_count_offset = 1024 + 0x194;
+  const auto device = TRY(open_file(layout.device(), O_RDONLY));
+  return read_le<std::uint32_t>(TRY(read_at(device.get(), error_count_offset, 4)), 0);
+}
+
+/// `corrupt` if e2fsck has left errors, and not if it could not run or was killed.
+std::unexpected<Error> e2fsck_failure(const CommandOutcome& outcome, std::string message) {
+  const bool has_errors =
+      outcome.exit_code > 0 && ((outcome.exit_code & errors_left_uncorrected) != 0 ||
+                                outcome.output.contains("does not describe a valid"));
+  return fail(has_errors ? ErrorCode::corrupt : ErrorCode::io, std::move(message));
+}
+
+/// Rounded up, as df does.
+int percent_of(std::uint64_t used, std::uint64_t free) {
+  return used + free == 0 ? 0 : static_cast<int>((100 * used + used + free - 1) / (used + free));
+}
+
+/// It replays the journal, and checks more only after the kernel has seen an error.
+Result<> preen(const Layout& layout) {
+  CommandOutcome outcome;
+  // A run that has repaired something fails, too.
+  for (int runs = 0; runs < 2 && !outcome.succeeded; ++runs)
+    outcome = run_to_completion({e2fsck, "-p", layout.device()}, whole_volume_timeout);
+  if (outcome.succeeded) return {};
+  return e2fsck_failure(outcome, "e2fsck -p: " + outcome.output);
+}
+
+/// Pods see only the folder `data`. Returns how many files and folders had lost their names.
+Result<std::size_t> show_lost_files(const Layout& layout) {
+  const std::string data = layout.mount_point() + "/data";
+  if (::mkdir(data.c_str(), 0777) == 0 && ::chmod(data.c_str(), 0777) != 0)
+    return os_failure("setting the mode of " + data);
+  const std::string lost = layout.mount_point() + "/lost+found";
+  const std::size_t count = names_in(lost).size();
+  if (count == 0) return count;
+  // The whole folder moves, and replaces nothing: a pod may have put a link at that name.
+  for (int number = 1;; ++number) {
+    const std::string shown = std::format("{}/lost+found-{}", data, number);
+    if (::chmod(lost.c_str(), 0777) == 0 &&
+        ::renameat2(AT_FDCWD, lost.c_str(), AT_FDCWD, shown.c_str(), RENAME_NOREPLACE) == 0)
+      break;
+    if (errno != EEXIST) return os_failure("moving lost+found");
+  }
+  if (::mkdir(lost.c_str(), 0700) != 0) return os_failure("making " + lost);
+  return count;
+}
 
 /// The call takes effect at once, and then waits for a write to the journal. So a child makes it.
 Result<> shut_down_ext4(const std::string& point) {
@@ -49,6 +105,21 @@ bool is_mounted(const Layout& layout) {
   struct stat above{};
   if (::stat(layout.mount_point().c_str(), &point) != 0) return errno != ENOENT;
   return ::stat(layout.run_path("").c_str(), &above) == 0 && point.st_dev != above.st_dev;
+}
+
+void observe_file_system(const Layout& layout, os::ReplicaState& state) {
+  state.mounted = is_mounted(layout);
+  if (!state.mounted) return;
+  const auto errors =
+      read_text(std::format("/sys/fs/ext4/drbd{}/errors_count", layout.marker("minor")), 64);
+  state.file_system_stopped = to_number<std::int64_t>(trim(errors.value_or(""))).value_or(0) >
+                              layout.number("errors-at-mount");
+  struct statvfs usage{};
+  if (::statvfs(layout.mount_point().c_str(), &usage) != 0) return;
+  const std::uint64_t used_blocks = usage.f_blocks - usage.f_bfree;
+  state.used_bytes = used_blocks * usage.f_frsize;
+  state.used_percent = std::max(percent_of(used_blocks, usage.f_bavail),
+                                percent_of(usage.f_files - usage.f_ffree, usage.f_ffree));
 }
 
 std::uint64_t device_bytes(const Layout& layout) {
@@ -85,12 +156,9 @@ Result<> format_file_system(const Layout& layout, const std::string& source) {
 
 Result<> mount_file_system(const Layout& layout) {
   if (is_mounted(layout)) return {};
-  // It replays the journal, and checks more only after the kernel has seen an error. A first run
-  // that has repaired something fails, too.
-  const auto check = [&] {
-    return run_tool({e2fsck, "-p", layout.device()}, whole_volume_timeout);
-  };
-  if (!check()) TRY(check());
+  TRY(preen(layout));
+  const std::uint32_t errors = TRY(stored_error_count(layout));
+  TRY(layout.set_marker("errors-at-mount", std::to_string(errors)));
   layout.remove_marker("file-system-bytes");
   TRY(make_folders(layout.mount_point(), 0700));
   // Every write is synchronous below, and DRBD can lose a flush (README.md).
@@ -98,6 +166,26 @@ Result<> mount_file_system(const Layout& layout) {
               "errors=remount-ro,nobarrier") != 0)
     return os_failure("mounting " + layout.device());
   return {};
+}
+
+Result<std::string> repair_file_system(const Layout& layout) {
+  std::string report;
+  for (int pass = 1;; ++pass) {
+    const CommandOutcome outcome =
+        run_to_completion({e2fsck, "-fy", layout.device()}, whole_volume_timeout);
+    if (pass == 1 || !outcome.succeeded) report += outcome.output + "\n";
+    report.resize(std::min(report.size(), report_bytes_max));
+    if (outcome.succeeded) break;
+    if (pass == repair_passes_max) return e2fsck_failure(outcome, "e2fsck -fy: " + report);
+  }
+  TRY(mount_file_system(layout));
+  const Result<std::size_t> lost = show_lost_files(layout);
+  TRY(unmount_file_system(layout));
+  if (!lost) return std::unexpected(lost.error());
+  if (*lost == 0) return report;
+  return std::format(
+      "{}{} files or folders have lost their names; see lost+found-* in the volume\n", report,
+      *lost);
 }
 
 Result<> unmount_file_system(const Layout& layout) {

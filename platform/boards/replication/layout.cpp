@@ -1,9 +1,11 @@
 #include "platform/boards/replication/layout.h"
 
+#include <dirent.h>
 #include <unistd.h>
 
 #include <cstdio>
 #include <format>
+#include <memory>
 
 #include "platform/base/text.h"
 #include "platform/boards/system/command.h"
@@ -19,11 +21,35 @@ std::string Layout::layer_node(const std::string& layer) const {
   return {};
 }
 
-std::string Layout::marker(const std::string& name) const {
+Result<std::vector<std::string>> list_folder(const std::string& folder) {
+  std::vector<std::string> names;
+  const std::unique_ptr<DIR, int (*)(DIR*)> listing(::opendir(folder.c_str()), ::closedir);
+  if (!listing && errno == ENOENT) return names;
+  if (!listing) return os_failure("listing " + folder);
+  for (errno = 0; const dirent* entry = ::readdir(listing.get()); errno = 0) {
+    if (entry->d_name[0] != '.') names.emplace_back(entry->d_name);
+  }
+  if (errno != 0) return os_failure("listing " + folder);
+  return names;
+}
+
+std::string read_link(const std::string& path) {
   std::string value(256, '\0');
-  const ssize_t size = ::readlink(run_path(name).c_str(), value.data(), value.size());
+  const ssize_t size = ::readlink(path.c_str(), value.data(), value.size());
   value.resize(static_cast<std::size_t>(std::max<ssize_t>(size, 0)));
   return value;
+}
+
+Result<> replace_link(const std::string& path, const std::string& value) {
+  const std::string staged = path + ".new";
+  ::unlink(staged.c_str());
+  if (::symlink(value.c_str(), staged.c_str()) != 0) return os_failure("writing " + staged);
+  if (::rename(staged.c_str(), path.c_str()) != 0) return os_failure("renaming " + staged);
+  return {};
+}
+
+std::string Layout::marker(const std::string& name) const {
+  return read_link(run_path(name));
 }
 
 std::int64_t Layout::number(const std::string& name) const {
@@ -31,12 +57,7 @@ std::int64_t Layout::number(const std::string& name) const {
 }
 
 Result<> Layout::set_marker(const std::string& name, const std::string& value) const {
-  const std::string staged = run_path(name + ".new");
-  ::unlink(staged.c_str());
-  if (::symlink(value.c_str(), staged.c_str()) != 0) return os_failure("writing " + staged);
-  if (::rename(staged.c_str(), run_path(name).c_str()) != 0)
-    return os_failure("renaming " + staged);
-  return {};
+  return replace_link(run_path(name), value);
 }
 
 void Layout::remove_marker(const std::string& name) const {

@@ -41,6 +41,12 @@ struct Layout {
   void remove_marker(const std::string& name) const;
 };
 
+/// The names in a folder; none if it does not exist. A copy must not seem to be gone by an error.
+Result<std::vector<std::string>> list_folder(const std::string& folder);
+/// The target of a symbolic link; empty: there is none.
+std::string read_link(const std::string& path);
+Result<> replace_link(const std::string& path, const std::string& value);
+
 inline constexpr const char* drbdsetup = "/lib/drbd/drbdsetup-84";
 inline constexpr const char* drbdmeta = "/sbin/drbdmeta";
 inline constexpr const char* dmsetup = "/sbin/dmsetup";

@@ -11,6 +11,7 @@
 #include "platform/boards/replication/file_system.h"
 #include "platform/boards/replication/jobs.h"
 #include "platform/boards/replication/mapper.h"
+#include "platform/boards/replication/notes.h"
 #include "platform/boards/system/files.h"
 
 namespace tripod::boards::replication {
@@ -29,7 +30,9 @@ std::unique_ptr<os::Operation> Replicas::run(const os::ReplicaJob& job,
 
 std::string Replicas::fingerprint() {
   const std::string status = drbd_status();
-  std::string states;
+  // A disk that begins to queue changes nothing in DRBD, but it sends a uevent.
+  std::string states =
+      status.empty() ? "" : read_text("/sys/kernel/uevent_seqnum", 64).value_or("");
   for (const std::string_view line : split(status, '\n'))
     if (line.contains(" cs:")) states += line;
   return states;
@@ -58,6 +61,10 @@ os::Lane& Replicas::lane() {
   return lane_ ? *lane_ : lane_.emplace(loop_);
 }
 
+os::Lane& Replicas::transfer_lane() {
+  return transfer_lane_ ? *transfer_lane_ : transfer_lane_.emplace(loop_);
+}
+
 std::vector<std::string> Replicas::volumes() {
   std::vector<std::string> names = names_in(disk_root_);
   std::erase(names, "lost+found");
@@ -70,21 +77,27 @@ std::string Replicas::folder_of(const std::string& volume) {
   return layout.folder();
 }
 
+Result<> Replicas::save_record(const std::string& volume, const std::string& text) {
+  return replication::save_record(layout_of(volume), text);
+}
+
 Result<os::ReplicaState> Replicas::observe(const std::string& volume, std::int64_t copy) {
   const Layout layout = layout_of(volume);
   os::ReplicaState state;
   TRY(observe_files(layout, copy, state));
+  TRY(observe_notes(layout, state));
   state.attached_copy = layout.number("copy");
   state.active = state.attached_copy != 0;
   if (!state.active) return state;
   // Before the link: a link that is read later cannot be of an earlier session.
   state.session = layout.number("session");
   state.attachment = layout.marker("attachment");
+  // Before the link, too: "unmounted and in sync" must cover the last write.
+  observe_file_system(layout, state);
   const std::string status = drbd_status();
   if (status.empty()) return fail(ErrorCode::io, "/proc/drbd cannot be read");
   state.failed = !parse_drbd_status(status, layout.marker("minor"), state) || is_queueing(layout);
   state.formatted = !layout.marker("formatted").empty();
-  state.mounted = is_mounted(layout);
   if (!layout.marker("snapshot").empty()) state.has_transfer = true;
   state.mapped_bytes = static_cast<std::uint64_t>(layout.number("mapped-bytes"));
   state.device_bytes = device_bytes(layout);
@@ -96,7 +109,7 @@ Result<os::Extent> Replicas::read_snapshot(const std::string& volume, std::uint6
                                            std::uint64_t end) {
   constexpr std::uint64_t extent_bytes_max = 1 << 20;
   constexpr std::size_t block_bytes = 4096;
-  constexpr int reads_max = 16;  // failover needs this lane, too
+  constexpr int reads_max = 16;  // other transfers need this lane, too
   const auto snapshot = TRY(open_file(layout_of(volume).layer_node("snapshot"), O_RDONLY));
   ::posix_fadvise(snapshot.get(), 0, 0, POSIX_FADV_RANDOM);  // what is read ahead goes on close
   for (int reads = 0; reads < reads_max && offset < end; ++reads) {

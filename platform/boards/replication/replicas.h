@@ -21,9 +21,11 @@ class Replicas final : public os::Replicas {
   std::set<std::string> users(const std::string& volume) override;
   Result<> set_user(const std::string& volume, const std::string& user, bool uses) override;
   os::Lane& lane() override;
+  os::Lane& transfer_lane() override;
 
   std::vector<std::string> volumes() override;
   std::string folder_of(const std::string& volume) override;
+  Result<> save_record(const std::string& volume, const std::string& text) override;
   Result<os::ReplicaState> observe(const std::string& volume, std::int64_t copy) override;
   Result<os::Extent> read_snapshot(const std::string& volume, std::uint64_t offset,
                                    std::uint64_t end) override;
@@ -37,6 +39,7 @@ class Replicas final : public os::Replicas {
   std::string disk_root_;
   std::string run_root_;
   std::optional<linux_os::WorkerLane> lane_;  // from the first volume on
+  std::optional<linux_os::WorkerLane> transfer_lane_;
 };
 
 }  // namespace tripod::boards::replication

@@ -50,7 +50,9 @@ CommandOutcome run_to_completion(std::vector<std::string> arguments, std::chrono
     return {.output = std::format("{} did not end within {} s", program, timeout.count())};
   }
   const Bytes printed = read_text(std::format("/proc/self/fd/{}", output.get())).value_or("");
-  return {.succeeded = status == 0, .output = std::string(trim(printed))};
+  return {.succeeded = status == 0,
+          .output = std::string(trim(printed)),
+          .exit_code = WIFEXITED(status) ? WEXITSTATUS(status) : -1};
 }
 
 bool poll_until(std::chrono::milliseconds timeout, const std::function<bool()>& condition) {

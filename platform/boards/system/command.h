@@ -16,6 +16,7 @@ Result<int> start_daemon(std::vector<std::string> arguments);
 struct CommandOutcome {
   bool succeeded = false;
   std::string output;  // standard output and error, or why it did not run
+  int exit_code = -1;  // -1: it did not exit by itself
 };
 
 /// Blocks until it has ended. After `timeout` it is killed, and left to reap_children().

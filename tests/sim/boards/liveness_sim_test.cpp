@@ -1,42 +1,29 @@
 // TRIPOD_SEEDS=3000 runs so many seeds, from TRIPOD_SEED on. TRIPOD_SEED=17 alone runs that one.
 
 #include <gtest/gtest.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
 #include <print>
 #include <sstream>
 
 #include "tests/sim/boards/cluster.h"
 #include "tests/sim/boards/liveness.h"
+#include "tests/sim/child_process.h"
 #include "tests/sim/seeds.h"
 
 namespace tripod::node::sim {
 namespace {
 
-/// Runs the seed in a child process, which gives its memory back and may abort.
 Report run_in_child(std::uint64_t seed) {
   certificates();  // made once for all children
-  std::array<int, 2> ends{};
-  CHECK(::pipe(ends.data()) == 0);
-  const pid_t child = ::fork();
-  CHECK(child >= 0);
-  if (child == 0) {
+  const Result<std::string> text = test::run_in_child([seed] {
     const Report report = check_liveness(seed);
-    const std::string text =
-        std::format("{:d} {} {} {} {}\n{}\n", report.slow_card_timing, report.settled_after,
-                    report.no_quorum_after, report.trace_hash, report.scenario, report.violation);
-    ::_exit(::write(ends[1], text.data(), text.size()) == std::ssize(text) ? 0 : 1);
-  }
-  ::close(ends[1]);
-  std::string text(4096, '\0');
-  text.resize(static_cast<std::size_t>(std::max(::read(ends[0], text.data(), text.size()), 0L)));
-  ::close(ends[0]);
-  int status = 0;
-  CHECK(::waitpid(child, &status, 0) == child);
-  if (status != 0) return {.violation = std::format("the process ended with status {}", status)};
+    return std::format("{:d} {} {} {} {}\n{}\n", report.slow_card_timing, report.settled_after,
+                       report.no_quorum_after, report.trace_hash, report.scenario,
+                       report.violation);
+  });
+  if (!text) return {.violation = text.error().message};
   Report report;
-  std::istringstream in(text);
+  std::istringstream in(*text);
   in >> report.slow_card_timing >> report.settled_after >> report.no_quorum_after >>
       report.trace_hash;
   std::getline(in, report.scenario);

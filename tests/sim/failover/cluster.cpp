@@ -1,280 +1,319 @@
 #include "tests/sim/failover/cluster.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <format>
+#include <print>
+
+#include "firmware/kube/replicated_volumes.h"
 
 namespace tripod::storage::sim {
 namespace {
 
-using NodePhase = fencing::Phase;
+using NodePhase = kube::fencing::Phase;
 
-constexpr int steps_per_round = 12;
-constexpr int lease_rounds = 100;
-constexpr int rebuild_rounds = 40;
+constexpr Duration tick_period = Milliseconds(250);
+constexpr Duration node_grace_period = std::chrono::seconds(50);
+constexpr Duration toleration = std::chrono::seconds(300);
+/// What a board has decided in another one's absence may take so long to happen.
+constexpr Duration absence_memory = std::chrono::seconds(60);
+constexpr std::string_view claim_type = "persistentvolumeclaims";
+constexpr std::string_view claim_key = "default/data";
 
-std::size_t index_of(const std::string& board) {
-  return static_cast<std::size_t>(board.back() - 'a');
+json::Value parse_object(const std::string& text) {
+  return json::parse(text).value();
 }
 
 }  // namespace
 
-void Board::cut_power() {
-  powered = frozen = has_pod = false;
-  kernel.reset();
-  memory = {};
+Board::Board(tripod::sim::Simulation& simulation, tripod::sim::SimFabric& fabric,
+             std::size_t number)
+    : index(number),
+      name(1, static_cast<char>('a' + number)),
+      hardware(simulation, fabric, name, std::format("10.0.0.{}", number + 1)),
+      kernel(name, simulation.random()),
+      renewed_at(simulation.now()) {}
+
+Cluster::Cluster(std::uint64_t seed, Settings settings) : settings_(settings), simulation_(seed) {
+  if (std::getenv("TRIPOD_TRACE") != nullptr) {
+    simulation_.set_trace_observer([began = simulation_.now()](auto when, std::string_view line) {
+      std::println("{:8.2f} {}", std::chrono::duration<double>(when - began).count(), line);
+    });
+  }
+  etcd_.on_commit = [this] { on_commit(); };
+  for (std::size_t index = 0; index < 3; ++index) {
+    boards_.push_back(new Board(simulation_, fabric_, index));
+    boards_.back()->kernel.bug = settings_.bug;
+  }
+  create_objects();
+  heal();
+  place_pod(boards_[0]);
+  tick();
 }
 
-Cluster::Cluster(std::uint64_t seed, Bug bug)
-    : boards{{{"a"}, {"b"}, {"c"}}}, random_(seed), bug_(bug) {
-  record = {.volume_uid = "uid", .size_bytes = 1, .primary = {"a", 1'000'000}, .history = history_};
+void Cluster::create_objects() {
+  for (const Board* board : boards_) {
+    api_.put("nodes", parse_object(std::format(
+                          R"({{"metadata":{{"name":"{0}"}},"status":{{
+        "addresses":[{{"type":"InternalIP","address":"{0}"}}],
+        "conditions":[{{"type":"Ready","status":"True"}}]}}}})",
+                          board->name)));
+  }
+  api_.put("storageclasses", parse_object(R"({"metadata":{"name":"replicated"},
+      "volumeBindingMode":"Immediate","reclaimPolicy":"Delete"})"));
+  json::Value& claim =
+      api_.put(claim_type, parse_object(std::format(
+                               R"({{"metadata":{{"name":"data","namespace":"default",
+      "annotations":{{"volume.kubernetes.io/storage-provisioner":"{}"}}}},
+      "spec":{{"storageClassName":"replicated","accessModes":["ReadWriteOnce"],
+      "resources":{{"requests":{{"storage":"{}"}}}}}}}})",
+                               kube::replicated::driver, first_size_bytes)));
+  json::set(claim, {"metadata", "uid"}, json::Value("claim"));
 }
 
-bool Cluster::are_linked(std::size_t one, std::size_t other) const {
-  return boards[one].runs() && boards[other].runs() && boards[one].reaches[other] &&
-         boards[other].reaches[one];
+void Cluster::run(Duration duration) {
+  run_until([] { return false; }, duration);
 }
 
-bool Cluster::has_quorum(std::size_t board) const {
-  const auto votes = [&](std::size_t other) {
-    return are_linked(board, other) && boards[other].serves;
-  };
-  return boards[board].serves && (votes((board + 1) % 3) || votes((board + 2) % 3));
+bool Cluster::run_until(const std::function<bool()>& done, Duration limit) {
+  const MonotonicTime deadline = simulation_.now() + limit;
+  while (!done()) {
+    if (simulation_.now() >= deadline || !checker_.violation().empty()) return false;
+    simulation_.run_for(tick_period);
+  }
+  return true;
+}
+
+Board* Cluster::find(std::string_view name) {
+  const auto found = std::ranges::find(boards_, name, &Board::name);
+  return found == boards_.end() ? nullptr : *found;
+}
+
+bool Cluster::are_linked(const Board& one, const Board& other) const {
+  return one.runs() && other.runs() && one.reaches[other.index] && other.reaches[one.index];
+}
+
+bool Cluster::has_quorum(const Board& board) const {
+  return board.server != nullptr && std::ranges::any_of(boards_, [&](const Board* other) {
+           return other != &board && other->server != nullptr && are_linked(board, *other);
+         });
+}
+
+bool Cluster::anybody_has_quorum() const {
+  return has_quorum(*boards_[0]) || has_quorum(*boards_[1]);
+}
+
+NodePhase Cluster::phase_of(const Board& board) const {
+  return kube::fencing::phase_of(*api_.find("nodes", board.name));
 }
 
 bool Cluster::is_unreachable(const Board& board) const {
-  return round_ - board.renewed_at > lease_rounds;
+  return simulation_.now() - board.renewed_at > node_grace_period ||
+         phase_of(board) == NodePhase::fenced;
 }
 
-void Cluster::require(bool holds, std::string_view what) {
-  if (!holds && violation.empty())
-    violation = std::format("round {}: {}: {}", round_, what, encode(record));
+std::shared_ptr<File> Cluster::file_of(const Copy& copy) {
+  const Board* holder = find(copy.board);
+  if (holder == nullptr || !holder->kernel.card.files.contains(copy.id)) return nullptr;
+  return holder->kernel.card.files.at(copy.id);
 }
 
-void Cluster::run(std::chrono::seconds duration) {
-  for (auto rounds = duration / fencing::round_period; rounds > 0 && violation.empty(); --rounds) {
-    ++round_;
-    for (int steps = 0; steps < steps_per_round; ++steps) {
-      step_agent(below(3));
-      step_kernel(below(3));
-      step_etcd();
-    }
-    const bool has_controllers = has_quorum(0) || has_quorum(1);
-    for (std::size_t index = 0; index < 3; ++index) {
-      if (!has_controllers || has_quorum(index)) boards[index].renewed_at = round_;
-      for (unsigned left = boards[index].clock_percent; chance(left); left -= std::min(left, 100U))
-        step_fencing(index);
-    }
-    if (!has_controllers || boards[pod_at].phase != NodePhase::fenced) continue;
-    const std::string& holder =
-        record.primary.board == boards[pod_at].name ? record.replica.board : record.primary.board;
-    pod_at = holder.empty() || (stalls && chance(20)) ? below(3) : index_of(holder);
-    ++failovers;
+std::string Cluster::state() const {
+  for (const Board* board : boards_) {
+    if (has_quorum(*board))
+      return std::string(json::get_string(board->server->describe_volume(), "state"));
   }
+  return {};
 }
 
-void Cluster::step_etcd() {
-  const auto due = std::ranges::find_if(
-      proposals_, [this](const Proposal& one) { return one.due_at <= round_; });
-  if (due != proposals_.end() && (has_quorum(0) || has_quorum(1))) {
-    record = due->record;
-    ++version;
-    proposals_.clear();
-  }
-  if (record.history != history_) return;
-  for (const Copy* copy : {&record.primary, &record.replica}) {
-    if (copy == &record.replica && !record.replica_current) break;
-    const auto& files = boards[index_of(copy->board)].kernel.files;
-    const auto file = files.find(copy->id);
-    require(file == files.end() || file->second.writes < 0 || file->second.writes == acknowledged,
-            "a current copy lacks an acknowledged write");
-  }
+Duration Cluster::draw_delay(Duration usual_max, Duration stalled_max) {
+  return random().between(usual_max / 10,
+                          stalls && random().chance(0.08) ? stalled_max : usual_max);
 }
 
-void Cluster::step_kernel(std::size_t index) {
-  Board& board = boards[index];
-  Kernel& kernel = board.kernel;
-  if (!board.runs() || !kernel.state.active || kernel.state.failed) return;
-  Kernel* peer = kernel.peer.empty() || !are_linked(index, index_of(kernel.peer))
-                     ? nullptr
-                     : &boards[index_of(kernel.peer)].kernel;
-  if (peer != nullptr && peer->state.failed) peer = nullptr;
-  if (kernel.connection != 0 && (peer == nullptr || peer->connection != kernel.connection)) {
-    if (chance(10)) kernel.lose_peer();
-    return;
-  }
-  if (!kernel.state.primary) return;
-  if (peer != nullptr && peer->peer == board.name && !peer->state.primary && chance(8))
-    advance_link(kernel, *peer, ++unique_);
-  if (!board.has_pod || !kernel.state.mounted || kernel.state.suspended) return;
-  require(kernel.file().writes == acknowledged, "an acknowledged write is lost");
-  require(std::exchange(writer_session_, kernel.state.session) <= kernel.state.session,
-          "two writers");
-  kernel.file().writes = ++acknowledged;
-  if (peer != nullptr && kernel.state.link == os::ReplicaState::Link::in_sync)
-    ++peer->file().writes;
+void Cluster::start_server(Board& board) {
+  if (board.server != nullptr || !board.runs() || board.kernel.disk_is_dead) return;
+  board.server = new Server(
+      {.options = {.board = board.name,
+                   .rebuild_delay = settings_.rebuild_delay,
+                   .verify_interval = settings_.verify_interval},
+       .hardware = board.hardware,
+       .kernel = board.kernel,
+       .etcd = etcd_,
+       .api = api_,
+       .pod = pod_,
+       .connectivity = {[this, &board] { return has_quorum(board); },
+                        [this] { return anybody_has_quorum(); },
+                        [this] { return draw_delay(Milliseconds(50), std::chrono::seconds(10)); }},
+       .hooks = {[this] { return draw_delay(Milliseconds(200), std::chrono::seconds(5)); },
+                 [this, &board](const os::ReplicaJob& job) { on_job(board, job); },
+                 &file_system_damaged},
+       .pings = [this, &board](std::string_view name) { return are_linked(board, *find(name)); }});
+  board.server->set_clock_rate(board.clock_rate);
 }
 
-Step Cluster::decide(const Record& seen, View view) const {
-  if (bug_ == Bug::trusts_restore) view.saved.reset();
-  if (bug_ == Bug::early_resume && view.local.suspended && seen.primary.board == view.self)
-    return Verb::promote;
-  if (bug_ == Bug::early_promotion && seen.replica.board == view.self) {
-    Record assumed = seen;
-    assumed.replica_current = true;
-    Step step = next_step(assumed, view);
-    if (const auto* next = std::get_if<Record>(&step);
-        next != nullptr && next->primary.board == view.self)
-      return step;
-  }
-  return next_step(seen, view);
+void Cluster::kill_server(Board& board) {
+  if (board.server != nullptr) std::exchange(board.server, nullptr)->kill();
 }
 
-void Cluster::step_agent(std::size_t index) {
-  Board& board = boards[index];
-  Board::Memory& memory = board.memory;
-  if (!board.runs() || !board.serves) return;
-  if (has_quorum(index) && chance(stalls ? 30 : 100)) {
-    if (std::exchange(memory.version, version) != version) memory.record = record;
-    board.has_pod = pod_at == index;
-    for (const Board& other : boards) {
-      const bool is_down =
-          &other != &board && (other.phase == NodePhase::fenced || is_unreachable(other));
-      memory.boards[other.name] =
-          !is_down ? Presence::up
-          : other.phase != NodePhase::fenced || round_ - other.fenced_at < rebuild_rounds
-              ? Presence::down
-              : Presence::overdue;
-    }
-  }
-  if (memory.job) {
-    if (!chance(stalls ? 25 : 100)) return;
-    board.kernel.run(memory.job->first, memory.job->second, board.name, ++unique_);
-    memory.job.reset();
-  }
-  if (memory.version == 0) return;
-  const Record& seen = memory.record;
-  const Copy* own = seen.copy_of(board.name);
-  const View view{.self = board.name,
-                  .local = board.kernel.observe(own == nullptr ? 0 : own->id),
-                  .boards = memory.boards,
-                  .history = history_,
-                  .saved = board.saved,
-                  .wanted = board.has_pod,
-                  .handshake_fails = stalls && chance(3)};
-  const Step step = decide(seen, view);
-  if (view.local.exists && seen.history == history_ && !is_rolled_back(seen, view))
-    board.saved = seen;
-  if (const auto job = next_file_system_job(seen, view))
-    board.kernel.run(*job, seen, board.name, 0);
-  if (const auto* verb = std::get_if<Verb>(&step)) memory.job.emplace(*verb, seen);
-  if (const auto* next = std::get_if<Record>(&step);
-      next != nullptr && has_quorum(index) && memory.version == version)
-    proposals_.push_back(
-        {*next, round_ + (stalls && version % 4 == 0 ? 4 + static_cast<int>(below(20)) : 0)});
+void Cluster::cut_power(Board& board) {
+  kill_server(board);
+  if (board.powered) board.hardware.power_off();
+  board.powered = board.frozen = false;
+  board.kernel.cut_power();
 }
 
-void Cluster::step_fencing(std::size_t index) {
-  Board& board = boards[index];
-  if (!board.runs() || !board.serves) return;
-  const auto set_phase = [this](Board& node, NodePhase phase) {
-    if (std::exchange(node.phase, phase) != phase) ++node.node_version;
-    for (Board& each : boards)
-      if (phase == NodePhase::suspected) each.memory.detectors[index_of(node.name)].on_suspected();
-    if (phase == NodePhase::fenced) node.fenced_at = round_;
-  };
-  if (has_quorum(index)) set_phase(board, NodePhase::active);
-  for (const std::size_t other : {(index + 1) % 3, (index + 2) % 3}) {
-    Board& node = boards[other];
-    const auto next = board.memory.detectors[other].on_round(
-        {.phase = node.phase,
-         .version = std::to_string(node.node_version),
-         .is_unreachable = is_unreachable(node),
-         .pings = are_linked(index, other) ? fencing::Pings::answered : fencing::Pings::silent,
-         .has_quorum = has_quorum(index)});
-    if (next) set_phase(node, *next);
-  }
+void Cluster::power_on(Board& board) {
+  board.hardware.power_on();
+  board.powered = true;
+  start_server(board);
 }
 
-void Cluster::pull_cable(std::size_t board) {
-  boards[board].reaches.fill(false);
+void Cluster::set_frozen(Board& board, bool frozen) {
+  board.frozen = frozen && board.powered;
+  if (board.server != nullptr) board.server->set_frozen(frozen);
 }
 
-void Cluster::restore_etcd() {
-  if (!backup_ || chance(30)) {
-    backup_ = record;
-    return;
-  }
-  record = *backup_;
-  history_ = std::to_string(++version);
-  proposals_.clear();
-  for (Board& board : boards) board.memory = {};
+void Cluster::set_clock_rate(Board& board, double rate) {
+  board.clock_rate = rate;
+  if (board.server != nullptr) board.server->set_clock_rate(rate);
 }
 
-/// Only while it is not the last one with all writes.
-void Cluster::replace_card(Board& board) {
-  const auto is_settled = [this](const Copy& copy) {
-    const Board& holder = boards[index_of(copy.board)];
-    return holder.kernel.files.contains(copy.id) && !holder.kernel.state.failed &&
-           holder.saved == record;
-  };
-  if (record.history != history_ || !record.replica_current || record.phase != Phase::ready ||
-      !proposals_.empty() || !is_settled(record.primary) || !is_settled(record.replica))
-    return;
-  board.cut_power();
-  // An image of the card from an earlier session, or a blank one.
-  const bool is_image = chance(50) && board.saved && !backup_;
-  for (auto& [id, file] : board.kernel.files) file.writes = -1;
-  if (is_image) {
-    --board.saved->session;
-  } else {
-    board.kernel.files.clear();
-    board.saved.reset();
-  }
-}
-
-void Cluster::inject_fault() {
-  const std::size_t index = chance(40) ? index_of(record.primary.board) : below(3);
-  Board& board = boards[index];
-  switch (below(18)) {
-    case 0: board.cut_power(); break;
-    case 1: board.frozen = true; break;
-    case 2: pull_cable(index); break;
-    case 3: board.reaches[below(3)] = false; break;
-    case 4:
-      board.serves = chance(50);
-      board.memory = {};
-      break;
-    case 5:
-      for (Board& each : boards) {
-        each.cut_power();
-        each.powered = chance(70);
-      }
-      break;
-    case 6: board.clock_percent = chance(50) ? 10 : 2000; break;
-    case 7: pod_at = index; break;
-    case 8: restore_etcd(); break;
-    case 9: replace_card(board); break;
-    case 10:
-      if (record.history != history_) break;
-      proposals_.push_back({record, round_});
-      proposals_.back().record.requested_bytes = record.size_bytes + 1;
-      break;
-    case 11:
-      board.cut_power();
-      board.powered = true;
-      break;
-    case 12: board.kernel.state.failed = board.kernel.state.active; break;
-    default: heal();
-  }
+void Cluster::lose_card(Board& board) {
+  cut_power(board);
+  board.hardware.power_on();
+  std::ignore = board.hardware.world().storage.remove_file("/volume/record.json");
+  board.hardware.power_off();
+  board.kernel.card = {};
+  checker_.on_card_lost(board.kernel);
+  ++lost_cards;
 }
 
 void Cluster::heal() {
-  for (Board& board : boards) {
-    board.powered = board.serves = true;
-    board.frozen = false;
-    board.clock_percent = 100;
-    board.reaches.fill(true);
+  for (Board* board : boards_) {
+    if (board->kernel.disk_is_dead) cut_power(*board);
+    board->kernel.drops_disk = false;
+    for (const auto& [id, file] : board->kernel.card.files) file->unreadable.reset();
+    board->reaches.fill(true);
+    set_frozen(*board, false);
+    set_clock_rate(*board, 1);
+    power_on(*board);
   }
+}
+
+void Cluster::place_pod(const Board* board) {
+  pod_ = board == nullptr ? Pod() : Pod{std::format("pod-{}", ++last_number_), board->name};
+  note(std::format("the pod is on \"{}\"", pod_.board));
+}
+
+void Cluster::request_size(std::uint64_t bytes) {
+  api_.modify(claim_type, claim_key, [bytes](json::Value& claim) {
+    json::set(claim, {"spec", "resources", "requests", "storage"},
+              json::Value(std::to_string(bytes)));
+  });
+}
+
+void Cluster::tick() {
+  const bool has_controllers = anybody_has_quorum();
+  for (Board* board : boards_) {
+    step_kernel(*board);
+    const Kernel::Device& device = board->kernel.device;
+    if (!has_quorum(*board) || is_unreachable(*board) || device.dropped || device.queueing)
+      board->impaired_at = simulation_.now();
+    if (!has_controllers || has_quorum(*board)) board->renewed_at = simulation_.now();
+    if (has_controllers) step_node(*board);
+    if (board->server == nullptr) continue;
+    board->server->notify();
+    if (board->server->has_shut_down()) cut_power(*board);
+  }
+  if (has_controllers && !is_bound_) bind_claim();
+  if (has_controllers) step_pod();
+  simulation_.at(simulation_.now() + tick_period, [this] { tick(); });
+}
+
+void Cluster::step_kernel(Board& board) {
+  Kernel& kernel = board.kernel;
+  if (!board.runs() || !kernel.device.state.active) return;
+  Board* peer = find(kernel.device.peer);
+  Mirror mirror(kernel, peer != nullptr && are_linked(board, *peer) ? &peer->kernel : nullptr);
+  mirror.step_link();
+  const os::ReplicaState& state = kernel.device.state;
+  std::optional<PendingWrite> next;
+  // The pod leaves the last block alone.
+  if (pod_writes && !kernel.device.pod.empty() && state.mounted && !state.file_system_stopped)
+    next = PendingWrite{random().below(block_count - 1), ++last_number_};
+  if (const auto write = mirror.step_write(next)) checker_.on_acknowledged(kernel, *write);
+  for (Board* each : boards_) {
+    if (each->kernel.disk_is_dead && each->kernel.device.dropped) kill_server(*each);
+  }
+}
+
+void Cluster::step_node(Board& board) {
+  const std::string_view ready = is_unreachable(board) ? "Unknown" : "True";
+  const bool has_returned = phase_of(board) == NodePhase::returned;
+  if (!has_returned && kube::condition_status(*api_.find("nodes", board.name), "Ready") == ready)
+    return;
+  api_.modify("nodes", board.name, [&](json::Value& node) {
+    json::set(json::ensure_array(node, {"status", "conditions"})[0], {"status"},
+              json::Value(ready));
+    if (has_returned) kube::set_annotation(node, kube::fencing::phase_annotation, "released");
+  });
+}
+
+/// The controllers and the scheduler.
+void Cluster::step_pod() {
+  const Board* host = find(pod_.board);
+  if (host == nullptr) return;
+  const bool fails_over = phase_of(*host) == NodePhase::fenced ||
+                          simulation_.now() - host->renewed_at > node_grace_period + toleration;
+  if (!fails_over && !pod_.evicted) return;
+  const Board* any = boards_[random().below(3)];
+  std::vector<const Board*> choices{find(record_.primary.board), find(record_.replica.board), any};
+  if (stalls && random().chance(0.2)) choices = {any};
+  for (const Board* choice : choices) {
+    if (choice == nullptr || is_unreachable(*choice) ||
+        kube::fencing::is_isolated(phase_of(*choice)))
+      continue;
+    if (fails_over) ++failovers;
+    return place_pod(choice);
+  }
+}
+
+void Cluster::bind_claim() {
+  if (api_.find("persistentvolumes", volume_name) == nullptr) return;
+  is_bound_ = true;
+  api_.modify(claim_type, claim_key, [](json::Value& claim) {
+    json::set(claim, {"spec", "volumeName"}, json::Value(volume_name));
+    json::set(claim, {"status", "phase"}, json::Value("Bound"));
+  });
+}
+
+void Cluster::on_commit() {
+  const auto stored = etcd_.keys.find(std::format("/tripod/volumes/{}", volume_name));
+  const std::string text = stored == etcd_.keys.end() ? "" : stored->second.value;
+  note("etcd: " + text);
+  const Record before = std::exchange(record_, decode(text).value_or(Record()));
+  const std::shared_ptr<File> primary = file_of(record_.primary);
+  const bool is_import =
+      primary && primary->owner_chose_it && before.primary.id != record_.primary.id;
+  for (Board* board : boards_) {
+    if (board->server != nullptr) board->server->notify();
+    if (!record_.replica_current && !is_import) continue;
+    for (const auto& [id, file] : board->kernel.card.files)
+      file->was_current = file == primary || (!is_import && file == file_of(record_.replica));
+  }
+}
+
+void Cluster::on_job(Board& board, const os::ReplicaJob& job) {
+  note(std::format("{}: job {} of copy {} in session {}", board.name, std::to_underlying(job.verb),
+                   job.copy, job.session));
+  if (job.verb != Verb::promote) return;
+  std::vector<const Kernel*> absent;
+  for (const Board* other : boards_) {
+    if (simulation_.now() - other->impaired_at < absence_memory || board.clock_rate > 1)
+      absent.push_back(&other->kernel);
+  }
+  checker_.on_promoted(board.kernel, absent);
 }
 
 }  // namespace tripod::storage::sim

@@ -1,101 +1,120 @@
 #pragma once
-// Three boards, one volume and its pod under one seed. The deciding code is the product's
-// (storage/decide.h, fencing/detector.h); etcd, the kernel and the controllers are models.
+// Three boards, one claim and its pod under one seed. Each board runs the product's storage and
+// fencing agents. The kernel, etcd, the kubelet and the controllers are models.
 //
-// A board sees the record late, acts on a decision late, and its proposals are committed late or
-// never, also after it has died. Its clock runs at any speed.
+// Never destroyed, because its processes do not stop: run each seed in a process of its own.
 
-#include <array>
-#include <random>
-
-#include "firmware/fencing/detector.h"
-#include "tests/sim/failover/kernel.h"
+#include "firmware/kube/fencing.h"
+#include "tests/sim/failover/checker.h"
+#include "tests/sim/failover/server.h"
+#include "tests/unit/firmware/support/memory_api.h"
 
 namespace tripod::storage::sim {
 
-enum class Bug : std::uint8_t {
-  none,
-  early_promotion,  // a replica takes over before it is recorded as current
-  early_resume,     // a primary goes on before its replica is recorded as stale
-  trusts_restore,   // boards do not correct a restored etcd
-};
+inline constexpr std::uint64_t first_size_bytes = 16 << 20;
 
 struct Board {
-  std::string name;
-  bool powered = true;
-  bool frozen = false;
-  bool serves = true;
-  unsigned clock_percent = 100;
-  std::array<bool, 3> reaches{true, true, true};
-  bool has_pod = false;  // the current one, or one that has been replaced
-  Kernel kernel = {};
-  std::optional<Record> saved = {};
-  fencing::Phase phase = fencing::Phase::active;  // of its Node
-  int node_version = 0;
-  int renewed_at = 0;  // its Lease
-  int fenced_at = 0;
-
-  /// What goes with the server.
-  struct Memory {
-    Record record = {};
-    int version = 0;
-    Boards boards = {};
-    std::optional<std::pair<Verb, Record>> job = {};
-    std::array<fencing::Detector, 3> detectors = {};
-  } memory = {};
+  Board(tripod::sim::Simulation& simulation, tripod::sim::SimFabric& fabric, std::size_t number);
 
   bool runs() const { return powered && !frozen; }
-  void cut_power();
+
+  std::size_t index;
+  std::string name;
+  tripod::sim::SimBoard hardware;
+  Kernel kernel;
+  Server* server = nullptr;  // null: it is not running
+  bool powered = true;
+  bool frozen = false;
+  double clock_rate = 1;
+  std::array<bool, 3> reaches{true, true, true};
+  MonotonicTime renewed_at;   // its Lease
+  MonotonicTime impaired_at;  // when it was last unable to answer
 };
 
 class Cluster {
  public:
-  explicit Cluster(std::uint64_t seed, Bug bug = Bug::none);
-
-  void run(std::chrono::seconds duration);
-  void inject_fault();
-  /// Ends all faults.
-  void heal();
-  void pull_cable(std::size_t board);
-
-  std::array<Board, 3> boards;
-  std::size_t pod_at = 0;
-  Record record;
-  int version = 1;
-  int acknowledged = 0;
-  int failovers = 0;
-  bool stalls = false;    // some steps take very long
-  std::string violation;  // the first
-
- private:
-  /// On condition of the current version.
-  struct Proposal {
-    Record record;
-    int due_at;
+  struct Settings {
+    Bug bug = Bug::none;
+    Duration verify_interval = {};
+    Duration rebuild_delay = std::chrono::seconds(20);
   };
 
-  unsigned below(std::size_t limit) { return static_cast<unsigned>(random_() % limit); }
-  bool chance(unsigned percent) { return below(100) < percent; }
-  bool are_linked(std::size_t one, std::size_t other) const;
-  bool has_quorum(std::size_t board) const;
-  bool is_unreachable(const Board& board) const;
-  void step_etcd();
-  void step_kernel(std::size_t index);
-  void step_agent(std::size_t index);
-  void step_fencing(std::size_t index);
-  Step decide(const Record& seen, View view) const;
-  void restore_etcd();
-  void replace_card(Board& board);
-  void require(bool holds, std::string_view what);
+  Cluster(std::uint64_t seed, Settings settings);
+  ~Cluster() = delete;
 
-  std::mt19937_64 random_;
-  Bug bug_;
-  int round_ = 0;
-  int unique_ = 0;
-  std::int64_t writer_session_ = 0;
-  std::string history_ = "first";
-  std::optional<Record> backup_;
-  std::vector<Proposal> proposals_;
+  void run(Duration duration);
+  bool run_until(const std::function<bool()>& done, Duration limit);
+  tripod::sim::Simulation& simulation() { return simulation_; }
+  tripod::sim::Random& random() { return simulation_.random(); }
+  void note(std::string_view what) { simulation_.trace(what); }
+
+  Board& board(std::size_t index) { return *boards_[index]; }
+  /// Null for a name that is none.
+  Board* find(std::string_view name);
+  const std::vector<Board*>& boards() const { return boards_; }
+  bool has_quorum(const Board& board) const;
+  kube::fencing::Phase phase_of(const Board& board) const;
+  /// As etcd has it. Empty before the volume is made.
+  const Record& record() const { return record_; }
+  /// Null if that copy has no file.
+  std::shared_ptr<File> file_of(const Copy& copy);
+  /// As a board with a quorum says it.
+  std::string state() const;
+  const Settings& settings() const { return settings_; }
+  KeyStore& etcd() { return etcd_; }
+  test::MemoryApi& api() { return api_; }
+  Checker& checker() { return checker_; }
+
+  void start_server(Board& board);
+  void kill_server(Board& board);
+  void cut_power(Board& board);
+  void power_on(Board& board);
+  void set_frozen(Board& board, bool frozen);
+  void set_clock_rate(Board& board, double rate);
+  /// The board is off, with a blank card.
+  void lose_card(Board& board);
+  /// Starts all boards and servers, and ends the faults of clocks, links and disks.
+  void heal();
+
+  /// Replaces the pod by one on that board. Null: there is none from now on.
+  void place_pod(const Board* board);
+  const Pod& pod() const { return pod_; }
+  void request_size(std::uint64_t bytes);
+
+  bool stalls = false;  // some steps take very long
+  bool pod_writes = true;
+  bool file_system_damaged = false;
+  int failovers = 0;
+  int lost_cards = 0;
+
+ private:
+  void create_objects();
+  void tick();
+  void step_kernel(Board& board);
+  void step_node(Board& board);
+  void step_pod();
+  void bind_claim();
+  void on_commit();
+  void on_job(Board& board, const os::ReplicaJob& job);
+  bool are_linked(const Board& one, const Board& other) const;
+  bool anybody_has_quorum() const;
+  bool is_unreachable(const Board& board) const;
+  Duration draw_delay(Duration usual_max, Duration stalled_max);
+
+  Settings settings_;
+  tripod::sim::Simulation simulation_;
+  tripod::sim::Links links_{simulation_};
+  tripod::sim::SimFabric fabric_{simulation_, links_};
+  tripod::sim::BoardQueue queue_{simulation_};
+  tripod::sim::DriftingClock clock_{queue_};
+  test::MemoryApi api_{queue_, clock_};
+  KeyStore etcd_;
+  Record record_;
+  std::vector<Board*> boards_;
+  Checker checker_;
+  Pod pod_;
+  bool is_bound_ = false;
+  std::int64_t last_number_ = 0;  // of writes and pods
 };
 
 }  // namespace tripod::storage::sim

@@ -52,6 +52,8 @@ kube::Outcome<> set_storage_class(Write& write);
 kube::Outcome<> set_ingress_class(Write& write);
 kube::Outcome<> protect_storage(Write& write);
 kube::Outcome<> check_claim_growth(Write& write);
+// SharedClaimWarning, which is tripod's own and refuses nothing
+kube::Outcome<> warn_of_shared_claims(Write& write);
 
 // CertificateApproval, CertificateSigning, CertificateSubjectRestriction
 kube::Outcome<> check_approver(Write& write);

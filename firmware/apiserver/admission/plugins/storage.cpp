@@ -1,7 +1,10 @@
 // Volumes, their claims, and the classes that they and ingresses have without naming one.
 
+#include <algorithm>
+
 #include "firmware/apiserver/admission/plugins/plugins.h"
 #include "firmware/kube/object.h"
+#include "firmware/kube/shared_claims.h"
 #include "firmware/kube/storage_class.h"
 #include "firmware/kube/values/quantity.h"
 
@@ -32,7 +35,40 @@ kube::Quantity size_of(const json::Value& claim) {
       .value_or(kube::Quantity());
 }
 
+void add_shared_claim_warning(Cluster& cluster, const json::Value& deployment,
+                              const json::Value& claim, std::vector<std::string>& warnings) {
+  const std::string_view name = kube::storage_class_of(claim);
+  const json::Value* found = name.empty() ? nullptr : cluster.find(storage_classes, {}, name);
+  std::string warning = found ? kube::shared_claim_warning(deployment, claim, *found) : "";
+  if (!warning.empty()) warnings.push_back(std::move(warning));
+}
+
 }  // namespace
+
+kube::Outcome<> warn_of_shared_claims(Write& write) {
+  constexpr kube::GroupResource deployments{"apps", "deployments"};
+  constexpr std::size_t objects_max = 64;
+  std::vector<std::string> warnings;
+  if (write.is_of(deployments) && write.operation != Operation::remove) {
+    std::vector<std::string> names = kube::claims_shared_in_updates(write.object);
+    names.resize(std::min(names.size(), objects_max));
+    for (const std::string& name : names) {
+      if (const json::Value* claim = write.cluster.find(volume_claims, write.name_space, name))
+        add_shared_claim_warning(write.cluster, write.object, *claim, warnings);
+    }
+  }
+  // A manifest may have the claim after its Deployment.
+  if (write.creates(volume_claims) &&
+      write.cluster.may_in(write.name_space, "list", deployments, {})) {
+    for (const json::Value* one : write.cluster.list(deployments, write.name_space, objects_max)) {
+      if (std::ranges::contains(kube::claims_shared_in_updates(*one), kube::name_of(write.object)))
+        add_shared_claim_warning(write.cluster, *one, write.object, warnings);
+    }
+  }
+  if (!write.cluster.lacks())
+    write.warnings.insert(write.warnings.end(), warnings.begin(), warnings.end());
+  return {};
+}
 
 kube::Outcome<> set_storage_class(Write& write) {
   if (!write.creates(volume_claims)) return {};

@@ -192,16 +192,30 @@ Task<void> record_backup(Context* context, const Cluster* cluster, std::string t
 
 }  // namespace
 
+Result<> check_backup_name(const Context& context, const std::string& file) {
+  if (context.flags.get("passphrase-file", "none").empty())
+    return refuse("--passphrase-file: expected a file");
+  if (file == "-" || file.starts_with("/dev/") || file.contains("://") ||
+      context.world.storage.list(file))
+    return refuse("{}: expected the name of a local file; [backup] target is for NFS and S3", file);
+  TRY(context.world.storage.list(management::folder_of(file)));
+  return {};
+}
+
+Task<Result<>> back_up_volume(Context* context, const Cluster* cluster, std::string volume,
+                              std::string file, std::string passphrase) {
+  auto contents = CO_TRY(co_await gather_contents(context, cluster, true, std::move(passphrase)));
+  std::erase_if(contents.volumes, [&](const Volume& each) { return each.name != volume; });
+  FileSink sink(context->world.storage, file + ".partial");
+  const auto summary = CO_TRY(co_await write_backup(context, cluster, std::move(contents), &sink));
+  if (summary.saved.empty()) co_return refuse("the backup lacks {}", summary.brief_missing());
+  co_return sink.commit(file);
+}
+
 Command backup(Context* context) {
   const Flags& flags = context->flags;
   std::string file = flags.plain()[0];
-  if (flags.get("passphrase-file", "none").empty())
-    co_return refuse("--passphrase-file: expected a file");
-  if (file == "-" || file.starts_with("/dev/") || file.contains("://") ||
-      context->world.storage.list(file))
-    co_return refuse("{}: expected the name of a local file; [backup] target is for NFS and S3",
-                     file);
-  CO_TRY(context->world.storage.list(management::folder_of(file)));
+  CO_TRY(check_backup_name(*context, file));
   const std::string passphrase =
       CO_TRY(read_passphrase(context->world, flags.get("passphrase-file")));
   if (context->world.storage.exists(file))

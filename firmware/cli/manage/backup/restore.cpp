@@ -136,7 +136,7 @@ Command restore_volumes(Context* context, const Cluster* cluster, BackupReader* 
   for (Volume& volume : listing->volumes) {
     if (!volume.has_data()) continue;
     const auto saved = find_saved(index, volume.name);
-    if (volume.state == "Healthy" || volume.state == "Degraded") {
+    if (volume.state == "Healthy" || volume.state == "Degraded" || volume.state == "Damaged") {
       report_volume(output, volume.claim, "kept", "a copy survived, and keeps its newer data");
     } else if (volume.state != "Lost") {
       report_volume(output, volume.claim, "failed", "left alone, because it is " + volume.state);

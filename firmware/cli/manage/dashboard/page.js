@@ -115,17 +115,17 @@ function drawTable(id, list, columns, styleOf) {
   return `${list.truncated ? "the first " : ""}${list.items.length}`;
 }
 
-const VOLUME_STYLES = {Degraded: "warning", Recovering: "warning", Unavailable: "error", Lost: "error"};
+const VOLUME_STYLES = {Degraded: "warning", Recovering: "warning", Full: "error", Damaged: "error", Unavailable: "error", Lost: "error"};
 
 function drawVolumes(volumes) {
   const holders = ({copies = []}, role) =>
     copies.filter((copy) => copy.role === role).map((copy) => copy.board + (copy.current ? "" : " (stale)")).join(", ");
   const items = volumes.map((volume) => ({
     message: "", ...volume, size: `${Number((volume.sizeBytes / 2 ** 30).toFixed(2))} GiB`, mounted: volume.mounted ? "yes" : "no",
-    primary: holders(volume, "primary"), replica: holders(volume, "replica"),
+    used: "usedPercent" in volume ? `${volume.usedPercent} %` : "", primary: holders(volume, "primary"), replica: holders(volume, "replica"),
   })).sort((a, b) => a.claim.localeCompare(b.claim));
   byId("volumes").closest("section").hidden = !items.length;
-  drawTable("volumes", {items}, ["claim", "size", "state", "mounted", "primary", "replica", "message"], ({state}) => VOLUME_STYLES[state] ?? "");
+  drawTable("volumes", {items}, ["claim", "size", "used", "state", "mounted", "primary", "replica", "message"], ({state}) => VOLUME_STYLES[state] ?? "");
 }
 
 async function showPods() {

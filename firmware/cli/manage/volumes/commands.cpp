@@ -7,6 +7,28 @@
 #include "firmware/cli/manage/volumes/transfer.h"
 
 namespace tripod::cli::manage {
+namespace {
+
+/// The board with the newest stale copy that is complete.
+Task<Result<Board>> find_promotable_board(Context* context, const Cluster* cluster, Volume volume) {
+  for (const Volume::Copy& copy : stale_copies(volume, *cluster)) {
+    const Board board = CO_TRY(cluster->find(copy.board));
+    const auto api = CO_TRY(VolumeApi::open(*context, board));
+    const auto checked = co_await api->send_with_retries(
+        {"GET", "/" + http::percent_encode(volume.name) + "/promote"});
+    co_await api->close();
+    // Release 0.3.0 does not know that request, and promotes only a replica.
+    if (checked || (checked.error() == ErrorCode::not_found && !copy.primary)) co_return board;
+    if (checked.error() != ErrorCode::conflict && checked.error() != ErrorCode::not_found)
+      co_return std::unexpected(checked.error());
+  }
+  co_return refuse(
+      "no board that answers has a complete stale copy of {0}; use `tripod volume restore {0} "
+      "FILE`",
+      volume.claim);
+}
+
+}  // namespace
 
 Command volume_list(Context* context) {
   const Cluster cluster = CO_TRY(co_await find_cluster(context));
@@ -18,6 +40,8 @@ Command volume_list(Context* context) {
   std::string notes;
   for (const Volume& volume : volumes) {
     if (!volume.message.empty()) notes += std::format("{}: {}\n", volume.claim, volume.message);
+    for (const Volume::Warning& warning : volume.warnings)
+      notes += std::format("{}: {}\n", volume.claim, warning.message);
   }
   const std::string table =
       volumes.empty() ? "no replicated volumes\n" : format_table(volume_table(volumes));
@@ -63,11 +87,8 @@ Command volume_promote(Context* context) {
   if (!volume.is_offline())
     co_return refuse("{} is {}; expected a volume that is Lost or Unavailable", volume.claim,
                      volume.state);
-  const auto board = cluster.find(promotable_board(volume, cluster));
-  if (!board)
-    co_return refuse(
-        "no board that answers has a stale copy of {0}; use `tripod volume restore {0} FILE`",
-        volume.claim);
+  const Result<Board> board = co_await find_promotable_board(context, &cluster, volume);
+  if (!board) co_return std::unexpected(board.error());
   CO_TRY(context->confirm(std::format(
       "The stale copy of {} on {} becomes the primary. The writes that it lacks are lost, even if "
       "the other board returns.",

@@ -170,6 +170,20 @@ Task<Result<>> import_on(Context* context, Board board, Volume volume, BackupRea
   }
 }
 
+/// Only a preference: without an answer, the pod waits for a copy on its board.
+Task<std::set<std::string>> find_user_nodes(Context* context, std::vector<Board> boards,
+                                            Volume volume) {
+  const std::string path =
+      std::format("/api/v1/namespaces/{}/pods", http::percent_encode(volume.name_space()));
+  for (const Board& board : boards) {
+    const Result<Session> session = api_of(*context, board);
+    if (!session) continue;
+    if (const auto pods = co_await ask(*session, "GET", path, {}))
+      co_return nodes_of_users(*pods, volume);
+  }
+  co_return std::set<std::string>();
+}
+
 }  // namespace
 
 Task<Result<>> save_volume(Context* context, const Cluster* cluster, Volume volume,
@@ -193,7 +207,8 @@ Task<Result<>> save_volume(Context* context, const Cluster* cluster, Volume volu
 
 Task<Result<std::string>> import_volume(Context* context, const VolumeListing* listing,
                                         Volume volume, BackupReader* reader, SavedVolume saved) {
-  const auto boards = rank_for_import(listing->supported, listing->volumes, volume);
+  const auto user_nodes = co_await find_user_nodes(context, listing->supported, volume);
+  const auto boards = rank_for_import(listing->supported, listing->volumes, volume, user_nodes);
   if (boards.empty()) co_return refuse("no board that is ready can hold replicated volumes");
   std::vector<std::string> refusals;
   for (const Board& board : boards) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "firmware/cli/human_size.h"
+#include "firmware/kube/object.h"
 #include "platform/base/text.h"
 #include "platform/json/items.h"
 
@@ -15,8 +16,19 @@ bool is_board_down(const Cluster& cluster, std::string_view name) {
   return board != cluster.boards.end() && !board->answers();
 }
 
-std::string namespace_of_claim(const Volume& volume) {
-  return volume.claim.substr(0, volume.claim.find('/'));
+/// Replaces what one board has said from its own knowledge by what all of them say.
+void gather_local_facts(json::Value& volume, const Cluster& cluster) {
+  for (const char* key : {"usedBytes", "usedPercent", "warnings"}) volume.as_object().erase(key);
+  for (const Board& board : cluster.boards) {
+    for (const json::Value& seen : json::items_of(board.status, "etcd", "volumes")) {
+      if (text_at(seen, "name") != text_at(volume, "name")) continue;
+      for (const char* key : {"usedBytes", "usedPercent"}) {
+        if (const json::Value* value = json::find(seen, key)) volume.as_object()[key] = *value;
+      }
+      for (const json::Value& warning : json::items_of(seen, "warnings"))
+        json::ensure_array(volume, {"warnings"}).push_back(warning);
+    }
+  }
 }
 
 std::string fix_for_degraded(const Volume& volume, const Cluster& cluster) {
@@ -47,6 +59,11 @@ Volumes parse_volumes(const json::Value& list) {
     for (const json::Value& copy : json::items_of(each, "copies"))
       volume.copies.push_back({text_at(copy, "board"), text_at(copy, "role") == "primary",
                                json::get_bool(copy, "current")});
+    volume.used_percent = json::get_int(each, "usedPercent");
+    volume.used_bytes = json::get_int(each, "usedBytes").value_or(0);
+    for (const json::Value& warning : json::items_of(each, "warnings"))
+      volume.warnings.push_back(
+          {text_at(warning, "reason"), text_at(warning, "message"), text_at(warning, "fix")});
     const auto position = std::ranges::upper_bound(volumes, volume.claim, {}, &Volume::claim);
     volumes.insert(position, std::move(volume));
   }
@@ -69,6 +86,7 @@ json::Value observed_volumes(const Cluster& cluster) {
   json::Value list = reported_volumes(cluster);
   if (list.is_null()) return list;
   for (json::Value& volume : json::ensure_array(list, {"volumes"})) {
+    gather_local_facts(volume, cluster);
     std::vector<std::string> silent;
     bool has_copy = false;
     bool primary_is_silent = false;
@@ -82,6 +100,8 @@ json::Value observed_volumes(const Cluster& cluster) {
     }
     if (primary_is_silent) json::set(volume, {"mounted"}, json::Value(false));
     const std::string state = text_at(volume, "state");
+    if (silent.empty() && state == "Healthy" && json::get_int(volume, "usedPercent") >= 100)
+      json::set(volume, {"state"}, json::Value("Full"));
     if (silent.empty() || (state != "Healthy" && (state != "Degraded" || has_copy))) continue;
     json::merge_over(volume, json::Object{{"state", has_copy ? "Degraded" : "Unavailable"},
                                           {"message", "no answer from " + join(silent, " or ")}});
@@ -105,15 +125,20 @@ Result<Volume> find_volume(const Volumes& volumes, std::string_view wanted) {
 }
 
 Table volume_table(const Volumes& volumes) {
-  Table table = {{"CLAIM", "SIZE", "STATE", "MOUNTED", "PRIMARY", "REPLICA"}};
+  Table table = {{"CLAIM", "SIZE", "STATE", "MOUNTED", "PRIMARY", "REPLICA", "USED"}};
   for (const Volume& volume : volumes) {
     std::vector<std::string> primaries;
     std::vector<std::string> replicas;
     for (const Volume::Copy& copy : volume.copies)
       (copy.primary ? primaries : replicas)
           .push_back(copy.board + (copy.current ? "" : " (stale)"));
+    const std::string used =
+        volume.used_percent
+            ? std::format("{} ({}%)", human_size(volume.used_bytes), *volume.used_percent)
+            : "";
     table.push_back({volume.claim, human_size(volume.size_bytes), volume.state,
-                     volume.mounted ? "yes" : "no", join(primaries, ", "), join(replicas, ", ")});
+                     volume.mounted ? "yes" : "no", join(primaries, ", "), join(replicas, ", "),
+                     used});
   }
   return table;
 }
@@ -123,27 +148,36 @@ std::optional<VolumeProblem> diagnose_volume(const Volume& volume, const Cluster
   if (volume.state == "Degraded")
     return VolumeProblem{false, "only one copy is current" + detail,
                          fix_for_degraded(volume, cluster)};
+  if (volume.state == "Damaged")
+    return VolumeProblem{true, "it cannot be mounted" + detail,
+                         std::format("tripod volume repair {} FILE", volume.claim)};
   if (volume.state == "Recovering")
     return VolumeProblem{false, "the boards compare their copies after a restore" + detail,
                          "start all boards; for one that is lost: tripod board replace NAME"};
   if (!volume.is_offline()) return std::nullopt;
   std::string fix = std::format("tripod volume restore {} FILE", volume.claim);
-  if (!promotable_board(volume, cluster).empty())
+  if (!stale_copies(volume, cluster).empty())
     fix += ", or go on from the stale copy: tripod volume promote " + volume.claim;
   if (volume.state == "Lost") return VolumeProblem{true, "no current copy exists" + detail, fix};
   std::vector<std::string> holders;
   for (const Volume::Copy& copy : volume.copies) {
     if (copy.current) holders.push_back(copy.board);
   }
+  // The primary waits for a replica that may have newer writes.
+  if (holders.empty() && volume.copies.size() > 1) holders.push_back(volume.copies[1].board);
   return VolumeProblem{true, "no board with a current copy is up" + detail,
                        std::format("start {}; if it is lost: {}", join(holders, " or "), fix)};
 }
 
-std::string promotable_board(const Volume& volume, const Cluster& cluster) {
+std::vector<Volume::Copy> stale_copies(const Volume& volume, const Cluster& cluster) {
+  std::vector<Volume::Copy> stale;
   for (const Volume::Copy& copy : volume.copies) {
-    if (!copy.primary && !copy.current && cluster.find(copy.board)) return copy.board;
+    if (!copy.current && cluster.find(copy.board)) stale.push_back(copy);
   }
-  return "";
+  // A primary becomes stale only while its replica is current.
+  if (stale.size() > 1 && stale[0].primary && stale[1].board == volume.copies[1].board)
+    std::swap(stale[0], stale[1]);
+  return stale;
 }
 
 Result<> SoleCopies::check(std::string_view board) const {
@@ -172,15 +206,32 @@ SoleCopies sole_copies(const Volumes& volumes, const Cluster& cluster, std::stri
   return sole;
 }
 
+std::set<std::string> nodes_of_users(const json::Value& pods, const Volume& volume) {
+  std::set<std::string> nodes;
+  for (const json::Value& pod : json::items_of(pods, "items")) {
+    for (const json::Value& each : json::items_of(pod, "spec", "volumes")) {
+      const std::string claim =
+          json::find(each, "ephemeral") != nullptr
+              ? std::format("{}-{}", kube::name_of(pod), text_at(each, "name"))
+              : std::string(json::get_string(each, "persistentVolumeClaim", "claimName"));
+      if (volume.name_space() + "/" + claim == volume.claim && !kube::is_pod_finished(pod))
+        nodes.emplace(json::get_string(pod, "spec", "nodeName"));
+    }
+  }
+  return nodes;
+}
+
 std::vector<Board> rank_for_import(std::vector<Board> boards, const Volumes& volumes,
-                                   const Volume& volume) {
+                                   const Volume& volume, const std::set<std::string>& user_nodes) {
   std::map<std::string, std::pair<int, std::int64_t>> cost;
   for (const Volume& other : volumes) {
     if (other.is_offline()) continue;
-    if (namespace_of_claim(other) == namespace_of_claim(volume)) --cost[other.primary()].first;
+    if (other.name_space() == volume.name_space()) --cost[other.primary()].first;
     cost[other.primary()].second += other.size_bytes;
   }
-  std::ranges::stable_sort(boards, {}, [&](const Board& board) { return cost[board.name]; });
+  std::ranges::stable_sort(boards, {}, [&](const Board& board) {
+    return std::pair(!user_nodes.contains(board.name), cost[board.name]);
+  });
   return boards;
 }
 

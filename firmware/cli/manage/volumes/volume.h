@@ -1,6 +1,8 @@
 #pragma once
 // Replicated volumes as the boards list them, and what follows from that list. Pure.
 
+#include <set>
+
 #include "firmware/cli/manage/client/inventory.h"
 
 namespace tripod::cli::manage {
@@ -14,18 +16,28 @@ struct Volume {
     bool current = false;
   };
 
+  struct Warning {
+    std::string reason;
+    std::string message;
+    std::string fix;
+  };
+
   std::string name;
   std::string claim;  // "namespace/name"
   std::int64_t size_bytes = 0;
-  std::string state;  // Creating, Healthy, Degraded, Unavailable, Lost, Recovering or Deleting
+  std::string state;  // as storage::Health has it; observed_volumes() adds Full
   std::string message;
   bool mounted = false;
   std::vector<Copy> copies;
+  std::optional<std::int64_t> used_percent = {};  // while it is mounted
+  std::int64_t used_bytes = 0;
+  std::vector<Warning> warnings = {};
 
   bool has_data() const { return state != "Creating" && state != "Deleting"; }
   bool is_offline() const { return state == "Unavailable" || state == "Lost"; }
   /// Its board; empty without one.
   std::string primary() const;
+  std::string name_space() const { return claim.substr(0, claim.find('/')); }
 };
 using Volumes = std::vector<Volume>;
 
@@ -34,7 +46,8 @@ Volumes parse_volumes(const json::Value& list);
 /// Such an object, from the status of the board with the newest state. Null if none has one.
 json::Value reported_volumes(const Cluster& cluster);
 /// The same for people: until a board is fenced, the cluster still counts on its copies, but a
-/// copy on a board that does not answer is not shown as healthy or mounted.
+/// copy on a board that does not answer is not shown as healthy or mounted. It has the space
+/// used and the warnings, which only the boards with the copies know.
 json::Value observed_volumes(const Cluster& cluster);
 /// By claim or by name.
 Result<Volume> find_volume(const Volumes& volumes, std::string_view wanted);
@@ -46,8 +59,8 @@ struct VolumeProblem {
   std::string fix;
 };
 std::optional<VolumeProblem> diagnose_volume(const Volume& volume, const Cluster& cluster);
-/// The board that answers and has a stale replica; empty without one.
-std::string promotable_board(const Volume& volume, const Cluster& cluster);
+/// The stale copies on boards that answer, the newest first.
+std::vector<Volume::Copy> stale_copies(const Volume& volume, const Cluster& cluster);
 
 struct SoleCopies {
   std::vector<std::string> claims;
@@ -60,9 +73,13 @@ struct SoleCopies {
 /// are down do not count.
 SoleCopies sole_copies(const Volumes& volumes, const Cluster& cluster, std::string_view board);
 
-/// Orders `boards` for an import. First come those with the primaries of the volume's namespace,
-/// because a pod may mount several of them; then those with the fewest bytes in primaries.
+/// The nodes of the unfinished pods that mount the volume. `pods`: the list of its namespace.
+std::set<std::string> nodes_of_users(const json::Value& pods, const Volume& volume);
+
+/// Orders `boards` for an import. First come those on which its pods wait. Then come those with the
+/// primaries of the volume's namespace, because a pod may mount several of them; then those with
+/// the fewest bytes in primaries.
 std::vector<Board> rank_for_import(std::vector<Board> boards, const Volumes& volumes,
-                                   const Volume& volume);
+                                   const Volume& volume, const std::set<std::string>& user_nodes);
 
 }  // namespace tripod::cli::manage

@@ -64,6 +64,32 @@ TEST_F(AdmissionTest, a_terminating_namespace_takes_no_tokens_bindings_or_evicti
   EXPECT_EQ(remove(home + "/pods/a").code, 200);
 }
 
+TEST_F(AdmissionTest, a_rolling_update_on_one_volume_is_warned_of_in_either_order) {
+  const auto deploy = [&](std::string_view name, std::string_view spec) {
+    return post("/apis/apps/v1/namespaces/default/deployments",
+                named(name, std::format(R"(,"spec":{{{}"selector":{{"matchLabels":{{"a":"b"}}}},
+        "template":{{"metadata":{{"labels":{{"a":"b"}}}},"spec":{{
+        "containers":[{{"name":"c","image":"i","volumeMounts":[{{"name":"d","mountPath":"/d"}}]}}],
+        "volumes":[{{"name":"d","persistentVolumeClaim":{{"claimName":"data"}}}}]}}}}}})",
+                                        spec)));
+  };
+  make("/apis/storage.k8s.io/v1/storageclasses",
+       named("replicated", R"(,"provisioner":"replicated.tripod.dev")"));
+  EXPECT_FALSE(deploy("early", "").headers.has("warning"));
+  settle();
+  const Answer claim = post("/api/v1/namespaces/default/persistentvolumeclaims",
+                            named("data", R"(,"spec":{"storageClassName":"replicated",
+      "accessModes":["ReadWriteOnce"],"resources":{"requests":{"storage":"1Gi"}}})"));
+  EXPECT_TRUE(claim.headers.get("warning").contains("Deployment early")) << claim.text;
+  EXPECT_TRUE(deploy("late", "").headers.get("warning").contains("{type: Recreate}"));
+  for (const auto& [name, spec] :
+       {std::pair("safe", R"("strategy":{"type":"Recreate"},)"), {"shared", R"("replicas":2,)"}}) {
+    const Answer made = deploy(name, spec);
+    EXPECT_EQ(made.code, 201) << made.text;
+    EXPECT_FALSE(made.headers.has("warning")) << name;
+  }
+}
+
 TEST_F(AdmissionTest, limit_ranges_fill_in_and_bound) {
   make("/api/v1/namespaces/default/limitranges",
        named("l", R"(,"spec":{"limits":[{"type":"Container","default":{"cpu":"500m"},

@@ -74,11 +74,36 @@ TEST(SoleCopies, count_only_current_copies_on_boards_that_are_up) {
 TEST(VolumeImport, keeps_a_namespace_together_and_spreads_the_others) {
   const auto first = [](const char* claim) {
     return rank_for_import(cluster_without_c().boards, {volume_on("Healthy", "a", "b")},
-                           {.claim = claim})[0]
+                           {.claim = claim}, {})[0]
         .name;
   };
   EXPECT_EQ(first("shop/files"), "a");
   EXPECT_EQ(first("shop2/db"), "b");
+}
+
+TEST(VolumeImport, goes_to_the_board_of_its_pod) {
+  const Volume volume{.claim = "shop/files"};
+  const auto pods = json::parse(R"({"items":[
+    {"spec":{"nodeName":"c","volumes":[{"persistentVolumeClaim":{"claimName":"files"}}]}},
+    {"spec":{"nodeName":"b","volumes":[{"persistentVolumeClaim":{"claimName":"db"}}]}},
+    {"spec":{"nodeName":"a","volumes":[{"persistentVolumeClaim":{"claimName":"files"}}]},
+     "status":{"phase":"Succeeded"}}]})");
+  EXPECT_EQ(rank_for_import(cluster_without_c().boards, {volume_on("Healthy", "a", "b")}, volume,
+                            nodes_of_users(*pods, volume))[0]
+                .name,
+            "c");
+}
+
+TEST(ObservedVolumes, have_the_space_and_the_warnings_of_the_board_that_mounts_them) {
+  Cluster cluster = cluster_without_c();
+  cluster.boards[0].status = *json::parse(
+      R"({"state":"ready","etcd":{"volumes":[{"name":"v","claim":"a/b","state":"Healthy"}]}})");
+  cluster.boards[1].status = *json::parse(R"({"etcd":{"volumes":[{"name":"v","state":"Healthy",
+      "usedBytes":2000000,"usedPercent":100,"warnings":[{"reason":"VolumeFull"}]}]}})");
+  const Volumes volumes = parse_volumes(observed_volumes(cluster));
+  EXPECT_EQ(volumes.at(0).state, "Full");
+  EXPECT_EQ(volumes[0].warnings.size(), 1U);
+  EXPECT_EQ(volume_table(volumes).at(1).back(), "2.0 MB (100%)");
 }
 
 TEST(VolumeLookup, refuses_a_claim_with_two_volumes) {

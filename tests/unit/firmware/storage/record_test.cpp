@@ -28,6 +28,66 @@ TEST(Record, another_format_or_a_part_is_not_read) {
   EXPECT_FALSE(decode(format_1.substr(0, 100)));
 }
 
+TEST(Record, fields_that_older_releases_lack_are_kept) {
+  Record record = healthy_record();
+  record.restored_session = record.primary.synced_session = record.replica.synced_session = 3;
+  record.primary_complete = record.damaged = record.replica_differs = true;
+  record.pending_checks = {{"b", {2, std::int64_t{1} << 62}}, {"c", {7, 9}}};
+  record.waiting_attachment = "w";
+  record.previous = {"c", 7, "z"};
+  record.previous_session = 2;
+  record.verify_at = 11;
+  record.verified_at = 10;
+  record.differing_bytes = 4096;
+  EXPECT_EQ(decode(encode(record) + std::string(100, ' ')), record);
+}
+
+TEST(RecordDeathTest, a_transition_that_could_lose_a_write_is_refused) {
+  const Record old = healthy_record();
+  const auto changed = [&](const auto& change) {
+    Record next = old;
+    change(next);
+    return next;
+  };
+  check_transition(old, with_roles_swapped(old));
+  EXPECT_DEATH(check_transition(old, changed([](Record& r) { r.replica_current = false; })), "");
+  EXPECT_DEATH(check_transition(old, changed([](Record& r) { std::swap(r.primary, r.replica); })),
+               "");
+  EXPECT_DEATH(check_transition(old, changed([](Record& r) { ++r.session; })), "");
+  EXPECT_DEATH(check_transition(old, changed([](Record& r) { --r.size_bytes; })), "");
+  EXPECT_DEATH(check_transition(with_primary_lost(old, false), old), "");
+}
+
+TEST(Health, warns_before_a_volume_is_full) {
+  const auto reason = [](int percent) {
+    const auto found =
+        warnings_of(healthy_record(), {{"a", Presence::up}}, "a", {.used_percent = percent});
+    return found.empty() ? "" : found[0].reason;
+  };
+  EXPECT_EQ(reason(89), "");
+  EXPECT_EQ(reason(90), "VolumeNearlyFull");
+  EXPECT_EQ(reason(100), "VolumeFull");
+}
+
+TEST(Decide, a_copy_that_is_newer_than_a_recovered_etcd_is_kept) {
+  Record record = in_new_session(healthy_record());
+  record.history = "new";
+  record.restored_session = 4;
+  record.session = 20;
+  Record saved = with_roles_swapped(healthy_record());
+  View view{.self = "b",
+            .local = {.exists = true, .spare_bytes = record.size_bytes, .copies = {2}},
+            .boards = {{"a", Presence::up}, {"b", Presence::up}},
+            .history = "new",
+            .saved = saved};
+  EXPECT_EQ(std::get<Verb>(next_step(record, view)), Verb::keep);
+  view.local.kept[2] = "path";
+  EXPECT_NE(std::get<Record>(next_step(record, view)).replica.id, 2);
+  view.local.kept.clear();
+  view.saved = healthy_record();
+  EXPECT_EQ(std::get<Verb>(next_step(record, view)), Verb::attach);
+}
+
 TEST(Health, counts_current_copies_on_boards_that_are_up) {
   using enum Presence;
   Record record = healthy_record();

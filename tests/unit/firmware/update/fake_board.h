@@ -86,8 +86,14 @@ class FakeSlots final : public Slots {
 class Behind final : public http::Handler {
  public:
   Task<void> handle(std::unique_ptr<http::Exchange> exchange) override {
-    co_await http::send(*exchange, {.status = 299, .headers = {}}, share("behind"));
+    const bool lists = exchange->request().path == "/tripod/v1/volumes";
+    const int status = lists ? volumes_status : 299;
+    co_await http::send(*exchange, {.status = status, .headers = {}},
+                        share(lists ? volumes : "behind"));
   }
+
+  int volumes_status = 404;
+  Bytes volumes;
 };
 
 struct FakeBoard {

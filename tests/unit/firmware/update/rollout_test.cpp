@@ -111,6 +111,53 @@ TEST_F(RolloutTest, updates_all_boards_the_leader_last) {
   EXPECT_NE(said.find("all 3 boards run tripod 0.2.0"), std::string::npos) << said;
 }
 
+class RolloutWithVolume : public RolloutTest {
+ protected:
+  void list(std::string_view state, std::string_view replica) {
+    for (auto& board : boards) {
+      board->behind.volumes_status = 200;
+      board->behind.volumes = std::format(
+          R"({{"volumes":[{{"claim":"shop/db","state":"{}","sizeBytes":1073741824,
+          "copies":[{{"role":"primary","current":true}}{}]}}]}})",
+          state, replica);
+    }
+  }
+
+  static constexpr std::string_view stale = R"(,{"role":"replica","current":false})";
+};
+
+TEST_F(RolloutWithVolume, restarts_no_board_during_a_resync) {
+  list("Healthy", "");
+  const auto degrades = loop.call_at(loop.now() + 30s, [this] { list("Degraded", stale); });
+  const auto heals = loop.call_at(loop.now() + 25min, [this] {
+    EXPECT_EQ(order, std::vector<std::string>{"board-2"});
+    list("Healthy", "");
+  });
+  ASSERT_TRUE(run());
+  EXPECT_EQ(order.size(), 3U);
+  EXPECT_TRUE(said.contains("waiting for a second current copy of shop/db")) << said;
+}
+
+TEST_F(RolloutWithVolume, gives_up_on_a_resync_that_never_ends) {
+  list("Degraded", stale);
+  const auto done = run();
+  ASSERT_FALSE(done);
+  EXPECT_TRUE(done.error().message.contains("shop/db")) << done.error().message;
+  EXPECT_TRUE(order.empty());
+}
+
+TEST_F(RolloutWithVolume, does_not_take_a_failed_list_for_an_empty_one) {
+  boards[1]->behind.volumes_status = 503;
+  EXPECT_FALSE(run());
+  EXPECT_TRUE(order.empty());
+}
+
+TEST_F(RolloutWithVolume, warns_of_a_volume_that_cannot_have_a_second_copy) {
+  list("Degraded", "");
+  ASSERT_TRUE(run());
+  EXPECT_TRUE(said.contains("only one copy of shop/db")) << said;
+}
+
 TEST_F(RolloutTest, shows_boards_beside_one_that_does_not_say) {
   const auto found = statuses();
   ASSERT_EQ(found.size(), 3U);

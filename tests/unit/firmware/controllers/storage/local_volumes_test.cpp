@@ -36,6 +36,20 @@ TEST_F(LocalVolumeTest, there_is_a_default_class_again_when_it_was_deleted) {
   ASSERT_TRUE(settle(is_default));
 }
 
+TEST_F(LocalVolumeTest, a_deployment_whose_updates_share_it_gets_an_event) {
+  api.put("deployments", parse(R"({"metadata":{"name":"db","namespace":"default"},"spec":{
+    "replicas":1,"strategy":{"type":"RollingUpdate"},"selector":{"matchLabels":{"a":"b"}},
+    "template":{"metadata":{"labels":{"a":"b"}},"spec":{
+    "containers":[{"name":"c","image":"i","volumeMounts":[{"name":"d","mountPath":"/d"}]}],
+    "volumes":[{"name":"d","persistentVolumeClaim":{"claimName":"data"}}]}}}})"));
+  start();
+  loop.run_for(10s);
+  EXPECT_EQ(count_events("SharedClaim"), 0U);
+  claim();
+  loop.run_for(10s);
+  EXPECT_EQ(count_events("SharedClaim"), 1U);
+}
+
 TEST_F(LocalVolumeTest, a_directory_has_no_attributes) {
   add_node("node-1");
   claim();

@@ -1,0 +1,92 @@
+// `tripod volume repair`: saves a volume as it is, and then lets e2fsck change it.
+
+#include "firmware/cli/manage/backup/backup_file.h"
+#include "firmware/cli/manage/commands.h"
+#include "firmware/cli/manage/volumes/volume_api.h"
+
+namespace tripod::cli::manage {
+namespace {
+
+Task<Result<json::Value>> ask_about_repair(Context* context, Board board, std::string method,
+                                           std::string volume) {
+  const auto api = CO_TRY(VolumeApi::open(*context, board));
+  const auto reply = co_await api->send_with_retries(
+      {std::move(method), "/" + http::percent_encode(volume) + "/repair"});
+  co_await api->close();
+  co_return reply.and_then([](const Bytes& text) { return json::parse(text); });
+}
+
+/// Returns what e2fsck has printed.
+Task<Result<std::string>> run_repair(Context* context, Board board, Volume volume) {
+  json::Value repair = CO_TRY(co_await ask_about_repair(context, board, "POST", volume.name));
+  progress(std::format("{}: checking its file system on {}", volume.claim, board.name));
+  while (text_at(repair, "state") == "running") {
+    CO_TRY(co_await context->pause());
+    repair = CO_TRY(co_await ask_about_repair(context, board, "GET", volume.name));
+  }
+  if (text_at(repair, "state") == "succeeded") co_return text_at(repair, "output");
+  if (text_at(repair, "state") == "failed") co_return refuse("{}", text_at(repair, "output"));
+  co_return refuse("the server of {} has restarted meanwhile", board.name);
+}
+
+/// The file is read back, because it is all that is left of the old state.
+Task<Result<>> save_and_check(Context* context, const Cluster* cluster, Volume volume,
+                              std::string file, std::string passphrase) {
+  CO_TRY(co_await back_up_volume(context, cluster, volume.name, file, passphrase));
+  BackupReader reader(file, passphrase);
+  CO_TRY(reader.read_cluster(context->world));
+  const auto index = CO_TRY(reader.check_volumes());
+  CO_TRY(find_saved(index, volume.name));
+  co_return Result<>{};
+}
+
+}  // namespace
+
+Command volume_repair(Context* context) {
+  const std::string file = context->flags.plain()[1];
+  CO_TRY(check_backup_name(*context, file));
+  // It may be a good backup, or the state before an earlier attempt.
+  if (context->world.storage.exists(file))
+    co_return refuse("{} exists; expected a new file for the volume's present state", file);
+  const std::string passphrase =
+      CO_TRY(read_passphrase(context->world, context->flags.get("passphrase-file")));
+  const Cluster cluster = CO_TRY(co_await find_cluster(context));
+  CO_TRY(cluster.api(*context));
+  const VolumeListing listing = CO_TRY(co_await list_volumes(context, &cluster));
+  const Volume volume = CO_TRY(find_volume(listing.volumes, context->flags.plain()[0]));
+  if (volume.mounted)
+    co_return refuse(
+        "{} is mounted; stop its pods first, for example by `kubectl scale --replicas=0`",
+        volume.claim);
+  if (volume.is_offline() || !volume.has_data())
+    co_return refuse("{} is {}; see `tripod status`", volume.claim, volume.state);
+  const Board board = CO_TRY(cluster.find(volume.primary()));
+  if (const auto known = co_await ask_about_repair(context, board, "GET", volume.name); !known) {
+    if (known.error() != ErrorCode::not_found) co_return std::unexpected(known.error());
+    co_return refuse("{} runs a release that cannot repair volumes; update it first", board.name);
+  }
+  CO_TRY(context->confirm(std::format(
+      "This saves {} as it is to {}, and then repairs its file system. That may remove damaged "
+      "files.",
+      volume.claim, file)));
+  if (const auto saved = co_await save_and_check(context, &cluster, volume, file, passphrase);
+      !saved)
+    co_return wrap("nothing was changed, because the volume could not be saved", saved.error());
+  const std::string undo = std::format("tripod volume restore {} {}", volume.claim, file);
+  const Result<std::string> report = co_await run_repair(context, board, volume);
+  if (!report)
+    co_return refuse("{} is not repaired: {}\nTo go back to its state before: {}", volume.claim,
+                     report.error().message, undo);
+  co_return Output{
+      std::format("{}{} has no errors now. To go back to its state before: {}\n{} {}\n", *report,
+                  volume.claim, undo, file,
+                  passphrase.empty() ? "is not encrypted: it also has all keys and Secrets"
+                                     : "is encrypted"),
+      json::Object{{"claim", volume.claim},
+                   {"name", volume.name},
+                   {"board", board.name},
+                   {"file", file},
+                   {"report", *report}}};
+}
+
+}  // namespace tripod::cli::manage

@@ -1,0 +1,62 @@
+#include "firmware/kube/shared_claims.h"
+
+#include <algorithm>
+#include <format>
+
+#include "firmware/kube/replicated_volumes.h"
+#include "platform/json/items.h"
+
+namespace tripod::kube {
+namespace {
+
+/// Whoever runs several replicas on one claim means them to share it.
+bool overlaps_by_accident(const json::Value& deployment) {
+  return json::get_string(deployment, "spec", "strategy", "type") != "Recreate" &&
+         json::get_int(deployment, "spec", "replicas").value_or(1) <= 1;
+}
+
+bool is_mounted_writable(const json::Value& deployment, std::string_view volume) {
+  for (const char* list : {"initContainers", "containers"}) {
+    for (const json::Value& one : json::items_of(deployment, "spec", "template", "spec", list)) {
+      for (const json::Value& mount : json::items_of(one, "volumeMounts")) {
+        if (json::get_string(mount, "name") == volume && !json::get_bool(mount, "readOnly"))
+          return true;
+      }
+    }
+  }
+  return false;
+}
+
+}  // namespace
+
+std::vector<std::string> claims_shared_in_updates(const json::Value& deployment) {
+  std::vector<std::string> claims;
+  if (!overlaps_by_accident(deployment)) return claims;
+  for (const json::Value& each :
+       json::items_of(deployment, "spec", "template", "spec", "volumes")) {
+    const std::string_view claim = json::get_string(each, "persistentVolumeClaim", "claimName");
+    if (!claim.empty() && !json::get_bool(each, "persistentVolumeClaim", "readOnly") &&
+        is_mounted_writable(deployment, json::get_string(each, "name")))
+      claims.emplace_back(claim);
+  }
+  return claims;
+}
+
+std::string shared_claim_warning(const json::Value& deployment, const json::Value& claim,
+                                 const json::Value& storage_class) {
+  const std::string_view provisioner = json::get_string(storage_class, "provisioner");
+  const auto has_mode = [&](std::string_view mode) {
+    return std::ranges::any_of(
+        json::items_of(claim, "spec", "accessModes"),
+        [&](const json::Value& each) { return json::as_string(each) == mode; });
+  };
+  if ((provisioner != replicated::driver && provisioner != "tripod.dev/local") ||
+      !has_mode("ReadWriteOnce") || has_mode("ReadWriteMany"))
+    return {};
+  return std::format(
+      "during an update of Deployment {}, its old and new pod write to claim {} at the same time, "
+      "which can corrupt a database; set spec.strategy to {{type: Recreate}}, or use a StatefulSet",
+      name_of(deployment), name_of(claim));
+}
+
+}  // namespace tripod::kube
