@@ -51,8 +51,9 @@ Health health_of(const Record& record, const Boards& boards, std::string_view hi
     return {"Damaged", "its file system has errors that need a repair", count};
   if (count == 2 && record.replica_current) return {"Healthy", "", count};
   if (count == 0 && record.primary_waits())
-    return {"Unavailable", std::format("waiting for {}, which may have newer writes than {}",
-                                       record.replica.board, record.primary.board)};
+    return {"Unavailable",
+            std::format("waiting for {}, which may have newer writes than {}",
+                        join(record.awaited_boards(), " and "), record.primary.board)};
   if (count == 0 && down.empty()) return {"Lost", "no board has a current copy"};
   if (count == 0)
     return {"Unavailable",

@@ -75,6 +75,32 @@ const Copy* Record::copy_of(std::string_view board) const {
   return primary.board == board ? &primary : replica.board == board ? &replica : nullptr;
 }
 
+bool Record::is_awaited(const CopyCheck& check) const {
+  const auto is_of = [&](const Copy& copy) {
+    return copy.board == check.board && copy.id == check.copy;
+  };
+  return !waiting_attachment.empty() && (is_of(replica) || is_of(previous));
+}
+
+std::vector<std::string> Record::awaited_boards() const {
+  std::vector<std::string> boards;
+  for (const CopyCheck& check : pending_checks)
+    if (is_awaited(check) && !std::ranges::contains(boards, check.board))
+      boards.push_back(check.board);
+  return boards;
+}
+
+const CopyCheck* Record::check_for(std::string_view board) const {
+  const auto found = std::ranges::find(pending_checks, board, &CopyCheck::board);
+  return found == pending_checks.end() ? nullptr : &*found;
+}
+
+void Record::drop_checks_of(const Copy& copy) {
+  std::erase_if(pending_checks, [&](const CopyCheck& check) {
+    return check.board == copy.board && check.copy == copy.id;
+  });
+}
+
 void Record::begin_session() {
   ++session;
   replica_current = false;
@@ -91,9 +117,9 @@ std::string encode(const Record& record) {
     if (value != Field()) object[name] = value;
   });
   json::Array checks;
-  for (const auto& [board, check] : record.pending_checks)
-    checks.push_back(
-        json::Object{{"board", board}, {"copy", check.copy}, {"generation", check.generation}});
+  for (const CopyCheck& check : record.pending_checks)
+    checks.push_back(json::Object{
+        {"board", check.board}, {"copy", check.copy}, {"generation", check.generation}});
   if (!checks.empty()) object["pendingChecks"] = std::move(checks);
   return json::serialize(object);
 }
@@ -112,7 +138,8 @@ std::optional<Record> decode(std::string_view text) {
   visit_optional_fields(
       record, [&](std::string_view name, auto& value) { read_field(*object, name, value); });
   for (const json::Value& each : json::items_of(*object, "pendingChecks")) {
-    CopyCheck& check = record.pending_checks[std::string(json::get_string(each, "board"))];
+    CopyCheck& check = record.pending_checks.emplace_back();
+    read_field(each, "board", check.board);
     read_field(each, "copy", check.copy);
     read_field(each, "generation", check.generation);
   }

@@ -3,10 +3,10 @@
 // compare-and-swap.
 
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 namespace tripod::storage {
 
@@ -22,6 +22,7 @@ struct Copy {
 
 /// Asks a board whether its copy has gone on alone from that generation of the data.
 struct CopyCheck {
+  std::string board;
   std::int64_t copy = 0;
   std::int64_t generation = 0;
 
@@ -60,8 +61,8 @@ struct Record {
 
   std::int64_t restored_session = 0;  // the newest one that those boards knew
   bool primary_complete = false;      // although it is lost, its file has every acknowledged write
-  std::map<std::string, CopyCheck> pending_checks = {};  // by board
-  std::string waiting_attachment = {};  // of the primary, which has asked its replica
+  std::vector<CopyCheck> pending_checks = {};
+  std::string waiting_attachment = {};  // of the primary, which has asked the other copies
 
   Copy previous = {};                 // the replica before this one, until this one is current
   std::int64_t previous_session = 0;  // in which it was current; 0: it may have missed writes
@@ -74,10 +75,13 @@ struct Record {
 
   /// Its copy may lack an acknowledged write, so only an administrator can put it to use.
   bool primary_is_stale() const { return primary_lost && !primary_complete; }
-  /// It does not write until the replica has said that it has nothing newer.
-  bool primary_waits() const {
-    return !waiting_attachment.empty() && pending_checks.contains(replica.board);
-  }
+  /// The primary does not write until these boards have said that they have nothing newer.
+  std::vector<std::string> awaited_boards() const;
+  bool primary_waits() const { return !awaited_boards().empty(); }
+  bool is_awaited(const CopyCheck& check) const;
+  /// The first that this board has to answer. Null: there is none.
+  const CopyCheck* check_for(std::string_view board) const;
+  void drop_checks_of(const Copy& copy);
   /// Another copy has every acknowledged write.
   bool has_successor() const { return replica_current || previous_session > 0; }
   /// Null: that board has none.

@@ -1,7 +1,6 @@
 #include "firmware/storage/volume.h"
 
 #include <algorithm>
-#include <array>
 #include <format>
 
 #include "firmware/kube/replicated_volumes.h"
@@ -34,11 +33,9 @@ Task<void> store_outcome(Task<Result<std::string>> task, Result<std::string>* ou
   *outcome = co_await std::move(task);
 }
 
-/// Before these, the record beside the copy stays as it is.
-bool precedes_saving(const Step& step) {
+bool is_one_of(const Step& step, std::initializer_list<Verb> verbs) {
   const Verb* verb = std::get_if<Verb>(&step);
-  return verb != nullptr &&
-         std::ranges::contains(std::array{Verb::stop, Verb::prune, Verb::keep}, *verb);
+  return verb != nullptr && std::ranges::contains(verbs, *verb);
 }
 
 }  // namespace
@@ -62,6 +59,7 @@ Task<void> Volume::run() {
 }
 
 Task<Result<Duration>> Volume::sync() {
+  cleans_up_ = false;
   if (folder_.empty()) CO_TRY(co_await load());
   if (context_.history.empty()) {
     CO_TRY(co_await observe(0));
@@ -79,14 +77,16 @@ Task<Result<Duration>> Volume::sync() {
 
   mark_if_dropped(*record);
   cancel_impossible_repair(*record);
-  if (!record->pending_checks.contains(context_.options.board)) header_before_stop_.reset();
+  if (record->check_for(context_.options.board) == nullptr) header_before_stop_.reset();
   View view = view_of(*record, version);
   view.file_system_busy = was_busy;
   Step step = next_step(*record, view);
+  cleans_up_ = is_one_of(step, {Verb::prune, Verb::end_transfer});
   const auto job = next_file_system_job(*record, view);
   set_usable(is_usable(*record, view) && job != Verb::unmount);
   if (!job && !was_busy) report(file_system_failure_, {});
-  if (!local_.failed && !is_rolled_back(*record, view) && !precedes_saving(step))
+  if (!local_.failed && !is_rolled_back(*record, view) &&
+      !is_one_of(step, {Verb::stop, Verb::prune, Verb::keep}))
     CO_TRY(co_await save(*record));
   if (job && context_.world.clock.now() >= file_system_retry_at_) {
     file_system_busy_ = true;
@@ -116,7 +116,7 @@ Task<Result<Duration>> Volume::take_step(Step step, Record record, etcd::Revisio
   } else {
     // Ending held writes begins a generation, as if this copy had gone on alone.
     if (verb == Verb::stop && local_.suspended && !local_.failed &&
-        record.pending_checks.contains(view.self) && co_await inspect(record, version))
+        record.check_for(view.self) != nullptr && co_await inspect(record, version))
       header_before_stop_ = inspection_->header;
     report(failure_, co_await perform(verb, record));
   }
@@ -381,14 +381,20 @@ View::Verification Volume::verification_of(const Record& record) {
 }
 
 bool Volume::replica_is_silent(const Record& record) {
-  const std::string& board = (record.previous_session > 0 ? record.previous : record.replica).board;
-  const Presence presence = presence_of(context_.boards, board);
-  const bool waits = record.primary_waits() || (record.primary_lost && record.has_successor());
-  const MonotonicTime now = context_.world.clock.now();
-  if (!waits || presence != Presence::up) {
+  std::vector<std::string> awaited = record.awaited_boards();
+  if (record.primary_lost && record.has_successor())
+    awaited.push_back((record.replica_current ? record.replica : record.previous).board);
+  std::erase_if(awaited, [this](const std::string& board) {
+    return context_.gone.contains(board) || !context_.boards.contains(board);
+  });
+  const auto is_up = [this](const std::string& board) {
+    return presence_of(context_.boards, board) == Presence::up;
+  };
+  if (awaited.empty() || !std::ranges::all_of(awaited, is_up)) {
     replica_answer_due_.reset();
-    return presence == Presence::removed || context_.gone.contains(board);
+    return awaited.empty();
   }
+  const MonotonicTime now = context_.world.clock.now();
   if (!replica_answer_due_) replica_answer_due_ = now + replica_answer_timeout;
   return now >= *replica_answer_due_;
 }

@@ -32,6 +32,8 @@ class Volume {
 
   /// While true, snapshots and imported copies are not cleaned up.
   void set_transfers(bool transfers);
+  /// A job may yet delete them, because it was decided before that.
+  bool cleans_up() const { return cleans_up_; }
   const os::ReplicaState& local() const { return local_; }
   /// Of the last job, until one succeeds or none is needed.
   const std::optional<Error>& failure() const { return failure_ ? failure_ : file_system_failure_; }
@@ -92,6 +94,7 @@ class Volume {
   std::map<std::string, Use> users_;  // by the pod's uid
   bool usable_ = false;
   bool transfers_ = false;
+  bool cleans_up_ = false;
   bool shuts_down_ = false;
   bool retired_ = false;
   std::optional<MonotonicTime> vacant_since_;

@@ -76,7 +76,11 @@ Task<Result<Routes::Reply>> Routes::begin(std::string name, Transfer transfer, V
   if (const auto [other, is_new] = transfers_.try_emplace(name, transfer); !is_new)
     co_return fail(ErrorCode::conflict,
                    std::format("another {} of this volume is under way", other->second.kind));
-  context_.find(name)->set_transfers(true);
+  const std::shared_ptr<Volume> volume = context_.find(name);
+  volume->set_transfers(true);
+  // If this is cancelled, so is the job.
+  while (volume->cleans_up() && co_await async::sleep_for(context_.world.clock, Milliseconds(100)))
+    continue;
   const auto begun =
       co_await run_job(&context_, {.verb = verb,
                                    .volume = name,

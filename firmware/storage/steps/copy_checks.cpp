@@ -20,17 +20,32 @@ const Copy* copy_ahead_of_record(const Record& record, const View& view) {
   return was_current && !is_current ? own : nullptr;
 }
 
-Step answer_check(Record record, CopyCheck check, const View& view) {
-  const bool is_awaited = record.primary_waits() && record.replica.board == view.self &&
-                          record.replica.id == check.copy;
+void ask(Record& record, const Copy& copy, std::int64_t generation) {
+  record.drop_checks_of(copy);
+  record.pending_checks.push_back({copy.board, copy.id, generation});
+}
+
+std::optional<Step> answer_check(Record record, CopyCheck check, const View& view) {
+  const bool is_awaited = record.is_awaited(check);
   if (view.local.copies.contains(check.copy) && check.copy != record.primary.id) {
     if (!view.header && (is_awaited || !view.keeps_failing)) return Verb::inspect;
     const bool may_be_ahead =
         !view.header || (view.header->consistent && view.header->base == check.generation);
-    if (may_be_ahead && is_awaited) return with_roles_swapped(std::move(record));
+    if (may_be_ahead && is_awaited) {
+      return check.copy == record.replica.id ? with_roles_swapped(std::move(record))
+                                             : with_previous_promoted(std::move(record));
+    }
     if (may_be_ahead && !view.local.kept.contains(check.copy)) return Verb::keep;
+    if (is_awaited && !record.primary_lost && view.header->generation == check.generation) {
+      // The answer makes the replica stale, which it must not be if it has to take over.
+      if (presence_of(view.boards, record.primary.board) != Presence::up) return std::nullopt;
+      record.drop_checks_of(record.replica);
+      record.drop_checks_of(record.previous);
+      std::string attachment = record.waiting_attachment;
+      return with_primary_attached(std::move(record), std::move(attachment));
+    }
   }
-  record.pending_checks.erase(view.self);
+  std::erase(record.pending_checks, check);
   return record;
 }
 
@@ -47,16 +62,13 @@ bool was_dropped(const Copy& own, const os::ReplicaState& local) {
 }
 
 std::int64_t copy_to_inspect(const Record& record, const std::string& self) {
-  if (const auto check = record.pending_checks.find(self); check != record.pending_checks.end())
-    return check->second.copy;
+  if (const CopyCheck* check = record.check_for(self)) return check->copy;
   const Copy* own = record.copy_of(self);
   return own == nullptr ? 0 : own->id;
 }
 
 std::optional<KeptCopy> copy_to_keep(const Record& record, const View& view) {
-  if (const auto check = record.pending_checks.find(view.self);
-      check != record.pending_checks.end())
-    return KeptCopy{check->second.copy, "newer"};
+  if (const CopyCheck* check = record.check_for(view.self)) return KeptCopy{check->copy, "newer"};
   if (const Copy* ahead = copy_ahead_of_record(record, view)) return KeptCopy{ahead->id, "newer"};
   // Nothing says which of two differing copies is right. Without room, two copies matter more.
   if (record.replica_differs && !record.replica_current && record.replica.board == view.self &&
@@ -66,9 +78,8 @@ std::optional<KeptCopy> copy_to_keep(const Record& record, const View& view) {
 }
 
 std::optional<Step> next_check_step(Record record, const View& view) {
-  if (const auto check = record.pending_checks.find(view.self);
-      check != record.pending_checks.end())
-    return answer_check(record, check->second, view);
+  if (const CopyCheck* check = record.check_for(view.self))
+    return answer_check(record, *check, view);
   const std::optional<KeptCopy> copy = copy_to_keep(record, view);
   if (copy && view.local.copies.contains(copy->id) && !view.local.kept.contains(copy->id))
     return Verb::keep;
@@ -81,6 +92,8 @@ Step next_return_step(Record record, const View& view) {
   if (record.waiting_attachment == local.attachment) {
     const bool must_know = was_dropped(record.primary, local);
     if (record.primary_waits() && (must_know || !view.replica_is_silent)) return Wait();
+    // No copy is left that could confirm this one.
+    if (must_know) return with_primary_lost(std::move(record), false);
     return with_primary_attached(std::move(record), local.attachment);
   }
   // `mounted` ends only after the primary has seen its last write on both disks, or has gone on.
@@ -90,7 +103,7 @@ Step next_return_step(Record record, const View& view) {
   if (view.header->base != 0) return with_primary_attached(std::move(record), local.attachment);
   for (const Copy* other : {&record.previous, &record.replica}) {
     if (!other->attachment.empty() && other->board != view.self)
-      record.pending_checks[other->board] = {other->id, view.header->generation};
+      ask(record, *other, view.header->generation);
   }
   record.waiting_attachment = local.attachment;
   return record;
@@ -102,7 +115,7 @@ Step next_takeover_step(Record record, const View& view) {
   // Nobody knows whether its disk was dropped just before the reboot. The old primary will.
   if (record.mounted && record.replica.attachment != local.attachment) {
     if (!view.header) return Verb::inspect;
-    record.pending_checks[record.primary.board] = {record.primary.id, view.header->generation};
+    ask(record, record.primary, view.header->generation);
   }
   record.replica.attachment = local.attachment;
   record.mounted = view.wanted;

@@ -90,7 +90,7 @@ Record with_roles_swapped(Record record) {
   CHECK(!record.replica.board.empty());
   Copy promoted = std::exchange(record.replica, record.primary);
   record.replica.attachment.clear();
-  record.pending_checks.erase(promoted.board);
+  record.drop_checks_of(promoted);
   return with_new_primary(std::move(record), std::move(promoted));
 }
 
@@ -100,7 +100,7 @@ Record with_previous_promoted(Record record) {
       std::exchange(record.previous, Copy{record.primary.board, record.primary.id});
   // A copy that was half filled from the old primary begins anew.
   const std::string target = record.replica.board == promoted.board ? "" : record.replica.board;
-  record.pending_checks.erase(promoted.board);
+  record.drop_checks_of(promoted);
   record.mounted = record.pristine = false;
   record = with_new_primary(std::move(record), {promoted.board, promoted.id});
   record.replica = {.board = target, .id = record.session};

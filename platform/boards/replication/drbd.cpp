@@ -197,7 +197,11 @@ Result<> promote(const Layout& layout, const os::ReplicaJob& job) {
   const std::string minor = layout.marker("minor");
   if (layout.number("session") >= job.session || layout.marker("attachment").empty())
     return fail(ErrorCode::conflict, "writes go on without the peer only in a new session");
+  // A primary without its disk has no fencing policy, and would complete what one side has stored.
+  TRY(run_tool(
+      {drbdsetup, "resource-options", layout.volume, "--on-no-data-accessible=suspend-io"}));
   TRY(disconnect(layout));
+  if (!device_state(layout).consistent) return fail(ErrorCode::io, "the copy is not up to date");
   if (layout.marker("promoted").empty()) {
     TRY(run_tool({drbdsetup, "primary", minor}));
     TRY(run_tool({drbdsetup, "disk-options", minor, "--fencing=resource-and-stonith"}));

@@ -1,8 +1,22 @@
 #include "tests/sim/failover/checker.h"
 
 #include <algorithm>
+#include <format>
 
 namespace tripod::storage::sim {
+
+namespace {
+
+std::string differences(const Blocks& blocks, const Blocks& acknowledged) {
+  std::string text;
+  for (std::size_t block = 0; block < block_count; ++block) {
+    if (blocks[block] < acknowledged[block])
+      text += std::format("block {} has {}, not {}; ", block, blocks[block], acknowledged[block]);
+  }
+  return text;
+}
+
+}  // namespace
 
 /// A block may hold a later write that was never acknowledged.
 bool Checker::has_all(const Blocks& blocks, const Blocks& acknowledged) {
@@ -29,7 +43,8 @@ void Checker::on_acknowledged(const Kernel& kernel, const Acknowledged& write) {
 void Checker::on_promoted(const Kernel& kernel, const std::vector<const Kernel*>& absent) {
   File& file = *kernel.device.file;
   const std::int64_t session = kernel.device.state.session;
-  if (session < owners_session_ || kernel.device.dropped) return;
+  // A job of an earlier session may run late. Its board cannot mount any more.
+  if (session < writer_session_ || kernel.device.dropped) return;
   if (std::exchange(file.owner_chose_it, false)) {
     owners_session_ = writer_session_ = session;
     acknowledged_ = file.blocks;
@@ -38,6 +53,12 @@ void Checker::on_promoted(const Kernel& kernel, const std::vector<const Kernel*>
   if (has_all_writes(file)) return;
   // The one loss that the README admits: a drop that left no mark, while the other copy is away.
   if (!file.dropped_as.empty() && kernel.card.dropped_attachment != file.dropped_as) {
+    if (std::ranges::any_of(lost_files_,
+                            [this](const File& lost) { return has_all_writes(lost); })) {
+      acknowledged_ = file.blocks;
+      ++unprotected_writes_;
+      return;
+    }
     for (const Kernel* other : absent) {
       for (const auto& [id, copy] : other->card.files) {
         if (other == &kernel || !copy->header.consistent || !has_all_writes(*copy)) continue;
@@ -46,10 +67,12 @@ void Checker::on_promoted(const Kernel& kernel, const std::vector<const Kernel*>
       }
     }
   }
-  require(false, "a copy that lacks an acknowledged write has become the primary");
+  require(false, std::format("a copy that lacks an acknowledged write has become the primary: {}",
+                             differences(file.blocks, acknowledged_)));
 }
 
 void Checker::on_card_lost(const Kernel& kernel) {
+  for (const auto& [id, file] : kernel.card.files) lost_files_.push_back(*file);
   std::erase_if(survivors_, [&](const Survivor& each) { return each.kernel == &kernel; });
 }
 

@@ -21,6 +21,7 @@ class Checker {
   void on_acknowledged(const Kernel& kernel, const Acknowledged& write);
   /// `absent`: the kernels of boards that have lately been unable to answer.
   void on_promoted(const Kernel& kernel, const std::vector<const Kernel*>& absent);
+  /// Before its files go.
   void on_card_lost(const Kernel& kernel);
   /// Once all faults have ended and the volume is healthy.
   void check_copies(const File& primary, const File& replica);
@@ -39,6 +40,7 @@ class Checker {
   std::int64_t writer_session_ = 0;
   std::int64_t owners_session_ = 0;  // in which the owner last chose a copy
   std::vector<Survivor> survivors_;
+  std::vector<File> lost_files_;  // with their cards
   int writes_ = 0;
   int unprotected_writes_ = 0;
   std::string violation_;  // the first

@@ -184,8 +184,8 @@ void Cluster::lose_card(Board& board) {
   board.hardware.power_on();
   std::ignore = board.hardware.world().storage.remove_file("/volume/record.json");
   board.hardware.power_off();
-  board.kernel.card = {};
   checker_.on_card_lost(board.kernel);
+  board.kernel.card = {};
   ++lost_cards;
 }
 

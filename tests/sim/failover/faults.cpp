@@ -126,6 +126,8 @@ class Run {
   void hit_disk(Fault fault, Kernel& kernel) {
     Kernel::Device& device = kernel.device;
     if (!device.state.active) return;
+    // A bad sector fails each attempt to read it.
+    disk_faults_ += fault == Fault::bad_sector ? 3 : 1;
     if (fault == Fault::blocking_disk && !device.dropped) device.queueing = true;
     if (fault == Fault::bad_sector)
       device.file->unreadable.set(cluster_.random().below(block_count));
@@ -226,6 +228,9 @@ class Run {
     cluster_.heal();
     cluster_.stalls = false;
     for (int rounds = 0; rounds < 2; ++rounds) rescue_if_needed();
+    // After three errors of its disk, a board takes no copy for an hour.
+    if (disk_faults_ >= 3 && !cluster_.run_until([this] { return is_settled(); }, seconds(150)))
+      cluster_.place_pod(cluster_.find(cluster_.record().primary.board));
     checker.require(cluster_.run_until([this] { return is_settled(); }, recovery_timeout),
                     "the volume does not become healthy again");
     const int writes = checker.writes();
@@ -268,6 +273,7 @@ class Run {
   std::uint64_t size_bytes_ = first_size_bytes;
   std::optional<Image> image_;
   std::optional<std::map<Bytes, etcd::KeyValue>> etcd_backup_;
+  int disk_faults_ = 0;
   int dropped_disks_ = 0;
   int rescues_ = 0;
 };

@@ -57,6 +57,7 @@ void Kernel::lose_peer() {
     device.owes_generation = true;
     if (bug == Bug::no_suspension) resume();
   }
+  if (state.primary && device.dropped) state.suspended = true;
   state.link = std::min(state.link, Link::connecting);
   state.peer_dropped = state.verifying = false;
   device.connection = 0;
@@ -122,9 +123,10 @@ Result<> Kernel::attach(const os::ReplicaJob& job) {
 Result<> Kernel::promote(std::int64_t session) {
   if (device.state.session >= session) return fail(ErrorCode::conflict, "not a new session");
   disconnect();
+  if (!device.file->header.consistent || device.dropped)
+    return fail(ErrorCode::io, "not up to date");
   if (!device.state.primary) {
-    if (!device.file->header.consistent || device.dropped || device.queueing)
-      return fail(ErrorCode::io, "no up-to-date disk");
+    if (device.queueing) return fail(ErrorCode::timeout, "the disk does not answer");
     device.state.primary = device.file->is_primary = true;
     begin_generation();
   }

@@ -59,6 +59,9 @@ bool Mirror::access(Kernel& side, std::size_t block, bool writes) {
   device.dropped = true;
   device.file->dropped_as = device.state.attachment;
   device.file->out_of_sync.set(block);
+  // on-no-data-accessible: the primary goes on only with a peer that it takes for complete.
+  if (own_.device.dropped && own_.device.state.link != MirrorLink::in_sync)
+    own_.device.state.suspended = true;
   if (!is_connected()) return false;
   Kernel& other = &side == &own_ ? *peer_ : own_;
   if (other.device.file->header.consistent && !other.device.dropped) {
@@ -169,7 +172,6 @@ std::optional<Acknowledged> Mirror::step_write(std::optional<PendingWrite> next)
   if (done.peer != Side::written && !device.dropped) file.out_of_sync.set(done.block);
   const bool peer_knows = is_connected() && peer_->device.state.peer_dropped;
   if (done.own != Side::written && peer_knows) peer_->device.file->out_of_sync.set(done.block);
-  if (done.own != Side::written && !peer_knows) device.state.file_system_stopped = true;
   if (done.own != Side::written && done.peer != Side::written) return std::nullopt;
   return Acknowledged{done.block, done.number, done.own == done.peer,
                       done.own != Side::written && !peer_knows};

@@ -11,7 +11,7 @@ struct Acknowledged {
   std::size_t block = 0;
   std::int64_t number = 0;
   bool is_on_both = false;
-  /// The only complete copy has failed to store it, or the other kernel could not learn of that.
+  /// Only the peer has it, and the link failed before the peer could learn of that.
   bool is_unprotected = false;
 };
 

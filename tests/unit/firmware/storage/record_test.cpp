@@ -32,7 +32,7 @@ TEST(Record, fields_that_older_releases_lack_are_kept) {
   Record record = healthy_record();
   record.restored_session = record.primary.synced_session = record.replica.synced_session = 3;
   record.primary_complete = record.damaged = record.replica_differs = true;
-  record.pending_checks = {{"b", {2, std::int64_t{1} << 62}}, {"c", {7, 9}}};
+  record.pending_checks = {{"b", 2, std::int64_t{1} << 62}, {"c", 7, 9}};
   record.waiting_attachment = "w";
   record.previous = {"c", 7, "z"};
   record.previous_session = 2;
