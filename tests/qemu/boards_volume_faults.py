@@ -10,7 +10,7 @@ from cluster_checks import cut_power
 from emulated_boards import monitor
 
 CLUSTER, ON_REQUEST, TEST_SECONDS_MAX = False, True, 3 * 3600
-OPTIONS = volume_lab.options(resync_mib_per_second="8")
+OPTIONS = volume_lab.options(syncs=40, resync_mib_per_second="8")
 
 
 class Faults:
@@ -79,10 +79,27 @@ PLAN = [("one_way_partition", PRIMARY), ("freeze", PRIMARY), ("pulled_cable", RE
         ("power_cut", PRIMARY), ("other_way_partition", REPLICA), ("freeze", PRIMARY)]
 
 
-def test_no_commit_is_lost_and_no_two_boards_write(t):
+def start(t):
     lab = volume_lab.lab_of(t, postgres=postgres.image)
-    client = postgres.start(lab)
-    client.wait_commits()
+    if not hasattr(lab, "client"):
+        lab.client = postgres.start(lab)
+    lab.client.wait_commits()
+    return lab, lab.client
+
+
+def test_commits_go_on_during_a_backup(t):
+    lab, client = start(t)
+    began = time.monotonic()
+    lab.tripod("backup", t.folder / "lab.backup")
+    ended = time.monotonic()
+    times = [began, *(sent for *_, sent in client.commits if began < sent < ended), ended]
+    print(f"         {len(times) - 2} commits in the backup's {ended - began:.0f} s, at most "
+          f"{max(later - earlier for earlier, later in itertools.pairwise(times)):.1f} s apart", flush=True)
+    assert any(when > (began + ended) / 2 for when in times[:-1])
+
+
+def test_no_commit_is_lost_and_no_two_boards_write(t):
+    lab, client = start(t)
     for name, role in itertools.islice(itertools.cycle(PLAN), int(os.environ.get("TRIPOD_FAULTS", 30))):
         victim, began = lab.wait_state("data")[role], time.monotonic()
         getattr(Faults(t, lab, client), name)(victim)
@@ -94,4 +111,6 @@ def test_no_commit_is_lost_and_no_two_boards_write(t):
     client.check()
     lab.scale("pg", 0)
     lab.check_copies("data")
-    print(f"         the cards lost {sum(board.statistics()['lost_writes'] for board in t.cluster.boards)} unflushed writes")
+    lost, torn = (sum(board.statistics()[kind] for board in t.cluster.boards) for kind in ("lost_writes", "torn_writes"))
+    print(f"         the cards lost {lost} unflushed writes and tore {torn}")
+    assert lost + torn > 0, "no power cut met an unflushed write, so this run shows nothing about them"

@@ -3,15 +3,19 @@ loopback."""
 
 import contextlib
 import json
+import mmap
 import os
 import re
 import signal
+import threading
+from pathlib import Path
 
 import debian_archive
 import image_files
 import pod_lab
 import pod_parts
 import pod_steps
+from cluster_checks import cut_power
 from emulated_boards import FORWARDED, SEGMENT, Options
 from harness import Api, Skip, peer, run, tripod_cluster
 from managed_cards import plug_in_laptop
@@ -25,8 +29,11 @@ PODS, CLAIMS = "/api/v1/namespaces/default/pods", "/api/v1/namespaces/default/pe
 SETS = "/apis/apps/v1/namespaces/default/statefulsets"
 
 
-def options(**storage):
-    return Options(boards=("qemu-q35",) * 3, pods=True, memory_mib=768, firmware=True, ports=(*FORWARDED, POSTGRES_PORT), overrides={
+def options(syncs=None, **storage):
+    """TRIPOD_KERNEL_OF=raspberry-pi-5 chooses that image's kernel version, and TRIPOD_BOARD_BINARY another build for the boards."""
+    binary = os.environ.get("TRIPOD_BOARD_BINARY")
+    return Options(boards=("qemu-q35",) * 3, pods=True, memory_mib=768, firmware=True, ports=(*FORWARDED, POSTGRES_PORT), syncs=syncs,
+                   kernel_of=os.environ.get("TRIPOD_KERNEL_OF"), binaries={"release": binary and Path(binary)}, overrides={
         ("registries", "mirrors"): f"lab.test=http://{SEGMENT}2:{pod_lab.REGISTRY_PORT}", ("etcd", "heartbeat-interval"): "250",
         ("etcd", "election-timeout"): "2500", **{("storage", key.replace("_", "-")): value for key, value in storage.items()}})
 
@@ -112,6 +119,32 @@ class Lab:
                 board.console.unlink()
             board.start()
 
+    def power_cycle(self, t, staying_off=()):
+        cut_power(t, [board for board in self.cluster.boards if board.pid()])
+        for board in self.cluster.boards:
+            self.set_bad_sectors(board)
+        self.away = set(staying_off)
+        self.power_on(*(board for board in self.cluster.boards if board not in self.away))
+
+    # Disks
+
+    def find_sector(self, board, text):
+        """Where the card has a sector that begins with that text. There must be one only."""
+        with open(board.disk_file, "rb") as file, mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ) as card:
+            found, start = [], board.data_partition()[0]
+            with contextlib.suppress(OSError):  # no more data
+                while True:
+                    start = os.lseek(file.fileno(), start, os.SEEK_DATA)
+                    end = os.lseek(file.fileno(), start, os.SEEK_HOLE)
+                    found += [start + each.start() for each in re.finditer(text.encode(), card[start:end]) if each.start() % 512 == 0]
+                    start = end
+        assert len(found) == 1, found
+        return found[0]
+
+    def set_bad_sectors(self, board, *offsets):
+        Path(f"{board.disk_file}.bad").write_text(json.dumps(offsets))
+        board.disk.send(signal.SIGUSR2)
+
     # Volumes
 
     def claim(self, name, size, storage_class="replicated", **spec):
@@ -129,6 +162,17 @@ class Lab:
                 raise ValueError(volume)
             return [self.boards[copy["board"]] for copy in volume["copies"]]
         return self.until(f"{claim} is {state}", holders)
+
+    def place(self, claim, primary, replica):
+        """Makes a volume of 16 MiB without a pod. `replica` must be the board that the product chooses."""
+        self.request("POST", CLAIMS, {"metadata": {"name": claim, "annotations": {"volume.kubernetes.io/selected-node": primary.name}}, "spec": {
+            "storageClassName": "replicated", "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "16Mi"}}}})
+        self.until("the claim is bound", lambda: self.request("GET", f"{CLAIMS}/{claim}")["status"]["phase"] == "Bound")
+        assert self.wait_state(claim) == [primary, replica]
+
+    def wait_problem(self, text):
+        return self.until(f"status says: {text}", lambda: next((
+            each for each in self.tripod("status", "-o", "json", check=False).json()["problems"] if text in each["message"]), None))
 
     def wait_event(self, name, text):
         path = f"/api/v1/namespaces/default/events?fieldSelector=involvedObject.name={name}"
@@ -190,6 +234,13 @@ class Lab:
         board = self.wait_running(pod)
         return run([self.kubectl, "--kubeconfig", board.kubeconfig, "--cache-dir", self.cluster.folder / "cache",
                     "exec", pod, "--", "sh", "-ec", script], timeout=TIMEOUT, **how).out.strip()
+
+    def in_background(self, function, *arguments):
+        """For a shell whose answer may never come."""
+        def call():
+            with contextlib.suppress(Exception):
+                function(*arguments)
+        threading.Thread(target=call, daemon=True).start()
 
     def host_shell(self, board, script, image="busybox", **how):
         """As root on the board, whose files are below /proc/1/root."""

@@ -60,6 +60,7 @@ class Options:
     ports: tuple = FORWARDED  # of each board, forwarded from the host
     forwards: tuple = ()  # (N, port): the host reaches that port of SEGMENTN, which no board owns, at PREFIXN
     founders: int = None  # boards that `tripod init` makes; the others' cards are insert_new_card()
+    kernel_of: str = None  # another kind of board, whose version of the kernel these boards run
     binaries: dict = None  # arch preset -> program, or what returns it, instead of what tools/build makes
 
 
@@ -308,7 +309,7 @@ class EmulatedCluster:
         ini.write_text(render_ini(text, self.overrides_of(board, "[balancer]" in text)))
         if board.row.name not in self.made:
             self.made[board.row.name] = image_command.collect(board.row.name, binary=self.binary_of(board.row),
-                                                              pods=self.options.pods)
+                                                              pods=self.options.pods, kernel_of=self.options.kernel_of)
         image_command.write(self.made[board.row.name], board.image, ini, pki, compress=False)
         board.insert_card()
 

@@ -256,9 +256,11 @@ def packages_of(row, renew):
     return kernel, firmware
 
 
-def collect(board, binary=None, renew=False, pods=False):
+def collect(board, binary=None, renew=False, pods=False, kernel_of=None):
     """(row, parts) of a board's image, all but what people configure."""
     row, parts, epoch = board_rows.board(board), Parts(), epoch_of_build()
+    if kernel_of:
+        row.sections["kernel"]["suite"] = board_rows.board(kernel_of).text("kernel", "suite")
     parts.built = binary is None
     init = init_of(row, binary)
     kernel, firmware = packages_of(row, renew)

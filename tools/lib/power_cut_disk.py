@@ -4,8 +4,8 @@
 What the guest has not flushed lives in this process alone. When the emulator dies without a goodbye (a power cut), each
 unflushed write is kept, lost or torn in the middle, by a seeded draw, as a card may do it; then it waits for the next start.
 `--fates torn` draws among fewer, and `--lies` tears what the last flush wrote, too: a card that broke its word. SIGUSR1 is
-the death of the card: every request fails from then on. `--syncs N` makes it as slow as a card that manages N flushes a
-second. Figures are in STATISTICS after each flush.
+the death of the card: every request fails from then on. After SIGUSR2, so do the requests for the bytes that the JSON list
+in IMAGE.bad names. `--syncs N` makes it as slow as a card that manages N flushes a second. Figures are in STATISTICS after each flush.
 
 The protocol is NBD's fixed newstyle handshake with simple replies (doc/proto.md of NetworkBlockDevice/nbd).
 """
@@ -50,6 +50,7 @@ class Disk:
         self.size = os.fstat(self.file).st_size
         self.random, self.fates, self.lies = random.Random(seed), fates, lies
         self.dead = False
+        self.bad = []  # offsets
         self.flushed = []  # (offset, bytes before, bytes) of the last flush that wrote something, if the card lies
         self.pending = []  # (offset, bytes), oldest first
         self.pending_bytes = 0
@@ -178,6 +179,8 @@ class Connection:
             self.socket.sendall(struct.pack(">IIQ", REPLY_MAGIC, error, handle) + result)
 
     def perform(self, kind, offset, length, data, flags):
+        if any(offset <= bad < offset + length for bad in self.disk.bad):
+            return EIO, b""
         if kind == READ:
             return 0, self.disk.read(offset, length)
         if kind in (WRITE, WRITE_ZEROES):
@@ -247,6 +250,7 @@ def main():
     listener.listen(1)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
     signal.signal(signal.SIGUSR1, lambda *_: setattr(disk, "dead", True))
+    signal.signal(signal.SIGUSR2, lambda *_: setattr(disk, "bad", json.loads(Path(f"{options.image}.bad").read_text())))
     say(f"{options.image}: {disk.size >> 20} MiB")
     serve_for_ever(disk, listener, 1 / options.syncs if options.syncs else 0, options.statistics)
 

@@ -1,6 +1,7 @@
 """system.img of a boot slot: a SquashFS with kernel modules and the programs that platform/boards/system.ini names."""
 
 import hashlib
+import re
 import tempfile
 from pathlib import Path
 
@@ -44,8 +45,17 @@ def programs(packages: list[debian_archive.Package]) -> list[File]:
     return files
 
 
+def check_drbd(modules: Modules) -> None:
+    """The image has the tools of DRBD 8.4, and the safety of replicated volumes rests on that version's behaviour."""
+    found = re.search(rb"\0version=([^\0]*)", modules.uncompressed("drbd")) if "drbd" in modules.paths else None
+    version = found[1].decode() if found else "none"
+    if not version.startswith("8.4."):
+        raise debian_archive.ArchiveError(f"Linux {modules.release} has DRBD {version}; expected 8.4")
+
+
 def drivers(modules: Modules, early: list[str]) -> list[File]:
     """The index covers the whole kernel, so that a board can name a driver that its image lacks."""
+    check_drbd(modules)
     names = modules.load_order([*early, *modules.matching(pod_parts.row(TABLE).words("kernel", "modules"))])
     sources = {modules.paths[name]: modules.folder for name in names} | {file.name: modules.index for file in modules.index.iterdir()}
     origin = f"{modules.package.name} {modules.package.version}"

@@ -44,6 +44,7 @@ BUILDS = {
 }
 LABELS = list(BUILDS)
 GROUPS = {"functional": ["functional-smoke", "functional-rest"], "cross": list(EMULATORS), "all": LABELS}
+BOOT_STORIES = [("boot-native", "generic_image_native"), ("boot", "generic_image"), ("boot", "boards_volume_failover")]
 EMULATED = {"boot-native", "boot", "qemu", "long"}
 
 
@@ -182,7 +183,7 @@ def run_tests(lane: Lane, chosen: set[str]) -> None:
         run_stories(lane, "functional", *long, *(["--tier", *tiers] if len(tiers) == 1 else []), *(["--fail-fast"] if lane.fail_fast else []))
     if chosen & {"qemu", "long"}:
         run_stories(lane, "qemu", *long)
-    elif boots := [story for label, story in (("boot-native", "generic_image_native"), ("boot", "generic_image")) if label in chosen]:
+    elif boots := [story for label, story in BOOT_STORIES if label in chosen]:
         run_stories(lane, "qemu", *boots)
     if "original" in chosen:
         run_stories(lane, "original")

@@ -204,6 +204,7 @@ class Run {
     const bool stalls = std::exchange(cluster_.stalls, false);
     cluster_.run(seconds(20));
     cluster_.heal();  // a board may have been shutting down
+    cluster_.run_until([this] { return !cluster_.state().empty(); }, recovery_timeout);
     // An import that was given up holds its board for two minutes.
     if (!cluster_.run_until([this] { return !is_offline(); }, seconds(150))) {
       cluster_.checker().require(cluster_.lost_cards > 0 || dropped_disks_ > 1,
