@@ -1,8 +1,8 @@
 #pragma once
 // An update of all boards of a cluster, from a workstation: every board is asked first whether it
 // would take the file; then one after another gets it, restarts and proves itself, the leader of
-// etcd last, and none while a replicated volume resyncs. The first that does not come to run it ends the rollout: the others keep what they
-// have.
+// etcd last, and none while a replicated volume resyncs. The first that does not come to run it
+// ends the rollout: the others keep what they have.
 //
 // Loop thread. A board is a transport to its door (door.h).
 

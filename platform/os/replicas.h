@@ -3,9 +3,9 @@
 //
 // What users of it rely on: a primary that was in sync and loses its peer completes no further
 // write until the peer is back or `promote` is run. Nor does one that reaches no complete copy.
-// A completed write is on stable storage
-// on each side, unless the kernel has dropped one side's disk: then the other side goes on alone,
-// in a new generation (CopyHeader). Only two sides with the same session connect.
+// A completed write is on stable storage on each side, unless the kernel has dropped one side's
+// disk: then the other side goes on alone, in a new generation (CopyHeader). Only two sides with
+// the same session connect.
 
 #include <map>
 #include <set>

@@ -235,12 +235,22 @@ class Run {
     checker.require(cluster_.run_until([this] { return is_settled(); }, recovery_timeout),
                     "the volume does not become healthy again");
     const int writes = checker.writes();
-    cluster_.run(seconds(130) + cluster_.settings().verify_interval);
+    cluster_.run(seconds(130));
+    if (cluster_.settings().verify_interval > Duration()) await_comparison();
     checker.require(checker.writes() > writes, "the pod does not write");
     cluster_.pod_writes = false;
     cluster_.run(seconds(20));
     checker.require(is_settled(), "the volume does not stay healthy");
     if (checker.violation().empty()) check_idle_state();
+  }
+
+  void await_comparison() {
+    const Record& record = cluster_.record();
+    const auto is_compared = [&, before = record.verified_at] {
+      return record.verified_at != before && is_settled();
+    };
+    cluster_.checker().require(cluster_.run_until(is_compared, recovery_timeout),
+                               "the copies are not compared");
   }
 
   void check_idle_state() {
