@@ -12,7 +12,9 @@ CLUSTER, TEST_SECONDS_MAX = False, 900
 OPTIONS = volume_lab.options(syncs=200)
 # It prints a line's number once that line is synced.
 WRITER = """[ -e /data/log ] && exec sleep 1d
-for n in $(seq 100000); do echo $n | dd of=/data/log oflag=append conv=notrunc,fsync status=none && echo "<2>synced $n" > /dev/kmsg; sleep 0.2; done"""
+for n in $(seq 100000); do
+  echo $n | dd of=/data/log oflag=append conv=notrunc,fsync status=none && echo "<2>synced $n" > /dev/kmsg; sleep 0.2
+done"""
 
 
 def synced_lines(board):

@@ -17,7 +17,7 @@ namespace {
 
 class DiskFiles : public testing::Test {
  protected:
-  ~DiskFiles() override { std::filesystem::remove_all(root_); }
+  void TearDown() override { std::filesystem::remove_all(root_); }
 
   void put(const std::string& path, std::string_view text) {
     std::filesystem::create_directories(std::filesystem::path(root_ + path).parent_path());
