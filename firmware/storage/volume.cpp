@@ -1,37 +1,20 @@
 #include "firmware/storage/volume.h"
 
 #include <algorithm>
-#include <format>
 
 #include "firmware/kube/replicated_volumes.h"
-#include "firmware/storage/health.h"
-#include "firmware/storage/placement.h"
 #include "platform/async/child_scope.h"
 
 namespace tripod::storage {
 namespace {
 
 using std::chrono::seconds;
-using LinkState = os::ReplicaState::Link;
 
 constexpr Duration idle_period = seconds(30);
 constexpr Duration busy_period = seconds(2);
 constexpr Duration retry_delay = seconds(1);
 constexpr Duration failure_delay = seconds(10);
-constexpr Duration acquire_timeout = seconds(20);
-/// Each board's head start on the next one, when a replica is wanted.
-constexpr Duration turn_length = seconds(4);
-/// A replica that is up and takes longer to answer is of release 0.3.0, or cannot use its disk.
-constexpr Duration replica_answer_timeout = seconds(60);
-constexpr int resyncs_max = 2;
-constexpr int disk_failures_max = 3;
-constexpr Duration disk_failure_memory = std::chrono::hours(1);
-constexpr int failed_handshakes_max = 10;
 constexpr std::int64_t first_minor = 700;  // the low ones are for resources that are made by hand
-
-Task<void> store_outcome(Task<Result<std::string>> task, Result<std::string>* outcome) {
-  *outcome = co_await std::move(task);
-}
 
 bool is_one_of(const Step& step, std::initializer_list<Verb> verbs) {
   const Verb* verb = std::get_if<Verb>(&step);
@@ -272,42 +255,9 @@ Task<void> Volume::mark_dropped(std::string attachment) {
   }
 }
 
-void Volume::cancel_impossible_repair(const Record& record) {
-  if (repair_.state != Repair::State::running || file_system_busy_) return;
-  if (record.primary.board != context_.options.board)
-    repair_ = {Repair::State::failed, "the volume has moved to " + record.primary.board};
-}
-
 void Volume::count_disk_failure() {
   ++disk_failures_;
   disk_failed_at_ = context_.world.clock.now();
-}
-
-Task<void> Volume::run_file_system_job(os::ReplicaJob job) {
-  async::ChildScope scope(co_await async::current_scope());
-  file_system_job_ = &scope;
-  Result<std::string> outcome;
-  scope.spawn(store_outcome(run_job(&context_, job), &outcome));
-  co_await scope.join();
-  file_system_job_ = nullptr;
-  file_system_busy_ = false;
-  report(file_system_failure_, outcome.transform([](const std::string&) {}));
-  if ((job.verb == Verb::mount || job.verb == Verb::repair) &&
-      (outcome || outcome.error() == ErrorCode::corrupt))
-    damaged_ = !outcome;
-  if (job.verb == Verb::mount && outcome && repair_.state == Repair::State::running)
-    repair_ = {Repair::State::failed, "a pod has mounted it meanwhile"};
-  if (job.verb == Verb::repair) {
-    repair_ = outcome ? Repair{Repair::State::succeeded, *outcome}
-                      : Repair{Repair::State::failed, outcome.error().message};
-  }
-  // Each attempt to format may write the whole volume.
-  file_system_failures_ =
-      file_system_failure_ ? std::min(file_system_failures_ + 1, job.verb == Verb::format ? 14 : 4)
-                           : 0;
-  file_system_retry_at_ =
-      context_.world.clock.now() + failure_delay * ((1 << file_system_failures_) / 2);
-  wake();
 }
 
 os::ReplicaJob Volume::job_of(Verb verb, const Record& record) const {
@@ -330,104 +280,6 @@ os::ReplicaJob Volume::job_of(Verb verb, const Record& record) const {
           .source = record.source};
 }
 
-View Volume::view_of(const Record& record, etcd::Revision version) {
-  if (local_.session != record.session || local_.link >= LinkState::syncing) failed_handshakes_ = 0;
-  if ((local_.link == LinkState::in_sync && !local_.failed) ||
-      context_.world.clock.now() > disk_failed_at_ + disk_failure_memory)
-    disk_failures_ = 0;
-  const auto resyncs = std::ranges::count_if(context_.volumes, [this](const auto& entry) {
-    return entry.first != name_ && entry.second->local().link == LinkState::syncing;
-  });
-  const bool wanted = !shuts_down_ && std::ranges::any_of(users_, [](const auto& user) {
-    return user.second != Use::revoked;
-  });
-  const bool is_inspected = inspection_ && inspection_->version == version &&
-                            inspection_->attachment == local_.attachment;
-  return {.self = context_.options.board,
-          .local = local_,
-          .boards = context_.boards,
-          .history = context_.history,
-          .saved = saved_,
-          .wanted = wanted,
-          .transfers = transfers_,
-          .has_turn = has_turn(record),
-          // What is left to do for a consistent copy is usually little.
-          .may_resync = resyncs < resyncs_max || local_.consistent || wanted,
-          .keeps_failing = disk_failures_ >= disk_failures_max,
-          .handshake_fails = failed_handshakes_ >= failed_handshakes_max,
-          .header = is_inspected ? std::optional(inspection_->header) : std::nullopt,
-          .replica_is_silent = replica_is_silent(record),
-          .has_open_write = has_open_write_,
-          .failed_copy = failed_copy_,
-          .failed_again = failed_again_,
-          .repairs = repair_.state == Repair::State::running && !shuts_down_,
-          .damaged = damaged_,
-          .verification = verification_of(record)};
-}
-
-View::Verification Volume::verification_of(const Record& record) {
-  if (verified_ != std::pair(record.session, record.verify_at) || local_.link != LinkState::in_sync)
-    verified_.reset();
-  const auto is_busy = [](const auto& entry) {
-    const Volume& volume = *entry.second;
-    return volume.transfers_ || volume.local_.verifying || volume.local_.link == LinkState::syncing;
-  };
-  const WallTime now = context_.world.clock.wall_now();
-  return {.interval_s = std::chrono::ceil<seconds>(context_.options.verify_interval).count(),
-          .now_s = std::chrono::floor<seconds>(now.time_since_epoch()).count(),
-          .has_turn = context_.world.clock.now() >= verify_again_at_ &&
-                      std::ranges::none_of(context_.volumes, is_busy),
-          .has_begun = verified_.has_value()};
-}
-
-bool Volume::replica_is_silent(const Record& record) {
-  std::vector<std::string> awaited = record.awaited_boards();
-  if (record.primary_lost && record.has_successor())
-    awaited.push_back((record.replica_current ? record.replica : record.previous).board);
-  std::erase_if(awaited, [this](const std::string& board) {
-    return context_.gone.contains(board) || !context_.boards.contains(board);
-  });
-  const auto is_up = [this](const std::string& board) {
-    return presence_of(context_.boards, board) == Presence::up;
-  };
-  if (awaited.empty() || !std::ranges::all_of(awaited, is_up)) {
-    replica_answer_due_.reset();
-    return awaited.empty();
-  }
-  const MonotonicTime now = context_.world.clock.now();
-  if (!replica_answer_due_) replica_answer_due_ = now + replica_answer_timeout;
-  return now >= *replica_answer_due_;
-}
-
-bool Volume::has_turn(const Record& record) {
-  if (!has_vacancy(record, context_.boards)) {
-    vacant_since_.reset();
-    return false;
-  }
-  const MonotonicTime now = context_.world.clock.now();
-  if (!vacant_since_) vacant_since_ = now;
-  const std::vector<std::string> boards = replica_candidates(context_, record);
-  return now >= *vacant_since_ + turn_length * (std::ranges::find(boards, context_.options.board) -
-                                                boards.begin());
-}
-
-void Volume::set_usable(bool usable) {
-  if (std::exchange(usable_, usable) || !usable) return;
-  now_usable_.notify();
-  for (const auto& [uid, use] : users_)
-    if (use == Use::waiting) context_.pods.retry_mount(uid);
-}
-
-/// Pods that got the folder must not go on, or restart their containers, without it.
-void Volume::evict_revoked() {
-  if (shuts_down_) return;
-  for (auto& [uid, use] : users_) {
-    if (use == Use::waiting) continue;
-    use = Use::revoked;
-    context_.pods.evict(uid, std::format("Volume {} is no longer available on this node.", name_));
-  }
-}
-
 void Volume::report(std::optional<Error>& last, const Result<>& outcome) {
   if (outcome) return last.reset();
   if (outcome.error() == ErrorCode::cancelled || (last && last->message == outcome.error().message))
@@ -435,56 +287,6 @@ void Volume::report(std::optional<Error>& last, const Result<>& outcome) {
   last = outcome.error();
   context_.log.warn("a step failed", LogField("volume", name_), LogField("error", last->message));
   context_.changed.notify();
-}
-
-std::string Volume::why_unusable() const {
-  if (const auto& error = failure()) return error->message;
-  const std::optional<Record> record = context_.records.get(name_).record;
-  if (!record) return "its record is not known yet";
-  const Health health = health_of(*record, context_.boards, context_.history);
-  const std::string& self = context_.options.board;
-  if (record->mounted && record->primary.board != self &&
-      presence_of(context_.boards, record->primary.board) == Presence::up)
-    return std::format("it is in use on {}", record->primary.board);
-  if (record->copy_of(self) == nullptr && local_.spare_bytes < record->size_bytes)
-    return "this board has no room for a copy";
-  return health.message.empty() ? "it is being mounted" : health.message;
-}
-
-Task<Result<>> Volume::wait_until_usable() {
-  while (!usable_) CO_TRY(co_await now_usable_.wait());
-  co_return Result<>();
-}
-
-Task<Result<std::string>> Volume::acquire(std::string pod_uid) {
-  users_.try_emplace(pod_uid, Use::waiting);
-  wake();
-  const Result<> waited =
-      co_await async::with_timeout(context_.world.clock, acquire_timeout, wait_until_usable());
-  if (!waited && waited.error() == ErrorCode::cancelled) co_return std::unexpected(waited.error());
-  if (!usable_ || users_[pod_uid] == Use::revoked)
-    co_return fail(ErrorCode::unavailable, why_unusable());
-  CO_TRY(context_.replicas.set_user(name_, pod_uid, true));
-  users_[pod_uid] = Use::granted;
-  co_return context_.replicas.path_of(name_);
-}
-
-void Volume::release(const std::string& pod_uid) {
-  if (users_.erase(pod_uid) == 0) return;
-  std::ignore = context_.replicas.set_user(name_, pod_uid, false);
-  wake();
-}
-
-void Volume::shut_down() {
-  shuts_down_ = true;
-  wake();
-}
-
-void Volume::begin_repair() {
-  CHECK(local_.primary && !local_.mounted);
-  repair_ = {Repair::State::running};
-  file_system_retry_at_ = {};
-  wake();
 }
 
 void Volume::set_transfers(bool transfers) {
