@@ -7,6 +7,7 @@
 
 namespace tripod::kube::local_volume_jobs {
 
+inline constexpr std::string_view provisioner = "tripod.dev/local";
 inline constexpr std::string_view name_space = "kube-system";
 inline constexpr std::string_view create_annotation = "tripod.dev/claim";
 inline constexpr std::string_view delete_annotation = "tripod.dev/deleted-claim";

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/kube/local_volume_jobs.h"
 #include "firmware/kube/replicated_volumes.h"
 #include "platform/json/items.h"
 
@@ -15,28 +16,29 @@ bool overlaps_by_accident(const json::Value& deployment) {
          json::get_int(deployment, "spec", "replicas").value_or(1) <= 1;
 }
 
-bool is_mounted_writable(const json::Value& deployment, std::string_view volume) {
-  for (const char* list : {"initContainers", "containers"}) {
-    for (const json::Value& one : json::items_of(deployment, "spec", "template", "spec", list)) {
-      for (const json::Value& mount : json::items_of(one, "volumeMounts")) {
-        if (json::get_string(mount, "name") == volume && !json::get_bool(mount, "readOnly"))
-          return true;
+}  // namespace
+
+bool writes_to_volume(const json::Value& pod, std::string_view volume) {
+  for (const char* containers : {"initContainers", "containers", "ephemeralContainers"}) {
+    for (const json::Value& container : json::items_of(pod, "spec", containers)) {
+      for (const char* uses : {"volumeMounts", "volumeDevices"}) {
+        for (const json::Value& use : json::items_of(container, uses))
+          if (json::get_string(use, "name") == volume && !json::get_bool(use, "readOnly"))
+            return true;
       }
     }
   }
   return false;
 }
 
-}  // namespace
-
 std::vector<std::string> claims_shared_in_updates(const json::Value& deployment) {
   std::vector<std::string> claims;
-  if (!overlaps_by_accident(deployment)) return claims;
-  for (const json::Value& each :
-       json::items_of(deployment, "spec", "template", "spec", "volumes")) {
+  const json::Value* pod = json::find(deployment, "spec", "template");
+  if (pod == nullptr || !overlaps_by_accident(deployment)) return claims;
+  for (const json::Value& each : json::items_of(*pod, "spec", "volumes")) {
     const std::string_view claim = json::get_string(each, "persistentVolumeClaim", "claimName");
     if (!claim.empty() && !json::get_bool(each, "persistentVolumeClaim", "readOnly") &&
-        is_mounted_writable(deployment, json::get_string(each, "name")))
+        writes_to_volume(*pod, json::get_string(each, "name")))
       claims.emplace_back(claim);
   }
   return claims;
@@ -50,7 +52,7 @@ std::string shared_claim_warning(const json::Value& deployment, const json::Valu
         json::items_of(claim, "spec", "accessModes"),
         [&](const json::Value& each) { return json::as_string(each) == mode; });
   };
-  if ((provisioner != replicated::driver && provisioner != "tripod.dev/local") ||
+  if ((provisioner != replicated::driver && provisioner != local_volume_jobs::provisioner) ||
       !has_mode("ReadWriteOnce") || has_mode("ReadWriteMany"))
     return {};
   return std::format(

@@ -9,6 +9,9 @@
 
 namespace tripod::kube {
 
+/// A container of the pod, or of the pod template, has the volume without readOnly.
+bool writes_to_volume(const json::Value& pod, std::string_view volume);
+
 /// The claims that an old and a new pod of the Deployment write to at once during an update.
 std::vector<std::string> claims_shared_in_updates(const json::Value& deployment);
 

@@ -4,6 +4,7 @@
 
 #include "firmware/kube/match/node_fit.h"
 #include "firmware/kube/replicated_volumes.h"
+#include "firmware/kube/shared_claims.h"
 #include "platform/json/items.h"
 
 namespace tripod::controllers {
@@ -15,19 +16,6 @@ constexpr std::string_view private_volume_kinds[] = {"emptyDir",    "configMap",
 constexpr std::string_view system_paths[] = {"/dev/",         "/etc/localtime/", "/etc/timezone/",
                                              "/lib/modules/", "/proc/",          "/run/",
                                              "/sys/",         "/var/run/"};
-
-bool is_written(const json::Value& pod, std::string_view volume) {
-  for (const char* containers : {"initContainers", "containers", "ephemeralContainers"}) {
-    for (const json::Value& container : json::items_of(pod, "spec", containers)) {
-      for (const char* uses : {"volumeMounts", "volumeDevices"}) {
-        for (const json::Value& use : json::items_of(container, uses))
-          if (json::get_string(use, "name") == volume && !json::get_bool(use, "readOnly"))
-            return true;
-      }
-    }
-  }
-  return false;
-}
 
 std::string volume_obstacle(const FailoverView& view, const json::Value& volume) {
   const std::string_view name = json::get_string(volume, "name");
@@ -47,7 +35,8 @@ std::string volume_obstacle(const FailoverView& view, const json::Value& volume)
     return {};
   if (json::find(source, "local") || json::find(source, "hostPath"))
     return std::format("the data of volume {} are on that node", name);
-  if (!is_written(view.pod, name) || json::get_bool(volume, "persistentVolumeClaim", "readOnly") ||
+  if (!kube::writes_to_volume(view.pod, name) ||
+      json::get_bool(volume, "persistentVolumeClaim", "readOnly") ||
       json::get_bool(source, "nfs", "readOnly") || json::get_bool(source, "csi", "readOnly"))
     return {};
   return std::format("it may still be writing to volume {}, which cannot be fenced", name);

@@ -9,12 +9,13 @@
 
 #include "firmware/controllers/shell/controller.h"
 #include "firmware/kube/client/store.h"
+#include "firmware/kube/local_volume_jobs.h"
 
 namespace tripod::controllers {
 
 /// The name that charts written for k3s ask for.
 inline constexpr std::string_view local_class_name = "local-path";
-inline constexpr std::string_view local_provisioner = "tripod.dev/local";
+inline constexpr std::string_view local_provisioner = kube::local_volume_jobs::provisioner;
 
 /// The class as a new cluster has it; it is no default where there is another one. Whoever wants
 /// another default later changes the annotation.
