@@ -256,11 +256,18 @@ def packages_of(row, renew):
     return kernel, firmware
 
 
+def use_kernel_of(other: board_rows.Row, row: board_rows.Row) -> None:
+    """Gives `row` the kernel version of `other`. Newer kernels have no module crc32c_generic, and their boards do not name it."""
+    absent = {"crc32c_generic"} - set(other.words("kernel", "modules"))
+    row.sections["kernel"]["suite"] = other.text("kernel", "suite")
+    row.sections["kernel"]["modules"] = ", ".join(name for name in row.words("kernel", "modules") if name not in absent)
+
+
 def collect(board, binary=None, renew=False, pods=False, kernel_of=None):
     """(row, parts) of a board's image, all but what people configure."""
     row, parts, epoch = board_rows.board(board), Parts(), epoch_of_build()
     if kernel_of:
-        row.sections["kernel"]["suite"] = board_rows.board(kernel_of).text("kernel", "suite")
+        use_kernel_of(board_rows.board(kernel_of), row)
     parts.built = binary is None
     init = init_of(row, binary)
     kernel, firmware = packages_of(row, renew)
