@@ -116,7 +116,9 @@ std::string message(std::span<const Alert> alerts) {
 }
 
 std::string name_of(const Subject& subject) {
-  return std::format("{}/{}{}", text_of(subject.kind).name, subject.board, subject.claim);
+  const bool has_both = !subject.board.empty() && !subject.claim.empty();
+  return std::format("{}/{}{}{}", text_of(subject.kind).name, subject.board, has_both ? "/" : "",
+                     subject.claim);
 }
 
 std::string note_of(const Alert& alert) {

@@ -89,7 +89,7 @@ std::vector<Warning> warnings_of(const Record& record, const Boards& boards, std
   if (record.differing_bytes > 0) {
     warnings.push_back({"VolumeCopiesDiffered",
                         std::format("the last comparison found {} KiB that differed between its "
-                                    "copies; the primary's data were taken",
+                                    "copies; the primary's data stay in use",
                                     record.differing_bytes >> 10),
                         "check the application's data and both disks"});
   }

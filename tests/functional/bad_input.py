@@ -163,6 +163,11 @@ def test_a_wrong_board_list_is_said_and_nothing_else(t):
     assert done.code == 1 and '--boards "foo": expected an IP address' in done.err and "CHECK" not in done.err, done
 
 
+def test_the_status_of_an_update_cannot_be_forced(t):
+    done = run([t.cluster.binary, "update", "status", "--force", "--kubeconfig", t.cluster.admin_conf], check=False)
+    assert done.code == 1 and "--force: only for an update with a FILE" in done.err, done
+
+
 def test_boards_are_shown_beside_one_that_is_silent(t):
     there = t.cluster.board(1).address
     done = run([t.cluster.binary, "update", "status", "--boards", f"{there}:1,{there}", "--kubeconfig", t.cluster.admin_conf],

@@ -84,7 +84,7 @@ def test_a_sector_that_a_backup_cannot_read_blocks_nothing(t):
     lab.set_bad_sectors(third, lab.find_sector(third, "KEPT-THREE"))
     done = lab.tripod("backup", t.folder / "first.backup", "--timeout=30s", check=False)
     assert done.code == 1 and "it lacks default/three" in done.out, done
-    lab.until("the board has noticed", lambda: "a copy has failed" in third.console_text(), 60)
+    lab.until("the other copy takes over", lambda: lab.volumes()["three"]["copies"][0]["board"] == first.name, 120)
     lab.wait_event("three", "the disk has reported an error")
     assert read(lab, "three-0", "three") == "kept-three"
     lab.wait_state("three")

@@ -207,6 +207,8 @@ Result<std::string> update_command(linux_os::Machine& machine,
                                    std::span<const std::string> arguments) {
   auto flags = TRY(parse_arguments(arguments, {"kubeconfig", "context", "boards"}, {"force"}));
   if (flags.plain().size() != 1) return wrong("expected one FILE, or \"status\"");
+  if (flags.plain()[0] == "status" && flags.has("force"))
+    return wrong("--force: only for an update with a FILE");
   const os::World world = machine.world();
   Bytes file;
   if (flags.plain()[0] != "status") {

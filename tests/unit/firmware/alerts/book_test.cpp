@@ -177,5 +177,18 @@ TEST_F(BookTest, the_leader_reports_volumes_and_gives_degraded_ones_time_to_resy
   EXPECT_EQ(look(), Said{"2: -VolumeDegraded/a/1"});
 }
 
+TEST_F(BookTest, the_leader_reports_a_damaged_volume_and_each_board_its_own_warnings) {
+  std::string warnings = "it is full";
+  change_ = [&](Facts& facts) {
+    facts.volumes = {{"a/1", "Damaged", ""},
+                     {"a/2", "Healthy", "", facts.self.name == "board-3" ? warnings : ""}};
+  };
+  EXPECT_EQ(look(), Said{});
+  EXPECT_EQ(after(minutes(3)), (Said{"2: VolumeDamaged/a/1", "3: VolumeWarning/board-3/a/2"}));
+  EXPECT_EQ(after(minutes(60)), Said{});
+  warnings.clear();
+  EXPECT_EQ(look(), Said{"3: -VolumeWarning/board-3/a/2"});
+}
+
 }  // namespace
 }  // namespace tripod::alerts
