@@ -220,11 +220,8 @@ Result<json::Value> Agent::list() const {
                      : Health{"Unavailable", "its record has an unknown format; update the boards"};
     volumes.push_back(
         describe(name, entry.record.value_or(Record{.claim = name}), health, context_.boards));
-    if (const auto volume = context_.find(name); volume && entry.record) {
-      const os::ReplicaState& local = volume->local();
-      add_local_facts(volumes.back(), local,
-                      warnings_of(*entry.record, context_.boards, context_.options.board, local));
-    }
+    if (const auto volume = context_.find(name); volume && entry.record)
+      add_local_facts(volumes.back(), volume->local(), volume->warnings(*entry.record));
   }
   return json::Object{{"supported", problem_ == ""}, {"volumes", std::move(volumes)}};
 }

@@ -12,20 +12,24 @@ constexpr int nearly_full_percent = 90;
 std::string replica_problem(const Record& record, const Boards& boards) {
   const Presence replica = presence_of(boards, record.replica.board);
   if (replica == Presence::up)
-    return std::format("the copy on {} is catching up", record.replica.board);
+    return std::format("the copy on {} is not current yet", record.replica.board);
   if (replica == Presence::down) return std::format("{} is down", record.replica.board);
-  return std::format("waiting for a second board with room for {} MiB", record.size_bytes >> 20);
+  return std::format("no second board has a copy yet; it needs room for {} MiB",
+                     record.size_bytes >> 20);
 }
 
 std::optional<Warning> resize_warning(const Record& record, const os::ReplicaState& local) {
-  const bool waits_for_copy = record.requested_bytes > record.size_bytes && !record.replica_current;
-  if (!waits_for_copy && !(local.verifying && local.device_bytes < record.size_bytes))
-    return std::nullopt;
+  const bool is_half_done = local.primary && local.device_bytes < record.size_bytes;
+  const std::uint64_t mib = std::max(record.requested_bytes, record.size_bytes) >> 20;
+  if (!record.replica_current && (is_half_done || record.requested_bytes > record.size_bytes)) {
+    return Warning{"VolumeResizePending",
+                   std::format("it grows to {} MiB once two copies are current", mib),
+                   "start the board of its second copy, and wait for the resync"};
+  }
+  if (!is_half_done || !local.verifying) return std::nullopt;
   return Warning{"VolumeResizePending",
-                 std::format("it grows to {} MiB once {}", record.requested_bytes >> 20,
-                             waits_for_copy ? "two copies are current"
-                                            : "the comparison of its copies has ended"),
-                 "tripod volume list"};
+                 std::format("it grows to {} MiB once the comparison of its copies has ended", mib),
+                 "wait for that"};
 }
 
 }  // namespace
@@ -66,9 +70,20 @@ Health health_of(const Record& record, const Boards& boards, std::string_view hi
 }
 
 std::vector<Warning> warnings_of(const Record& record, const Boards& boards, std::string_view self,
-                                 const os::ReplicaState& local) {
+                                 const os::ReplicaState& local, const Activity& activity) {
   std::vector<Warning> warnings;
   if (record.phase != Phase::ready) return warnings;
+  if (activity.repairs) {
+    warnings.push_back({"VolumeRepairRunning", "its file system is being repaired",
+                        std::format("wait; the report is then in the log of {}", self)});
+  }
+  if (!activity.growth_error.empty() && record.requested_bytes > record.size_bytes) {
+    warnings.push_back(
+        {"VolumeResizeFailed",
+         std::format("it cannot grow to {} MiB on {}: {}", record.requested_bytes >> 20, self,
+                     activity.growth_error),
+         std::format("lower the claim's storage request, or free space on {}", self)});
+  }
   if (local.used_percent >= nearly_full_percent) {
     const bool is_full = local.used_percent >= 100;
     warnings.push_back({is_full ? "VolumeFull" : "VolumeNearlyFull",

@@ -20,8 +20,13 @@ struct Warning {
   std::string message;
   std::string fix;
 };
+/// What a board's jobs for the volume are doing.
+struct Activity {
+  bool repairs = false;
+  std::string growth_error = {};  // why the space for a larger copy is not set aside
+};
 /// Those that `self` is to report: no two boards report the same one.
 std::vector<Warning> warnings_of(const Record& record, const Boards& boards, std::string_view self,
-                                 const os::ReplicaState& local);
+                                 const os::ReplicaState& local, const Activity& activity);
 
 }  // namespace tripod::storage

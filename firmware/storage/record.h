@@ -56,7 +56,7 @@ struct Record {
   std::string history = {};
   std::set<std::string> compared = {};
 
-  // Releases up to 0.3.0 drop the following fields when they write the record. That never lets a
+  // Releases up to 0.2.0 drop the following fields when they write the record. That never lets a
   // stale copy count as current.
 
   std::int64_t restored_session = 0;  // the newest one that those boards knew

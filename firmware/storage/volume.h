@@ -3,6 +3,7 @@
 // that says. The kernel goes on while the server does not run. Loop thread only.
 
 #include "firmware/storage/context.h"
+#include "firmware/storage/health.h"
 #include "firmware/storage/steps/copy_checks.h"
 
 namespace tripod::storage {
@@ -22,7 +23,8 @@ class Volume {
   void shut_down();
 
   struct Repair {
-    enum class State : std::uint8_t { none, running, succeeded, failed };
+    /// A cancelled one has changed nothing.
+    enum class State : std::uint8_t { none, running, succeeded, failed, cancelled };
     State state = State::none;
     std::string output = {};
   };
@@ -35,6 +37,7 @@ class Volume {
   /// A job may yet delete them, because it was decided before that.
   bool cleans_up() const { return cleans_up_; }
   const os::ReplicaState& local() const { return local_; }
+  std::vector<Warning> warnings(const Record& record) const;
   /// Of the last job, until one succeeds or none is needed.
   const std::optional<Error>& failure() const { return failure_ ? failure_ : file_system_failure_; }
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <format>
 
-#include "firmware/storage/health.h"
 #include "firmware/storage/volume.h"
 #include "platform/async/child_scope.h"
 
@@ -32,10 +31,12 @@ Task<void> Volume::run_file_system_job(os::ReplicaJob job) {
       (outcome || outcome.error() == ErrorCode::corrupt))
     damaged_ = !outcome;
   if (job.verb == Verb::mount && outcome && repair_.state == Repair::State::running)
-    repair_ = {Repair::State::failed, "a pod has mounted it meanwhile"};
+    repair_ = {Repair::State::cancelled, "a pod has mounted it meanwhile"};
   if (job.verb == Verb::repair) {
     repair_ = outcome ? Repair{Repair::State::succeeded, *outcome}
                       : Repair{Repair::State::failed, outcome.error().message};
+    context_.log.warn(outcome ? "the file system is repaired" : "the repair has failed",
+                      LogField("volume", name_), LogField("report", repair_.output));
   }
   // Each attempt to format may write the whole volume.
   file_system_failures_ =
@@ -56,7 +57,7 @@ void Volume::begin_repair() {
 void Volume::cancel_impossible_repair(const Record& record) {
   if (repair_.state != Repair::State::running || file_system_busy_) return;
   if (record.primary.board != context_.options.board)
-    repair_ = {Repair::State::failed, "the volume has moved to " + record.primary.board};
+    repair_ = {Repair::State::cancelled, "the volume has moved to " + record.primary.board};
 }
 
 void Volume::set_usable(bool usable) {

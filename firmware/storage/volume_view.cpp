@@ -1,4 +1,4 @@
-// What a Volume's decisions see: its observations, timeouts and counts of failures as a View.
+// A Volume's observations, timeouts and failures: as the View that decisions see, and as warnings.
 
 #include <algorithm>
 
@@ -12,7 +12,7 @@ using LinkState = os::ReplicaState::Link;
 
 /// Each board's head start on the next one, when a replica is wanted.
 constexpr Duration turn_length = std::chrono::seconds(4);
-/// A replica that is up and takes longer to answer is of release 0.3.0, or cannot use its disk.
+/// A replica that is up and takes longer to answer is of release 0.2.0, or cannot use its disk.
 constexpr Duration replica_answer_timeout = std::chrono::seconds(60);
 constexpr int resyncs_max = 2;
 constexpr int disk_failures_max = 3;
@@ -54,6 +54,13 @@ View Volume::view_of(const Record& record, etcd::Revision version) {
           .repairs = repair_.state == Repair::State::running && !shuts_down_,
           .damaged = damaged_,
           .verification = verification_of(record)};
+}
+
+std::vector<Warning> Volume::warnings(const Record& record) const {
+  const bool cannot_grow = last_verb_ == Verb::reserve && failure_;
+  return warnings_of(record, context_.boards, context_.options.board, local_,
+                     {.repairs = repair_.state == Repair::State::running,
+                      .growth_error = cannot_grow ? failure_->message : ""});
 }
 
 View::Verification Volume::verification_of(const Record& record) {

@@ -58,7 +58,9 @@ def test_a_file_system_that_e2fsck_gives_up_on_is_repaired(t):
     lab.shell("app-0", "ls /data/folder", check=False)
     lab.wait_event("data", "has stopped after an error")
     assert lab.wait_problem("it cannot be mounted")["fix"] == "tripod volume repair default/data FILE"
-    assert "lost+found" in lab.tripod("volume", "repair", "default/data", file, "--yes").out
+    done = lab.tripod("volume", "repair", "default/data", file, "--yes")
+    assert "lost+found" in done.out and "goes on if this command is interrupted" in done.err and "not encrypted" in done.err, done
+    lab.until("the report is logged", lambda: "the file system is repaired" in primary.console_text(), 20)
     assert read(lab, "/data/lost+found-1/*") == "MARKER"
     assert lab.request("GET", f"{PODS}/app-0")["metadata"]["uid"] != uid
     lab.wait_state("data")

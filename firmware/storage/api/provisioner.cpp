@@ -339,7 +339,7 @@ void Provisioner::report_local(const json::Value& claim, const std::string& name
   if (const auto& failure = volume->failure()) report(claim, "VolumeFailed", wrap(self, *failure));
   if (const auto incident = context_.incidents.extract(name))
     report(claim, "VolumeFailed", wrap(self, Error{ErrorCode::io, incident.mapped()}));
-  for (const Warning& each : warnings_of(record, context_.boards, self, volume->local()))
+  for (const Warning& each : volume->warnings(record))
     report(claim, each.reason, fail(ErrorCode::io, std::format("{}: {}", each.message, each.fix)));
 }
 

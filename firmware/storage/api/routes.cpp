@@ -188,7 +188,7 @@ Task<Result<Routes::Reply>> Routes::promote(std::string name, RecordStore::Entry
 }
 
 Result<Routes::Reply> Routes::repair(const std::string& name, const Record& record, bool begins) {
-  constexpr std::string_view states[] = {"none", "running", "succeeded", "failed"};
+  constexpr std::string_view states[] = {"none", "running", "succeeded", "failed", "cancelled"};
   const std::shared_ptr<Volume> volume = context_.find(name);
   if (begins && volume->repair().state != Volume::Repair::State::running) {
     if (record.primary.board != context_.options.board || record.primary_lost)

@@ -285,6 +285,40 @@ TEST(Growth, says_why_it_waits) {
       {.rebuild_delay = 10min});
 }
 
+TEST(Growth, is_pending_if_the_replica_dies_halfway) {
+  play(
+      [](Lab& lab) {
+        // The servers take turns, so that the primary cannot act on the new size at once.
+        lab.cluster.kill_server(lab.b);
+        lab.cluster.request_size(2 * first_size_bytes);
+        ASSERT_TRUE(lab.cluster.run_until(
+            [&] { return lab.cluster.record().primary.reserved_bytes > first_size_bytes; }, 10s));
+        lab.cluster.kill_server(lab.a);
+        lab.cluster.start_server(lab.b);
+        ASSERT_TRUE(lab.cluster.run_until(
+            [&] { return lab.cluster.record().size_bytes > first_size_bytes; }, 10s));
+        lab.cluster.cut_power(lab.b);
+        lab.cluster.run(10s);
+        lab.cluster.start_server(lab.a);
+        lab.cluster.run(30s);
+        ASSERT_EQ(lab.a.kernel.device.state.device_bytes, first_size_bytes);
+        EXPECT_EQ(lab.warnings(lab.a), "VolumeResizePending");
+      },
+      {.rebuild_delay = 10min});
+}
+
+TEST(Growth, says_that_there_is_no_room_until_the_request_is_lowered) {
+  play([](Lab& lab) {
+    lab.cluster.request_size(1000 * first_size_bytes);
+    lab.cluster.run(30s);
+    EXPECT_EQ(lab.warnings(lab.a) + lab.warnings(lab.b), "VolumeResizeFailedVolumeResizeFailed");
+    lab.cluster.request_size(2 * first_size_bytes);
+    lab.cluster.run(40s);
+    EXPECT_EQ(lab.warnings(lab.a) + lab.warnings(lab.b), "");
+    EXPECT_EQ(lab.a.kernel.device.state.file_system_bytes, 2 * first_size_bytes);
+  });
+}
+
 TEST(Failover, a_dead_primary_is_replaced_within_15_s_and_then_rebuilt) {
   play([](Lab& lab) {
     lab.cluster.cut_power(lab.a);

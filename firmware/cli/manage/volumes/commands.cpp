@@ -17,7 +17,7 @@ Task<Result<Board>> find_promotable_board(Context* context, const Cluster* clust
     const auto checked = co_await api->send_with_retries(
         {"GET", "/" + http::percent_encode(volume.name) + "/promote"});
     co_await api->close();
-    // Release 0.3.0 does not know that request, and promotes only a replica.
+    // Release 0.2.0 does not know that request, and promotes only a replica.
     if (checked || (checked.error() == ErrorCode::not_found && !copy.primary)) co_return board;
     if (checked.error() != ErrorCode::conflict && checked.error() != ErrorCode::not_found)
       co_return std::unexpected(checked.error());
