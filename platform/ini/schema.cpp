@@ -183,10 +183,20 @@ bool put(const Setting& setting, std::string_view text, void* options) {
   return false;
 }
 
-std::string bounds(const Setting& setting, std::string_view unit) {
+/// In the largest unit that leaves no rest.
+std::string duration_text(std::int64_t ms) {
+  for (const auto& [unit, size] : {std::pair("h", 3'600'000), {"m", 60'000}, {"s", 1000}})
+    if (ms != 0 && ms % size == 0) return std::format("{}{}", ms / size, unit);
+  return std::format("{}ms", ms);
+}
+
+std::string bounds(const Setting& setting) {
+  const auto text_of = [&](std::int64_t bound) {
+    return setting.kind == Kind::duration ? duration_text(bound) : std::to_string(bound);
+  };
   return setting.max == INT64_MAX
-             ? std::format("at least {}{}", setting.min, unit)
-             : std::format("from {}{} to {}{}", setting.min, unit, setting.max, unit);
+             ? std::format("at least {}", text_of(setting.min))
+             : std::format("from {} to {}", text_of(setting.min), text_of(setting.max));
 }
 
 std::string expectation(const Setting& setting) {
@@ -195,10 +205,10 @@ std::string expectation(const Setting& setting) {
       return setting.accepts.empty() ? "text" : std::format("one of {}", in_words(setting.accepts));
     case Kind::name: return "a name of letters, digits, '-' and '.'";
     case Kind::boolean: return "true or false";
-    case Kind::integer: return std::format("a whole number {}", bounds(setting, ""));
-    case Kind::decimal: return std::format("a number {}", bounds(setting, ""));
+    case Kind::integer: return std::format("a whole number {}", bounds(setting));
+    case Kind::decimal: return std::format("a number {}", bounds(setting));
     case Kind::duration:
-      return std::format("a duration as 10s or 100ms, {}", bounds(setting, "ms"));
+      return std::format("a duration in h, m, s or ms, for example 10m, {}", bounds(setting));
     case Kind::address: return "IP:port, for example 127.0.0.1:6443";
     case Kind::ip: return "an IP address, for example 192.168.1.11";
     case Kind::cidr: return "an IP address and a prefix length, for example 10.96.0.0/16";

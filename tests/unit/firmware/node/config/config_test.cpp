@@ -185,6 +185,14 @@ TEST(Config, auto_compaction_is_read_as_etcd_reads_it) {
   EXPECT_TRUE(load(good, {"--etcd.auto-compaction-retention=1h"}));
 }
 
+TEST(Config, a_wrong_duration_is_answered_with_the_units_and_readable_bounds) {
+  const auto config = load(good, {"--storage.verify-interval=7d"});
+  ASSERT_FALSE(config);
+  EXPECT_TRUE(
+      config.error().message.contains("in h, m, s or ms, for example 10m, from 0ms to 8784h"))
+      << config.error().message;
+}
+
 TEST(Config, upkeep_that_contradicts_itself_is_refused) {
   EXPECT_FALSE(
       load(good, {"--etcd.corrupt-check-time=5m", "--etcd.experimental-corrupt-check-time=6m"}));
