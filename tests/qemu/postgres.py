@@ -109,6 +109,6 @@ class Client(contextlib.AbstractContextManager):
             with Connection(self.wait_commits()) as connection:
                 return set(connection.query("select n || ' ' || token from commits"))
         commits = list(self.commits)
-        assert len({number for number, *_ in commits}) == len(commits), "two writers gave out one number"
         lost = {f"{number} {token}" for number, token, *_ in commits} - self.lab.until("the table is read", read)
         assert not lost, f"acknowledged commits are lost: {sorted(lost)}"
+        assert len({number for number, *_ in commits}) == len(commits), "two writers gave out one number"

@@ -7,7 +7,7 @@
 //   claimant board-2 192.168.1.12:6444 77e1b004
 //   preferred
 //
-// Releases up to 0.3.0 cannot read further words or lines. So an extension is part of the holder's
+// Releases up to 0.2.0 cannot read further words or lines. So an extension is part of the holder's
 // last word: its top bit is set, the next seven bits are the seconds, and the rest is the tenure.
 
 #include <chrono>

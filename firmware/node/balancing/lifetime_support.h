@@ -1,6 +1,6 @@
 #pragma once
 // Whether the holder of the virtual IP may keep it for longer than a second at a time. Releases up
-// to 0.3.0 would take the address too early then. So each board with a raised election timeout
+// to 0.2.0 would take the address too early then. So each board with a raised election timeout
 // registers in etcd, and the longer lifetime is allowed once all boards have. Loop thread only.
 
 #include <set>
