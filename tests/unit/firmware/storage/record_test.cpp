@@ -61,12 +61,19 @@ TEST(RecordDeathTest, a_transition_that_could_lose_a_write_is_refused) {
 TEST(Health, warns_before_a_volume_is_full) {
   const auto reason = [](int percent) {
     const auto found =
-        warnings_of(healthy_record(), {{"a", Presence::up}}, "a", {.used_percent = percent});
+        warnings_of(healthy_record(), {{"a", Presence::up}}, "a", {.used_percent = percent}, {});
     return found.empty() ? "" : found[0].reason;
   };
   EXPECT_EQ(reason(89), "");
   EXPECT_EQ(reason(90), "VolumeNearlyFull");
   EXPECT_EQ(reason(100), "VolumeFull");
+}
+
+TEST(Health, says_that_a_repair_runs) {
+  const auto found =
+      warnings_of(healthy_record(), {{"a", Presence::up}}, "a", {}, {.repairs = true});
+  ASSERT_EQ(found.size(), 1U);
+  EXPECT_EQ(found[0].reason, "VolumeRepairRunning");
 }
 
 TEST(Decide, a_copy_that_is_newer_than_a_recovered_etcd_is_kept) {
