@@ -65,16 +65,3 @@ def test_a_file_system_that_e2fsck_gives_up_on_is_repaired(t):
     assert lab.request("GET", f"{PODS}/app-0")["metadata"]["uid"] != uid
     lab.wait_state("data")
     assert "exists" in lab.tripod("volume", "repair", "default/data", file, "--yes", check=False).err
-
-
-def test_a_full_disk_does_not_keep_the_primary_from_going_on_alone(t):
-    lab = start(t)
-    primary, replica = lab.wait_state("data")
-    # The pod may be evicted, so the write waits on the board itself for the cable to be pulled.
-    script = ("cd /proc/1/root; exec 3> $(echo run/tripod/*/replicated/*/mount/data)/late; "
-              "for size in 64M 1M 4K; do while fallocate -l $size var/lib/tripod/fill-$size-$((n += 1)); do :; done; done; "
-              "echo '<2>filled' > /dev/kmsg; sleep 3; echo late >&3; sync /proc/self/fd/3; echo '<2>written alone' > /dev/kmsg")
-    lab.in_background(lab.host_shell, primary, script)
-    t.eventually("the disk is full", lambda: "filled" in primary.console_text(), 120, 0.1)
-    replica.pull_cable()
-    lab.until("the write completes", lambda: "written alone" in primary.console_text(), 60)

@@ -1,4 +1,4 @@
-"""Single sectors of a replicated volume fail, on the real kernel.
+"""The disk below a replicated volume has single bad sectors or is full, on the real kernel.
 
 Boards 1 and 2 have NVMe disks, which report a medium error: DRBD drops such a disk and goes on. Board 3 has a virtio disk, which reports
 a plain I/O error as an SD card does: its requests are queued."""
@@ -66,7 +66,9 @@ def test_a_replica_that_lacks_a_write_does_not_take_over(t):
     lab, first, second, third = start(t)
     lab.place("two", first, second)
     write_past_a_bad_sector(lab, "two", failing=second, stopped=(first, third))
-    time.sleep(5)  # what its server does within a second must be enough
+    dropped = time.monotonic()
+    lab.until("its server has marked the copy without a quorum", lambda: "the copy is marked" in second.console_text(), 60)
+    print(f"         the copy was marked within {time.monotonic() - dropped:.0f} s", flush=True)
     lab.power_cycle(t, staying_off=[first])
     lab.until("the primary is fenced", lambda: any(f"{first.name} phase=fenced" in board.console_text() for board in (second, third)))
     lab.until("the volume waits for it", lambda: lab.volumes()["two"]["state"] == "Unavailable", 60)
@@ -89,3 +91,19 @@ def test_a_sector_that_a_backup_cannot_read_blocks_nothing(t):
     assert read(lab, "three-0", "three") == "kept-three"
     lab.wait_state("three")
     lab.tripod("backup", t.folder / "second.backup")
+
+
+def test_a_full_disk_does_not_keep_the_primary_from_going_on_alone(t):
+    """The last test: the disk stays full."""
+    lab, *_ = start(t)
+    lab.claim("four", "16Mi")
+    never_evicted = "system-node-critical"
+    lab.start_set("four", lab.pod_spec(SLEEP, ["four"], container=PRIVILEGED, hostPID=True, priorityClassName=never_evicted))
+    primary, replica = lab.wait_state("four")
+    script = ("cd /proc/1/root/var/lib/tripod; for size in 64M 1M 4K; do while fallocate -l $size fill-$((n += 1)); do :; done; done; "
+              f"echo '<2>filled' > /dev/kmsg; sleep 3; {write_command('four', 'late')}; echo '<2>written' > /dev/kmsg")
+    lab.in_background(lab.shell, "four-0", script)
+    t.eventually("the disk is full", lambda: "] filled" in primary.console_text(), 120, 0.1)
+    replica.pull_cable()
+    lab.until("the write completes", lambda: "] written" in primary.console_text(), 60)
+    assert re.search(rf"\] filled.*claim=default/four session=\d+ primary={primary.name} stale=.*\] written", primary.console_text(), re.DOTALL)
