@@ -91,6 +91,7 @@ def test_a_sector_that_a_backup_cannot_read_blocks_nothing(t):
     assert read(lab, "three-0", "three") == "kept-three"
     lab.wait_state("three")
     lab.tripod("backup", t.folder / "second.backup")
+    lab.set_bad_sectors(third)
 
 
 def test_a_full_disk_does_not_keep_the_primary_from_going_on_alone(t):
