@@ -67,7 +67,7 @@ def test_a_replica_that_lacks_a_write_does_not_take_over(t):
     lab.place("two", first, second)
     write_past_a_bad_sector(lab, "two", failing=second, stopped=(first, third))
     dropped = time.monotonic()
-    lab.until("its server has marked the copy without a quorum", lambda: "the copy is marked" in second.console_text(), 60)
+    lab.until("its server has marked the copy without a quorum", lambda: "the copy is marked" in second.console_text(), 5)
     print(f"         the copy was marked within {time.monotonic() - dropped:.0f} s", flush=True)
     lab.power_cycle(t, staying_off=[first])
     lab.until("the primary is fenced", lambda: any(f"{first.name} phase=fenced" in board.console_text() for board in (second, third)))
