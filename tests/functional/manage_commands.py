@@ -1,6 +1,7 @@
 """The management commands of every day, on machines that run the package's service."""
 
 import contextlib
+import functools
 import http.client
 import json
 import os
@@ -11,10 +12,16 @@ from pathlib import Path
 from urllib.parse import urlsplit
 
 import drills
-from harness import Api, run
+from harness import Api, run, wait_for
 from managed_lab import Place
 
 PLACE, CLUSTER, LONG, SECONDS_MAX = Place(), False, True, 480
+
+
+def management_api(t, number):
+    context = ssl.create_default_context(cafile=t.cluster.pki / "ca.crt")
+    context.load_cert_chain(t.cluster.pki / "admin.crt", t.cluster.pki / "admin.key")
+    return t.cleanups.enter_context(contextlib.closing(Api(context, t.cluster.address(number), 6445)))
 
 
 def test_status(t):
@@ -27,6 +34,20 @@ def test_status(t):
     done = lab.tripod("status", "--kubeconfig", closed, check=False)
     assert done.code == 1 and "error: kubeconfig: its server does not answer" in done.out, done
     lab.refused("there are board-1, board-2, board-3", "logs", "board-9")
+
+
+def test_a_command_works_as_soon_as_the_quorum_is_back(t):
+    lab, api = t.cluster, management_api(t, 3)
+    removal = ("board", "remove", "none", "--boards", lab.address(3), "--force")
+    for _ in range(2):
+        lab.cut_power(1, 2)
+        lab.until("board-3 is not ready", lambda: api.request("GET", "/v1/status")[1]["state"] == "not ready")
+        lab.power_on(1)
+        read = (f"--server=https://{lab.address(3)}:6444", "get", "--raw=/api/v1/namespaces/default")
+        wait_for("a read", functools.partial(lab.kubectl, *read), lab.timeout, 0.01)
+        lab.refused('no board "none"', *removal)
+        lab.power_on(2)
+        lab.wait_healthy()
 
 
 def test_settings_are_validated_and_changed(t):
@@ -129,11 +150,8 @@ def test_a_shared_machine_is_not_rebooted(t):
     restart([*board.command, "--shared-machine"])
     for words in (["reboot", "board-2"], ["reboot", "--all", "--force"], ["shutdown", "board-2", "--yes"], ["shutdown", "--all", "--yes"]):
         assert "draining" not in lab.refused("board-2 shares its machine", *words).err
-    context = ssl.create_default_context(cafile=lab.pki / "ca.crt")
-    context.load_cert_chain(lab.pki / "admin.crt", lab.pki / "admin.key")
-    with contextlib.closing(Api(context, lab.address(2), 6445)) as api:  # as an older command would ask
-        for action in ("reboot", "shutdown"):
-            api.refused(403, "shares its machine", "POST", "/v1/power", {"action": action})
+    for action in ("reboot", "shutdown"):  # as an older command would ask
+        management_api(t, 2).refused(403, "shares its machine", "POST", "/v1/power", {"action": action})
     assert all(each.pid() for each in lab.boards) and not (board.root / "asked").exists()
 
 

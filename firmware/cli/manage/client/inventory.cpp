@@ -13,6 +13,8 @@
 namespace tripod::cli::manage {
 namespace {
 
+constexpr int state_retries_max = 2;  // a second apart, as heartbeats are
+
 using Seen = std::map<std::string, Board>;  // by host
 
 Task<void> inspect_into(Context* context, std::string host, Board* out) {
@@ -211,6 +213,15 @@ Task<Cluster> survey(Context* context, Browse browse, std::vector<std::string> k
 Task<Result<Cluster>> find_cluster(Context* context, Browse browse) {
   if (context->admin.client_certificate_data.empty()) CO_TRY(context->log_in());
   Cluster cluster = co_await survey(context, browse);
+  // A board's state is that of its last heartbeat, which may be from before an election ended.
+  const auto lags = [](const Board& board) {
+    return !board.is_ready() && json::get_bool(board.status, "etcd", "hasLeader");
+  };
+  for (int retry = 0; retry < state_retries_max && std::ranges::any_of(cluster.boards, lags);
+       ++retry) {
+    CO_TRY(co_await context->pause());
+    cluster = co_await survey(context, browse);
+  }
   if (!cluster.boards.empty() ||
       std::ranges::contains(cluster.spares, Board::Owner::this_cluster, &Board::owner))
     co_return cluster;
