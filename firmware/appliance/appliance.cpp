@@ -364,7 +364,8 @@ void Appliance::start_server() {
         .arguments = {"run", "--config", booted_.configuration_file(), "--heartbeat-fd",
                       std::to_string(boards::heartbeat_descriptor), "--board", booted_.board},
         .memory_bytes_max = booted_.settings.memory_bytes_max,
-        .killed_last = booted_.runs_pods};
+        .killed_last = booted_.runs_pods,
+        .high_cpu_weight = true};
     // The old slot may have to go on with what this server writes.
     if (trial_->on_trial()) spec.arguments.emplace_back("--on-trial");
     return spec;

@@ -159,6 +159,7 @@ def load(lab: Lab, options: argparse.Namespace) -> None:
     for name, board in lab.boards.items():
         lab.claim(name, "64Mi")
         lab.start_set(name, lab.pod_spec(script.format(name), [name], board=board))
+    logged = {name: len(board.console_text()) for name, board in lab.boards.items()}
     before, end, requests = counts(), time.monotonic() + 60 * options.minutes, 0
     for name in lab.boards:
         lab.shell(f"{name}-0", "touch /tmp/go")
@@ -171,6 +172,9 @@ def load(lab: Lab, options: argparse.Namespace) -> None:
     restarts = sum(lab.request("GET", f"{PODS}/{name}-0")["status"]["containerStatuses"][0]["restartCount"] for name in lab.boards)
     print(f"{options.minutes} minutes of busy processors and volumes, and {requests} writes to the API: {seen}, {restarts} restarts; "
           f"answers through the virtual IP were at most {outage.result():.1f} s apart")
+    if counts() != before:
+        lines = (f"{line} [{name}]" for name, board in lab.boards.items() for line in board.console_text()[logged[name]:].splitlines())
+        print("\n".join(sorted(line for line in lines if line[:1].isdigit())))
 
 
 def main() -> None:

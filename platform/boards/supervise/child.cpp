@@ -35,10 +35,12 @@ Result<Pipe> open_pipe() {
 }
 
 /// True when the child may be bounded by a cgroup.
-bool prepare_group(std::uint64_t memory_bytes_max) {
+bool prepare_group(const ChildSpec& spec) {
   if (!write_text("/sys/fs/cgroup/cgroup.subtree_control", "+memory")) return false;
   if (!make_folders(group_folder, 0755)) return false;
-  const std::string limit = std::to_string(memory_bytes_max);
+  if (spec.high_cpu_weight && write_text("/sys/fs/cgroup/cgroup.subtree_control", "+cpu"))
+    std::ignore = write_text(std::format("{}/cpu.weight", group_folder), "1000");
+  const std::string limit = std::to_string(spec.memory_bytes_max);
   std::ignore = write_text(std::format("{}/memory.swap.max", group_folder), "0");
   return write_text(std::format("{}/memory.max", group_folder), limit).has_value();
 }
@@ -59,6 +61,7 @@ struct Prepared {
   bool grouped;
   bool killed_last;
   bool inherits_limits;
+  bool high_cpu_weight;
   std::uint64_t address_space_bytes_max;  // 0: none
 };
 
@@ -66,6 +69,8 @@ struct Prepared {
 [[noreturn]] void become(const Prepared& prepared) {
   ::setsid();
   if (prepared.grouped) write_in_child("/sys/fs/cgroup/server/cgroup.procs", "0");
+  // Outside of a cgroup, the kernel schedules a session as one group, whatever its threads' nice.
+  if (prepared.high_cpu_weight) write_in_child("/proc/self/autogroup", "-10");
   end_with_parent();
   if (::getppid() != prepared.parent) ::_exit(exit_not_started);  // it died before that
   if (!prepared.inherits_limits)
@@ -113,7 +118,7 @@ Result<Child> start_child(const ChildSpec& spec) {
   std::vector<char*> arguments;
   for (std::string& word : words) arguments.push_back(word.data());
   arguments.push_back(nullptr);
-  const bool grouped = spec.memory_bytes_max != 0 && prepare_group(spec.memory_bytes_max);
+  const bool grouped = spec.memory_bytes_max != 0 && prepare_group(spec);
   const Prepared prepared{
       .parent = ::getpid(),
       .program = spec.program.c_str(),
@@ -123,6 +128,7 @@ Result<Child> start_child(const ChildSpec& spec) {
       .grouped = grouped,
       .killed_last = spec.killed_last,
       .inherits_limits = spec.inherits_limits,
+      .high_cpu_weight = spec.high_cpu_weight,
       // Mapped files and stacks count here, so it is wider than what was asked for.
       .address_space_bytes_max = grouped ? 0 : 4 * spec.memory_bytes_max};
   int pid = ::fork();

@@ -21,6 +21,9 @@ struct ChildSpec {
   /// where there are pods to kill.
   bool killed_last = false;
   bool inherits_limits = false;  // of open files, and its rank when memory runs out
+  /// About ten times the CPU weight of a kernel thread. Those do the I/O of pods, and no cgroup
+  /// limits them.
+  bool high_cpu_weight = false;
 };
 
 struct Child {

@@ -87,9 +87,11 @@ struct Ran {
   ChildEnd end;
 };
 
-Ran run_shell(std::string script) {
+Ran run_shell(std::string script, bool high_cpu_weight = false) {
   Ran ran;
-  auto child = start_child({.program = "/bin/sh", .arguments = {"-c", std::move(script)}});
+  auto child = start_child({.program = "/bin/sh",
+                            .arguments = {"-c", std::move(script)},
+                            .high_cpu_weight = high_cpu_weight});
   EXPECT_TRUE(child) << child.error().message;
   for (bool more = true; more;) {
     more = false;
@@ -124,6 +126,15 @@ TEST(Child, a_signal_has_a_name) {
 
 TEST(Child, goes_first_when_memory_runs_out) {
   EXPECT_EQ(run_shell("cat /proc/self/oom_score_adj").output, "900\n");
+}
+
+TEST(Child, a_high_cpu_weight_is_that_of_its_session_alone) {
+  if (::geteuid() != 0 || ::access("/proc/self/autogroup", W_OK) != 0)
+    GTEST_SKIP() << "needs root and a kernel with autogroups";
+  const std::string script =
+      "for run in env setsid; do $run cut -d' ' -f3 /proc/self/autogroup; done";
+  EXPECT_EQ(run_shell(script, true).output, "-10\n0\n");
+  EXPECT_EQ(run_shell(script).output, "0\n0\n");
 }
 
 TEST(Child, one_that_told_why_is_no_crash) {
