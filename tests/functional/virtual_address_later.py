@@ -117,10 +117,10 @@ def test_a_cluster_gets_an_address_while_it_runs(t):
     assert home.second in home.server() and home.second in home.address("show").out
     assert not is_answered(home.first)
     home.address("remove")
+    assert "no virtual IP is set" in home.address("show").out
     assert home.server() == f"https://{cluster.board(1).address}:{tripod_cluster.BALANCER_PORT}", home.server()
     home.kubectl("get", "cm", "first", "-n", "default")
     t.eventually("nobody answers there", lambda: not is_answered(home.second), 10)
-    assert "no virtual IP is set" in home.address("show").out
     other.kill()
     begin = len(other.log_file.read_text())
     other.start()

@@ -192,6 +192,23 @@ Task<Result<node::EtcdServer>> find_other(Session session, Shared shared) {
   co_return fail(ErrorCode::unavailable, "no board answers at its own address");
 }
 
+/// Until no board that answers has an address any more.
+Task<Result<>> wait_removed(Session session, std::vector<std::string> servers) {
+  os::Clock& clock = session.caller.world.clock;
+  const MonotonicTime limit = clock.now() + patience;
+  for (const std::string& url : servers) {
+    session.server = CO_TRY(node::parse_api_url(url));
+    for (auto seen = co_await look(session); seen && !seen->addresses.empty();
+         seen = co_await look(session)) {
+      if (clock.now() >= limit)
+        co_return fail(ErrorCode::timeout,
+                       std::format("the address is removed, but {} still has it", url));
+      CO_TRY(co_await async::sleep_for(clock, pause));
+    }
+  }
+  co_return Result<>{};
+}
+
 Task<Result<std::string>> give_up(Session session) {
   const Shared shared = CO_TRY(co_await look(session));
   if (shared.addresses.empty()) co_return "no virtual IP is set\n";
@@ -199,7 +216,9 @@ Task<Result<std::string>> give_up(Session session) {
     session.server = CO_TRY(co_await find_other(session, shared));
   }
   CO_TRY(co_await set(session, {}));
-  co_return co_await tell_everybody(std::move(session), false);
+  std::string told = CO_TRY(co_await tell_everybody(session, false));
+  CO_TRY(co_await wait_removed(std::move(session), shared.servers));
+  co_return told;
 }
 
 }  // namespace
