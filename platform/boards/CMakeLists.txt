@@ -3,6 +3,7 @@ tripod_library(boards COLD
           containers/log_lines.cpp containers/namespaces.cpp containers/pod_ground.cpp containers/runtime.cpp
           containers/ending.cpp containers/measures.cpp containers/mounts.cpp containers/volume_processes.cpp
           containers/host_paths.cpp containers/unix_listener.cpp containers/volume_folders.cpp
+          containers/volume_clone.cpp
           disk/block_devices.cpp disk/formatting.cpp disk/loop_mount.cpp disk/partition_table.cpp
           disk/superblock.cpp disk/write_cache.cpp drivers/drivers.cpp drivers/hardware_report.cpp
           net/address/address_claim.cpp net/address/address_guard.cpp net/address/held_addresses.cpp

@@ -63,9 +63,12 @@ struct GroupUse {
 
 /// What a control group may take. 0: no limit of its own.
 struct GroupLimits {
+  static constexpr std::int64_t cpu_period_us = 100'000;
+
   std::uint64_t cpu_shares = 0;  // 1024 is a processor's worth, where others want it, too
   std::uint64_t memory_bytes = 0;
   std::uint64_t processes = 0;
+  std::uint64_t cpu_quota_us = 0;  // of each period
 };
 
 /// A piece of a file, and which file it is by now.
@@ -148,6 +151,9 @@ class PodGround {
                                                  const std::string& path) = 0;
   /// A folder that all users of containers may write, in a parent that only root may enter. Synced.
   virtual Result<> create_volume(const std::string& path) = 0;
+  /// As create_volume(), with a copy of the folder `source`. Fails with `conflict` if that changes
+  /// meanwhile. `path` gets all or nothing; if it has files, they are taken for that copy.
+  virtual Result<> clone_volume(const std::string& source, const std::string& path) = 0;
   /// With all data in it, and its parent if that is empty then.
   virtual Result<> delete_volume(const std::string& path) = 0;
   /// Gives all files below `path` to the group, for reading and writing; their owners stay. What
@@ -168,6 +174,7 @@ class PodGround {
   virtual Result<> bind_part(const std::string& folder, const std::string& part,
                              const std::string& point) = 0;
   /// Makes the folder `point` if need be. Fails with `unsupported` where the kernel lacks the type.
+  /// With the option "bind", the source is a folder, without what is mounted below it.
   virtual Result<> mount(const FileSystem& what, const std::string& point) = 0;
   /// Their points, from the kernel's table: no file system is asked.
   virtual std::vector<std::string> mounts_below(const std::string& folder) = 0;

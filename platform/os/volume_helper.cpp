@@ -25,6 +25,7 @@ Result<std::string> perform(PodGround& ground, const VolumeJob& job) {
     case Verb::share_mounts: TRY(ground.share_mounts(job.path)); break;
     case Verb::remove_tree: TRY(ground.remove_tree(job.path)); break;
     case Verb::create_volume: TRY(ground.create_volume(job.path)); break;
+    case Verb::clone_volume: TRY(ground.clone_volume(job.source, job.path)); break;
     case Verb::delete_volume: TRY(ground.delete_volume(job.path)); break;
     case Verb::set_volume_group:
       TRY(ground.set_volume_group(job.path, job.owner.group, job.detail == "OnRootMismatch"));
@@ -56,7 +57,7 @@ std::optional<VolumeJob> from_arguments(std::span<const std::string> arguments) 
   if (arguments.size() < fixed_arguments) return std::nullopt;
   const auto number = [&](std::size_t at) { return to_number<std::uint32_t>(arguments[at]); };
   const auto verb = number(0), mode = number(1), user = number(2), group = number(3);
-  if (!verb || !mode || !user || !group || *verb > std::to_underlying(Verb::disk))
+  if (!verb || !mode || !user || !group || *verb > std::to_underlying(Verb::clone_volume))
     return std::nullopt;
   const auto options = arguments.subspan(fixed_arguments);
   return VolumeJob{.verb = static_cast<Verb>(*verb),

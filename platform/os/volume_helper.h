@@ -30,6 +30,7 @@ struct VolumeJob {
     set_volume_group,   // path, owner; detail: the fsGroupChangePolicy
     persist_host_path,  // path; source: the store; detail: the kind. Says "memory" for false
     disk,               // path. Says bytes in all, free and used, and inodes in all and free
+    clone_volume,       // source, to path
   };
 
   Verb verb = Verb::kind_of;

@@ -113,6 +113,10 @@ class SimPodGround final : public os::PodGround {
     return path;
   }
   Result<> create_volume(const std::string& path) override { return make_folder(path, 0777, {}); }
+  Result<> clone_volume(const std::string& source, const std::string& path) override {
+    if (kind_of(source).empty()) return fail(ErrorCode::not_found, source);
+    return create_volume(path);
+  }
   Result<> delete_volume(const std::string& path) override { return remove_tree(path); }
   Result<> set_volume_group(const std::string& path, std::uint32_t, bool) override {
     enter(path);

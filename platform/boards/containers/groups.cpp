@@ -79,6 +79,12 @@ std::uint64_t weight_of(std::uint64_t shares) {
   return 1 + (std::clamp<std::uint64_t>(shares, least, 262'144) - least) * 9'999 / 262'142;
 }
 
+/// The period is the kernel's default. A kernel without CPU quotas has none to lift.
+Result<> write_cpu_quota(const std::string& file, std::uint64_t quota_us, std::string_view none) {
+  if (quota_us == 0 && ::access(file.c_str(), F_OK) != 0) return {};
+  return write_text(file, limit_text(quota_us, none));
+}
+
 /// Controllers are handed on from above, group by group.
 Result<> bound_second(const std::string& group, const os::GroupLimits& limits) {
   std::string folder(root);
@@ -91,6 +97,7 @@ Result<> bound_second(const std::string& group, const os::GroupLimits& limits) {
   }
   if (limits.cpu_shares != 0)
     TRY(write_text(folder + "/cpu.weight", std::to_string(weight_of(limits.cpu_shares))));
+  TRY(write_cpu_quota(folder + "/cpu.max", limits.cpu_quota_us, "max"));
   TRY(write_text(folder + "/memory.max", limit_text(limits.memory_bytes, "max")));
   return write_text(folder + "/pids.max", limit_text(limits.processes, "max"));
 }
@@ -104,6 +111,7 @@ Result<> bound_first(const std::string& group, const os::GroupLimits& limits) {
   std::ignore = make_folders(folder("blkio"), 0755);  // not every kernel has it
   if (limits.cpu_shares != 0)
     TRY(write_text(folder("cpu") + "/cpu.shares", std::to_string(limits.cpu_shares)));
+  TRY(write_cpu_quota(folder("cpu") + "/cpu.cfs_quota_us", limits.cpu_quota_us, "-1"));
   std::ignore = write_text(folder("memory") + "/memory.use_hierarchy", "1");
   TRY(write_text(folder("memory") + "/memory.limit_in_bytes",
                  limit_text(limits.memory_bytes, "-1")));

@@ -34,6 +34,14 @@ Descriptor open_folder(int parent, const char* name) {
   return Descriptor(::openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
 }
 
+/// Also of a bind mount from the same file system, whose files count where they come from. It
+/// does not ask the mounted file system, whose server may be away.
+bool is_mount_root(int parent, const char* name) {
+  struct statx facts{};
+  return ::statx(parent, name, AT_SYMLINK_NOFOLLOW | AT_STATX_DONT_SYNC, 0, &facts) == 0 &&
+         (facts.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+}
+
 /// Counts the entries of one folder. A file with several names counts in part for each.
 Level read_level(int folder, dev_t device, os::FolderUse& use, std::size_t& unvisited) {
   Level level;
@@ -41,9 +49,11 @@ Level read_level(int folder, dev_t device, os::FolderUse& use, std::size_t& unvi
                                                     [](DIR* each) { return ::closedir(each); });
   while (const dirent* entry = listing ? ::readdir(listing.get()) : nullptr) {
     const std::string_view name = entry->d_name;
-    struct stat facts{};
-    if (name == ".." || ::fstatat(folder, entry->d_name, &facts, AT_SYMLINK_NOFOLLOW) != 0)
+    const bool may_be_folder = entry->d_type == DT_DIR || entry->d_type == DT_UNKNOWN;
+    if (name == ".." || (may_be_folder && name != "." && is_mount_root(folder, entry->d_name)))
       continue;
+    struct stat facts{};
+    if (::fstatat(folder, entry->d_name, &facts, AT_SYMLINK_NOFOLLOW) != 0) continue;
     const bool is_folder = S_ISDIR(facts.st_mode);
     if (facts.st_dev != device) continue;
     if (is_folder && name != "." && unvisited < unvisited_max) {

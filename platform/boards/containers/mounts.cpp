@@ -8,6 +8,8 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <climits>
+#include <cstdlib>
 #include <format>
 
 #include "platform/base/text.h"
@@ -33,6 +35,7 @@ constexpr MountFlag mount_flags[] = {{"ro", MS_RDONLY},
                                      {"strictatime", MS_STRICTATIME},
                                      {"nosuid", MS_NOSUID},
                                      {"nodev", MS_NODEV},
+                                     {"bind", MS_BIND},
                                      {"rw", 0},
                                      {"atime", 0},
                                      {"exec", 0},
@@ -68,7 +71,11 @@ Result<> format_blank_device(const os::FileSystem& what) {
 }  // namespace
 
 std::vector<std::string> PodGround::mounts_below(const std::string& folder) {
-  return boards::mounts_below(mount_table(), folder, {});
+  char real[PATH_MAX];  // the kernel's table has no links
+  if (::realpath(folder.c_str(), real) == nullptr) return {};
+  std::vector<std::string> points = boards::mounts_below(mount_table(), real, {});
+  for (std::string& point : points) point.replace(0, std::string_view(real).size(), folder);
+  return points;
 }
 
 Result<> PodGround::mount(const os::FileSystem& what, const std::string& point) {
@@ -82,8 +89,13 @@ Result<> PodGround::mount(const os::FileSystem& what, const std::string& point) 
     if (found != std::end(mount_flags)) flags |= found->flag;
   }
   const std::string options = join(own, ",");
-  if (::mount(what.source.c_str(), point.c_str(), what.type.c_str(), flags, options.c_str()) == 0)
+  if (::mount(what.source.c_str(), point.c_str(), what.type.c_str(), flags, options.c_str()) == 0) {
+    // Else later mounts below the source would appear here, and be unmounted with this one.
+    if ((flags & MS_BIND) != 0 &&
+        ::mount(nullptr, point.c_str(), nullptr, MS_PRIVATE, nullptr) != 0)
+      return os_failure("making the mount private: " + point);
     return {};
+  }
   if (errno == ENODEV) {
     return fail(ErrorCode::unsupported,
                 std::format("the kernel of this node has no file system \"{}\"", what.type));

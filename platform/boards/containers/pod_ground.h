@@ -12,6 +12,7 @@ class PodGround final : public os::PodGround {
   Result<> make_folder(const std::string& path, unsigned mode, os::FileOwner owner) override;
   Result<std::string> make_folder_inside(const std::string& root, const std::string& path) override;
   Result<> create_volume(const std::string& path) override;
+  Result<> clone_volume(const std::string& source, const std::string& path) override;
   Result<> delete_volume(const std::string& path) override;
   Result<> set_volume_group(const std::string& path, std::uint32_t group,
                             bool on_root_mismatch) override;

@@ -194,6 +194,9 @@ Result<> unmount_file_system(const Layout& layout) {
     if (const auto root = open_file(point, O_RDONLY)) ::syncfs(root->get());
     if (::umount2(point.c_str(), MNT_DETACH) != 0) return os_failure("unmounting " + point);
   }
+  // Bind mounts below the folders of pods keep the device open, and the kubelet may not be running.
+  for (const std::string& bound : mounts_of_device(mount_table(), layout.device()))
+    if (::umount2(bound.c_str(), MNT_DETACH | UMOUNT_NOFOLLOW) == 0) ::rmdir(bound.c_str());
   // This unmounts it in other namespaces, such as that of a pod which mounts the host's root.
   if (::rmdir(point.c_str()) != 0 && errno != ENOENT) return os_failure("removing " + point);
   return {};

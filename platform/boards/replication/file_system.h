@@ -17,6 +17,7 @@ Result<> format_file_system(const Layout& layout, const std::string& source);
 Result<> mount_file_system(const Layout& layout);
 /// Returns what it has changed, once a further check has found nothing.
 Result<std::string> repair_file_system(const Layout& layout);
+/// Also its bind mounts.
 Result<> unmount_file_system(const Layout& layout);
 Result<> grow_file_system(const Layout& layout);
 /// After it, no user learns of a successful write: new calls fail, and whoever may be in one has

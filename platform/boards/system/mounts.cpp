@@ -133,6 +133,16 @@ std::vector<std::string> mounts_below(std::string_view table, const std::string&
   return points;
 }
 
+std::vector<std::string> mounts_of_device(std::string_view table, std::string_view device) {
+  std::vector<std::string> points;
+  for (const std::string_view line : split(table, '\n')) {
+    const auto fields = split(line, ' ');
+    if (fields.size() >= 2 && fields[0] == device) points.push_back(unescape(fields[1]));
+  }
+  std::ranges::reverse(points);
+  return points;
+}
+
 std::string mount_table() {
   return read_text("/proc/self/mounts", table_bytes_max).value_or("");
 }

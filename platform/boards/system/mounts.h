@@ -42,6 +42,9 @@ std::string mount_table();
 /// The mount points in `table` below `folder` but for `kept`, the latest first. Pure.
 std::vector<std::string> mounts_below(std::string_view table, const std::string& folder,
                                       const std::string& kept);
+/// The mount points in `table` of the file system on `device`, bind mounts included, the latest
+/// first. Pure.
+std::vector<std::string> mounts_of_device(std::string_view table, std::string_view device);
 /// For what could not be unmounted: no more writes, and what was written is on the disk.
 Result<> make_read_only(const std::string& point);
 

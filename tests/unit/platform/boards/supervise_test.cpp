@@ -31,6 +31,15 @@ TEST(Mounts, below_a_folder_come_latest_first) {
       (std::vector<std::string>{"/var/lib/tripod/my films", "/var/lib/tripod/kubelet/rootfs"}));
 }
 
+TEST(Mounts, of_a_device_include_its_bind_mounts) {
+  constexpr std::string_view table =
+      "/dev/drbd70 /run/a/mount ext4 rw 0 0\n"
+      "/dev/drbd700 /run/b/mount ext4 rw 0 0\n"
+      "/dev/drbd70 /my\\040pods/a ext4 rw 0 0\n";
+  EXPECT_EQ(mounts_of_device(table, "/dev/drbd70"),
+            (std::vector<std::string>{"/my pods/a", "/run/a/mount"}));
+}
+
 TEST(Backoff, waits_longer_each_time_and_forgives) {
   Backoff backoff;
   EXPECT_EQ(backoff.next(1s), 0s);

@@ -5,10 +5,12 @@
 #include <sys/inotify.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include <filesystem>
 #include <fstream>
+#include <thread>
 
 #include "platform/boards/system/files.h"
 
@@ -46,6 +48,56 @@ class PodGroundTest : public testing::Test {
   PodGround ground_;
   std::string folder_;
 };
+
+TEST_F(PodGroundTest, a_clone_has_all_that_its_source_has) {
+  put("precious/.hidden", "too");
+  fs::resize_file(path("precious/.hidden"), 1 << 30);
+  fs::create_hard_link(path("precious/file"), path("precious/same"));
+  fs::create_symlink("/etc", path("precious/link"));
+  ASSERT_EQ(::mkfifo(path("precious/pipe").c_str(), 0600), 0);
+  ASSERT_EQ(::chown(path("precious/file").c_str(), 7, 8), 0);
+  ASSERT_EQ(::chmod(path("precious/file").c_str(), 04750), 0);
+  const bool has_attributes = ::setxattr(path("precious/file").c_str(), "user.a", "b", 1, 0) == 0;
+  const Result<> cloned = ground_.clone_volume(path("precious"), path("data/copy/pvc-1"));
+  ASSERT_TRUE(cloned) << cloned.error().message;
+  struct stat file{}, sparse{};
+  ASSERT_EQ(::stat(path("data/copy/pvc-1/same").c_str(), &file), 0);
+  EXPECT_EQ(std::format("{:o} {}:{} {}", file.st_mode, file.st_uid, file.st_gid, file.st_nlink),
+            "104750 7:8 2");
+  EXPECT_EQ(content("data/copy/pvc-1/file"), "mine");
+  EXPECT_EQ(fs::last_write_time(path("data/copy/pvc-1/file")),
+            fs::last_write_time(path("precious/file")));
+  EXPECT_EQ(::getxattr(path("data/copy/pvc-1/file").c_str(), "user.a", nullptr, 0) == 1,
+            has_attributes);
+  ASSERT_EQ(::stat(path("data/copy/pvc-1/.hidden").c_str(), &sparse), 0);
+  EXPECT_TRUE(sparse.st_size == 1 << 30 && sparse.st_blocks < 1024);
+  EXPECT_EQ(fs::read_symlink(path("data/copy/pvc-1/link")), "/etc");
+  EXPECT_TRUE(fs::is_fifo(path("data/copy/pvc-1/pipe")));
+}
+
+TEST_F(PodGroundTest, a_source_that_changes_gives_no_clone) {
+  put("precious/large", std::string(32 << 20, 'x'));
+  const std::jthread writer([this](const std::stop_token& stop) {
+    while (!stop.stop_requested()) std::ofstream(path("precious/file"), std::ios::app) << 'x';
+  });
+  while (fs::file_size(path("precious/file")) < 10) std::this_thread::yield();
+  const Result<> cloned = ground_.clone_volume(path("precious"), path("data/copy/pvc-1"));
+  EXPECT_TRUE(!cloned && cloned.error() == ErrorCode::conflict);
+  EXPECT_TRUE(fs::is_empty(path("data/copy")));
+}
+
+TEST_F(PodGroundTest, a_bound_claim_is_found_but_neither_counted_nor_removed_with_its_pod) {
+  const std::string point = path("data/pod/volumes/claims/pvc-1/mount");
+  fs::create_directories(point);
+  const std::uint64_t with_point = ground_.folder_use(path("data/pod")).inodes;
+  ASSERT_TRUE(ground_.mount({.type = "", .source = path("precious"), .options = {"bind"}}, point));
+  EXPECT_EQ(content("data/pod/volumes/claims/pvc-1/mount/file"), "mine");
+  EXPECT_EQ(ground_.mounts_below(path("data/pod")), std::vector{point});
+  EXPECT_EQ(ground_.folder_use(path("data/pod")).inodes, with_point - 1);
+  ASSERT_TRUE(ground_.remove_tree(path("data/pod")));
+  EXPECT_FALSE(fs::exists(path("data/pod")));
+  EXPECT_EQ(content("precious/file"), "mine");
+}
 
 TEST_F(PodGroundTest, removes_a_pod_but_not_what_was_mounted_in_it) {
   for (const char* point : {"data/pod/a", "data/pod/volumes/b"}) {

@@ -1,0 +1,199 @@
+// The part of PodGround that copies the folder of a persistent volume. Containers may write the
+// source meanwhile, so no link in it is followed, and a copy counts only if nothing has changed.
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <linux/limits.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <format>
+#include <map>
+#include <memory>
+
+#include "platform/base/hash/sha256.h"
+#include "platform/base/text.h"
+#include "platform/boards/containers/pod_ground.h"
+#include "platform/boards/system/files.h"
+
+namespace tripod::boards {
+namespace {
+
+constexpr int clone_depth_max = 400;  // each level holds a descriptor
+constexpr off_t clone_piece_bytes = 1 << 20;
+
+/// It stays the same file, whatever becomes of its name.
+std::string path_of_descriptor(const Descriptor& file) {
+  return std::format("/proc/self/fd/{}", file.get());
+}
+
+/// Unlike names_in(), it fails where it would leave something out.
+Result<std::vector<std::string>> all_names_in(const std::string& folder) {
+  const std::unique_ptr<DIR, int (*)(DIR*)> listing(::opendir(folder.c_str()),
+                                                    [](DIR* each) { return ::closedir(each); });
+  if (!listing) return os_failure("listing a folder of the volume");
+  std::vector<std::string> names;
+  for (errno = 0; const dirent* entry = ::readdir(listing.get()); errno = 0) {
+    if (const std::string_view name = entry->d_name; name != "." && name != "..")
+      names.emplace_back(name);
+  }
+  if (errno != 0) return os_failure("listing a folder of the volume");
+  std::ranges::sort(names);
+  return names;
+}
+
+/// Holes stay holes.
+Result<> copy_content(const std::string& source, const std::string& target, off_t size) {
+  const Descriptor from = TRY(open_file(source, O_RDONLY | O_NOATIME));
+  const Descriptor to = TRY(open_file(target, O_WRONLY | O_CREAT | O_EXCL));
+  for (off_t at = 0; at < size;) {
+    at = ::lseek(from.get(), at, SEEK_DATA);
+    if (at < 0 && errno == ENXIO) break;
+    const off_t end = at < 0 ? at : ::lseek(from.get(), at, SEEK_HOLE);
+    if (end < 0) return os_failure("reading the original of " + target);
+    const off_t bytes = std::min(end - at, clone_piece_bytes);
+    const auto offset = static_cast<std::uint64_t>(at);
+    const Bytes piece = TRY(read_at(from.get(), offset, static_cast<std::size_t>(bytes)));
+    TRY(write_at(to.get(), offset, piece));
+    // Waits for the piece before this one: etcd's syncs must not queue behind many.
+    if (::sync_file_range(to.get(), 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE) != 0)
+      return os_failure("writing " + target);
+    at += bytes;
+  }
+  if (::ftruncate(to.get(), size) != 0) return os_failure("writing " + target);
+  return {};
+}
+
+Result<> copy_extended_attributes(const std::string& source, const std::string& target) {
+  std::string names(XATTR_LIST_MAX, '\0');
+  const ssize_t size = ::listxattr(source.c_str(), names.data(), names.size());
+  if (size < 0 && errno != ENOTSUP) return os_failure("listing the attributes for " + target);
+  names.resize(static_cast<std::size_t>(std::max<ssize_t>(size, 0)));
+  for (const std::string_view each : split(names, '\0')) {
+    if (each.empty()) continue;
+    const std::string name(each);
+    std::string value(XATTR_SIZE_MAX, '\0');
+    const ssize_t bytes = ::getxattr(source.c_str(), name.c_str(), value.data(), value.size());
+    if (bytes < 0 || ::lsetxattr(target.c_str(), name.c_str(), value.data(),
+                                 static_cast<std::size_t>(bytes), 0) != 0)
+      return os_failure(std::format("copying the attribute {} to {}", name, target));
+  }
+  return {};
+}
+
+/// The owner comes first: a new one takes the setuid bit and capabilities away.
+Result<> copy_metadata(const std::string& source, const struct stat& status,
+                       const std::string& target) {
+  if (::lchown(target.c_str(), status.st_uid, status.st_gid) != 0)
+    return os_failure("setting the owner of " + target);
+  if (!S_ISLNK(status.st_mode)) {
+    if (::chmod(target.c_str(), status.st_mode & 07777) != 0)
+      return os_failure("setting the mode of " + target);
+    TRY(copy_extended_attributes(source, target));
+  }
+  const timespec times[] = {status.st_atim, status.st_mtim};
+  if (::utimensat(AT_FDCWD, target.c_str(), times, AT_SYMLINK_NOFOLLOW) != 0)
+    return os_failure("setting the times of " + target);
+  return {};
+}
+
+/// An empty folder, if it is one.
+Result<> copy_entry(const Descriptor& file, const struct stat& status, const std::string& target) {
+  if (S_ISREG(status.st_mode))
+    return copy_content(path_of_descriptor(file), target, status.st_size);
+  int made = 0;
+  if (S_ISLNK(status.st_mode)) {
+    char link[PATH_MAX + 1] = {};
+    made = ::readlinkat(file.get(), "", link, PATH_MAX) < 0 ? -1 : ::symlink(link, target.c_str());
+  } else if (S_ISDIR(status.st_mode)) {
+    made = ::mkdir(target.c_str(), 0700);
+  } else {
+    made = ::mknod(target.c_str(), status.st_mode, status.st_rdev);
+  }
+  if (made != 0) return os_failure("making " + target);
+  return {};
+}
+
+class TreeWalk {
+ public:
+  /// A digest that changes with each file below `top`. They are copied unless `target` is empty.
+  static Result<Bytes> run(const Descriptor& top, const std::string& target) {
+    TreeWalk walk;
+    TRY(walk.visit(top, target, 0));
+    return walk.versions_.finish();
+  }
+
+ private:
+  Result<> visit(const Descriptor& file, const std::string& target, int depth) {
+    struct stat status{};
+    if (::fstat(file.get(), &status) != 0) return os_failure("reading the volume");
+    if (depth > clone_depth_max) return fail(ErrorCode::too_large, "its folders are too deep");
+    versions_.update(std::format("{} {} {} {};", status.st_ino, status.st_size,
+                                 status.st_ctim.tv_sec, status.st_ctim.tv_nsec));
+    const bool copies = !target.empty();
+    if (copies && !S_ISDIR(status.st_mode) && status.st_nlink > 1) {
+      const auto [first, is_new] = linked_.try_emplace({status.st_dev, status.st_ino}, target);
+      if (!is_new && ::link(first->second.c_str(), target.c_str()) != 0)
+        return os_failure("linking " + target);
+      if (!is_new) return {};
+    }
+    if (copies) TRY(copy_entry(file, status, target));
+    if (S_ISDIR(status.st_mode)) {
+      const std::vector<std::string> names = TRY(all_names_in(path_of_descriptor(file)));
+      for (const std::string& name : names) {
+        const Descriptor inner(::openat(file.get(), name.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
+        if (!inner) return os_failure("opening " + name);
+        TRY(visit(inner, copies ? std::format("{}/{}", target, name) : "", depth + 1));
+      }
+    }
+    return copies ? copy_metadata(path_of_descriptor(file), status, target) : Result<>();
+  }
+
+  Sha256 versions_;
+  std::map<std::pair<dev_t, ino_t>, std::string> linked_;  // the first copy of each
+};
+
+Result<> copy_unchanged(const std::string& source, const std::string& target) {
+  const Descriptor top = TRY(open_file(source, O_PATH | O_DIRECTORY));
+  const Result<Bytes> copied = TreeWalk::run(top, target);
+  if (!copied && copied.error() != ErrorCode::not_found) return std::unexpected(copied.error());
+  const Result<Bytes> now = TreeWalk::run(top, "");
+  if (!now && now.error() != ErrorCode::not_found) return std::unexpected(now.error());
+  if (!copied || !now || *copied != *now)
+    return fail(ErrorCode::conflict, "the source has changed during the copy; stop its pods");
+  const Descriptor copy = TRY(open_file(target, O_RDONLY | O_DIRECTORY));
+  if (::syncfs(copy.get()) != 0) return os_failure("syncing " + target);
+  return {};
+}
+
+}  // namespace
+
+Result<> PodGround::clone_volume(const std::string& source, const std::string& path) {
+  const std::string parent = path.substr(0, path.rfind('/'));
+  const std::string partial = path + ".partial";
+  if (names_in(path).empty()) {
+    TRY(make_folder(parent, 0700, {}));
+    TRY(remove_tree(partial));
+    const os::DiskFacts room = disk(parent);
+    if (const std::uint64_t bytes = folder_use(source).bytes;
+        bytes + room.total_bytes / 20 > room.free_bytes) {
+      return fail(
+          ErrorCode::no_space,
+          std::format("a copy of {} MiB would leave less than 5 % of the disk free", bytes >> 20));
+    }
+    Result<> copied = copy_unchanged(source, partial);
+    if (copied && ::rename(partial.c_str(), path.c_str()) != 0)
+      copied = os_failure("making " + path);
+    if (!copied) {
+      std::ignore = remove_tree(partial);
+      return copied;
+    }
+  }
+  const Descriptor folder = TRY(open_file(parent, O_RDONLY | O_DIRECTORY));
+  if (::fsync(folder.get()) != 0) return os_failure("syncing " + parent);
+  return {};
+}
+
+}  // namespace tripod::boards
