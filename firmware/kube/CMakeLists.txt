@@ -34,6 +34,17 @@ function(tripod_schema out)
 endfunction()
 tripod_schema(${CMAKE_CURRENT_BINARY_DIR}/schema_tables.cpp ${tables})
 
+set(marks)
+foreach(name definitions pods scheduling services volumes workloads)
+  list(APPEND marks ${CMAKE_CURRENT_SOURCE_DIR}/schema/support/${name}.support)
+endforeach()
+set(marks_compiler ${CMAKE_SOURCE_DIR}/tools/lib/api_support.py)
+add_custom_command(
+  OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/support_rows.cpp
+  COMMAND ${Python3_EXECUTABLE} ${marks_compiler} ${CMAKE_CURRENT_BINARY_DIR}/support_rows.cpp
+  DEPENDS ${marks_compiler} ${marks} ${tables}
+  COMMENT "Compiling the marks of fields")
+
 # The stamp changes with each new sysroot; the files of a package keep their own dates.
 set(zoneinfo ${CMAKE_SYSROOT}/usr/share/zoneinfo)
 set(zone_compiler ${CMAKE_SOURCE_DIR}/tools/lib/time_zone_table.py)
@@ -72,13 +83,13 @@ tripod_library(kube
     validation/pods/subresources validation/pods/volumes validation/resources validation/scheduling validation/status
     validation/warnings validation/workloads values/cron values/json_path values/time_zone
   SOURCES
-    ${CMAKE_CURRENT_BINARY_DIR}/schema_tables.cpp
+    ${CMAKE_CURRENT_BINARY_DIR}/schema_tables.cpp ${CMAKE_CURRENT_BINARY_DIR}/support_rows.cpp
     bootstrap/token.cpp
     decode/conform.cpp decode/decode.cpp decode/outline.cpp
     defaults/core.cpp defaults/defaults.cpp defaults/groups.cpp defaults/pod.cpp defaults/workloads.cpp
     validation/core.cpp validation/fields.cpp validation/meta.cpp validation/network.cpp validation/resources.cpp
     validation/rules.cpp validation/scheduling.cpp validation/status.cpp validation/warnings.cpp
-    validation/workloads.cpp
+    validation/unsupported.cpp validation/workloads.cpp
     validation/pods/containers.cpp validation/pods/demands.cpp validation/pods/downward.cpp validation/pods/mounts.cpp
     validation/pods/pod.cpp validation/pods/probes.cpp validation/pods/security.cpp validation/pods/subresources.cpp
     validation/pods/annotations.cpp validation/pods/volumes.cpp
@@ -92,7 +103,7 @@ tripod_library(kube
     quota/amounts.cpp quota/usage.cpp
     structural/definition.cpp structural/shape.cpp structural/values.cpp
     protobuf/encode.cpp protobuf/envelope.cpp protobuf/protobuf.cpp protobuf/well_known.cpp protobuf/wire.cpp
-    object.cpp schema/descriptions.cpp schema/schema.cpp shared_claims.cpp status.cpp
+    api_approval.cpp zpages.cpp object.cpp schema/descriptions.cpp schema/schema.cpp shared_claims.cpp status.cpp
     match/field_selector.cpp match/labels.cpp match/node_fit.cpp match/selector.cpp match/selector_parser.cpp
     values/cron.cpp values/json_path.cpp
   DEPS tripod_cel tripod_kube_values tripod_json tripod_regex tripod_os tripod_base)

@@ -11,6 +11,9 @@ inline constexpr std::string_view provisioner = "tripod.dev/local";
 inline constexpr std::string_view name_space = "kube-system";
 inline constexpr std::string_view create_annotation = "tripod.dev/claim";
 inline constexpr std::string_view delete_annotation = "tripod.dev/deleted-claim";
+/// Beside create_annotation: the directory on that node which the new one is a copy of.
+inline constexpr std::string_view source_annotation = "tripod.dev/clone-of";
+inline constexpr std::string_view cloned_reason = "VolumeCloned";
 inline constexpr std::string_view created_reason = "VolumeCreated";
 inline constexpr std::string_view deleted_reason = "VolumeDeleted";
 

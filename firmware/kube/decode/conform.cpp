@@ -315,6 +315,10 @@ Result<> conform(const Type& type, json::Value& object, std::vector<std::string>
 Result<> conform(const Type& type, json::Value& object) {
   if (type.structure && type.structure->conversion &&
       json::get_string(object, "apiVersion") != type.gvk().group_version().to_string()) {
+    for (const Type* own : type.structure->versions) {
+      if (json::get_string(object, "apiVersion") == own->gvk().group_version().to_string())
+        return conform(*own, object);
+    }
     json::Value* metadata = json::find(object, "metadata");
     if (!metadata) return {};
     return Conformer(nullptr).object(schema::must_find_type("meta.k8s.io", "v1", "ObjectMeta"),

@@ -38,7 +38,7 @@ Outcome<Decoded> decode(const schema::Type& type, BytesView body, FieldValidatio
 Result<> conform(const schema::Type& type, json::Value& object, std::vector<std::string>& unknown);
 /// The same for stored objects: what a newer release wrote into them stays. Objects of custom kinds
 /// take the form that the type has now, whatever version and schema they were written with; but
-/// where a webhook converts, those of other versions stay as they are.
+/// where a webhook converts, those of other versions take the form of their own.
 Result<> conform(const schema::Type& type, json::Value& object);
 /// An object of any version of a custom kind becomes one of this version: what that does not know
 /// goes.

@@ -4,23 +4,28 @@
 #include <format>
 
 #include "firmware/kube/structural/schema.h"
+#include "platform/json/items.h"
 
 namespace tripod::kube::openapi {
 
 namespace {
 
-/// The schema of one version in its definition, or one that says nothing.
-json::Value source_of(const schema::Type& type) {
+/// The item of spec.versions in its definition, or null.
+json::Value version_of(const schema::Type& type) {
   const auto definition = json::parse(*type.structure->definition);
-  const json::Array* versions =
-      definition ? json::get_array(*definition, "spec", "versions") : nullptr;
-  if (versions) {
-    for (const json::Value& version : *versions) {
-      const json::Value* found = json::find(version, "schema", "openAPIV3Schema");
-      if (found && json::get_string(version, "name") == type.package->version) return *found;
-    }
+  if (!definition) return nullptr;
+  for (const json::Value& version : json::items_of(*definition, "spec", "versions"))
+    if (json::get_string(version, "name") == type.package->version) return version;
+  return nullptr;
+}
+
+json::Array selectable_fields_of(const json::Value& version) {
+  json::Array fields;
+  for (const json::Value& field : json::items_of(version, "selectableFields")) {
+    const std::string_view path = json::get_string(field, "jsonPath");
+    fields.push_back(json::Object{{"fieldPath", path.substr(path.starts_with('.') ? 1 : 0)}});
   }
-  return json::Object{{"type", "object"}};
+  return fields;
 }
 
 /// Visits the schemas that say where fields belong, those below first.
@@ -86,7 +91,9 @@ void add_metadata(json::Object& schema) {
 }  // namespace
 
 json::Value schema_of(const schema::Type& type, Edition edition) {
-  json::Value schema = source_of(type);
+  const json::Value version = version_of(type);
+  const json::Value* source = json::find(version, "schema", "openAPIV3Schema");
+  json::Value schema = source ? *source : json::Value(json::Object{{"type", "object"}});
   const bool is_open = json::get_bool(schema, "x-kubernetes-preserve-unknown-fields");
   if (edition == Edition::v2 && is_open) {
     schema = json::Object{{"type", "object"}};
@@ -100,6 +107,8 @@ json::Value schema_of(const schema::Type& type, Edition edition) {
   const GroupVersionKind kind = type.gvk();
   schema.get_object()["x-kubernetes-group-version-kind"] = json::Array{
       json::Object{{"group", kind.group}, {"kind", kind.kind}, {"version", kind.version}}};
+  if (json::Array fields = selectable_fields_of(version); !fields.empty())
+    schema.get_object()["x-kubernetes-selectable-fields"] = std::move(fields);
   return schema;
 }
 

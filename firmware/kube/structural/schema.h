@@ -112,6 +112,9 @@ struct Structure {
   /// cannot be scaled.
   std::string_view wanted = {}, counted = {};
 
+  /// The kind in each of its versions, this one included.
+  std::span<const schema::Type* const> versions = {};
+
   bool asks_webhook() const { return conversion && !conversion->is_null(); }
 };
 

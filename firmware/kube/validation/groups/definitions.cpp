@@ -3,6 +3,7 @@
 #include <format>
 #include <set>
 
+#include "firmware/kube/api_approval.h"
 #include "firmware/kube/cel/rules/rules.h"
 #include "firmware/kube/object.h"
 #include "firmware/kube/structural/definition.h"
@@ -15,7 +16,6 @@ namespace tripod::kube::validation {
 
 namespace {
 
-constexpr std::string_view approval = "api-approved.kubernetes.io";
 constexpr std::size_t selectable_max = 8;
 
 void check_names(const Scope& names) {
@@ -217,22 +217,12 @@ void check_versions(const Scope& spec) {
 
 /// Groups of the Kubernetes project want somebody's approval.
 void check_approval(const Scope& object, std::string_view group) {
-  const bool is_protected = group == "k8s.io" || group.ends_with(".k8s.io") ||
-                            group == "kubernetes.io" || group.ends_with(".kubernetes.io");
-  const std::string_view found = annotation(object.value, approval);
-  const FieldPath path = FieldPath("metadata.annotations").key(approval);
-  const bool is_url = found.contains("://") && !found.starts_with(':') && !found.ends_with("://");
-  if (!is_protected || is_url || found.starts_with("unapproved")) return;
-  constexpr std::string_view more = "see https://github.com/kubernetes/enhancements/pull/1111";
-  if (found.empty()) {
-    object.add(required(path, std::format("protected groups must have approval annotation {}, {}",
-                                          go_quote(approval), more)));
-  } else {
-    object.add(invalid(path, found,
-                       std::format("protected groups must have approval annotation {} with either "
-                                   "a URL or a reason starting with \"unapproved\", {}",
-                                   go_quote(approval), more)));
-  }
+  if (!is_protected_group(group)) return;
+  const Approval approval = approval_of(object.value);
+  const FieldPath path = FieldPath("metadata.annotations").key(approval_annotation);
+  if (approval.state == Approval::State::missing) object.add(required(path, approval.message));
+  if (approval.state == Approval::State::invalid)
+    object.add(invalid(path, annotation(object.value, approval_annotation), approval.message));
 }
 
 void check_conversion(const Scope& conversion) {
@@ -318,7 +308,7 @@ void check_new_definition(const Scope& object) {
 }
 
 void check_definition_update(const Scope& object, const json::Value& old) {
-  if (annotation(object.value, approval) != annotation(old, approval))
+  if (annotation(object.value, approval_annotation) != annotation(old, approval_annotation))
     check_approval(object, json::get_string(object.value, "spec", "group"));
   const json::Value* before = json::find(old, "spec");
   if (condition_status(old, "Established") != "True" || !before) return;

@@ -3,7 +3,7 @@ tripod_test(firmware_kube_test LABEL unit
           large_test.cpp outline_test.cpp
           openapi_test.cpp patch_test.cpp protobuf_test.cpp quantity_test.cpp quota_test.cpp schema_test.cpp
           selector_test.cpp status_test.cpp structural_bounds_test.cpp structural_test.cpp
-          validation_test.cpp warnings_test.cpp
+          validation_test.cpp warnings_test.cpp zpages_test.cpp
   DEPS tripod_kube tripod_kube_client)
 
 tripod_test(firmware_cel_test LABEL unit

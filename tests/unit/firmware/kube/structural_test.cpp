@@ -218,5 +218,29 @@ TEST(JsonPath, finds_what_columns_ask_for) {
   EXPECT_EQ(found(".status[?(@.a"), "nothing");
 }
 
+TEST(Values, are_checked_by_each_keyword) {
+  struct Case {
+    std::string_view schema, valid, invalid;
+  };
+  constexpr Case cases[] = {
+      {R"({"type":"integer","minimum":1,"exclusiveMinimum":true})", "2", "1"},
+      {R"({"type":"integer","multipleOf":3})", "6", "7"},
+      {R"({"type":"string","minLength":2})", R"("ab")", R"("a")"},
+      {R"({"type":"array","items":{"type":"integer"},"minItems":1})", "[1]", "[]"},
+      {R"({"type":"object","minProperties":1})", R"({"b":1})", "{}"},
+      {R"({"type":"object","maxProperties":1})", R"({"b":1})", R"({"b":1,"c":2})"},
+      {R"({"type":"object","additionalProperties":{"type":"integer"}})", R"({"b":1})",
+       R"({"b":"x"})"},
+      {R"({"type":"integer","allOf":[{"minimum":1},{"maximum":3}]})", "2", "4"},
+      {R"({"type":"integer","anyOf":[{"maximum":1},{"minimum":3}]})", "4", "2"},
+      {R"({"type":"array","x-kubernetes-list-type":"map","x-kubernetes-list-map-keys":["n"],
+           "items":{"type":"object"}})",
+       R"([{"n":1,"v":1},{"n":2,"v":1}])", R"([{"n":1,"v":1},{"n":1,"v":2}])"}};
+  for (const Case& one : cases) {
+    EXPECT_EQ(values_refused(one.schema, one.valid), "") << one.schema;
+    EXPECT_NE(values_refused(one.schema, one.invalid), "") << one.schema;
+  }
+}
+
 }  // namespace
 }  // namespace tripod::kube::structural

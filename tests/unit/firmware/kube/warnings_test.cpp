@@ -4,6 +4,8 @@
 
 #include <format>
 
+#include "firmware/kube/validation/unsupported.h"
+
 namespace tripod::kube {
 namespace {
 
@@ -24,6 +26,24 @@ std::string warned(std::string_view group, std::string_view kind, std::string_vi
        warnings_of(schema::must_find_type(group, "v1", kind), now, old.empty() ? nullptr : &before))
     lines += text + "\n";
   return lines;
+}
+
+TEST(Warnings, name_each_field_that_is_not_honoured) {
+  const auto paths = [](const GroupVersionKind& kind, std::string_view object) {
+    std::string all;
+    for (const std::string& warning : unsupported_fields(kind, parsed(object)))
+      all += warning.substr(0, warning.find(':') + 1);
+    return all;
+  };
+  EXPECT_EQ(paths({"apps", "v1", "Deployment"}, R"({"spec":{"template":{"spec":{
+      "volumes":[{"name":"a","emptyDir":{}},{"name":"b","iscsi":{"lun":1}}]}}}})"),
+            "spec.template.spec.volumes[1].iscsi:");
+  EXPECT_EQ(paths({"", "v1", "Pod"}, R"({"spec":{"containers":[
+      {"securityContext":{"appArmorProfile":{"type":"Unconfined"}}},
+      {"securityContext":{"appArmorProfile":{"type":"RuntimeDefault"}}}]}})"),
+            "spec.containers[1].securityContext.appArmorProfile.type:");
+  EXPECT_EQ(paths({"example.com", "v1", "Pod"}, R"({"spec":{"volumes":[{"iscsi":{"lun":1}}]}})"),
+            "");
 }
 
 TEST(Warnings, tell_what_a_pod_does_in_vain) {

@@ -182,5 +182,13 @@ TEST(Definitions, are_refused_when_their_rules_may_cost_too_much) {
                   .contains("estimated rule cost exceeds budget"));
 }
 
+TEST(Rules, report_the_reason_that_they_name) {
+  const auto refusal_for = [](std::string_view reason) {
+    return refused(std::format(R"({{"rule":"false","reason":"{}"}})", reason), "{}");
+  };
+  EXPECT_TRUE(refusal_for("FieldValueDuplicate").starts_with("spec: Duplicate value"));
+  EXPECT_TRUE(refusal_for("FieldValueInvalid").starts_with("spec: Invalid value"));
+}
+
 }  // namespace
 }  // namespace tripod::kube::cel
