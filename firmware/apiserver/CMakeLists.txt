@@ -4,6 +4,7 @@ tripod_library(admission COLD
     admission/plugins/certificates.cpp admission/plugins/limits.cpp admission/plugins/namespace.cpp
     admission/plugins/node_references.cpp
     admission/plugins/node_restriction.cpp admission/plugins/pods.cpp admission/plugins/quota.cpp
+    admission/plugins/definitions.cpp admission/plugins/devices.cpp admission/plugins/resize.cpp
     admission/plugins/service_account.cpp admission/plugins/storage.cpp
     admission/pod_security/checks.cpp admission/pod_security/plugin.cpp
     admission/rule.cpp
@@ -12,7 +13,7 @@ tripod_library(admission COLD
     admission/policies/mutations.cpp admission/policies/plugin.cpp
     admission/webhooks/forms.cpp admission/webhooks/hook.cpp admission/webhooks/hooks.cpp
     admission/webhooks/review.cpp
-    webhooks/client.cpp webhooks/conversions.cpp webhooks/places.cpp webhooks/review.cpp
+    webhooks/ca_bundle.cpp webhooks/client.cpp webhooks/conversions.cpp webhooks/places.cpp webhooks/review.cpp
   DEPS tripod_kube tripod_https tripod_http tripod_async tripod_os tripod_base tripod_json tripod_pki)
 # The commit that last changed the program's sources, for /version; "" without a history.
 execute_process(COMMAND git log -1 --format=%H -- CMakeLists.txt firmware platform toolchains
@@ -49,9 +50,9 @@ tripod_library(apiserver
     auth/tokens/issuer.cpp auth/tokens/key_ring.cpp auth/tokens/legacy_secrets.cpp
     auth/tokens/requests.cpp auth/tokens/static_tokens.cpp auth/tokens/tokens.cpp default_roles.cpp
     auth/outside/id_token.cpp auth/outside/oidc.cpp auth/outside/reviews.cpp auth/outside/webhook.cpp
-    auth/node_graph.cpp auth/node_pods.cpp auth/rules.cpp
+    auth/impersonation.cpp auth/node_graph.cpp auth/node_pods.cpp auth/rules.cpp
     bootstrap.cpp
-    custom/definitions.cpp custom/kind.cpp custom/names.cpp
+    custom/approval.cpp custom/definitions.cpp custom/kind.cpp custom/names.cpp
     aggregation/aggregator.cpp aggregation/claim.cpp
     discovery/discovery.cpp discovery/neighbours.cpp
     doors/admit.cpp doors/carry.cpp doors/doors.cpp doors/links.cpp doors/pod_network.cpp doors/target.cpp
@@ -71,7 +72,8 @@ tripod_library(apiserver
     catalog/resource.cpp registry/alarm_exemption.cpp registry/store.cpp
     answer/packed_runs.cpp answer/reply.cpp request/request_info.cpp request/turns.cpp
     request/websockets.cpp request_metrics.cpp
-    resources/apply.cpp resources/bodies.cpp resources/components.cpp resources/decide.cpp resources/dispatch.cpp
+    resources/apply.cpp resources/bodies.cpp resources/components.cpp
+    resources/converted_selection.cpp resources/decide.cpp resources/dispatch.cpp
     resources/eviction.cpp resources/lists.cpp resources/messages.cpp resources/ownership.cpp resources/rewrite.cpp
     resources/router.cpp resources/storage_budget.cpp
     resources/subresources.cpp resources/watches.cpp resources/writes.cpp

@@ -57,6 +57,7 @@ struct Options {
   Encryption encryption;  // of what etcd keeps, by encryption-provider-config
   admission::Options admission;
   std::vector<std::string> runtime_config;  // "GROUP/VERSION=true", "GROUP/VERSION=false"
+  std::vector<std::pair<std::string, std::string>> flags;  // for /flagz
 
   /// Whether runtime-config turns on a version that is off by default. The last entry counts.
   bool turns_on(std::string_view group_version) const {

@@ -36,6 +36,7 @@
 #include "firmware/apiserver/resources/writes.h"
 #include "firmware/apiserver/usage/usage.h"
 #include "firmware/apiserver/version.h"
+#include "firmware/kube/zpages.h"
 #include "platform/http/charge.h"
 #include "platform/pki/authority.h"
 
@@ -198,6 +199,7 @@ class Server::Impl {
   std::vector<RowRef> custom_;       // rows of custom kinds
   bool measured_elsewhere_ = false;  // another server has what nodes and containers use
   Extension* extension_ = nullptr;
+  WallTime started_at_ = world_.clock.wall_now();
   bool started_ = false;
   bool shutting_down_ = false;
 };
@@ -429,6 +431,11 @@ Task<kube::Outcome<Reply>> Server::Impl::answer_path(http::Exchange* exchange,
     co_return std::move(*known);
   if (info->path == "/metrics")
     co_return text_reply(metrics_.expose(), 200, "text/plain; version=0.0.4; charset=utf-8");
+  if (auto page = kube::answer_zpage(
+          info->path, headers.get("accept"),
+          {"kube-apiserver", git_version, started_at_, options_.flags, kube::apiserver_paths},
+          world_.clock.wall_now()))
+    co_return text_reply(std::move(page->body), page->status, std::move(page->content_type));
   auto found = co_await discovery_.serve(catalog_, info, &headers);
   if (!found && info->path.starts_with("/apis/") && co_await definitions_->catch_up()) {
     found = co_await discovery_.serve(catalog_, info, &headers);
@@ -690,14 +697,16 @@ Task<void> Server::Impl::serve(Request* request) {
   known.audit_id = audit::id_of(head.headers, world_.entropy);
   exchange = audited(std::move(exchange), *info, known, &request->witness);
   audit::Witness* witness = request->witness;
+  std::string constraint;
   if (caller) {
     if (caller->authenticated) http::charge_to_user(*exchange, caller->user);
-    caller = co_await access_->act_as(std::move(*caller), &head.headers, exchange->peer().owner);
+    caller = co_await access_->act_as(std::move(*caller), &head.headers, info,
+                                      exchange->peer().owner, &constraint);
   }
   std::optional<Reply> reply;
   if (caller) {
     // Also who acts as himself in other groups does not act as who he is.
-    if (witness && head.headers.has("impersonate-user")) witness->acts_as(*caller);
+    if (witness && head.headers.has("impersonate-user")) witness->acts_as(*caller, constraint);
     caller->audit_id = known.audit_id;
     // Balancers ask for its health from an address that strangers have, too.
     Result<> came;

@@ -46,7 +46,8 @@ def versions(storage):
     def schema(*names):
         return {"openAPIV3Schema": {"type": "object", "properties": {"spec": {"type": "object", "properties": dict.fromkeys(names, TEXT)}}}}
     return [{"name": "v1", "served": True, "storage": storage == "v1", "schema": schema("hostPort", "note")},
-            {"name": "v2", "served": True, "storage": storage == "v2", "schema": schema("host", "port", "note")}]
+            {"name": "v2", "served": True, "storage": storage == "v2", "schema": schema("host", "port", "note"),
+             "selectableFields": [{"jsonPath": ".spec.host"}]}]
 
 
 class Kind:
@@ -102,6 +103,31 @@ def test_each_version_of_one_object(t):
     assert kind.stored("b")["spec"] == {"hostPort": "two:82"}
     unknown = kind.kubectl("create", "-f", "-", stdin=kind.place("v2", "c", hostPort="three:83"), check=False)
     assert 'unknown field "spec.hostPort"' in unknown.err, unknown
+
+
+def test_a_field_selector_reads_the_version_that_was_asked_for(t):
+    kind = Kind(t)
+    path = f"/apis/{kind.group}/v2/namespaces/{kind.namespace}/places"
+
+    def names(query=""):
+        return [item["metadata"]["name"] for item in t.kubectl("get", "--raw", path + query).json()["items"]]
+
+    def move(name, host):
+        kind.kubectl("patch", f"places.v1.{kind.group}", name, "--type=merge", "-p", json.dumps({"spec": {"hostPort": f"{host}:80"}}))
+
+    for name, host in (("a", "one"), ("b", "two"), ("c", "two")):
+        kind.kubectl("create", "-f", "-", stdin=kind.place("v1", name, hostPort=f"{host}:80"))
+    assert names("?fieldSelector=spec.host%3Dtwo") == ["b", "c"]
+    with t.kubectl_background("get", "--raw", f"{path}?watch=1&fieldSelector=spec.host%3Done") as seen:
+        seen.wait_for_line("the object as it was", lambda line: '"ADDED"' in line)
+        move("c", "three")
+        move("b", "one")
+        move("a", "two")
+        seen.wait_for_line("one has left", lambda line: '"DELETED"' in line)
+        events = [(each["type"], each["object"]["metadata"]["name"], each["object"]["spec"]["host"]) for each in map(json.loads, seen.lines)]
+    assert events == [("ADDED", "a", "one"), ("ADDED", "b", "one"), ("DELETED", "a", "one")], events
+    t.kubectl("delete", "--raw", f"{path}?fieldSelector=spec.host!%3Done")
+    assert names() == ["b"]
 
 
 def test_objects_of_both_versions_lie_in_etcd(t):

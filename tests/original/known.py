@@ -43,6 +43,8 @@ KNOWN = [
     (r"clientConfig", "where the service of a webhook lacks several things, another one is named"),
     (r"^Service .*(failed to allocate|dual-stack|RequireDualStack|spec.ipFamil|spec.clusterIPs)",
      "addresses are looked for last, and are of IPv4"),
+    (r"warnings.*(tripod (has|sets|does|runs|passes|schedules)|Nodes cannot project|take no source from another namespace)",
+     "a field that is not honoured gets a warning"),
     # Not done yet
     (r"^(EndpointSlice|PersistentVolume) .*warnings", "nobody is warned of volumes and endpoints that Kubernetes has given up"),
     (r"Overhead", "an overhead without a class is refused before it is looked at"),

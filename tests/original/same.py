@@ -37,6 +37,7 @@ KNOWN = [
     ("GET /version/?( |$)", r"body(\.\w+)?="),
     ("GET /apis/", r"storageVersionHash"),
     # What is said more or less
+    ("", r"(?i)warning.*tripod sets no SELinux labels"),
     ("", r"body\.items\[[^\]]+\]\.(kind|apiVersion)=|object\.(items|rows)\[.*\]\.(kind|apiVersion)="),
     ("application/yaml$", r"body\.kind: ConfigMap"),
     ("", r"\+ headers\.x-kubernetes-pf-"),

@@ -108,6 +108,12 @@ Witness::~Witness() {
   tell(Stage::response_complete);
 }
 
+void Witness::acts_as(const Caller& caller, std::string_view constraint) {
+  impersonated_ = json::serialize(caller.to_json());
+  if (constraint.empty()) return;
+  authentication_metadata_ = json::serialize(json::Object{{"impersonationConstraint", constraint}});
+}
+
 void Witness::judged(bool allowed, std::string_view reason) {
   annotations_ =
       std::format(R"({{"authorization.k8s.io/decision":"{}",)", allowed ? "allow" : "forbid");
@@ -189,6 +195,7 @@ void Witness::append_head(std::string& out, Level level, Stage stage) const {
   append_text(out, "verb", info_.verb);
   append_json(out, "user", user_);
   append_json(out, "impersonatedUser", impersonated_);
+  append_json(out, "authenticationMetadata", authentication_metadata_);
   append_json(out, "sourceIPs", sources_of(*exchange_));
   const std::string_view agent = head.headers.get("user-agent");
   if (agent.size() > user_agent_bytes_max) {

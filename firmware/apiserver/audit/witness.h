@@ -27,7 +27,8 @@ class Witness final : public http::Exchange {
   /// The request is over.
   ~Witness() override;
 
-  void acts_as(const Caller& caller) { impersonated_ = json::serialize(caller.to_json()); }
+  /// `constraint`: the verb of a constrained impersonation, or empty.
+  void acts_as(const Caller& caller, std::string_view constraint);
   /// `reason`: what allowed it.
   void judged(bool allowed, std::string_view reason);
   /// What admission says of it.
@@ -68,6 +69,7 @@ class Witness final : public http::Exchange {
   std::string audit_id_;
   std::string user_;  // all these as JSON
   std::string impersonated_;
+  Bytes authentication_metadata_;
   std::string annotations_;
   std::string response_status_;
   Bytes request_object_;  // as it came, and as JSON once it is answered

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/apiserver/auth/impersonation.h"
 #include "firmware/apiserver/auth/node_authorizer.h"
 #include "firmware/apiserver/auth/rbac/escalation.h"
 #include "firmware/apiserver/auth/rbac/lost_roles.h"
@@ -153,16 +154,25 @@ Task<kube::Outcome<Caller>> Access::authenticate(const http::Exchange* exchange)
 }
 
 Task<kube::Outcome<Caller>> Access::act_as(Caller peer, const http::Headers* headers,
-                                           quota::Owner owner) {
+                                           const RequestInfo* info, quota::Owner owner,
+                                           std::string* constraint) {
   auto wanted = CO_TRY(impersonated(*headers));
   if (!wanted) co_return peer;
   quota::Holding waiting(std::move(owner), quota::Resource::reads);
   if (access_reviews_ && !waiting.take(1)) co_return busy();
-  for (const RequestInfo& each : needed_to_be(*wanted, *headers)) {
-    const Opinion opinion = co_await judge(&peer, &each);
-    if (!opinion.allowed) co_return std::unexpected(refusal(peer, each, opinion.reason));
+  std::optional<kube::StatusError> refused;
+  for (ImpersonationMode& mode : impersonation_modes(peer, *wanted, *headers, *info)) {
+    refused.reset();
+    for (std::size_t i = 0; i < mode.checks.size() && !refused; ++i) {
+      const Opinion opinion = co_await judge(&mode.requester, &mode.checks[i]);
+      if (!opinion.allowed) refused = refusal(peer, mode.checks[i], opinion.reason);
+    }
+    if (refused) continue;
+    *constraint = std::move(mode.constraint);
+    co_return std::move(mode.result);
   }
-  co_return std::move(*wanted);
+  CHECK(refused.has_value());
+  co_return std::unexpected(std::move(*refused));
 }
 
 /// Mode by mode, for a webhook may refuse what those after it would allow.

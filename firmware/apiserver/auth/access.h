@@ -48,8 +48,10 @@ class Access final : public Judge {
   /// Of the connection, its headers and its token. 401 for whoever proves to be nobody.
   Task<kube::Outcome<Caller>> authenticate(const http::Exchange* exchange);
   /// The caller, or the one that the request's headers ask for, if the caller may be that. `owner`:
-  /// as for authorize().
-  Task<kube::Outcome<Caller>> act_as(Caller peer, const http::Headers* headers, quota::Owner owner);
+  /// as for authorize(). `constraint` gets that of the ImpersonationMode that allowed it.
+  Task<kube::Outcome<Caller>> act_as(Caller peer, const http::Headers* headers,
+                                     const RequestInfo* info, quota::Owner owner,
+                                     std::string* constraint);
   /// Nothing, or the refusal. `owner` is whose share a wait counts in; `reason` says why it may.
   Task<std::optional<kube::StatusError>> authorize(const Caller* caller, const RequestInfo* info,
                                                    quota::Owner owner,

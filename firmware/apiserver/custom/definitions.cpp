@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/apiserver/custom/approval.h"
 #include "firmware/apiserver/custom/kind.h"
 #include "firmware/apiserver/kinds/strategies.h"
 #include "firmware/apiserver/resources/writes.h"
@@ -56,7 +57,8 @@ bool Definitions::read(const ObjectRef& object, Known& known) const {
   known.group = json::get_string(*definition, "spec", "group");
   known.closing = kube::is_deleting(*definition);
   const bool established = kube::condition_status(*definition, "Established") == "True";
-  known.settled = established && !known.closing && json::equal_semantic(accepted, names);
+  known.settled = established && !known.closing && json::equal_semantic(accepted, names) &&
+                  is_approval_current(*definition);
   std::uint64_t print = 0;
   if (established && spec)
     print = fnv1a(json::serialize(known.accepted_names), fnv1a(json::serialize(*spec)));
@@ -177,8 +179,10 @@ Task<bool> Definitions::settle_one(std::string name) {
   }
   const TakenNames taken = taken_beside(name, found->second.group);
   const WallTime now = backend_.world.clock.wall_now();
-  auto written = co_await write(
-      name, [&taken, now](json::Value& definition) { settle_names(definition, taken, now); });
+  auto written = co_await write(name, [&taken, now](json::Value& definition) {
+    settle_names(definition, taken, now);
+    set_approval_condition(definition, now);
+  });
   if (written || written.error().code == 404) co_return true;
   log_.debug("conditions not written yet", LogField("name", name),
              LogField("why", written.error().message()));

@@ -100,6 +100,7 @@ class Kind {
   std::list<std::string> texts_;
   std::list<std::vector<std::string_view>> lists_;
   std::list<Version> versions_;
+  std::vector<const schema::Type*> types_;              // of the versions
   std::vector<std::string_view> selectable_;            // paths that any version offers
   std::vector<std::vector<std::string_view>> offered_;  // by each version
   Resource common_{};                                   // what all versions share
@@ -144,12 +145,14 @@ bool Kind::read(SharedBytes definition) {
     if (!open_api_schema) return false;
     Version& version = versions_.emplace_back(*open_api_schema);
     make_type(version, definition, text_at(source, "name"));
+    types_.push_back(&version.type);
     make_columns(version, source);
     make_row(version, source, *versions);
     if (json::get_bool(source, "storage")) stored = &version.row;
   }
   make_selectable();
   for (Version& version : versions_) {
+    version.structure.versions = types_;
     if (&version.row == stored) continue;
     version.row.stored_as = stored;
     if (!conversion_.is_null()) continue;  // a webhook does that

@@ -4,6 +4,7 @@
 #include <format>
 #include <vector>
 
+#include "firmware/apiserver/webhooks/ca_bundle.h"
 #include "firmware/kube/object.h"
 
 namespace tripod::apiserver::custom {
@@ -83,6 +84,15 @@ void settle_names(json::Value& definition, const TakenNames& taken, WallTime now
                        .message = fits ? "no conflicts found" : std::string_view(message)},
                       now);
   if (kube::condition_status(definition, "Established") == "True") return;
+  if (fits && webhooks::has_invalid_ca_bundle(definition)) {
+    kube::set_condition(definition,
+                        {.type = "Established",
+                         .status = "False",
+                         .reason = "InvalidCABundle",
+                         .message = "The conversion webhook CABundle is invalid"},
+                        now);
+    return;
+  }
   kube::set_condition(
       definition,
       {.type = "Established",

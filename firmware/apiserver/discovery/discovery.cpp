@@ -278,6 +278,7 @@ constexpr std::string_view root_paths[] = {"/.well-known/openid-configuration",
                                            "/api",
                                            "/api/v1",
                                            "/apis",
+                                           "/flagz",
                                            "/healthz",
                                            "/livez",
                                            "/metrics",
@@ -285,6 +286,7 @@ constexpr std::string_view root_paths[] = {"/.well-known/openid-configuration",
                                            "/openapi/v3",
                                            "/openid/v1/jwks",
                                            "/readyz",
+                                           "/statusz",
                                            "/version"};
 
 std::string strip_slash(std::string_view path) {

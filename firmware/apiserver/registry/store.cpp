@@ -6,6 +6,7 @@
 #include "firmware/apiserver/catalog/etcd_errors.h"
 #include "firmware/apiserver/registry/alarm_exemption.h"
 #include "firmware/etcd/api/operations.h"
+#include "firmware/kube/decode/decode.h"
 #include "firmware/kube/defaults/defaults.h"
 #include "firmware/kube/object.h"
 
@@ -15,6 +16,11 @@ namespace {
 
 void stamp(json::Value& object, etcd::Revision revision) {
   json::set(object, {"metadata", "resourceVersion"}, json::Value(std::to_string(revision)));
+}
+
+/// Another version of a custom kind is stored, whose schema may add defaults and prune fields.
+bool changes_when_stored(const Resource& resource) {
+  return resource.is_view() && resource.schema != nullptr && resource.schema->structure != nullptr;
 }
 
 /// An older release may have stored it, which knew fewer defaults.
@@ -100,8 +106,9 @@ struct Store::Receipt {
       : name_space(kube::namespace_of(object_)),
         name(kube::name_of(object_)),
         object(std::move(object_)) {
-    if (form != Form::any || !caches.has_texts_of(resource) ||
-        webhooks::Conversions::are_needed(resource))
+    const bool reads_back = changes_when_stored(resource) && !value.empty();
+    if (!reads_back && (form != Form::any || !caches.has_texts_of(resource) ||
+                        webhooks::Conversions::are_needed(resource)))
       return;
     sealed = value;
     object = nullptr;
@@ -114,7 +121,9 @@ struct Store::Receipt {
       stamp(object, revision);
       return Stored{std::move(object), revision};
     }
-    if (SharedBytes text = caches.text_of(resource, name_space, name, revision))
+    if (SharedBytes text = changes_when_stored(resource)
+                               ? nullptr
+                               : caches.text_of(resource, name_space, name, revision))
       return Stored{.revision = revision, .text = std::move(text)};
     etcd::KeyValue written{.key = resource.key(name_space, name), .mod_revision = revision};
     written.value = std::move(sealed);
@@ -140,6 +149,24 @@ Task<kube::Outcome<Bytes>> Store::seal(const Resource* resource, const json::Val
   json::Value converted = *object;
   CO_TRY(co_await conversions_.bring(&resource->stored(), {&converted}));
   co_return caches_.codec().seal(*resource, converted);
+}
+
+Task<kube::Outcome<Stored>> Store::in_served_version(const Resource* resource,
+                                                     kube::Outcome<Stored> written) {
+  if (written && changes_when_stored(*resource))
+    CO_TRY(co_await conversions_.bring(resource, {&written->object}));
+  co_return written;
+}
+
+Task<kube::Outcome<json::Value>> Store::preview(const Resource* resource, json::Value object) {
+  if (!changes_when_stored(*resource)) co_return object;
+  CO_TRY(co_await conversions_.bring(&resource->stored(), {&object}));
+  resource->to_stored(object);
+  if (const auto conformed = kube::conform(resource->stored().type(), object); !conformed)
+    co_return std::unexpected(kube::errors::bad_request(conformed.error().message));
+  resource->to_served(object);
+  CO_TRY(co_await conversions_.bring(resource, {&object}));
+  co_return object;
 }
 
 Task<kube::Outcome<Stored>> Store::read(const Resource* resource, std::string name_space,
@@ -221,7 +248,10 @@ Task<kube::Outcome<Stored>> Store::create(const Resource* resource, Decide decid
       if (existing.error().code != 404) co_return existing;
     }
     if (resource->allocates) CO_TRY(cluster_.allocate(object, nullptr, claims));
-    if (dry_run) co_return Stored{std::move(object), 0};
+    if (dry_run) {
+      json::Value shown = CO_TRY(co_await preview(resource, std::move(object)));
+      co_return Stored{std::move(shown), 0};
+    }
     const Bytes key = resource->key(kube::namespace_of(object), name);
     auto value = CO_TRY(co_await seal(resource, &object));
     etcd::TxnRequest txn = guarded(caches_.codec(), key, 0, claims);
@@ -231,8 +261,10 @@ Task<kube::Outcome<Stored>> Store::create(const Resource* resource, Decide decid
     auto response = co_await etcd_.txn(std::move(txn));
     if (!response)
       co_return std::unexpected(from_etcd(response.error(), resource->group_resource(), "create"));
-    if (response->succeeded)
-      co_return std::move(receipt).at(caches_, *resource, response->header.revision);
+    if (response->succeeded) {
+      co_return co_await in_served_version(
+          resource, std::move(receipt).at(caches_, *resource, response->header.revision));
+    }
     const auto* found = range_of(*response, 0);
     if (!found || !found->kvs.empty()) {
       co_return std::unexpected(kube::errors::already_exists(resource->group_resource(), name));
@@ -288,7 +320,8 @@ Task<kube::Outcome<std::optional<Changed>>> Store::try_change(const Resource* re
         from_etcd(response.error(), resource->group_resource(), removes ? "delete" : "update"));
   }
   if (response->succeeded) {
-    Stored now = CO_TRY(std::move(receipt).at(caches_, *resource, response->header.revision));
+    Stored now = CO_TRY(co_await in_served_version(
+        resource, std::move(receipt).at(caches_, *resource, response->header.revision)));
     co_return Changed{std::move(now.object), now.revision, decision.action, std::move(now.text)};
   }
   const auto* found = range_of(*response, 0);
@@ -330,6 +363,8 @@ Task<kube::Outcome<Changed>> Store::change(const Resource* resource, std::string
     if (dry_run) {
       if (resource->allocates && decision->action == Decision::Action::write)
         CO_TRY(cluster_.allocate(decision->object, &at->stored.object, claims));
+      if (decision->action == Decision::Action::write)
+        decision->object = CO_TRY(co_await preview(resource, std::move(decision->object)));
       co_return Changed{std::move(decision->object), at->stored.revision, decision->action};
     }
     auto done =

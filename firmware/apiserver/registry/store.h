@@ -94,6 +94,11 @@ class Store {
   Task<kube::Outcome<Stored>> open(const Resource* resource, etcd::KeyValue found);
   /// The other way.
   Task<kube::Outcome<Bytes>> seal(const Resource* resource, const json::Value* object);
+  /// Converts back what a webhook has converted for storage.
+  Task<kube::Outcome<Stored>> in_served_version(const Resource* resource,
+                                                kube::Outcome<Stored> written);
+  /// The object as a read would show it, had it been written.
+  Task<kube::Outcome<json::Value>> preview(const Resource* resource, json::Value object);
   Task<kube::Outcome<etcd::LeaseId>> lease_for(const Resource* resource);
   Task<kube::Outcome<Current>> current(const Resource* resource, std::string name_space,
                                        std::string name, bool fresh);

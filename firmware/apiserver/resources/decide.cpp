@@ -8,6 +8,7 @@
 #include "firmware/apiserver/resources/ownership.h"
 #include "firmware/kube/defaults/defaults.h"
 #include "firmware/kube/object.h"
+#include "firmware/kube/validation/unsupported.h"
 #include "firmware/kube/validation/warnings.h"
 
 namespace tripod::apiserver {
@@ -82,7 +83,7 @@ kube::Outcome<> settle(Draft& draft) {
     object = std::move(decision.object);
     return {};
   }
-  if (names_version(object)) {
+  if (names_version(object) && !writing.context.dry_run) {
     return std::unexpected(
         kube::errors::bad_request("resourceVersion should not be set on objects to be created"));
   }
@@ -105,6 +106,11 @@ kube::Outcome<> warn(Draft& draft) {
   if (!writing.context.subresource.empty()) return {};
   std::ranges::move(kube::warnings_of(writing.row.type(), draft.object, draft.old),
                     std::back_inserter(writing.warnings));
+  const kube::GroupVersionKind kind = writing.row.type().gvk();
+  for (std::string& warning : kube::unsupported_fields(kind, draft.object)) {
+    if (!draft.old || !std::ranges::contains(kube::unsupported_fields(kind, *draft.old), warning))
+      writing.warnings.push_back(std::move(warning));
+  }
   if (writing.row.warn) writing.row.warn(draft.object, draft.old, writing.warnings);
   return {};
 }

@@ -3,6 +3,8 @@
 #include <format>
 
 #include "firmware/apiserver/catalog/etcd_errors.h"
+#include "firmware/apiserver/resources/converted_selection.h"
+#include "firmware/kube/structural/schema.h"
 
 namespace tripod::apiserver {
 
@@ -141,7 +143,10 @@ bool needs_no_cache(const Backend& backend, const Call& call, const ListOptions&
          !backend.caches.has_begun(*call.row);
 }
 
-Task<kube::Outcome<Page>> read_page(const Backend* backend, const Call* call, ListOptions options) {
+namespace {
+
+Task<kube::Outcome<Page>> read_stored_page(const Backend* backend, const Call* call,
+                                           ListOptions options) {
   const Resource* row = call->row;
   if (options.resource_version.empty() && needs_no_cache(*backend, *call, options)) {
     ContinueToken from = options.continuation.value_or(ContinueToken{});
@@ -184,7 +189,15 @@ Task<kube::Outcome<Page>> read_page(const Backend* backend, const Call* call, Li
                                      now);
 }
 
-namespace {
+/// A page may have fewer objects than its limit, as the API allows.
+Task<kube::Outcome<Page>> read_converted_page(const Backend* backend, const Call* call,
+                                              ListOptions options, Selection selection) {
+  Page page = CO_TRY(co_await read_stored_page(backend, call, std::move(options)));
+  page.objects =
+      CO_TRY(co_await select_converted(backend, call, &selection, std::move(page.objects)));
+  page.remaining.reset();
+  co_return page;
+}
 
 json::Object list_metadata(const Page& page) {
   json::Object metadata;
@@ -226,6 +239,11 @@ json::Value shown(const Resource& row, const StoredObject& object, const RenderO
   return document;
 }
 
+std::string list_kind_of(const Resource& row) {
+  const kube::structural::Structure* custom = row.schema ? row.schema->structure : nullptr;
+  return custom ? std::string(custom->list->name) : std::format("{}List", row.kind.kind);
+}
+
 json::Value list_head(const Call& call) {
   const Accepted& accepted = call.render.accepted;
   if (accepted.form == Form::table) {
@@ -234,14 +252,19 @@ json::Value list_head(const Call& call) {
     return table;
   }
   const bool whole = accepted.form == Form::object;
-  return {
-      {"kind", whole ? std::format("{}List", call.row->kind.kind) : "PartialObjectMetadataList"},
-      {"apiVersion", whole ? call.row->kind.group_version().to_string()
-                           : std::format("meta.k8s.io/{}", accepted.version)},
-      {"metadata", nullptr}};
+  return {{"kind", whole ? list_kind_of(*call.row) : "PartialObjectMetadataList"},
+          {"apiVersion", whole ? call.row->kind.group_version().to_string()
+                               : std::format("meta.k8s.io/{}", accepted.version)},
+          {"metadata", nullptr}};
 }
 
 }  // namespace
+
+Task<kube::Outcome<Page>> read_page(const Backend* backend, const Call* call, ListOptions options) {
+  if (std::optional<Selection> whole = split_converted_selection(*call->row, options.selection))
+    return read_converted_page(backend, call, std::move(options), std::move(*whole));
+  return read_stored_page(backend, call, std::move(options));
+}
 
 Reply list_reply(const Call& call, Page page) {
   const bool table = call.render.accepted.form == Form::table;

@@ -4,6 +4,7 @@
 #include <format>
 
 #include "firmware/apiserver/answer/encoding.h"
+#include "firmware/apiserver/resources/converted_selection.h"
 #include "firmware/apiserver/resources/lists.h"
 #include "firmware/apiserver/watch_cache/direct_watch.h"
 #include "platform/base/concat.h"
@@ -217,6 +218,7 @@ struct Stream {
   MonotonicTime next_bookmark;
   etcd::Revision last = 0;
   bool bookmarks = false;
+  std::unique_ptr<Selection> converted_selection = {};  // which the watcher cannot apply
 };
 
 /// Sends what the watcher holds.
@@ -225,8 +227,15 @@ struct Stream {
   Encoder& encoder = stream->encoder;
   std::size_t work = 0;
   while (!stream->watcher->empty()) {
-    const WatcherEvent told = stream->watcher->pop();
+    WatcherEvent told = stream->watcher->pop();
     stream->last = told.event->object->revision;
+    if (const Selection* selection = stream->converted_selection.get()) {
+      auto type = co_await converted_event_type(&stream->backend, &stream->call, selection, told);
+      if (!type)
+        co_return co_await end_with(stream->exchange, encoder.media(), std::move(type.error()));
+      if (!*type) continue;
+      told.type = **type;
+    }
     SharedBytes bytes = encoder.find(told);
     if (!bytes) {
       std::vector<ObjectRef> object{told.event->shown(told.type)};
@@ -301,7 +310,12 @@ Task<Result<>> follow(Stream* stream) {
     timeout = std::chrono::seconds(std::min<std::int64_t>(*options.timeout_seconds, 24 * 3600));
   }
   const MonotonicTime begun = backend->world.clock.now();
+  if (auto whole = split_converted_selection(*call->row, options.selection))
+    stream->converted_selection = std::make_unique<Selection>(std::move(*whole));
   auto start = co_await start_watch(backend, call, &options);
+  if (const Selection* selection = stream->converted_selection.get(); selection && start)
+    start->initial =
+        CO_TRY(co_await select_converted(backend, call, selection, std::move(start->initial)));
   if (!start && start.error().code != 410 && start.error().code != 504)
     co_return std::unexpected(start.error());
 

@@ -40,6 +40,7 @@ std::string reason_of(const Error& error) {
 std::string refusal_of(const http::Response& answer) {
   const int status = answer.head.status;
   if (status == 404) return "the server could not find the requested resource";
+  if (status == 422) return "the server rejected our request due to an error in our request";
   if (status < 500) {
     return std::format(
         "the server responded with the status code {} but did not return more information", status);

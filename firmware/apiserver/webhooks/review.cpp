@@ -79,7 +79,9 @@ Result<> settle_metadata(const kube::schema::Type& type, const json::Value& obje
     }
   }
   json::set(converted, {"metadata"}, std::move(metadata));
-  if (auto fits = kube::conform(type, converted); !fits)
+  // Pruned, but without the defaults of the new version: only a request or a read adds those.
+  std::vector<std::string> unknown;
+  if (auto fits = kube::conform(type, converted, unknown); !fits)
     return wrong("returned invalid object: " + fits.error().message);
   if (!changed) return {};
   const bool namespaced = !kube::namespace_of(object).empty();

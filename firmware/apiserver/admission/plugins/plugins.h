@@ -32,6 +32,13 @@ kube::Outcome<> apply_runtime_class(Write& write);
 kube::Outcome<> check_runtime_class(Write& write);
 kube::Outcome<> label_with_topology(Write& write);
 
+// DeviceAdminAccess, ConversionCABundle; in Kubernetes these are part of the validation
+kube::Outcome<> check_admin_access(Write& write);
+kube::Outcome<> check_conversion_ca_bundle(Write& write);
+
+// PodResizeValidator
+kube::Outcome<> check_pod_resize(Write& write);
+
 // NodeRestriction
 kube::Outcome<> check_node_touches(Write& write);
 kube::Outcome<> check_node_writes(Write& write);

@@ -129,6 +129,14 @@ Task<kube::Outcome<json::Value>> issue(Tokens* tokens, Store* store, os::Entropy
   const std::int64_t seconds = CO_TRY(seconds_of(order.request));
   const Resource& row = tokens->sources().of(accounts)->resource();
   const auto account = CO_TRY(co_await store->read(&row, order.name_space, order.account));
+  if (const std::string_view uid = kube::uid_of(order.request);
+      !uid.empty() && uid != kube::uid_of(account.object)) {
+    co_return std::unexpected(kube::errors::conflict(
+        {"authentication.k8s.io", "TokenRequest"}, order.account,
+        std::format(
+            "the UID in the token request ({}) does not match the UID of the service account ({})",
+            uid, kube::uid_of(account.object))));
+  }
   Claims claims{.issuer = tokens->options().service_account_issuer,
                 .audiences = audiences_of(order.request, *tokens),
                 .issued = order.now,

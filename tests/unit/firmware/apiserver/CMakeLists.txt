@@ -3,9 +3,9 @@ tripod_test(apiserver_test LABEL unit
           default_policy_test.cpp discovery_test.cpp documents_test.cpp
           service_tokens_test.cpp
           caches_test.cpp catalog_test.cpp cluster_documents_test.cpp forms_test.cpp heavy_writes_test.cpp
-          kinds_test.cpp memory_etcd.cpp
+          impersonation_test.cpp kinds_test.cpp memory_etcd.cpp
           audit_test.cpp corrupt_values_test.cpp custom_kinds_test.cpp encryption_test.cpp fairness_test.cpp
-          carry_test.cpp doors_test.cpp links_test.cpp
+          carry_test.cpp doors_test.cpp gates_test.cpp links_test.cpp
           node_access_test.cpp
           objects_test.cpp outside_test.cpp
           paths_test.cpp tokens_test.cpp

@@ -348,6 +348,28 @@ std::string repeated(int count, const Item& item) {
   return text;
 }
 
+TEST_F(AdmissionTest, admin_access_to_devices_needs_the_label) {
+  const std::string path = "/apis/resource.k8s.io/v1/namespaces/default/resourceclaims";
+  const std::string claim = named("a", R"(,"spec":{"devices":{"requests":[
+      {"name":"r","exactly":{"deviceClassName":"gpu","adminAccess":true}}]}})");
+  EXPECT_EQ(post(path, claim).code, 403);
+  patch("/api/v1/namespaces/default", "merge-patch",
+        R"({"metadata":{"labels":{"resource.kubernetes.io/admin-access":"true"}}})");
+  settle();
+  EXPECT_EQ(post(path, claim).code, 201);
+}
+
+TEST_F(AdmissionTest, a_token_is_for_the_account_of_that_uid) {
+  const std::string accounts = "/api/v1/namespaces/default/serviceaccounts";
+  const Answer account = post(accounts, named("robot"));
+  const auto ask = [&](std::string_view uid) {
+    return post(accounts + "/robot/token", std::format(R"({{"metadata":{{"uid":"{}"}}}})", uid))
+        .code;
+  };
+  EXPECT_EQ(ask("earlier"), 409);
+  EXPECT_EQ(ask(json::get_string(account.body, "metadata", "uid")), 201);
+}
+
 TEST_F(AdmissionTest, limit_ranges_bound_a_resize) {
   make(limit_ranges, named("l", R"(,"spec":{"limits":[{"type":"Container","max":{"cpu":"1"}}]})"));
   make(pods, pod("a"));

@@ -3,7 +3,11 @@
 
 #include "firmware/apiserver/custom/kind.h"
 #include "firmware/apiserver/webhooks/review.h"
+#include "firmware/kube/decode/decode.h"
 #include "firmware/kube/object.h"
+#include "firmware/kube/structural/schema.h"
+#include "platform/base/encoding/base64.h"
+#include "platform/pki/authority.h"
 #include "tests/unit/firmware/apiserver/fixture.h"
 
 namespace tripod::test {
@@ -29,7 +33,7 @@ std::string definition() {
       R"("metadata":{{"name":"places.example.com"}},"spec":{{"group":"example.com",)"
       R"("scope":"Namespaced","names":{{"plural":"places","kind":"Place"}},"versions":{},)"
       R"("conversion":{{"strategy":"Webhook","webhook":{{"conversionReviewVersions":["v1"],)"
-      R"("clientConfig":{{"caBundle":"eA==","service":{{"namespace":"n","name":"s"}}}}}}}}}}}})",
+      R"("clientConfig":{{"service":{{"namespace":"n","name":"s"}}}}}}}}}}}})",
       versions("v1"));
 }
 
@@ -78,6 +82,23 @@ TEST_F(ConversionReviews, change_content_labels_and_annotations_alone) {
             R"("namespace":"n","uid":"u","labels":{"c":"d"}},"two":"x"})");
 }
 
+TEST_F(ConversionReviews, add_no_defaults_but_a_read_adds_those_of_the_stored_version) {
+  json::Value made = *json::parse(*rows_[0]->type().structure->definition);
+  for (json::Value& each : json::find(made, "spec", "versions")->get_array()) {
+    json::Value* fields = json::find(each, "schema", "openAPIV3Schema", "properties");
+    json::set(*fields, {json::get_string(each, "name")},
+              json::Object{{"type", "string"}, {"default", "d"}});
+  }
+  rows_ = apiserver::custom::rows_of(share(json::serialize(made)));
+  const std::string converted = R"({"apiVersion":"example.com/v2","kind":"Place",)"
+                                R"("metadata":{"name":"a","namespace":"n","uid":"u"}})";
+  EXPECT_EQ(outcome("[" + converted + "]"), converted);
+  json::Value stored = *json::parse(converted);
+  ASSERT_TRUE(kube::conform(rows_[0]->type(), stored));
+  EXPECT_EQ(json::get_string(stored, "v2"), "d");
+  EXPECT_EQ(json::find(stored, "v1"), nullptr);
+}
+
 TEST_F(ConversionReviews, may_be_of_objects_as_deep_as_the_server_takes) {
   const auto nested = [&](std::size_t levels) {
     return outcome(R"([{"apiVersion":"example.com/v2","kind":"Place","metadata":{"name":"a",)"
@@ -118,7 +139,12 @@ class ConvertedKinds : public ApiServerTest {
  protected:
   void SetUp() override {
     ApiServerTest::SetUp();
-    const Answer made = post(definitions, definition());
+    const auto authority = pki::Authority::create(
+        "webhook", std::chrono::days(1), world_.world.clock.wall_now(), world_.world.entropy);
+    json::Value wanted = *json::parse(definition());
+    json::set(wanted, {"spec", "conversion", "webhook", "clientConfig", "caBundle"},
+              json::Value(to_base64(authority->pair().certificate_pem)));
+    const Answer made = post(definitions, json::serialize(wanted));
     ASSERT_EQ(made.code, 201) << made.text;
     settle();
     ASSERT_EQ(post(v1, R"({"metadata":{"name":"a"},"one":"x"})").code, 201);
@@ -153,6 +179,26 @@ TEST_F(ConvertedKinds, are_served_as_they_are_stored_when_nobody_converts) {
   EXPECT_EQ(partial.code, 200) << "metadata needs nobody";
 }
 
+TEST_F(ApiServerTest, a_definition_with_an_unreadable_ca_bundle_is_not_established) {
+  json::Value made = *json::parse(definition());
+  json::set(made, {"spec", "conversion", "webhook", "clientConfig", "caBundle"}, "Cg==");
+  ASSERT_EQ(post(definitions, json::serialize(made)).code, 201);
+  settle();
+  const std::string path = std::string(definitions) + "/places.example.com";
+  const Answer waiting = get(path);
+  EXPECT_EQ(json::get_string(*kube::condition(waiting.body, "Established"), "reason"),
+            "InvalidCABundle");
+  EXPECT_EQ(get(v1).code, 404);
+  patch(path, "merge-patch",
+        R"({"spec":{"conversion":{"webhook":{"clientConfig":{"caBundle":null}}}}})");
+  settle();
+  EXPECT_EQ(get(v1).code, 200);
+  const Answer refused =
+      patch(path, "merge-patch",
+            R"({"spec":{"conversion":{"webhook":{"clientConfig":{"caBundle":"Cg=="}}}}})");
+  EXPECT_EQ(refused.code, 422) << refused.text;
+}
+
 TEST_F(ConvertedKinds, keep_old_objects_in_their_version) {
   store_as("v2");
   EXPECT_EQ(json::get_string(get(std::string(v1) + "/a").body, "one"), "x");
@@ -165,6 +211,22 @@ TEST_F(ConvertedKinds, keep_old_objects_in_their_version) {
   EXPECT_EQ(remove(path).code, 200);
   loop_.run_for(std::chrono::seconds(3));
   EXPECT_EQ(get(path).code, 404);
+}
+
+TEST_F(ConversionReviews, are_in_the_first_version_that_both_sides_know) {
+  json::set(conversion_, {"conversionReviewVersions"}, *json::parse(R"(["v9","v1beta1","v1"])"));
+  EXPECT_TRUE(apiserver::webhooks::ask_to_convert(conversion_, rows_[1]->type(), "7", asked_)
+                  .contains(R"("apiVersion":"apiextensions.k8s.io/v1beta1")"));
+}
+
+TEST_F(ConvertedKinds, call_the_port_and_the_path_of_their_service) {
+  const Answer changed = patch(std::string(definitions) + "/places.example.com", "merge-patch",
+                               R"({"spec":{"conversion":{"webhook":{"clientConfig":{
+                                   "service":{"port":8443,"path":"/convert"}}}}}})");
+  ASSERT_EQ(changed.code, 200) << changed.text;
+  settle();
+  const Answer other = get(std::string(v2) + "/a");
+  EXPECT_TRUE(other.message().contains("https://s.n.svc:8443/convert?")) << other.text;
 }
 
 }  // namespace

@@ -82,6 +82,67 @@ TEST_F(CustomKinds, live_like_others) {
   EXPECT_EQ(json::get_int(get(a).body, "spec", "size"), 2);
 }
 
+TEST_F(CustomKinds, are_listed_under_the_list_kind_of_their_definition) {
+  json::Value made = *json::parse(definition(version("v1", true)));
+  json::set(made, {"spec", "names", "listKind"}, "WidgetCollection");
+  ASSERT_EQ(post(definitions, json::serialize(made)).code, 201);
+  settle();
+  EXPECT_EQ(json::get_string(get(v1).body, "kind"), "WidgetCollection");
+  EXPECT_EQ(json::get_string(remove(v1).body, "kind"), "WidgetCollection");
+}
+
+TEST_F(CustomKinds, publish_their_selectable_fields) {
+  define(version("v1", true, R"(,"selectableFields":[{"jsonPath":".spec.color"}])"));
+  EXPECT_TRUE(
+      get("/openapi/v3/apis/example.com/v1")
+          .text.contains(R"("x-kubernetes-selectable-fields":[{"fieldPath":"spec.color"}])"));
+}
+
+TEST_F(CustomKinds, answer_a_write_with_the_defaults_of_the_stored_version) {
+  std::string without_default = version("v2", false);
+  constexpr std::string_view fallback = R"("default":1,)";
+  without_default.erase(without_default.find(fallback), fallback.size());
+  define(version("v1", true) + "," + without_default);
+  const auto size_in = [](const Answer& answer) {
+    return json::get_int(answer.body, "spec", "size");
+  };
+  const std::string widget = R"({"metadata":{"name":"a"},"spec":{}})";
+  EXPECT_EQ(size_in(post(std::string(v2) + "?dryRun=All", widget)), 1);
+  EXPECT_EQ(size_in(post(v2, widget)), 1);
+  const std::string change = R"({"spec":{"size":null,"color":"red"}})";
+  EXPECT_EQ(size_in(patch(std::string(v2) + "/a?dryRun=All", "merge-patch", change)), 1);
+  const Answer changed = patch(std::string(v2) + "/a", "merge-patch", change);
+  EXPECT_EQ(size_in(changed), 1);
+  EXPECT_EQ(json::get_string(changed.body, "apiVersion"), "example.com/v2");
+}
+
+TEST_F(CustomKinds, of_the_kubernetes_project_say_whether_they_are_approved) {
+  json::Value made = *json::parse(definition(version("v1", true)));
+  json::set(made, {"metadata", "name"}, "widgets.lab.k8s.io");
+  json::set(made, {"spec", "group"}, "lab.k8s.io");
+  kube::set_annotation(made, "api-approved.kubernetes.io", "unapproved, an experiment");
+  ASSERT_EQ(post(definitions, json::serialize(made)).code, 201);
+  const std::string path = std::string(definitions) + "/widgets.lab.k8s.io";
+  const auto reason = [&] {
+    settle();
+    const Answer now = get(path);
+    const json::Value* found = kube::condition(now.body, "KubernetesAPIApprovalPolicyConformant");
+    return std::string(found ? json::get_string(*found, "reason") : "");
+  };
+  EXPECT_EQ(reason(), "UnapprovedAnnotation");
+  patch(path, "merge-patch",
+        R"({"metadata":{"annotations":{"api-approved.kubernetes.io":"https://example.com/1"}}})");
+  EXPECT_EQ(reason(), "ApprovedAnnotation");
+}
+
+TEST_F(ApiServerTest, only_a_dry_run_creates_an_object_that_has_a_resource_version) {
+  const std::string path = "/api/v1/namespaces/default/configmaps";
+  const std::string copy = R"({"metadata":{"name":"copy","resourceVersion":"1"}})";
+  EXPECT_EQ(post(path + "?dryRun=All", copy).code, 201);
+  EXPECT_EQ(post(path, copy).code, 400);
+  EXPECT_EQ(get(path + "/copy").code, 404);
+}
+
 constexpr const char* metadata_list =
     "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1";
 constexpr const char* metadata = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1";
@@ -350,6 +411,80 @@ TEST(CustomVersions, are_ordered_by_age) {
     EXPECT_GT(compare_versions(sorted[i], sorted[i - 1]), 0) << sorted[i];
   }
   EXPECT_EQ(compare_versions("v1", "v1"), 0);
+}
+
+/// The storage version v1, whose objects have one field: `spec`, with this schema.
+std::string version_with_spec(std::string_view spec_schema) {
+  return std::format(R"({{"name":"v1","served":true,"storage":true,"schema":{{"openAPIV3Schema":{{
+    "type":"object","properties":{{"spec":{}}}}}}}}})",
+                     spec_schema);
+}
+
+TEST_F(CustomKinds, have_the_names_and_the_scope_of_their_definition) {
+  json::Value made = *json::parse(definition(version("v1", true)));
+  json::set(made, {"spec", "scope"}, "Cluster");
+  json::set(made, {"spec", "names", "singular"}, "thing");
+  json::set(made, {"spec", "names", "categories"}, *json::parse(R"(["tools"])"));
+  ASSERT_EQ(post(definitions, json::serialize(made)).code, 201);
+  settle();
+  const Answer discovery = get("/apis/example.com/v1");
+  for (const std::string_view part :
+       {R"("name":"widgets")", R"("singularName":"thing")", R"("kind":"Widget")",
+        R"("shortNames":["wd"])", R"("categories":["tools"])", R"("namespaced":false)"})
+    EXPECT_TRUE(discovery.text.contains(part)) << part;
+  EXPECT_EQ(post("/apis/example.com/v1/widgets", R"({"metadata":{"name":"a"}})").code, 201);
+}
+
+TEST_F(CustomKinds, show_the_warning_the_columns_and_the_selector_of_their_version) {
+  define(version("v1", true, R"(,"deprecated":true,"deprecationWarning":"use gadgets",
+    "additionalPrinterColumns":[{"name":"Size","type":"integer","format":"int32","priority":1,
+    "description":"How large.","jsonPath":".spec.size"}])"));
+  ASSERT_EQ(post(v1, R"({"metadata":{"name":"a"},"spec":{}})").code, 201);
+  const Answer table = send({.path = v1, .accept = "application/json;as=Table;v=v1;g=meta.k8s.io"});
+  EXPECT_TRUE(table.headers.get("warning").contains("use gadgets"));
+  const json::Value& column = json::get_array(table.body, "columnDefinitions")->at(1);
+  EXPECT_EQ(json::get_string(column, "name"), "Size");
+  EXPECT_EQ(json::get_string(column, "type"), "integer");
+  EXPECT_EQ(json::get_string(column, "format"), "int32");
+  EXPECT_EQ(json::get_string(column, "description"), "How large.");
+  EXPECT_EQ(json::get_int(column, "priority"), 1);
+  const std::string a = std::string(v1) + "/a";
+  ASSERT_EQ(patch(a + "/status", "merge-patch", R"({"status":{"selector":"a=b"}})").code, 200);
+  EXPECT_EQ(json::get_string(get(a + "/scale").body, "status", "selector"), "a=b");
+}
+
+TEST_F(CustomKinds, publish_the_documentation_in_their_schema) {
+  define(version_with_spec(R"({"type":"string","title":"The title","example":"The example",
+    "externalDocs":{"description":"The manual","url":"https://example.com/manual"}})"));
+  const Answer document = get("/openapi/v3/apis/example.com/v1");
+  for (const std::string_view part :
+       {R"("title":"The title")", R"("example":"The example")", R"("description":"The manual")",
+        R"("url":"https://example.com/manual")"})
+    EXPECT_TRUE(document.text.contains(part)) << part;
+}
+
+TEST_F(CustomKinds, check_and_keep_the_type_of_an_embedded_resource) {
+  define(version_with_spec(R"({"type":"object","x-kubernetes-embedded-resource":true,
+    "properties":{"size":{"type":"integer"}}})"));
+  EXPECT_EQ(post(v1, R"({"metadata":{"name":"a"},"spec":{"size":1}})").code, 422);
+  const Answer made =
+      post(v1, R"({"metadata":{"name":"a"},"spec":{"apiVersion":"v1","kind":"Pod"}})");
+  EXPECT_EQ(json::get_string(made.body, "spec", "kind"), "Pod") << made.text;
+}
+
+TEST_F(CustomKinds, give_an_atomic_map_to_one_manager) {
+  define(version_with_spec(R"({"type":"object","x-kubernetes-map-type":"atomic",
+    "additionalProperties":{"type":"string"}})"));
+  const auto apply = [this](std::string_view manager) {
+    return send({.method = "PATCH",
+                 .path = std::format("{}/a?fieldManager={}", v1, manager),
+                 .body = std::format(R"({{"apiVersion":"example.com/v1","kind":"Widget",)"
+                                     R"("metadata":{{"name":"a"}},"spec":{{"{}":"x"}}}})",
+                                     manager),
+                 .content_type = "application/apply-patch+yaml"});
+  };
+  EXPECT_EQ(apply("one").code, 201);
+  EXPECT_EQ(apply("two").code, 409);
 }
 
 }  // namespace

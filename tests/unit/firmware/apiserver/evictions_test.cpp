@@ -117,6 +117,12 @@ TEST_F(RunningPodTest, is_resized_through_the_subresource_alone) {
   constexpr const char* more =
       R"({"spec":{"containers":[{"name":"c","resources":{"requests":{"cpu":"200m"}}}]}})";
   EXPECT_EQ(patch(pod(), "strategic-merge-patch", more).code, 422);
+  EXPECT_EQ(patch(pod() + "/resize", "strategic-merge-patch", more).code, 403) << "without a node";
+  post("/api/v1/nodes", R"({"metadata":{"name":"n1"},"status":{"allocatable":{"cpu":"1"}}})");
+  settle();
+  const Answer huge =
+      patch(pod() + "/resize", "merge-patch", R"({"spec":{"resources":{"requests":{"cpu":"2"}}}})");
+  EXPECT_TRUE(huge.message().ends_with("cpu, requested: 2000, allocatable: 1000")) << huge.text;
   const Answer resized = patch(pod() + "/resize", "strategic-merge-patch", more);
   ASSERT_EQ(resized.code, 200) << resized.text;
   EXPECT_EQ(json::get_int(resized.body, "metadata", "generation"), 2);

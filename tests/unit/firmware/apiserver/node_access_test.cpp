@@ -517,5 +517,27 @@ TEST_F(KubeletTest, sets_neither_taints_nor_the_labels_of_others) {
   EXPECT_EQ(patch(R"({"metadata":{"labels":{"node.kubernetes.io/size":"big"}}})").code, 200);
 }
 
+TEST_F(KubeletTest, sees_the_secrets_for_publishing_and_expanding_its_volumes) {
+  const std::string system_secrets = "/api/v1/namespaces/kube-system/secrets";
+  const Answer made = post("/api/v1/persistentvolumes", R"({"metadata":{"name":"disk"},"spec":{
+    "capacity":{"storage":"1Gi"},"accessModes":["ReadWriteOnce"],
+    "claimRef":{"namespace":"default","name":"disk"},
+    "csi":{"driver":"example.com","volumeHandle":"h",
+      "nodePublishSecretRef":{"namespace":"kube-system","name":"publish"},
+      "nodeExpandSecretRef":{"namespace":"kube-system","name":"expand"},
+      "controllerExpandSecretRef":{"namespace":"kube-system","name":"controller"}}}})");
+  ASSERT_EQ(made.code, 201) << made.text;
+  const Answer user = post(pods, R"({"metadata":{"name":"web"},"spec":{"nodeName":"n1",
+    "containers":[{"name":"c","image":"i"}],
+    "volumes":[{"name":"v","persistentVolumeClaim":{"claimName":"disk"}}]}})");
+  ASSERT_EQ(user.code, 201) << user.text;
+  for (const std::string_view name : {"publish", "expand", "controller"}) {
+    ASSERT_EQ(post(system_secrets, std::format(R"({{"metadata":{{"name":"{}"}}}})", name)).code,
+              201);
+    EXPECT_EQ(ask("GET", std::format("{}/{}", system_secrets, name)).code,
+              name == "controller" ? 403 : 200);
+  }
+}
+
 }  // namespace
 }  // namespace tripod::test

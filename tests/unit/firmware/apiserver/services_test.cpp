@@ -1,5 +1,6 @@
 // Cluster IPs and node ports: allocated once, given back, refused in upstream's words.
 
+#include "firmware/apiserver/admission/service_families.h"
 #include "tests/unit/firmware/apiserver/fixture.h"
 
 namespace tripod::test {
@@ -127,6 +128,26 @@ TEST_F(ApiServerTest, node_ports_are_allocated_kept_and_released) {
                                  port));
   EXPECT_EQ(clash.code, 422);
   EXPECT_NE(clash.message().find("provided port is already allocated"), std::string_view::npos);
+}
+
+TEST_F(ApiServerTest, a_load_balancer_may_do_without_node_ports) {
+  for (const bool allocates : {true, false}) {
+    const std::string spec =
+        std::format(R"(,"type":"LoadBalancer","allocateLoadBalancerNodePorts":{})", allocates);
+    const Answer created = post(services, service(allocates ? "with" : "without", spec));
+    ASSERT_EQ(created.code, 201) << created.text;
+    const json::Value& port = json::get_array(created.body, "spec", "ports")->at(0);
+    EXPECT_EQ(json::get_int(port, "nodePort").value_or(0) != 0, allocates);
+  }
+}
+
+TEST(ServiceFamilies, prefer_dual_stack_gets_the_families_that_the_cluster_has) {
+  for (const bool has_ipv6 : {true, false}) {
+    json::Value object = *json::parse(service("a", R"(,"ipFamilyPolicy":"PreferDualStack")"));
+    EXPECT_FALSE(apiserver::settle_families(object, nullptr, has_ipv6).has_value());
+    EXPECT_EQ(json::serialize(*json::find(object, "spec", "ipFamilies")),
+              has_ipv6 ? R"(["IPv4","IPv6"])" : R"(["IPv4"])");
+  }
 }
 
 }  // namespace

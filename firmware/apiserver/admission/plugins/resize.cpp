@@ -1,0 +1,47 @@
+// PodResizeValidator: a resize that the pod's node can never grant is refused at once.
+
+#include <format>
+
+#include "firmware/apiserver/admission/plugins/plugins.h"
+#include "firmware/kube/object.h"
+#include "firmware/kube/quota/amounts.h"
+#include "platform/base/text.h"
+
+namespace tripod::apiserver::admission {
+
+kube::Outcome<> check_pod_resize(Write& write) {
+  if (write.row.group_resource() != pods || write.context.subresource != "resize") return {};
+  const json::Value& spec = *json::find(write.object, "spec");
+  const std::string_view name = json::get_string(spec, "nodeName");
+  if (name.empty() || json::equal(spec, *json::find(*write.old, "spec"))) return {};
+  const json::Value* node = write.cluster.find(nodes, {}, name);
+  if (!node) return write.refuse(std::format("node {} not found", kube::go_quote(name)));
+  const auto refuse = [&](std::string_view cause, std::string_view why) {
+    auto refusal = write.refuse(why);
+    json::ensure_array(refusal.error().status, {"details", "causes"})
+        .push_back(json::Object{{"reason", cause}});
+    return refusal;
+  };
+  if (const std::string_view system = kube::label(*node, "kubernetes.io/os");
+      !system.empty() && system != "linux") {
+    return refuse("UnsupportedPlatform",
+                  std::format("pod resize is only supported on linux nodes, node {} is {}",
+                              kube::go_quote(name), kube::go_quote(system)));
+  }
+  kube::Amounts wanted = kube::pod_amounts_with_overhead(spec, "requests");
+  kube::Amounts allocatable = kube::amounts_of(json::find(*node, "status", "allocatable"));
+  std::vector<std::string> lacking;
+  for (const std::string resource : {"cpu", "memory"}) {
+    const auto number = [&](kube::Amounts& amounts) {
+      return resource == "cpu" ? amounts[resource].milli_value() : amounts[resource].value();
+    };
+    if (wanted[resource] > allocatable[resource])
+      lacking.push_back(std::format("{}, requested: {}, allocatable: {}", resource, number(wanted),
+                                    number(allocatable)));
+  }
+  if (lacking.empty()) return {};
+  return refuse("NodeCapacity",
+                "node didn't have enough allocatable resources: " + join(lacking, "; "));
+}
+
+}  // namespace tripod::apiserver::admission
