@@ -58,9 +58,12 @@ bool wants_zone_hints(const json::Value& service) {
 }
 
 std::optional<NodeShare> share_of(const json::Value& node) {
+  // A board runs pods beside its control plane.
+  const bool is_board =
+      json::get_string(node, "status", "nodeInfo", "kubeletVersion").contains("+tripod");
   for (std::string_view role :
        {"node-role.kubernetes.io/control-plane", "node-role.kubernetes.io/master"}) {
-    if (json::find(node, "metadata", "labels", role)) return std::nullopt;
+    if (!is_board && json::find(node, "metadata", "labels", role)) return std::nullopt;
   }
   if (kube::condition_status(node, "Ready") != "True") return std::nullopt;
   const auto cpu = kube::Quantity::parse(json::get_string(node, "status", "allocatable", "cpu"));

@@ -68,42 +68,53 @@ NamespaceController::NamespaceController(Hub& hub)
   });
 }
 
+Task<void> NamespaceController::remove_all(std::string ns, const Discovery::Kind* kind,
+                                           Emptied* result) {
+  if (!kind->resource.namespaced || !kind->can("list") || !kind->can("delete")) co_return;
+  const auto make_pager = [&] {
+    return kube::Pager(client_, kind->resource, ns, {.limit = 500, .metadata_only = true});
+  };
+  if (kube::Pager before = make_pager(); co_await before.next() && before.items().empty())
+    co_return;
+  if (kind->can("deletecollection")) {
+    auto removed = co_await client_.remove_collection(kind->resource, ns,
+                                                      {.propagation_policy = "Background"});
+    if (!removed && !removed.error().is_not_found())
+      result->failures.push_back(removed.error().message);
+  }
+  kube::Pager pager = make_pager();
+  const auto left = co_await pager.next();  // the first page is enough
+  if (!left) {
+    if (!left.error().is_not_found()) result->failures.push_back(left.error().message);
+    co_return;
+  }
+  if (pager.items().empty()) co_return;
+  result->remaining[kind->resource.group_resource()] = static_cast<int>(pager.items().size());
+  for (const json::Value& item : pager.items()) {
+    if (!kind->can("deletecollection") && !kube::is_deleting(item)) {
+      (void)co_await client_.remove(kind->resource, ns, std::string(kube::name_of(item)),
+                                    {.uid = std::string(kube::uid_of(item))});
+    }
+    if (const json::Array* holders = json::get_array(item, "metadata", "finalizers")) {
+      for (const json::Value& holder : *holders)
+        ++result->finalizers[std::string(json::as_string(holder))];
+    }
+  }
+}
+
 Task<NamespaceController::Emptied> NamespaceController::empty(std::string ns,
                                                               const Discovery* discovery) {
   Emptied result;
   result.undiscovered = discovery->missing();
-  for (const Discovery::Kind& kind : discovery->kinds()) {
-    if (!kind.resource.namespaced || !kind.can("list") || !kind.can("delete")) continue;
-    const auto make_pager = [&] {
-      return kube::Pager(client_, kind.resource, ns, {.limit = 500, .metadata_only = true});
-    };
-    if (kube::Pager before = make_pager(); co_await before.next() && before.items().empty())
-      continue;
-    if (kind.can("deletecollection")) {
-      auto removed = co_await client_.remove_collection(kind.resource, ns,
-                                                        {.propagation_policy = "Background"});
-      if (!removed && !removed.error().is_not_found())
-        result.failures.push_back(removed.error().message);
-    }
-    kube::Pager pager = make_pager();
-    const auto left = co_await pager.next();  // the first page is enough
-    if (!left) {
-      if (!left.error().is_not_found()) result.failures.push_back(left.error().message);
-      continue;
-    }
-    if (pager.items().empty()) continue;
-    result.remaining[kind.resource.group_resource()] = static_cast<int>(pager.items().size());
-    for (const json::Value& item : pager.items()) {
-      if (!kind.can("deletecollection") && !kube::is_deleting(item)) {
-        (void)co_await client_.remove(kind.resource, ns, std::string(kube::name_of(item)),
-                                      {.uid = std::string(kube::uid_of(item))});
-      }
-      if (const json::Array* holders = json::get_array(item, "metadata", "finalizers")) {
-        for (const json::Value& holder : *holders)
-          ++result.finalizers[std::string(json::as_string(holder))];
-      }
-    }
-  }
+  const auto is_pods = [](const Discovery::Kind& kind) {
+    return kind.resource.group_resource() == "pods";
+  };
+  // Pods run on during their grace period, and need their policies, Secrets and rights until then.
+  for (const Discovery::Kind& kind : discovery->kinds())
+    if (is_pods(kind)) co_await remove_all(ns, &kind, &result);
+  if (!result.remaining.empty() || !result.failures.empty()) co_return result;
+  for (const Discovery::Kind& kind : discovery->kinds())
+    if (!is_pods(kind)) co_await remove_all(ns, &kind, &result);
   co_return result;
 }
 

@@ -1,6 +1,6 @@
 #pragma once
-// Empties a namespace that is being deleted, kind by kind, then lets it go. Its conditions say what
-// is left and why.
+// Empties a namespace that is being deleted, pods first and then kind by kind, and lets it go.
+// Its conditions say what is left and why.
 
 #include "firmware/controllers/shell/controller.h"
 #include "firmware/controllers/shell/discovery.h"
@@ -14,6 +14,7 @@ class NamespaceController final : public Controller {
  private:
   struct Emptied;
   Task<kube::ApiResult<>> sync(std::string key) override;
+  Task<void> remove_all(std::string ns, const Discovery::Kind* kind, Emptied* result);
   Task<Emptied> empty(std::string ns, const Discovery* discovery);
   Task<kube::ApiResult<>> report(json::Value object, Emptied emptied);
 

@@ -51,20 +51,55 @@ std::string path_on_node(const json::Value& claim, std::string_view directory) {
                      volume_name(claim));
 }
 
+/// Null if the claim asks for an empty volume.
+const json::Value* data_source_of(const json::Value& claim) {
+  const json::Value* source = json::find(claim, "spec", "dataSourceRef");
+  return source != nullptr ? source : json::find(claim, "spec", "dataSource");
+}
+
+/// A populator fills a claim of its own, and then binds that volume to this one.
+bool waits_for_populator(const json::Value& claim) {
+  const json::Value* source = data_source_of(claim);
+  const std::string_view group = source ? json::get_string(*source, "apiGroup") : "";
+  return !group.empty() && group != "snapshot.storage.k8s.io";
+}
+
 /// Why a directory cannot be what the claim asks for; empty if it can.
-std::string_view objection(const json::Value& claim) {
+std::string_view objection(const json::Value& claim, const json::Value& storage_class) {
+  if (!json::equal_semantic(json::find(storage_class, "parameters"), nullptr) ||
+      !json::equal_semantic(json::find(storage_class, "mountOptions"), nullptr))
+    return "the class of a local volume takes no parameters or mountOptions";
+  if (json::get_string(storage_class, "volumeBindingMode") == "Immediate" &&
+      kube::annotation(claim, selected_node).empty())
+    return "the class of a local volume needs volumeBindingMode WaitForFirstConsumer";
+  if (!json::get_string(claim, "spec", "dataSourceRef", "namespace").empty())
+    return "the source of a local volume cannot name a namespace";
   if (json::get_string(claim, "spec", "volumeMode") == "Block")
     return "local volumes are directories, not block devices";
   if (json::get_object(claim, "spec", "selector"))
     return "a claim for a local volume must not have a selector";
   if (!json::get_string(claim, "spec", "volumeAttributesClassName").empty())
     return "local volumes have no attributes that a VolumeAttributesClass could set";
+  if (const json::Value* source = data_source_of(claim);
+      source && json::get_string(*source, "kind") != "PersistentVolumeClaim")
+    return "local volumes have no snapshots";
   const json::Array* modes = json::get_array(claim, "spec", "accessModes");
   for (std::size_t i = 0; modes && i < modes->size(); ++i) {
     const std::string_view mode = json::as_string((*modes)[i]);
     if (mode != "ReadWriteOnce" && mode != "ReadWriteOncePod")
       return "local volumes are on one node: only ReadWriteOnce and ReadWriteOncePod are possible";
   }
+  return {};
+}
+
+/// Why the claim's source cannot be copied now; empty if it can, or if there is none.
+std::string_view clone_objection(const LocalView& view) {
+  if (data_source_of(*view.claim) == nullptr) return {};
+  if (!view.source) return "the claim to clone does not exist or is not bound";
+  if (kube::annotation(*view.source, provisioned_by) != local_provisioner ||
+      kube::annotation(*view.source, reclaimed_by).empty())
+    return "only a local-path claim on a node of tripod can be cloned into a local volume";
+  if (!view.node) return "the node of the claim to clone has left the cluster";
   return {};
 }
 
@@ -87,11 +122,14 @@ json::Value volume_job_pod(std::string_view name, std::string_view node, std::st
   return pod;
 }
 
-json::Value maker_pod(const json::Value& claim, const json::Value& node,
-                      std::string_view directory) {
+json::Value maker_pod(const LocalView& view, std::string_view directory) {
+  const json::Value& claim = *view.claim;
   json::Value pod =
-      volume_job_pod(maker_name(claim), kube::name_of(node), path_on_node(claim, directory));
+      volume_job_pod(maker_name(claim), kube::name_of(*view.node), path_on_node(claim, directory));
   kube::set_annotation(pod, made_for, kube::key_of(claim));
+  if (view.source)
+    kube::set_annotation(pod, volume_jobs::source_annotation,
+                         json::get_string(*view.source, "spec", "local", "path"));
   return pod;
 }
 
@@ -110,7 +148,8 @@ json::Value make_volume(const LocalView& view, std::string_view directory) {
   json::Value volume = json::Object();
   json::set(volume, {"metadata", "name"}, json::Value(volume_name(claim)));
   kube::set_annotation(volume, provisioned_by, local_provisioner);
-  if (json::get_string(*view.makers[0], "status", "reason") == volume_jobs::created_reason)
+  if (const std::string_view reason = json::get_string(*view.makers[0], "status", "reason");
+      reason == volume_jobs::created_reason || reason == volume_jobs::cloned_reason)
     kube::set_annotation(volume, reclaimed_by, kube::name_of(*view.node));
   json::Object reference{{"kind", "PersistentVolumeClaim"}, {"apiVersion", "v1"}};
   for (std::string_view field : {"namespace", "name", "uid", "resourceVersion"})
@@ -221,16 +260,27 @@ void forget_node(const LocalView& view, Decision& decision) {
 /// The claim wants a volume and has none yet.
 void provide(const LocalView& view, std::string_view directory, Decision& decision) {
   const json::Value& claim = *view.claim;
-  if (const std::string_view why = objection(claim); !why.empty()) {
+  if (waits_for_populator(claim)) {
+    decision.notes.push_back(note(kube::resources::claims, claim, kube::EventType::normal,
+                                  "Provisioning",
+                                  std::format("Waiting for the volume populator of {}",
+                                              json::get_string(*data_source_of(claim), "kind"))));
+    return;
+  }
+  if (const std::string_view why = objection(claim, *view.storage_class); !why.empty()) {
     decision.notes.push_back(note(kube::resources::claims, claim, kube::EventType::warning,
                                   "ProvisioningFailed", std::string(why)));
     return;
   }
   if (kube::annotation(claim, selected_node).empty()) return;
+  if (const std::string_view why = clone_objection(view); !why.empty()) {
+    decision.notes.push_back(note(kube::resources::claims, claim, kube::EventType::warning,
+                                  "ProvisioningFailed", std::string(why)));
+    return decision.look_again_in(failure_pause);
+  }
   if (!view.node) return forget_node(view, decision);  // it has left
   if (view.makers.empty()) {
-    decision.writes.push_back(
-        create(kube::resources::pods, maker_pod(claim, *view.node, directory)));
+    decision.writes.push_back(create(kube::resources::pods, maker_pod(view, directory)));
     return;
   }
   const json::Value& maker = *view.makers[0];
@@ -238,21 +288,33 @@ void provide(const LocalView& view, std::string_view directory, Decision& decisi
   const bool of_earlier_claim = kube::name_of(maker) != maker_name(claim);
   if (elsewhere || of_earlier_claim || kube::is_deleting(maker))
     return remove_makers(view, decision);
-  if (has_made_directory(maker)) {
+  // A node of release 0.2.0 makes an empty directory in place of a clone.
+  const bool is_cloned = json::get_string(maker, "status", "reason") == volume_jobs::cloned_reason;
+  if (view.source ? is_cloned : has_made_directory(maker)) {
     decision.writes.push_back(create(kube::resources::volumes, make_volume(view, directory)));
     decision.notes.push_back(
         note(kube::resources::claims, claim, kube::EventType::normal, "ProvisioningSucceeded",
              std::format("Successfully provisioned volume {}", volume_name(claim))));
     return;
   }
-  const bool failed = json::get_string(maker, "status", "phase") == "Failed";  // a full node
+  const bool failed = kube::is_pod_finished(maker);  // a full node
   if (failed) {
+    const std::string_view why = has_made_directory(maker)
+                                     ? "the node is too old to clone a volume; update it"
+                                     : json::get_string(maker, "status", "message");
     decision.notes.push_back(note(kube::resources::claims, claim, kube::EventType::warning,
-                                  "ProvisioningFailed",
-                                  std::string(json::get_string(maker, "status", "message"))));
+                                  "ProvisioningFailed", std::string(why)));
+  } else if (view.source) {
+    return;  // a copy takes as long as it takes, and no other node could make it
   }
   const WallTime since = kube::created_at(maker).value_or(WallTime{});
-  const Duration left = time_until(since + (failed ? failure_pause : silence_max), view.now);
+  WallTime::duration pause = failed ? failure_pause : silence_max;
+  // Each attempt at a clone may write a whole copy, so the pause grows with the claim's age.
+  if (view.source) {
+    pause = std::clamp<WallTime::duration>(since - kube::created_at(claim).value_or(since), pause,
+                                           std::chrono::days(1));
+  }
+  const Duration left = time_until(since + pause, view.now);
   if (left > Duration::zero()) return decision.look_again_in(left);
   forget_node(view, decision);
 }
@@ -361,19 +423,37 @@ Decision LocalVolumeController::make_class() const {
   return decision;
 }
 
+kube::ObjectPtr LocalVolumeController::source_volume_of(const json::Value& claim) const {
+  const json::Value* reference = data_source_of(claim);
+  if (!reference || json::get_string(*reference, "kind") != "PersistentVolumeClaim") return nullptr;
+  const kube::ObjectPtr source =
+      claims_.get(kube::make_key(kube::namespace_of(claim), json::get_string(*reference, "name")));
+  if (!source || kube::is_deleting(*source)) return nullptr;
+  kube::ObjectPtr volume = volumes_.get(json::get_string(*source, "spec", "volumeName"));
+  const bool is_bound =
+      volume && json::get_string(*volume, "spec", "claimRef", "uid") == kube::uid_of(*source);
+  return is_bound ? volume : nullptr;
+}
+
 /// Keys are those of claims, and the name of the class.
 Decision LocalVolumeController::reconcile(const std::string& key, WallTime now) {
   if (key == local_class_name) return classes_.get(key) ? Decision() : make_class();
   const kube::ObjectPtr claim = claims_.get(key);
+  const kube::ObjectPtr source = claim ? source_volume_of(*claim) : nullptr;
+  // A clone is made where its source is. The scheduler then places the pod anew.
+  const std::string_view node = source  ? kube::annotation(*source, reclaimed_by)
+                                : claim ? kube::annotation(*claim, selected_node)
+                                        : "";
   return provide_volume(
       {.claim = claim,
        .storage_class = claim ? classes_.get(kube::storage_class_of(*claim)) : nullptr,
-       .node = claim ? nodes_.get(kube::annotation(*claim, selected_node)) : nullptr,
+       .node = nodes_.get(node),
        .volumes = volumes_.by_index(index_name, key),
        .makers = pods_.by_index(index_name, key),
        .now = now,
        .deleters = pods_.by_index(deleter_index, key),
-       .has_node = [this](std::string_view name) { return nodes_.contains(name); }},
+       .has_node = [this](std::string_view name) { return nodes_.contains(name); },
+       .source = source},
       directory_);
 }
 

@@ -30,6 +30,8 @@ struct LocalView {
   WallTime now;
   std::vector<kube::ObjectPtr> deleters = {};  // pods that delete the directory of one of `volumes`
   std::function<bool(std::string_view)> has_node = {};
+  kube::ObjectPtr source =
+      {};  // the volume of the claim that this one clones; `node` is then its node
 };
 /// The next step for one claim. `directory`: where nodes keep the volumes. Pure.
 Decision provide_volume(const LocalView& view, std::string_view directory);
@@ -41,6 +43,8 @@ class LocalVolumeController final : public Controller {
  private:
   Decision reconcile(const std::string& key, WallTime now) override;
   Decision make_class() const;
+  /// Null unless the claim clones one that is bound.
+  kube::ObjectPtr source_volume_of(const json::Value& claim) const;
 
   std::string directory_;
   kube::Store& claims_;

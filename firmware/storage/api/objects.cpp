@@ -47,6 +47,14 @@ Result<> check_claim(const json::Value& claim, const json::Value& storage_class)
       !json::items_of(storage_class, "mountOptions").empty() ||
       !json::get_string(claim, "spec", "volumeAttributesClassName").empty())
     return refuse("takes no parameters, mountOptions or VolumeAttributesClass");
+  for (const json::Value& term : json::items_of(storage_class, "allowedTopologies")) {
+    for (const json::Value& expression : json::items_of(term, "matchLabelExpressions")) {
+      if (json::get_string(expression, "key") != kube::replicated::node_label)
+        return refuse(
+            std::format("may be on any board: expected no key in allowedTopologies but {}",
+                        kube::replicated::node_label));
+    }
+  }
   TRY(requested_bytes(claim));
   return {};
 }

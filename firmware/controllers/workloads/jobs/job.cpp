@@ -147,7 +147,9 @@ void write_all(Plan& plan, const std::vector<kube::ObjectPtr>& counted) {
 
 void decide(Plan& plan) {
   count_pods(plan);
-  if (!kube::time_at(plan.job, {"status", "startTime"}) && !plan.suspended())
+  // The deadline of a resumed Job counts from now.
+  const bool resumes = kube::condition_status(plan.job, "Suspended") == "True";
+  if ((!kube::time_at(plan.job, {"status", "startTime"}) || resumes) && !plan.suspended())
     json::set(plan.object, {"status", "startTime"}, json::Value(to_rfc3339(plan.now)));
   decide_ending(plan);
   settle(plan, "succeeded");

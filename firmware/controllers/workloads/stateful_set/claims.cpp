@@ -2,6 +2,7 @@
 
 #include "firmware/controllers/workloads/revisions.h"
 #include "firmware/controllers/workloads/stateful_set/plan.h"
+#include "platform/json/items.h"
 
 namespace tripod::controllers::stateful {
 namespace {
@@ -27,6 +28,19 @@ Owners wanted_owners(const Plan& plan, std::int64_t ordinal) {
   const bool condemned = !plan.wants(ordinal);
   if (deletes("whenScaled")) return {.set = deletes("whenDeleted") && !condemned, .pod = condemned};
   return {.set = deletes("whenDeleted"), .pod = false};
+}
+
+/// The set was scaled down and up again, and the garbage collector is about to delete the claim.
+bool goes_with_earlier_pod(const Plan& plan, std::int64_t ordinal, const json::Value& claim) {
+  const std::string pod = std::format("{}-{}", kube::name_of(plan.owner), ordinal);
+  return !plan.pods.contains(ordinal) &&
+         json::get_string(plan.owner, "spec", "persistentVolumeClaimRetentionPolicy",
+                          "whenScaled") == "Delete" &&
+         std::ranges::any_of(json::items_of(claim, "metadata", "ownerReferences"),
+                             [&](const json::Value& owner) {
+                               return json::get_string(owner, "kind") == "Pod" &&
+                                      json::get_string(owner, "name") == pod;
+                             });
 }
 
 /// True if it was not so.
@@ -78,7 +92,8 @@ bool make_claims(Plan& plan, std::int64_t ordinal) {
   for (std::size_t i = 0; templates && i < templates->size(); ++i) {
     const std::string name = claim_name(plan, (*templates)[i], ordinal);
     if (const kube::ObjectPtr present = plan.view.claim(name)) {
-      if (kube::is_deleting(*present)) return false;
+      if (kube::is_deleting(*present) || goes_with_earlier_pod(plan, ordinal, *present))
+        return false;
       continue;
     }
     if (plan.budget.is_spent() || (plan.has_overdue_pod && !plan.pods.contains(ordinal)))

@@ -612,5 +612,60 @@ TEST_F(SchedulerTest, leaves_gated_and_foreign_pods_alone) {
   ASSERT_TRUE(loop.run_until([&] { return where("gated") == "node-1"; }, 10s));
 }
 
+/// Nodes in zones of their names. A pod with the label app=web runs on "a", and "b" has a taint.
+Nodes two_zones(std::string_view namespace_of_resident) {
+  Nodes nodes;
+  for (const char* name : {"a", "b"}) {
+    nodes[name].read(parse(std::format(R"({{"metadata":{{"name":"{0}","labels":{{"zone":"{0}"}}}},
+      "status":{{"allocatable":{{"cpu":"1","memory":"1Gi","pods":"10"}}}}}})",
+                                       name)));
+  }
+  nodes["b"].taints.push_back({"reserved", "", "NoSchedule"});
+  json::Value resident = parse(R"({"metadata":{"name":"resident","labels":{"app":"web"}}})");
+  json::set(resident, {"metadata", "namespace"}, json::Value(namespace_of_resident));
+  nodes["a"].place(std::make_shared<const PodInfo>(PodInfo::parse(resident)));
+  return nodes;
+}
+
+TEST(Place, pod_affinity_looks_in_the_namespaces_that_it_names_or_selects) {
+  const Nodes nodes = two_zones("other");
+  const json::Value labels = parse(R"({"team":"x"})");
+  const NamespaceLabels labels_of = [&labels](std::string_view) { return &labels; };
+  const auto node_for = [&](std::string_view more) {
+    json::Value term =
+        parse(R"({"topologyKey":"zone","labelSelector":{"matchLabels":{"app":"web"}}})");
+    json::merge_over(term, parse(more));
+    json::Value pod = parse(R"({"metadata":{"name":"p","namespace":"default"}})");
+    json::ensure_array(
+        pod, {"spec", "affinity", "podAffinity", "requiredDuringSchedulingIgnoredDuringExecution"})
+        .push_back(term);
+    return place(nodes, PodInfo::parse(pod), 1, {.namespaces = labels_of}).node;
+  };
+  EXPECT_EQ(node_for("{}"), "");
+  EXPECT_EQ(node_for(R"({"namespaces":["other"]})"), "a");
+  EXPECT_EQ(node_for(R"({"namespaceSelector":{"matchLabels":{"team":"x"}}})"), "a");
+  EXPECT_EQ(node_for(R"({"namespaceSelector":{"matchLabels":{"team":"y"}}})"), "");
+}
+
+TEST(Place, a_spread_constraint_says_which_domains_and_pods_count) {
+  const Nodes nodes = two_zones("default");
+  const auto node_for = [&](std::string_view more, std::string_view node_selector = "{}") {
+    json::Value constraint = parse(R"({"maxSkew":1,"topologyKey":"zone",
+      "whenUnsatisfiable":"DoNotSchedule","labelSelector":{"matchLabels":{"app":"web"}}})");
+    json::merge_over(constraint, parse(more));
+    json::Value pod = parse(R"({"metadata":{"name":"p","namespace":"default",
+      "labels":{"app":"web","hash":"2"}}})");
+    json::set(pod, {"spec", "nodeSelector"}, parse(node_selector));
+    json::ensure_array(pod, {"spec", "topologySpreadConstraints"}).push_back(constraint);
+    return place(nodes, PodInfo::parse(pod), 1).node;
+  };
+  EXPECT_EQ(node_for(R"({"nodeTaintsPolicy":"Ignore"})"), "") << "the empty zone counts";
+  EXPECT_EQ(node_for(R"({"nodeTaintsPolicy":"Honor"})"), "a");
+  EXPECT_EQ(node_for(R"({"nodeTaintsPolicy":"Honor","minDomains":2})"), "");
+  EXPECT_EQ(node_for(R"({"nodeAffinityPolicy":"Ignore"})", R"({"zone":"a"})"), "");
+  EXPECT_EQ(node_for(R"({"nodeAffinityPolicy":"Honor"})", R"({"zone":"a"})"), "a");
+  EXPECT_EQ(node_for(R"({"matchLabelKeys":["hash"]})"), "a");
+}
+
 }  // namespace
 }  // namespace tripod::scheduler

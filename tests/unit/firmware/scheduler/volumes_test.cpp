@@ -190,5 +190,20 @@ TEST_F(VolumeRules, pods_of_a_node_share_a_disk_only_to_read_it) {
     EXPECT_EQ(answer(other), "") << other;
 }
 
+TEST_F(VolumeRules, a_class_provisions_only_in_its_allowed_topologies) {
+  classes.put(parse(R"({"metadata":{"name":"zonal"},"volumeBindingMode":"WaitForFirstConsumer",
+    "provisioner":"example.com/disk",
+    "allowedTopologies":[{"matchLabelExpressions":[{"key":"zone","values":["x","y"]}]}]})"));
+  claim("a", R"({"spec":{"storageClassName":"zonal"}})");
+  const Volumes stores{claims, volumes,     classes,  csi,   none,
+                       none,   attachments, promised, nodes, default_profile()};
+  const PodInfo info = pod(R"([{"persistentVolumeClaim":{"claimName":"a"}}])");
+  node.labels["rack"] = "y";
+  node.labels["zone"] = "z";
+  EXPECT_EQ(refuse_volumes(stores, info, node).reason, no_volume);
+  node.labels["zone"] = "y";
+  EXPECT_EQ(refuse_volumes(stores, info, node).reason, "");
+}
+
 }  // namespace
 }  // namespace tripod::scheduler

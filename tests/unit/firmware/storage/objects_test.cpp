@@ -30,5 +30,23 @@ TEST(Claims, what_would_be_ignored_is_refused) {
   EXPECT_FALSE(check_claim(claim_of("1Gi"), *json::parse(R"({"parameters":{"replicas":"3"}})")));
 }
 
+TEST(Claims, may_be_kept_only_from_boards_without_replicated_volumes) {
+  const auto is_accepted = [](std::string_view key) {
+    const std::string text = std::format(
+        R"({{"allowedTopologies":[{{"matchLabelExpressions":[{{"key":"{}"}}]}}]}})", key);
+    return check_claim(claim_of("1Gi"), *json::parse(text)).has_value();
+  };
+  EXPECT_TRUE(is_accepted("tripod.dev/replicated-volumes")) << "as in the built-in class";
+  EXPECT_FALSE(is_accepted("kubernetes.io/hostname"));
+}
+
+TEST(Claims, get_a_volume_with_the_reclaim_policy_of_their_class) {
+  for (const char* policy : {"Delete", "Retain"}) {
+    const json::Value storage_class = json::Object{{"reclaimPolicy", policy}};
+    const json::Value made = make_persistent_volume(Record(), claim_of("1Gi"), storage_class);
+    EXPECT_EQ(json::get_string(made, "spec", "persistentVolumeReclaimPolicy"), policy);
+  }
+}
+
 }  // namespace
 }  // namespace tripod::storage

@@ -221,6 +221,12 @@ TEST_F(EndpointsTest, automatic_hints_come_and_go_with_the_nodes) {
   ASSERT_TRUE(loop.run_until([&] { return count_events("TopologyAwareHintsEnabled") > 0; }, 30s));
   EXPECT_TRUE(hints().contains(R"("hints":{"forZones":[{"name":"attic"}]})")) << hints();
   EXPECT_TRUE(hints().contains(R"("hints":{"forZones":[{"name":"cellar"}]})")) << hints();
+  api.modify("nodes", "m", [](json::Value& board) {
+    kube::set_label(board, "node-role.kubernetes.io/control-plane", "");
+    json::set(board, {"status", "nodeInfo", "kubeletVersion"}, "v1.36.3+tripod");
+  });
+  loop.run_for(30s);
+  EXPECT_TRUE(hints().contains("cellar\"}]")) << "a board runs pods beside its control plane";
   api.remove("nodes", "m");
   ASSERT_TRUE(loop.run_until([&] { return !hints().contains("hints"); }, 30s));
 }
@@ -237,6 +243,21 @@ TEST(EndpointSlices, are_cut_at_the_maximum_and_keep_their_names) {
   ASSERT_EQ(slices.size(), 3U);
   EXPECT_EQ(kube::name_of(slices[2]), kube::name_of(make_endpoint_slices(service, pods, {}, 2)[2]));
   EXPECT_NE(kube::name_of(slices[0]), kube::name_of(slices[1]));
+}
+
+TEST_F(EndpointsTest, carry_the_app_protocol_and_may_publish_pods_that_are_not_ready) {
+  service(R"([{"port":80,"appProtocol":"kubernetes.io/h2c"}])");
+  api.modify("services", "default/web", [](json::Value& object) {
+    json::set(object, {"spec", "publishNotReadyAddresses"}, true);
+  });
+  pod("a", "10.0.0.1", false);
+  start();
+  ASSERT_TRUE(loop.run_until([&] { return api.list("endpointslices").size() == 1; }, 30s));
+  EXPECT_EQ(addresses("addresses"), "10.0.0.1:80 ");
+  const json::Value slice = api.list("endpointslices")[0];
+  EXPECT_TRUE(json::get_bool(json::get_array(slice, "endpoints")->at(0), "conditions", "ready"));
+  EXPECT_EQ(json::get_string(json::get_array(slice, "ports")->at(0), "appProtocol"),
+            "kubernetes.io/h2c");
 }
 
 }  // namespace

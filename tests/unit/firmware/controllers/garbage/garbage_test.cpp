@@ -249,6 +249,23 @@ json::Value terminating_namespace(std::string_view name, WallTime since) {
                                         name, to_rfc3339(since)));
 }
 
+TEST_F(GarbageTest, namespace_keeps_everything_else_until_its_pods_are_gone) {
+  put("configmaps", "settings");
+  api.put("pods", parse(R"({"metadata":{"name":"web","namespace":"default",
+      "finalizers":["example.com/hold"]},"spec":{}})"));
+  api.put("namespaces", terminating_namespace("default", loop.wall_now()));
+  start();
+  loop.run_for(30s);
+  EXPECT_TRUE(kube::is_deleting(*api.find("pods", "default/web")));
+  EXPECT_TRUE(has("configmaps", "settings"));
+  EXPECT_EQ(kube::condition_status(*api.find("namespaces", "default"), "NamespaceContentRemaining"),
+            "True");
+  api.modify("pods", "default/web",
+             [](json::Value& object) { kube::remove_finalizer(object, "example.com/hold"); });
+  EXPECT_TRUE(loop.run_until([&] { return api.find("namespaces", "default") == nullptr; }, 30s));
+  EXPECT_FALSE(has("configmaps", "settings"));
+}
+
 TEST_F(GarbageTest, namespaces_are_deleted_beyond_the_rate_limit_of_other_controllers) {
   Config config = patient();
   config.requests_per_second = 5;

@@ -139,5 +139,24 @@ TEST_F(AttachmentTest, a_claim_that_names_the_volume_of_another_namespace_attach
   ASSERT_TRUE(loop.run_until([&] { return nodes_with_it() == "node-1"; }, 30s));
 }
 
+TEST_F(AttachmentTest, a_volume_for_many_nodes_is_attached_to_each) {
+  add_node("node-3");
+  pod("first", "node-1");
+  start();
+  ASSERT_TRUE(loop.run_until([&] { return nodes_with_it() == "node-1"; }, 30s));
+  const auto is_shared_with = [&](std::string_view node, std::string_view mode) {
+    api.modify("persistentvolumes", "disk", [&](json::Value& object) {
+      json::set(object, {"spec", "accessModes"},
+                parse(std::format(R"(["ReadWriteOnce","{}"])", mode)));
+    });
+    loop.run_for(1s);
+    pod(node, node);
+    return loop.run_until([&] { return nodes_with_it().contains(node); }, 30s);
+  };
+  EXPECT_TRUE(is_shared_with("node-2", "ReadWriteMany"));
+  EXPECT_TRUE(is_shared_with("node-3", "ReadOnlyMany"));
+  EXPECT_EQ(api.list("volumeattachments").size(), 3U);
+}
+
 }  // namespace
 }  // namespace tripod::controllers

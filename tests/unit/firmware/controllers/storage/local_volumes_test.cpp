@@ -9,12 +9,13 @@ constexpr std::string_view claims = "persistentvolumeclaims";
 constexpr std::string_view key = "default/data";
 
 struct LocalVolumeTest : ClusterTest {
-  void claim(std::string_view mode = "ReadWriteOnce") {
+  /// `more`: fields of its spec, each with a comma behind it.
+  void claim(std::string_view mode = "ReadWriteOnce", std::string_view more = "") {
     api.put(claims, parse(std::format(R"({{"metadata":{{"name":"data","namespace":"default",
       "annotations":{{"volume.kubernetes.io/selected-node":"node-1"}}}},
       "spec":{{"resources":{{"requests":{{"storage":"1Gi"}}}},"accessModes":["{}"],
-      "storageClassName":"local-path"}}}})",
-                                      mode)));
+      {}"storageClassName":"local-path"}}}})",
+                                      mode, more)));
   }
   std::string phase() {
     return std::string(json::get_string(*api.find(claims, key), "status", "phase"));
@@ -60,6 +61,70 @@ TEST_F(LocalVolumeTest, a_directory_has_no_attributes) {
   loop.run_for(10s);
   EXPECT_GT(count_events("ProvisioningFailed"), 0U);
   EXPECT_TRUE(api.list("pods").empty());
+}
+
+TEST_F(LocalVolumeTest, a_claim_with_a_source_never_gets_an_empty_directory) {
+  add_node("node-1");
+  start();
+  for (const auto& [field, source, reason] :
+       {std::tuple("dataSource", R"({"kind":"PersistentVolumeClaim"})", "ProvisioningFailed"),
+        {"dataSource", R"({"apiGroup":"snapshot.storage.k8s.io","kind":"VolumeSnapshot"})",
+         "ProvisioningFailed"},
+        {"dataSourceRef", R"({"apiGroup":"example.com","kind":"Backup"})", "Provisioning"}}) {
+    const std::size_t before = count_events(reason);
+    claim("ReadWriteOnce", std::format(R"("{}":{},)", field, source));
+    loop.run_for(10s);
+    EXPECT_GT(count_events(reason), before) << source;
+    EXPECT_TRUE(api.list("pods").empty()) << source;
+    api.remove(claims, key);
+    loop.run_for(1s);
+  }
+}
+
+TEST_F(LocalVolumeTest, a_clone_is_made_on_the_node_of_its_source) {
+  for (const char* node : {"node-1", "node-2"}) add_node(node);
+  start();
+  const auto answer = [&](std::string_view reason) {
+    loop.run_for(1s);
+    const json::Value maker = api.list("pods").at(0);
+    api.modify("pods", kube::key_of(maker), [&](json::Value& object) {
+      json::set(object, {"status"}, json::Object{{"phase", "Succeeded"}, {"reason", reason}});
+    });
+    loop.run_for(5s);
+    return maker;
+  };
+  claim();
+  answer(kube::local_volume_jobs::created_reason);
+  ASSERT_EQ(phase(), "Bound");
+  const std::string path(json::get_string(volume(), "spec", "local", "path"));
+  api.put(claims, parse(R"({"metadata":{"name":"copy","namespace":"default","annotations":{
+      "volume.kubernetes.io/selected-node":"node-2"}},"spec":{"storageClassName":"local-path",
+      "resources":{"requests":{"storage":"1Gi"}},"accessModes":["ReadWriteOnce"],
+      "dataSource":{"kind":"PersistentVolumeClaim","name":"data"}}})"));
+  loop.run_for(1h);
+  const json::Value maker = answer(kube::local_volume_jobs::created_reason);
+  EXPECT_EQ(json::get_string(maker, "spec", "nodeName"), "node-1");
+  EXPECT_EQ(kube::annotation(maker, kube::local_volume_jobs::source_annotation), path);
+  EXPECT_EQ(api.list("persistentvolumes").size(), 1U) << "an old node has made an empty directory";
+  api.modify(claims, "default/copy", [](json::Value& object) {
+    kube::set_annotation(object, "volume.kubernetes.io/selected-node", "node-2");
+  });
+  // The scheduler chooses a node again after each failure.
+  int attempts = 0;
+  for (int minute = 0; minute < 2000; ++minute) {
+    api.modify(claims, "default/copy", [](json::Value& object) {
+      kube::set_annotation(object, "volume.kubernetes.io/selected-node", "node-2");
+    });
+    loop.run_for(1min);
+    const std::vector<json::Value> makers = api.list("pods");
+    if (makers.empty() || kube::is_pod_finished(makers[0])) continue;
+    if (minute > 480) break;
+    answer(kube::local_volume_jobs::created_reason);
+    ++attempts;
+  }
+  EXPECT_LE(attempts, 4) << "each may write a whole copy";
+  answer(kube::local_volume_jobs::cloned_reason);
+  EXPECT_EQ(json::get_string(*api.find(claims, "default/copy"), "status", "phase"), "Bound");
 }
 
 TEST_F(LocalVolumeTest, somebody_elses_default_class_stays_the_default) {

@@ -165,5 +165,46 @@ TEST_F(VolumeTest, a_claim_gets_a_volume_of_the_class_that_its_quota_counts) {
   EXPECT_EQ(volume_of("data"), "plain");
 }
 
+TEST_F(VolumeTest, a_volume_is_only_for_the_claim_that_it_refers_to) {
+  for (const auto& [name, reference] :
+       {std::pair("a-foreign", R"({"namespace":"other","name":"data"})"),
+        {"b-renamed", R"({"namespace":"default","name":"other"})"},
+        {"c-earlier", R"({"namespace":"default","name":"data","uid":"earlier"})"},
+        {"d-kept", R"({"namespace":"default","name":"data"})"}}) {
+    volume(name, "1Gi");
+    const json::Value value = parse(reference);
+    api.modify("persistentvolumes", name,
+               [&](json::Value& object) { json::set(object, {"spec", "claimRef"}, value); });
+  }
+  claim("data", "1Gi");
+  start();
+  ASSERT_TRUE(settle([&] { return phase("persistentvolumeclaims", "default/data") == "Bound"; }));
+  EXPECT_EQ(volume_of("data"), "d-kept");
+  EXPECT_TRUE(settle([&] { return phase("persistentvolumes", "c-earlier") == "Released"; }));
+}
+
+TEST_F(VolumeTest, an_immediate_class_asks_its_provisioner_without_a_node) {
+  api.put("storageclasses", parse(R"({"metadata":{"name":"disks"},"provisioner":"example.com/disk",
+    "volumeBindingMode":"Immediate"})"));
+  claim("data", "1Gi", "disks");
+  start();
+  ASSERT_TRUE(settle([&] {
+    return kube::annotation(*api.find("persistentvolumeclaims", "default/data"),
+                            "volume.kubernetes.io/storage-provisioner") == "example.com/disk";
+  }));
+}
+
+TEST_F(VolumeTest, the_claim_of_an_ephemeral_volume_follows_its_template) {
+  start();
+  loop.run_for(1s);
+  api.put("pods", parse(R"({"metadata":{"name":"web","namespace":"default"},"spec":{"volumes":[
+    {"name":"scratch","ephemeral":{"volumeClaimTemplate":{"metadata":{"labels":{"a":"b"}},
+     "spec":{"storageClassName":"fast"}}}}]}})"));
+  ASSERT_TRUE(settle([&] { return api.find("persistentvolumeclaims", "default/web-scratch"); }));
+  const json::Value made = *api.find("persistentvolumeclaims", "default/web-scratch");
+  EXPECT_EQ(kube::label(made, "a"), "b");
+  EXPECT_EQ(json::get_string(made, "spec", "storageClassName"), "fast");
+}
+
 }  // namespace
 }  // namespace tripod::controllers

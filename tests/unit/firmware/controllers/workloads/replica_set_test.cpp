@@ -211,6 +211,23 @@ TEST(PodRanking, prefers_pods_that_matter_least) {
             (std::vector<std::string>{"d", "e", "f", "b"}));  // f is cheap; b and a share a node
 }
 
+TEST(PodRanking, compares_ages_by_powers_of_two) {
+  const WallTime now{std::chrono::seconds(1'790'000'000)};
+  const auto pod = [&](std::string_view name, int age_s) {
+    json::Value value = json::Object();
+    json::set(value, {"metadata", "name"}, json::Value(name));
+    json::set(value, {"metadata", "creationTimestamp"},
+              json::Value(to_rfc3339(now - std::chrono::seconds(age_s))));
+    return std::make_shared<const json::Value>(std::move(value));
+  };
+  const auto first_to_go = [&](int younger_age_s) {
+    const std::vector<kube::ObjectPtr> pods{pod("a", younger_age_s), pod("b", 120)};
+    return std::string(kube::name_of(*pods_to_delete(pods, pods, 1, now).front()));
+  };
+  EXPECT_EQ(first_to_go(60), "a");
+  EXPECT_EQ(first_to_go(70), "b") << "both are between 64 and 128 s old, so the name decides";
+}
+
 TEST(Names, follow_from_owner_and_slot_and_fit) {
   EXPECT_EQ(slot_name("web", "u", 1), slot_name("web", "u", 1));
   EXPECT_NE(slot_name("web", "u", 1), slot_name("web", "u", 2));
@@ -219,6 +236,62 @@ TEST(Names, follow_from_owner_and_slot_and_fit) {
   std::set<std::string> names;
   for (std::uint64_t slot = 0; slot < 1000; ++slot) names.insert(name_suffix("uid", slot));
   EXPECT_EQ(names.size(), 1000U);
+}
+
+/// What the workload kinds have in common.
+struct WorkloadsTest : ClusterTest {
+  /// An object with one pod. Its name, its label `app` and its image are all `type`.
+  void make(std::string_view type, int min_ready_seconds = 0) {
+    json::Value object = parse(std::format(R"({{"metadata":{{"name":"{0}","namespace":"default"}},
+      "spec":{{"replicas":1,"minReadySeconds":{1},"selector":{{"matchLabels":{{"app":"{0}"}}}},
+      "template":{{"metadata":{{"labels":{{"app":"{0}"}}}},
+      "spec":{{"containers":[{{"name":"c","image":"{0}"}}]}}}}}}}})",
+                                           type, min_ready_seconds));
+    if (type == "replicationcontrollers")
+      json::set(object, {"spec", "selector"}, json::Object{{"app", type}});
+    api.put(type, std::move(object));
+  }
+  /// The key of the object of `child_type` that the workload of `type` has made; empty: none.
+  std::string child_of(std::string_view type, std::string_view child_type) {
+    for (const json::Value& child : api.list(child_type))
+      if (kube::label(child, "app") == type) return kube::key_of(child);
+    return {};
+  }
+};
+
+TEST_F(WorkloadsTest, make_pods_of_their_template_and_release_what_they_no_longer_select) {
+  add_node("node-1");
+  start();
+  for (const std::string_view type : {"replicationcontrollers", "replicasets", "statefulsets",
+                                      "daemonsets", "jobs", "deployments"}) {
+    make(type);
+    ASSERT_TRUE(settle([&] { return !child_of(type, "pods").empty(); })) << type;
+    const json::Value pod = *api.find("pods", child_of(type, "pods"));
+    EXPECT_EQ(json::get_string(json::get_array(pod, "spec", "containers")->at(0), "image"), type);
+    const std::string_view child_type = type == "deployments" ? "replicasets" : "pods";
+    const std::string child = child_of(type, child_type);
+    EXPECT_FALSE(kube::controller_uid(*api.find(child_type, child)).empty()) << type;
+    api.modify(child_type, child, [](json::Value& object) { kube::set_label(object, "app", "x"); });
+    EXPECT_TRUE(settle([&] { return kube::controller_uid(*api.find(child_type, child)).empty(); }))
+        << type;
+  }
+}
+
+TEST_F(WorkloadsTest, count_a_pod_as_available_only_after_min_ready_seconds) {
+  add_node("node-1");
+  start();
+  for (const std::string_view type :
+       {"replicationcontrollers", "replicasets", "statefulsets", "daemonsets", "deployments"}) {
+    const auto has_one = [&](std::string_view field, std::string_view field_of_daemons) {
+      return status(type, std::format("default/{}", type),
+                    type == "daemonsets" ? field_of_daemons : field) == 1;
+    };
+    const auto is_available = [&] { return has_one("availableReplicas", "numberAvailable"); };
+    make(type, 30);
+    ASSERT_TRUE(settle([&] { return has_one("readyReplicas", "numberReady"); })) << type;
+    EXPECT_FALSE(settle(is_available, 20s)) << type;
+    EXPECT_TRUE(settle(is_available, 20s)) << type;
+  }
 }
 
 }  // namespace

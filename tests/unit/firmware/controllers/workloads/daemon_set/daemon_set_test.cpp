@@ -158,5 +158,16 @@ TEST_F(DaemonSetTest, replaces_failed_pods_ever_more_slowly) {
   EXPECT_EQ(count_events("FailedDaemonPod"), 3U);
 }
 
+TEST_F(DaemonSetTest, on_delete_updates_only_pods_that_somebody_deletes) {
+  make(R"({"type":"OnDelete"})");
+  start();
+  ASSERT_TRUE(settle([&] { return rolled_out(3); }));
+  set_image("agent:2");
+  EXPECT_FALSE(settle([&] { return alive_pods() != 3; }, 20s));
+  EXPECT_EQ(count("updatedNumberScheduled"), 0);
+  api.remove("pods", kube::key_of(api.list("pods")[0]));
+  EXPECT_TRUE(settle([&] { return count("updatedNumberScheduled") == 1; }));
+}
+
 }  // namespace
 }  // namespace tripod::controllers

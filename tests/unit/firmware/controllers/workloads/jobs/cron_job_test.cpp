@@ -79,5 +79,35 @@ TEST_F(CronJobTest, a_late_leader_starts_only_the_last_job_that_is_due) {
   EXPECT_EQ(*scheduled, std::chrono::floor<std::chrono::hours>(loop.wall_now()));
 }
 
+TEST_F(CronJobTest, keeps_only_so_many_failed_jobs) {
+  make("Allow");
+  start();
+  loop.run_for(61s);
+  for (int minute = 0; minute < 4; ++minute) {
+    for (const json::Value& job : api.list("jobs")) {
+      api.modify("jobs", kube::key_of(job), [&](json::Value& object) {
+        kube::set_condition(object, {"Failed", "True", {}, {}}, loop.wall_now());
+      });
+    }
+    loop.run_for(60s);
+  }
+  EXPECT_EQ(api.list("jobs").size(), 2U);  // one that failed, and one that runs
+}
+
+TEST(CronJobSchedule, is_read_in_its_time_zone_and_missed_after_the_starting_deadline) {
+  json::Value cron = ClusterTest::parse(R"({"metadata":{"name":"c","namespace":"default"},
+    "spec":{"schedule":"0 8 * * *","timeZone":"Europe/Berlin"},
+    "status":{"lastScheduleTime":"2026-01-01T07:00:00Z"}})");
+  const auto started_for = [&](std::int64_t deadline_seconds) {
+    json::set(cron, {"spec", "startingDeadlineSeconds"}, deadline_seconds);
+    const Decision decision = reconcile_cron_job(cron, {}, *parse_rfc3339("2026-01-02T07:10:00Z"));
+    if (decision.writes.empty()) return std::string();
+    return std::string(kube::annotation(decision.writes.back().body,
+                                        "batch.kubernetes.io/cronjob-scheduled-timestamp"));
+  };
+  EXPECT_EQ(started_for(900), "2026-01-02T08:00:00+01:00");
+  EXPECT_EQ(started_for(300), "");
+}
+
 }  // namespace
 }  // namespace tripod::controllers

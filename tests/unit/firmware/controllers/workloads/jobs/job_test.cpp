@@ -1,5 +1,6 @@
 #include "firmware/controllers/workloads/jobs/job.h"
 
+#include "firmware/controllers/workloads/jobs/plan.h"
 #include "tests/unit/firmware/controllers/cluster.h"
 
 namespace tripod::controllers {
@@ -197,6 +198,16 @@ TEST_F(JobTest, suspended_pods_go_and_are_not_failures) {
   EXPECT_EQ(kube::condition_status(*api.find("jobs", key), "Suspended"), "False");
 }
 
+TEST_F(JobTest, the_time_of_a_suspension_does_not_count_for_the_deadline) {
+  make(R"("completions":1,"parallelism":1,"backoffLimit":0,"activeDeadlineSeconds":60)");
+  start();
+  ASSERT_TRUE(settle([&] { return count("ready") == 1; }));
+  api.modify("jobs", key, [](json::Value& job) { json::set(job, {"spec", "suspend"}, true); });
+  loop.run_for(120s);
+  api.modify("jobs", key, [](json::Value& job) { json::set(job, {"spec", "suspend"}, false); });
+  EXPECT_TRUE(settle([&] { return count("ready") == 1; }));
+}
+
 TEST_F(JobTest, ends_at_its_deadline_and_is_removed_in_time) {
   make(R"("completions":1,"parallelism":1,"backoffLimit":6,"activeDeadlineSeconds":20,
           "ttlSecondsAfterFinished":30)");
@@ -232,6 +243,33 @@ TEST_F(JobTest, a_change_of_leader_counts_nothing_twice) {
       300s));
   EXPECT_EQ(count("succeeded"), 40);
   EXPECT_EQ(api.list("pods").size(), 40U);
+}
+
+TEST_F(JobTest, is_left_to_the_controller_that_manages_it) {
+  make(R"("completions":1,"parallelism":1,"managedBy":"example.com/queue")");
+  start();
+  EXPECT_FALSE(settle([&] { return !api.list("pods").empty(); }, 20s));
+  api.remove("jobs", key);
+  make(R"("completions":1,"parallelism":1,"managedBy":"kubernetes.io/job-controller")");
+  EXPECT_TRUE(settle([&] { return count("ready") == 1; }));
+}
+
+TEST(PodFailurePolicy, takes_the_first_rule_that_matches) {
+  const json::Value job = ClusterTest::parse(R"({"spec":{"podFailurePolicy":{"rules":[
+    {"action":"Count","onPodConditions":[{"type":"Checked","status":"False"}]},
+    {"action":"Ignore","onExitCodes":{"containerName":"main","operator":"NotIn","values":[1]}}
+    ]}}})");
+  const auto counts = [&](std::string_view container, int code, std::string_view checked) {
+    const json::Value pod = ClusterTest::parse(std::format(R"({{"status":{{
+      "containerStatuses":[{{"name":"{}","state":{{"terminated":{{"exitCode":{}}}}}}}],
+      "conditions":[{{"type":"Checked","status":"{}"}}]}}}})",
+                                                           container, code, checked));
+    return jobs::judge(job, pod).counts;
+  };
+  EXPECT_FALSE(counts("main", 2, "True"));
+  EXPECT_TRUE(counts("main", 1, "True"));
+  EXPECT_TRUE(counts("sidecar", 2, "True"));
+  EXPECT_TRUE(counts("main", 2, "False"));
 }
 
 }  // namespace

@@ -143,5 +143,53 @@ TEST_F(StatefulSetTest, claims_outlive_pods_or_go_with_them) {
   if (claim) EXPECT_EQ(kube::owners_of(*claim)[0].uid, kube::uid_of(pod));  // the collector's then
 }
 
+TEST_F(StatefulSetTest, a_new_pod_does_not_take_a_claim_that_goes_with_an_earlier_one) {
+  api.put("persistentvolumeclaims", parse(R"({"metadata":{"name":"data-db-0","namespace":"default",
+    "ownerReferences":[{"apiVersion":"v1","kind":"Pod","name":"db-0","uid":"gone"}]}})"));
+  make(1, R"(,"persistentVolumeClaimRetentionPolicy":{"whenScaled":"Delete"},
+    "volumeClaimTemplates":[{"metadata":{"name":"data"},"spec":{"accessModes":["ReadWriteOnce"]}}])");
+  start();
+  const auto is_stale = [&] {
+    const json::Value* claim = api.find("persistentvolumeclaims", "default/data-db-0");
+    return claim != nullptr && !kube::owners_of(*claim).empty();
+  };
+  EXPECT_FALSE(settle([&] { return is_stale() && !api.list("pods").empty(); }, 20s));
+  if (is_stale()) api.remove("persistentvolumeclaims", "default/data-db-0");
+  EXPECT_TRUE(settle([&] { return count("availableReplicas") == 1; }));
+}
+
+TEST_F(StatefulSetTest, on_delete_updates_only_pods_that_somebody_deletes) {
+  make(2);
+  set({"spec", "updateStrategy"}, parse(R"({"type":"OnDelete"})"));
+  start();
+  ASSERT_TRUE(settle([&] { return count("availableReplicas") == 2; }));
+  set_image("db:2");
+  EXPECT_FALSE(settle([&] { return images() != "db-0:db:1 db-1:db:1"; }, 20s));
+  api.remove("pods", "default/db-0");
+  EXPECT_TRUE(settle([&] { return images() == "db-0:db:2 db-1:db:1"; }));
+}
+
+TEST_F(StatefulSetTest, keeps_only_so_many_old_revisions) {
+  make(1);
+  set({"spec", "revisionHistoryLimit"}, 1);
+  start();
+  for (const std::string_view image : {"db:1", "db:2", "db:3", "db:4"}) {
+    set_image(image);
+    ASSERT_TRUE(settle([&] { return images().ends_with(image); })) << image;
+  }
+  EXPECT_TRUE(settle([&] { return api.list("controllerrevisions").size() == 2; }));
+}
+
+TEST_F(StatefulSetTest, claims_follow_their_template_and_may_belong_to_the_set) {
+  make(1, R"(,"persistentVolumeClaimRetentionPolicy":{"whenDeleted":"Delete"},
+    "volumeClaimTemplates":[{"metadata":{"name":"data"},"spec":{"storageClassName":"fast"}}])");
+  start();
+  ASSERT_TRUE(settle([&] { return count("availableReplicas") == 1; }));
+  const json::Value* made = api.find("persistentvolumeclaims", "default/data-db-0");
+  ASSERT_TRUE(made);
+  EXPECT_EQ(json::get_string(*made, "spec", "storageClassName"), "fast");
+  EXPECT_EQ(kube::controller_uid(*made), kube::uid_of(*api.find("statefulsets", key)));
+}
+
 }  // namespace
 }  // namespace tripod::controllers
