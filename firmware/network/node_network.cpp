@@ -173,6 +173,13 @@ std::vector<kube::Cidr> NodeNetwork::dns_addresses() const {
   return addresses;
 }
 
+/// At a gateway the packet filter leads port 53 to another one, so that a pod with hostNetwork can
+/// listen on port 53 of all addresses.
+std::uint16_t NodeNetwork::dns_listen_port() const {
+  constexpr std::uint16_t gateway_port = 10053;
+  return own_ranges().empty() ? dns::port : gateway_port;
+}
+
 // What the kubelet says
 
 Task<Result<std::vector<std::string>>> NodeNetwork::name_servers() {
@@ -401,6 +408,7 @@ Task<void> NodeNetwork::add_services(Pending* work, Tables::Update* update) {
   if (const auto self = node_records_.find(view.name); self != node_records_.end())
     view.zone = self->second.zone;
   view.name_servers = dns_addresses();
+  view.name_server_port = dns_listen_port();
   std::size_t count = 0;
   for (const std::string& key : work->services) {
     ServiceFrontends found = fit_service(key, view);
@@ -425,10 +433,10 @@ void NodeNetwork::sync_dns(const NodeRulesInput& node, Tables::Update& update) {
     if (node.own_ranges.empty()) continue;
     for (const std::uint8_t protocol : {tcp, udp}) {
       kept.push_back({{family_of(address), Clients::all, bytes_of(address), protocol, dns::port},
-                      {.endpoints = {{bytes_of(address), dns::port}}}});
+                      {.endpoints = {{bytes_of(address), dns_listen_port()}}}});
     }
   }
-  dns_.listen_at(std::move(addresses));
+  dns_.listen_at(std::move(addresses), dns_listen_port());
 }
 
 Task<Result<>> NodeNetwork::sync(Pending* work) {

@@ -89,6 +89,7 @@ class NodeNetwork final : public PodNetwork {
   std::vector<kube::Cidr> service_ranges() const;
   /// Where this node answers DNS.
   std::vector<kube::Cidr> dns_addresses() const;
+  std::uint16_t dns_listen_port() const;
   void sync_dns(const NodeRulesInput& node, Tables::Update& update);
   /// Logs a failure when it begins, changes and ends.
   void report(std::string_view what, const Result<>& outcome, std::string& last);

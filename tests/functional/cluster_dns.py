@@ -1,6 +1,7 @@
 """The cluster's DNS, asked by busybox in a pod and by dig. The board's own name server is a dnsmasq."""
 
 import atexit
+import socket
 import tempfile
 
 from harness import Background, peer, run
@@ -52,6 +53,17 @@ def test_a_pod_finds_services_and_the_machines_of_the_house(t):
     assert "192.0.2.7" in inside("sh", "-c", "ping -c 1 -W 1 printer 2>&1 || true")
     t.eventually("kube-dns answers without a pod", lambda: "10.96.0.1\n" in inside(
         "nslookup", "kubernetes.default.svc.cluster.local", KUBE_DNS), 60)
+
+
+def test_a_pod_of_the_host_network_can_have_port_53(t):
+    name_space = fresh_namespace(t)
+    apply(t, name_space, pod("pi-hole", "echo blocked > /index.html; exec httpd -f -p 53 -h /", hostNetwork=True, restartPolicy="Never"))
+    t.cleanups.callback(t.kubectl, "delete", "pod", "pi-hole", "-n", name_space)
+    t.eventually("it serves", lambda: run([peer("busybox"), "wget", "-qO-", "http://127.0.0.1:53/"]).out == "blocked\n", 60)
+    with socket.socket(type=socket.SOCK_DGRAM) as udp:
+        udp.bind(("0.0.0.0", 53))
+        for protocol in ("+notcp", "+tcp"):
+            assert short(gateway(t), protocol, "kubernetes.default.svc.cluster.local") == ["10.96.0.1"]
 
 
 def test_records_of_the_specification(t):

@@ -112,8 +112,9 @@ DnsServer::DnsServer(const Options& options, Cluster cluster, os::World world,
       dropped_strangers_(dropped(metrics, "stranger")),
       dropped_over_limit_(dropped(metrics, "limit")) {}
 
-void DnsServer::listen_at(std::vector<std::string> ips) {
-  if (ips == wanted_) return;
+void DnsServer::listen_at(std::vector<std::string> ips, std::uint16_t port) {
+  if (ips == wanted_ && port == port_) return;
+  if (std::exchange(port_, port) != port) sockets_.clear();
   forwarder_.set_own_addresses(ips);
   wanted_ = std::move(ips);
   wanted_changed_.notify();
@@ -160,7 +161,7 @@ bool DnsServer::open_sockets() {
 }
 
 Result<> DnsServer::open(const std::string& ip, Sockets& sockets) {
-  const os::Address address{ip, dns::port};
+  const os::Address address{ip, port_};
   if (!sockets.udp) {
     sockets.udp =
         TRY(datagrams_.listen(address, [this, &sockets](const os::Address& from, BytesView bytes) {

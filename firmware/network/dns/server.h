@@ -1,5 +1,5 @@
 #pragma once
-// The DNS server of a node: UDP and TCP on port 53, for this node and its pods. Names of the
+// The DNS server of a node: UDP and TCP, for this node and its pods. Names of the
 // cluster come from the informers' stores, also while the API is away; all others from the board's
 // name servers. Strangers, and clients over their limit, get no answer at all.
 //
@@ -38,7 +38,7 @@ class DnsServer {
             metrics::Registry& metrics);
 
   /// Listens at these addresses from now on, and at no others. What fails is tried again.
-  void listen_at(std::vector<std::string> ips);
+  void listen_at(std::vector<std::string> ips, std::uint16_t port = dns::port);
   /// Only addresses in these ranges are answered. A machine on the LAN can route packets to any
   /// address of the node, and must not find an open resolver there.
   void set_clients(std::vector<kube::Cidr> ranges) { clients_ = std::move(ranges); }
@@ -91,6 +91,7 @@ class DnsServer {
   Slots connections_{16, 128};
   Slots forwarding_{64, 256};
   std::vector<std::string> wanted_;
+  std::uint16_t port_ = dns::port;
   async::Signal wanted_changed_;
   std::map<std::string, Sockets> sockets_;
   Scope* scope_ = nullptr;  // while it runs

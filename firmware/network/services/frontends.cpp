@@ -284,7 +284,7 @@ void stand_in_for_dns(Candidates& candidates, int family, const NodeView& node) 
   for (const kube::Cidr& server : node.name_servers) {
     if (server.family == family)
       candidates.push_back(
-          {.endpoint = {bytes_of(server), dns_port}, .ready = true, .local = true});
+          {.endpoint = {bytes_of(server), node.name_server_port}, .ready = true, .local = true});
   }
 }
 

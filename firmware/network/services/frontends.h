@@ -69,6 +69,7 @@ struct NodeView {
   /// endpoints.
   std::vector<kube::Cidr> name_servers = {};
   std::vector<std::uint16_t> reserved_ports = {};  // see Options
+  std::uint16_t name_server_port = 53;
 };
 
 struct ServiceFrontends {

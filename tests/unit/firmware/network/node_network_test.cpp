@@ -324,7 +324,7 @@ TEST_F(NodeNetworkTest, the_nodes_name_server_stands_in_for_kube_dns) {
   constexpr std::string_view dns =
       R"({"metadata":{"name":"kube-dns","namespace":"kube-system"},"spec":{"ports":[{"port":53,"protocol":"UDP"}]}})";
   service({}, dns);
-  EXPECT_EQ(send(pod_here, "10.96.0.5", 53), "10.244.1.1:53");
+  EXPECT_EQ(send(pod_here, "10.96.0.5", 53), "10.244.1.1:10053");
   service({there}, dns);
   EXPECT_THAT(ends(pod_here, "10.96.0.5", 53), ElementsAre("10.244.2.5:8080"));
 }
@@ -471,7 +471,7 @@ TEST_F(NodeNetworkTest, a_host_port_does_not_take_the_gateways_name_server) {
   const std::string ip = attach("pi-hole", R"({"spec":{"containers":[{"ports":[
       {"containerPort":53,"hostPort":53,"protocol":"UDP"}]}]}})");
   EXPECT_THAT(send(laptop, board, 53), HasSubstr(ip + ":53"));
-  EXPECT_EQ(send(pod_here, "10.244.1.1", 53), "10.244.1.1:53");
+  EXPECT_EQ(send(pod_here, "10.244.1.1", 53), "10.244.1.1:10053");
 }
 
 TEST_F(NodeNetworkTest, beside_cni_plugins_pods_ask_kube_dns_and_reach_the_nodes_address) {

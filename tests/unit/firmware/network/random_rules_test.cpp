@@ -434,5 +434,18 @@ TEST(ServiceRules, a_new_number_of_endpoints_names_no_map_of_other_services) {
   EXPECT_TRUE(change.new_sets.contains(named.front()));
 }
 
+TEST(Frontends, of_an_sctp_port_lead_to_sctp_endpoints) {
+  const json::Value service = *json::parse(R"({"metadata":{"name":"web","namespace":"default"},
+    "spec":{"clusterIPs":["10.96.0.5"],"ports":[{"port":80,"protocol":"SCTP"}]}})");
+  const std::vector<kube::ObjectPtr> slices{std::make_shared<const json::Value>(*json::parse(
+      R"({"ports":[{"port":1,"protocol":"TCP"},{"port":2,"protocol":"SCTP"}],
+          "endpoints":[{"addresses":["10.244.2.5"]}]})"))};
+  const ServiceFrontends made = frontends_of(service, slices, {.name = "a"});
+  ASSERT_EQ(made.frontends.size(), 1U);
+  EXPECT_EQ(made.frontends[0].key.protocol, sctp);
+  ASSERT_EQ(made.frontends[0].backends.endpoints.size(), 1U);
+  EXPECT_EQ(made.frontends[0].backends.endpoints[0].port, 2);
+}
+
 }  // namespace
 }  // namespace tripod::network
