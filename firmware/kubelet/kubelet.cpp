@@ -8,6 +8,7 @@
 #include "firmware/kubelet/pods/admission.h"
 #include "firmware/kubelet/pods/records.h"
 #include "firmware/kubelet/remains.h"
+#include "firmware/kubelet/resize/allocation.h"
 #include "firmware/kubelet/sandbox/pause.h"
 #include "firmware/kubelet/static/manifest.h"
 #include "firmware/kubelet/volumes/local_jobs.h"
@@ -80,6 +81,7 @@ Kubelet::Kubelet(http::Transport& api, os::World world, PodMachine machine, Imag
     // A pod waits for its devices and is not rejected: their plugin may be just starting.
     for (const auto& [resource, count] : facts_.devices)
       json::erase(commons_.allocatable, {resource});
+    admit_resizes();
   });
 }
 
@@ -230,6 +232,7 @@ Task<void> Kubelet::restore() {
       commons_.volume_users.emplace(json::as_string(path), uid);
     PodView view;
     view.placed = json::get_bool(record, "placed");
+    if (const json::Value* resources = json::find(record, "resources")) view.resources = *resources;
     if (const json::Value* failed = json::find(record, "failed")) {
       view.failed = {std::string(json::get_string(*failed, "reason")),
                      std::string(json::get_string(*failed, "message"))};
@@ -276,9 +279,10 @@ Task<void> Kubelet::restore_runs(std::vector<std::pair<std::string, json::Value>
   co_await sweep_roots(&commons_, std::move(roots));
 }
 
-void Kubelet::begin(kube::ObjectPtr pod, PodView view) {
+void Kubelet::begin(kube::ObjectPtr pod, PodView view, const json::Value* allocated) {
   const std::string uid(kube::uid_of(*pod));
   workers_[uid] = std::make_unique<Entry>(commons_, statuses_, std::move(pod), std::move(view));
+  if (allocated != nullptr) workers_[uid]->worker.restore_allocation(*allocated);
   if (shuts_down_) workers_[uid]->worker.shut_down({}, options_.shutdown_grace_period);
   living_->spawn(live(uid));
   guard_.wake();
@@ -289,7 +293,9 @@ Task<void> Kubelet::live(std::string uid) {
   std::string work = kube::Work::on_object("kubelet", kube::resources::pods, worker.pod()).id();
   co_await kube::run_after_quarantine(options_.quarantine, &world_.clock, std::move(work),
                                       worker.run());
-  if (worker.gone()) workers_.erase(uid);
+  if (!worker.gone()) co_return;
+  workers_.erase(uid);
+  admit_resizes();
 }
 
 void Kubelet::on_change(const kube::Change& change) {
@@ -319,7 +325,31 @@ void Kubelet::on_change(const kube::Change& change) {
     refusal->message.insert(0, "Pod was rejected: ");
     view.failed = std::move(refusal);
   }
-  begin(change.now, std::move(view));
+  const json::Value allocated = with_reported_resources(*change.now);
+  begin(change.now, std::move(view), &allocated);
+}
+
+/// By priority. A pod that shrinks may make room for one that was refused before it.
+void Kubelet::admit_resizes() {
+  if (!knows_all_pods_) return;
+  std::vector<PodWorker*> waiting = workers();
+  const auto is_done = [](const PodWorker* worker) { return worker->pending_resize() == nullptr; };
+  std::erase_if(waiting, is_done);
+  std::ranges::stable_sort(waiting, std::greater(), [](const PodWorker* worker) {
+    return std::pair(json::get_int(worker->pod(), "spec", "priority").value_or(0),
+                     json::get_string(worker->pod(), "status", "qosClass") == "Guaranteed");
+  });
+  const auto refusal = [this](const PodWorker* worker) {
+    return resize_refusal(*worker->pending_resize(), worker->pod(), requested(),
+                          kube::amounts_of(&commons_.allocatable));
+  };
+  const auto fits = [&](const PodWorker* worker) { return !refusal(worker); };
+  for (auto next = std::ranges::find_if(waiting, fits); next != waiting.end();
+       next = std::ranges::find_if(waiting, fits)) {
+    (*next)->answer_resize(std::nullopt);
+    waiting.erase(next);
+  }
+  for (PodWorker* worker : waiting) worker->answer_resize(refusal(worker));
 }
 
 bool Kubelet::has_port_of(const json::Value& pod) const {
@@ -353,11 +383,16 @@ Task<void> Kubelet::watch() {
     take_health(before.view, wanted ? *now : *before.pod);
     if (before.view.placed && !json::get_bool(*before.pod, "spec", "hostNetwork"))
       machine_.network.restore(wanted ? now : before.pod, before.view.ips);
-    begin(wanted ? now : before.pod, std::move(before.view));
+    begin(wanted ? now : before.pod, std::move(before.view), before.pod.get());
     if (!wanted) workers_.at(uid)->worker.remove();
   }
   machine_.network.resume();
-  pods_.store().add_handler([this](const kube::Change& change) { on_change(change); });
+  pods_.store().add_handler([this](const kube::Change& change) {
+    on_change(change);
+    admit_resizes();
+  });
+  knows_all_pods_ = true;
+  admit_resizes();
   // Without the folder nobody else deletes the mirror pods that are left.
   if (options_.pod_manifest_path.empty()) co_await static_pods_.mirror({});
   co_await sweep();

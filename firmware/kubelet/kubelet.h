@@ -80,7 +80,9 @@ class Kubelet {
   Task<void> update_static_pods();
   Task<void> follow_static_pods();
   void on_mirror(const json::Value& mirror);
-  void begin(kube::ObjectPtr pod, PodView view);
+  /// `allocated`: an earlier version of the pod, whose resources it has until it is resized.
+  void begin(kube::ObjectPtr pod, PodView view, const json::Value* allocated = nullptr);
+  void admit_resizes();
   Task<void> live(std::string uid);
   void on_change(const kube::Change& change);
   /// By the pods that are here.
@@ -111,6 +113,7 @@ class Kubelet {
   std::map<std::string, Restored> restored_;  // by uid, until it is known which are still wanted
   Scope* living_ = nullptr;
   bool shuts_down_ = false;
+  bool knows_all_pods_ = false;
 };
 
 }  // namespace tripod::kubelet

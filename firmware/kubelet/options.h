@@ -30,9 +30,11 @@ struct Options {
   std::string version;                           // of this program
   const kube::Quarantine* quarantine = nullptr;  // of the board; outlives its user
   std::vector<std::string> allowed_unsafe_sysctls = {};
+  std::vector<std::string> eviction_hard = {};  // for parse_thresholds()
   std::vector<std::string> cdi_spec_dirs = {};
   std::string host_path_store = {};  // on the disk, for a machine whose root is in memory
   std::chrono::milliseconds shutdown_grace_period = std::chrono::seconds(30);
+  std::vector<std::pair<std::string, std::string>> flags = {};  // for /flagz
 
   /// Other nodes get so long to see that a pod is not ready, before it is told to end.
   static constexpr std::chrono::seconds shutdown_notice{3};

@@ -7,12 +7,12 @@
 
 #include "firmware/kube/values/seconds.h"
 #include "firmware/kubelet/doors/logs.h"
-#include "firmware/kubelet/making/resources.h"
 #include "firmware/kubelet/making/signals.h"
 #include "firmware/kubelet/pods/admission.h"
 #include "firmware/kubelet/pods/records.h"
 #include "firmware/kubelet/pods/status.h"
 #include "firmware/kubelet/remains.h"
+#include "firmware/kubelet/resize/allocation.h"
 #include "firmware/kubelet/sandbox/pause.h"
 #include "firmware/kubelet/volumes/jobs.h"
 #include "platform/async/child_scope.h"
@@ -92,9 +92,11 @@ PodWorker::PodWorker(Commons& commons, StatusWriter& statuses, kube::ObjectPtr p
 }
 
 void PodWorker::update(kube::ObjectPtr pod) {
+  pod = keep_allocation(std::move(pod), *pod_);
   // Others say that a pod is not ready when they do not hear of its node; it is told anew then.
   const bool same =
       json::equal(*json::find(*pod_, "spec"), *json::find(*pod, "spec")) &&
+      kube::generation_of(*pod_) == kube::generation_of(*pod) &&
       kube::is_deleting(*pod_) == kube::is_deleting(*pod) &&
       kube::condition_status(*pod_, "Ready") == kube::condition_status(*pod, "Ready") &&
       json::get_array(*pod, "spec", "readinessGates") == nullptr;
@@ -150,6 +152,8 @@ Task<void> PodWorker::stop_for_shutdown() {
   co_await settle();
   shutdown_->is_reported = true;
   co_await stop_all();
+  // A replicated volume cannot be detached while it is mounted anywhere.
+  std::ignore = co_await unmount_volumes(&commons_, std::string(kube::uid_of(*pod_)));
   shutdown_->is_done = true;
 }
 
@@ -247,40 +251,6 @@ Task<void> PodWorker::refresh_volumes() {
   try_again(refresh_at_ - now);
 }
 
-Task<void> PodWorker::resize() {
-  const kube::ObjectPtr pod = pod_;
-  for (const Member& member : members_of(*pod)) {
-    const ContainerView& own = view_.of(member.name);
-    if (!own.runs()) continue;
-    const std::string id = own.latest->id;
-    const std::string wanted = json::serialize(make_resources(member.spec));
-    std::string& now = shares_.try_emplace(id, wanted).first->second;
-    if (now == wanted) continue;
-    const std::string folder = commons_.container_folder(id);
-    const std::string file = folder + "/resources.json";
-    auto done = co_await commons_.on_lane([&]() -> Result<> {
-      TRY(commons_.bound_pod(*pod));
-      return commons_.ground.write_file(file, wanted, 0600, {});
-    });
-    if (done) {
-      async::Oneshot<void> updated;
-      commons_.containers.update(
-          folder, file, [updated](Result<> told) mutable { updated.set(std::move(told)); });
-      done = co_await updated.uncancellable();
-    }
-    now = wanted;
-    if (!done) {
-      commons_.note(*pod, kube::EventType::warning, "ResizeError",
-                    std::format("Container {}: {}", member.name, done.error().message));
-    }
-  }
-  std::erase_if(shares_, [&](const auto& entry) {
-    return std::ranges::none_of(view_.containers, [&](const auto& one) {
-      return one.second.latest && one.second.latest->id == entry.first;
-    });
-  });
-}
-
 Task<bool> PodWorker::prepare_sandbox(Steps* steps) {
   const kube::ObjectPtr pod = pod_;
   const auto failed = [&](std::string_view reason, const Error& error) {
@@ -360,10 +330,10 @@ Task<void> PodWorker::sync() {
     co_await this->stop(std::string(stop.container), stop.why,
                         stop.replaced ? grace() : grace_after_probe(stop.container));
   }
+  co_await resize();
   const async::ScopeCore& scope = co_await async::current_scope();
   for (std::string_view name : steps.start)
     if (!scope.cancelled()) co_await start(std::string(name));
-  co_await resize();
   if (!steps.stop.empty()) woken_.notify();
   report();
   co_await refresh_volumes();
@@ -432,8 +402,10 @@ Task<void> PodWorker::start(std::string container) {
   int attempt = 0;
   if (ContainerView& own = view_.containers[container]; own.latest) {
     RestartPause& pause = pauses_[container];
-    if (own.latest->image !=
-        json::get_string(find_member(members_of(*pod), container)->spec, "image"))
+    const json::Value& spec = find_member(members_of(*pod), container)->spec;
+    const std::optional<AppliedResources>& resources = own.latest->resources;
+    if (own.latest->image != json::get_string(spec, "image") ||
+        (resources && *resources != resources_to_apply(*pod, spec)))
       pause = {};
     if (const auto wait = pause.take(own.latest->end->at, commons_.world.clock.wall_now())) {
       own.waiting = {"CrashLoopBackOff",

@@ -20,6 +20,14 @@ class PodWorker {
   Task<void> run();
 
   void update(kube::ObjectPtr pod);
+  /// Before run(): the pod has the resources of `allocated`, and waits for those of its spec.
+  void restore_allocation(const json::Value& allocated);
+  /// The pod with the resources that it waits for, or null. pod() has those that are allocated.
+  const json::Value* pending_resize() const {
+    return must_end() || finished_ ? nullptr : resize_to_.get();
+  }
+  /// Allocates them, unless there is a refusal.
+  void answer_resize(std::optional<Reason> refusal);
   /// The API server does not have it any more.
   void remove();
   /// The node cannot keep it: it ends for good. `at_once`: without hooks and grace.
@@ -53,8 +61,11 @@ class PodWorker {
   Task<void> refresh_volumes();
   Task<void> restart_all();
   Task<void> stop_for_shutdown();
-  /// Containers get what their specification says now.
+  /// Returns `desired` with the resources of `allocated`, and notes whether it waits for others.
+  kube::ObjectPtr keep_allocation(kube::ObjectPtr desired, const json::Value& allocated);
+  /// The cgroups get the allocated resources.
   Task<void> resize();
+  Task<Result<>> apply_resources(kube::ObjectPtr pod);
   /// False: the pod has had its time.
   bool within_deadline();
   Task<void> settle();
@@ -89,7 +100,8 @@ class PodWorker {
   Starter starter_;
   Checker checker_;
   std::map<std::string, RestartPause> pauses_;  // by container
-  std::map<std::string, std::string> shares_;   // by id: what it has of the machine
+  kube::ObjectPtr resize_to_;
+  bool resize_started_ = false;
   WallTime since_;
   bool volumes_ready_ = false;
   bool finished_ = false;  // nothing runs, and nothing will

@@ -9,6 +9,7 @@
 #include "firmware/kubelet/making/names.h"
 #include "firmware/kubelet/making/signals.h"
 #include "firmware/kubelet/pods/records.h"
+#include "firmware/kubelet/resize/allocation.h"
 #include "firmware/kubelet/sandbox/pause.h"
 #include "firmware/kubelet/sandbox/users.h"
 #include "firmware/kubelet/volumes/jobs.h"
@@ -52,6 +53,41 @@ Result<Bytes> read_user_file(os::PodGround& ground, const std::string& root,
                                                   path, user_file_bytes_max));
   }
   return std::move(text).value_or("");
+}
+
+/// On the lane. They must be in an emptyDir, which cannot hang.
+Result<EnvFiles> read_env_files(os::PodGround& ground, const PodVolumes& volumes,
+                                const json::Value& pod, const json::Value& container) {
+  constexpr std::size_t bytes_max = 64 * 1024;  // of all together
+  EnvFiles files;
+  std::size_t bytes = 0;
+  for (const json::Value& variable : json::items_of(container, "env")) {
+    const std::string volume(json::get_string(variable, "valueFrom", "fileKeyRef", "volumeName"));
+    const std::string path(json::get_string(variable, "valueFrom", "fileKeyRef", "path"));
+    if (volume.empty() || files.contains({volume, path})) continue;
+    const auto is_it = [&](const json::Value& each) {
+      return json::get_string(each, "name") == volume && json::find(each, "emptyDir") != nullptr;
+    };
+    if (std::ranges::none_of(json::items_of(pod, "spec", "volumes"), is_it))
+      return fail(ErrorCode::invalid, std::format("fileKeyRef: {} is no emptyDir volume", volume));
+    auto text = ground.read_inside(volumes.path_of(volume), path, bytes_max + 1);
+    if (!text && text.error() == ErrorCode::not_found) continue;
+    if (!text) return std::unexpected(text.error());
+    if ((bytes += text->size()) > bytes_max)
+      return fail(ErrorCode::too_large, "the files of fileKeyRef have more than 64 KiB");
+    files[{volume, path}] = std::move(*text);
+  }
+  return files;
+}
+
+/// An empty value would open the folder above the one that is meant.
+bool names_empty_variable(std::string_view pattern, const Variables& variables) {
+  for (std::size_t at = 0; (at = pattern.find("$(", at)) != pattern.npos; at += 2) {
+    const std::string* value =
+        variables.find_for_expansion(pattern.substr(at + 2, pattern.find(')', at) - at - 2));
+    if (value != nullptr && value->empty()) return true;
+  }
+  return false;
 }
 
 /// What an image declares as VOLUME is writable under a read-only root, too. It is the container's
@@ -306,6 +342,8 @@ Task<Result<Variables>> Starter::variables(const Order* order, const Member* mem
                                            const std::string* id) {
   const json::Value& pod = *order->pod;
   // First: nothing large is held while it waits.
+  EnvFiles env_files = CO_TRY(co_await commons_.on_lane(
+      [&] { return read_env_files(commons_.ground, volumes_, pod, member->spec); }));
   Objects wanted;
   add_references(member->spec, wanted);
   const LoadedObjects loaded = CO_TRY(
@@ -325,7 +363,8 @@ Task<Result<Variables>> Starter::variables(const Order* order, const Member* mem
   const PodFacts facts{.pod = pod,
                        .ips = order->ips,
                        .host_ips = commons_.options.node_ips,
-                       .allocatable = &commons_.allocatable};
+                       .allocatable = &commons_.allocatable,
+                       .env_files = std::move(env_files)};
   CO_TRY(add_own(member->spec, facts, loaded.objects, variables));
   if (variables.find("HOME") == nullptr) variables.inherit("HOME=" + user->home);
   CO_TRY(
@@ -364,7 +403,8 @@ Task<Result<std::vector<Mount>>> Starter::mounts(const Order* order, const Membe
       co_return fail(ErrorCode::not_found, std::format("volume \"{}\" is not there", name));
     std::string part(json::get_string(one, "subPath"));
     if (const std::string_view pattern = json::get_string(one, "subPathExpr"); !pattern.empty())
-      part = expand(pattern, *variables);
+      part = names_empty_variable(pattern, *variables) ? std::string(pattern)
+                                                       : expand(pattern, *variables);
     if (part.starts_with('/') || part.contains("$(")) {
       co_return fail(ErrorCode::invalid,
                      part.starts_with('/')
@@ -449,6 +489,7 @@ Task<Result<Starter::Made>> Starter::fill(const Order* order, const Member* memb
                     .stop_signal = stop_signal_of(member->spec, image->config),
                     .started = commons_.world.clock.wall_now(),
                     .end = {}}};
+  made.run.resources = resources_to_apply(pod, member->spec);
   if (user.groups.size() <= reported_groups_max) made.run.user = user;
   const std::string record = json::serialize(to_json(made.run, kube::uid_of(pod)));
   const std::string config = json::serialize(CO_TRY(make_bundle(facts)));

@@ -23,6 +23,7 @@
 #include "firmware/node/provisioning/renewal.h"
 #include "firmware/node/provisioning/request_signer.h"
 #include "firmware/node/provisioning/service.h"
+#include "firmware/node/role_label.h"
 #include "firmware/node/settings.h"
 #include "firmware/node/shares.h"
 #include "firmware/node/vitals.h"
@@ -149,6 +150,7 @@ struct Node::Parts {
   std::optional<PodMachine> pod_machine;
   std::unique_ptr<PodRole> pods;
   std::unique_ptr<Failover> failover;
+  std::optional<RoleLabel> role_label;
   std::unique_ptr<http::Server> pods_http;
   bool started = false;
   std::string waits_for;  // while it starts
@@ -198,6 +200,9 @@ struct Node::Parts {
                                local_etcd.get(), pod_machine->replicas},
         world);
     spawn_role(failover->run());
+    if (!api) return;
+    role_label.emplace(config.name, transport, pods->network().nodes().store(), world.clock);
+    spawn_role(role_label->run());
   }
 
   json::Value volumes() const { return failover ? failover->volumes() : json::Value(); }

@@ -140,6 +140,7 @@ Result<std::unique_ptr<PodRole>> PodRole::create(const Config& config, PodMachin
   std::unique_ptr<PodRole> role(new PodRole);
   kubelet::Options options = kubelet_options(config);
   options.quarantine = api.quarantine;
+  options.flags = section_values(config, "kubelet");
   const auto recorded = [&api](os::Lane& lane, auto& owner) -> os::Lane& {
     if (api.quarantine == nullptr) return lane;
     owner = std::make_unique<kube::RecordedLane>(lane, api.quarantine->record);

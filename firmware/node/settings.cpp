@@ -71,6 +71,7 @@ Result<apiserver::Options> apiserver_options(const Config& config, os::World wor
   const ApiserverSection& section = config.apiserver;
   apiserver::Options options = section.options;
   options.root_ca_pem = std::move(root_ca_pem);
+  options.flags = section_values(config, "apiserver");
   ini::Problems problems;
   const auto report = [&](const void* field, const Error& error) {
     problems.add(std::format("{}: {}", config.where(field), error.message));

@@ -40,6 +40,20 @@ def test_low_ports_ping_and_allowed_sysctls(t):
     assert wait_phase(t, name_space, "other", "Failed")["reason"] == "SysctlForbidden"
 
 
+def test_a_followed_log_loses_no_line_when_it_is_rotated(t):
+    name_space, total = fresh_namespace(t), 6000  # of 4 kB, for two rotations
+    script = f"""echo ready; until [ -e /go ]; do sleep 0.1; done; pad=$(head -c 4000 /dev/zero | tr '\\0' x)
+        for i in $(seq {total}); do echo "$i $pad"; [ $((i % 100)) != 0 ] || sleep 0.1; done; echo end; exec sleep 1d"""
+    apply(t, name_space, pod("talker", script))
+    wait_phase(t, name_space, "talker", "Running")
+    with t.kubectl_background("logs", "-f", "talker", "-n", name_space) as seen:
+        seen.wait_for_line("the first line", lambda line: line == "ready")
+        t.kubectl("exec", "talker", "-n", name_space, "--", "touch", "/go")
+        t.eventually("the last line has come", lambda: seen.lines[-1] == "end", 120)
+        missing = set(range(1, total + 1)) - {int(line.split()[0]) for line in seen.lines[1:-1]}
+        assert not missing and len(seen.lines) == total + 2, sorted(missing)
+
+
 def test_the_previous_log_in_a_back_off_is_the_last_crash(t):
     name_space = fresh_namespace(t)
     apply(t, name_space, pod("crashes", "echo >> /dev/shm/runs; wc -l < /dev/shm/runs; exit 1"))

@@ -179,6 +179,19 @@ def test_a_local_device_is_formatted_only_if_it_is_blank(t):
     assert disk.read_bytes() == before
 
 
+def test_a_clone_has_the_data_and_a_backup_agent_finds_them(t):
+    name_space = fresh_namespace(t)
+    run_pod(t, name_space, with_volume("writer", "echo kept > /v/.marker", claim(t, name_space, "first")))
+    clone = claim(t, name_space, "clone", dataSource={"kind": "PersistentVolumeClaim", "name": "first"})
+    agent = pod("agent", "cat /v/.marker /pods/$UID/volumes/*/pvc-*/.marker", restartPolicy="Never", container={
+        "env": [{"name": "UID", "valueFrom": {"fieldRef": {"fieldPath": "metadata.uid"}}}],
+        "volumeMounts": [{"name": "v", "mountPath": "/v"}, {"name": "pods", "mountPath": "/pods"}]},
+        volumes=[{"name": "v", **clone}, {"name": "pods", "hostPath": {"path": "/var/lib/kubelet/pods"}}])
+    assert run_pod(t, name_space, agent).split() == ["kept", "kept"]
+    delete(t, name_space, "agent")
+    assert run_pod(t, name_space, with_volume("reader", "cat /v/.marker", clone)) == "kept"
+
+
 def test_csi_tokens_fs_group_expansion_and_block_volumes(t):
     name_space, api, driver = fresh_namespace(t), t.api(), start_driver(t)
     api.must("POST", "/apis/storage.k8s.io/v1/csidrivers", {"metadata": {"name": DRIVER}, "spec": {

@@ -49,8 +49,11 @@ bool is_master(const json::Value& caller) {
 }  // namespace
 
 std::string_view part_of_node(std::string_view path) {
-  for (auto [prefix, part] : {std::pair("/metrics", "metrics"), std::pair("/stats", "stats"),
-                              std::pair("/logs", "log")}) {
+  for (auto [prefix, part] :
+       {std::pair("/metrics", "metrics"), std::pair("/stats", "stats"), std::pair("/logs", "log"),
+        std::pair("/pods", "pods"), std::pair("/runningpods", "pods"),
+        std::pair("/healthz", "healthz"), std::pair("/configz", "configz"),
+        std::pair("/flagz", "configz"), std::pair("/statusz", "statusz")}) {
     if (path.starts_with(prefix)) return part;
   }
   return "proxy";
@@ -75,7 +78,9 @@ Task<int> DoorAccess::judge(const http::Exchange* exchange) {
   if (!caller) co_return 401;
   int status = caller->is_null() ? 401 : 200;
   if (status == 200 && !is_master(*caller)) {
-    const auto allowed = co_await may(std::move(*caller), std::move(verb), std::move(part));
+    auto allowed = co_await may(*caller, verb, part);
+    const bool proxy_suffices = part == "pods" || part.ends_with('z');
+    if (allowed && !*allowed && proxy_suffices) allowed = co_await may(*caller, verb, "proxy");
     if (!allowed) co_return 403;
     if (!*allowed) status = 403;
   }

@@ -35,7 +35,7 @@ class DoorAccess {
   std::map<Bytes, Answer> answers_;  // by a hash of the credentials and the request
 };
 
-/// What a request wants of the node: "metrics", "stats", "log" or "proxy". Pure.
+/// The subresource of the Node that a request needs the right to, such as "metrics". Pure.
 std::string_view part_of_node(std::string_view path);
 
 }  // namespace tripod::kubelet

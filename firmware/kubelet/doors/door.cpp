@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/kube/zpages.h"
 #include "firmware/kubelet/doors/image_sharing.h"
 #include "firmware/kubelet/doors/logs.h"
 #include "firmware/kubelet/doors/node_logs.h"
 #include "firmware/kubelet/doors/streams.h"
+#include "firmware/kubelet/node/configuration.h"
 #include "firmware/kubelet/usage/meter.h"
 #include "platform/base/text.h"
 #include "platform/json/items.h"
@@ -20,6 +22,20 @@ Task<void> say(http::Exchange* exchange, int status, std::string text,
                std::string type = "text/plain") {
   co_await http::send(*exchange, {status, {{"content-type", std::move(type)}}},
                       share(std::move(text)));
+}
+
+std::optional<kube::ZPage> page_about_node(const Commons& commons,
+                                           const http::RequestHead& request) {
+  static constexpr std::string_view paths[] = {"/configz", "/flagz", "/healthz", "/metrics"};
+  const Options& options = commons.options;
+  if (request.path == "/configz") {
+    json::Object page;
+    page["kubeletconfig"] = kubelet_configuration(options, commons.machine);
+    return kube::ZPage{200, "application/json", json::serialize(page)};
+  }
+  return kube::answer_zpage(request.path, request.headers.get("accept"),
+                            {"kubelet", options.version, commons.started, options.flags, paths},
+                            commons.world.clock.wall_now());
 }
 
 }  // namespace
@@ -49,6 +65,9 @@ Task<void> Door::serve(http::Exchange* exchange, const Path* path) {
   if (*path == Path{"images"}) co_return co_await image_upload_.serve(exchange);
   if (what == "logs") co_return co_await serve_node_logs(&kubelet_.commons(), exchange);
   if (what == "healthz") co_return co_await say(exchange, 200, "ok");
+  if (auto page = page_about_node(kubelet_.commons(), exchange->request()))
+    co_return co_await say(exchange, page->status, std::move(page->body),
+                           std::move(page->content_type));
   if (what == "pods" || what == "runningpods")
     co_return co_await say(exchange, 200, json::serialize(pods()), "application/json");
   if (what == "metrics" || what == "stats") co_return co_await serve_usage(exchange, path);

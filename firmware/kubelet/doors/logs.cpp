@@ -54,6 +54,47 @@ std::uint64_t find_tail(os::PodGround& ground, const std::string& file, std::uin
   return lines == 0 ? facts->size : 0;
 }
 
+struct LogPosition {
+  std::optional<std::uint64_t> file_number;  // none before the first read
+  std::uint64_t offset = 0;
+};
+
+/// The files that were full, the oldest first, and then the one that is written.
+std::vector<std::string> log_files(os::PodGround& ground, const std::string& file) {
+  const std::string folder = file.substr(0, file.rfind('/'));
+  std::vector<std::string> files;
+  for (const std::string& name : ground.names_in(folder))
+    if (std::string path = folder + "/" + name; path.starts_with(file + "."))
+      files.push_back(std::move(path));
+  files.push_back(file);
+  return files;
+}
+
+/// The next bytes, also after a rotation. Empty if there are none yet. Blocks.
+Result<Bytes> read_log(os::PodGround& ground, const std::string& file, LogPosition& at) {
+  const auto take = [&at](os::FilePiece piece, std::uint64_t offset) {
+    at = {piece.number, offset + piece.bytes.size()};
+    return std::move(piece.bytes);
+  };
+  auto piece = ground.read_piece(file, at.offset, piece_bytes);
+  if (!piece && (!at.file_number || piece.error() != ErrorCode::not_found))
+    return std::unexpected(piece.error());
+  if (piece && piece->number == at.file_number.value_or(piece->number))
+    return take(std::move(*piece), at.offset);
+  const std::vector<std::string> files = log_files(ground, file);
+  std::size_t next = 0;  // the oldest, if the one that was being read has been deleted
+  for (std::size_t i = 0; i + 1 < files.size(); ++i) {
+    auto rest = ground.read_piece(files[i], at.offset, piece_bytes);
+    if (!rest && rest.error() != ErrorCode::not_found) return std::unexpected(rest.error());
+    if (!rest || rest->number != at.file_number) continue;
+    if (!rest->bytes.empty()) return take(std::move(*rest), at.offset);
+    next = i + 1;
+  }
+  piece = ground.read_piece(files[next], 0, piece_bytes);
+  if (log_files(ground, file) != files) return Bytes();  // rotated again: it may be a later file
+  return piece ? take(std::move(*piece), 0) : Bytes();   // the new file may not be made yet
+}
+
 /// Turns the lines of the file into what the client wants to see.
 class Reader {
  public:
@@ -106,30 +147,25 @@ std::optional<LogLine> parse_log_line(std::string_view line) {
 
 Task<void> serve_log(http::Exchange* exchange, const LogSource* source, Query query) {
   const Wishes wishes = read_wishes(query, source->clock.wall_now());
-  std::uint64_t offset = 0;
+  LogPosition position;
   if (wishes.tail_lines) {
-    offset = co_await async::run_on(
-        source->lane, [&] { return find_tail(source->ground, source->file, *wishes.tail_lines); });
+    position.offset = co_await async::run_on(source->lane, [&] {
+      // The offset is one of this file, also if it is rotated before the first read.
+      if (const auto facts = source->ground.read_piece(source->file, 0, 0))
+        position.file_number = facts->number;
+      return find_tail(source->ground, source->file, *wishes.tail_lines);
+    });
   }
   Reader reader(wishes);
-  std::uint64_t number = 0;
-  bool followed = false;  // this very file
   exchange->respond({200, {{"content-type", "text/plain"}}});
   while (!reader.done()) {
     const bool runs = source->runs();  // before it is read: nothing is missed
-    auto piece = co_await async::run_on(
-        source->lane, [&] { return source->ground.read_piece(source->file, offset, piece_bytes); });
+    const auto piece = co_await async::run_on(
+        source->lane, [&] { return read_log(source->ground, source->file, position); });
     if (!piece) break;
-    // Another file: the one before it was full.
-    if (std::exchange(number, piece->number) != piece->number && offset > 0 && followed) {
-      offset = 0;
-      continue;
-    }
-    followed = true;
-    if (!piece->bytes.empty()) {
-      offset += piece->bytes.size();
+    if (!piece->empty()) {
       Bytes out;
-      reader.append(piece->bytes, out);
+      reader.append(*piece, out);
       if (!out.empty() && !co_await exchange->write(share(std::move(out)))) co_return;
       continue;
     }

@@ -88,30 +88,43 @@ bool tolerates_memory_pressure(const json::Value& pod) {
 
 }  // namespace
 
-std::vector<Shortage> shortages_of(const Vitals& vitals) {
-  struct Threshold {
+std::vector<Shortage> shortages_of(const Vitals& vitals, const Thresholds& given) {
+  struct Signal {
     Kind kind;
     std::string_view signal;
     std::string_view resource;
     std::uint64_t least;  // 0: not known
     std::uint64_t available;
   };
+  const auto least = [&](std::string_view signal, std::uint64_t capacity, std::uint64_t usual) {
+    const auto [first, last] = given.equal_range(signal);
+    std::uint64_t largest = first == last ? usual : 0;
+    for (auto one = first; one != last; ++one)
+      largest = std::max(largest, one->second.of(capacity));
+    return capacity == 0 ? 0 : largest;
+  };
   const os::DiskFacts& disk = vitals.disk;
   const os::GroupLimits& limits = vitals.all_pods_limits;
-  const Threshold thresholds[] = {
+  const Signal thresholds[] = {
       {Kind::memory, "memory.available", "memory",
-       std::min(memory_min_bytes, vitals.memory_bytes / 10), vitals.memory_free_bytes},
+       least("memory.available", vitals.memory_bytes,
+             std::min(memory_min_bytes, vitals.memory_bytes / 10)),
+       vitals.memory_free_bytes},
       {Kind::memory, "allocatableMemory.available", "memory",
        std::min(pods_memory_min_bytes, limits.memory_bytes / 20),
        left_of(limits.memory_bytes, vitals.all_pods.memory_bytes)},
       {Kind::disk, "nodefs.available", storage,
-       disk.total_bytes == 0 ? 0 : std::max(disk_min_bytes, disk.total_bytes / 10),
+       disk.total_bytes == 0 ? 0
+                             : std::max(disk_min_bytes, least("nodefs.available", disk.total_bytes,
+                                                              disk.total_bytes / 10)),
        disk.free_bytes},
-      {Kind::inodes, "nodefs.inodesFree", "inodes", disk.total_inodes / 20, disk.free_inodes},
-      {Kind::processes, "pid.available", "pids", limits.processes / 20,
+      {Kind::inodes, "nodefs.inodesFree", "inodes",
+       least("nodefs.inodesFree", disk.total_inodes, disk.total_inodes / 20), disk.free_inodes},
+      {Kind::processes, "pid.available", "pids",
+       least("pid.available", limits.processes, limits.processes / 20),
        left_of(limits.processes, vitals.all_pods.processes)}};
   std::vector<Shortage> shortages;
-  for (const Threshold& one : thresholds) {
+  for (const Signal& one : thresholds) {
     if (one.available >= one.least) continue;
     const bool bytes = one.kind == Kind::memory || one.kind == Kind::disk;
     const auto text = [&](std::uint64_t amount) {
@@ -121,7 +134,8 @@ std::vector<Shortage> shortages_of(const Vitals& vitals) {
         {one.kind,
          {one.signal,
           std::format("The node was low on resource: {}. Threshold quantity: {}, available: {}. ",
-                      one.resource, text(one.least), text(one.available))}});
+                      one.resource, text(one.least), text(one.available))},
+         one.least});
   }
   return shortages;
 }
@@ -139,12 +153,14 @@ bool is_critical(const json::Value& pod) {
   return json::get_int(pod, "spec", "priority").value_or(0) >= critical_priority || is_static(pod);
 }
 
-const PodSample* choose_victim(const std::vector<PodSample>& pods, Kind kind) {
+const PodSample* choose_victim(const std::vector<PodSample>& pods, Kind kind,
+                               std::uint64_t threshold) {
   const PodSample* victim = nullptr;
   std::tuple<bool, std::int64_t, std::int64_t> lowest;
   for (const PodSample& sample : pods) {
     if (is_critical(*sample.pod)) continue;
     const Demand demand = demand_of(sample, kind);
+    if ((kind == Kind::disk || kind == Kind::inodes) && demand.used < threshold / 100) continue;
     const auto excess =
         static_cast<std::int64_t>(demand.used) - static_cast<std::int64_t>(demand.requested);
     const std::tuple rank(excess <= 0, json::get_int(*sample.pod, "spec", "priority").value_or(0),

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "firmware/kubelet/guard/thresholds.h"
 #include "firmware/kubelet/pods/view.h"
 #include "firmware/kubelet/usage/sample.h"
 
@@ -37,19 +38,22 @@ struct Shortage {
   enum class Kind : std::uint8_t { memory, disk, inodes, processes };
   Kind kind;
   Eviction eviction;
+  std::uint64_t threshold = 0;
 };
 
-/// The most urgent first. Less than a tenth is free of the memory (at most 100 MiB) or of the disk
-/// (at least 64 MiB, for etcd), or less than a twentieth of the inodes, or of the memory (at most
-/// 32 MiB) or the processes that all pods have together.
-std::vector<Shortage> shortages_of(const Vitals& vitals);
+/// The most urgent first. By default, less than a tenth is free of the memory (at most 100 MiB) or
+/// of the disk (at least 64 MiB, for etcd), or less than a twentieth of the inodes, or of the
+/// memory (at most 32 MiB) or the processes that all pods have together.
+std::vector<Shortage> shortages_of(const Vitals& vitals, const Thresholds& given = {});
 Pressure pressure_of(const std::vector<Shortage>& shortages);
 
 /// A pod that is never evicted: a static one, or one of a system priority class.
 bool is_critical(const json::Value& pod);
 /// Who takes more than it asked for goes first, then who matters least, then who takes the most.
-/// Null: there is none but critical ones.
-const PodSample* choose_victim(const std::vector<PodSample>& pods, Shortage::Kind kind);
+/// Critical pods stay. So does a pod that has less than a hundredth of the threshold on the disk:
+/// its eviction would free next to nothing. Null: all stay.
+const PodSample* choose_victim(const std::vector<PodSample>& pods, Shortage::Kind kind,
+                               std::uint64_t threshold = 0);
 /// Why a node with these conditions does not take a new pod; nothing: it does.
 std::optional<Reason> refusal_under(Pressure pressure, const json::Value& pod);
 

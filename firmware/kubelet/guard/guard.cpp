@@ -30,6 +30,7 @@ std::vector<PodSample> Guard::samples(bool (*wanted)(const json::Value& pod)) co
 
 Task<void> Guard::run() {
   os::Clock& clock = commons_.world.clock;
+  const Thresholds thresholds = parse_thresholds(commons_.options.eviction_hard).value();
   while (true) {
     resting_ = workers_().empty();
     const auto woken =
@@ -44,9 +45,10 @@ Task<void> Guard::run() {
           .all_pods = ground.group_use(commons_.all_pods_group()).value_or(os::GroupUse()),
           .all_pods_limits = all_pods_limits(commons_.options, commons_.machine)};
     });
-    const std::vector<Shortage> shortages = shortages_of(vitals);
+    const std::vector<Shortage> shortages = shortages_of(vitals, thresholds);
     note_pressure(pressure_of(shortages));
-    if (!shortages.empty()) co_await relieve(shortages.front());
+    for (const Shortage& shortage : shortages)
+      if (co_await relieve(shortage)) break;
     co_await hold_writes(vitals);
     if (clock.now() >= measure_at_) co_await hold_storage_limits();
   }
@@ -65,7 +67,7 @@ void Guard::note_pressure(Pressure now) {
 }
 
 /// Room is made by images that nobody needs, then by one pod at a time.
-Task<void> Guard::relieve(Shortage shortage) {
+Task<bool> Guard::relieve(Shortage shortage) {
   os::Clock& clock = commons_.world.clock;
   const bool of_disk = pressure_of({shortage}).disk;
   // As of the moment of the shortage: a pod that goes meanwhile ends it.
@@ -76,16 +78,26 @@ Task<void> Guard::relieve(Shortage shortage) {
   if (of_disk && clock.now() >= collect_at_) {
     collect_at_ = clock.now() + collect_period;
     const auto freed = co_await commons_.images.collect({.high_percent = 0, .low_percent = 0});
-    if (freed && *freed > 0) co_return;
+    if (freed && *freed > 0) co_return true;
   }
   if (evicted_at_ != MonotonicTime() &&
       clock.now() - evicted_at_ < (one_goes ? eviction_patience : eviction_pause))
-    co_return;
+    co_return true;
+  const MonotonicTime began = clock.now();
+  if (began < spared_until_[shortage.kind]) co_return false;
   const std::vector<PodSample> pods =
       co_await measure(&commons_, samples([](const json::Value& pod) { return !is_critical(pod); }),
                        {.groups = !of_disk, .folders = of_disk});
-  if (const PodSample* victim = choose_victim(pods, shortage.kind))
+  if (const PodSample* victim = choose_victim(pods, shortage.kind, shortage.threshold)) {
     evict(*victim, std::move(shortage.eviction), true);
+    co_return true;
+  }
+  // A full claim keeps the shortage up for days.
+  if (of_disk) {
+    spared_until_[shortage.kind] =
+        began + std::max(eviction_pause, storage_pause_factor * (clock.now() - began));
+  }
+  co_return false;
 }
 
 Task<void> Guard::hold_storage_limits() {

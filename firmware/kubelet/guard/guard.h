@@ -35,7 +35,8 @@ class Guard {
   /// Of the pods that have a place, are not ending, and are `wanted`.
   std::vector<PodSample> samples(bool (*wanted)(const json::Value& pod)) const;
   void note_pressure(Pressure now);
-  Task<void> relieve(Shortage shortage);
+  /// False if nothing can be done about it.
+  Task<bool> relieve(Shortage shortage);
   Task<void> hold_storage_limits();
   Task<void> hold_writes(Vitals vitals);
   void evict(const PodSample& pod, Eviction eviction, bool at_once);
@@ -46,6 +47,7 @@ class Guard {
   Pressure pressure_;
   std::array<MonotonicTime, 3> pressed_until_{};  // in the order of its fields
   MonotonicTime evicted_at_{};
+  std::map<Shortage::Kind, MonotonicTime> spared_until_;  // no pod had enough to be evicted
   MonotonicTime collect_at_{};
   MonotonicTime measure_at_{};
   std::map<std::string, int> evictions_;

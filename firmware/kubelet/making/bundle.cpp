@@ -215,7 +215,9 @@ json::Object make_linux(const BundleFacts& facts) {
       out["rootfsPropagation"] = wanted;
   }
   out["cgroupsPath"] = facts.group;
-  json::Object resources = make_resources(facts.container);
+  json::Object resources = make_resources(facts.pod, facts.container);
+  // A container that has lost one of its processes for lack of memory ends, and is restarted.
+  if (facts.machine.one_group_tree) resources["unified"].emplace_object()["memory.oom.group"] = "1";
   resources["devices"] =
       json::Array{json::Object{{"allow", is_privileged(facts.container)}, {"access", "rwm"}}};
   out["resources"] = std::move(resources);

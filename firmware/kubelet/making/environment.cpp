@@ -5,6 +5,8 @@
 
 #include "firmware/kube/object.h"
 #include "firmware/kube/quota/amounts.h"
+#include "firmware/kubelet/making/env_file.h"
+#include "firmware/kubelet/pods/steps.h"
 #include "platform/base/text.h"
 
 namespace tripod::kubelet {
@@ -70,6 +72,21 @@ Result<std::optional<std::string>> referred(const json::Value& reference, Holder
   return value;
 }
 
+Result<std::optional<std::string>> from_env_file(const json::Value& reference,
+                                                 const EnvFiles& files) {
+  const std::string volume(json::get_string(reference, "volumeName"));
+  const std::string path(json::get_string(reference, "path"));
+  const std::string_view key = json::get_string(reference, "key");
+  const std::string where = std::format("file {} of volume {}", path, volume);
+  const auto file = files.find({volume, path});
+  const Result<std::string> value =
+      value_in_env_file(file == files.end() ? BytesView() : file->second, key);
+  if (!value) return wrap(where, value.error());
+  if (!value->empty()) return *value;
+  if (json::get_bool(reference, "optional")) return std::nullopt;
+  return fail(ErrorCode::not_found, std::format("couldn't find key {} in {}", key, where));
+}
+
 Result<std::optional<std::string>> value_from(const json::Value& source,
                                               const json::Value& container, const PodFacts& facts,
                                               const Objects& objects) {
@@ -80,8 +97,17 @@ Result<std::optional<std::string>> value_from(const json::Value& source,
     return referred(*reference, Holder::secret, name_space, objects);
   if (const json::Value* reference = json::find(source, "fieldRef"))
     return TRY(field_of(facts, json::get_string(*reference, "fieldPath")));
-  if (const json::Value* reference = json::find(source, "resourceFieldRef"))
-    return TRY(resource_of(facts, container, *reference));
+  if (const json::Value* reference = json::find(source, "resourceFieldRef")) {
+    const std::string_view name = json::get_string(*reference, "containerName");
+    if (name.empty()) return TRY(resource_of(facts, container, *reference));
+    const std::vector<Member> members = members_of(facts.pod);
+    const Member* named = find_member(members, name);
+    if (named == nullptr)
+      return fail(ErrorCode::not_found, std::format("container {} not found", name));
+    return TRY(resource_of(facts, named->spec, *reference));
+  }
+  if (const json::Value* reference = json::find(source, "fileKeyRef"))
+    return from_env_file(*reference, facts.env_files);
   return fail(ErrorCode::unsupported, "variables from this source are not supported by this node");
 }
 
@@ -191,6 +217,8 @@ Result<std::string> resource_of(const PodFacts& facts, const json::Value& contai
   if (name.empty() || (which != "limits" && which != "requests"))
     return fail(ErrorCode::invalid, std::format("unsupported container resource: {}", path));
   const json::Value* stated = json::find(container, "resources", which, name);
+  if (stated == nullptr && which == "limits")
+    stated = json::find(facts.pod, "spec", "resources", which, name);
   if (stated == nullptr && which == "limits" && facts.allocatable != nullptr)
     stated = json::find(*facts.allocatable, name);
   const kube::Quantity amount = quantity_of(stated);

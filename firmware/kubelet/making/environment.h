@@ -40,12 +40,16 @@ class Variables {
   std::uint64_t work_bytes_ = 0;  // of all that was ever set
 };
 
+/// The files of `fileKeyRef` that exist, by volume and path.
+using EnvFiles = std::map<std::pair<std::string, std::string>, Bytes>;
+
 /// What fields of a pod may be asked for, beside what stands in it.
 struct PodFacts {
   const json::Value& pod;
   std::vector<std::string> ips;
   std::vector<std::string> host_ips;
   const json::Value* allocatable = nullptr;  // of the node, for limits that a container lacks
+  EnvFiles env_files = {};
 };
 
 /// `fieldRef`: "metadata.name", "metadata.labels['app']", "status.podIP", and so on. Fails with

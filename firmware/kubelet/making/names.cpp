@@ -94,6 +94,8 @@ std::string resolver_text(const json::Value& pod, const std::vector<std::string>
                           std::string_view cluster_domain, std::string_view machines) {
   const std::string_view policy = json::get_string(pod, "spec", "dnsPolicy");
   auto resolver = dns::ResolvConf::parse(machines);
+  // systemd-resolved writes "search ." for none, and musl resolves nothing with that in a list.
+  std::erase(resolver.searches, ".");
   if (policy == "None") {
     resolver = {};
   } else if (uses_cluster_dns(pod) && !cluster_dns.empty()) {

@@ -5,11 +5,12 @@
 
 #include "firmware/kube/object.h"
 #include "firmware/kube/quota/amounts.h"
+#include "firmware/kubelet/pods/steps.h"
 
 namespace tripod::kubelet {
 namespace {
 
-constexpr std::int64_t period_us = 100'000;
+constexpr std::int64_t period_us = os::GroupLimits::cpu_period_us;
 constexpr std::int64_t quota_min_us = 1'000;
 /// More than any machine has. The kernel takes the quota that follows from it.
 constexpr std::int64_t cpu_milli_max = 100'000'000;
@@ -32,21 +33,57 @@ std::int64_t cpu_milli(const kube::Quantity& cpu) {
   return std::clamp<std::int64_t>(cpu.milli_value(), 0, cpu_milli_max);
 }
 
+std::int64_t quota_us(std::int64_t milli) {
+  return std::max(milli * period_us / 1000, quota_min_us);
+}
+
+kube::Quantity limit_of(const json::Value& pod, const json::Value& container,
+                        std::string_view name) {
+  const kube::Quantity own = amount(container, "limits", name);
+  const json::Value* spec = json::find(pod, "spec");
+  return own.is_zero() && spec != nullptr ? amount(*spec, "limits", name) : own;
+}
+
+/// With its share of what the pod requests beyond the sum of its containers. A sidecar counts as
+/// the smallest of the main containers at least, so that it is not killed before them.
+double memory_request_of(const json::Value& pod, const json::Value& container) {
+  const auto request = [](const json::Value& owner) {
+    return static_cast<double>(amount(owner, "requests", "memory").value());
+  };
+  double own = request(container);
+  double sum = 0;
+  double containers = 0;
+  std::optional<double> smallest;
+  bool is_sidecar = false;
+  for (const Member& member : members_of(pod)) {
+    if (member.kind == Member::Kind::ephemeral) continue;
+    ++containers;
+    const double each = request(member.spec);
+    if (member.kind != Member::Kind::init) sum += each;
+    if (member.kind == Member::Kind::regular) smallest = std::min(smallest.value_or(each), each);
+    if (member.name == json::get_string(container, "name"))
+      is_sidecar = member.kind == Member::Kind::sidecar;
+  }
+  if (is_sidecar) own = std::max(own, smallest.value_or(0));
+  if (containers == 0) return own;
+  return own + std::max(request(*json::find(pod, "spec")) - sum, 0.0) / containers;
+}
+
 }  // namespace
 
-json::Object make_resources(const json::Value& container) {
-  const std::int64_t limit = cpu_milli(amount(container, "limits", "cpu"));
+json::Object make_resources(const json::Value& pod, const json::Value& container) {
+  const std::int64_t limit = cpu_milli(limit_of(pod, container, "cpu"));
   std::int64_t request = cpu_milli(amount(container, "requests", "cpu"));
   if (request == 0) request = limit;
   json::Object cpu;
   cpu["shares"] = std::clamp(request * 1024 / 1000, shares_min, shares_max);
   if (limit > 0) {
     cpu["period"] = period_us;
-    cpu["quota"] = std::max(limit * period_us / 1000, quota_min_us);
+    cpu["quota"] = quota_us(limit);
   }
   json::Object resources;
   resources["cpu"] = std::move(cpu);
-  if (const std::int64_t memory = amount(container, "limits", "memory").value(); memory > 0)
+  if (const std::int64_t memory = limit_of(pod, container, "memory").value(); memory > 0)
     resources["memory"] = json::Object{{"limit", memory}};
   return resources;
 }
@@ -67,27 +104,40 @@ os::GroupLimits all_pods_limits(const Options& options, const os::MachineFacts& 
           .processes = machine.threads_max / 2};
 }
 
+json::Value pod_resources(const json::Value& pod) {
+  const json::Value& spec = *json::find(pod, "spec");
+  const std::vector<Member> members = members_of(pod);
+  const kube::Amounts requests = kube::pod_amounts(spec, "requests");
+  const kube::Amounts limits = kube::pod_amounts(spec, "limits");
+  json::Value resources = json::Object();
+  for (const std::string_view name : {"cpu", "memory"}) {
+    if (const auto request = requests.find(name); request != requests.end())
+      json::set(resources, {"requests", name}, json::Value(request->second.to_string()));
+    const bool all_are_limited = std::ranges::all_of(members, [&](const Member& member) {
+      return member.kind == Member::Kind::ephemeral || !limit_of(pod, member.spec, name).is_zero();
+    });
+    if (const auto limit = limits.find(name); all_are_limited && limit != limits.end())
+      json::set(resources, {"limits", name}, json::Value(limit->second.to_string()));
+  }
+  return resources;
+}
+
 os::GroupLimits pod_limits(const json::Value& pod, const Options& options,
                            const os::MachineFacts& machine) {
-  const json::Value& spec = *json::find(pod, "spec");
-  const kube::Amounts requests = kube::pod_amounts(spec, "requests");
-  const auto cpu = requests.find("cpu");
-  const std::int64_t milli = cpu == requests.end() ? 0 : cpu_milli(cpu->second);
-  os::GroupLimits limits{.cpu_shares = static_cast<std::uint64_t>(
-                             std::clamp(milli * 1024 / 1000, shares_min, shares_max)),
+  const json::Value resources = pod_resources(pod);
+  kube::Amounts requests = kube::amounts_of(json::find(resources, "requests"));
+  kube::Amounts most = kube::amounts_of(json::find(resources, "limits"));
+  for (const auto& [name, overhead] : kube::amounts_of(json::find(pod, "spec", "overhead"))) {
+    requests[name] += overhead;
+    if (most.contains(name)) most[name] += overhead;
+  }
+  os::GroupLimits limits{.cpu_shares = static_cast<std::uint64_t>(std::clamp(
+                             cpu_milli(requests["cpu"]) * 1024 / 1000, shares_min, shares_max)),
+                         .memory_bytes = static_cast<std::uint64_t>(most["memory"].value()),
                          .processes = std::min(machine.threads_max / 4, pod_processes_max)};
   if (options.pod_max_pids > 0) limits.processes = static_cast<std::uint64_t>(options.pod_max_pids);
-  // Only where all containers have a limit is there one of the pod.
-  const json::Array* containers = json::get_array(spec, "containers");
-  const bool all = containers != nullptr && std::ranges::all_of(*containers, [](const auto& one) {
-                     return amount(one, "limits", "memory").value() > 0;
-                   });
-  if (all) {
-    const kube::Amounts most = kube::pod_amounts(spec, "limits");
-    const auto memory = most.find("memory");
-    if (memory != most.end())
-      limits.memory_bytes = static_cast<std::uint64_t>(memory->second.value());
-  }
+  if (const std::int64_t milli = cpu_milli(most["cpu"]); milli > 0)
+    limits.cpu_quota_us = static_cast<std::uint64_t>(quota_us(milli));
   return limits;
 }
 
@@ -100,7 +150,7 @@ int out_of_memory_score(const json::Value& pod, const json::Value& container,
   const std::string_view quality = json::get_string(pod, "status", "qosClass");
   if (quality == "Guaranteed" || is_critical_pod(pod)) return guaranteed_score;
   if (quality == "BestEffort" || machine_bytes == 0) return 1000;
-  const auto request = static_cast<double>(amount(container, "requests", "memory").value());
+  const double request = memory_request_of(pod, container);
   const double share = std::clamp(1000 * request / static_cast<double>(machine_bytes), 0.0, 1000.0);
   const int score = 1000 - static_cast<int>(share);
   return std::clamp(score, 1000 + guaranteed_score, 999);

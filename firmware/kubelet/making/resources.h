@@ -8,7 +8,10 @@
 namespace tripod::kubelet {
 
 /// `linux.resources` of the runtime's configuration, but for devices.
-json::Object make_resources(const json::Value& container);
+/// A container without a limit of its own has that of its pod.
+json::Object make_resources(const json::Value& pod, const json::Value& container);
+/// The requests and limits of CPU and memory that the pod's cgroup gets, without the overhead.
+json::Value pod_resources(const json::Value& pod);
 /// What a pod's containers may take together.
 os::GroupLimits pod_limits(const json::Value& pod, const Options& options,
                            const os::MachineFacts& machine);

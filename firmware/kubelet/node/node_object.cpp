@@ -140,6 +140,9 @@ json::Value make_node(const Options& options, const NodeFacts& facts, const json
     status["allocatable"].as_object()[resource] = canonical_count(count.healthy);
   }
   status["features"].emplace_object()["supplementalGroupsPolicy"] = true;
+  status["declaredFeatures"] = json::Array{"InPlacePodLevelResourcesVerticalScaling",
+                                           "InPlacePodVerticalScalingInitContainers",
+                                           "RestartAllContainersOnContainerExits"};
   add_extended_resources(before, status["allocatable"].as_object());
   json::Array addresses;
   for (const std::string& ip : options.node_ips)

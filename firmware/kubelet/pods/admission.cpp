@@ -123,6 +123,8 @@ std::optional<Reason> refusal_of(const json::Value& pod, const kube::Amounts& us
   wanted["pods"] = kube::Quantity::from_int(1);
   for (const auto& [name, amount] : wanted) {
     const auto most = all.find(name);
+    if (most == all.end() && !all.empty() && name.starts_with("hugepages-") && !amount.is_zero())
+      return Reason{"OutOf" + name, "This node has no huge pages"};
     if (most == all.end() || amount.is_zero()) continue;
     const auto taken = used.find(name);
     const kube::Quantity before = taken == used.end() ? kube::Quantity() : taken->second;

@@ -21,6 +21,9 @@ json::Value to_json(const Run& run, std::string_view pod_uid) {
   if (run.again) record["again"] = true;
   if (run.ended_with_pod) record["endedWithPod"] = true;
   if (run.superseded) record["superseded"] = true;
+  if (run.resources)
+    record["resources"] =
+        json::Object{{"spec", run.resources->spec}, {"cgroup", run.resources->cgroup}};
   if (run.end) {
     record["end"] = json::Object{{"code", run.end->code},
                                  {"at", to_rfc3339_micro(run.end->at)},
@@ -46,6 +49,10 @@ std::optional<Run> read_run(const json::Value& record) {
   run.again = json::get_bool(record, "again");
   run.ended_with_pod = json::get_bool(record, "endedWithPod");
   run.superseded = json::get_bool(record, "superseded");
+  if (const json::Value* cgroup = json::find(record, "resources", "cgroup")) {
+    const json::Value* spec = json::find(record, "resources", "spec");
+    run.resources = AppliedResources{spec != nullptr ? *spec : json::Value(), *cgroup};
+  }
   if (const json::Value* user = json::find(record, "user")) {
     const auto id = [](std::optional<std::int64_t> number) {
       return static_cast<std::uint32_t>(number.value_or(0));

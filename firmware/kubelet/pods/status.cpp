@@ -5,6 +5,7 @@
 
 #include "firmware/kube/object.h"
 #include "firmware/kubelet/making/bundle.h"
+#include "firmware/kubelet/resize/allocation.h"
 #include "platform/base/encoding/utf8.h"
 #include "platform/base/text.h"
 #include "platform/json/items.h"
@@ -78,7 +79,8 @@ json::Object container_status(const json::Value& pod, const Member& member,
     status["started"] = member.kind != Kind::init && view.runs() && view.started;
   if (const json::Value* resources = json::find(member.spec, "resources");
       resources != nullptr && view.latest && member.kind != Kind::ephemeral) {
-    status["resources"] = *resources;
+    const bool is_applied = view.runs() && view.latest->resources;
+    status["resources"] = is_applied ? view.latest->resources->spec : *resources;
     if (const json::Value* requests = json::find(*resources, "requests"))
       status["allocatedResources"] = *requests;
   }
@@ -258,6 +260,29 @@ json::Object to_json(const json::Value& pod, const Condition& condition, WallTim
   return out;
 }
 
+void add_resize_status(const json::Value& pod, const PodView& view, const StatusFacts& facts,
+                       json::Value& status) {
+  const Reason pending = view.resize_pending.value_or(Reason());
+  const std::string_view error = view.resize_error.empty() ? "" : "Error";
+  for (const Condition& one :
+       {Condition{resize_pending_condition, view.resize_pending.has_value(), pending.reason,
+                  pending.message},
+        Condition{resize_in_progress_condition, is_resize_in_progress(pod, view), error,
+                  view.resize_error}}) {
+    json::Array& conditions = json::ensure_array(status, {"conditions"});
+    if (one.value && !facts.ended) {
+      conditions.push_back(to_json(pod, one, facts.now));
+    } else if (kube::generation_of(pod) > 1 || kube::condition(pod, one.type) != nullptr) {
+      // Also if `pod` lacks it: the status that has it may still be on its way.
+      conditions.push_back(json::Object{{"type", one.type}, {"$patch", "delete"}});
+    }
+  }
+  if (json::find(pod, "spec", "resources") == nullptr || !view.resources.is_object()) return;
+  json::set(status, {"resources"}, view.resources);
+  json::set(status, {"allocatedResources"},
+            kube::to_json(kube::pod_amounts_with_overhead(*json::find(pod, "spec"), "requests")));
+}
+
 /// In place of what was there: these lists are merged otherwise.
 json::Array addresses(const std::vector<std::string>& ips) {
   json::Array list{json::Object{{"$patch", "replace"}}};
@@ -329,6 +354,7 @@ json::Value make_status(const json::Value& pod, const PodView& view, const Statu
     conditions.push_back(to_json(
         pod, {"DisruptionTarget", true, "TerminationByKubelet", view.failed->message}, facts.now));
   }
+  add_resize_status(pod, view, facts, status);
   // Of a pod that the node has refused, `kubectl get` shall show why, not "ContainerCreating".
   const bool refused = view.failed && !json::get_array(pod, "status", "containerStatuses") &&
                        std::ranges::none_of(members, [&](const Member& member) {

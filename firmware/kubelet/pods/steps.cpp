@@ -4,6 +4,7 @@
 #include <format>
 
 #include "firmware/kube/values/seconds.h"
+#include "firmware/kubelet/resize/allocation.h"
 #include "platform/json/items.h"
 
 namespace tripod::kubelet {
@@ -26,11 +27,15 @@ bool restarts_all(const json::Value& rule) {
   return json::get_string(rule, "action") == "RestartAllContainers";
 }
 
-void step_running(const Member& member, const ContainerView& view, Steps& steps) {
+void step_running(const json::Value& pod, const Member& member, const ContainerView& view,
+                  Steps& steps) {
   if (member.kind != Kind::init && view.latest->image != json::get_string(member.spec, "image")) {
     steps.stop.push_back(
         {member.name,
          std::format("Container {} definition changed, will be restarted", member.name), true});
+  } else if (resize_needs_restart(pod, member.spec, *view.latest)) {
+    steps.stop.push_back(
+        {member.name, std::format("Container {} resize requires restart", member.name), true});
   } else if (view.unhealthy) {
     steps.stop.push_back({member.name, view.unhealthy->message});
   }
@@ -40,7 +45,7 @@ void step_running(const Member& member, const ContainerView& view, Steps& steps)
 bool step_init(const json::Value& pod, const Member& member, const ContainerView& view,
                Steps& steps, bool& failed) {
   if (view.runs()) {
-    step_running(member, view, steps);
+    step_running(pod, member, view, steps);
     return member.kind == Kind::sidecar && view.started && !view.unhealthy;
   }
   if (view.begun() && member.kind == Kind::init && view.latest->end->code == 0) return true;
@@ -60,7 +65,7 @@ void step_regular(const json::Value& pod, const Member& member, const ContainerV
                   Steps& steps, bool& any) {
   if (view.runs()) {
     any = true;
-    step_running(member, view, steps);
+    step_running(pod, member, view, steps);
   } else if (wants_to_run(pod, member, view)) {
     any = true;
     steps.start.push_back(member.name);

@@ -43,7 +43,7 @@ struct Steps {
   struct Stop {
     std::string_view container;
     std::string why;        // for an event
-    bool replaced = false;  // its image has changed: it starts again under every policy
+    bool replaced = false;  // its image or size has changed: it starts again under every policy
   };
   std::vector<Stop> stop;
   std::vector<std::string_view> start;  // one after another

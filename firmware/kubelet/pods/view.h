@@ -19,6 +19,14 @@ struct RunEnd {
   std::string message;
 };
 
+/// What a container's cgroup was given.
+struct AppliedResources {
+  json::Value spec;    // its `resources`; null if it has none
+  json::Value cgroup;  // of make_resources(), with the limits that it has from its pod
+
+  friend bool operator==(const AppliedResources&, const AppliedResources&) = default;
+};
+
 /// One run of a container. A restart is another one.
 struct Run {
   std::string id;         // of the runtime
@@ -30,14 +38,17 @@ struct Run {
   WallTime started{};
   std::optional<RunEnd> end;
   std::optional<User> user = {};
-  bool superseded = false;      // by a restart of all containers
-  bool again = false;           // as of ContainerView
-  bool ended_with_pod = false;  // its code triggers no restart rule
+  bool superseded = false;                         // by a restart of all containers
+  bool again = false;                              // as of ContainerView
+  bool ended_with_pod = false;                     // its code triggers no restart rule
+  std::optional<AppliedResources> resources = {};  // unknown if release 0.2.0 has started it
 };
 
 struct Reason {
   std::string reason;  // "CrashLoopBackOff"
   std::string message;
+
+  friend bool operator==(const Reason&, const Reason&) = default;
 };
 
 /// How often probes ran, by type ("Readiness") and by whether they succeeded.
@@ -70,6 +81,9 @@ struct PodView {
   std::map<std::string, ContainerView, std::less<>> containers;  // by name
   std::optional<Reason> failed;  // the node gave it up: "Evicted", "DeadlineExceeded"
   bool restarts_all = false;     // its containers are being killed for RestartAllContainers
+  json::Value resources = {};    // of pod_resources(), as the pod's cgroup was given them
+  std::optional<Reason> resize_pending = {};  // why the resources of its spec are not allocated
+  std::string resize_error = {};              // why the allocated ones are not applied
 
   const ContainerView& of(std::string_view name) const {
     const auto found = containers.find(name);

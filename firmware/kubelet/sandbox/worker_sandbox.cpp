@@ -3,6 +3,7 @@
 #include <format>
 
 #include "firmware/kubelet/making/names.h"
+#include "firmware/kubelet/making/resources.h"
 #include "firmware/kubelet/pod_worker.h"
 #include "firmware/kubelet/sandbox/users.h"
 
@@ -99,6 +100,7 @@ Task<Result<>> PodWorker::make_place() {
   }
   CO_TRY(co_await write_names(ips));
   view_.ips = std::move(ips);
+  view_.resources = pod_resources(pod);
   view_.placed = true;
   const auto kept = co_await keep_record();
   view_.placed = kept.has_value();
@@ -107,7 +109,7 @@ Task<Result<>> PodWorker::make_place() {
 
 /// By which the next start of this program finds the pod.
 Task<Result<>> PodWorker::keep_record() {
-  json::Object record{{"pod", *pod_}, {"placed", view_.placed}};
+  json::Object record{{"pod", *pod_}, {"placed", view_.placed}, {"resources", view_.resources}};
   json::Array ips;
   for (const std::string& ip : view_.ips) ips.emplace_back(ip);
   record["ips"] = std::move(ips);

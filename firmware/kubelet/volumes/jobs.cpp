@@ -34,6 +34,7 @@ Task<Result<std::string>> run_job(Commons* commons, os::VolumeJob job) {
   if (job.verb == JobVerb::set_volume_group || job.verb == JobVerb::delete_volume ||
       std::ranges::contains(job.options, os::format_if_blank))
     timeout = std::chrono::hours(1);
+  if (job.verb == JobVerb::clone_volume) timeout = std::chrono::days(1);
   return run_within(commons, std::move(job), timeout);
 }
 
@@ -56,7 +57,30 @@ Task<Result<>> apply_fs_group(Commons* commons, kube::ObjectPtr pod, std::string
   co_return Result<>{};
 }
 
+std::string claims_folder(const Commons& commons, std::string_view pod_uid) {
+  return commons.disk_folder(pod_uid) + "/volumes/kubernetes.io~local-volume";
+}
+
+Task<Result<>> bind_claim(Commons* commons, std::string pod_uid, std::string source,
+                          std::string name) {
+  const std::string folder = claims_folder(*commons, pod_uid);
+  const std::string point = std::format("{}/{}", folder, name);
+  const auto mounted =
+      co_await commons->on_lane([&] { return commons->ground.mounts_below(folder); });
+  if (std::ranges::contains(mounted, point)) co_return Result<>{};
+  const os::VolumeJob job{
+      .verb = JobVerb::mount, .path = point, .source = source, .options = {"bind"}};
+  CO_TRY(co_await run_job(commons, job));
+  co_return Result<>{};
+}
+
 Task<Result<>> unmount_volumes(Commons* commons, std::string pod_uid) {
+  const std::string claims = claims_folder(*commons, pod_uid);
+  while (!co_await commons->on_lane([&] { return commons->ground.mounts_below(claims).empty(); })) {
+    const auto done =
+        co_await run_within(commons, {JobVerb::remove_tree, claims}, unmount_patience);
+    if (!done && done.error() != ErrorCode::timeout) co_return std::unexpected(done.error());
+  }
   const std::string place = commons->run_folder(pod_uid);
   const std::string folders[] = {reachable_folder(*commons, pod_uid), place + "/parts",
                                  place + "/volumes"};

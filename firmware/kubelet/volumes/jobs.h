@@ -10,7 +10,7 @@ namespace tripod::kubelet {
 using JobVerb = os::VolumeJob::Verb;
 
 /// Fails with `timeout` after two minutes, and with `cancelled` as soon as its scope is. A job that
-/// visits all files of a volume has an hour, and `disk` three seconds.
+/// visits all files of a volume has an hour, a copy a day, and `disk` three seconds.
 Task<Result<std::string>> run_job(Commons* commons, os::VolumeJob job);
 
 /// os::PodGround::persist_host_path(), on a machine that needs it.
@@ -19,8 +19,14 @@ Task<Result<bool>> persist_host_path(Commons* commons, std::string path, std::st
 /// Gives a volume's files to the pod's fsGroup, if it has one.
 Task<Result<>> apply_fs_group(Commons* commons, kube::ObjectPtr pod, std::string path);
 
-/// Unmounts a pod's NFS shares, and the parts of volumes that its containers had. It succeeds also
-/// when their servers do not answer.
+/// Has a pod's claims as NAME-OF-THE-VOLUME, where backup agents look for them.
+std::string claims_folder(const Commons& commons, std::string_view pod_uid);
+/// Makes the folder `source` seen at `name` below claims_folder(), unless it is there already.
+Task<Result<>> bind_claim(Commons* commons, std::string pod_uid, std::string source,
+                          std::string name);
+
+/// Unmounts a pod's claims_folder(), its NFS shares, and the parts of volumes that its containers
+/// had. It succeeds also when their servers do not answer.
 Task<Result<>> unmount_volumes(Commons* commons, std::string pod_uid);
 
 }  // namespace tripod::kubelet

@@ -11,12 +11,33 @@ namespace local_jobs = kube::local_volume_jobs;
 
 constexpr Duration local_job_retry_delay = std::chrono::seconds(2);
 
+bool is_local_volume_path(std::string_view path) {
+  return path.starts_with('/') && path.substr(path.rfind('/')).starts_with("/pvc-");
+}
+
+Task<Result<>> clone_local_volume(Commons* commons, std::string source, std::string path,
+                                  std::string uid) {
+  if (!is_local_volume_path(source))
+    co_return fail(ErrorCode::invalid, source + " is not the directory of a local volume");
+  CO_TRY(co_await persist_host_path(commons, source, ""));
+  CO_TRY(co_await persist_host_path(commons, path.substr(0, path.rfind('/')), "directory"));
+  commons->volume_users.emplace(source, uid);  // it is not deleted meanwhile
+  const auto cloned = co_await run_job(commons, {JobVerb::clone_volume, path, source});
+  std::erase_if(commons->volume_users, [&](const auto& user) { return user.second == uid; });
+  if (!cloned) co_return std::unexpected(cloned.error());
+  co_return Result<>();
+}
+
 /// The pod's status.reason.
 Task<Result<std::string_view>> perform_local_job(Commons* commons, kube::ObjectPtr pod) {
   const std::string path(
       json::get_string(json::items_of(*pod, "spec", "volumes").front(), "hostPath", "path"));
-  if (!path.starts_with('/') || !path.substr(path.rfind('/')).starts_with("/pvc-"))
+  if (!is_local_volume_path(path))
     co_return fail(ErrorCode::invalid, path + " is not the directory of a local volume");
+  if (std::string source(kube::annotation(*pod, local_jobs::source_annotation)); !source.empty()) {
+    CO_TRY(co_await clone_local_volume(commons, source, path, std::string(kube::uid_of(*pod))));
+    co_return local_jobs::cloned_reason;
+  }
   const bool deletes = !kube::annotation(*pod, local_jobs::delete_annotation).empty();
   if (deletes && commons->volume_users.contains(path))
     co_return fail(ErrorCode::conflict, "a pod still uses " + path);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/kube/match/node_fit.h"
 #include "firmware/kube/replicated_volumes.h"
 #include "firmware/kube/values/quantity.h"
 #include "firmware/kubelet/making/resources.h"
@@ -123,6 +124,19 @@ Result<> check_volume_mode(const json::Value& pod, std::string_view volume, bool
   return {};
 }
 
+/// A pod with a nodeName has not passed the scheduler. Another node has other data at that path.
+Task<Result<>> check_node_affinity(Commons* commons, const json::Value* persistent) {
+  const json::Value* required = json::find(*persistent, "spec", "nodeAffinity", "required");
+  if (required == nullptr) co_return Result<>{};
+  const auto node =
+      co_await commons->api.get(kube::resources::nodes, {}, commons->options.node_name);
+  if (!node) co_return fail(ErrorCode::unavailable, node.error().message);
+  if (kube::allows_node(required, *node)) co_return Result<>{};
+  co_return fail(ErrorCode::denied,
+                 std::format("the nodeAffinity of persistent volume {} does not allow this node",
+                             kube::name_of(*persistent)));
+}
+
 /// A pod keeps the replicated volumes that it has got while it waits for the next one. So two pods
 /// on two boards must ask in the same order.
 std::vector<const json::Value*> in_claim_order(const json::Array& volumes) {
@@ -197,6 +211,10 @@ Task<Result<>> PodVolumes::make_empty(kube::ObjectPtr pod, const json::Value* vo
   const std::string volumes = commons_.disk_folder(kube::uid_of(*pod)) + "/volumes";
   const std::string folder = std::format("{}/{}", volumes, name);
   const bool in_memory = json::get_string(*volume, "emptyDir", "medium") == "Memory";
+  if (const std::string_view medium = json::get_string(*volume, "emptyDir", "medium");
+      !medium.empty() && !in_memory)
+    co_return fail(ErrorCode::unsupported,
+                   std::format("the medium {} is not supported by this node", medium));
   const auto size = kube::Quantity::parse(json::get_string(*volume, "emptyDir", "sizeLimit"));
   const std::uint64_t bytes_max =
       size ? static_cast<std::uint64_t>(size->value())
@@ -254,8 +272,16 @@ Task<Result<>> PodVolumes::find_local(kube::ObjectPtr pod, std::string name,
     source = CO_TRY(co_await mount_device(&commons_, pod, name, persistent, !is_read_only(name)));
   CO_TRY(co_await share_volume(pod, path, source,
                                (kind == "directory" || source != path) && !is_read_only(name)));
-  paths_[std::move(name)] = std::move(source);
-  co_return Result<>{};
+  if (source == path && !json::items_of(*persistent, "spec", "mountOptions").empty()) {
+    commons_.note(
+        *pod, kube::EventType::warning, "MountOptionsIgnored",
+        std::format("{} is not mounted by this node, so its mountOptions have no effect", path));
+  }
+  const bool is_folder = kind == "directory" || source != path;
+  paths_[name] = std::move(source);
+  if (!is_folder) co_return Result<>{};
+  co_return co_await bind_for_backups(pod, std::move(name),
+                                      std::string(kube::name_of(*persistent)));
 }
 
 Task<Result<>> PodVolumes::mount_replicated(kube::ObjectPtr pod, std::string name,
@@ -345,12 +371,18 @@ Task<Result<>> PodVolumes::find_claimed(kube::ObjectPtr pod, std::string name, s
   if (!bound) co_return fail(ErrorCode::unavailable, bound.error().message);
   if (json::get_string(*bound, "spec", "volumeMode") == "Block") block_.insert(name);
   CO_TRY(check_volume_mode(*pod, name, is_block(name)));
-  if (const json::Value* source = json::find(*bound, "spec", "nfs"))
-    co_return co_await mount_nfs(pod, std::move(name), source, &*bound);
-  if (!kube::replicated::volume_of(*bound).empty())
-    co_return co_await mount_replicated(pod, std::move(name), &*bound);
+  if (const json::Value* source = json::find(*bound, "spec", "nfs")) {
+    CO_TRY(co_await mount_nfs(pod, name, source, &*bound));
+    co_return co_await bind_for_backups(pod, std::move(name), volume);
+  }
+  if (!kube::replicated::volume_of(*bound).empty()) {
+    CO_TRY(co_await mount_replicated(pod, name, &*bound));
+    co_return co_await bind_for_backups(pod, std::move(name), volume + "/mount");  // as of CSI
+  }
   if (const json::Value* source = json::find(*bound, "spec", "csi"))
     co_return co_await mount_csi(pod, std::move(name), source, &*bound, &*found);
+  if (!co_await commons_.on_lane([&] { return has_sandbox(commons_, *pod); }))
+    CO_TRY(co_await check_node_affinity(&commons_, &*bound));
   if (const json::Value* source = json::find(*bound, "spec", "hostPath"))
     co_return co_await find_on_host(pod, std::move(name), source);
   if (json::get_string(*bound, "spec", "local", "path").empty()) {
@@ -360,6 +392,14 @@ Task<Result<>> PodVolumes::find_claimed(kube::ObjectPtr pod, std::string name, s
                                volume));
   }
   co_return co_await find_local(pod, std::move(name), &*bound);
+}
+
+Task<Result<>> PodVolumes::bind_for_backups(kube::ObjectPtr pod, std::string name,
+                                            std::string path) {
+  const Result<> bound = co_await bind_claim(&commons_, std::string(kube::uid_of(*pod)),
+                                             path_of(name), std::move(path));
+  if (!bound) paths_.erase(name);  // it is tried again
+  co_return bound;
 }
 
 }  // namespace tripod::kubelet

@@ -39,6 +39,8 @@ class PodVolumes {
                               bool is_writable);
   Task<Result<>> find_claimed(kube::ObjectPtr pod, std::string name, std::string claim,
                               bool is_ephemeral);
+  /// Makes the volume `name` seen at `path` below claims_folder(), too.
+  Task<Result<>> bind_for_backups(kube::ObjectPtr pod, std::string name, std::string path);
   /// `source`: the field `nfs` or `csi`; `persistent`: its PersistentVolume, or null.
   Task<Result<>> mount_nfs(kube::ObjectPtr pod, std::string name, const json::Value* source,
                            const json::Value* persistent);

@@ -102,6 +102,20 @@ bool Config::has(Role role) const {
   return std::ranges::contains(roles, role);
 }
 
+std::vector<std::pair<std::string, std::string>> section_values(const Config& config,
+                                                                std::string_view section) {
+  std::vector<std::pair<std::string, std::string>> values;
+  for (const ini::Setting& setting : config_keys()) {
+    if (setting.section != section) continue;
+    const void* field = reinterpret_cast<const char*>(&config) + setting.field.offset;
+    // Texts such as paths get their defaults after the file is read.
+    values.emplace_back(setting.key, setting.field.type == ini::Type::text
+                                         ? std::string_view(ini::text_field(setting, &config))
+                                         : config.sources.text(&config, field));
+  }
+  return values;
+}
+
 Result<Config> load_config(BytesView text, const std::string& file,
                            std::span<const std::string> arguments) {
   auto entries = TRY(ini::parse(text, file));

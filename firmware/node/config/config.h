@@ -165,6 +165,10 @@ struct Config {
 /// Every key with its field, type, default and bounds.
 std::span<const ini::Setting> config_keys();
 
+/// The keys of a section with their values.
+std::vector<std::pair<std::string, std::string>> section_values(const Config& config,
+                                                                std::string_view section);
+
 /// True when one of the URLs begins with https.
 bool any_tls(std::span<const std::string> urls);
 

@@ -8,6 +8,7 @@
 #include "firmware/controllers/nodes/pod_ranges.h"
 #include "firmware/kube/bootstrap/token.h"
 #include "firmware/kube/values/quantity.h"
+#include "firmware/kubelet/guard/thresholds.h"
 #include "firmware/kubelet/pods/sysctls.h"
 #include "firmware/node/config/board_settings.h"
 #include "firmware/node/config/registries.h"
@@ -398,6 +399,8 @@ class Checker {
     const auto reserved = kube::Quantity::parse(options.kube_reserved_memory);
     if (!options.kube_reserved_memory.empty() && (!reserved || reserved->is_negative()))
       wrong(&options.kube_reserved_memory, "expected an amount of memory, for example 256Mi");
+    if (const auto read = kubelet::parse_thresholds(options.eviction_hard); !read)
+      wrong(&options.eviction_hard, read.error().message);
     if (!options.cgroup_root.starts_with('/') || options.cgroup_root.contains(".."))
       wrong(&options.cgroup_root, "expected the path of a control group, for example /pods");
     for (const std::string* folder : {&options.log_folder, &options.pod_manifest_path})

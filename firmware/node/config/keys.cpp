@@ -257,6 +257,7 @@ constexpr ini::Setting keys[] = {
     {"kubelet", "resolv-conf", AT(kubelet.options.resolv_conf), Kind::path, "/etc/resolv.conf"},
     {"kubelet", "pod-max-pids", AT(kubelet.options.pod_max_pids), Kind::integer, "0", 0, 4'194'304},
     {"kubelet", "kube-reserved-memory", AT(kubelet.options.kube_reserved_memory), Kind::text, ""},
+    {"kubelet", "eviction-hard", AT(kubelet.options.eviction_hard), Kind::list, ""},
     {"kubelet", "cgroup-root", AT(kubelet.options.cgroup_root), Kind::text, "/"},
     {"kubelet", "pod-logs-dir", AT(kubelet.options.log_folder), Kind::path, "/var/log/pods"},
     {"kubelet", "pod-manifest-path", AT(kubelet.options.pod_manifest_path), Kind::path, ""},

@@ -22,7 +22,9 @@ struct Reviews final : http::Handler {
                              .value();
     json::set(
         answer, {"status", "allowed"},
-        std::ranges::contains(json::items_of(last, "spec", "groups"), "readers", json::as_string));
+        std::ranges::contains(json::items_of(last, "spec", "groups"), "readers", json::as_string) &&
+            (only_part.empty() ||
+             only_part == json::get_string(last, "spec", "resourceAttributes", "subresource")));
     exchange->respond({.status = is_broken ? 500 : 201, .headers = {}});
     std::ignore = co_await exchange->write(std::make_shared<const Bytes>(json::serialize(answer)));
     exchange->finish();
@@ -31,6 +33,7 @@ struct Reviews final : http::Handler {
   json::Value last;
   int count = 0;
   bool is_broken = false;
+  std::string only_part;
 };
 
 struct Request final : http::Exchange {
@@ -57,7 +60,7 @@ struct KubeletAccessTest : testing::Test {
   }
   int status_of(Request& request) {
     request.head.method = "GET";
-    request.head.path = "/pods";
+    request.head.path = path;
     int status = 0;
     run(ask(&access, &request, &status));
     return status;
@@ -75,11 +78,25 @@ struct KubeletAccessTest : testing::Test {
   }
 
   test::VirtualLoop loop;
+  std::string path = "/exec";
   Reviews reviews;
   http::InProcessTransport transport{loop, reviews, "system:node:board", {}};
   kube::Client api{transport, loop, {}};
   DoorAccess access{api, loop, "board"};
 };
+
+TEST_F(KubeletAccessTest, pods_and_health_need_no_right_to_proxy) {
+  for (const auto& [part, asked, status] : {std::tuple("pods", "/pods", 200),
+                                            {"pods", "/exec", 403},
+                                            {"healthz", "/healthz", 200},
+                                            {"healthz", "/configz", 403},
+                                            {"proxy", "/configz", 200},
+                                            {"proxy", "/metrics", 403}}) {
+    reviews.only_part = part;
+    path = asked;
+    EXPECT_EQ(with_certificate(part, {"readers"}), status) << part << " " << asked;
+  }
+}
 
 TEST_F(KubeletAccessTest, an_answer_is_cached_for_the_same_name_and_groups_only) {
   EXPECT_EQ(with_certificate("ann", {"a", "readers"}), 200);

@@ -73,6 +73,32 @@ TEST(Eviction, takes_who_took_more_than_it_asked_for) {
   EXPECT_EQ(victim({all[4]}), "none");
 }
 
+TEST(Shortage, begins_at_the_thresholds_of_the_settings) {
+  const auto is_short = [](std::vector<std::string> entries, std::uint64_t free) {
+    return !shortages_of(
+                {.disk = {.total_bytes = 10'000 * mebibyte, .free_bytes = free * mebibyte}},
+                parse_thresholds(entries).value())
+                .empty();
+  };
+  EXPECT_TRUE(is_short({"memory.available<1Gi"}, 999));
+  EXPECT_FALSE(is_short({"nodefs.available<2.5%"}, 251));
+  EXPECT_TRUE(is_short({"nodefs.available < 2.5%"}, 249));
+  EXPECT_TRUE(is_short({"nodefs.available<1%", "imagefs.available<2Gi"}, 2000));
+  EXPECT_TRUE(is_short({"nodefs.available<0%"}, 63)) << "etcd needs room";
+  for (const char* entry :
+       {"5%", "disk<5%", "nodefs.available>5%", "nodefs.available<", "nodefs.available<-1",
+        "nodefs.available<100%", "nodefs.available<5k%", "memory.available<100m"})
+    EXPECT_FALSE(parse_thresholds({entry})) << entry;
+  EXPECT_FALSE(parse_thresholds({"pid.available<1", "pid.available<2"}));
+}
+
+TEST(Eviction, spares_a_pod_that_would_free_next_to_nothing) {
+  std::vector pods{sample("dns")};
+  pods[0].volumes = {{.name = "v", .use = {mebibyte}}};
+  EXPECT_EQ(choose_victim(pods, Shortage::Kind::disk, 200 * mebibyte), nullptr);
+  EXPECT_NE(choose_victim(pods, Shortage::Kind::disk, 100 * mebibyte), nullptr);
+}
+
 TEST(Eviction, holds_limits_on_disk_use) {
   PodSample pod = sample("p", R"({
       "containers":[{"name":"a","resources":{"limits":{"ephemeral-storage":"1Mi"}}},

@@ -181,6 +181,8 @@ TEST(Names, ask_the_cluster_first) {
             "search ns.svc.cluster.local svc.cluster.local cluster.local home\n"
             "nameserver 10.96.0.10\noptions ndots:2\n");
   EXPECT_TRUE(resolver_text(pod, {}, "cluster.local", machines).contains("192.168.1.1"));
+  EXPECT_TRUE(resolver_text(pod, {"10.96.0.10"}, "cluster.local", "search .\n")
+                  .starts_with("search ns.svc.cluster.local svc.cluster.local cluster.local\n"));
 }
 
 TEST(Signals, have_the_names_of_images) {
@@ -240,8 +242,10 @@ TEST_F(BundleTest, keeps_capabilities_as_asked) {
 }
 
 TEST(Resources, are_in_the_units_of_groups) {
-  const json::Object made = make_resources(parse(
-      R"({"resources":{"limits":{"cpu":"500m","memory":"64Mi"},"requests":{"cpu":"250m"}}})"));
+  const json::Object made = make_resources(
+      json::Object(),
+      parse(
+          R"({"resources":{"limits":{"cpu":"500m","memory":"64Mi"},"requests":{"cpu":"250m"}}})"));
   EXPECT_EQ(json::serialize(made), R"({"cpu":{"shares":256,"period":100000,"quota":50000},)"
                                    R"("memory":{"limit":67108864}})");
 }
@@ -339,7 +343,7 @@ TEST(Variables, of_services_stop_at_the_limit) {
 TEST(Numbers, at_their_limits_do_not_overflow) {
   const json::Value container =
       parse(R"({"resources":{"limits":{"cpu":"9e18"},"requests":{"memory":"9e18"}}})");
-  EXPECT_EQ(json::serialize(make_resources(container)),
+  EXPECT_EQ(json::serialize(make_resources(json::Object(), container)),
             R"({"cpu":{"shares":262144,"period":100000,"quota":10000000000}})");
   EXPECT_EQ(out_of_memory_score(json::Object(), container, 1024), 3);
   EXPECT_EQ(times_of(parse(R"({"periodSeconds":10000000000000})")).period, kube::duration_max);
