@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
 
+import api_support
 from tripod_cluster import ROOT, program
 
 ROW = re.compile(r'\{"([a-z-]+)",\s*"([\w-]+)",\s*AT\([\w.]+\),\s*Kind::(\w+),\s*"([^"]*)"(?:,\s*([^,]+),\s*([^,]+?)(?:,\s*([^}]+))?)?\},')
@@ -141,7 +142,7 @@ def commands_page() -> str:
     return page
 
 
-PAGES = {"docs/settings.md": settings_page, "docs/commands.md": commands_page}
+PAGES = {"docs/settings.md": settings_page, "docs/commands.md": commands_page, "docs/unsupported.md": api_support.page}
 
 if __name__ == "__main__":
     for path, generate in PAGES.items():
