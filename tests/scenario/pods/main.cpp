@@ -4,8 +4,10 @@
 #include <format>
 
 #include "firmware/kube/object.h"
+#include "firmware/kubelet/making/resources.h"
 #include "firmware/kubelet/pods/records.h"
 #include "firmware/kubelet/pods/status.h"
+#include "firmware/kubelet/resize/allocation.h"
 #include "platform/base/text.h"
 #include "tests/scenario/runner.h"
 
@@ -133,6 +135,13 @@ class PodStory final : public scenario::Story {
 
   json::Value told() {
     const StatusFacts facts{.host_ips = {"192.168.1.11"}, .since = beginning, .now = now_};
+    // A worker gives the cgroups their resources when it makes them.
+    view_.resources = pod_resources(pod_);
+    for (const Member& member : members_of(pod_)) {
+      if (const auto own = view_.containers.find(member.name);
+          own != view_.containers.end() && own->second.latest)
+        own->second.latest->resources = resources_to_apply(pod_, member.spec);
+    }
     json::Value status = make_status(pod_, view_, facts);
     pod_.as_object()["status"] = status;
     return status;
