@@ -119,26 +119,27 @@ def test_filters_and_previous_values(t):
 
 
 def test_start_in_the_future(t):
-    now = put(t, "later", "now")
-    stream = Stream(t, create("later", start_revision=str(now + 3), progress_notify=True))
+    # The boards write too, so the revision of each put is taken from its answer.
+    written = [put(t, "later", "too early")]
+    start = written[0] + 20
+    stream = Stream(t, create("later", start_revision=str(start), progress_notify=True))
     assert stream.result()["created"]
-    for n in (1, 2):
-        put(t, "later", f"too early {n}")
-    put(t, "later", "in time")
+    while written[-1] < start:
+        written.append(put(t, "later", str(len(written))))
     result = stream.result()
     while "events" not in result:  # progress, but none from before it starts
-        assert int(result["header"]["revision"]) >= now + 2, result
+        assert int(result["header"]["revision"]) >= start - 1, result
         result = stream.result()
-    assert [e["kv"]["value"] for e in result["events"]] == [text("in time")], result
-    assert result["events"][0]["kv"]["mod_revision"] == str(now + 3), result
+    events = [(int(e["kv"]["mod_revision"]), e["kv"]["value"]) for e in result["events"]]
+    assert events == [(written[-1], text(str(len(written) - 1)))], (result, written)
 
 
 def test_progress_on_request_and_on_interval(t):
     asked = Stream(t, create("quiet/1"), create("quiet/2"), {"progress_request": {}}, board=2)
     for _ in range(2):
         assert asked.result()["created"]
-    now = put(t, "other", "x")
     told = asked.result()
+    now = put(t, "other", "x")
     assert told["watch_id"] == "-1" and int(told["header"]["revision"]) <= now and "events" not in told, told
     notified = Stream(t, create("quiet/3", progress_notify=True), board=3)
     assert notified.result()["created"]
