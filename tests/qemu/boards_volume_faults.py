@@ -2,6 +2,7 @@
 
 import itertools
 import os
+import signal
 import time
 
 import postgres
@@ -19,12 +20,21 @@ class Faults:
     def __init__(self, t, lab, client):
         self.t, self.lab, self.client = t, lab, client
 
+    def cut_during_flush(self, boards):
+        """A killed emulator takes longer to end than a flush does, so a cut at a random moment seldom meets an unflushed write."""
+        before = {board: board.statistics()["stalled_flushes"] for board in boards}
+        for board in boards:
+            board.disk.send(signal.SIGHUP)
+        self.t.eventually("a card is in a flush", lambda: any(board.statistics()["stalled_flushes"] > before[board] for board in boards), 60, 0.02)
+        time.sleep(0.3)  # for the others to reach theirs
+        cut_power(self.t, boards)
+
     def goes_on_without(self, victim):
         self.lab.away.add(victim)
         assert self.client.wait_commits() is not victim
 
     def power_cut(self, victim):
-        cut_power(self.t, [victim])
+        self.cut_during_flush([victim])
         self.goes_on_without(victim)
         self.lab.power_on(victim)
 
@@ -54,7 +64,7 @@ class Faults:
         while "Began resync" not in victim.console_text():
             time.sleep(0.1)
         time.sleep(1)
-        cut_power(self.t, [second or victim])
+        self.cut_during_flush([second or victim])
         assert "Resync done" not in victim.console_text(), "the resync was too short for a second fault"
         self.lab.power_on(second or victim)
 
@@ -62,11 +72,11 @@ class Faults:
         self.cut_during_resync(victim, self.lab.wait_state("data")[1])
 
     def all_at_once(self, _):
-        cut_power(self.t, self.t.cluster.boards)
+        self.cut_during_flush(self.t.cluster.boards)
         self.lab.power_on(*self.t.cluster.boards)
 
     def all_at_once_and_one_stays_off(self, victim):
-        cut_power(self.t, self.t.cluster.boards)
+        self.cut_during_flush(self.t.cluster.boards)
         self.lab.power_on(*set(self.t.cluster.boards) - {victim})
         self.goes_on_without(victim)
         self.lab.power_on(victim)

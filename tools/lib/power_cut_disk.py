@@ -5,7 +5,8 @@ What the guest has not flushed lives in this process alone. When the emulator di
 unflushed write is kept, lost or torn in the middle, by a seeded draw, as a card may do it; then it waits for the next start.
 `--fates torn` draws among fewer, and `--lies` tears what the last flush wrote, too: a card that broke its word. SIGUSR1 is
 the death of the card: every request fails from then on. After SIGUSR2, so do the requests for the bytes that the JSON list
-in IMAGE.bad names. `--syncs N` makes it as slow as a card that manages N flushes a second. Figures are in STATISTICS after each flush.
+in IMAGE.bad names. After SIGHUP, the next flush that has something to write lasts until the power is cut.
+`--syncs N` makes it as slow as a card that manages N flushes a second. Figures are in STATISTICS after each flush.
 
 The protocol is NBD's fixed newstyle handshake with simple replies (doc/proto.md of NetworkBlockDevice/nbd).
 """
@@ -50,13 +51,14 @@ class Disk:
         self.size = os.fstat(self.file).st_size
         self.random, self.fates, self.lies = random.Random(seed), fates, lies
         self.dead = False
+        self.stalls = False  # at the next flush
         self.bad = []  # offsets
         self.flushed = []  # (offset, bytes before, bytes) of the last flush that wrote something, if the card lies
         self.pending = []  # (offset, bytes), oldest first
         self.pending_bytes = 0
         self.sectors = {}  # what pending adds up to
         self.counts = {"writes": 0, "written_bytes": 0, "flushes": 0, "reads": 0, "power_cuts": 0, "lost_writes": 0,
-                       "torn_writes": 0, "lies": 0}
+                       "torn_writes": 0, "lies": 0, "stalled_flushes": 0}
 
     def read(self, offset, length):
         self.counts["reads"] += 1
@@ -92,6 +94,7 @@ class Disk:
     def lose_power(self):
         """Each pending write meets its own fate; a torn one ends at a sector."""
         lost = torn = 0
+        self.stalls = False
         self.break_word()
         for offset, data in self.pending:
             fate = self.random.choice(self.fates)
@@ -197,7 +200,11 @@ class Connection:
         """A power cut in the middle of it is one before it."""
         line = select.poll()
         line.register(self.socket, 0)  # hanging up is told unasked
-        if line.poll(1000 * self.sync_seconds):
+        stalls = self.disk.stalls and self.disk.pending
+        if stalls:
+            self.disk.counts["stalled_flushes"] += 1
+            self.on_flush()
+        if line.poll(None if stalls else 1000 * self.sync_seconds):
             raise Gone
         self.disk.flush()
         self.on_flush()
@@ -250,6 +257,7 @@ def main():
     listener.listen(1)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
     signal.signal(signal.SIGUSR1, lambda *_: setattr(disk, "dead", True))
+    signal.signal(signal.SIGHUP, lambda *_: setattr(disk, "stalls", True))
     signal.signal(signal.SIGUSR2, lambda *_: setattr(disk, "bad", json.loads(Path(f"{options.image}.bad").read_text())))
     say(f"{options.image}: {disk.size >> 20} MiB")
     serve_for_ever(disk, listener, 1 / options.syncs if options.syncs else 0, options.statistics)
