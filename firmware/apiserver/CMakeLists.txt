@@ -5,7 +5,7 @@ tripod_library(admission COLD
     admission/plugins/node_references.cpp
     admission/plugins/node_restriction.cpp admission/plugins/pods.cpp admission/plugins/quota.cpp
     admission/plugins/definitions.cpp admission/plugins/devices.cpp admission/plugins/resize.cpp
-    admission/plugins/service_account.cpp admission/plugins/storage.cpp
+    admission/plugins/device_status.cpp admission/plugins/service_account.cpp admission/plugins/storage.cpp
     admission/pod_security/checks.cpp admission/pod_security/plugin.cpp
     admission/rule.cpp
     admission/policies/access_checks.cpp
@@ -36,7 +36,7 @@ tripod_library(apiserver
     auth/rbac/default_policy auth/rbac/escalation auth/rbac/lost
     auth/rbac/observers auth/rbac/reconcile auth/tokens/bootstrap auth/tokens/issuer auth/tokens/key_ring
     auth/tokens/legacy auth/tokens/requests auth/tokens/static auth/tokens/tokens
-    bootstrap cluster_documents custom/ default_roles discovery/ doors/ fairness/defaults health
+    bootstrap cluster_documents custom/ default_roles discovery/ doors/ fairness/defaults health identity_lease
     kinds/api_service kinds/autoscaler kinds/certificate kinds/definition kinds/namespace kinds/reviews kinds/secret
     kinds/service kinds/storage kinds/workloads printers/ resources/components resources/eviction resources/messages
     resources/rewrite resources/subresources usage/ version watch_cache/direct_watch
@@ -51,7 +51,7 @@ tripod_library(apiserver
     auth/tokens/requests.cpp auth/tokens/static_tokens.cpp auth/tokens/tokens.cpp default_roles.cpp
     auth/outside/id_token.cpp auth/outside/oidc.cpp auth/outside/reviews.cpp auth/outside/webhook.cpp
     auth/impersonation.cpp auth/node_graph.cpp auth/node_pods.cpp auth/rules.cpp
-    bootstrap.cpp
+    bootstrap.cpp identity_lease.cpp
     custom/approval.cpp custom/definitions.cpp custom/kind.cpp custom/names.cpp
     aggregation/aggregator.cpp aggregation/claim.cpp
     discovery/discovery.cpp discovery/neighbours.cpp

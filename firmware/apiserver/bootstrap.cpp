@@ -4,9 +4,11 @@
 #include <set>
 
 #include "firmware/apiserver/catalog/etcd_errors.h"
+#include "firmware/apiserver/identity_lease.h"
 #include "firmware/apiserver/resources/writes.h"
 #include "firmware/etcd/api/operations.h"
 #include "firmware/kube/object.h"
+#include "platform/async/child_scope.h"
 
 namespace tripod::apiserver {
 
@@ -121,6 +123,8 @@ Task<void> Bootstrap::run() {
     if (done_) backend_.access.settle();
     if (!done_) co_await async::sleep_for(backend_.world.clock, std::chrono::milliseconds(250));
   }
+  async::ChildScope identity(scope);
+  identity.spawn(run_identity_lease(&backend_));
   while (!scope.cancelled()) {
     co_await create_basics();  // again, when somebody deleted them
     if (!documents_written_) documents_written_ = co_await write_documents();
@@ -130,6 +134,7 @@ Task<void> Bootstrap::run() {
     }
     co_await async::sleep_for(backend_.world.clock, publish_interval);
   }
+  co_await identity.join();
 }
 
 /// A key under a lease says that this server is alive. The lease is renewed, which writes nothing,

@@ -30,7 +30,7 @@ class Bootstrap {
         roles_(backend),
         log_(backend.world.log, "apiserver.bootstrap") {}
 
-  /// Namespaces, Service and default roles, then the endpoints for as long as it may.
+  /// Namespaces, Service and default roles, then the endpoints and the identity Lease.
   Task<void> run();
   /// The rules of cluster roles that gather others'.
   Task<void> keep_roles() { return roles_.keep_gathering(); }

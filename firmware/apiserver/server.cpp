@@ -23,6 +23,7 @@
 #include "firmware/apiserver/health.h"
 #include "firmware/apiserver/heavy_writes.h"
 #include "firmware/apiserver/kinds/rows.h"
+#include "firmware/apiserver/optional_rows.h"
 #include "firmware/apiserver/request/own_turn.h"
 #include "firmware/apiserver/request/websockets.h"
 #include "firmware/apiserver/request_metrics.h"
@@ -62,15 +63,6 @@ struct Request {
   audit::Witness* witness = nullptr;
   std::optional<Call> watch = std::nullopt;  // it is one, and may begin
 };
-
-/// The built-in rows that runtime-config turns on, then `others`.
-std::vector<RowRef> with_optional_rows(const Options& options, std::vector<RowRef> others) {
-  for (const Resource& row : kinds::optional_rows()) {
-    if (options.turns_on(row.kind.group_version().to_string()))
-      others.emplace(others.begin(), RowRef(), &row);  // a constant, owned by nobody
-  }
-  return others;
-}
 
 }  // namespace
 
@@ -685,8 +677,9 @@ Task<void> Server::Impl::serve(Request* request) {
   const http::RequestHead& head = exchange->request();
   const auto parsed = ParsedRequest::parse(head.method, head.path, head.query);
   if (!parsed) {
-    co_await send_reply(&world_.clock, exchange.get(),
-                        error_reply(kube::errors::bad_request(parsed.error().message)));
+    Reply refusal = error_reply(kube::errors::bad_request(parsed.error().message));
+    refusal.headers.emplace_back("connection", "close");  // it is not authenticated yet
+    co_await send_reply(&world_.clock, exchange.get(), std::move(refusal));
     co_return;
   }
   const RequestInfo* info = &parsed->info;
@@ -723,6 +716,8 @@ Task<void> Server::Impl::serve(Request* request) {
   } else {
     reply = error_reply(caller.error());
   }
+  // Ends an HTTP/2 connection, on which one stranger could otherwise keep many requests going.
+  if (reply && !known.authenticated) reply->headers.emplace_back("connection", "close");
   if (!request->watch)
     co_await conclude(request, info, caller ? &*caller : &known, std::move(reply));
 }

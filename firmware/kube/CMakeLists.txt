@@ -104,6 +104,9 @@ tripod_library(kube
     structural/definition.cpp structural/shape.cpp structural/values.cpp
     protobuf/encode.cpp protobuf/envelope.cpp protobuf/protobuf.cpp protobuf/well_known.cpp protobuf/wire.cpp
     api_approval.cpp zpages.cpp object.cpp schema/descriptions.cpp schema/schema.cpp shared_claims.cpp status.cpp
+    pod_references.cpp validation/groups/device_status.cpp
     match/field_selector.cpp match/labels.cpp match/node_fit.cpp match/selector.cpp match/selector_parser.cpp
     values/cron.cpp values/json_path.cpp
   DEPS tripod_cel tripod_kube_values tripod_json tripod_regex tripod_os tripod_base)
+# Parameters in its neighbours would shadow its constants.
+set_source_files_properties(pod_references.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

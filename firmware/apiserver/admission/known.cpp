@@ -146,7 +146,9 @@ bool Known::may_in(std::string_view name_space, std::string_view verb,
   asked.verb = verb;
   asked.group = resource.group;
   asked.version = "*";
-  asked.resource = resource.resource;
+  const std::size_t slash = resource.resource.find('/');
+  asked.resource = resource.resource.substr(0, slash);
+  if (slash != std::string_view::npos) asked.subresource = resource.resource.substr(slash + 1);
   asked.name_space = name_space;
   asked.name = name;
   open_rights_.emplace(what, std::move(asked));

@@ -40,7 +40,8 @@ class Cluster {
   virtual bool is_confirmed(const kube::GroupResource& resource, const json::Value& object) = 0;
   /// Writes that object, too, in the same transaction, if nobody else has changed it since.
   virtual void write_along(const kube::GroupResource& resource, json::Value object) = 0;
-  /// Whether the caller may do that in the namespace; an empty one is the cluster scope.
+  /// Whether the caller may do that in the namespace; an empty one is the cluster scope. The
+  /// resource may name a subresource: "resourceclaims/binding".
   virtual bool may_in(std::string_view name_space, std::string_view verb,
                       const kube::GroupResource& resource, std::string_view name) = 0;
   bool may(std::string_view verb, const kube::GroupResource& resource, std::string_view name) {

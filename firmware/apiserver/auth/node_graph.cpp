@@ -5,51 +5,15 @@
 #include <set>
 
 #include "firmware/kube/object.h"
+#include "firmware/kube/pod_references.h"
 #include "platform/base/check.h"
-#include "platform/json/items.h"
 
 namespace tripod::apiserver {
 
 namespace {
 
 constexpr std::string_view secrets = "secrets";
-constexpr std::string_view config_maps = "configmaps";
 constexpr std::string_view claims = "persistentvolumeclaims";
-
-/// Where a volume, a variable or the like names an object: place.holder.key.
-struct NamingField {
-  std::string_view resource;
-  std::string_view holder;
-  std::string_view key;
-  std::string_view inner = {};  // place.holder.key.inner
-};
-
-constexpr NamingField volume_fields[] = {
-    {secrets, "secret", "secretName"},
-    {secrets, "azureFile", "secretName"},
-    {secrets, "cephfs", "secretRef", "name"},
-    {secrets, "cinder", "secretRef", "name"},
-    {secrets, "csi", "nodePublishSecretRef", "name"},
-    {secrets, "flexVolume", "secretRef", "name"},
-    {secrets, "iscsi", "secretRef", "name"},
-    {secrets, "rbd", "secretRef", "name"},
-    {secrets, "scaleIO", "secretRef", "name"},
-    {secrets, "storageos", "secretRef", "name"},
-    {config_maps, "configMap", "name"},
-    {claims, "persistentVolumeClaim", "claimName"},
-};
-constexpr NamingField projected_fields[] = {
-    {secrets, "secret", "name"},
-    {config_maps, "configMap", "name"},
-};
-constexpr NamingField variable_fields[] = {
-    {secrets, "valueFrom", "secretKeyRef", "name"},
-    {config_maps, "valueFrom", "configMapKeyRef", "name"},
-};
-constexpr NamingField variables_fields[] = {
-    {secrets, "secretRef", "name"},
-    {config_maps, "configMapRef", "name"},
-};
 
 /// Where a PersistentVolume names secrets that a kubelet needs.
 constexpr std::pair<std::string_view, std::string_view> volume_secrets[] = {
@@ -58,82 +22,11 @@ constexpr std::pair<std::string_view, std::string_view> volume_secrets[] = {
     {"iscsi", "secretRef"},          {"rbd", "secretRef"},          {"scaleIO", "secretRef"},
     {"storageos", "secretRef"}};
 
-class Collector {
- public:
-  void add(std::string_view resource, std::string_view name) {
-    if (!name.empty()) found_.push_back({resource, std::string(name)});
-  }
-
-  template <std::size_t count>
-  void read(const json::Value& place, const NamingField (&fields)[count]) {
-    for (const NamingField& field : fields) {
-      add(field.resource, field.inner.empty()
-                              ? json::get_string(place, field.holder, field.key)
-                              : json::get_string(place, field.holder, field.key, field.inner));
-    }
-  }
-
-  template <std::size_t count>
-  void read_each(const json::Array* places, const NamingField (&fields)[count]) {
-    if (!places) return;
-    for (const json::Value& place : *places) read(place, fields);
-  }
-
-  std::vector<PodReference> take() { return std::move(found_); }
-
- private:
-  std::vector<PodReference> found_;
-};
-
-void read_volumes(const json::Value& pod, Collector& into) {
-  const json::Array* volumes = json::get_array(pod, "spec", "volumes");
-  if (!volumes) return;
-  into.read_each(volumes, volume_fields);
-  for (const json::Value& volume : *volumes) {
-    into.read_each(json::get_array(volume, "projected", "sources"), projected_fields);
-    if (json::find(volume, "ephemeral")) {  // its claim is made under this name
-      into.add(claims, std::format("{}-{}", kube::name_of(pod), json::get_string(volume, "name")));
-    }
-  }
-}
-
-/// Claims that are generated from a template have their names in the pod's status.
-void read_resource_claims(const json::Value& pod, Collector& into) {
-  constexpr std::string_view resource = "resourceclaims";
-  constexpr std::string_view key = "resourceClaimName";
-  std::map<std::string_view, std::string_view> generated;
-  for (const json::Value& status : json::items_of(pod, "status", "resourceClaimStatuses"))
-    generated.emplace(json::get_string(status, "name"), json::get_string(status, key));
-  for (const json::Value& claim : json::items_of(pod, "spec", "resourceClaims")) {
-    const std::string_view named = json::get_string(claim, key);
-    into.add(resource, named.empty() ? generated[json::get_string(claim, "name")] : named);
-  }
-  into.add(resource, json::get_string(pod, "status", "extendedResourceClaimStatus", key));
-}
-
 std::string key_of(std::string_view resource, std::string_view name_space, std::string_view name) {
   return std::format("{}/{}/{}", resource, name_space, name);
 }
 
 }  // namespace
-
-std::vector<PodReference> references_of(const json::Value& pod) {
-  Collector into;
-  if (const json::Array* pulls = json::get_array(pod, "spec", "imagePullSecrets")) {
-    for (const json::Value& pull : *pulls) into.add(secrets, json::get_string(pull, "name"));
-  }
-  for (std::string_view list : {"containers", "initContainers", "ephemeralContainers"}) {
-    const json::Array* containers = json::get_array(pod, "spec", list);
-    if (!containers) continue;
-    for (const json::Value& container : *containers) {
-      into.read_each(json::get_array(container, "env"), variable_fields);
-      into.read_each(json::get_array(container, "envFrom"), variables_fields);
-    }
-  }
-  read_volumes(pod, into);
-  read_resource_claims(pod, into);
-  return into.take();
-}
 
 std::vector<NodeGraph::User>::iterator NodeGraph::find_user(std::vector<User>& users,
                                                             const Nodes::value_type* node) {
@@ -166,7 +59,7 @@ void NodeGraph::put(const json::Value& pod) {
   if (const auto account = json::get_string(pod, "spec", "serviceAccountName"); !account.empty()) {
     keys.insert(key_of("serviceaccounts", name_space, account));
   }
-  for (const PodReference& reference : references_of(pod)) {
+  for (const kube::PodReference& reference : kube::references_of(pod)) {
     keys.insert(key_of(reference.resource, name_space, reference.name));
   }
   known.uses.reserve(keys.size());

@@ -13,16 +13,6 @@
 
 namespace tripod::apiserver {
 
-/// One object that a pod names; it lies in the pod's namespace.
-struct PodReference {
-  std::string_view resource;  // "secrets", "configmaps", "persistentvolumeclaims", "resourceclaims"
-  std::string name;
-};
-
-/// All objects that volumes, variables, image pulls and device claims of the pod name. Repetitions
-/// are possible.
-std::vector<PodReference> references_of(const json::Value& pod);
-
 class NodeGraph {
  public:
   /// The pod as it is now, in place of what was known under its name. Without spec.nodeName it

@@ -81,6 +81,7 @@ struct WriteContext {
   bool dry_run = false;
   /// Who owns what the write changes, in metadata.managedFields; empty: nobody but those who did.
   std::string_view manager = {};
+  std::string_view verb = {};  // of the request; empty for the server's own writes
 };
 
 struct Resource;

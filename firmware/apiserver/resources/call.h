@@ -47,7 +47,8 @@ struct Call {
             .now = render.now,
             .subresource = info.subresource,
             .dry_run = dry_run,
-            .manager = manager};
+            .manager = manager,
+            .verb = info.verb};
   }
 };
 

@@ -8,6 +8,7 @@
 #include "firmware/apiserver/resources/ownership.h"
 #include "firmware/kube/defaults/defaults.h"
 #include "firmware/kube/object.h"
+#include "firmware/kube/structural/schema.h"
 #include "firmware/kube/validation/unsupported.h"
 #include "firmware/kube/validation/warnings.h"
 
@@ -41,7 +42,13 @@ kube::Outcome<> take_wish(Draft& draft) {
 }
 
 kube::Outcome<> fill_in(Draft& draft) {
-  kube::apply_defaults(draft.writing.row.type(), draft.object);
+  const kube::schema::Type& type = draft.writing.row.type();
+  kube::apply_defaults(type, draft.object);
+  if (!type.structure || !type.structure->root->has_resources) return {};
+  // A default may bring embedded metadata that does not fit ObjectMeta, and could not be read.
+  std::vector<std::string> unknown;
+  if (const auto fits = kube::conform(type, draft.object, unknown); !fits)
+    return std::unexpected(kube::cannot_handle(type, fits.error().message));
   return {};
 }
 

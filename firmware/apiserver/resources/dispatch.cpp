@@ -135,6 +135,8 @@ std::vector<std::string_view> subresources_of(const Resource& resource) {
     if (!route.subresource.empty() && !known && route.is_of(resource))
       names.push_back(route.subresource);
   }
+  // Of a custom kind, Kubernetes lists status before scale.
+  if (resource.schema != nullptr && resource.schema->structure) std::ranges::reverse(names);
   return names;
 }
 

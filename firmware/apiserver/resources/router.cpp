@@ -32,7 +32,10 @@ bool serves_path(const Resource& row, Verbs verbs, const ParsedRequest& request)
   if (verbs.empty() || request.has_empty_segment || !has_scope_of(row, request)) return false;
   if (request.has_extra_segments && info.subresource != "proxy") return false;
   if (request.verb_in_path) return info.verb == "watch" && has(verbs, "watch");
-  if (spans_namespaces(row, info)) return has(verbs, "list");
+  if (spans_namespaces(row, info)) {
+    const bool is_custom = row.schema != nullptr && row.schema->structure;
+    return has(verbs, "list") && !(is_custom && info.is_mutating());
+  }
   return !request.name_in_path || !info.subresource.empty() || has(verbs, "get");
 }
 

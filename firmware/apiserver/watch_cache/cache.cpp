@@ -98,6 +98,30 @@ Task<kube::Outcome<>> Cache::list(etcd::Revision at) {
   co_return kube::Outcome<>{};
 }
 
+Task<std::optional<bool>> Cache::matches_etcd() {
+  if (!ready() || !unreadable_.empty()) co_return std::nullopt;
+  const auto digest_of = [](std::string_view key, etcd::Revision revision) {
+    return fnv1a(key, fnv1a(std::to_string(revision)));
+  };
+  std::uint64_t difference = 0;
+  for (const auto& [key, object] : objects_) difference += digest_of(key, object->revision);
+  etcd::RangeRequest request;
+  request.key = Bytes(row_->storage_prefix);
+  request.range_end = prefix_end(row_->storage_prefix);
+  request.limit = page_size;
+  request.revision = revision();
+  request.keys_only = request.serializable = true;
+  while (true) {
+    const auto page = co_await ground_.etcd.range(request);
+    if (!page) co_return std::nullopt;
+    for (const etcd::KeyValue& kv : page->kvs)
+      difference -= digest_of(suffix_of(kv.key), kv.mod_revision);
+    if (!page->more || page->kvs.empty()) co_return difference == 0;
+    request.key = page->kvs.back().key + '\0';
+    if (!co_await async::sleep_for(ground_.world.clock, Duration::zero())) co_return std::nullopt;
+  }
+}
+
 /// Follows etcd by a watch of its own until the feed is no further. False: that was in vain.
 Task<bool> Cache::join() {
   if (try_join()) co_return true;

@@ -43,6 +43,9 @@ class Cache final : private etcd::WatchObserver {
   /// Lists as of the revision `since` (0, or when etcd has forgotten that: now), and returns when
   /// the feed keeps the cache current, or its scope is cancelled.
   static Task<void> begin(std::shared_ptr<Cache> cache, etcd::Revision since);
+  /// Whether it has the keys and revisions that etcd has; nothing if that cannot be found out now.
+  /// The caller holds the cache.
+  Task<std::optional<bool>> matches_etcd();
   /// From the feed.
   void on_event(const etcd::Event& event);
   /// What is held is no longer kept current, until begin() returns again. Ends every watch.

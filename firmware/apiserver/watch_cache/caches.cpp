@@ -12,6 +12,7 @@ namespace tripod::apiserver {
 namespace {
 
 constexpr Duration wait_max = std::chrono::seconds(3);  // for a revision, as upstream
+constexpr Duration consistency_check_period = std::chrono::minutes(5);
 constexpr std::size_t held_bytes_max = 256 * 1024;
 constexpr std::size_t held_max = 64;
 
@@ -37,6 +38,35 @@ Caches::Caches(Scope& scope, etcd::Client& etcd, Codec codec, os::World world,
       recent_(limits),
       feed_(etcd, world, *this),
       ground_{codec_, etcd, world, metrics, feed_, recent_} {}
+
+void Caches::start() {
+  scope_.spawn(feed_.run());
+  scope_.spawn(check_consistency());
+}
+
+Task<void> Caches::check_consistency() {
+  while (co_await async::sleep_for(world_.clock, consistency_check_period)) {
+    std::vector<CacheRef> all;
+    for (const auto& [prefix, cache] : caches_) all.push_back(cache);
+    for (const CacheRef& cache : all) {
+      const std::optional<bool> matches = co_await cache->matches_etcd();
+      if (!co_await async::sleep_for(world_.clock, Duration::zero())) co_return;
+      if (matches.value_or(true) || !cache->ready()) continue;
+      const Resource& row = cache->resource();
+      ground_.metrics
+          .counter("apiserver_storage_consistency_checks_total",
+                   "Comparisons of a watch cache with etcd that found a difference",
+                   {{"group", std::string(row.kind.group)},
+                    {"resource", std::string(row.plural)},
+                    {"status", "failure"}})
+          .add();
+      Logger(world_.log, "apiserver.cache")
+          .error("a cache differs from etcd and is filled again", LogField("resource", row.plural));
+      cache->stop();
+      begin(cache, 0);
+    }
+  }
+}
 
 void Caches::begin(const CacheRef& cache, etcd::Revision since) {
   if (!scope_.cancelled()) scope_.spawn(Cache::begin(cache, since));

@@ -24,7 +24,7 @@ class Caches final : private FeedSink {
   const Codec& codec() const { return codec_; }
 
   /// Begins to follow etcd.
-  void start() { scope_.spawn(feed_.run()); }
+  void start();
 
   /// The cache of the objects that `row` is about, which `catalog` has. When it begins now, it
   /// knows what came after the revision `since`, if etcd still does.
@@ -69,6 +69,8 @@ class Caches final : private FeedSink {
  private:
   void on_event(const etcd::Event& event) override;
   void on_gap() override;
+  /// A cache that differs from etcd is filled again.
+  Task<void> check_consistency();
   void begin(const CacheRef& cache, etcd::Revision since);
   RowRef stored_row(const Catalog& catalog, const Resource& row) const;
 

@@ -461,7 +461,7 @@ void check_expansion(const Schema& schema, const FieldPath& path, FieldErrors& e
 
 /// Each default is a value that its own schema allows.
 void check_defaults(const Schema& schema, const FieldPath& path, CheckResources check_resources,
-                    FieldErrors& errors, Budget& budget) {
+                    FieldErrors& errors, Budget& budget, bool in_metadata = false) {
   if (errors.size() >= errors_max || budget.is_spent()) return;
   if (schema.fallback) {
     const FieldPath here = path.child("default");
@@ -470,7 +470,8 @@ void check_defaults(const Schema& schema, const FieldPath& path, CheckResources 
     const bool fits = prune(schema, pruned, &unknown, [](json::Value&, const json::Trail&) {
                         return Result<>();
                       }).has_value();
-    if (!fits || !unknown.empty())
+    // Metadata has the fields of ObjectMeta, whichever of them the schema names.
+    if (!in_metadata && (!fits || !unknown.empty()))
       errors.push_back(invalid(here, *schema.fallback, "must not have unknown fields"));
     FieldErrors inner;
     const json::Trail above{};
@@ -481,10 +482,12 @@ void check_defaults(const Schema& schema, const FieldPath& path, CheckResources 
   }
   for (const Property& property : schema.properties) {
     check_defaults(*property.schema, path.child("properties").key(property.name), check_resources,
-                   errors, budget);
+                   errors, budget,
+                   in_metadata || (schema.is_resource && property.name == "metadata"));
   }
   if (schema.items)
-    check_defaults(*schema.items, path.child("items"), check_resources, errors, budget);
+    check_defaults(*schema.items, path.child("items"), check_resources, errors, budget,
+                   in_metadata);
 }
 
 }  // namespace

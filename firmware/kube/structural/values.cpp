@@ -345,8 +345,12 @@ class Judge {
       const Schema* known = schema.find(key);
       const json::Trail here{.above = &trail, .key = key, .is_map_key = known == schema.others};
       if (known) {
-        passed +=
-            value(*known, member, old ? json::find(*old, std::string_view(key)) : nullptr, here);
+        // The stored object was converted, so its type says nothing about what was checked.
+        const bool is_type =
+            !trail.above && prefix_.empty() && (key == "apiVersion" || key == "kind");
+        const json::Value* before =
+            old && !is_type ? json::find(*old, std::string_view(key)) : nullptr;
+        passed += value(*known, member, before, here);
       } else if (schema.refuses_keys) {
         add(invalid(path_of(trail), std::string_view(key),
                     std::format("{} in body is a forbidden property", name_of(here))));

@@ -58,16 +58,6 @@ void check_phase(const Scope& object) {
                               : "may only be 'Active' if `deletionTimestamp` is empty"));
 }
 
-void check_claim_status(const Scope& object) {
-  object.with("status", [](const Scope& status) {
-    const json::Array* users = json::get_array(status.value, "reservedFor");
-    if (users && !users->empty() && !status.has("allocation")) {
-      status.add(forbidden(status.path.child("reservedFor"),
-                           "may not be specified when `allocated` is not set"));
-    }
-  });
-}
-
 void check_node_status(const Scope& status) {
   for (std::string_view list : {"capacity", "allocatable"}) {
     status.with(list, [](const Scope& amounts) {
@@ -108,7 +98,7 @@ void check_status(std::string_view kind, const Scope& object, const json::Value*
   if (kind == "Node") return object.with("status", check_node_status);
   if (kind == "Job" && old) return check_job_status(object, *old);
   if (kind == "CertificateSigningRequest" && old) return check_certificate_status(object, *old);
-  if (kind == "ResourceClaim") return check_claim_status(object);
+  if (kind == "ResourceClaim") return check_device_claim_status(object, old);
   const auto* rule = std::ranges::find(counts, kind, &Counts::kind);
   if (rule == std::end(counts)) return;
   object.with("status", [rule](const Scope& status) {

@@ -215,6 +215,12 @@ void ServerSession::submit(ServerStream& stream) {
   const int submitted = nghttp2_submit_response2(session_, stream.id, fields.data(), fields.size(),
                                                  has_body ? &body : nullptr);
   if (submitted != 0) reset(stream, NGHTTP2_INTERNAL_ERROR);
+  // The streams that have begun are answered, and no further one is accepted.
+  if (stream.response->headers.get("connection") == "close" && !std::exchange(draining_, true)) {
+    nghttp2_submit_goaway(session_, NGHTTP2_FLAG_NONE,
+                          nghttp2_session_get_last_proc_stream_id(session_), NGHTTP2_NO_ERROR,
+                          nullptr, 0);
+  }
 }
 
 void ServerSession::reject(ServerStream& stream, int status) {

@@ -10,10 +10,6 @@ namespace tripod::apiserver::admission {
 /// It has the annotation of mirror pods, with any value.
 bool is_mirror_pod(const json::Value& pod);
 
-/// The first kind of API object that the pod refers to, in Kubernetes' words: "secrets",
-/// "csidrivers (via CSI volumes)". Empty when there is none.
-std::string_view first_api_reference(const json::Value& pod);
-
 /// A projected volume of the pod, or the CSI driver of one of its volumes, asks for tokens of that
 /// audience. The empty audience is the API server's own.
 bool uses_audience(const json::Value& pod, std::string_view audience, Cluster& cluster);

@@ -13,6 +13,7 @@
 #include "firmware/apiserver/auth/node_authorizer.h"
 #include "firmware/kube/address_leases.h"
 #include "firmware/kube/object.h"
+#include "firmware/kube/pod_references.h"
 #include "platform/base/encoding/base64.h"
 #include "platform/base/text.h"
 #include "platform/json/items.h"
@@ -168,7 +169,7 @@ kube::Outcome<> check_new_pod(Write& write, Text node) {
   if (!is_on(write.object, node))
     return refuse(write, node, "can only create pods with spec.nodeName set to itself");
   TRY(check_mirror_owner(write, node));
-  const Text referenced = first_api_reference(write.object);
+  const Text referenced = kube::first_api_reference(write.object);
   if (referenced.empty()) return {};
   return refuse(write, node, std::format("can not create pods that reference {}", referenced));
 }

@@ -32,12 +32,16 @@ kube::Outcome<> apply_runtime_class(Write& write);
 kube::Outcome<> check_runtime_class(Write& write);
 kube::Outcome<> label_with_topology(Write& write);
 
-// DeviceAdminAccess, ConversionCABundle; in Kubernetes these are part of the validation
+// DeviceAdminAccess, DeviceStatus, ConversionCABundle; in Kubernetes these are part of the
+// validation
 kube::Outcome<> check_admin_access(Write& write);
+kube::Outcome<> drop_deallocated_devices(Write& write);
+kube::Outcome<> check_claim_status_rights(Write& write);
 kube::Outcome<> check_conversion_ca_bundle(Write& write);
 
-// PodResizeValidator
+// PodResizeValidator, NodeDeclaredFeatureValidator
 kube::Outcome<> check_pod_resize(Write& write);
+kube::Outcome<> check_declared_features(Write& write);
 
 // NodeRestriction
 kube::Outcome<> check_node_touches(Write& write);

@@ -1,4 +1,5 @@
-// PodResizeValidator: a resize that the pod's node can never grant is refused at once.
+// PodResizeValidator and NodeDeclaredFeatureValidator: a resize that the pod's node can never
+// grant is refused at once.
 
 #include <format>
 
@@ -6,6 +7,7 @@
 #include "firmware/kube/object.h"
 #include "firmware/kube/quota/amounts.h"
 #include "platform/base/text.h"
+#include "platform/json/items.h"
 
 namespace tripod::apiserver::admission {
 
@@ -42,6 +44,33 @@ kube::Outcome<> check_pod_resize(Write& write) {
   if (lacking.empty()) return {};
   return refuse("NodeCapacity",
                 "node didn't have enough allocatable resources: " + join(lacking, "; "));
+}
+
+kube::Outcome<> check_declared_features(Write& write) {
+  if (write.row.group_resource() != pods || write.context.subresource != "resize") return {};
+  const std::string_view name = json::get_string(write.object, "spec", "nodeName");
+  if (name.empty()) return {};
+  std::vector<std::string_view> needed;
+  if (!json::equal_semantic(json::find(write.object, "spec", "resources"),
+                            json::find(*write.old, "spec", "resources")))
+    needed.emplace_back("InPlacePodLevelResourcesVerticalScaling");
+  const auto is_supported_anyway = [](const json::Value& now, const json::Value& before) {
+    return json::get_string(before, "restartPolicy") == "Always" ||
+           json::equal_semantic(json::find(now, "resources"), json::find(before, "resources"));
+  };
+  if (!std::ranges::equal(json::items_of(write.object, "spec", "initContainers"),
+                          json::items_of(*write.old, "spec", "initContainers"),
+                          is_supported_anyway))
+    needed.emplace_back("InPlacePodVerticalScalingInitContainers");
+  if (needed.empty()) return {};
+  const json::Value* node = write.cluster.find(nodes, {}, name);
+  if (!node) return write.refuse(std::format("node {} not found", kube::go_quote(name)));
+  for (const json::Value& declared : json::items_of(*node, "status", "declaredFeatures"))
+    std::erase(needed, json::as_string(declared));
+  if (needed.empty()) return {};
+  return write.refuse(
+      std::format("pod update requires features {} which are not available on node {}",
+                  join(needed, ", "), kube::go_quote(name)));
 }
 
 }  // namespace tripod::apiserver::admission

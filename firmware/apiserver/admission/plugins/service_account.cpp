@@ -6,8 +6,8 @@
 
 #include "firmware/apiserver/admission/plugins/node_references.h"
 #include "firmware/apiserver/admission/plugins/plugins.h"
-#include "firmware/apiserver/auth/node_graph.h"
 #include "firmware/kube/object.h"
+#include "firmware/kube/pod_references.h"
 #include "platform/json/items.h"
 
 namespace tripod::apiserver::admission {
@@ -88,7 +88,7 @@ kube::Outcome<> check_mirror(const Write& write) {
   const json::Value& pod = write.object;
   if (!json::get_string(pod, "spec", "serviceAccountName").empty())
     return write.refuse("a mirror pod may not reference service accounts");
-  if (std::ranges::contains(references_of(pod), "secrets", &PodReference::resource))
+  if (std::ranges::contains(kube::references_of(pod), "secrets", &kube::PodReference::resource))
     return write.refuse("a mirror pod may not reference secrets");
   for (const json::Value& volume : json::items_of(pod, "spec", "volumes")) {
     for (const json::Value& source : json::items_of(volume, "projected", "sources")) {

@@ -487,5 +487,38 @@ TEST_F(CustomKinds, give_an_atomic_map_to_one_manager) {
   EXPECT_EQ(apply("two").code, 409);
 }
 
+TEST_F(CustomKinds, take_no_write_without_a_namespace_and_list_status_before_scale) {
+  define(version("v1", true));
+  EXPECT_EQ(post("/apis/example.com/v1/widgets", R"({"metadata":{"name":"a"}})").code, 404);
+  EXPECT_EQ(remove("/apis/example.com/v1/widgets").code, 404);
+  const Bytes listed = get("/apis/example.com/v1").text;
+  EXPECT_LT(listed.find("widgets/status"), listed.find("widgets/scale"));
+}
+
+TEST_F(CustomKinds, store_no_default_that_could_not_be_read) {
+  define(R"({"name":"v1","served":true,"storage":true,"schema":{"openAPIV3Schema":{"type":"object",
+      "properties":{"inner":{"type":"object","x-kubernetes-embedded-resource":true,"properties":{
+          "metadata":{"type":"object","default":{"labels":5}}}}}}}})");
+  EXPECT_EQ(post(v1, R"({"metadata":{"name":"a"},"inner":{"apiVersion":"v1","kind":"K"}})").code,
+            400);
+}
+
+TEST_F(CustomKinds, prune_the_default_of_embedded_metadata_and_check_an_unchanged_type) {
+  define(R"({"name":"v1","served":true,"storage":true,"schema":{"openAPIV3Schema":{"type":"object",
+      "properties":{"inner":{"type":"object","x-kubernetes-embedded-resource":true,"properties":{
+          "metadata":{"type":"object","default":{"name":"bar","unknown":1}}}}}}}})");
+  const Answer made =
+      post(v1, R"({"metadata":{"name":"a"},"inner":{"apiVersion":"v1","kind":"K"}})");
+  ASSERT_EQ(made.code, 201) << made.text;
+  EXPECT_EQ(json::serialize(*json::find(made.body, "inner", "metadata")), R"({"name":"bar"})");
+  const Answer stricter =
+      patch(std::string(definitions) + "/widgets.example.com", "json-patch",
+            R"([{"op":"add","path":"/spec/versions/0/schema/openAPIV3Schema/properties/apiVersion",
+           "value":{"type":"string","pattern":"v2$"}}])");
+  ASSERT_EQ(stricter.code, 200) << stricter.text;
+  settle();
+  EXPECT_EQ(patch(std::string(v1) + "/a", "merge-patch", R"({"inner":{"kind":"L"}})").code, 422);
+}
+
 }  // namespace
 }  // namespace tripod::test

@@ -118,7 +118,8 @@ TEST_F(RunningPodTest, is_resized_through_the_subresource_alone) {
       R"({"spec":{"containers":[{"name":"c","resources":{"requests":{"cpu":"200m"}}}]}})";
   EXPECT_EQ(patch(pod(), "strategic-merge-patch", more).code, 422);
   EXPECT_EQ(patch(pod() + "/resize", "strategic-merge-patch", more).code, 403) << "without a node";
-  post("/api/v1/nodes", R"({"metadata":{"name":"n1"},"status":{"allocatable":{"cpu":"1"}}})");
+  post("/api/v1/nodes", R"({"metadata":{"name":"n1"},"status":{"allocatable":{"cpu":"1"},
+      "declaredFeatures":["InPlacePodLevelResourcesVerticalScaling"]}})");
   settle();
   const Answer huge =
       patch(pod() + "/resize", "merge-patch", R"({"spec":{"resources":{"requests":{"cpu":"2"}}}})");

@@ -2,6 +2,7 @@
 // firmware/kube/schema/support/gates.support names these tests.
 
 #include "firmware/apiserver/fairness/fairness.h"
+#include "firmware/apiserver/identity_lease.h"
 #include "firmware/apiserver/watch_cache/caches.h"
 #include "firmware/kube/object.h"
 #include "tests/unit/firmware/apiserver/fixture.h"
@@ -197,6 +198,175 @@ TEST_F(FeatureGates, a_list_is_told_to_retry_while_its_cache_is_not_filled) {
   EXPECT_EQ(early.message(), "storage is (re)initializing");
   etcd_.failure.reset();
   EXPECT_EQ(get(path).code, 200);
+}
+
+TEST_F(FeatureGates, a_server_has_an_identity_lease_and_removes_expired_ones) {
+  EXPECT_EQ(apiserver::identity_lease_name("board-1"), "apiserver-q5gvgvtrvjvsrdp5dn4nm3wexi");
+  const std::string folder = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases";
+  const auto own = [&] { return get(folder + "/" + apiserver::identity_lease_name("board-1")); };
+  const Answer first = own();
+  ASSERT_EQ(first.code, 200) << first.text;
+  EXPECT_EQ(kube::label(first.body, "kubernetes.io/hostname"), "board-1");
+  const auto create_lease = [&](std::string_view name, std::string_view identity, int seconds) {
+    const Answer made =
+        post(folder, std::format(R"({{"metadata":{{"name":"{}",
+        "labels":{{"apiserver.kubernetes.io/identity":"{}"}}}},
+        "spec":{{"leaseDurationSeconds":{},"renewTime":"{}"}}}})",
+                                 name, identity, seconds, to_rfc3339_micro(loop_.wall_now())));
+    EXPECT_EQ(made.code, 201) << made.text;
+  };
+  create_lease("apiserver-gone", "kube-apiserver", 60);
+  create_lease("apiserver-alive", "kube-apiserver", 3600);
+  create_lease("apiserver-foreign", "other", 60);
+  loop_.run_for(std::chrono::minutes(11));
+  EXPECT_NE(own().version(), first.version());
+  EXPECT_EQ(get(folder + "/apiserver-gone").code, 404);
+  EXPECT_EQ(get(folder + "/apiserver-alive").code, 200);
+  EXPECT_EQ(get(folder + "/apiserver-foreign").code, 200);
+}
+
+TEST_F(FeatureGates, a_cache_that_differs_from_etcd_is_filled_again) {
+  const std::string path = core_ + "configmaps";
+  for (int i = 0; i < 150; ++i)
+    ASSERT_EQ(post(path, std::format(R"({{"metadata":{{"name":"m{}"}}}})", i)).code, 201);
+  const auto cached = [&] {
+    return json::get_array(get(path + "?resourceVersion=0").body, "items")->size();
+  };
+  const Watching& watching = watch(path + "?watch=1&timeoutSeconds=3600");
+  loop_.run_for(std::chrono::minutes(6));
+  EXPECT_FALSE(watching.ended);
+  post(core_ + "secrets", R"({"metadata":{"name":"newer-than-the-compaction"}})");
+  etcd_.lose_key("/registry/configmaps/default/m99");
+  EXPECT_EQ(cached(), 150U);
+  loop_.run_for(std::chrono::minutes(6));
+  EXPECT_EQ(cached(), 149U);
+  EXPECT_TRUE(watching.ended);
+  EXPECT_TRUE(metrics_.expose().contains(R"(resource="configmaps",status="failure"} 1)"));
+}
+
+TEST_F(FeatureGates, only_an_unauthenticated_request_ends_its_connection) {
+  EXPECT_FALSE(get("/version").headers.has("connection"));
+  http::InProcessTransport stranger(loop_, server_, "", {});
+  EXPECT_EQ(send_as(stranger, {.path = "/version"}).headers.get("connection"), "close");
+  const Answer refused = send_as(stranger, {.path = "/version", .token = "wrong"});
+  EXPECT_EQ(refused.code, 401);
+  EXPECT_EQ(refused.headers.get("connection"), "close");
+  run(stranger.drain());
+}
+
+TEST_F(FeatureGates, a_resize_needs_a_node_that_declares_its_feature) {
+  ASSERT_EQ(post(core_ + "pods", R"({"metadata":{"name":"web"},"spec":{"nodeName":"board",
+      "serviceAccountName":"robot","resources":{"requests":{"cpu":"500m"}},
+      "initContainers":[{"name":"i","image":"i","resources":{"requests":{"cpu":"100m"}}}],
+      "containers":[{"name":"c","image":"i"}]}})")
+                .code,
+            201);
+  const auto resize_on = [&](std::string_view feature, std::string_view spec) {
+    patch("/api/v1/nodes/board/status", "merge-patch",
+          std::format(R"({{"status":{{"allocatable":{{"cpu":"4"}},"declaredFeatures":["{}"]}}}})",
+                      feature));
+    settle();
+    return patch(core_ + "pods/web/resize", "strategic-merge-patch",
+                 std::format(R"({{"spec":{}}})", spec));
+  };
+  for (const auto& [feature, spec] :
+       {std::pair("InPlacePodLevelResourcesVerticalScaling",
+                  R"({"resources":{"requests":{"cpu":"1"}}})"),
+        std::pair(
+            "InPlacePodVerticalScalingInitContainers",
+            R"({"initContainers":[{"name":"i","resources":{"requests":{"cpu":"200m"}}}]})")}) {
+    const Answer refused = resize_on("Other", spec);
+    EXPECT_TRUE(refused.message().contains(feature)) << refused.text;
+    const Answer resized = resize_on(feature, spec);
+    EXPECT_EQ(resized.code, 200) << resized.text;
+  }
+}
+
+/// A claim with the device a.example.com/p/d, allocated for the node "board".
+class ClaimStatus : public FeatureGates {
+ protected:
+  void SetUp() override {
+    FeatureGates::SetUp();
+    ASSERT_EQ(post(claims_, R"({"metadata":{"name":"c"},"spec":{"devices":{"requests":[
+        {"name":"r","exactly":{"deviceClassName":"gpu"}}]}}})")
+                  .code,
+              201);
+    const Answer allocated = write(R"({"allocation":{
+        "devices":{"results":[{"request":"r","driver":"a.example.com","pool":"p","device":"d"}]},
+        "nodeSelector":{"nodeSelectorTerms":[{"matchFields":[
+            {"key":"metadata.name","operator":"In","values":["board"]}]}]}}})");
+    ASSERT_EQ(allocated.code, 200) << allocated.text;
+  }
+  Answer write(std::string_view status, std::string token = {}) {
+    http::InProcessTransport stranger(loop_, server_, "", {});
+    Answer answer = send_as(token.empty() ? transport_ : stranger,
+                            {.method = "PATCH",
+                             .path = claims_ + "/c/status",
+                             .body = std::format(R"({{"status":{}}})", status),
+                             .content_type = "application/merge-patch+json",
+                             .token = token});
+    run(stranger.drain());
+    return answer;
+  }
+  static std::string device(std::string_view fields) {
+    return std::format(R"({{"devices":[{{"driver":"a.example.com","pool":"p",{}}}]}})", fields);
+  }
+  /// To the account robot. `names` is a JSON array.
+  void grant(std::string_view verb, std::string_view subresource, std::string_view names = "[]") {
+    const std::string folder = "/apis/rbac.authorization.k8s.io/v1/";
+    const Answer role =
+        post(folder + "clusterroles", std::format(R"({{"metadata":{{"generateName":"r"}},
+        "rules":[{{"apiGroups":["resource.k8s.io"],"verbs":["{}"],
+                  "resources":["resourceclaims/{}"],"resourceNames":{}}}]}})",
+                                                  verb, subresource, names));
+    const Answer bound =
+        post(folder + "clusterrolebindings", std::format(R"({{"metadata":{{"name":"{0}"}},
+        "roleRef":{{"apiGroup":"rbac.authorization.k8s.io","kind":"ClusterRole","name":"{0}"}},
+        "subjects":[{{"kind":"ServiceAccount","namespace":"default","name":"robot"}}]}})",
+                                                         kube::name_of(role.body)));
+    EXPECT_EQ(bound.code, 201) << bound.text;
+    settle();
+  }
+
+  const std::string claims_ = "/apis/resource.k8s.io/v1/namespaces/default/resourceclaims";
+};
+
+TEST_F(ClaimStatus, tells_only_of_allocated_devices) {
+  for (const auto& [fields, refusal] :
+       {std::pair(R"("device":"other")", "must be an allocated device in the claim"),
+        std::pair(R"("device":"d","data":[1])", "must be a valid JSON object"),
+        std::pair(R"("device":"d","networkData":{"ips":["10.0.0.1"]})", "in CIDR form"),
+        std::pair(R"("device":"d","conditions":[{"type":"A","status":"Yes"}])", "\"Yes\"")}) {
+    const Answer refused = write(device(fields));
+    EXPECT_TRUE(refused.message().contains(refusal)) << refused.text;
+  }
+  const Answer written = write(device(R"("device":"d","networkData":{"ips":["10.0.0.1/24"]})"));
+  ASSERT_EQ(written.code, 200) << written.text;
+  EXPECT_TRUE(write(R"({"allocation":{"nodeSelector":null}})").message().contains("immutable"));
+  const Answer freed = write(R"({"allocation":null})");
+  EXPECT_EQ(freed.code, 200) << freed.text;
+  EXPECT_EQ(json::find(freed.body, "status", "devices"), nullptr);
+}
+
+TEST_F(ClaimStatus, needs_the_rights_to_its_parts) {
+  ASSERT_EQ(post("/api/v1/nodes", R"({"metadata":{"name":"far"}})").code, 201);
+  const std::string near = token_bound_to("Node", "board");
+  const std::string far = token_bound_to("Node", "far");
+  const auto report = [&](int number, const std::string& token) {
+    return write(device(std::format(R"("device":"d","data":{{"n":{}}})", number)), token).code;
+  };
+  grant("patch", "status");
+  grant("arbitrary-node:patch", "driver", R"(["b.example.com"])");
+  EXPECT_EQ(report(1, near), 422);
+  grant("associated-node:patch", "driver", R"(["a.example.com"])");
+  EXPECT_EQ(report(1, near), 200);
+  EXPECT_EQ(report(2, far), 422);
+  EXPECT_EQ(write(R"({"devices":null})", far).code, 422);
+  EXPECT_TRUE(write(R"({"allocation":null})", far).message().contains("resourceclaims/binding"));
+  grant("arbitrary-node:patch", "driver", R"(["a.example.com"])");
+  EXPECT_EQ(report(2, far), 200);
+  grant("patch", "binding");
+  EXPECT_EQ(write(R"({"allocation":null})", far).code, 200);
 }
 
 /// A server that starts while etcd does not answer.

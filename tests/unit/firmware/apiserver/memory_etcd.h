@@ -49,6 +49,8 @@ class MemoryEtcd final : public etcd::Client {
     removal.range_end = "/registry/masterleases0";
     if (do_delete(removal, revision_ + 1) > 0) ++revision_;
   }
+  /// Without an event or a revision, as if its watchers had missed a deletion.
+  void lose_key(const Bytes& key) { keys_.erase(key); }
   std::size_t watch_count() const { return watches_.size(); }
   /// Every call fails with this, if set.
   std::optional<grpc::Status> failure;

@@ -435,5 +435,15 @@ TEST_F(Http2ServerTest, draining_tells_peers_and_finishes_what_runs) {
   EXPECT_TRUE(drained.has_value());
 }
 
+TEST_F(Http2ServerTest, a_response_may_end_the_connection_after_the_streams_that_have_begun) {
+  RawPeer& peer = connect();
+  talk(peer, preface() + frame(headers_frame, 4, 1, request("/echo")));
+  EXPECT_EQ(count(talk(peer, frame(headers_frame, 5, 3, request("/last"))), go_away_frame), 1);
+  EXPECT_EQ(count(talk(peer, frame(headers_frame, 5, 5, request("/last"))), data_frame), 0);
+  EXPECT_FALSE(peer.closed);
+  EXPECT_EQ(count(talk(peer, frame(data_frame, 1, 1, "tail")), data_frame), 1);
+  EXPECT_TRUE(peer.closed);
+}
+
 }  // namespace
 }  // namespace tripod::http

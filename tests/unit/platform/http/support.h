@@ -263,6 +263,8 @@ class TestHandler final : public Handler {
     } else if (path == "/slow") {
       auto waited = co_await async::Oneshot<void>();
       if (!waited) ++cancelled;
+    } else if (path == "/last") {
+      co_await send(*exchange, {200, {{"connection", "close"}}}, share("bye"));
     } else if (path == "/early") {
       co_await send(*exchange, {413, {}}, share("too much"));
     } else if (path == "/switch") {
