@@ -54,6 +54,7 @@ constexpr Row rows[] = {
     {"DefaultPreemption", pre_enqueue | post_filter, Plugin::default_preemption},
     {"NodeResourcesBalancedAllocation", scores, Plugin::balanced_allocation},
     {"ImageLocality", score, Plugin::image_locality},
+    {"NodeDeclaredFeatures", filters, Plugin::node_declared_features},
     {"DefaultBinder", bind},
 };
 
@@ -291,6 +292,7 @@ void read_args(std::string_view plugin, const json::Value& args, Profile& profil
   if (plugin == "PodTopologySpread") read_spreads(args, profile);
   if (!text_of(args, "bindingTimeout").empty())
     profile.device_binding_timeout = binding_timeout_of(args);
+  if (!text_of(args, "filterTimeout").empty()) profile.has_filter_timeout = true;
   if (plugin == "InterPodAffinity") {
     profile.hard_affinity_weight = *json::get_int(args, "hardPodAffinityWeight");
     profile.ignores_preferences_of_residents =

@@ -216,6 +216,7 @@ constexpr Hint hints[] = {
      node_has_room},
     {Plugin::node_resources_fit, cause::pod_changed, pod_shrank},
     {Plugin::node_resources_fit, cause::device_class, has_extended_resources},
+    {Plugin::node_declared_features, cause::node_added | cause::node_features, node_opened},
     {Plugin::volume_restrictions, cause::node_added, is_node_open},
     {Plugin::volume_restrictions, cause::pod_left, shares_claim},
     {Plugin::volume_restrictions, cause::pod_left, disk_freed},
@@ -275,6 +276,7 @@ ClusterEvent ClusterEvent::of_node(const NodeInfo* before, const NodeInfo* now) 
     event.causes |= cause::node_taints;
   if (before->allocatable != now->allocatable || before->pods_max != now->pods_max)
     event.causes |= cause::node_allocatable;
+  if (before->declared_features != now->declared_features) event.causes |= cause::node_features;
   return event;
 }
 

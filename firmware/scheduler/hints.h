@@ -40,6 +40,8 @@ inline constexpr Causes slice = 1U << 19;
 inline constexpr Causes csi_driver = 1U << 20;
 inline constexpr Causes storage_capacity = 1U << 21;
 inline constexpr Causes attachment = 1U << 22;
+// What a node declares:
+inline constexpr Causes node_features = 1U << 23;
 }  // namespace cause
 
 /// Pointers are null where there was or is no such thing.
@@ -61,7 +63,8 @@ struct ClusterEvent {
 struct Rejection {
   PodPtr pod;
   const Profile* profile = &default_profile();
-  Plugins plugins;  // none: there was no node to ask
+  Plugins plugins;        // none: there was no node to ask
+  bool has_node = false;  // it keeps room there, and waits for its volumes or devices
 };
 
 /// What hints look up, as it is after the event.

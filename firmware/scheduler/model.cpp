@@ -157,6 +157,18 @@ void parse_images(const json::Value& pod, PodInfo& info) {
   }
 }
 
+std::vector<std::string_view> required_features_of(const json::Value& pod) {
+  for (const std::string_view list : {"initContainers", "containers"}) {
+    for (const json::Value& container : json::items_of(pod, "spec", list)) {
+      for (const json::Value& rule : json::items_of(container, "restartPolicyRules")) {
+        if (json::get_string(rule, "action") == "RestartAllContainers")
+          return {"RestartAllContainersOnContainerExits"};
+      }
+    }
+  }
+  return {};
+}
+
 std::vector<Taint> parse_taints(const json::Value& node) {
   std::vector<Taint> taints;
   if (const json::Array* all = json::get_array(node, "spec", "taints")) {
@@ -235,6 +247,7 @@ PodInfo PodInfo::parse(const json::Value& pod) {
   parse_claims(pod, info);
   parse_device_claims(pod, info);
   parse_images(pod, info);
+  info.required_features = required_features_of(pod);
   return info;
 }
 
@@ -265,6 +278,9 @@ void NodeInfo::read(const json::Value& node) {
     const auto amount = kube::Quantity::parse(json::as_string(*count));
     pods_max = amount ? amount->value() : json::as_int(*count).value_or(0);
   }
+  declared_features.clear();
+  for (const json::Value& feature : json::items_of(node, "status", "declaredFeatures"))
+    declared_features.emplace_back(json::as_string(feature));
   images.clear();
   const json::Array* present = json::get_array(node, "status", "images");
   for (std::size_t i = 0; present && i < present->size(); ++i) {
@@ -318,8 +334,9 @@ void NodeInfo::unplace(const PodPtr& resident) {
 }
 
 bool equal_for_scheduling(const json::Value& before, const json::Value& now) {
-  for (json::Path path : {json::Path{"metadata", "labels"}, json::Path{"spec"},
-                          json::Path{"status", "allocatable"}}) {
+  for (json::Path path :
+       {json::Path{"metadata", "labels"}, json::Path{"spec"}, json::Path{"status", "allocatable"},
+        json::Path{"status", "declaredFeatures"}}) {
     if (!json::equal_semantic(json::find(before, path), json::find(now, path))) return false;
   }
   return true;
@@ -366,8 +383,8 @@ void prune_pod(json::Value& pod) {
         json::find(pod, "status", "initContainerStatuses")}) {
     if (!containers || !containers->is_array()) continue;
     for (json::Value& each : containers->get_array())
-      json::keep_fields(
-          &each, {"name", "resources", "allocatedResources", "ports", "restartPolicy", "image"});
+      json::keep_fields(&each, {"name", "resources", "allocatedResources", "ports", "restartPolicy",
+                                "restartPolicyRules", "image"});
   }
   const auto is_read = [](const json::Value& condition) {
     const std::string_view type = json::get_string(condition, "type");
@@ -378,7 +395,8 @@ void prune_pod(json::Value& pod) {
 
 void prune_node(json::Value& node) {
   prune_metadata(node);
-  json::keep_fields(json::find(node, "status"), {"allocatable", "capacity", "images"});
+  json::keep_fields(json::find(node, "status"),
+                    {"allocatable", "capacity", "images", "declaredFeatures"});
 }
 
 }  // namespace tripod::scheduler

@@ -127,6 +127,8 @@ struct PodInfo {
   /// from parse(): see devices/extended.h.
   std::vector<std::string> device_resources;
   std::vector<std::string> images;  // one per container
+  /// What its node has to declare; these are constants.
+  std::vector<std::string_view> required_features;
   WallTime started{};
   bool deleting = false;
   bool preempts = true;
@@ -146,6 +148,7 @@ struct NodeInfo {
   bool unschedulable = false;
   Resources allocatable;
   std::int64_t pods_max = 0;
+  std::vector<std::string> declared_features;
   // Of the pods placed here:
   Resources requested;
   Resources scoring_requested;
@@ -167,7 +170,7 @@ struct NodeInfo {
 /// One entry of nodeSelectorTerms.
 NodeTerm parse_node_term(const json::Value& term);
 
-/// Same for scheduling: labels, taints, cordon and allocatable. Heartbeats do not count.
+/// Same for scheduling: labels, taints, cordon, allocatable and features. Heartbeats do not count.
 bool equal_for_scheduling(const json::Value& before, const json::Value& now);
 
 /// Removes what scheduling does not look at, before a pod or node is cached.

@@ -12,7 +12,7 @@
 
 namespace tripod::scheduler {
 
-/// Those that decide; in the order in which they are asked.
+/// Those that decide.
 enum class Plugin : std::uint8_t {
   node_unschedulable,
   node_name,
@@ -30,8 +30,9 @@ enum class Plugin : std::uint8_t {
   default_preemption,
   balanced_allocation,
   image_locality,
+  node_declared_features,
 };
-inline constexpr std::size_t plugin_count = 16;
+inline constexpr std::size_t plugin_count = 17;
 
 /// A set of them.
 class Plugins {
@@ -72,8 +73,8 @@ std::vector<Spread> default_spreads();
 struct Profile {
   std::string name = "default-scheduler";
   /// By plugin: it may refuse nodes, and for default_preemption, make room.
-  std::array<bool, plugin_count> refuses{true, true, true, true, true, true, true,
-                                         true, true, true, true, true, true, true};
+  std::array<bool, plugin_count> refuses{true, true, true, true, true, true,  true,  true, true,
+                                         true, true, true, true, true, false, false, true};
   /// By plugin: what its score counts.
   std::array<std::int64_t, plugin_count> weights{0, 0, 3, 2, 0, 1, 0, 0, 0, 0, 2, 2, 2, 0, 1, 1};
   /// How many nodes that fit are compared, in percent of all; 0: the more nodes, the fewer.
@@ -93,6 +94,7 @@ struct Profile {
   std::vector<Spread> spreads = default_spreads();
   // DynamicResources: how long a pod waits for the bindingConditions of its devices
   Duration device_binding_timeout = std::chrono::minutes(10);
+  bool has_filter_timeout = false;  // the file sets one, which has no effect
 
   bool may_refuse(Plugin plugin) const { return refuses[static_cast<std::size_t>(plugin)]; }
   std::int64_t weight(Plugin plugin) const { return weights[static_cast<std::size_t>(plugin)]; }

@@ -16,6 +16,7 @@ void Queue::leave(const std::string& key, const Entry& entry) {
   if (entry.place == Place::active) active_.erase({-entry.priority, entry.age, key});
   if (entry.place == Place::backoff || entry.place == Place::unschedulable)
     waiting_.erase({entry.until, key});
+  helped_.erase({entry.until, key});
   rejections_.erase(key);
 }
 
@@ -62,6 +63,10 @@ void Queue::wake(MonotonicTime now) {
 
 std::optional<std::string> Queue::pop(MonotonicTime now) {
   wake(now);
+  if (active_.empty() && !helped_.empty()) {
+    const std::string first = helped_.begin()->second;
+    activate(first, pods_.at(first));
+  }
   if (active_.empty()) return std::nullopt;
   std::string key = std::get<2>(*active_.begin());
   Entry& entry = pods_.at(key);
@@ -135,7 +140,13 @@ bool Queue::on_event(const ClusterEvent& event, const HintSources& sources, Mono
   for (const auto& [key, rejection] : rejections_) {
     if (may_help(event, rejection, sources)) helped.push_back(key);
   }
-  for (const std::string& key : helped) retry(key, now);
+  for (const std::string& key : helped) {
+    // A provisioner or a driver that refuses the node again and again must not make a busy loop.
+    const bool has_node = rejections_.at(key).has_node;
+    retry(key, now);
+    if (const Entry& entry = pods_.at(key); entry.place == Place::backoff && !has_node)
+      helped_.emplace(entry.until, key);
+  }
   return !helped.empty();
 }
 

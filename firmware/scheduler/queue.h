@@ -48,10 +48,10 @@ class Queue {
   /// Something went wrong on the way to the node.
   void report_failure(const std::string& key, MonotonicTime now);
 
-  /// Unschedulable pods that the event may help are tried again, after their backoff. True if there
-  /// were any.
+  /// Unschedulable pods that the event may help are tried again: after their backoff, or before
+  /// when no other pod waits. True if there were any.
   bool on_event(const ClusterEvent& event, const HintSources& sources, MonotonicTime now);
-  /// The same for one pod, whatever has happened.
+  /// An unschedulable pod is tried again after its backoff.
   void retry(const std::string& key, MonotonicTime now);
   /// When pop() may give something that it would not give now.
   std::optional<MonotonicTime> next_change() const;
@@ -83,7 +83,9 @@ class Queue {
   std::map<std::string, Entry> pods_;
   std::set<Order> active_;
   std::set<std::pair<MonotonicTime, std::string>>
-      waiting_;                                  // backoff and unschedulable, by `until`
+      waiting_;  // backoff and unschedulable, by `until`
+  /// Those in backoff that may be tried earlier. After an error a pod waits all of it.
+  std::set<std::pair<MonotonicTime, std::string>> helped_;
   std::map<std::string, Rejection> rejections_;  // of the unschedulable ones
   std::uint64_t arrivals_ = 0;
 };

@@ -4,6 +4,7 @@
 #include "firmware/kube/client/informer.h"
 #include "firmware/kube/client/quarantine.h"
 #include "firmware/scheduler/devices/reserve.h"
+#include "firmware/scheduler/nomination.h"
 #include "firmware/scheduler/place.h"
 #include "firmware/scheduler/plugins/volumes.h"
 #include "firmware/scheduler/queue.h"
@@ -62,7 +63,10 @@ struct Scheduler::Parts final : election::Elected {
         config(with_profiles(std::move(config_))),
         logger(world_.log, "scheduler"),
         component(transport, world_, logger, component_options(config, metrics_)),
-        series(metrics_, names_of(config)) {}
+        series(metrics_, names_of(config)) {
+    if (std::ranges::any_of(config.profiles, &Profile::has_filter_timeout))
+      logger.warn("filterTimeout has no effect: the search for devices has a work limit instead");
+  }
 
   Task<void> lead() override;
 
@@ -456,6 +460,7 @@ void Scheduler::Session::attempt(Scope& scope, const std::string& key) {
   if (auto choices = choose_volumes(volumes(profile), info, nodes_[placement.node]);
       !choices.empty()) {
     wait_for_volumes(std::move(info), profile, placement.node);
+    scope.spawn(write_nominated_node(&parts_.component.client(), pod, placement.node));
     for (VolumeChoice& each : choices) {
       if (each.volume) promised_.emplace(kube::name_of(*each.volume), kube::key_of(*each.claim));
       scope.spawn(write_choice(pod, std::move(each), placement.node));
@@ -479,7 +484,7 @@ void Scheduler::Session::attempt(Scope& scope, const std::string& key) {
 void Scheduler::Session::wait_for_volumes(PodInfo info, const Profile& profile, std::string node) {
   const auto waiting = std::make_shared<const PodInfo>(info);
   queue_.report_unschedulable(info.key, now(),
-                              {waiting, &profile, Plugins(Plugin::volume_binding)});
+                              {waiting, &profile, Plugins(Plugin::volume_binding), true});
   put(std::move(info), std::move(node), true);
 }
 
@@ -685,7 +690,7 @@ bool Scheduler::Session::waits_for_devices(const json::Value& pod,
     if (left == Duration::zero()) continue;
     queue_.report_unschedulable(kube::key_of(pod), now(),
                                 {std::make_shared<const PodInfo>(read_waiting(pod)), &profile,
-                                 Plugins(Plugin::dynamic_resources)},
+                                 Plugins(Plugin::dynamic_resources), true},
                                 left.value_or(parts_.config.backoff_initial));
     parts_.component.events().record(
         resources::pods, pod, EventType::normal, "BindingConditionsPending",
@@ -710,7 +715,7 @@ Task<void> Scheduler::Session::bind(kube::ObjectPtr pod, std::string node,
   }
   --binding_;
   changed_.notify();
-  if (waits) co_return;
+  if (waits) co_return co_await write_nominated_node(&parts_.component.client(), pod, node);
   if (bound) {
     parts_.series.attempted(profile, "scheduled", now() - begun);
     parts_.series.placed(history, now());

@@ -4,6 +4,7 @@
 
 #include "firmware/controllers/ownership/adoption.h"
 #include "firmware/controllers/ownership/names.h"
+#include "firmware/kube/defaults/defaults.h"
 
 namespace tripod::controllers {
 namespace {
@@ -22,6 +23,18 @@ json::Value data_of(const json::Value& owner) {
   json::Value data = json::Object();
   json::set(data, {"spec", "template"}, std::move(pod_template));
   return data;
+}
+
+/// `data` is data_of(owner). The revision that a StatefulSet has rolled to may lack defaults that a
+/// later release fills in, and that must not restart its pods.
+bool has_template(const json::Value& revision, const json::Value& owner, const json::Value& data) {
+  if (json::equal_semantic(json::find(revision, "data"), &data)) return true;
+  if (kube::name_of(revision) != json::get_string(owner, "status", "updateRevision")) return false;
+  json::Value defaulted = json::Object();
+  json::set(defaulted, {"spec", "template"}, template_of(revision));
+  kube::apply_defaults(kube::schema::must_find_type("apps", "v1", "StatefulSet"), defaulted);
+  return json::equal_semantic(json::find(defaulted, "spec", "template"),
+                              json::find(owner, "spec", "template"));
 }
 
 json::Value with_sorted_keys(const json::Value& value) {
@@ -83,8 +96,7 @@ std::vector<kube::ObjectPtr> revision_candidates(const kube::Store& revisions,
   const json::Value data = data_of(owner);
   const std::string_view current = json::get_string(owner, "status", "currentRevision");
   return claim_candidates(revisions, resource, owner, [&](kube::ObjectPtr revision) {
-    if (kube::name_of(*revision) == current ||
-        json::equal_semantic(json::find(*revision, "data"), &data))
+    if (kube::name_of(*revision) == current || has_template(*revision, owner, data))
       return revision;
     return without_field(*revision, {"data", "spec"});
   });
@@ -98,7 +110,7 @@ Revisions sort_revisions(const kube::Resource& resource, const json::Value& owne
   json::Value data = data_of(owner);
   kube::ObjectPtr same;
   for (const kube::ObjectPtr& each : revisions.all) {
-    if (json::equal_semantic(json::find(*each, "data"), &data)) same = each;
+    if (has_template(*each, owner, data)) same = each;
   }
   const std::int64_t next = revisions.all.empty() ? 1 : number_of(*revisions.all.back()) + 1;
   if (same && same == revisions.all.back()) {

@@ -155,6 +155,12 @@ std::vector<std::string> objections(Plugin plugin, const NodeInfo& node, const P
   if (plugin == Plugin::node_ports && conflict(node.host_ports, pod.host_ports))
     return {"node(s) didn't have free ports for the requested pod ports"};
   if (plugin == Plugin::node_resources_fit) return filter_resources(node, pod, profile);
+  const auto is_declared = [&node](std::string_view feature) {
+    return std::ranges::contains(node.declared_features, feature);
+  };
+  if (plugin == Plugin::node_declared_features &&
+      !std::ranges::all_of(pod.required_features, is_declared))
+    return {"node(s) didn't match Pod's required features"};
   return {};
 }
 

@@ -1,7 +1,7 @@
 #pragma once
-// What a node says to a pod by itself: cordon, name, taints, labels, ports and room. Upstream's
-// filters NodeUnschedulable, NodeName, TaintToleration, NodeAffinity, NodePorts and
-// NodeResourcesFit. Pure.
+// What a node says to a pod by itself: cordon, name, taints, labels, ports, room and features.
+// Upstream's filters NodeUnschedulable, NodeName, TaintToleration, NodeAffinity, NodePorts,
+// NodeResourcesFit and NodeDeclaredFeatures. Pure.
 
 #include <string>
 #include <vector>
@@ -23,9 +23,10 @@ bool has_untolerated_taint(const NodeInfo& node, const PodInfo& pod);
 bool conflict(const std::vector<HostPort>& used, const std::vector<HostPort>& wanted);
 
 /// The plugins of this file, in the order in which they are asked.
-inline constexpr Plugin node_plugins[] = {Plugin::node_unschedulable, Plugin::node_name,
-                                          Plugin::taint_toleration,   Plugin::node_affinity,
-                                          Plugin::node_ports,         Plugin::node_resources_fit};
+inline constexpr Plugin node_plugins[] = {
+    Plugin::node_unschedulable,    Plugin::node_name,  Plugin::taint_toleration,
+    Plugin::node_affinity,         Plugin::node_ports, Plugin::node_resources_fit,
+    Plugin::node_declared_features};
 /// Why one of node_plugins keeps the pod from the node; empty if it does not.
 std::vector<std::string> objections(Plugin plugin, const NodeInfo& node, const PodInfo& pod,
                                     const Profile& profile);

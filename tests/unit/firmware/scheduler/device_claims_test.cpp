@@ -86,6 +86,8 @@ TEST_F(DeviceClaims, a_pod_keeps_its_room_until_its_device_is_prepared) {
   loop.run_for(400s);
   EXPECT_EQ(where("a") + where("other"), "");
   EXPECT_FALSE(events("BindingConditionsPending").empty());
+  EXPECT_EQ(json::get_string(*api.find("pods", "default/a"), "status", "nominatedNodeName"),
+            "node-1");
   report("Attached");
   ASSERT_TRUE(loop.run_until([&] { return where("a") == "node-1"; }, 15s));
   EXPECT_EQ(

@@ -55,6 +55,26 @@ TEST(Queue, unschedulable_waits_for_a_change_that_may_help_or_five_minutes) {
   EXPECT_EQ(queue.pop(start + 360s), "a");
 }
 
+TEST(Queue, a_pod_that_may_fit_now_skips_its_backoff_when_no_other_waits) {
+  Queue queue;
+  const kube::Store claims;
+  for (const std::string key : {"helped", "waits for its devices"}) {
+    queue.add(key, 10, start);
+    ASSERT_EQ(queue.pop(start), key);
+    queue.report_unschedulable(key, start,
+                               {.pod = std::make_shared<const PodInfo>(),
+                                .plugins = Plugins(Plugin::dynamic_resources),
+                                .has_node = key != "helped"});
+  }
+  ASSERT_TRUE(queue.on_event({.causes = cause::slice}, {claims, {}}, start));
+  queue.add("new", 0, start);
+  EXPECT_EQ(queue.pop(start), "new");
+  EXPECT_EQ(queue.pop(start), "helped");
+  queue.report_failure("helped", start);
+  EXPECT_EQ(queue.pop(start), std::nullopt);
+  EXPECT_EQ(queue.pop(start + 1s), "waits for its devices");
+}
+
 TEST(Queue, answers_about_a_pod_that_was_replaced_meanwhile_do_not_touch_the_new_one) {
   Queue queue;
   queue.add("a", 0, start);
@@ -665,6 +685,20 @@ TEST(Place, a_spread_constraint_says_which_domains_and_pods_count) {
   EXPECT_EQ(node_for(R"({"nodeAffinityPolicy":"Ignore"})", R"({"zone":"a"})"), "");
   EXPECT_EQ(node_for(R"({"nodeAffinityPolicy":"Honor"})", R"({"zone":"a"})"), "a");
   EXPECT_EQ(node_for(R"({"matchLabelKeys":["hash"]})"), "a");
+}
+
+TEST_F(SchedulerTest, a_pod_waits_for_a_node_that_declares_its_features) {
+  node("node-1", 1);
+  api.put("pods", parse(R"({"metadata":{"name":"a","namespace":"default"},"spec":{"containers":[
+      {"name":"c","restartPolicyRules":[{"action":"RestartAllContainers"}]}]}})"));
+  loop.run_for(30s);
+  ASSERT_FALSE(events("FailedScheduling").empty());
+  EXPECT_TRUE(events("FailedScheduling").back().contains("didn't match Pod's required features"));
+  api.modify("nodes", "node-1", [](json::Value& object) {
+    json::set(object, {"status", "declaredFeatures"},
+              json::Array{"RestartAllContainersOnContainerExits"});
+  });
+  EXPECT_TRUE(loop.run_until([&] { return where("a") == "node-1"; }, 15s));
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "firmware/controllers/workloads/stateful_set/stateful_set.h"
 
+#include "firmware/kube/defaults/defaults.h"
 #include "tests/unit/firmware/controllers/cluster.h"
 
 namespace tripod::controllers {
@@ -189,6 +190,30 @@ TEST_F(StatefulSetTest, claims_follow_their_template_and_may_belong_to_the_set) 
   ASSERT_TRUE(made);
   EXPECT_EQ(json::get_string(*made, "spec", "storageClassName"), "fast");
   EXPECT_EQ(kube::controller_uid(*made), kube::uid_of(*api.find("statefulsets", key)));
+}
+
+TEST_F(StatefulSetTest, new_defaults_in_its_template_restart_no_pod) {
+  make(2);
+  start();
+  ASSERT_TRUE(settle([&] { return count("availableReplicas") == 2; }));
+  api.modify("statefulsets", key, [](json::Value& object) {
+    kube::apply_defaults(kube::schema::must_find_type("apps", "v1", "StatefulSet"), object);
+  });
+  EXPECT_FALSE(settle([&] { return api.list("controllerrevisions").size() > 1; }, 30s));
+  EXPECT_EQ(history(), " + +");
+  set({"spec", "template", "spec", "dnsPolicy"}, "Default");
+  EXPECT_TRUE(settle([&] { return history() == " + + -db-1 + -db-0 +"; })) << history();
+}
+
+TEST_F(StatefulSetTest, updates_as_many_pods_at_once_as_may_be_unavailable) {
+  make(3);
+  start();
+  ASSERT_TRUE(settle([&] { return count("availableReplicas") == 3; }));
+  set({"spec", "updateStrategy", "rollingUpdate", "maxUnavailable"}, 2);
+  broken = "db:2";
+  set_image("db:2");
+  EXPECT_FALSE(settle([&] { return history().contains("-db-0"); }, 30s));
+  EXPECT_TRUE(history().contains("-db-2") && history().contains("-db-1")) << history();
 }
 
 }  // namespace
