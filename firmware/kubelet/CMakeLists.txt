@@ -24,6 +24,7 @@ tripod_library(kubelet COLD
     probing/checker.cpp starter.cpp status_writer.cpp volumes/files.cpp volumes/jobs.cpp volumes/volumes.cpp
     volumes/file_volumes.cpp volumes/object_reader.cpp volumes/local_jobs.cpp volumes/csi/expansion.cpp
     devices/cdi.cpp devices/device_plugins.cpp devices/dra.cpp plugins/rpc.cpp plugins/watcher.cpp
+    devices/dra_health.cpp devices/device_status.cpp devices/pod_resources.cpp
     node/configuration.cpp resize/allocation.cpp resize/worker_resize.cpp
     probing/worker_probes.cpp sandbox/worker_sandbox.cpp usage/operations.cpp
   DEPS tripod_kubelet_images tripod_kubelet_node tripod_kubelet_streams tripod_kube_client tripod_kube tripod_async

@@ -4,6 +4,8 @@
 
 #include "firmware/kube/client/quarantine.h"
 #include "firmware/kube/quota/amounts.h"
+#include "firmware/kubelet/devices/device_status.h"
+#include "firmware/kubelet/devices/pod_resources.h"
 #include "firmware/kubelet/making/resources.h"
 #include "firmware/kubelet/pods/admission.h"
 #include "firmware/kubelet/pods/records.h"
@@ -93,6 +95,16 @@ std::vector<PodWorker*> Kubelet::workers() {
   return all;
 }
 
+std::vector<kube::ObjectPtr> Kubelet::active_pods() const {
+  std::vector<kube::ObjectPtr> active;
+  for (const auto& [uid, entry] : workers_) {
+    const PodWorker& worker = entry->worker;
+    if (!worker.view().failed && !kube::is_pod_finished(worker.pod()))
+      active.push_back(worker.object());
+  }
+  return active;
+}
+
 void Kubelet::note_pressure() {
   facts_.pressure = guard_.pressure();
   reporter_.hurry();
@@ -101,6 +113,8 @@ void Kubelet::note_pressure() {
 void Kubelet::on_devices_changed() {
   const auto counts = device_plugins_.counts();
   if (std::exchange(facts_.devices, counts) != counts) reporter_.hurry();
+  for (PodWorker* worker : workers())
+    if (has_devices(commons_, worker->pod())) worker->look();
 }
 
 Task<void> Kubelet::poll_plugins() {
@@ -108,7 +122,9 @@ Task<void> Kubelet::poll_plugins() {
   do {
     co_await watcher.poll();
     co_await csi_.report_use();
+    co_await csi_.drivers().update_limits();
     co_await dra_.remove_stale_slices();
+    dra_.poll_health(*living_);
   } while (co_await async::sleep_for(world_.clock, plugin_period));
 }
 
@@ -363,10 +379,8 @@ bool Kubelet::has_port_of(const json::Value& pod) const {
 
 kube::Amounts Kubelet::requested() const {
   kube::Amounts all;
-  for (const auto& [uid, entry] : workers_) {
-    const json::Value& pod = entry->worker.pod();
-    if (entry->worker.view().failed || kube::is_pod_finished(pod)) continue;
-    kube::add(all, kube::pod_amounts_with_overhead(*json::find(pod, "spec"), "requests"));
+  for (const kube::ObjectPtr& pod : active_pods()) {
+    kube::add(all, kube::pod_amounts_with_overhead(*json::find(*pod, "spec"), "requests"));
     kube::add(all, {{"pods", kube::Quantity::from_int(1)}});
   }
   return all;
@@ -393,6 +407,7 @@ Task<void> Kubelet::watch() {
   });
   knows_all_pods_ = true;
   admit_resizes();
+  living_->spawn(serve_pod_resources(&commons_, [this] { return active_pods(); }));
   // Without the folder nobody else deletes the mirror pods that are left.
   if (options_.pod_manifest_path.empty()) co_await static_pods_.mirror({});
   co_await sweep();

@@ -75,6 +75,8 @@ class Kubelet {
   Task<void> poll_plugins();
   void on_devices_changed();
   std::vector<PodWorker*> workers();
+  /// Those that have not ended.
+  std::vector<kube::ObjectPtr> active_pods() const;
   void note_pressure();
   /// Reads the static pods once; then follows their files and mirror pods.
   Task<void> update_static_pods();
@@ -106,7 +108,7 @@ class Kubelet {
   NodeReporter reporter_;
   Guard guard_;
   Csi csi_{commons_};
-  Dra dra_{commons_};
+  Dra dra_{commons_, [this] { on_devices_changed(); }};
   DevicePlugins device_plugins_{commons_, [this] { on_devices_changed(); }};
   StaticPods static_pods_{commons_, pods_};
   std::map<std::string, std::unique_ptr<Entry>> workers_;  // by uid

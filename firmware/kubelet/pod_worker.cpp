@@ -6,6 +6,7 @@
 #include <set>
 
 #include "firmware/kube/values/seconds.h"
+#include "firmware/kubelet/devices/device_status.h"
 #include "firmware/kubelet/doors/logs.h"
 #include "firmware/kubelet/making/signals.h"
 #include "firmware/kubelet/pods/admission.h"
@@ -169,6 +170,7 @@ void PodWorker::report(bool ended) {
                                     .since = since_,
                                     .ended = ended,
                                     .now = commons_.world.clock.wall_now()});
+  add_device_health(commons_, *pod_, status);
   if (pending_since_ && json::get_string(status, "phase") == "Running")
     commons_.metrics->pod_started(*std::exchange(pending_since_, std::nullopt));
   statuses_.set(*pod_, std::move(status));

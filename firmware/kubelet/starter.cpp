@@ -202,6 +202,8 @@ Task<std::expected<EnsuredImage, Reason>> Starter::find_image(const Order* order
                          commons_.note(*pod, kube::EventType::normal, "Pulling",
                                        std::format("Pulling image \"{}\"", image));
                        }};
+  if (const auto& last = order->view->of(order->container).latest)
+    request.last_used = last->image_id;
   const MonotonicTime began = commons_.world.clock.now();
   auto ensured = co_await commons_.images.ensure(std::move(request));
   if (ensured ? ensured->pulled : ensured.error().reason == "ErrImagePull")

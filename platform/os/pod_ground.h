@@ -4,6 +4,7 @@
 // volume may block for ever: they are for volume_helper.h.
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -38,6 +39,18 @@ struct FileOwner {
   std::uint32_t group = 0;
 };
 
+/// For how long tasks waited for a resource (the kernel's Documentation/accounting/psi.rst).
+struct PressureStall {
+  struct Line {
+    double avg10 = 0;  // percent of the last 10 s
+    double avg60 = 0;
+    double avg300 = 0;
+    std::uint64_t total_us = 0;
+  };
+  Line some;  // at least one task
+  Line full;  // all of them
+};
+
 /// What a control group has used.
 struct GroupUse {
   std::uint64_t cpu_ns = 0;
@@ -59,6 +72,10 @@ struct GroupUse {
   std::uint64_t cpu_periods = 0;  // of its CPU quota
   std::uint64_t throttled_periods = 0;
   std::uint64_t throttled_ns = 0;
+  /// Only in version 2 of control groups.
+  std::optional<PressureStall> cpu_stall = {};
+  std::optional<PressureStall> memory_stall = {};
+  std::optional<PressureStall> io_stall = {};
 };
 
 /// What a control group may take. 0: no limit of its own.
@@ -94,6 +111,7 @@ struct MachineFacts {
   std::uint64_t capabilities = ~std::uint64_t{0};  // that this program may give, by their numbers
   int out_of_memory_score_min = -1000;             // that this program may give to others
   bool root_in_memory = false;
+  bool has_apparmor = false;  // the runtime applies profiles; otherwise it ignores them
 };
 
 struct DiskFacts {

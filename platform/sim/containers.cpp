@@ -226,7 +226,8 @@ os::MachineFacts SimPodGround::machine() {
           .system = "simulated",
           .architecture = "arm64",
           .threads_max = 8000,
-          .one_group_tree = true};
+          .one_group_tree = true,
+          .has_apparmor = true};
 }
 
 struct SimVolumeHelper::Running final : os::Operation {

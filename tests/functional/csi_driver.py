@@ -1,5 +1,5 @@
 """csi_driver.py KUBELET_FOLDER VOLUMES_FOLDER: a CSI driver whose volumes are folders, with gRPC's own library (Debian's python3-grpcio).
-A block volume is the device /dev/zero.
+A block volume is the device /dev/zero. The file VOLUMES_FOLDER/limit may hold its volume limit.
 It prints each call as a line of JSON: the method, and what the request says."""
 
 import concurrent.futures
@@ -80,7 +80,9 @@ class Driver(grpc.GenericRpcHandler):
         if method == "GetInfo":
             return message((1, "CSIPlugin"), (2, NAME), (3, str(self.endpoint)), (4, "1.0.0"))
         if method == "NodeGetInfo":
-            return message((1, "node-7"), (2, 5), (3, message((1, message((1, "example.com/shelf"), (2, "top"))))))
+            limit = self.volumes / "limit"
+            return message((1, "node-7"), (2, int(limit.read_text()) if limit.exists() else 5),
+                           (3, message((1, message((1, "example.com/shelf"), (2, "top"))))))
         if method == "NodeGetCapabilities":
             return message(*((1, message((1, message((1, kind))))) for kind in (1, 3)))
         if method == "NotifyRegistrationStatus":
@@ -91,7 +93,7 @@ class Driver(grpc.GenericRpcHandler):
             told |= {"attachment": texts(fields, 2), "secrets": texts(fields, 5), "context": texts(fields, 6), **capability(fields, 4)}
             bind(self.volumes / told["volume"], text(fields, 3))
         elif method == "NodePublishVolume":
-            told |= {"read_only": fields.get(6) == [1], "context": texts(fields, 8), **capability(fields, 5)}
+            told |= {"read_only": fields.get(6) == [1], "secrets": texts(fields, 7), "context": texts(fields, 8), **capability(fields, 5)}
             if "refuse" in told["context"]:
                 context.abort(grpc.StatusCode.NOT_FOUND, told["context"]["refuse"])
             if "block" not in told:
@@ -99,7 +101,7 @@ class Driver(grpc.GenericRpcHandler):
             elif not os.path.exists(text(fields, 4)):
                 os.mknod(text(fields, 4), 0o20600, os.stat("/dev/zero").st_rdev)
         elif method == "NodeExpandVolume":
-            told |= {"bytes": fields_of(fields[3][0])[1][0], "mounted": is_mounted(text(fields, 2))}
+            told |= {"bytes": fields_of(fields[3][0])[1][0], "mounted": is_mounted(text(fields, 2)), "secrets": texts(fields, 6)}
         elif method in ("NodeUnpublishVolume", "NodeUnstageVolume") and is_mounted(text(fields, 2)):
             subprocess.run(["umount", text(fields, 2)], check=True)
         os.write(1, json.dumps(told).encode() + b"\n")

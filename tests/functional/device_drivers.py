@@ -1,11 +1,15 @@
 """device_drivers.py KUBELET_FOLDER CDI_FOLDER: a device plugin and a DRA driver, with gRPC's own library. Their device is /dev/kmsg,
-which the device cgroup denies to other containers. Each call is printed as `METHOD ARGUMENT`."""
+which the device cgroup denies to other containers. Each call is printed as `METHOD ARGUMENT`. While the file CDI_FOLDER/broken
+exists, the devices "b" and "first" are unhealthy.
+
+device_drivers.py KUBELET_FOLDER METHOD [POD NAMESPACE]: prints as JSON what the pod-resources API answers."""
 
 import concurrent.futures
+import json
 import os
 import signal
 import sys
-import threading
+import time
 from pathlib import Path
 
 import grpc
@@ -24,18 +28,28 @@ def report(*words):
     os.write(1, " ".join(words).encode() + b"\n")
 
 
-def list_and_watch(_request, _context):
-    yield message(*((1, message((1, name), (2, health))) for name, health in (("a", "Healthy"), ("b", "Healthy"), ("c", "Unhealthy"))))
-    threading.Event().wait()
+def plugin_devices(is_broken):
+    healths = ("a", "Healthy"), ("b", "Unhealthy" if is_broken else "Healthy"), ("c", "Unhealthy")
+    return message(*((1, message((1, name), (2, health))) for name, health in healths))
+
+
+def dra_devices(is_broken):
+    return message((1, message((1, message((1, "board"), (2, "first"))), (2, 2 if is_broken else 1), (5, "no signal" if is_broken else ""))))
 
 
 class Drivers(grpc.GenericRpcHandler):
     def __init__(self, cdi):
         self.cdi = cdi
 
+    def stream(self, devices, context):
+        while context.is_active():
+            yield devices((self.cdi / "broken").exists())
+            time.sleep(1)
+
     def service(self, details):
-        if details.method == "/v1beta1.DevicePlugin/ListAndWatch":
-            return grpc.unary_stream_rpc_method_handler(list_and_watch)
+        streams = {"/v1beta1.DevicePlugin/ListAndWatch": plugin_devices, "/v1alpha1.DRAResourceHealth/NodeWatchResources": dra_devices}
+        if details.method in streams:
+            return grpc.unary_stream_rpc_method_handler(lambda _, context: self.stream(streams[details.method], context))
         service, method = details.method[1:].split("/")
         answer = {"v1beta1.DevicePlugin": self.device_plugin, "pluginregistration.Registration": self.registration,
                   "k8s.io.kubelet.pkg.apis.dra.v1.DRAPlugin": self.dra}[service]
@@ -55,7 +69,8 @@ class Drivers(grpc.GenericRpcHandler):
 
     def registration(self, method, _fields):
         endpoint = "/var/lib/kubelet/plugins/radio.sock"
-        return message((1, "DRAPlugin"), (2, "radio.example.com"), (3, endpoint), (4, "v1.DRAPlugin")) if method == "GetInfo" else b""
+        services = (4, "v1.DRAPlugin"), (4, "v1alpha1.DRAResourceHealth")
+        return message((1, "DRAPlugin"), (2, "radio.example.com"), (3, endpoint), *services) if method == "GetInfo" else b""
 
     def dra(self, method, fields):
         claim = fields_of(fields[1][0])
@@ -63,7 +78,7 @@ class Drivers(grpc.GenericRpcHandler):
         result = b""
         if method == "NodePrepareResources":
             (self.cdi / "radio.yaml").write_text(CDI_SPEC % text(claim, 3))
-            result = message((1, message((1, "one"), (4, f"example.com/radio={text(claim, 3)}"))))
+            result = message((1, message((1, "one"), (2, "board"), (3, "first"), (4, f"example.com/radio={text(claim, 3)}"))))
         return message((1, message((1, text(claim, 2)), (2, result))))
 
 
@@ -83,5 +98,32 @@ def main(kubelet, cdi):
     signal.pause()
 
 
+def devices_in(fields, number):
+    """Of a repeated ContainerDevices: {resource: ids}."""
+    return {text(each, 1): [one.decode() for one in each[2]] for each in map(fields_of, fields.get(number, []))}
+
+
+def container_resources(container):
+    claims = {text(claim, 2): ["/".join(text(device, number) for number in (2, 3, 4)) for device in map(fields_of, claim[4])]
+              for claim in map(fields_of, container.get(5, []))}
+    return devices_in(container, 2) | claims
+
+
+def pod_resources(kubelet, method, *names):
+    os.chdir(kubelet)
+    call = grpc.insecure_channel("unix:pod-resources/kubelet.sock").unary_unary(f"/v1.PodResourcesLister/{method}")
+    try:
+        answer = fields_of(call(message(*enumerate(names, 1)), wait_for_ready=True, timeout=60))
+    except grpc.RpcError as error:
+        return error.details()
+    if method == "GetAllocatableResources":
+        return devices_in(answer, 1)
+    return {f"{text(pod, 2)}/{text(pod, 1)}": {text(each, 1): container_resources(each) for each in map(fields_of, pod[3])}
+            for pod in map(fields_of, answer.get(1, []))}
+
+
 if __name__ == "__main__":
-    main(*map(Path, sys.argv[1:]))
+    if "/" in sys.argv[2]:
+        main(*map(Path, sys.argv[1:]))
+    else:
+        print(json.dumps(pod_resources(*sys.argv[1:])))

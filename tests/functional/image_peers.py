@@ -195,8 +195,9 @@ def test_pods_start_without_their_board_and_registry_but_not_without_their_secre
     apply(t, name_space, check_pod("moved", 3, public, "moved", "Always"), check_pod("online", 2, private, "private", "Always", "right"))
     wait_phase(t, name_space, "online", "Succeeded")
     wait_copies(t, public, registry.images["public"])
-    apply(t, name_space, check_pod("none", 2, private, "private"))
-    wait_event(t, name_space, "none", "no basic auth credentials")
+    apply(t, name_space, check_pod("none", 2, private, "private"), check_pod("beside", 3, private, "private"))
+    for name in ("none", "beside"):
+        wait_event(t, name_space, name, "no basic auth credentials")
 
     registry.online.clear()
     t.cluster.power_off(t.cluster.board(3))

@@ -1,8 +1,9 @@
 """Devices reach containers through the device-plugin API, and through DRA with CDI."""
 
+import json
 from pathlib import Path
 
-from harness import DEBIAN_PYTHON, Background
+from harness import DEBIAN_PYTHON, Background, run
 from pod_features import PATIENCE as TIMEOUT, delete, events, logs, restart_server
 from pod_lab import IMAGE, apply, fresh_namespace, pod, wait_phase
 from small_machine import SmallBoards
@@ -41,6 +42,16 @@ def output(t, name_space, name, container="main"):
     return t.eventually(f"{name} has printed", lambda: logs(t, name_space, name, "-c", container), TIMEOUT).strip()
 
 
+def pod_resources(t, *arguments):
+    return json.loads(run([DEBIAN_PYTHON, "-B", Path(__file__).with_name("device_drivers.py"), t.cluster.board(1).data / "kubelet", *arguments]).out)
+
+
+def wait_health(t, name_space, name, resource, device):
+    def reported():
+        return t.api().must("GET", f"/api/v1/namespaces/{name_space}/pods/{name}")["status"]["containerStatuses"][0].get("allocatedResourcesStatus")
+    t.eventually(f"{name} reports {device}", lambda: reported() == [{"name": resource, "resources": [device]}], TIMEOUT)
+
+
 def test_a_device_belongs_to_one_pod_at_a_time(t):
     name_space, drivers = fresh_namespace(t), start_drivers(t)
     assert any('refused the resource name "cpu" is invalid' in line for line in drivers.lines), drivers.lines
@@ -52,8 +63,18 @@ def test_a_device_belongs_to_one_pod_at_a_time(t):
     assert output(t, name_space, "first") == output(t, name_space, "first", "init") == "b"
     assert calls(drivers, "PreStartContainer") == ["b", "b"]
     assert "Operation not permitted" in output(t, name_space, "without")
+    wait_health(t, name_space, "first", "example.com/stick", {"resourceID": "b", "health": "Healthy"})
+    wait_phase(t, name_space, "without", "Failed")
+    t.eventually("only the running pod is listed",
+                 lambda: pod_resources(t, "List") == {f"{name_space}/first": {"main": {"example.com/stick": ["b"]}}}, TIMEOUT)
+    assert pod_resources(t, "GetAllocatableResources") == {"example.com/stick": ["a", "b"]}
+    assert "not found" in pod_resources(t, "Get", "first", "default")
+    (t.folder / "cdi/broken").touch()
+    wait_health(t, name_space, "first", "example.com/stick", {"resourceID": "b", "health": "Unhealthy"})
+    (t.folder / "cdi/broken").unlink()
     restart_server(t)
     wait_sticks(t, 0, 0)
+    wait_health(t, name_space, "first", "example.com/stick", {"resourceID": "b", "health": "Unknown"})
     apply(t, name_space, pod("second", use, container=STICK, nodeName=t.cluster.board(1).name))
     t.eventually("it says what it waits for", lambda: "its device plugin is not registered" in events(t, name_space, "second"), TIMEOUT)
     drivers.stop()
@@ -89,7 +110,13 @@ def test_a_claim_is_prepared_for_its_pods_and_unprepared_after_the_last(t):
           *(pod(name, "", containers, resourceClaims=[{"name": "r", "resourceClaimName": "radio"}]) for name in "ab"))
     for name in "ab":
         assert [output(t, name_space, name), output(t, name_space, name, "other")] == ["first some 0 20", "none"]
+    radio = {"resourceID": "example.com/radio=radio"}
+    wait_health(t, name_space, "a", "claim:r/one", radio | {"health": "Healthy"})
     restart_server(t)
+    (t.folder / "cdi/broken").touch()
+    wait_health(t, name_space, "a", "claim:r/one", radio | {"health": "Unhealthy", "message": "no signal"})
+    (t.folder / "cdi/broken").unlink()
+    assert pod_resources(t, "Get", "b", name_space) == {f"{name_space}/b": {"main": {"radio": ["radio.example.com/board/first"]}, "other": {}}}
     delete(t, name_space, "a")
     assert not calls(drivers, "NodeUnprepareResources")
     delete(t, name_space, "b")

@@ -68,4 +68,18 @@ def test_an_inline_csi_volume_waits_for_its_secret_and_has_its_options(t):
     wait_phase(t, name_space, "p", "Succeeded")
     published = calls(driver)[0]
     assert (published["read_only"], published["fs_type"], published["context"]) == (True, "xfs", {"colour": "blue"}), published
+    assert published["secrets"] == {"word": "sesame"}
     delete(t, name_space, "p")
+
+
+def test_the_volume_limit_of_a_csi_driver_is_read_again_on_request(t):
+    api, drivers = t.api(), "/apis/storage.k8s.io/v1/csidrivers"
+    api.request("DELETE", f"{drivers}/{DRIVER}")
+    api.must("POST", drivers, {"metadata": {"name": DRIVER}, "spec": {"nodeAllocatableUpdatePeriodSeconds": 10}})
+    start_driver(t)
+
+    def limit():
+        return api.must("GET", f"/apis/storage.k8s.io/v1/csinodes/{t.cluster.board(1).name}")["spec"]["drivers"][0]["allocatable"]["count"]
+    assert limit() == 5
+    (t.cluster.folder / "volumes/limit").write_text("3")
+    t.eventually("the node has the new limit", lambda: limit() == 3, TIMEOUT)

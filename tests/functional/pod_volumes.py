@@ -159,13 +159,13 @@ def test_the_series_of_the_usual_dashboards(t):
 def test_a_local_device_is_formatted_only_if_it_is_blank(t):
     name_space = fresh_namespace(t)
 
-    def device(name, content):
+    def device(name, content, **local):
         disk = t.write(name, content)
         os.truncate(disk, 32 << 20)
         if not (path := run(["losetup", "--find", "--show", disk], check=False).out.strip()):
             raise Skip("no loop devices")
         t.cleanups.callback(run, ["losetup", "--detach", path])
-        return disk, claim(t, name_space, name, {"local": {"path": path}})
+        return disk, claim(t, name_space, name, {"local": {"path": path, **local}})
     (_, blank), (disk, foreign) = device("blank", ""), device("foreign", "somebody's data")
     before = disk.read_bytes()
     apply(t, name_space, with_volume("refused", "true", foreign), with_volume("mismatch", "true", blank, container={
@@ -173,9 +173,10 @@ def test_a_local_device_is_formatted_only_if_it_is_blank(t):
     run_pod(t, name_space, with_volume("writer", "echo kept > /v/file", blank, securityContext=USER | {"fsGroup": 7}))
     delete(t, name_space, "writer")
     assert run_pod(t, name_space, with_volume("reader", "cat /v/file", blank)) == "kept"
-    for text in ("mounting /dev/loop", "has volumeMode Filesystem, but is specified in volumeDevices"):
+    apply(t, name_space, with_volume("odd", "true", device("odd", "", fsType="nosuchfs")[1]))
+    for text in ("mounting /dev/loop", "nosuchfs", "has volumeMode Filesystem, but is specified in volumeDevices"):
         t.eventually(text, lambda text=text: text in t.kubectl("get", "events", "-n", name_space).out, TIMEOUT)
-    delete(t, name_space, "reader", "refused", "mismatch")
+    delete(t, name_space, "reader", "refused", "mismatch", "odd")
     assert disk.read_bytes() == before
 
 
@@ -197,7 +198,11 @@ def test_csi_tokens_fs_group_expansion_and_block_volumes(t):
     api.must("POST", "/apis/storage.k8s.io/v1/csidrivers", {"metadata": {"name": DRIVER}, "spec": {
         "attachRequired": False, "fsGroupPolicy": "File", "requiresRepublish": True, "tokenRequests": [{"audience": "vault"}]}})
     folder = private_folder(t.cluster.folder / "volumes/grows")
-    source = claim(t, name_space, "grows", {"csi": {"driver": DRIVER, "volumeHandle": "grows"}})
+    secrets = {}
+    for call in ("Publish", "Expand"):
+        t.kubectl("create", "secret", "generic", call.lower(), "-n", name_space, f"--from-literal=for={call}")
+        secrets[f"node{call}SecretRef"] = {"name": call.lower(), "namespace": name_space}
+    source = claim(t, name_space, "grows", {"csi": {"driver": DRIVER, "volumeHandle": "grows", **secrets}})
     apply(t, name_space, with_volume("grows", "exec sleep 1000", source, securityContext={"fsGroup": 33}))
     wait_phase(t, name_space, "grows", "Running")
     assert modes(folder / "file") == ["660 7:33"]
@@ -212,9 +217,12 @@ def test_csi_tokens_fs_group_expansion_and_block_volumes(t):
     t.eventually("the claim has grown", lambda: not api.must("GET", path)["status"].get("conditions"), TIMEOUT)
     assert api.must("GET", path)["status"]["capacity"] == {"storage": "2Mi"}
     t.eventually("the driver was asked", lambda: len(calls(driver)) >= 4)
-    assert calls(driver)[2]["method"] == "NodePublishVolume"
-    assert calls(driver)[3] == {"method": "NodeExpandVolume", "volume": "grows", "bytes": 2 << 20, "mounted": True}
+    assert (calls(driver)[2]["method"], calls(driver)[2]["secrets"]) == ("NodePublishVolume", {"for": "Publish"})
+    assert calls(driver)[3] == {"method": "NodeExpandVolume", "volume": "grows", "bytes": 2 << 20, "mounted": True, "secrets": {"for": "Expand"}}
     raw = claim(t, name_space, "raw", {"csi": {"driver": DRIVER, "volumeHandle": "raw"}}, volumeMode="Block")
     assert run_pod(t, name_space, with_volume("raw", "head -c 3 /dev/xvda | wc -c", raw, container={
         "volumeMounts": [], "volumeDevices": [{"name": "v", "devicePath": "/dev/xvda"}]})) == "3"
-    delete(t, name_space, "grows", "raw")
+    fixed = claim(t, name_space, "fixed", {"csi": {"driver": DRIVER, "volumeHandle": "fixed", "readOnly": True}})
+    run_pod(t, name_space, with_volume("fixed", "! touch /v/file", fixed))
+    assert [call["read_only"] for call in calls(driver) if (call["method"], call["volume"]) == ("NodePublishVolume", "fixed")] == [True]
+    delete(t, name_space, "grows", "raw", "fixed")

@@ -58,3 +58,15 @@ def test_a_backup_agent_finds_a_replicated_claim_and_does_not_hold_it(t):
     lab.delete_pod("app")
     lab.start_pod("moved", lab.pod_spec("exec sleep 1d", ["data"], board=replica))
     assert lab.shell("moved", "cat /data/marker") == "kept"
+
+
+def test_pods_do_not_swap_and_their_pressure_is_reported(t):
+    lab = lab_of(t)
+    mount = {"name": "groups", "mountPath": "/groups"}
+    lab.start_pod("busy", lab.pod_spec("while :; do :; done", [], resources={"limits": {"cpu": "50m"}}, container={"volumeMounts": [mount]},
+                                       volumes=[{"name": "groups", "hostPath": {"path": "/sys/fs/cgroup"}}]))
+    assert lab.shell("busy", "cat /groups/kubepods/memory.swap.max") == "0"
+    node = lab.request("GET", f"{PODS}/busy")["spec"]["nodeName"]
+    busy, = (pod for pod in lab.request("GET", f"/api/v1/nodes/{node}/proxy/stats/summary")["pods"] if pod["podRef"]["name"] == "busy")
+    assert busy["cpu"]["psi"]["some"]["total"] > 0 and "psi" in busy["memory"] and "psi" in busy["io"], busy
+    lab.delete_pod("busy")

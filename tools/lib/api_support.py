@@ -154,7 +154,8 @@ def page() -> str:
             "| | honoured | no effect on Linux in Kubernetes either | unsupported |\n|---|---|---|---|\n"
             + counts("fields and values", marks) + counts("feature gates", gates)
             + "\n## Fields\n\nThe API server stores an object that has one of these, and answers with a warning that names it.\n\n"
-            + table("field", marks) + "\n## Feature gates\n\n" + table("gate", gates))
+            + table("field", marks) + "\n## Feature gates\n\nMost of these only add a setting to a Kubernetes component. "
+            "tripod has no such setting, and refuses a key that it does not know.\n\n" + table("gate", gates))
 
 
 if __name__ == "__main__":

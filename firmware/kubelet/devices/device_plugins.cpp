@@ -8,8 +8,6 @@
 #include "firmware/kubelet/plugins/message.h"
 #include "firmware/kubelet/plugins/rpc.h"
 #include "platform/async/child_scope.h"
-#include "platform/grpc/server.h"
-#include "platform/http/server.h"
 #include "platform/json/items.h"
 
 namespace tripod::kubelet {
@@ -94,31 +92,13 @@ Task<void> DevicePlugins::restore() {
 }
 
 Task<void> DevicePlugins::run() {
-  const std::string folder = commons_.options.folder + "/device-plugins";
-  const auto network = commons_.containers.network_to(folder + "/kubelet.sock");
-  if (!network) co_return;
-  // A plugin registers again when its socket is gone.
-  std::ignore = co_await commons_.on_lane([&] {
-    for (const std::string& name : commons_.ground.names_in(folder)) {
-      const std::string path = std::format("{}/{}", folder, name);
-      if (commons_.ground.kind_of(path) == "socket")
-        std::ignore = commons_.ground.remove_tree(path);
-    }
-    return commons_.ground.make_folder(folder, 0750, {});
-  });
-  const os::World world = commons_.world;
   async::ChildScope scope(co_await async::current_scope());
   metrics::Registry unexposed;
-  grpc::Server methods(world.clock, unexposed);
+  grpc::Server methods(commons_.world.clock, unexposed);
   methods.add_unary("/v1beta1.Registration/Register", [&](grpc::CallContext, Bytes request) {
     return on_register(std::move(request), &scope);
   });
-  http::Server server(world.executor, world.clock, methods, {}, commons_.log);
-  if (const auto bound = server.listen(*network, {}); !bound)
-    commons_.log.error("device plugins cannot register", LogField("why", bound.error().message));
-  const async::Oneshot<void> never;
-  std::ignore = co_await never;
-  co_await server.drain(world.clock.now());
+  co_await serve_in_folder(&commons_, commons_.options.folder + "/device-plugins", &methods);
   co_await scope.join();
 }
 
@@ -198,6 +178,32 @@ std::map<std::string, DeviceCount> DevicePlugins::counts() const {
   for (const auto& [resource, plugin] : plugins_)
     all[resource] = {plugin.capacity, plugin.healthy.size()};
   return all;
+}
+
+DevicePlugins::IdsByResource DevicePlugins::allocatable() const {
+  IdsByResource all;
+  for (const auto& [resource, plugin] : plugins_)
+    if (!plugin.healthy.empty()) all[resource] = Ids(plugin.healthy.begin(), plugin.healthy.end());
+  return all;
+}
+
+DevicePlugins::IdsByResource DevicePlugins::devices_of(const std::string& pod_uid,
+                                                       std::string_view container) const {
+  IdsByResource all;
+  const auto record = allocations_.find(pod_uid);
+  if (record == allocations_.end()) return all;
+  if (const json::Object* resources = json::get_object(record->second, container)) {
+    for (const auto& entry : *resources)
+      all[std::string(entry.key())] = allocated_ids(record->second, container, entry.key());
+  }
+  return all;
+}
+
+std::string_view DevicePlugins::health_of(const std::string& resource,
+                                          const std::string& id) const {
+  const auto plugin = plugins_.find(resource);
+  if (plugin == plugins_.end() || plugin->second.socket.empty()) return "Unknown";
+  return plugin->second.healthy.contains(id) ? "Healthy" : "Unhealthy";
 }
 
 Task<Result<json::Value>> DevicePlugins::allocate(kube::ObjectPtr pod, const Member* container) {

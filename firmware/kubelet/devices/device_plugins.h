@@ -15,7 +15,10 @@ namespace tripod::kubelet {
 
 class DevicePlugins {
  public:
-  /// `on_change`: counts() may be different.
+  using Ids = std::vector<std::string>;
+  using IdsByResource = std::map<std::string, Ids>;
+
+  /// `on_change`: counts() or health_of() may be different.
   DevicePlugins(Commons& commons, std::function<void()> on_change)
       : commons_(commons), on_change_(std::move(on_change)) {}
 
@@ -25,12 +28,17 @@ class DevicePlugins {
   Task<void> run();
 
   std::map<std::string, DeviceCount> counts() const;
+  /// The healthy devices, whether in use or not.
+  IdsByResource allocatable() const;
+  bool has_devices(const std::string& pod_uid) const { return allocations_.contains(pod_uid); }
+  IdsByResource devices_of(const std::string& pod_uid, std::string_view container) const;
+  /// "Healthy", "Unhealthy", or "Unknown" while its plugin is not connected.
+  std::string_view health_of(const std::string& resource, const std::string& id) const;
   /// The container's edits (cdi.h). Fails while it cannot have its devices.
   Task<Result<json::Value>> allocate(kube::ObjectPtr pod, const Member* container);
   void release(const std::string& pod_uid) { allocations_.erase(pod_uid); }
 
  private:
-  using Ids = std::vector<std::string>;
   struct Plugin {
     std::string socket;  // empty: it is not connected
     std::uint64_t registration = 0;

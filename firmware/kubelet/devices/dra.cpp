@@ -42,19 +42,49 @@ Result<ClaimNames> claim_names_of(const json::Value& pod) {
   return names;
 }
 
-/// The requests that a container uses, by the keys of claim_names_of(). The empty one means all.
-std::map<std::string, std::set<std::string_view>> requests_of(const json::Value& pod,
-                                                              const json::Value& container) {
-  std::map<std::string, std::set<std::string_view>> requests;
-  for (const json::Value& claim : json::items_of(container, "resources", "claims"))
-    requests[std::string(json::get_string(claim, "name"))].insert(
-        json::get_string(claim, "request"));
+struct ClaimRequest {
+  std::string name;          // of a ClaimUse
+  std::string key;           // of claim_names_of()
+  std::string_view request;  // empty: all
+};
+
+std::vector<ClaimRequest> requests_of(const json::Value& pod, const json::Value& container) {
+  std::vector<ClaimRequest> requests;
+  for (const json::Value& claim : json::items_of(container, "resources", "claims")) {
+    const std::string key(json::get_string(claim, "name"));
+    const std::string_view request = json::get_string(claim, "request");
+    requests.push_back(
+        {std::format("claim:{}{}{}", key, request.empty() ? "" : "/", request), key, request});
+  }
   for (const json::Value& mapping :
        json::items_of(pod, "status", "extendedResourceClaimStatus", "requestMappings")) {
-    if (json::get_string(mapping, "containerName") == json::get_string(container, "name"))
-      requests[""].insert(json::get_string(mapping, "requestName"));
+    if (json::get_string(mapping, "containerName") != json::get_string(container, "name")) continue;
+    requests.push_back({std::string(json::get_string(mapping, "resourceName")), "",
+                        json::get_string(mapping, "requestName")});
   }
   return requests;
+}
+
+/// A device without requests is for all of them.
+bool is_for_request(const json::Value& device, std::string_view wanted) {
+  const auto requests = json::items_of(device, "requests");
+  return wanted.empty() || requests.empty() ||
+         std::ranges::any_of(requests, [wanted](const json::Value& request) {
+           const std::string_view name = json::as_string(request);
+           return name.substr(0, name.find('/')) == wanted;
+         });
+}
+
+/// `device`: the message Device of NodePrepareResourceResponse.
+json::Object read_prepared_device(std::string_view driver, const PluginMessage& device) {
+  const std::vector<std::string> requests = device.texts(1);
+  const std::vector<std::string> cdi_names = device.texts(4);
+  return {{"driver", driver},
+          {"pool", device.text(2)},
+          {"device", device.text(3)},
+          {"shareID", device.text(5)},
+          {"requests", json::Array(requests.begin(), requests.end())},
+          {"cdiDevices", json::Array(cdi_names.begin(), cdi_names.end())}};
 }
 
 }  // namespace
@@ -64,7 +94,10 @@ Task<void> Dra::restore() {
     std::map<std::string, PodClaims> found;
     for (const std::string& uid : commons_.ground.names_in(commons_.options.folder + "/pods")) {
       const json::Value record = commons_.read_record(commons_.disk_folder(uid) + "/claims.json");
-      if (record.is_array()) found[uid].record = record.get_array();
+      if (!record.is_array()) continue;
+      found[uid].record = record.get_array();
+      json::Value devices = commons_.read_record(commons_.run_folder(uid) + "/claim-devices.json");
+      if (devices.is_object()) found[uid].devices = std::move(devices);
     }
     return found;
   });
@@ -80,7 +113,8 @@ Task<Result<>> Dra::add_plugin(std::string socket, Bytes info) {
   for (const char* service : {"v1.DRAPlugin", "v1beta1.DRAPlugin"}) {
     if (!std::ranges::contains(message.texts(4), service)) continue;
     const std::string endpoint = to_node_path(commons_.options, message.text(3));
-    drivers_[socket] = {message.text(2), endpoint.empty() ? socket : endpoint, service};
+    drivers_[socket] = {message.text(2), endpoint.empty() ? socket : endpoint, service,
+                        std::ranges::contains(message.texts(4), DraHealth::service)};
     gone_since_.erase(message.text(2));
     commons_.log.info("a DRA driver is registered", LogField("driver", message.text(2)));
     co_return Result<>{};
@@ -99,6 +133,12 @@ const Dra::Driver* Dra::find_driver(std::string_view name) const {
   for (const auto& [socket, driver] : drivers_)
     if (driver.name == name) return &driver;
   return nullptr;
+}
+
+void Dra::poll_health(Scope& scope) {
+  for (const auto& [socket, driver] : drivers_)
+    if (driver.reports_health) health_.watch(scope, driver.name, driver.endpoint);
+  health_.expire();
 }
 
 Task<void> Dra::remove_stale_slices() {
@@ -154,7 +194,7 @@ Task<Result<>> Dra::prepare_claim(kube::ObjectPtr pod, std::string name) {
   for (const json::Value& result :
        json::items_of(*claim, "status", "allocation", "devices", "results"))
     drivers.insert(json::get_string(result, "driver"));
-  std::vector<Device> devices;
+  json::Array devices;
   for (const std::string_view driver : drivers) {
     const json::Value entry = json::Object{{"driver", driver},
                                            {"namespace", kube::namespace_of(*pod)},
@@ -170,30 +210,45 @@ Task<Result<>> Dra::prepare_claim(kube::ObjectPtr pod, std::string name) {
     if (!result.text(2).empty()) co_return fail(ErrorCode::unavailable, result.text(2));
     const std::vector<PluginMessage> prepared = CO_TRY(result.messages(1));
     for (const PluginMessage& device : prepared)
-      devices.push_back({device.texts(1), device.texts(4)});
+      devices.emplace_back(read_prepared_device(driver, device));
   }
-  pods_.at(uid).prepared[name] = std::move(devices);
+  json::set(pods_.at(uid).devices, {name}, std::move(devices));
+  CO_TRY(co_await commons_.write_record(commons_.run_folder(uid) + "/claim-devices.json",
+                                        pods_.at(uid).devices));
+  pods_.at(uid).prepared.insert(name);
   co_return Result<>{};
+}
+
+std::vector<Dra::ClaimUse> Dra::devices_of(const json::Value& pod,
+                                           const json::Value& container) const {
+  std::vector<ClaimUse> uses;
+  const auto known = pods_.find(std::string(kube::uid_of(pod)));
+  if (known == pods_.end()) return uses;
+  const ClaimNames names = claim_names_of(pod).value_or(ClaimNames());
+  for (ClaimRequest& request : requests_of(pod, container)) {
+    const auto claim = names.find(request.key);
+    if (claim == names.end()) continue;
+    ClaimUse use{std::move(request.name), claim->second, {}};
+    for (const json::Value& device : json::items_of(known->second.devices, use.claim))
+      if (is_for_request(device, request.request)) use.devices.push_back(&device);
+    if (!use.devices.empty()) uses.push_back(std::move(use));
+  }
+  return uses;
 }
 
 Task<Result<json::Value>> Dra::prepare(kube::ObjectPtr pod, const json::Value* container) {
   const ClaimNames names = CO_TRY(claim_names_of(*pod));
-  auto requests = requests_of(*pod, *container);
-  json::Value edits = json::Object();
   for (const auto& [key, name] : names) {
     if (const Result<> prepared = co_await prepare_claim(pod, name); !prepared)
       co_return wrap("preparing ResourceClaim " + name, prepared.error());
-    const std::set<std::string_view>& used = requests[key];
-    if (used.empty()) continue;
-    const auto is_used = [&](std::string_view request) {
-      return used.contains(request.substr(0, request.find('/')));
-    };
-    for (const Device& device : pods_.at(std::string(kube::uid_of(*pod))).prepared.at(name)) {
-      if (!used.contains("") && !device.requests.empty() &&
-          std::ranges::none_of(device.requests, is_used))
-        continue;
-      for (const std::string& cdi_name : device.cdi_names)
-        json::ensure_array(edits, {"cdiDevices"}).emplace_back(cdi_name);
+  }
+  json::Value edits = json::Object();
+  std::set<const json::Value*> seen;  // a device may serve two requests
+  for (const ClaimUse& use : devices_of(*pod, *container)) {
+    for (const json::Value* device : use.devices) {
+      if (!seen.insert(device).second) continue;
+      for (const json::Value& cdi_name : json::items_of(*device, "cdiDevices"))
+        json::ensure_array(edits, {"cdiDevices"}).push_back(cdi_name);
     }
   }
   co_return edits;

@@ -64,6 +64,8 @@ Task<void> Door::serve(http::Exchange* exchange, const Path* path) {
   const std::string what = path->empty() ? "" : path->front();
   if (*path == Path{"images"}) co_return co_await image_upload_.serve(exchange);
   if (what == "logs") co_return co_await serve_node_logs(&kubelet_.commons(), exchange);
+  if (what == "checkpoint")
+    co_return co_await say(exchange, 501, "checkpoints of containers are not supported\n");
   if (what == "healthz") co_return co_await say(exchange, 200, "ok");
   if (auto page = page_about_node(kubelet_.commons(), exchange->request()))
     co_return co_await say(exchange, page->status, std::move(page->body),

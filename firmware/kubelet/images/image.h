@@ -44,6 +44,9 @@ struct ImageRequest {
   PullSecrets secrets = {};
   std::string pod_uid = {};            // a pull that failed is not tried at once again for it
   std::function<void()> pulling = {};  // called when a pull begins; for the event "Pulling"
+  /// Image::reference() of the container's last run. It keeps that image, also when its pull secret
+  /// has changed or cannot be read.
+  std::string last_used = {};
 };
 
 struct EnsuredImage {

@@ -157,7 +157,13 @@ Task<bool> Images::use(Attempt* attempt, std::string id) {
 Task<bool> Images::use_stored(Attempt* attempt) {
   const auto stored = co_await find_name(attempt->reference.key());
   if (!stored) co_return false;
-  if (stored->is_restricted() || attempt->request.policy == PullPolicy::always) {
+  bool is_checked = stored->is_restricted() || attempt->request.policy == PullPolicy::always;
+  if (!is_checked && stored->needs_secret) {
+    const std::string& last = attempt->request.last_used;
+    const auto image = co_await find(stored->id);
+    is_checked = !image || !std::ranges::contains(image->digests, last);
+  }
+  if (is_checked) {
     if (!co_await is_allowed(attempt, stored->access)) co_return false;
   }
   co_return co_await use(attempt, stored->id);
@@ -279,7 +285,7 @@ Task<Result<Resolution>> Images::resolve(Attempt* attempt) {
   if (silent_until_.contains(registry)) co_return resolution;
   const MonotonicTime began = world_.clock.now();
   Web web = make_web();
-  Puller puller(world_, lane_, store_, web, attempt->request.secrets);
+  Puller puller(world_, lane_, store_, web, attempt->request);
   for (const Credentials& credentials : attempt->credentials()) {
     resolution = co_await puller.resolve(attempt->reference, attempt->places, credentials);
     if (!resolution.is_reachable || !resolution.digest.empty()) break;
@@ -295,7 +301,7 @@ Task<Result<Resolution>> Images::resolve(Attempt* attempt) {
 Task<Result<std::string>> Images::pull(Attempt* attempt, Throttle throttle) {
   CO_TRY(co_await prepare(attempt));
   Web web = make_web();
-  Puller puller(world_, lane_, store_, web, attempt->request.secrets, std::move(throttle));
+  Puller puller(world_, lane_, store_, web, attempt->request, std::move(throttle));
   Result<std::string> id;
   for (const Credentials& credentials : attempt->credentials()) {
     id = co_await puller.pull(attempt->reference, attempt->places, credentials);

@@ -258,9 +258,13 @@ Result<> check_supported(const BundleFacts& facts) {
   const auto refuse = [](std::string_view what) {
     return fail(ErrorCode::unsupported, std::format("{} is not supported by this node", what));
   };
-  if (const json::Value* profile = security(facts.pod, facts.container, "appArmorProfile");
-      profile != nullptr && json::get_string(*profile, "type") == "RuntimeDefault")
-    return refuse("the AppArmor profile RuntimeDefault");
+  const json::Value* profile = security(facts.pod, facts.container, "appArmorProfile");
+  const std::string_view type = profile == nullptr ? "" : json::get_string(*profile, "type");
+  if (type == "RuntimeDefault") return refuse("the AppArmor profile RuntimeDefault");
+  if (type == "Localhost" && !facts.machine.has_apparmor) {
+    return fail(ErrorCode::unsupported,
+                "Cannot enforce AppArmor: AppArmor is not enabled on the host");
+  }
   return {};
 }
 

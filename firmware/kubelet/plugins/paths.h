@@ -12,7 +12,8 @@ inline constexpr std::string_view standard_root = "/var/lib/kubelet";
 /// Where a hostPath or a plugin's socket is on this node.
 inline std::string to_node_path(const Options& options, std::string_view path) {
   constexpr std::string_view shared[] = {
-      "", "/", "/pods", "/plugins", "/plugins_registry", "/device-plugins", "/seccomp"};
+      "",        "/", "/pods", "/plugins", "/plugins_registry", "/device-plugins", "/pod-resources",
+      "/seccomp"};
   if (!path.starts_with(standard_root)) return std::string(path);
   const std::string rest(path.substr(standard_root.size()));
   return std::ranges::contains(shared, rest.substr(0, rest.find('/', 1))) ? options.folder + rest

@@ -4,6 +4,7 @@
 
 #include "platform/grpc/channel.h"
 #include "platform/http/network_transport.h"
+#include "platform/http/server.h"
 
 namespace tripod::kubelet {
 namespace {
@@ -63,6 +64,28 @@ Task<Result<>> stream_from_plugin(Commons* commons, std::string socket, std::str
       co_await read_stream(&connection.channel, std::move(method), std::move(on_message));
   co_await connection.transport.drain();
   co_return ended;
+}
+
+Task<void> serve_in_folder(Commons* commons, std::string folder, grpc::Server* methods) {
+  const auto network = commons->containers.network_to(folder + "/kubelet.sock");
+  if (!network) co_return;
+  std::ignore = co_await commons->on_lane([&] {
+    for (const std::string& name : commons->ground.names_in(folder)) {
+      const std::string path = std::format("{}/{}", folder, name);
+      if (commons->ground.kind_of(path) == "socket")
+        std::ignore = commons->ground.remove_tree(path);
+    }
+    return commons->ground.make_folder(folder, 0750, {});
+  });
+  const os::World world = commons->world;
+  http::Server server(world.executor, world.clock, *methods, {}, commons->log);
+  if (const auto bound = server.listen(*network, {}); !bound) {
+    commons->log.error("cannot listen for plugins", LogField("folder", folder),
+                       LogField("why", bound.error().message));
+  }
+  const async::Oneshot<void> never;
+  std::ignore = co_await never;
+  co_await server.drain(world.clock.now());
 }
 
 }  // namespace tripod::kubelet

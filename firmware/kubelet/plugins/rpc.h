@@ -1,8 +1,9 @@
 #pragma once
-// gRPC calls to a plugin's Unix socket. Each has its own connection: they are few, and the plugin
-// may have restarted. Loop thread only.
+// gRPC over Unix sockets. Each call to a plugin has its own connection: they are few, and the
+// plugin may have restarted. Loop thread only.
 
 #include "firmware/kubelet/commons.h"
+#include "platform/grpc/server.h"
 
 namespace tripod::kubelet {
 
@@ -16,5 +17,9 @@ using OnPluginMessage = std::function<Result<>(BytesView)>;
 /// A server stream for an empty request, until it ends or `on_message` fails.
 Task<Result<>> stream_from_plugin(Commons* commons, std::string socket, std::string method,
                                   OnPluginMessage on_message);
+
+/// Serves `methods` at `folder`/kubelet.sock until its scope is cancelled. It first removes all
+/// sockets in the folder: a device plugin registers again when its socket is gone.
+Task<void> serve_in_folder(Commons* commons, std::string folder, grpc::Server* methods);
 
 }  // namespace tripod::kubelet

@@ -5,6 +5,7 @@
 #include "firmware/kube/decode/decode.h"
 #include "firmware/kube/defaults/defaults.h"
 #include "firmware/kube/object.h"
+#include "firmware/kube/pod_references.h"
 #include "firmware/kube/validation/validation.h"
 #include "platform/base/hash/sha256.h"
 #include "platform/yaml/yaml.h"
@@ -42,6 +43,8 @@ Result<json::Value> read_static_pod(BytesView text, std::string_view node_name) 
   kube::apply_defaults(type, pod);
   if (const auto errors = kube::validate({.type = type, .object = pod}); !errors.empty())
     return fail(ErrorCode::invalid, errors.front().to_string());
+  if (const std::string_view used = kube::first_api_reference(pod); !used.empty())
+    return fail(ErrorCode::invalid, std::format("static pods may not reference {}", used));
   json::set(pod, {"status", "qosClass"}, json::Value(kube::qos_class(pod)));
   return pod;
 }

@@ -107,6 +107,42 @@ json::Object network(const os::PodTraffic& traffic, WallTime now) {
   return out;
 }
 
+json::Object pressure_json(const os::PressureStall& stall) {
+  const auto line = [](const os::PressureStall::Line& one) {
+    return json::Object{{"total", one.total_us},
+                        {"avg10", one.avg10},
+                        {"avg60", one.avg60},
+                        {"avg300", one.avg300}};
+  };
+  return {{"full", line(stall.full)}, {"some", line(stall.some)}};
+}
+
+/// By their labels.
+using LabelledGroups = std::vector<std::pair<std::string, const os::GroupUse*>>;
+
+std::string pressure_metrics(const LabelledGroups& groups) {
+  constexpr double micro = 1e6;
+  std::string page;
+  for (const auto& [resource, stall] : {std::pair("cpu", &os::GroupUse::cpu_stall),
+                                        std::pair("memory", &os::GroupUse::memory_stall),
+                                        std::pair("io", &os::GroupUse::io_stall)}) {
+    for (const auto& [kind, line, help] :
+         {std::tuple("stalled", &os::PressureStall::full, "Time in which all tasks waited"),
+          std::tuple("waiting", &os::PressureStall::some, "Time in which some tasks waited")}) {
+      const std::string name = std::format("pressure_{}_{}_seconds_total", resource, kind);
+      std::string samples;
+      for (const auto& [labels, use] : groups) {
+        if (const std::optional<os::PressureStall>& known = use->*stall) {
+          samples += std::format("container_{}{{{}}} {}\n", name, labels,
+                                 static_cast<double>(((*known).*line).total_us) / micro);
+        }
+      }
+      if (!samples.empty()) page += series_head("container_", name, help) + samples;
+    }
+  }
+  return page;
+}
+
 /// A claim that several pods use has one series.
 std::string claim_metrics(const NodeSample& node) {
   metrics::Registry registry;
@@ -149,14 +185,14 @@ std::string resource_metrics(const NodeSample& node) {
 }
 
 std::string container_metrics(const NodeSample& node) {
-  std::vector<std::pair<std::string, const os::GroupUse*>> groups;
+  LabelledGroups groups;
   groups.emplace_back(group_labels("/", nullptr, nullptr), &node.use);
   for (const PodSample& pod : node.pods) {
     groups.emplace_back(group_labels(pod.group, &pod, nullptr), &pod.use);
     for (const ContainerSample& one : pod.containers)
       if (!one.id.empty()) groups.emplace_back(group_labels(one.group, &pod, &one), &one.use);
   }
-  std::string page;
+  std::string page = pressure_metrics(groups);
   for (const GroupSeries& series : group_series) {
     page += series_head("container_", series.name, series.help);
     for (const auto& [labels, use] : groups) {
@@ -240,7 +276,11 @@ json::Object Summary::head(const std::string& group, const os::GroupUse& use, Wa
         std::pair("pageFaults", use.page_faults),
         std::pair("majorPageFaults", use.major_page_faults)})
     memory[name] = value;
+  if (use.cpu_stall) cpu["psi"] = pressure_json(*use.cpu_stall);
+  if (use.memory_stall) memory["psi"] = pressure_json(*use.memory_stall);
   json::Object out;
+  if (use.io_stall)
+    out["io"] = json::Object{{"time", to_rfc3339(now)}, {"psi", pressure_json(*use.io_stall)}};
   if (started != WallTime()) out["startTime"] = to_rfc3339(started);
   out["cpu"] = std::move(cpu);
   out["memory"] = std::move(memory);

@@ -98,6 +98,8 @@ Result<> bound_second(const std::string& group, const os::GroupLimits& limits) {
   if (limits.cpu_shares != 0)
     TRY(write_text(folder + "/cpu.weight", std::to_string(weight_of(limits.cpu_shares))));
   TRY(write_cpu_quota(folder + "/cpu.max", limits.cpu_quota_us, "max"));
+  // Kubernetes' default, NoSwap. A kernel without swap has no such file.
+  std::ignore = write_text(folder + "/memory.swap.max", "0");
   TRY(write_text(folder + "/memory.max", limit_text(limits.memory_bytes, "max")));
   return write_text(folder + "/pids.max", limit_text(limits.processes, "max"));
 }
@@ -152,7 +154,10 @@ Result<os::GroupUse> use_in_second(const std::string& group) {
                       .swap_bytes = number_in(folder + "/memory.swap.current"),
                       .cpu_periods = number_behind(cpu, "nr_periods "),
                       .throttled_periods = number_behind(cpu, "nr_throttled "),
-                      .throttled_ns = 1000 * number_behind(cpu, "throttled_usec ")};
+                      .throttled_ns = 1000 * number_behind(cpu, "throttled_usec "),
+                      .cpu_stall = parse_pressure(text_in(folder + "/cpu.pressure")),
+                      .memory_stall = parse_pressure(text_in(folder + "/memory.pressure")),
+                      .io_stall = parse_pressure(text_in(folder + "/io.pressure"))};
 }
 
 Result<os::GroupUse> use_in_first(const std::string& group) {
@@ -186,6 +191,23 @@ Result<os::GroupUse> use_in_first(const std::string& group) {
 }
 
 }  // namespace
+
+std::optional<os::PressureStall> parse_pressure(std::string_view text) {
+  if (!text.starts_with("some ")) return std::nullopt;
+  os::PressureStall stall;
+  for (const std::string_view line : split(text, '\n')) {
+    const auto average = [line](std::string_view key) {
+      const std::size_t at = line.find(key);
+      std::string_view rest = at == line.npos ? "" : line.substr(at + key.size());
+      return take_number<double>(rest).value_or(0);
+    };
+    const os::PressureStall::Line read{average(" avg10="), average(" avg60="), average(" avg300="),
+                                       sum_behind(line, " total=")};
+    if (line.starts_with("some ")) stall.some = read;
+    if (line.starts_with("full ")) stall.full = read;
+  }
+  return stall;
+}
 
 bool is_second_version() {
   return ::access("/sys/fs/cgroup/cgroup.controllers", F_OK) == 0;

@@ -14,6 +14,8 @@ void join_root_group();
 
 Result<> bound_group(const std::string& group, const os::GroupLimits& limits);
 Result<os::GroupUse> use_of_group(const std::string& group);
+/// The text of a file such as cpu.pressure. Nothing if it is empty.
+std::optional<os::PressureStall> parse_pressure(std::string_view text);
 Result<> limit_writes_of_group(const std::string& group, const std::string& device,
                                std::uint64_t bytes_per_second);
 /// With those below it. No error when it is not there. Kills the processes in it, and fails until

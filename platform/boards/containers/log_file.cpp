@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <format>
 
 namespace tripod::boards {
@@ -44,7 +45,9 @@ void LogFile::begin_next(WallTime now) {
   const std::size_t slash = path_.rfind('/');
   const std::string folder = path_.substr(0, slash);
   const std::string name = path_.substr(slash + 1) + '.';
-  ::rename(path_.c_str(), (path_ + suffix_of(now)).c_str());
+  // Names have whole seconds, and each must be new.
+  rotated_at_ = std::max<WallTime>(now, rotated_at_ + std::chrono::seconds(1));
+  ::rename(path_.c_str(), (path_ + suffix_of(rotated_at_)).c_str());
   std::vector<std::string> full;
   for (std::string& other : names_in(folder)) {
     if (other.starts_with(name)) full.push_back(std::move(other));

@@ -28,6 +28,7 @@ class LogFile {
   std::string path_;
   Descriptor file_;
   std::uint64_t size_;
+  WallTime rotated_at_{};  // in the name of the newest full file
 };
 
 }  // namespace tripod::boards

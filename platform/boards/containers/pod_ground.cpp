@@ -360,6 +360,9 @@ os::MachineFacts PodGround::machine() {
   facts.threads_max =
       std::min(setting("/proc/sys/kernel/threads-max"), setting("/proc/sys/kernel/pid_max"));
   facts.one_group_tree = is_second_version();
+  facts.has_apparmor =
+      ::access("/sys/kernel/security/apparmor", F_OK) == 0 &&
+      read_text("/sys/module/apparmor/parameters/enabled").value_or("").starts_with('Y');
   // Bit 24 is CAP_SYS_RESOURCE.
   const Bytes own_status = read_text("/proc/self/status").value_or("");
   constexpr std::string_view capability_key = "CapEff:\t";

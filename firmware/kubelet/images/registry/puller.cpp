@@ -31,7 +31,7 @@ Task<Result<std::string>> Puller::pull(Reference reference, std::vector<Reposito
   Error last{ErrorCode::not_found, "no place to pull from"};
   std::string of_mirrors;
   for (const Repository::Place& place : places) {
-    Repository repository(web_, place, credentials, secrets_);
+    Repository repository(web_, place, credentials, request_.secrets);
     auto id = co_await pull_from(&repository, reference);
     if (id || id.error() == ErrorCode::cancelled) co_return id;
     last = std::move(id.error());
@@ -46,7 +46,7 @@ Task<Resolution> Puller::resolve(Reference reference, std::vector<Repository::Pl
   const std::string asked = reference.digest.empty() ? reference.tag : reference.digest;
   Resolution out;
   for (const Repository::Place& place : places) {
-    Repository repository(web_, place, credentials, secrets_);
+    Repository repository(web_, place, credentials, request_.secrets);
     std::ignore = co_await web_.prepare(place.url);  // takes long on a small board
     auto digest =
         co_await async::with_timeout(world_.clock, resolve_timeout, repository.digest(asked));
@@ -71,6 +71,7 @@ Task<std::vector<NameRecord>> Puller::names_of(const Repository* repository, Ref
                     .time_us = world_.clock.wall_now().time_since_epoch().count(),
                     .access = {.is_public = used.user.empty()}};
   if (!record.access.is_public) {
+    record.needs_secret = !request_.pod_uid.empty();
     record.access.credentials.push_back(
         co_await async::run_on(lane_, [&] { return hash_credentials(used, reference.name()); }));
   }

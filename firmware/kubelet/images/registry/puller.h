@@ -31,13 +31,13 @@ class Puller {
   static constexpr int tries_max = 5;  // of a download that makes no progress
 
   /// All outlive it.
-  Puller(os::World world, os::Lane& lane, ImageStore& store, Web& web, const PullSecrets& secrets,
+  Puller(os::World world, os::Lane& lane, ImageStore& store, Web& web, const ImageRequest& request,
          Throttle throttle = {})
       : world_(world),
         lane_(lane),
         store_(store),
         web_(web),
-        secrets_(secrets),
+        request_(request),
         throttle_(std::move(throttle)) {}
 
   /// `places`: where the registry may be found, in order. The image's id. An image that is there
@@ -66,7 +66,7 @@ class Puller {
   os::Lane& lane_;
   ImageStore& store_;
   Web& web_;
-  const PullSecrets& secrets_;
+  const ImageRequest& request_;
   Throttle throttle_;
 };
 

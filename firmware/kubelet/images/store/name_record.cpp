@@ -36,6 +36,7 @@ json::Object encode_name(const NameRecord& record) {
                    {"imported", record.is_imported},
                    {"public", record.access.is_public}};
   out[record.is_restricted() ? "restricted" : "image"] = record.id;
+  if (record.needs_secret) out["needsSecret"] = true;
   json::Array& credentials = out["credentials"].emplace_array();
   for (const std::string& hash : record.access.credentials) credentials.emplace_back(hash);
   return out;
@@ -49,6 +50,7 @@ NameRecord decode_name(const json::Value& document) {
   out.time_us =
       std::clamp<std::int64_t>(json::get_int(document, "time").value_or(0), 0, INT64_MAX - 1);
   out.is_imported = json::get_bool(document, "imported");
+  out.needs_secret = json::get_bool(document, "needsSecret");
   out.access.is_public = json::get_bool(document, "public");
   for (const json::Value& hash : json::items_of(document, "credentials")) {
     if (out.access.credentials.size() < ImageAccess::credentials_max)

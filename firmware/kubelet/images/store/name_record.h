@@ -32,8 +32,11 @@ struct NameRecord {
   std::int64_t time_us = 0;  // of the pull or import that set the name, on whichever node
   ImageAccess access = {};
   bool is_imported = false;  // on whichever node
+  /// Pulled with credentials for a pod: other pods need some, too. Not so after `tripod image pull`
+  /// and in the records of 0.2.0, as Kubernetes does not check preloaded images.
+  bool needs_secret = false;
 
-  /// A copy of a private image: pods need credentials for it, whatever their pull policy is.
+  /// A copy of a private image: each start of a container needs credentials for it.
   bool is_restricted() const { return source == ImageSource::peer && !access.is_public; }
   friend bool operator==(const NameRecord&, const NameRecord&) = default;
 };

@@ -12,7 +12,6 @@
 namespace tripod::kubelet {
 namespace {
 
-constexpr kube::Resource csi_drivers{"storage.k8s.io", "v1", "csidrivers", "CSIDriver", false};
 constexpr kube::Resource attachments{"storage.k8s.io", "v1", "volumeattachments",
                                      "VolumeAttachment", false};
 constexpr std::size_t record_bytes_max = 64 * 1024;
@@ -204,7 +203,7 @@ Task<Result<std::string>> Csi::publish(Order order) {
   if (!order.resync && co_await commons_.on_lane([&] { return !ground.kind_of(mark).empty(); }))
     co_return target;
   const csi::Driver driver = CO_TRY(drivers_.find(json::get_string(*order.source, "driver")));
-  auto settings = co_await commons_.api.get(csi_drivers, {}, driver.name);
+  auto settings = co_await commons_.api.get(csi::csi_drivers, {}, driver.name);
   if (!settings && !settings.error().is_not_found())
     co_return fail(ErrorCode::unavailable, settings.error().message);
   if (!settings) settings = json::Value();

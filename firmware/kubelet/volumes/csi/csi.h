@@ -16,7 +16,7 @@ class Csi {
   Task<void> restore();
   /// Updates status.volumesInUse of the node, if that is due.
   Task<void> report_use();
-  PluginHandler& drivers() { return drivers_; }
+  csi::Drivers& drivers() { return drivers_; }
 
   struct Order {
     kube::ObjectPtr pod;

@@ -12,6 +12,7 @@ namespace {
 constexpr kube::Resource csi_nodes{"storage.k8s.io", "v1", "csinodes", "CSINode", false};
 constexpr std::string_view node_ids = "csi.volume.kubernetes.io/nodeid";
 constexpr Duration call_timeout = std::chrono::minutes(2);
+constexpr Duration settings_poll_period = std::chrono::minutes(1);  // of a CSIDriver without one
 
 json::Object to_json(const Driver& driver) {
   json::Object entry;
@@ -53,10 +54,42 @@ Task<Result<>> Drivers::add_plugin(std::string socket, Bytes info) {
   CO_TRY(co_await tell_node(driver.name, &driver));
   commons_.log.info("a CSI driver is registered", LogField("driver", driver.name));
   drivers_[socket] = std::move(driver);
+  limit_due_at_.erase(socket);
   co_return Result<>{};
 }
 
+Task<void> Drivers::update_limits() {
+  for (const auto& [socket, driver] : auto(drivers_)) {
+    if (commons_.world.clock.now() < limit_due_at_[socket]) continue;
+    const Duration period = co_await update_limit(socket);
+    limit_due_at_[socket] = commons_.world.clock.now() + period;
+  }
+}
+
+Task<Duration> Drivers::update_limit(std::string socket) {
+  Driver driver = drivers_.at(socket);
+  const auto settings = co_await commons_.api.get(csi_drivers, {}, driver.name);
+  const auto seconds = settings
+                           ? json::get_int(*settings, "spec", "nodeAllocatableUpdatePeriodSeconds")
+                           : std::nullopt;
+  if (!seconds) co_return settings_poll_period;
+  const Result<Bytes> answer = co_await call(driver.endpoint, "NodeGetInfo", {});
+  Driver reported;
+  Result<> updated = answer ? read_node_info(*answer, reported) : std::unexpected(answer.error());
+  if (updated && reported.volumes_max != driver.volumes_max) {
+    driver.volumes_max = reported.volumes_max;
+    updated = co_await tell_node(driver.name, &driver);
+    if (updated) drivers_.at(socket).volumes_max = driver.volumes_max;
+  }
+  if (!updated && updated.error() != ErrorCode::cancelled) {
+    commons_.log.warn("the volume limit of a CSI driver is not updated",
+                      LogField("driver", driver.name), LogField("why", updated.error().message));
+  }
+  co_return std::chrono::seconds(std::min<std::int64_t>(*seconds, INT32_MAX));
+}
+
 Task<void> Drivers::remove_plugin(std::string socket) {
+  limit_due_at_.erase(socket);
   const auto gone = drivers_.extract(socket);
   if (gone && !find(gone.mapped().name))
     std::ignore = co_await tell_node(gone.mapped().name, nullptr);
@@ -102,8 +135,13 @@ Task<Result<>> Drivers::tell_csi_node(std::string name, const Driver* driver,
         entries, [&](const json::Value& one) { return json::get_string(one, "name") == name; });
     if (old != entries.end()) {
       if (json::equal_semantic(&*old, &wanted)) co_return Result<>{};
-      entries.erase(old);  // an entry cannot be changed, only replaced
-      object = co_await api.update(csi_nodes, std::move(*object));
+      // Only the limit of an entry can be changed; otherwise it is removed and added again.
+      const auto is_kept = [&](std::string_view key) {
+        return json::equal_semantic(json::find(*old, key), json::find(wanted, key));
+      };
+      const bool is_replaced = driver == nullptr || !is_kept("nodeID") || !is_kept("topologyKeys");
+      entries.erase(old);
+      if (is_replaced) object = co_await api.update(csi_nodes, std::move(*object));
     }
   }
   if (object && driver != nullptr) {

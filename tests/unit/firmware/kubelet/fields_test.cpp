@@ -380,6 +380,17 @@ TEST_F(PodFieldsTest, a_hook_sends_its_http_request) {
                   .sent.starts_with("GET /up "));
 }
 
+TEST_F(KubeletTest, a_rule_restarts_a_container_only_for_its_exit_codes) {
+  machine.fate = [runs = 0](const os::ContainerOrder&) mutable {
+    return sim::PodMachine::Fate{.lives = 1s, .code = ++runs == 1 ? 42 : 1};
+  };
+  pod("p", R"({"restartPolicy":"Never","containers":[{"name":"c","image":"web",
+      "restartPolicy":"Never",
+      "restartPolicyRules":[{"action":"Restart","exitCodes":{"operator":"In","values":[42]}}]}]})");
+  ASSERT_TRUE(becomes("p", "Failed"));
+  EXPECT_EQ(machine.started, 2);
+}
+
 }  // namespace
 }  // namespace tripod::kubelet
 

@@ -193,5 +193,16 @@ TEST(Summary, has_the_rate_since_the_sample_before) {
   EXPECT_EQ(rate(), 100'000'000) << "asked again at once";
 }
 
+TEST(Summary, has_the_pressure_that_the_kernel_reports) {
+  NodeSample node{.name = "board"};
+  EXPECT_FALSE(json::serialize(Summary().of(node, false)).contains("psi"));
+  EXPECT_FALSE(container_metrics(node).contains("pressure"));
+  node.use.io_stall = os::PressureStall{.some = {.avg10 = 1.5, .total_us = 2'000'000}, .full = {}};
+  const json::Value page = Summary().of(node, false);
+  EXPECT_EQ(*json::find(page, "node", "io", "psi", "some", "avg10"), json::Value(1.5));
+  EXPECT_TRUE(container_metrics(node).contains(
+      R"(container_pressure_io_waiting_seconds_total{container="",id="/",image="",name="",namespace="",pod=""} 2)"));
+}
+
 }  // namespace
 }  // namespace tripod::kubelet

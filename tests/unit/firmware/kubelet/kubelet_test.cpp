@@ -331,6 +331,8 @@ TEST_F(KubeletTest, runs_a_static_pod_and_mirrors_it) {
   loop.run_for(10s);
   write(", port: 80");
   loop.run_for(10s);
+  write(", envFrom: [{secretRef: {name: s, optional: true}}]");
+  loop.run_for(10s);
   EXPECT_EQ(machine.started, 1) << "neither the mirror nor a wrong file has a say";
   write(", args: [other]");
   ASSERT_TRUE(loop.run_until([&] { return machine.started == 2; }, 60s));

@@ -229,6 +229,12 @@ TEST_F(BundleTest, refuses_what_this_node_does_not_do) {
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().message,
             "the AppArmor profile RuntimeDefault is not supported by this node");
+  refused = make(
+      "{}",
+      R"({"securityContext":{"appArmorProfile":{"type":"Localhost","localhostProfile":"p"}}})");
+  ASSERT_FALSE(refused);
+  EXPECT_EQ(refused.error().message,
+            "Cannot enforce AppArmor: AppArmor is not enabled on the host");
 }
 
 TEST_F(BundleTest, keeps_capabilities_as_asked) {

@@ -150,5 +150,20 @@ TEST_F(ResizeTest, a_restart_policy_restarts_the_container) {
   EXPECT_EQ(machine.started, 3);
 }
 
+TEST_F(ResizeTest, a_running_init_container_is_resized) {
+  pod("p",
+      R"({"initContainers":[{"name":"i","image":"web","resources":{"limits":{"cpu":"100m"}}}]})");
+  loop.run_for(10s);
+  api.modify("pods", "default/p", [](json::Value& object) {
+    json::set(json::ensure_array(object, {"spec", "initContainers"}).front(),
+              {"resources", "limits", "cpu"}, "200m");
+  });
+  loop.run_for(5s);
+  const std::string folder = life->kubelet.commons().container_folder(
+      life->kubelet.find("default", "p")->view().of("i").latest->id);
+  EXPECT_TRUE(machine.files[folder + "/resources.json"].contains(R"("quota":20000)"));
+  EXPECT_EQ(machine.started, 1);
+}
+
 }  // namespace
 }  // namespace tripod::kubelet

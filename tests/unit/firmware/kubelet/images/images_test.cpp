@@ -168,6 +168,30 @@ const Bytes top = TarArchive()
                       .file("noted", "")
                       .bytes();
 
+TEST_F(ImagesTest, a_private_image_is_for_pods_with_its_secret_and_those_that_had_it) {
+  import(docker_archive({{"r.test/app:1", {TarArchive().folder("etc/").bytes()}}}));
+  NameRecord record{.name = "r.test/app:1",
+                    .id = ensure("r.test/app:1")->id,
+                    .access = {.credentials = {hash_credentials({"me", "word"}, "r.test/app")}}};
+  const std::string digest = "r.test/app@" + digest_of("manifest");
+  const auto is_given = [&](const std::string& name, std::string_view password, std::string last) {
+    ImageRequest request{.image = name, .policy = PullPolicy::never, .last_used = std::move(last)};
+    EXPECT_TRUE(request.secrets.add(
+        std::format(R"({{"r.test":{{"username":"me","password":"{}"}}}})", password)));
+    return run(images_->ensure(std::move(request))).has_value();
+  };
+  record.name = "r.test/app:preloaded";
+  ASSERT_TRUE(images_->store().put_names({record}));
+  EXPECT_TRUE(is_given(record.name, "wrong", ""));
+  record.name = digest;
+  record.needs_secret = true;
+  ASSERT_TRUE(images_->store().put_names({record}));
+  EXPECT_FALSE(is_given(digest, "wrong", ""));
+  EXPECT_FALSE(is_given(digest, "wrong", "r.test/app@" + digest_of("another")));
+  EXPECT_TRUE(is_given(digest, "word", ""));
+  EXPECT_TRUE(is_given(digest, "wrong", digest));
+}
+
 TEST_F(ImagesTest, images_of_docker_archives_are_there_at_once) {
   EXPECT_EQ(import(docker_archive({{"web", {base, top}}, {"team/db:3", {base}}})),
             "docker.io/library/web:latest docker.io/team/db:3 ");

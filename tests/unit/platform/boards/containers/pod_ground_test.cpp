@@ -12,6 +12,8 @@
 #include <fstream>
 #include <thread>
 
+#include "platform/boards/containers/groups.h"
+#include "platform/boards/containers/log_file.h"
 #include "platform/boards/system/files.h"
 
 namespace tripod::boards {
@@ -208,6 +210,25 @@ TEST_F(PodGroundTest, removes_a_folder_with_more_names_than_are_listed_at_a_time
     fs::create_hard_link(path("data/pod/volumes/0"), path("data/pod/volumes/" + std::to_string(i)));
   EXPECT_TRUE(ground_.remove_tree(path("data/pod")));
   EXPECT_FALSE(fs::exists(path("disk/pod")));
+}
+
+TEST(Pressure, is_read_as_the_kernel_writes_it) {
+  EXPECT_FALSE(parse_pressure(""));
+  const auto stall = parse_pressure(
+      "some avg10=1.50 avg60=0.25 avg300=0.00 total=77\n"
+      "full avg10=0.00 avg60=0.00 avg300=12.00 total=5\n");
+  ASSERT_TRUE(stall);
+  EXPECT_EQ(std::tuple(stall->some.avg10, stall->some.avg60, stall->some.total_us),
+            std::tuple(1.5, 0.25, 77U));
+  EXPECT_EQ(std::tuple(stall->full.avg300, stall->full.total_us), std::tuple(12.0, 5U));
+}
+
+TEST_F(PodGroundTest, two_rotations_of_a_log_within_a_second_keep_both_files) {
+  auto log = LogFile::open(path("logs/0.log"));
+  ASSERT_TRUE(log);
+  for (int i = 0; i < 3; ++i)
+    log->append(Bytes(LogFile::bytes_max, 'x'), WallTime() + std::chrono::hours(1));
+  EXPECT_EQ(names_in(path("logs")).size(), 3U);
 }
 
 }  // namespace
