@@ -7,8 +7,16 @@ from pod_lab import apply, fresh_namespace, pod, status, wait_phase
 from pod_volumes import claim, with_volume
 from small_machine import SmallBoards
 
-PLACE = SmallBoards(1, disk_bytes=2 << 30)
-OVERRIDES = {("kubelet", "eviction-hard"): "nodefs.available<5%"}
+DISK_BYTES = 2 << 30
+
+
+class BoardWithVolumesOnItsDisk(SmallBoards):
+    def cluster(self, folder, preset, overrides):
+        return super().cluster(folder, preset, {("controller-manager", "local-volume-dir"): folder / "board-1/volumes",
+                                                ("kubelet", "eviction-hard"): "nodefs.available<5%"})
+
+
+PLACE = BoardWithVolumesOnItsDisk(1, disk_bytes=DISK_BYTES)
 POLLS_SECONDS = 5  # the node looks at its disk once a second, and evicts a pod every three
 
 
@@ -19,8 +27,10 @@ def test_a_full_claim_evicts_no_other_pod(t):
         wait_phase(t, name_space, name, "Running")
 
     def leave_free(percent):
-        t.kubectl("exec", "recorder", "-n", name_space, "--", "sh", "-ec",
-                  f'set -- $(stat -f -c "%a %b %S" /v); fallocate -l $((($1 - $2 * {percent} / 100) * $3)) /v/video-{percent}')
+        shell = ("exec", "recorder", "-n", name_space, "--")
+        free, total, block = map(int, t.kubectl(*shell, "stat", "-f", "-c", "%a %b %S", "/v").out.split())
+        assert total * block <= DISK_BYTES, "the claim is on the disk of this machine, which must not be filled"
+        t.kubectl(*shell, "fallocate", "-l", str((free - total * percent // 100) * block), f"/v/video-{percent}")
 
     def has_pressure():
         return t.kubectl("get", "nodes", "-o", 'jsonpath={.items[0].status.conditions[?(@.type=="DiskPressure")].status}').out == "True"
