@@ -328,6 +328,8 @@ Result<> conform(const Type& type, json::Value& object) {
   if (!type.structure) return {};
   json::set(object, {"apiVersion"}, json::Value(type.gvk().group_version().to_string()));
   structural::fill_defaults(*type.structure->root, object);
+  // A default of embedded metadata may name a field that ObjectMeta lacks.
+  if (type.structure->root->has_resources) convert(type, object);
   return {};
 }
 

@@ -506,7 +506,8 @@ TEST_F(CustomKinds, store_no_default_that_could_not_be_read) {
 TEST_F(CustomKinds, prune_the_default_of_embedded_metadata_and_check_an_unchanged_type) {
   define(R"({"name":"v1","served":true,"storage":true,"schema":{"openAPIV3Schema":{"type":"object",
       "properties":{"inner":{"type":"object","x-kubernetes-embedded-resource":true,"properties":{
-          "metadata":{"type":"object","default":{"name":"bar","unknown":1}}}}}}}})");
+          "metadata":{"type":"object","default":{"name":"bar","unknown":1},
+                      "properties":{"other":{"type":"string","default":"x"}}}}}}}}})");
   const Answer made =
       post(v1, R"({"metadata":{"name":"a"},"inner":{"apiVersion":"v1","kind":"K"}})");
   ASSERT_EQ(made.code, 201) << made.text;
