@@ -88,6 +88,20 @@ bool tolerates_memory_pressure(const json::Value& pod) {
 
 }  // namespace
 
+std::set<std::string_view> impossible_thresholds(const Vitals& vitals, const Thresholds& given) {
+  const std::map<std::string_view, std::uint64_t> capacities{
+      {"memory.available", vitals.memory_bytes},
+      {"nodefs.available", vitals.disk.total_bytes},
+      {"nodefs.inodesFree", vitals.disk.total_inodes},
+      {"pid.available", vitals.all_pods_limits.processes}};
+  std::set<std::string_view> signals;
+  for (const auto& [signal, threshold] : given) {
+    const std::uint64_t capacity = capacities.at(signal);
+    if (capacity > 0 && threshold.of(capacity) >= capacity) signals.insert(signal);
+  }
+  return signals;
+}
+
 std::vector<Shortage> shortages_of(const Vitals& vitals, const Thresholds& given) {
   struct Signal {
     Kind kind;
@@ -101,7 +115,7 @@ std::vector<Shortage> shortages_of(const Vitals& vitals, const Thresholds& given
     std::uint64_t largest = first == last ? usual : 0;
     for (auto one = first; one != last; ++one)
       largest = std::max(largest, one->second.of(capacity));
-    return capacity == 0 ? 0 : largest;
+    return capacity == 0 ? 0 : largest >= capacity ? usual : largest;
   };
   const os::DiskFacts& disk = vitals.disk;
   const os::GroupLimits& limits = vitals.all_pods_limits;

@@ -3,6 +3,7 @@
 // whom, and what is said. As the original's eviction manager. Pure.
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -45,6 +46,9 @@ struct Shortage {
 /// of the disk (at least 64 MiB, for etcd), or less than a twentieth of the inodes, or of the
 /// memory (at most 32 MiB) or the processes that all pods have together.
 std::vector<Shortage> shortages_of(const Vitals& vitals, const Thresholds& given = {});
+/// The signals whose threshold is all that the node has, or more. They keep their default: no
+/// eviction could meet it.
+std::set<std::string_view> impossible_thresholds(const Vitals& vitals, const Thresholds& given);
 Pressure pressure_of(const std::vector<Shortage>& shortages);
 
 /// A pod that is never evicted: a static one, or one of a system priority class.

@@ -31,7 +31,7 @@ std::vector<PodSample> Guard::samples(bool (*wanted)(const json::Value& pod)) co
 Task<void> Guard::run() {
   os::Clock& clock = commons_.world.clock;
   const Thresholds thresholds = parse_thresholds(commons_.options.eviction_hard).value();
-  while (true) {
+  for (bool is_first = true;; is_first = false) {
     resting_ = workers_().empty();
     const auto woken =
         co_await async::with_timeout(clock, resting_ ? rest_period : look_period, woken_.wait());
@@ -45,6 +45,11 @@ Task<void> Guard::run() {
           .all_pods = ground.group_use(commons_.all_pods_group()).value_or(os::GroupUse()),
           .all_pods_limits = all_pods_limits(commons_.options, commons_.machine)};
     });
+    if (is_first) {
+      for (const std::string_view signal : impossible_thresholds(vitals, thresholds))
+        commons_.log.error("eviction-hard asks for more than this node has; the default holds",
+                           LogField("signal", signal));
+    }
     const std::vector<Shortage> shortages = shortages_of(vitals, thresholds);
     note_pressure(pressure_of(shortages));
     for (const Shortage& shortage : shortages)

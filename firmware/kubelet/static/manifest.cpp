@@ -44,7 +44,9 @@ Result<json::Value> read_static_pod(BytesView text, std::string_view node_name) 
   if (const auto errors = kube::validate({.type = type, .object = pod}); !errors.empty())
     return fail(ErrorCode::invalid, errors.front().to_string());
   if (const std::string_view used = kube::first_api_reference(pod); !used.empty())
-    return fail(ErrorCode::invalid, std::format("static pods may not reference {}", used));
+    return fail(
+        ErrorCode::invalid,
+        std::format("static pods may not reference {}; use a DaemonSet or an ordinary pod", used));
   json::set(pod, {"status", "qosClass"}, json::Value(kube::qos_class(pod)));
   return pod;
 }

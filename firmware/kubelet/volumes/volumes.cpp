@@ -203,7 +203,9 @@ Task<Result<>> PodVolumes::prepare_one(kube::ObjectPtr pod, const json::Value* v
     std::string own = std::format("{}-{}", kube::name_of(*pod), name);
     co_return co_await find_claimed(pod, std::move(name), std::move(own), true);
   }
-  co_return fail(ErrorCode::unsupported, "this kind of volume is not supported by this node");
+  co_return fail(
+      ErrorCode::unsupported,
+      std::format("the volume plugin {} is not supported by this node", plugin_of(*volume)));
 }
 
 Task<Result<>> PodVolumes::make_empty(kube::ObjectPtr pod, const json::Value* volume) {

@@ -84,6 +84,12 @@ TEST(Shortage, begins_at_the_thresholds_of_the_settings) {
   EXPECT_FALSE(is_short({"nodefs.available<2.5%"}, 251));
   EXPECT_TRUE(is_short({"nodefs.available < 2.5%"}, 249));
   EXPECT_TRUE(is_short({"nodefs.available<1%", "imagefs.available<2Gi"}, 2000));
+  EXPECT_FALSE(is_short({"nodefs.available<900Gi"}, 5000)) << "no eviction could meet it";
+  EXPECT_EQ(
+      impossible_thresholds({.memory_bytes = 1024 * mebibyte},
+                            parse_thresholds({"memory.available<1Gi", "pid.available<5"}).value())
+          .size(),
+      1U);
   EXPECT_TRUE(is_short({"nodefs.available<0%"}, 63)) << "etcd needs room";
   for (const char* entry :
        {"5%", "disk<5%", "nodefs.available>5%", "nodefs.available<", "nodefs.available<-1",
