@@ -47,6 +47,7 @@ constexpr Plugin rows[] = {
     {.name = "StorageObjectInUseProtection", .mutate = protect_storage},
     {.name = "PersistentVolumeClaimResize", .validate = check_claim_growth},
     {.name = "SharedClaimWarning", .validate = warn_of_shared_claims},
+    {.name = "DataSourceWarning", .mutate = warn_of_dropped_source},
     {.name = "RuntimeClass", .mutate = apply_runtime_class, .validate = check_runtime_class},
     {.name = "CertificateApproval", .validate = check_approver},
     {.name = "CertificateSigning", .validate = check_signer},

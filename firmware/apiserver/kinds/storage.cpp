@@ -1,4 +1,5 @@
 #include "firmware/apiserver/kinds/strategies.h"
+#include "firmware/kube/validation/warnings.h"
 
 namespace tripod::apiserver::kinds {
 
@@ -11,11 +12,7 @@ void settle_source(json::Value& claim, bool before) {
   const json::Value* source = json::find(claim, "spec", "dataSource");
   const json::Value* reference = json::find(claim, "spec", "dataSourceRef");
   if (source && !reference) {
-    const std::string_view kind = json::get_string(*source, "kind");
-    const std::string_view group = json::get_string(*source, "apiGroup");
-    const bool known = (kind == "PersistentVolumeClaim" && group.empty()) ||
-                       (kind == "VolumeSnapshot" && group == "snapshot.storage.k8s.io");
-    if (known || before) {
+    if (before || kube::data_source_warning(*json::find(claim, "spec")).empty()) {
       json::set(claim, {"spec", "dataSourceRef"}, json::Value(*source));
     } else {
       json::erase(claim, {"spec", "dataSource"});

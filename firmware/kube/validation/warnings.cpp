@@ -103,6 +103,11 @@ void look_at_bytes(const Place& amounts, std::initializer_list<std::string_view>
   }
 }
 
+void check_data_source(const Place& spec) {
+  if (const std::string_view warning = data_source_warning(spec.value); !warning.empty())
+    spec.say(spec.path.child("dataSource"), warning);
+}
+
 void look_at_resources(const Place& owner, std::initializer_list<std::string_view> names) {
   owner.with("resources", [&](const Place& resources) {
     for (std::string_view kind : {"limits", "requests"})
@@ -165,6 +170,7 @@ void look_at_volumes(const Place& spec) {
     volume.with("ephemeral", [](const Place& ephemeral) {
       ephemeral.with("volumeClaimTemplate", [](const Place& claim) {
         claim.with("spec", [](const Place& wish) { look_at_resources(wish, {"storage"}); });
+        claim.with("spec", check_data_source);
       });
     });
   });
@@ -239,6 +245,7 @@ void look_at_pod(const Place& pod) {
         look_at_variables(container);
       });
     }
+    look_at_resources(spec, {"memory"});
     if (json::get_int(spec.value, "terminationGracePeriodSeconds").value_or(0) < 0)
       spec.say(spec.path.child("terminationGracePeriodSeconds"),
                "must be >= 0; negative values are invalid and will be treated as 1");
@@ -259,6 +266,7 @@ void look_at_stateful_set(const Place& spec) {
   spec.each("volumeClaimTemplates", [](const Place& claim) {
     if (const json::Value* wish = json::find(claim.value, "spec"))
       look_at_resources(Place{*wish, claim.path, claim.words}, {"storage"});
+    claim.with("spec", check_data_source);
   });
   if (json::get_int(spec.value, "revisionHistoryLimit").value_or(0) < 0)
     spec.say(spec.path.child("revisionHistoryLimit"),
@@ -374,6 +382,18 @@ std::vector<std::string> warnings_of(const schema::Type& type, const json::Value
   }
   if (at) found->look({*at, std::move(path), words});
   return words;
+}
+
+std::string_view data_source_warning(const json::Value& spec) {
+  const json::Value* source = json::find(spec, "dataSource");
+  if (source == nullptr || json::find(spec, "dataSourceRef") != nullptr) return {};
+  const std::string_view kind = json::get_string(*source, "kind");
+  const std::string_view group = json::get_string(*source, "apiGroup");
+  if ((kind == "PersistentVolumeClaim" && group.empty()) ||
+      (kind == "VolumeSnapshot" && group == "snapshot.storage.k8s.io"))
+    return {};
+  return "it is dropped, and the volume starts empty; it can name a PersistentVolumeClaim, or a "
+         "VolumeSnapshot with apiGroup snapshot.storage.k8s.io; other kinds need dataSourceRef";
 }
 
 }  // namespace tripod::kube

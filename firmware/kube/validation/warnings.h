@@ -15,4 +15,7 @@ namespace tripod::kube {
 std::vector<std::string> warnings_of(const schema::Type& type, const json::Value& object,
                                      const json::Value* old);
 
+/// Of a claim's spec whose dataSource Kubernetes drops. Otherwise empty.
+std::string_view data_source_warning(const json::Value& spec);
+
 }  // namespace tripod::kube

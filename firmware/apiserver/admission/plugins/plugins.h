@@ -63,7 +63,8 @@ kube::Outcome<> set_storage_class(Write& write);
 kube::Outcome<> set_ingress_class(Write& write);
 kube::Outcome<> protect_storage(Write& write);
 kube::Outcome<> check_claim_growth(Write& write);
-// SharedClaimWarning, which is tripod's own and refuses nothing
+// SharedClaimWarning and DataSourceWarning, which are tripod's own and refuse nothing
+kube::Outcome<> warn_of_dropped_source(Write& write);
 kube::Outcome<> warn_of_shared_claims(Write& write);
 
 // CertificateApproval, CertificateSigning, CertificateSubjectRestriction

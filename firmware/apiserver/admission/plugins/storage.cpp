@@ -6,6 +6,7 @@
 #include "firmware/kube/object.h"
 #include "firmware/kube/shared_claims.h"
 #include "firmware/kube/storage_class.h"
+#include "firmware/kube/validation/warnings.h"
 #include "firmware/kube/values/quantity.h"
 
 namespace tripod::apiserver::admission {
@@ -124,6 +125,16 @@ kube::Outcome<> check_claim_growth(Write& write) {
   return write.refuse(
       "only dynamically provisioned pvc can be resized and the storageclass that provisions the "
       "pvc must support resize");
+}
+
+kube::Outcome<> warn_of_dropped_source(Write& write) {
+  const json::Value* spec = json::find(write.object, "spec");
+  if (!write.creates(volume_claims) || spec == nullptr) return {};
+  const std::string_view why = kube::data_source_warning(*spec);
+  std::string warning = "spec.dataSource: " + std::string(why);
+  if (!why.empty() && !std::ranges::contains(write.warnings, warning))
+    write.warnings.push_back(std::move(warning));
+  return {};
 }
 
 }  // namespace tripod::apiserver::admission

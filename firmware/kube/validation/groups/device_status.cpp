@@ -5,6 +5,7 @@
 #include "firmware/kube/device_key.h"
 #include "firmware/kube/validation/parts.h"
 #include "firmware/kube/values/cidr.h"
+#include "platform/base/text.h"
 #include "platform/json/items.h"
 
 namespace tripod::kube::validation {
@@ -35,6 +36,31 @@ void check_device_network(const Scope& network) {
       ip.add(invalid(ip.path, text,
                      "must be a valid address in CIDR form, (e.g. 10.9.8.7/24 or 2001:db8::1/64)"));
     }
+  });
+}
+
+void check_allocation_results(const Scope& claim) {
+  std::set<std::string> requests;
+  for (const json::Value& request : json::items_of(claim.value, "spec", "devices", "requests")) {
+    const std::string_view name = json::get_string(request, "name");
+    requests.emplace(name);
+    for (const json::Value& option : json::items_of(request, "firstAvailable"))
+      requests.insert(std::format("{}/{}", name, json::get_string(option, "name")));
+  }
+  const json::Value* devices = json::find(claim.value, "status", "allocation", "devices");
+  if (devices == nullptr) return;
+  const Scope allocated{*devices, "status.allocation.devices", claim.errors};
+  allocated.each("results", [&requests](const Scope& result, std::size_t) {
+    if (!requests.contains(std::string(result.text("request")))) {
+      result.add(invalid(result.path.child("request"), result.text("request"),
+                         "must be the name of a request in the claim or the name of a request and "
+                         "a subrequest separated by '/'"));
+    }
+    if (result.require("driver"))
+      result.check("driver", check_dns1123_subdomain(lower(result.text("driver"))));
+    result.require("pool");
+    if (result.require("device"))
+      result.check("device", check_dns1123_label(result.text("device")));
   });
 }
 
@@ -77,6 +103,7 @@ void check_device_claim_status(const Scope& claim, const json::Value* old) {
         status.has("allocation"))
       check_immutable(status, *json::find(*old, "status"), "allocation");
   });
+  check_what_is_new(claim, old, check_allocation_results);
   check_what_is_new(claim, old, check_device_statuses);
 }
 

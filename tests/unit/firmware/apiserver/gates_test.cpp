@@ -136,6 +136,20 @@ TEST_F(FeatureGates, a_claim_may_ask_for_less_while_that_is_more_than_it_has) {
   EXPECT_EQ(ask_for("1Gi").code, 422);
 }
 
+TEST_F(FeatureGates, a_source_that_is_dropped_gets_a_warning) {
+  const auto warning_for = [&](std::string_view group) {
+    const Answer made =
+        post(core_ + "persistentvolumeclaims", std::format(R"({{"metadata":{{"generateName":"d"}},
+        "spec":{{"accessModes":["ReadWriteOnce"],"resources":{{"requests":{{"storage":"1Gi"}}}},
+                "dataSource":{{{}"kind":"VolumeSnapshot","name":"s"}}}}}})",
+                                                           group));
+    EXPECT_EQ(made.code, 201) << made.text;
+    return std::string(made.headers.get("warning"));
+  };
+  EXPECT_TRUE(warning_for("").contains("the volume starts empty"));
+  EXPECT_EQ(warning_for(R"("apiGroup":"snapshot.storage.k8s.io",)"), "");
+}
+
 TEST_F(FeatureGates, the_status_of_a_service_cidr_changes_only_through_its_subresource) {
   const std::string folder = "/apis/networking.k8s.io/v1/servicecidrs";
   const std::string text = R"({"metadata":{"name":"more"},"spec":{"cidrs":["10.200.0.0/29"]},
@@ -346,6 +360,10 @@ TEST_F(ClaimStatus, tells_only_of_allocated_devices) {
   const Answer freed = write(R"({"allocation":null})");
   EXPECT_EQ(freed.code, 200) << freed.text;
   EXPECT_EQ(json::find(freed.body, "status", "devices"), nullptr);
+  const Answer wrong = write(R"({"allocation":{"devices":{"results":[
+      {"request":"other","driver":"no name","pool":"","device":""}]}}})");
+  for (const char* field : {".request:", ".driver:", ".pool:", ".device:"})
+    EXPECT_TRUE(wrong.message().contains(field)) << wrong.text;
 }
 
 TEST_F(ClaimStatus, needs_the_rights_to_its_parts) {
