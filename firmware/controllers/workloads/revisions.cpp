@@ -95,9 +95,10 @@ std::vector<kube::ObjectPtr> revision_candidates(const kube::Store& revisions,
                                                  const json::Value& owner) {
   const json::Value data = data_of(owner);
   const std::string_view current = json::get_string(owner, "status", "currentRevision");
+  const std::string_view updated = json::get_string(owner, "status", "updateRevision");
   return claim_candidates(revisions, resource, owner, [&](kube::ObjectPtr revision) {
-    if (kube::name_of(*revision) == current || has_template(*revision, owner, data))
-      return revision;
+    const std::string_view name = kube::name_of(*revision);
+    if (name == current || name == updated || has_template(*revision, owner, data)) return revision;
     return without_field(*revision, {"data", "spec"});
   });
 }

@@ -21,7 +21,7 @@ struct Revisions {
 };
 
 /// The revisions that `owner` controls or may adopt. Only those that pods can be made from keep
-/// their `data`: the ones with the owner's template, and status.currentRevision.
+/// their `data`: the ones with the owner's template, and the two that the status names.
 std::vector<kube::ObjectPtr> revision_candidates(const kube::Store& revisions,
                                                  const kube::Resource& resource,
                                                  const json::Value& owner);
