@@ -328,8 +328,15 @@ Result<> conform(const Type& type, json::Value& object) {
   if (!type.structure) return {};
   json::set(object, {"apiVersion"}, json::Value(type.gvk().group_version().to_string()));
   structural::fill_defaults(*type.structure->root, object);
+  if (!type.structure->root->has_resources) return {};
   // A default of embedded metadata may name a field that ObjectMeta lacks.
-  if (type.structure->root->has_resources) convert(type, object);
+  const auto prune_metadata = [](json::Value& metadata, const json::Trail& where) {
+    std::vector<std::string> dropped;
+    return Conformer(&dropped).object(schema::must_find_type("meta.k8s.io", "v1", "ObjectMeta"),
+                                      metadata, where);
+  };
+  // A default that was added after the object was stored must not make it unreadable.
+  std::ignore = structural::prune(*type.structure->root, object, nullptr, prune_metadata);
   return {};
 }
 

@@ -511,7 +511,8 @@ TEST_F(CustomKinds, prune_the_default_of_embedded_metadata_and_check_an_unchange
   const Answer made =
       post(v1, R"({"metadata":{"name":"a"},"inner":{"apiVersion":"v1","kind":"K"}})");
   ASSERT_EQ(made.code, 201) << made.text;
-  EXPECT_EQ(json::serialize(*json::find(made.body, "inner", "metadata")), R"({"name":"bar"})");
+  for (const Answer& answer : {made, get(std::string(v1) + "/a")})
+    EXPECT_EQ(json::serialize(*json::find(answer.body, "inner", "metadata")), R"({"name":"bar"})");
   const Answer stricter =
       patch(std::string(definitions) + "/widgets.example.com", "json-patch",
             R"([{"op":"add","path":"/spec/versions/0/schema/openAPIV3Schema/properties/apiVersion",
