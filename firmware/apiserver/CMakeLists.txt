@@ -38,7 +38,7 @@ tripod_library(apiserver
     auth/tokens/legacy auth/tokens/requests auth/tokens/static auth/tokens/tokens
     bootstrap cluster_documents custom/ default_roles discovery/ doors/ fairness/defaults health identity_lease
     kinds/api_service kinds/autoscaler kinds/certificate kinds/definition kinds/namespace kinds/reviews kinds/secret
-    kinds/service kinds/storage kinds/workloads printers/ resources/components resources/eviction resources/messages
+    kinds/service kinds/storage kinds/workloads printers/ resources/components resources/encryption resources/eviction resources/messages
     resources/rewrite resources/subresources usage/ version watch_cache/direct_watch
   SOURCES
     admission/admission.cpp admission/known.cpp admission/options.cpp admission/service_addresses.cpp
@@ -73,7 +73,7 @@ tripod_library(apiserver
     answer/packed_runs.cpp answer/reply.cpp request/request_info.cpp request/turns.cpp
     request/websockets.cpp request_metrics.cpp
     resources/apply.cpp resources/bodies.cpp resources/components.cpp
-    resources/converted_selection.cpp resources/decide.cpp resources/dispatch.cpp
+    resources/converted_selection.cpp resources/decide.cpp resources/dispatch.cpp resources/encryption_routes.cpp
     resources/eviction.cpp resources/lists.cpp resources/messages.cpp resources/ownership.cpp resources/rewrite.cpp
     resources/router.cpp resources/storage_budget.cpp
     resources/subresources.cpp resources/watches.cpp resources/writes.cpp

@@ -7,6 +7,7 @@
 #include "firmware/apiserver/identity_lease.h"
 #include "firmware/apiserver/resources/writes.h"
 #include "firmware/etcd/api/operations.h"
+#include "firmware/etcd/api/restore_bump.h"
 #include "firmware/kube/object.h"
 #include "platform/async/child_scope.h"
 
@@ -19,6 +20,12 @@ constexpr std::string_view compact_key = "compact_rev_key";
 constexpr std::chrono::seconds lease_ttl{45};
 constexpr Duration announce_interval = std::chrono::seconds(20);
 constexpr Duration publish_interval = std::chrono::seconds(10);
+
+/// The servers in a restored state are those of the original cluster, which may still run and has
+/// the same authority. A key that is merely as old is written again by its server.
+bool is_from_before_restore(const etcd::KeyValue& key, etcd::Revision now) {
+  return now - key.mod_revision >= etcd::restore_revision_bump;
+}
 
 json::Value named(std::string_view api_version, std::string_view kind, std::string_view name_space,
                   std::string_view name) {
@@ -119,7 +126,8 @@ Task<bool> Bootstrap::write_documents() {
 Task<void> Bootstrap::run() {
   auto& scope = co_await async::current_scope();
   while (!scope.cancelled() && !done_) {
-    done_ = co_await create_basics() && co_await roles_.settle();
+    done_ = co_await create_basics() && co_await roles_.settle() &&
+            co_await replace_restored_endpoints();
     if (done_) backend_.access.settle();
     if (!done_) co_await async::sleep_for(backend_.world.clock, std::chrono::milliseconds(250));
   }
@@ -208,16 +216,36 @@ Task<void> Bootstrap::settle(const char* group, const char* plural, json::Value 
   }
 }
 
-Task<void> Bootstrap::publish() {
+Task<grpc::Reply<etcd::RangeResponse>> Bootstrap::read_servers() {
   etcd::RangeRequest request;
   request.key = Bytes(lease_prefix);
   request.range_end = prefix_end(lease_prefix);
   request.keys_only = true;
   request.serializable = true;
-  auto leases = co_await backend_.etcd.range(std::move(request));
+  return backend_.etcd.range(std::move(request));
+}
+
+Task<bool> Bootstrap::replace_restored_endpoints() {
+  const auto leases = co_await read_servers();
+  if (!leases) co_return false;
+  const auto is_restored = [&](const etcd::KeyValue& key) {
+    return is_from_before_restore(key, leases->header.revision);
+  };
+  if (options_.advertise_address.empty() || std::ranges::none_of(leases->kvs, is_restored))
+    co_return true;
+  co_await announce();
+  co_await publish();
+  co_return lease_ != 0;
+}
+
+Task<void> Bootstrap::publish() {
+  const auto leases = co_await read_servers();
   if (!leases) co_return;
   std::set<std::string> alive;
-  for (const etcd::KeyValue& kv : leases->kvs) alive.insert(kv.key.substr(lease_prefix.size()));
+  for (const etcd::KeyValue& kv : leases->kvs) {
+    if (!is_from_before_restore(kv, leases->header.revision))
+      alive.insert(kv.key.substr(lease_prefix.size()));
+  }
   // Somebody deleted the key; a read that is a little old does not count.
   const bool missing = lease_ != 0 && !alive.contains(options_.advertise_address) &&
                        backend_.world.clock.now() - announced_ >= publish_interval;

@@ -46,6 +46,9 @@ class Bootstrap {
   Task<bool> create_basics();
   Task<bool> write_documents();
   Task<void> announce();
+  Task<grpc::Reply<etcd::RangeResponse>> read_servers();
+  /// True once the endpoints name no server of the cluster that this one was restored from.
+  Task<bool> replace_restored_endpoints();
   Task<void> publish();
   Task<void> settle(const char* group, const char* plural, json::Value wanted);
   json::Value service() const;

@@ -29,9 +29,9 @@
 #include "firmware/apiserver/request_metrics.h"
 #include "firmware/apiserver/resources/bodies.h"
 #include "firmware/apiserver/resources/dispatch.h"
+#include "firmware/apiserver/resources/encryption_routes.h"
 #include "firmware/apiserver/resources/messages.h"
 #include "firmware/apiserver/resources/ownership.h"
-#include "firmware/apiserver/resources/rewrite.h"
 #include "firmware/apiserver/resources/router.h"
 #include "firmware/apiserver/resources/watches.h"
 #include "firmware/apiserver/resources/writes.h"
@@ -400,11 +400,7 @@ Task<kube::Outcome<Reply>> Server::Impl::answer_path(http::Exchange* exchange,
     if (!id) co_return std::unexpected(kube::errors::service_unavailable(id.error().message));
     co_return json_reply(json::Object{{"kid", std::move(*id)}}, 201);
   }
-  if (info->path == "/encryption/v1/rewrite" && info->verb == "post") {
-    auto done = co_await rewrite_stale(backend_.get());
-    if (!done) co_return std::unexpected(std::move(done.error()));
-    co_return json_reply(json::Object{{"objects", done->objects}, {"complete", done->complete}});
-  }
+  if (is_encryption_request(*info)) co_return co_await answer_encryption(backend_.get(), info);
   const auto& headers = exchange->request().headers;
   if (info->verb != "get" && info->verb != "head") {
     const bool known = info->path == "/metrics" || info->path.starts_with("/api") ||

@@ -42,12 +42,17 @@ Task<json::Value> member_status(etcd::Member* member, const Config* config, json
   }
   const metrics::Histogram& syncs =
       member->metrics().histogram("etcd_disk_wal_fsync_duration_seconds", "", {});
-  co_return json::Object{
-      {"members", std::move(members)},     {"hasLeader", member->has_quorum()},
-      {"leads", member->is_leader()},      {"appliedIndex", member->applied_index()},
-      {"alarms", member->alarms().size()}, {"syncs", syncs.count()},
-      {"syncSeconds", syncs.sum()},        {"virtualIP", join(config->balancer.virtual_ip, ", ")},
-      {"volumes", std::move(volumes)},     {"alarmDetails", alarm_details(*member)}};
+  co_return json::Object{{"members", std::move(members)},
+                         {"hasLeader", member->has_quorum()},
+                         {"leads", member->is_leader()},
+                         {"appliedIndex", member->applied_index()},
+                         {"alarms", member->alarms().size()},
+                         {"syncs", syncs.count()},
+                         {"syncSeconds", syncs.sum()},
+                         {"virtualIP", join(config->balancer.virtual_ip, ", ")},
+                         {"volumes", std::move(volumes)},
+                         {"alarmDetails", alarm_details(*member)},
+                         {"clusterID", std::format("{:016x}", listed->header.cluster_id)}};
 }
 
 Task<void> record_new_address(etcd::Member* member) {

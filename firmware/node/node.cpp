@@ -521,7 +521,7 @@ Result<> Node::start_balancer() {
   CHECK(p.relay != nullptr);
   p.balancing = std::make_unique<Balancing>(p.config, p.credentials.health_check, p.world, *p.relay,
                                             p.metrics, p.ledger, p.rates);
-  auto started = p.balancing->start(p.board_api.get());
+  auto started = p.balancing->start(p.board_api.get(), [&p] { return p.api && p.api->ready(); });
   if (!started) return wrap(p.config.where(&section.options.listen), started.error());
   if (p.store != nullptr && p.addresses != nullptr) {
     p.balancing->share_address(

@@ -178,11 +178,11 @@ def test_values_that_are_no_objects_end_nobody(t):
             t.etcdctl("put", f"/registry/{kind}/{namespace}/{name}", stdin=value)
     for kind in ("minions", "namespaces"):
         t.etcdctl("put", f"/registry/{kind}/empty", stdin="{}")
-    deploy(t, "beside", namespace)
+    deploy(t, "beside", t.namespace())
     status, body = t.api().get(f"/apis/apps/v1/namespaces/{namespace}/deployments/empty")
     assert status == 500 and "corrupt object" in body["message"], (status, body)
-    listed = t.kubectl("get", "deployments", "-n", namespace, "-o", "name", board=1).out.split()  # which has a cache of them then
-    assert listed == ["deployment.apps/beside"], listed
+    listed = t.kubectl("get", "deployments", "-n", namespace, board=1, check=False)  # which has a cache of them then
+    assert listed.code == 1 and "failed to read one or more deployments.apps" in listed.err, listed
     metrics = t.cluster.board(1).metrics()
     counted = re.search(r'^apiserver_storage_decode_errors_total{.*resource="deployments".*} (\d+)$', metrics, re.M)
     assert counted and int(counted[1]) >= 3, counted
@@ -192,6 +192,9 @@ def test_values_that_are_no_objects_end_nobody(t):
     assert t.api().get(f"/apis/apps/v1/namespaces/{namespace}/deployments/empty")[0] == 404
     for kind in ("minions", "namespaces"):
         t.etcdctl("del", f"/registry/{kind}/empty")
+    for kind in kinds:
+        for name in ("empty", "text", "list"):
+            t.etcdctl("del", f"/registry/{kind}/{namespace}/{name}")
     assert pids(t) == before, "a board has ended"
 
 

@@ -10,7 +10,7 @@ SUITE = "trixie"
 PACKAGES = """
 libc6-dev libstdc++-14-dev libgcc-14-dev linux-libc-dev
 libuv1-dev libmbedtls-dev libsqlite3-dev libinih-dev libnghttp2-dev libllhttp-dev
-libboost-json1.83-dev zlib1g-dev libzstd-dev libyaml-dev libnftnl-dev libmnl-dev nettle-dev libgmp-dev
+libboost-json1.83-dev zlib1g-dev libzstd-dev liblzma-dev libyaml-dev libnftnl-dev libmnl-dev nettle-dev libgmp-dev
 libsnappy-dev libre2-dev libgtest-dev libgmock-dev libbenchmark-dev tzdata
 """.split()
 STAMP = ".tripod-packages"

@@ -107,4 +107,12 @@ kube::StatusError corrupt_object(BytesView key, const Error& why) {
       key, why.message));
 }
 
+kube::StatusError unreadable_list(const Resource& resource, BytesView key) {
+  return kube::errors::generic(
+      500, "StorageReadError",
+      std::format("failed to read one or more {} from the storage: StorageError: corrupt object, "
+                  "Code: 7, Key: {}",
+                  resource.group_resource().to_string(), key));
+}
+
 }  // namespace tripod::apiserver

@@ -46,5 +46,7 @@ class Codec {
 
 /// 500, as upstream words it.
 kube::StatusError corrupt_object(BytesView key, const Error& why);
+/// 500, for a list that would lack the object at `key`.
+kube::StatusError unreadable_list(const Resource& resource, BytesView key);
 
 }  // namespace tripod::apiserver

@@ -47,9 +47,11 @@ class PageBuilder {
 };
 
 /// What the cache holds now, which is what it held at `revision`.
-Task<kube::Outcome<Page>> page_from_cache(const Backend* backend, CacheRef cache,
-                                          const Resource* row, ListOptions options,
-                                          std::string start, etcd::Revision revision) {
+Task<kube::Outcome<Page>> page_from_cache(const Backend* backend, CacheRef cache, const Call* call,
+                                          ListOptions options, std::string start,
+                                          etcd::Revision revision) {
+  const Resource* row = call->row;
+  if (!skips_unreadable(*call)) CO_TRY(cache->check_readable(options.selection));
   Page page;
   page.revision = revision;
   PageBuilder builder(*row, options, page);
@@ -77,9 +79,10 @@ Task<kube::Outcome<Page>> page_from_cache(const Backend* backend, CacheRef cache
 }
 
 /// What etcd held at `revision`, page by page until enough matched.
-Task<kube::Outcome<Page>> page_from_etcd(const Backend* backend, const Resource* row,
+Task<kube::Outcome<Page>> page_from_etcd(const Backend* backend, const Call* call,
                                          ListOptions options, std::string start,
                                          etcd::Revision revision) {
+  const Resource* row = call->row;
   const Resource& stored = row->stored();
   Page page;
   page.revision = revision;
@@ -107,6 +110,9 @@ Task<kube::Outcome<Page>> page_from_etcd(const Backend* backend, const Resource*
     if (!all) all = response->count;
     for (const etcd::KeyValue& kv : response->kvs) {
       auto object = decode_object(backend->caches.codec(), stored, kv);
+      if (!object && !skips_unreadable(*call) &&
+          options.selection.may_have_key(stored, kv.key.substr(stored.storage_prefix.size())))
+        co_return std::unexpected(unreadable_list(*row, kv.key));
       if (!object || !options.selection.matches(*row, **object)) continue;
       if (!builder.add(*object)) break;
     }
@@ -155,7 +161,7 @@ Task<kube::Outcome<Page>> read_stored_page(const Backend* backend, const Call* c
       if (!now) co_return std::unexpected(from_etcd(now.error(), row->group_resource(), "list"));
       from.revision = *now;
     }
-    co_return co_await page_from_etcd(backend, row, std::move(options), std::move(from.start),
+    co_return co_await page_from_etcd(backend, call, std::move(options), std::move(from.start),
                                       from.revision);
   }
   const CacheRef cache = backend->caches.use(*call->catalog, *row);
@@ -174,10 +180,10 @@ Task<kube::Outcome<Page>> read_stored_page(const Backend* backend, const Call* c
     // A page of the past: the cache still serves it when nothing has changed since.
     CO_TRY(co_await call->wait(backend->caches.wait_for(cache, at)));
     if (cache->unchanged_since(at)) {
-      co_return co_await page_from_cache(backend, cache, row, std::move(options), std::move(start),
+      co_return co_await page_from_cache(backend, cache, call, std::move(options), std::move(start),
                                          at);
     }
-    co_return co_await page_from_etcd(backend, row, std::move(options), std::move(start), at);
+    co_return co_await page_from_etcd(backend, call, std::move(options), std::move(start), at);
   }
   if (options.resource_version.empty()) {
     CO_TRY(co_await call->wait(backend->caches.catch_up(cache)));
@@ -185,7 +191,7 @@ Task<kube::Outcome<Page>> read_stored_page(const Backend* backend, const Call* c
     CO_TRY(co_await call->wait(backend->caches.wait_for(cache, options.revision)));
   }
   const etcd::Revision now = cache->revision();
-  co_return co_await page_from_cache(backend, cache, row, std::move(options), std::move(start),
+  co_return co_await page_from_cache(backend, cache, call, std::move(options), std::move(start),
                                      now);
 }
 

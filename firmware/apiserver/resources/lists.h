@@ -37,4 +37,10 @@ Task<kube::Outcome<std::vector<ObjectRef>>> select(os::Clock* clock, const Resou
                                                    std::vector<ObjectRef> objects,
                                                    std::size_t count_max = SIZE_MAX);
 
+/// The board's own controllers, scheduler and kubelet go on without an object that cannot be read.
+/// For all other clients the list fails, or they would take the object for deleted.
+inline bool skips_unreadable(const Call& call) {
+  return call.in_process && call.identity.user.starts_with("system:");
+}
+
 }  // namespace tripod::apiserver

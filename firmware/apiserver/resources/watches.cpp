@@ -144,6 +144,8 @@ struct Start {
   }
   start.revision = exact ? options->revision : start.cache->revision();
   start.sends_initial = options->send_initial_events.value_or(!exact);
+  if (start.sends_initial && !skips_unreadable(*call))
+    CO_TRY(start.cache->check_readable(options->selection));
   start.watcher = CO_TRY(
       start.cache->watch(RowRef(call->catalog, call->row), options->selection, start.revision));
   if (start.sends_initial) {

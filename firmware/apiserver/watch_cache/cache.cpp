@@ -71,6 +71,7 @@ Task<kube::Outcome<>> Cache::list(etcd::Revision at) {
   Objects objects;
   LabelIndex by_label;
   std::size_t bytes = 0;
+  unreadable_.clear();
   etcd::RangeRequest request;
   request.key = Bytes(row_->storage_prefix);
   request.range_end = prefix_end(row_->storage_prefix);
@@ -188,7 +189,7 @@ ObjectRef Cache::read(const etcd::KeyValue& stored) {
     return std::move(*object);
   }
   decode_errors_total_.add();
-  if (unreadable_.size() < unreadable_said_max && unreadable_.insert(suffix).second) {
+  if (unreadable_.insert(suffix).second && unreadable_.size() <= unreadable_said_max) {
     log_.error("a value in etcd is skipped, for it is no object that can be served",
                LogField("key", stored.key), LogField("error", object.error().message));
   }
@@ -232,6 +233,14 @@ ObjectRef Cache::find(std::string_view name_space, std::string_view name) const 
   const auto at =
       objects_.find(row_->namespaced ? concat({name_space, "/", name}) : std::string(name));
   return at == objects_.end() ? nullptr : at->second;
+}
+
+kube::Outcome<> Cache::check_readable(const Selection& selection) const {
+  for (const std::string& suffix : unreadable_) {
+    if (selection.may_have_key(*row_, suffix))
+      return std::unexpected(unreadable_list(*row_, std::string(row_->storage_prefix) + suffix));
+  }
+  return {};
 }
 
 kube::Outcome<std::shared_ptr<Watcher>> Cache::watch(RowRef row, Selection selection,

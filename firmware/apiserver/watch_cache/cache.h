@@ -75,6 +75,9 @@ class Cache final : private etcd::WatchObserver {
   template <typename Visit>
   void each(const Selection& selection, std::string_view start, const Visit& visit) const;
 
+  /// Fails if the selection may have a value in etcd that cannot be read. each() skips those.
+  kube::Outcome<> check_readable(const Selection& selection) const;
+
   /// A watcher that begins with what came after `from`. Fails with 410 when that is no longer
   /// known.
   kube::Outcome<std::shared_ptr<Watcher>> watch(RowRef row, Selection selection,
@@ -111,7 +114,7 @@ class Cache final : private etcd::WatchObserver {
   bool retired_ = false;
   CacheObserver* observer_ = nullptr;
   static constexpr std::size_t unreadable_said_max = 100;
-  std::set<std::string> unreadable_;  // keys that the log has named
+  std::set<std::string> unreadable_;  // by key behind the prefix
   metrics::Counter& events_total_;
   metrics::Counter& decode_errors_total_;
 };

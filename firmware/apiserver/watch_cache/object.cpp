@@ -85,6 +85,15 @@ std::size_t StoredObject::cost_bytes() const {
   return bytes;
 }
 
+bool Selection::may_have_key(const Resource& resource, std::string_view key) const {
+  if (resource.namespaced) {
+    const std::size_t slash = key.find('/');
+    if (!name_space.empty() && key.substr(0, slash) != name_space) return false;
+    key.remove_prefix(slash + 1);
+  }
+  return name.empty() || key == name;
+}
+
 bool Selection::matches(const Resource& resource, const StoredObject& object) const {
   if (!name_space.empty() && object.name_space != name_space) return false;
   if (!name.empty() && object.name != name) return false;

@@ -39,6 +39,8 @@ struct Selection {
   bool everything() const { return name.empty() && labels.everything() && fields.everything(); }
   /// `resource` is the row whose names the field selector uses.
   bool matches(const Resource& resource, const StoredObject& object) const;
+  /// Whether an object may match of which only the key behind the prefix is known: "default/web".
+  bool may_have_key(const Resource& resource, std::string_view key) const;
 };
 
 /// Fails on a field that the row does not offer, in upstream's words.

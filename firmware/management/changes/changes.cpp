@@ -2,6 +2,7 @@
 
 #include <format>
 
+#include "firmware/etcd/api/restore_bump.h"
 #include "firmware/etcd/backup/restore.h"
 #include "firmware/management/changes/validation.h"
 #include "platform/base/hash/sha256.h"
@@ -85,7 +86,6 @@ Result<> Changes::stage_data(const node::Config& config, bool restore) {
   TRY(boards::PodGround().remove_tree(staged));
   if (world_.storage.exists(member.data_dir)) TRY(world_.storage.make_directories(staged, 0700));
   if (restore) {
-    // Clients that saw later revisions of the lost cluster must list again.
     const auto restored =
         etcd::backup::restore_snapshot({world_.storage, linux_os::open_file},
                                        {.snapshot = layout_.state(upload_name),
@@ -93,7 +93,7 @@ Result<> Changes::stage_data(const node::Config& config, bool restore) {
                                         .name = member.name,
                                         .initial_cluster = member.initial_cluster,
                                         .initial_cluster_token = member.initial_cluster_token,
-                                        .bump_revision = 1'000'000'000,
+                                        .bump_revision = etcd::restore_revision_bump,
                                         .mark_compacted = true});
     std::ignore = world_.storage.remove_file(layout_.state(upload_name));
     if (!restored) std::ignore = boards::PodGround().remove_tree(staged);

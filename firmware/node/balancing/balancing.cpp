@@ -53,8 +53,9 @@ os::Address Balancing::own_server() const {
   return {server.advertise_address, server.secure_port};
 }
 
-Result<> Balancing::start(kube::Client* api) {
+Result<> Balancing::start(kube::Client* api, std::function<bool()> is_api_ready) {
   api_ = api;
+  is_api_ready_ = std::move(is_api_ready);
   return config_.has(Role::balancer) ? begin() : Result<>();
 }
 
@@ -72,6 +73,10 @@ Result<> Balancing::begin() {
 Task<void> Balancing::follow_servers(kube::Client* api) {
   Duration pause = first_look_interval;
   std::vector<std::string> known = shared_addresses(config_);
+  // Until then, a restored state names the servers of the original cluster.
+  while (!is_api_ready_()) {
+    if (!co_await async::sleep_for(world_.clock, Milliseconds(100))) co_return;
+  }
   do {
     std::vector<os::Address> servers{own_server()};
     for (const EtcdServer& server : co_await living_api_servers(api)) {

@@ -24,7 +24,7 @@ class Balancing {
             metrics::Registry& metrics, quota::Ledger& ledger, quota::Rates& rates);
 
   /// Balances, if this board has the role. `api` is null on a board without an API server.
-  Result<> start(kube::Client* api);
+  Result<> start(kube::Client* api, std::function<bool()> is_api_ready);
 
   struct Sharing {
     etcd::Client& store;
@@ -68,6 +68,7 @@ class Balancing {
   Probes probes_;
   balancer::Balancer balancer_;
   kube::Client* api_ = nullptr;
+  std::function<bool()> is_api_ready_;
   bool begun_ = false;
   bool leads_elsewhere_ = false;
   std::optional<LifetimeSupport> lifetime_support_;  // with a raised election timeout

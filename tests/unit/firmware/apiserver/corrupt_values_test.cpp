@@ -1,5 +1,6 @@
-// What somebody else put into etcd: skipped, counted, and mended by deletion.
+// What somebody else put into etcd: never hidden from a client, counted, and mended by deletion.
 
+#include "platform/json/items.h"
 #include "tests/unit/firmware/apiserver/fixture.h"
 
 namespace tripod::test {
@@ -20,7 +21,6 @@ class CorruptValuesTest : public ApiServerTest {
     auto done = co_await etcd->put({.key = std::move(key), .value = std::move(value)});
     EXPECT_TRUE(done.has_value());
   }
-  std::size_t listed() { return json::get_array(get(deployments).body, "items")->size(); }
   bool counts(int errors) {
     return get("/metrics")
         .text.contains(std::format(
@@ -49,7 +49,7 @@ TEST_F(CorruptValuesTest, are_no_objects_whatever_they_lack) {
   int errors = 0;
   for (const std::string& value : values) {
     store("x", value);
-    EXPECT_EQ(listed(), 1U) << value;
+    EXPECT_EQ(get(deployments).reason(), "StorageReadError") << value;
     const Answer answer = get(std::string(deployments) + "/x");
     EXPECT_EQ(answer.code, 500) << value;
     EXPECT_EQ(answer.reason(), "InternalError");
@@ -57,6 +57,29 @@ TEST_F(CorruptValuesTest, are_no_objects_whatever_they_lack) {
     EXPECT_TRUE(counts(++errors)) << value;
   }
   EXPECT_EQ(remove(std::string(deployments) + "/x").code, 500);
+}
+
+TEST_F(CorruptValuesTest, fail_the_lists_that_would_lack_them) {
+  ASSERT_EQ(post(deployments, std::string(good)).code, 201);
+  store("x", "k8s:enc:aesgcm:v1:lost:text");
+  const std::string all(deployments);
+  const std::string then(json::get_string(get(all + "?fieldSelector=metadata.name=good").body,
+                                          "metadata", "resourceVersion"));
+  ASSERT_EQ(patch(all + "/good", "merge-patch", R"({"spec":{"replicas":2}})").code, 200);
+  for (const std::string& path :
+       {all, all + "?labelSelector=a=b", all + "?watch=1", std::string("/apis/apps/v1/deployments"),
+        all + "?resourceVersionMatch=Exact&resourceVersion=" + then}) {
+    const Answer answer = get(path);
+    EXPECT_EQ(answer.code, 500) << path;
+    EXPECT_TRUE(answer.message().ends_with("Key: /registry/deployments/default/x")) << answer.text;
+  }
+  EXPECT_EQ(remove(all).code, 500);
+  EXPECT_EQ(get("/apis/apps/v1/namespaces/kube-system/deployments").code, 200);
+  EXPECT_EQ(json::get_int(get("/encryption/v1/unreadable").body, "objects"), 0);
+  EXPECT_EQ(json::get_string(get("/encryption/v1/unreadable?all=true").body, "first"),
+            "/registry/deployments/default/x");
+  EXPECT_EQ(remove(all + "/x?ignoreStoreReadErrorWithClusterBreakingPotential=true").code, 200);
+  EXPECT_EQ(json::items_of(get(all).body, "items").size(), 1U);
 }
 
 TEST_F(CorruptValuesTest, take_the_place_of_an_object_as_its_deletion) {

@@ -1,0 +1,16 @@
+#pragma once
+// The routes about encryption at rest. Loop thread only.
+//
+//   POST /encryption/v1/rewrite     -> {objects, complete} (rewrite.h)
+//   GET  /encryption/v1/unreadable  -> {objects, first}: how many encrypted values this server has
+//                                      no key for, and the etcd key of one. It reads Secrets and
+//                                      the kinds that are encrypted now; with `?all=true` all kinds
+
+#include "firmware/apiserver/resources/call.h"
+
+namespace tripod::apiserver {
+
+bool is_encryption_request(const RequestInfo& info);
+Task<kube::Outcome<Reply>> answer_encryption(const Backend* backend, const RequestInfo* info);
+
+}  // namespace tripod::apiserver
