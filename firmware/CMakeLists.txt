@@ -18,6 +18,7 @@ add_subdirectory(network/dns)
 add_subdirectory(network/load_balancer)
 add_subdirectory(node)
 add_subdirectory(management)
+add_subdirectory(operations)
 add_subdirectory(appliance)
 add_subdirectory(cli)
 

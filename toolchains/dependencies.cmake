@@ -24,6 +24,7 @@ tripod_dependency(snappy snappy)
 tripod_dependency(zlib z)
 tripod_dependency(yaml yaml)
 tripod_dependency(zstd zstd)
+tripod_dependency(lzma lzma)
 tripod_dependency(nftnl nftnl mnl)
 set(abseil
   base city debugging_internal decode_rust_punycode demangle_internal demangle_rust examine_stack graphcycles_internal

@@ -1,4 +1,4 @@
-# What wants a person, and what to do about it.
+# What wants a person, and what to do about it. A rule that firmware/alerts/checks.cpp names has the expression of that table.
 groups:
   - name: tripod
     rules:
@@ -123,7 +123,7 @@ groups:
             Beyond it nothing can be created. Delete what nobody needs, or raise `[etcd] quota-backend-bytes` on all boards.
 
       - alert: CertificateEnds
-        expr: tripod_certificate_not_after_timestamp_seconds - time() < 14 * 86400
+        expr: tripod_certificate_not_after_timestamp_seconds - time() < 30 * 86400
         for: 5m
         labels:
           severity: warning
@@ -154,6 +154,15 @@ groups:
             Name a time server that answers in `[board] ntp-servers`; many routers do. If all boards are blamed, it is the clock beside
             Prometheus. Certificates and tokens fail when a clock is far off.
 
+      - alert: BackupFailed
+        expr: tripod_backup_failed == 1
+        for: 15m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} could not make the scheduled backup"
+          description: >-
+            It tries again every ten minutes. `tripod status` has the reason.
       - alert: UpdateUndone
         expr: tripod_update_undone == 1
         labels:

@@ -107,6 +107,8 @@ tests:
         values: 1000+60x30
       - series: tripod_update_undone{instance="board-1", cluster="home"}
         values: 1x30
+      - series: tripod_backup_failed{instance="board-1", cluster="home"}
+        values: 1x30
       - series: tripod_hardware_problem{instance="board-1", cluster="home"}
         values: 1x30
     promql_expr_test:
@@ -126,6 +128,7 @@ tests:
           - {labels: '{alertname="CertificateEnds", instance="board-1"}', value: 1}
           - {labels: '{alertname="MemoryNearLimit", instance="board-1"}', value: 1}
           - {labels: '{alertname="ClockOff", instance="board-1"}', value: 1}
+          - {labels: '{alertname="BackupFailed", instance="board-1"}', value: 1}
           - {labels: '{alertname="UpdateUndone", instance="board-1"}', value: 1}
 
   # Volume a is healthy, though board-3 is cut off. b stays degraded, c resyncs in time, and d has no copy.

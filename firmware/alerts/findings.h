@@ -8,36 +8,16 @@
 #include <string>
 #include <vector>
 
+#include "firmware/alerts/checks.h"
 #include "platform/base/time.h"
 
 namespace tripod::alerts {
-
-enum class Kind : std::uint8_t {
-  board_gone,
-  no_quorum,  // of no board in particular
-  data_damaged,
-  disk_nearly_full,
-  certificate_ends,
-  hardware_problem,
-  volume_degraded,
-  volume_unavailable,
-  volume_lost,
-  volume_damaged,
-  volume_warning,
-};
 
 /// A board of the cluster.
 struct Neighbour {
   std::uint64_t id = 0;  // of its etcd member
   std::string name;
   bool answers = true;
-};
-
-/// The certificate of this board that ends first.
-struct Certificate {
-  std::string use;
-  WallTime not_before;
-  WallTime not_after;
 };
 
 /// A replicated volume, as /tripod/v1/volumes lists it.
@@ -53,9 +33,7 @@ struct Facts {
   bool has_leader = true;
   bool leads = false;                // this board does
   std::vector<std::string> damaged;  // boards whose data are not as the others' are
-  std::optional<std::uint64_t> disk_free_bytes;
-  std::optional<Certificate> certificate;
-  std::string hardware_problem;  // heat or power, for people; empty: none
+  BoardFacts board;
   std::vector<VolumeFacts> volumes;
   bool knows_volumes = true;
 };
@@ -74,10 +52,6 @@ struct Finding {
   std::string detail = {};  // for people
   bool own = false;         // nobody else can know
 };
-
-inline constexpr std::uint64_t disk_free_bytes_min = 256 * 1024 * 1024;
-/// Renewals begin long before.
-inline constexpr Duration certificate_left_min = std::chrono::days(14);
 
 std::vector<Finding> find(const Facts& facts, WallTime now);
 

@@ -8,46 +8,6 @@
 namespace tripod::alerts {
 namespace {
 
-struct Text {
-  Kind kind;
-  std::string_view name;
-  std::string_view severity;
-  std::string_view summary;  // behind the name of the board or claim
-  std::string_view advice;
-};
-
-constexpr Text texts[] = {
-    {Kind::board_gone, "BoardGone", "warning", "does not answer the other boards",
-     "Look at its power, its cable and its screen. The cluster works while most boards are up. "
-     "A board that will not come back: tripod board replace."},
-    {Kind::no_quorum, "NoQuorum", "critical", "The cluster has no leader: too few boards are up",
-     "Nothing can be changed until most of the boards run and reach one another. Bring one back; "
-     "pods go on meanwhile."},
-    {Kind::data_damaged, "DataDamaged", "critical", "has damaged data",
-     "The other boards have intact copies. To give this board a new copy, run: tripod board "
-     "replace"},
-    {Kind::disk_nearly_full, "DiskNearlyFull", "warning", "has little room left on its disk",
-     "Writes are refused once it is full. Remove what you do not need, or take a larger card."},
-    {Kind::certificate_ends, "CertificateEnds", "warning", "has a certificate that expires soon",
-     "It should have been renewed long ago. The board's log says why it was not."},
-    {Kind::hardware_problem, "HardwareProblem", "warning", "is too hot or short of power",
-     "Check its cooling, its power supply and the cable. Undervoltage can damage data."},
-    {Kind::volume_degraded, "VolumeDegraded", "warning", "has only one current copy",
-     "It would not outlive the loss of that board. See: tripod status."},
-    {Kind::volume_unavailable, "VolumeUnavailable", "critical",
-     "has no current copy on a board that is up",
-     "Its pods wait. Start the board that has the copy. See: tripod status."},
-    {Kind::volume_lost, "VolumeLost", "critical", "has no current copy any more",
-     "Use a backup (tripod volume restore) or a stale copy (tripod volume promote)."},
-    {Kind::volume_damaged, "VolumeDamaged", "critical", "has a damaged file system",
-     "Its pods wait. Run: tripod volume repair."},
-    {Kind::volume_warning, "VolumeWarning", "warning", "needs attention", "See: tripod status."},
-};
-
-const Text& text_of(Kind kind) {
-  return *std::ranges::find(texts, kind, &Text::kind);
-}
-
 /// Of labels in the order of their names, as Prometheus does it.
 std::string fingerprint(const json::Object& labels) {
   std::string all;
@@ -59,7 +19,7 @@ std::string fingerprint(const json::Object& labels) {
 
 json::Object form(const Alert& alert) {
   const Subject& subject = alert.finding.subject;
-  const Text& text = text_of(subject.kind);
+  const Check& text = check_of(subject.kind);
   json::Object labels{{"alertname", text.name}};
   std::string summary(text.summary);
   if (!subject.board.empty()) {
@@ -117,13 +77,13 @@ std::string message(std::span<const Alert> alerts) {
 
 std::string name_of(const Subject& subject) {
   const bool has_both = !subject.board.empty() && !subject.claim.empty();
-  return std::format("{}/{}{}{}", text_of(subject.kind).name, subject.board, has_both ? "/" : "",
+  return std::format("{}/{}{}{}", check_of(subject.kind).name, subject.board, has_both ? "/" : "",
                      subject.claim);
 }
 
 std::string note_of(const Alert& alert) {
   const Finding& finding = alert.finding;
-  return json::serialize(json::Object{{"alert", text_of(finding.subject.kind).name},
+  return json::serialize(json::Object{{"alert", check_of(finding.subject.kind).name},
                                       {"board", finding.subject.board},
                                       {"claim", finding.subject.claim},
                                       {"detail", finding.detail},
@@ -134,9 +94,9 @@ std::string note_of(const Alert& alert) {
 std::optional<Alert> read_note(BytesView text) {
   const auto note = json::parse(text);
   if (!note) return std::nullopt;
-  const Text* known = std::ranges::find(texts, json::get_string(*note, "alert"), &Text::name);
+  const auto known = std::ranges::find(checks(), json::get_string(*note, "alert"), &Check::name);
   const auto began = parse_rfc3339(json::get_string(*note, "began"));
-  if (known == std::end(texts) || !began) return std::nullopt;
+  if (known == checks().end() || !began) return std::nullopt;
   return Alert{.finding = {.subject = {known->kind, std::string(json::get_string(*note, "board")),
                                        std::string(json::get_string(*note, "claim"))},
                            .detail = std::string(json::get_string(*note, "detail")),

@@ -58,7 +58,7 @@ Task<void> Notifier::run() {
 
 Task<void> Notifier::look_around() {
   const Facts facts = look_();
-  if (!facts.disk_free_bytes) co_return;  // this board has just begun
+  if (!facts.board.disk_free_bytes) co_return;  // this board has just begun
   const auto known = co_await told();
   if (!known) co_return;
   const std::vector<Alert> news = book_.look(facts, *known, moment());

@@ -38,7 +38,8 @@ tripod_library(apiserver
     auth/tokens/legacy auth/tokens/requests auth/tokens/static auth/tokens/tokens
     bootstrap cluster_documents custom/ default_roles discovery/ doors/ fairness/defaults health identity_lease
     kinds/api_service kinds/autoscaler kinds/certificate kinds/definition kinds/namespace kinds/reviews kinds/secret
-    kinds/service kinds/storage kinds/workloads printers/ resources/components resources/encryption resources/eviction resources/messages
+    kinds/service kinds/storage kinds/workloads printers/ resources/components resources/encryption resources/eviction
+    resources/messages
     resources/rewrite resources/subresources usage/ version watch_cache/direct_watch
   SOURCES
     admission/admission.cpp admission/known.cpp admission/options.cpp admission/service_addresses.cpp

@@ -648,7 +648,7 @@ std::unique_ptr<http::Exchange> Server::Impl::audited(std::unique_ptr<http::Exch
 Task<kube::Outcome<Caller>> Server::Impl::identify_caller(const http::Exchange* exchange) {
   if (!started_)
     co_return std::unexpected(kube::errors::service_unavailable("the server is starting"));
-  if (access_->tokens().locked()) {
+  if (access_->tokens().locked() && exchange->request().path != unreadable_objects_path) {
     co_return std::unexpected(kube::errors::service_unavailable(
         "this server lacks the encryption keys of the others (encryption-provider-config)"));
   }

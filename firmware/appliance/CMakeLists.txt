@@ -4,4 +4,5 @@ tripod_library(appliance COLD
           disks/boot_disk.cpp disks/data.cpp disks/handover.cpp start_report.cpp boot/managed_card.cpp service.cpp
           server.cpp slots/board_slots.cpp slots/slot_trial.cpp status_screen.cpp
   DEPS tripod_boards_replication
-       tripod_management tripod_update tripod_boards tripod_linux tripod_pki tripod_ini tripod_sensors tripod_async)
+       tripod_operations tripod_management tripod_update tripod_boards tripod_linux tripod_pki tripod_ini tripod_sensors
+       tripod_async)

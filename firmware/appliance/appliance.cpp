@@ -11,6 +11,7 @@
 #include "firmware/appliance/start_report.h"
 #include "firmware/appliance/status_screen.h"
 #include "firmware/management/agent.h"
+#include "firmware/operations/backup/job.h"
 #include "platform/boards/drivers/drivers.h"
 #include "platform/boards/net/mdns/mdns_responder.h"
 #include "platform/boards/net/network_setup.h"
@@ -144,8 +145,10 @@ void Appliance::run(Result<> mounted) {
   start_watchdog();
   start_trial();
   agent_ = std::make_unique<management::Agent>(
-      management::Agent::Options{.layout = layout_of(booted_), .trial = booted_.trial}, machine_,
-      *this, log_store_);
+      management::Agent::Options{.layout = layout_of(booted_),
+                                 .backup_command = operations::backup_job_command,
+                                 .trial = booted_.trial},
+      machine_, *this, log_store_);
   agent_->start();
   start_network();
   if (!booted_.problem.empty()) wait_for_person();
@@ -393,8 +396,11 @@ management::HostFacts Appliance::host_facts() const {
       .heartbeat = heartbeat_,
       .restarts = shown.restarts,
       .last_end = shown.last_end,
+      .last_exit = server_ ? server_->last_exit() : management::ExitReason::none,
       .problem = booted_.blank ? "" : shown.problem,
-      .update_on_trial = trial_->on_trial()};
+      .update_on_trial = trial_->on_trial(),
+      .update_rollback = boards::rollback_reason(trial_->last_update()),
+      .dhcp_time_servers = network_ ? network_->ntp_servers() : std::vector<std::string>()};
 }
 
 Task<void> Appliance::stop_server() {

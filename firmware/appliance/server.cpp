@@ -66,6 +66,7 @@ void Server::resume() {
   stopping_ = false;
   backoff_ = boards::Backoff();
   last_end_.clear();
+  last_exit_ = management::ExitReason::none;
   start();
 }
 
@@ -122,6 +123,9 @@ void Server::ended(const boards::ChildEnd& end) {
   state_.running = false;
   state_.sick_since.reset();
   last_end_ = explain(end);
+  last_exit_ = end.signal == 0 && end.exit_code == exit_data_lost
+                   ? management::ExitReason::data_lost
+                   : management::ExitReason::failed;
   child_ = {};
   const Duration lived = loop_.now() - started_;
   if (stopping_) {

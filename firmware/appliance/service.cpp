@@ -7,6 +7,7 @@
 #include "firmware/management/agent.h"
 #include "firmware/node/config/stored_data.h"
 #include "firmware/node/pod_role.h"
+#include "firmware/operations/backup/job.h"
 #include "platform/boards/containers/ending.h"
 #include "platform/boards/replication/jobs.h"
 #include "platform/boards/system/command.h"
@@ -89,6 +90,7 @@ class Service final : public management::Host {
             .heartbeat = heartbeat_,
             .restarts = server_.restarts(),
             .last_end = server_.last_end(),
+            .last_exit = server_.last_exit(),
             .shared_machine = options_.shared_machine};
   }
   bool needs_reboot(const node::Config&) const override { return false; }
@@ -191,6 +193,7 @@ Result<> run_service(ServiceOptions options) {
       boards::real_path(management::folder_of(given)) + "/" + given.substr(given.rfind('/') + 1);
   management::Agent::Options agent{.layout = {file, data_dir_of(storage, file)},
                                    .program = options.program,
+                                   .backup_command = operations::backup_job_command,
                                    .listen_ip = options.listen_ip};
   std::ignore = storage.make_directories(agent.layout.state(""), 0700);
 

@@ -3,88 +3,71 @@
 #include <algorithm>
 #include <format>
 
+#include "platform/base/text.h"
+
 namespace tripod::cli {
+namespace {
 
-std::string Flags::get(std::string_view name, std::string_view fallback) const {
-  auto found = values_.find(name);
-  return found == values_.end() ? std::string(fallback) : found->second;
+using operations::refuse;
+
+struct GivenFlag {
+  const Flag* flag = nullptr;
+  std::optional<std::string_view> value;  // if it is in the same argument
+};
+
+/// "--tail=5", "-ojson", "-o=json"
+Result<GivenFlag> find_flag(const CommandRow& row, std::string_view argument) {
+  std::vector<std::string> names;
+  for (const Flag& flag : row.flags) {
+    names.push_back(std::format("--{}", flag.name));
+    for (const std::string& form : {names.back(), std::string{'-', flag.letter}}) {
+      if (!argument.starts_with(form)) continue;
+      const std::string_view rest = argument.substr(form.size());
+      if (rest.empty()) return GivenFlag{&flag, std::nullopt};
+      if (rest.starts_with('=')) return GivenFlag{&flag, rest.substr(1)};
+      if (form != names.back() && !flag.value.empty()) return GivenFlag{&flag, rest};
+    }
+  }
+  return refuse("unknown argument \"{}\"; expected {}", argument, join(names, ", "));
 }
 
-Result<Flags> parse_flags(std::span<const std::string> arguments,
-                          std::initializer_list<std::string_view> known) {
-  return parse_listed_flags(arguments, known);
+Result<> check_plain(const CommandRow& row, const std::vector<std::string>& plain) {
+  if (plain.size() < row.arguments_min)
+    return refuse("too few arguments; expected {}", row.arguments);
+  if (plain.size() > row.arguments_max)
+    return refuse("unexpected argument \"{}\"", plain[row.arguments_max]);
+  for (const std::string& extra : std::span(plain).subspan(row.arguments_min)) {
+    if (row.extra == CommandRow::Extra::assignments && !extra.contains('='))
+      return refuse("\"{}\": expected SECTION.KEY=VALUE; --with chooses boards", extra);
+  }
+  return {};
 }
 
-Result<Flags> parse_listed_flags(std::span<const std::string> arguments,
-                                 std::span<const std::string_view> known) {
+}  // namespace
+
+Result<Flags> parse_arguments(const CommandRow& row, std::span<const std::string> arguments) {
   Flags flags;
-  std::string names;
-  for (std::string_view name : known)
-    names += std::format("{}--{}", names.empty() ? "" : ", ", name);
   for (std::size_t i = 0; i < arguments.size(); ++i) {
-    std::string_view argument = arguments[i];
-    std::size_t equals = argument.find('=');
-    std::string_view name =
-        argument.starts_with("--") ? argument.substr(2, equals - 2) : std::string_view();
-    if (equals == std::string_view::npos && !name.empty()) name = argument.substr(2);
-    if (name.empty() || std::ranges::find(known, name) == known.end()) {
-      return fail(ErrorCode::invalid,
-                  std::format("unknown argument \"{}\"; expected {}", argument, names));
-    }
-    if (equals == std::string_view::npos && i + 1 == arguments.size()) {
-      return fail(ErrorCode::invalid, std::format("--{}: expected a value", name));
-    }
-    std::string value(equals == std::string_view::npos ? std::string_view(arguments[++i])
-                                                       : argument.substr(equals + 1));
-    flags.values_.insert_or_assign(std::string(name), std::move(value));
-  }
-  return flags;
-}
-
-Result<Flags> parse_arguments(std::span<const std::string> arguments,
-                              std::initializer_list<std::string_view> known,
-                              std::initializer_list<std::string_view> switches) {
-  return parse_listed_arguments(arguments, known, switches);
-}
-
-Result<Flags> parse_listed_arguments(std::span<const std::string> arguments,
-                                     std::span<const std::string_view> known,
-                                     std::span<const std::string_view> switches) {
-  std::vector<std::string> flags;
-  std::vector<std::string> plain;
-  std::vector<std::string_view> on;
-  for (std::size_t i = 0; i < arguments.size(); ++i) {
-    const std::string_view argument = arguments[i];
-    if (!argument.starts_with("-") || argument == "-") {
-      plain.emplace_back(argument);
+    if (!arguments[i].starts_with('-') || arguments[i] == "-") {
+      flags.add_plain(arguments[i]);
       continue;
     }
-    const std::string_view name = argument.starts_with("--") ? argument.substr(2) : argument;
-    const std::size_t equals = name.find('=');
-    if (std::ranges::find(switches, name.substr(0, equals)) != switches.end()) {
-      const std::string_view value =
-          equals == std::string_view::npos ? "true" : name.substr(equals + 1);
-      if (value != "true" && value != "false") {
-        return fail(ErrorCode::invalid,
-                    std::format("--{}: expected true or false", name.substr(0, equals)));
+    auto [flag, value] = TRY(find_flag(row, arguments[i]));
+    if (flag->value.empty()) {
+      if (value.value_or("true") == "true") {
+        flags.set(flag->name, "true");
+      } else if (value != "false") {
+        return refuse("--{}: expected true or false", flag->name);
       }
-      if (value == "true") on.push_back(name.substr(0, equals));
       continue;
     }
-    flags.emplace_back(argument);
-    if (equals == std::string_view::npos && i + 1 < arguments.size())
-      flags.push_back(arguments[++i]);
+    if (!value && i + 1 == arguments.size()) return refuse("--{}: expected a value", flag->name);
+    if (!value) value = arguments[++i];
+    if (flag->letter == 'o' && value != "json") return refuse("-o {}: expected json", *value);
+    flags.set(flag->name, std::string(*value));
   }
-  auto parsed = parse_listed_flags(flags, known);
-  if (!parsed) {
-    std::string more;
-    for (const std::string_view name : switches) more += std::format(", --{}", name);
-    return fail(parsed.error().code, parsed.error().message + more);
-  }
-  for (const std::string_view name : on)
-    parsed->values_.insert_or_assign(std::string(name), "true");
-  parsed->plain_ = std::move(plain);
-  return parsed;
+  TRY(check_plain(row, flags.plain()));
+  return flags;
 }
 
 }  // namespace tripod::cli

@@ -11,21 +11,8 @@
 #include "firmware/appliance/appliance.h"
 #include "firmware/appliance/service.h"
 #include "firmware/appliance/slots/board_slots.h"
-#include "firmware/cli/arguments.h"
-#include "firmware/cli/commands/address.h"
-#include "firmware/cli/commands/api.h"
-#include "firmware/cli/commands/image.h"
-#include "firmware/cli/commands/init.h"
-#include "firmware/cli/commands/install.h"
-#include "firmware/cli/commands/pki.h"
-#include "firmware/cli/commands/reset.h"
-#include "firmware/cli/commands/snapshot.h"
-#include "firmware/cli/commands/update.h"
-#include "firmware/cli/completion.h"
-#include "firmware/cli/help.h"
-#include "firmware/cli/manage/manage.h"
-#include "firmware/cli/version.h"
-#include "firmware/management/commit.h"
+#include "firmware/cli/dispatch.h"
+#include "firmware/management/version.h"
 #include "firmware/node/check_files.h"
 #include "firmware/node/config/config.h"
 #include "firmware/node/config/plausible.h"
@@ -59,57 +46,14 @@
 namespace tripod::cli {
 namespace {
 
-constexpr int exit_failure = 1;
-constexpr int exit_usage = 2;
+using management::version;
+
 constexpr std::string_view keeper_command = "keep-containers";
 constexpr std::string_view volume_command = "volume-job";
 constexpr std::string_view replica_command = "replica-job";
 
 void print(std::FILE* to, std::string_view text) {
   std::fwrite(text.data(), 1, text.size(), to);
-}
-
-int complain(std::string_view message) {
-  print(stderr, std::format("tripod: {}\n", message));
-  return exit_failure;
-}
-
-int wrong_usage(std::string_view message, std::string_view command = "") {
-  const std::string of_command = usage_of(command);
-  print(stderr,
-        std::format("tripod: {}\n{}", message, of_command.empty() ? hint_of_help() : of_command));
-  return exit_usage;
-}
-
-int check_config(std::span<const std::string> arguments) {
-  std::vector<std::string> rest(arguments.begin(), arguments.end());
-  const bool no_files = std::erase(rest, "--no-files") > 0;
-  if (rest.empty() || rest[0].starts_with("--")) {
-    return wrong_usage("check-config: expected a FILE first, then what is set over it",
-                       "check-config");
-  }
-  auto machine = linux_os::Machine::create(LogLevel::error);
-  const auto read =
-      node::read_config_file(machine->world().storage, rest[0], std::span(rest).subspan(1));
-  if (!read) return complain(read.error().message);
-  for (const std::string& warning : read->warnings) {
-    print(stderr, std::format("tripod: warning: {}\n", warning));
-  }
-  ini::Problems problems;
-  if (auto plausible = node::check_plausible(read->config); !plausible) {
-    problems.add(plausible.error().message);
-  }
-  if (auto files = no_files ? Result<>() : node::check_files(read->config, machine->world());
-      !files) {
-    problems.add(files.error().message);
-  }
-  if (problems.any()) {
-    std::string text = problems.text();
-    if (text.contains("no such file")) text += "\n(--no-files checks the configuration alone)";
-    return complain(text);
-  }
-  print(stdout, std::format("{}: ok\n", rest[0]));
-  return 0;
 }
 
 /// What runs pods on this machine.
@@ -278,7 +222,50 @@ Result<RunArguments> parse_run(std::span<const std::string> arguments) {
   return out;
 }
 
-int run(std::span<const std::string> arguments) {
+/// The parent of a node's containers (platform/boards/containers/keeper.h). For this program alone.
+int keep_containers(std::span<const std::string> arguments) {
+  if (arguments.size() != 1) return wrong_usage("keep-containers: expected a folder");
+  auto machine = linux_os::Machine::create(LogLevel::warn);
+  auto keeper = boards::Keeper::open(machine->loop(), arguments[0]);
+  if (!keeper) return complain(keeper.error().message);
+  machine->loop().run();
+  return 0;
+}
+
+}  // namespace
+
+int check_config(std::string_view, std::span<const std::string> arguments) {
+  std::vector<std::string> rest(arguments.begin(), arguments.end());
+  const bool no_files = std::erase(rest, "--no-files") > 0;
+  if (rest.empty() || rest[0].starts_with("--")) {
+    return wrong_usage("check-config: expected a FILE first, then what is set over it",
+                       "check-config");
+  }
+  auto machine = linux_os::Machine::create(LogLevel::error);
+  const auto read =
+      node::read_config_file(machine->world().storage, rest[0], std::span(rest).subspan(1));
+  if (!read) return complain(read.error().message);
+  for (const std::string& warning : read->warnings) {
+    print(stderr, std::format("tripod: warning: {}\n", warning));
+  }
+  ini::Problems problems;
+  if (auto plausible = node::check_plausible(read->config); !plausible) {
+    problems.add(plausible.error().message);
+  }
+  if (auto files = no_files ? Result<>() : node::check_files(read->config, machine->world());
+      !files) {
+    problems.add(files.error().message);
+  }
+  if (problems.any()) {
+    std::string text = problems.text();
+    if (text.contains("no such file")) text += "\n(--no-files checks the configuration alone)";
+    return complain(text);
+  }
+  print(stdout, std::format("{}: ok\n", rest[0]));
+  return 0;
+}
+
+int run_server(std::string_view, std::span<const std::string> arguments) {
   auto parsed = parse_run(arguments);
   if (!parsed) return wrong_usage(parsed.error().message, "run");
   const auto& [file, heartbeat_descriptor, board, on_trial, overrides] = *parsed;
@@ -323,10 +310,8 @@ int run(std::span<const std::string> arguments) {
 }
 
 int supervise(std::string_view program, std::span<const std::string> arguments) {
-  const auto flags = parse_arguments(arguments, {"config", "listen"}, {"shared-machine"});
+  const auto flags = parse_as("supervise", arguments);
   if (!flags) return wrong_usage(flags.error().message, "supervise");
-  if (!flags->plain().empty())
-    return wrong_usage("unexpected argument " + flags->plain()[0], "supervise");
   if (flags->has("listen") && !boards::parse_ip(flags->get("listen")))
     return wrong_usage("--listen: expected an IP address", "supervise");
   const auto ended = appliance::run_service(
@@ -337,86 +322,6 @@ int supervise(std::string_view program, std::span<const std::string> arguments) 
        .shared_machine = flags->on("shared-machine")});
   return ended ? 0 : complain(ended.error().message);
 }
-
-int completion(std::span<const std::string> arguments) {
-  const auto text = arguments[0] == "__complete" ? complete(whole_usage(), arguments.subspan(1))
-                                                 : completion_script(arguments.back());
-  if (!text) return wrong_usage(text.error().message, "completion");
-  print(stdout, *text);
-  return 0;
-}
-
-/// The parent of a node's containers (platform/boards/containers/keeper.h). For this program alone.
-int keep_containers(std::span<const std::string> arguments) {
-  if (arguments.size() != 1) return wrong_usage("keep-containers: expected a folder");
-  auto machine = linux_os::Machine::create(LogLevel::warn);
-  auto keeper = boards::Keeper::open(machine->loop(), arguments[0]);
-  if (!keeper) return complain(keeper.error().message);
-  machine->loop().run();
-  return 0;
-}
-
-int init(std::span<const std::string> arguments) {
-  auto machine = linux_os::Machine::create(LogLevel::error);
-  auto done = init_cluster(machine->world(), arguments);
-  if (!done) return complain(done.error().message);
-  print(stdout, *done);
-  return 0;
-}
-
-int pki(std::span<const std::string> arguments) {
-  if (arguments.empty() || (arguments[0] != "init" && arguments[0] != "update-key")) {
-    return wrong_usage("pki: expected \"init\" or \"update-key\"", "pki");
-  }
-  auto machine = linux_os::Machine::create(LogLevel::error);
-  const auto rest = arguments.subspan(1);
-  auto done = arguments[0] == "init" ? pki_init(machine->world(), rest)
-                                     : pki_update_key(machine->world(), rest);
-  if (!done) return complain(done.error().message);
-  print(stdout, *done);
-  return 0;
-}
-
-int api(std::string_view command, std::span<const std::string> arguments) {
-  if (arguments.empty()) return wrong_usage(std::format("{}: expected a verb", command), command);
-  auto machine = linux_os::Machine::create(LogLevel::error);
-  auto done = command == "address" ? address_command(*machine, arguments)
-                                   : api_command(*machine, command, arguments);
-  if (!done) return complain(std::format("{}: {}", command, done.error().message));
-  print(stdout, *done);
-  return 0;
-}
-
-int reset(std::span<const std::string> arguments) {
-  auto machine = linux_os::Machine::create(LogLevel::error);
-  auto done = reset_command(*machine, arguments);
-  if (!done) return complain("reset: " + done.error().message);
-  print(stdout, *done);
-  return 0;
-}
-
-/// `arguments` with the command's name; it does several things.
-int verb(std::span<const std::string> arguments,
-         Result<std::string> (*run)(linux_os::Machine&, std::span<const std::string>)) {
-  const std::string& command = arguments[0];
-  auto machine = linux_os::Machine::create(LogLevel::error);
-  auto done = run(*machine, arguments.subspan(1));
-  if (!done && done.error() == ErrorCode::invalid && arguments.size() == 1) {
-    return wrong_usage(std::format("{}: {}", command, done.error().message), command);
-  }
-  if (!done) return complain(std::format("{}: {}", command, done.error().message));
-  print(stdout, *done);
-  return 0;
-}
-
-int help(const std::string& command) {
-  const std::string text = command.empty() ? whole_usage() : usage_of(command);
-  if (text.empty()) return wrong_usage(std::format("unknown command \"{}\"", command));
-  print(stdout, text);
-  return 0;
-}
-
-}  // namespace
 
 int run_command(std::string_view program, std::span<const std::string> arguments) {
   linux_os::log_backtrace_on_crash();
@@ -429,36 +334,9 @@ int run_command(std::string_view program, std::span<const std::string> arguments
   // Before --help is looked for: its arguments come from pods.
   if (command == volume_command) return boards::run_volume_job(arguments.subspan(1));
   if (command == replica_command) return boards::replication::run_job(arguments.subspan(1));
-  if (command == "__complete") return completion(arguments);
-  if (std::ranges::any_of(arguments.subspan(1),
-                          [](const std::string& a) { return a == "--help" || a == "-h"; })) {
-    return help(command);
-  }
-  if (command == "run") return run(arguments.subspan(1));
-  if (command == "supervise") return supervise(program, arguments.subspan(1));
-  if (command == "completion") return completion(arguments);
-  if (const auto exit_code = manage::run(arguments)) return *exit_code;
   if (command == "pause") boards::hold_process_namespace();  // in pods that share processes
   if (command == keeper_command) return keep_containers(arguments.subspan(1));
-  if (command == "check-config") return check_config(arguments.subspan(1));
-  if (command == "init") return init(arguments.subspan(1));
-  if (command == "token" || command == "secrets" || command == "address")
-    return api(command, arguments.subspan(1));
-  if (command == "reset") return reset(arguments.subspan(1));
-  if (command == "pki") return pki(arguments.subspan(1));
-  if (command == "snapshot") return verb(arguments, snapshot_command);
-  if (command == "install") return verb(arguments, install_command);
-  if (command == "image") return verb(arguments, image_command);
-  if (command == "update") return verb(arguments, update_command);
-  if (command == "update-file") return verb(arguments, update_file_command);
-  if (command == "version" || command == "--version") {
-    print(stdout, std::format("tripod {} (commit {})\n", version, management::source_commit()));
-    return 0;
-  }
-  if (command == "help" || command == "--help" || command == "-h") {
-    return help(arguments.size() > 1 ? arguments[1] : "");
-  }
-  return wrong_usage(std::format("unknown command \"{}\"", command));
+  return dispatch(program, arguments);
 }
 
 }  // namespace tripod::cli

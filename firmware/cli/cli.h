@@ -11,4 +11,9 @@ namespace tripod::cli {
 /// `program` as it was called: the kernel calls process 1 of a board "/init".
 int run_command(std::string_view program, std::span<const std::string> arguments);
 
+/// The commands that run a board, or check its settings.
+int run_server(std::string_view program, std::span<const std::string> arguments);
+int supervise(std::string_view program, std::span<const std::string> arguments);
+int check_config(std::string_view program, std::span<const std::string> arguments);
+
 }  // namespace tripod::cli

@@ -3,32 +3,19 @@
 #include <algorithm>
 #include <set>
 
+#include "firmware/cli/command_table.h"
 #include "firmware/node/config/config.h"
 #include "platform/base/text.h"
 
 namespace tripod::cli {
 namespace {
 
-constexpr std::string_view word_letters = "abcdefghijklmnopqrstuvwxyz-";
 constexpr std::string_view bash_script = R"sh(_tripod() {
   local offers=$("${COMP_WORDS[0]}" __complete "${COMP_WORDS[@]:1:$((COMP_CWORD - 1))}")
   COMPREPLY=($(compgen -W "$offers" -- "${COMP_WORDS[COMP_CWORD]}"))
 }
 complete -o default -F _tripod tripod
 )sh";
-
-/// "  config set KEY ..." -> config, set.
-std::vector<std::string_view> command_words(std::string_view entry) {
-  std::vector<std::string_view> words = split(entry.substr(2), ' ');
-  words.erase(std::ranges::find_if(words,
-                                   [](std::string_view word) {
-                                     return word.empty() || word[0] == '-' ||
-                                            word.find_first_not_of(word_letters) !=
-                                                std::string_view::npos;
-                                   }),
-              words.end());
-  return words;
-}
 
 }  // namespace
 
@@ -41,24 +28,23 @@ Result<std::string> completion_script(std::string_view shell) {
   return fail(ErrorCode::invalid, "expected bash, zsh or fish");
 }
 
-std::string complete(std::string_view usage, std::span<const std::string> words) {
-  std::set<std::string> offers;
-  bool matches = false;
+std::string complete(std::span<const std::string> words) {
   if (!words.empty() && words.back() == "-o") return "json\n";
-  for (const std::string_view line : split(usage, '\n')) {
-    if (!line.starts_with("   ")) {
-      matches = false;
-      if (!line.starts_with("  ")) continue;
-      const auto command = command_words(line);
-      const auto [next, typed] = std::ranges::mismatch(command, words);
-      matches = next == command.end();
-      if (!matches && typed == words.end()) offers.emplace(*next);
+  std::set<std::string> offers;
+  for (const CommandRow& row : all_commands()) {
+    if (row.summary.empty()) continue;
+    const std::vector<std::string_view> name = split(row.name, ' ');
+    const auto [next, typed] = std::ranges::mismatch(name, words);
+    if (next != name.end()) {
+      if (typed == words.end()) offers.emplace(*next);
+      continue;
     }
-    if (!matches) continue;
-    if (words.back().starts_with("--") && line.contains(words.back() + " ")) return "";  // a value
-    for (std::size_t at = 0; (at = line.find("--", at)) != std::string_view::npos; at += 2)
-      offers.emplace(line.substr(at, line.find_first_not_of(word_letters, at) - at));
-    if (!line.contains("SECTION.KEY")) continue;
+    for (const Flag& flag : row.flags) {
+      const std::string form = std::format("--{}", flag.name);
+      if (words.back() == form && !flag.value.empty()) return "";  // its value comes next
+      if (flag.shown != Flag::Shown::never) offers.insert(form);
+    }
+    if (row.extra == CommandRow::Extra::anything) continue;
     for (const ini::Setting& setting : node::config_keys())
       offers.insert(std::format("{}.{}", setting.section, setting.key));
   }

@@ -1,5 +1,5 @@
 #pragma once
-// Shell completion, derived from the text of `tripod help` and the table of settings. Pure.
+// Shell completion, from the tables of commands and of settings. Pure.
 
 #include <span>
 #include <string>
@@ -11,6 +11,6 @@ namespace tripod::cli {
 /// For bash, zsh or fish. It calls `tripod __complete` with the words before the cursor.
 Result<std::string> completion_script(std::string_view shell);
 /// What may follow `words`, one a line.
-std::string complete(std::string_view usage, std::span<const std::string> words);
+std::string complete(std::span<const std::string> words);
 
 }  // namespace tripod::cli

@@ -1,107 +1,84 @@
 #include "firmware/cli/help.h"
 
+#include <algorithm>
 #include <format>
 
-#include "firmware/cli/commands/address.h"
-#include "firmware/cli/commands/api.h"
-#include "firmware/cli/commands/image.h"
-#include "firmware/cli/commands/install.h"
-#include "firmware/cli/commands/reset.h"
-#include "firmware/cli/commands/snapshot.h"
-#include "firmware/cli/commands/update.h"
-#include "firmware/cli/manage/manage.h"
-#include "platform/base/check.h"
 #include "platform/base/text.h"
 
 namespace tripod::cli {
 namespace {
 
-struct HelpTopic {
-  std::string_view title;
-  std::string_view commands;
-};
-
-constexpr HelpTopic help_topics[] = {
-    {"Installing", "discover adopt init install"},
-    {"Status and troubleshooting", "status dashboard logs disk support"},
-    {"Settings", "config check-config address"},
-    {"Boards and updates", "reboot shutdown board token reset update update-file"},
-    {"Backup and restore", "backup restore recover move volume snapshot"},
-    {"Certificates and keys", "certs kubeconfig secrets pki"},
-    {"Container images", "image"},
-    {"Other", "run supervise completion version help"},
-};
-
-constexpr std::string_view basic_usage =
-    "  run --config FILE [--section.key=value ...]     run this board\n"
-    "  supervise [--config FILE] [--listen IP] [--shared-machine]\n"
-    "                                                  run this board with the management API;\n"
-    "                                                  --shared-machine: refuse reboot and "
-    "shutdown\n"
-    "  check-config FILE [--no-files] [--section.key=value ...]\n"
-    "                                                  validate a configuration; --no-files:\n"
-    "                                                  without the files that it names\n"
-    "  init --dir DIR --address IP/PREFIX[,IP/PREFIX...] [--boards N] [--gateway IP]\n"
-    "       [--nameservers IP,...] [--ntp-servers NAME,...] [--names NAME,...]\n"
-    "       [--service-cidr 10.96.0.0/16] [--token tripod] [--signers N]\n"
-    "       [--virtual-ip IP] [--load-balancer-pool FIRST-LAST,...] [--encrypt-secrets] [--pods]\n"
-    "                                                  write keys and settings for a new cluster;\n"
-    "                                                  --signers: only N boards get the CA keys;\n"
-    "                                                  --pods: the boards run pods themselves\n"
-    "  pki init --dir DIR --board NAME=IP[,NAME=IP...] [--service-cidr 10.96.0.0/16]\n"
-    "           [--names NAME,...] [--lifetime 8760h]  create CAs and certificates\n"
-    "  pki update-key --dir DIR                        create the key that signs updates\n"
-    "  completion SHELL                                print the script for bash, zsh or fish\n"
-    "  version                                         print the version and the commit\n"
-    "  help [COMMAND]                                  list all commands, or show one\n";
-
+constexpr std::size_t help_columns = 96;
 constexpr std::string_view about_kubeconfig =
     "Without --kubeconfig: the files that KUBECONFIG lists, else admin.conf, else ~/.kube/config.\n"
     "--context NAME chooses a context.\n";
 
-std::string all_entries() {
-  return std::format("{}{}{}{}{}{}{}{}{}", basic_usage, install_usage, api_usage, address_usage,
-                     image_usage, reset_usage, snapshot_usage, update_usage, manage::usage());
+std::string form_of(const Flag& flag) {
+  if (flag.letter == 'o') return "-o json";
+  std::string form = std::format("--{}", flag.name);
+  if (flag.letter != 0) form = std::format("-{}|{}", flag.letter, form);
+  return flag.value.empty() ? form : std::format("{} {}", form, flag.value);
 }
 
-std::string entries_of(std::string_view entries, std::string_view command) {
-  std::string out;
-  bool inside = false;
-  for (const std::string_view line : split(entries, '\n')) {
-    if (!line.starts_with("   ")) inside = line.starts_with(std::format("  {} ", command));
-    if (inside) out += std::format("{}\n", line);
+/// Breaks lines before `separator`, which begins with a blank.
+std::string wrapped(std::string rest, std::string_view separator, std::size_t indent) {
+  std::string text;
+  while (rest.size() > help_columns) {
+    const std::size_t cut = rest.rfind(separator, help_columns);
+    if (cut == std::string::npos || cut <= indent) break;
+    text += rest.substr(0, cut) + "\n";
+    rest = std::string(indent - 1, ' ') + rest.substr(cut);
   }
-  return out;
+  return text + rest + "\n";
 }
 
 }  // namespace
 
-std::string whole_usage() {
-  const std::string entries = all_entries();
-  std::string out = "usage: tripod COMMAND\n";
-  std::size_t listed_bytes = 0;
-  for (const HelpTopic& topic : help_topics) {
-    std::string text;
-    for (const std::string_view command : split(topic.commands, ' '))
-      text += entries_of(entries, command);
-    listed_bytes += text.size();
-    out += std::format("\n{}:\n{}", topic.title, text);
+std::string synopsis_of(const CommandRow& row) {
+  std::vector<std::string> parts;
+  if (!row.arguments.empty()) parts.emplace_back(row.arguments);
+  for (const Flag& flag : row.flags) {
+    if (flag.shown == Flag::Shown::required) parts.push_back(form_of(flag));
+    if (flag.shown == Flag::Shown::optional) parts.push_back("[" + form_of(flag) + "]");
   }
-  CHECK(listed_bytes == entries.size());  // every command has a topic
-  return std::format("{}\n{}", out, about_kubeconfig);
+  return join(parts, " ");
+}
+
+std::string usage_entry(const CommandRow& row) {
+  constexpr std::size_t summary_indent = 12;
+  if (row.summary.empty()) return "";
+  const std::string head = std::format("{} {}", row.name, synopsis_of(row));
+  return wrapped(std::format("  {}", trim(head)), " [", 6) +
+         wrapped(std::format("{:{}}{}", "", summary_indent, row.summary), " ", summary_indent);
+}
+
+std::string whole_usage() {
+  std::string text = "usage: tripod COMMAND\n";
+  for (const Topic& topic : command_topics()) {
+    text += std::format("\n{}:\n", topic.title);
+    for (const CommandRow& row : topic.rows) text += usage_entry(row);
+  }
+  return std::format("{}\n{}", text, about_kubeconfig);
 }
 
 std::string usage_of(std::string_view command) {
-  const std::string entries = entries_of(all_entries(), command);
+  std::string entries;
+  bool takes_kubeconfig = false;
+  for (const CommandRow& row : all_commands()) {
+    if (row.first_word() != command) continue;
+    entries += usage_entry(row);
+    takes_kubeconfig |= std::ranges::contains(row.flags, "kubeconfig", &Flag::name);
+  }
   if (entries.empty()) return "";
-  return std::format("usage: tripod ...\n{}{}", entries,
-                     entries.contains("--kubeconfig") ? about_kubeconfig : "");
+  return std::format("usage: tripod ...\n{}{}", entries, takes_kubeconfig ? about_kubeconfig : "");
 }
 
 std::string hint_of_help() {
-  std::vector<std::string> names;
-  for (const HelpTopic& topic : help_topics)
-    names.push_back(join(split(topic.commands, ' '), ", "));
+  std::vector<std::string_view> names;
+  for (const CommandRow& row : all_commands()) {
+    if (!row.summary.empty() && !std::ranges::contains(names, row.first_word()))
+      names.push_back(row.first_word());
+  }
   return std::format("commands: {}; `tripod help COMMAND` shows one, `tripod help` all\n",
                      join(names, ", "));
 }

@@ -1,19 +1,17 @@
 #pragma once
-// The text of `tripod help`. An entry is a line that begins with two blanks, and the lines below it
-// that are indented further; descriptions start at column 50. Shell completion and tools/docs read
-// this form.
+// The text of `tripod help`, from the table of commands. Pure.
 
-#include <string>
-#include <string_view>
+#include "firmware/cli/command_table.h"
 
 namespace tripod::cli {
 
+/// Its arguments and flags: "BOARD [--tail N]".
+std::string synopsis_of(const CommandRow& row);
+std::string usage_entry(const CommandRow& row);
 /// All entries, by topic.
 std::string whole_usage();
-
-/// The entries of one command; empty for an unknown one.
+/// The entries that begin with that word; empty for an unknown one.
 std::string usage_of(std::string_view command);
-
 /// One line with the names of all commands.
 std::string hint_of_help();
 

@@ -1,9 +1,10 @@
+configure_file(version.h.in ${CMAKE_BINARY_DIR}/generated/firmware/management/version.h @ONLY)
 set(commit_source ${CMAKE_CURRENT_BINARY_DIR}/commit.cpp)
 add_custom_target(source_commit BYPRODUCTS ${commit_source} VERBATIM
   COMMAND ${CMAKE_COMMAND} -D SOURCE_DIR=${CMAKE_SOURCE_DIR} -D OUTPUT=${commit_source}
           -P ${CMAKE_SOURCE_DIR}/toolchains/commit.cmake)
 
 tripod_library(management COLD
-  SOURCES agent.cpp backup_schedule.cpp changes/changes.cpp changes/journal.cpp changes/validation.cpp disk.cpp
-          identity.cpp log_store.cpp profile.cpp status.cpp ${commit_source}
+  SOURCES agent.cpp backup_schedule.cpp changes/changes.cpp changes/journal.cpp changes/validation.cpp
+          command_lock.cpp disk.cpp identity.cpp log_store.cpp profile.cpp status.cpp ${commit_source}
   DEPS tripod_node tripod_etcd_backup tripod_boards tripod_linux)

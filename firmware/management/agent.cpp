@@ -15,6 +15,8 @@ namespace tripod::management {
 namespace {
 
 constexpr std::uint64_t quota_memory_bytes = 128 << 20;  // limits as on the smallest board
+/// A command whose machine has vanished holds the lock for this long, and for the ping's timeout.
+constexpr std::chrono::seconds client_ping_interval{20};
 constexpr Duration agent_poll_interval = std::chrono::seconds(30);
 
 /// For the network and the name of a board whose tripod.ini breaks later.
@@ -47,7 +49,8 @@ Agent::Agent(Options options, linux_os::Machine& machine, Host& host, LogStore& 
                  backups_.retry_now();
                  reload();
                }),
-      backups_(world_, options_.layout, options_.program, Logger(log, "backup")),
+      backups_(world_, options_.layout, options_.program, options_.backup_command,
+               Logger(log, "backup")),
       ledger_(quota::Limits(quota_memory_bytes)),
       handshakes_(loop_, ledger_),
       run_id_(std::format("{:016x}", world_.entropy.next())) {
@@ -55,7 +58,8 @@ Agent::Agent(Options options, linux_os::Machine& machine, Host& host, LogStore& 
     return identity_.is_administrator(peer) ? quota::Caller::component : quota::Caller::stranger;
   };
   server_ = std::make_unique<http::Server>(
-      loop_, loop_, *this, http::Limits{}, Logger(world_.log, "management"),
+      loop_, loop_, *this, http::Limits{.ping_interval = client_ping_interval},
+      Logger(world_.log, "management"),
       [this](std::unique_ptr<os::Stream> lower) {
         return tls::accept(world_, context_, std::move(lower), &handshakes_);
       },
@@ -88,7 +92,8 @@ Task<void> Agent::poll() {
     co_await refresh_identity();
     if (context_ && !listening_ && !scope_.cancelled()) listen();
     on_network_change();
-    if (host_.host_facts().heartbeat.health == boards::Health::ready && changes_.phase().empty())
+    if (host_.host_facts().heartbeat.health == boards::Health::ready &&
+        changes_.phase() == ChangePhase::none)
       co_await backups_.poll();
     world_.board.release_memory();
     std::ignore = co_await async::with_timeout(loop_, agent_poll_interval, poll_now_.wait());
@@ -143,6 +148,7 @@ Result<std::string> Agent::authenticate(const http::Exchange& exchange) const {
 
 Task<void> Agent::handle(std::unique_ptr<http::Exchange> exchange) {
   auto answer = co_await route(exchange.get());
+  if (answer && answer->is_null()) co_return;  // the route has answered by itself
   int status = 200;
   if (!answer) {
     status = 500;
@@ -162,7 +168,8 @@ Agent::Answer Agent::route(http::Exchange* exchange) {
       {"DELETE /v1/disk", &Agent::delete_disk}, {"PUT /v1/snapshot", &Agent::put_snapshot},
       {"POST /v1/change", &Agent::post_change}, {"POST /v1/confirm", &Agent::post_confirm},
       {"POST /v1/power", &Agent::post_power},   {"POST /v1/backup", &Agent::post_backup},
-      {"POST /v1/claim", &Agent::post_claim}};
+      {"POST /v1/claim", &Agent::post_claim},   {"POST /v1/rollback", &Agent::post_rollback},
+      {"POST /v1/lock", &Agent::post_lock}};
   const http::RequestHead& head = exchange->request();
   Request request{.exchange = exchange};
   request.user = CO_TRY(authenticate(*exchange));
@@ -181,17 +188,19 @@ Agent::Answer Agent::route(http::Exchange* exchange) {
 
 Agent::Answer Agent::get_status(Request*) {
   // Taken first: whoever sees no change under way must see the outcome of the last one.
-  const std::string phase(changes_.phase());
-  json::Value status = co_await read_status(world_, options_.layout, host_.host_facts());
-  json::merge_over(status, json::Object{{"run", run_id_},
-                                        {"claimed", identity_.claimed()},
-                                        {"change", phase},
-                                        {"backupFailure", backups_.failure()},
-                                        {"backupRunningSeconds", backups_.running_for().count()}});
+  const ChangePhase phase = changes_.phase();
+  const std::string generation = lock_.generation();
+  Status status = co_await read_status(world_, options_.layout, host_.host_facts());
+  status.run = run_id_;
+  status.lock_generation = generation;
+  status.claimed = identity_.claimed();
+  status.change = phase;
+  status.backup_failure = backups_.failure();
+  status.backup_running_s = backups_.running_for().count();
   // The list has no loopback addresses, but boards that share a machine have no other ones.
   if (options_.listen_ip.starts_with("127."))
-    json::ensure_array(status, {"network", "addresses"}).emplace_back(options_.listen_ip + "/8");
-  co_return status;
+    status.network.addresses.push_back(options_.listen_ip + "/8");
+  co_return json::write_fields(status);
 }
 
 Agent::Answer Agent::get_logs(Request* request) {
@@ -239,6 +248,20 @@ Agent::Answer Agent::post_confirm(Request* request) {
   co_return json::Object();
 }
 
+Agent::Answer Agent::post_rollback(Request* request) {
+  CO_TRY(changes_.end_trial(std::string(json::get_string(request->body, "why"))));
+  co_return json::Object();
+}
+
+Agent::Answer Agent::post_lock(Request* request) {
+  const std::string id(json::get_string(request->body, "id"));
+  CO_TRY(lock_.check_free(id));
+  co_await lock_.hold(
+      request->exchange, id,
+      std::format("`tripod {}` of {}", json::get_string(request->body, "command"), request->user));
+  co_return nullptr;
+}
+
 Agent::Answer Agent::post_power(Request* request) {
   using enum PowerAction;
   const std::string_view name = json::get_string(request->body, "action");
@@ -252,10 +275,10 @@ Agent::Answer Agent::post_power(Request* request) {
 
 Agent::Answer Agent::post_backup(Request* request) {
   const std::string_view target = json::get_string(request->body, "target");
-  const std::string record =
-      json::serialize(json::Object{{"time", to_rfc3339(loop_.wall_now())},
-                                   {"target", target},
-                                   {"missing", json::get_string(request->body, "missing")}});
+  BackupRecord made;
+  json::read_fields(request->body, made);
+  made.time = to_rfc3339(loop_.wall_now());
+  const std::string record = json::serialize(json::write_fields(made));
   const Layout& layout = options_.layout;
   CO_TRY(co_await async::run_on(world_.storage_lane, [&]() -> Result<> {
     if (json::get_bool(request->body, "scheduled"))

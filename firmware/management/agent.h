@@ -3,6 +3,7 @@
 
 #include "firmware/management/backup_schedule.h"
 #include "firmware/management/changes/changes.h"
+#include "firmware/management/command_lock.h"
 #include "firmware/management/identity.h"
 #include "platform/boards/net/mdns/service_discovery.h"
 #include "platform/http/server.h"
@@ -16,6 +17,7 @@ class Agent final : public http::Handler {
   struct Options {
     Layout layout;
     std::string program = "/proc/self/exe";
+    std::string backup_command;              // its command that makes a scheduled backup
     std::string listen_ip = {};              // empty: all addresses, and answer discovery
     std::optional<JournalEntry> trial = {};  // from Journal::recover()
   };
@@ -26,7 +28,9 @@ class Agent final : public http::Handler {
   /// Before it is destroyed.
   Task<void> stop();
   void on_network_change();
-  void on_child_end(const boards::ChildEnd& end) { backups_.on_child_end(end); }
+  void on_child_end(const boards::ChildEnd& end) {
+    if (backups_.on_child_end(end)) reload();
+  }
   /// The files may have changed.
   void reload() { poll_now_.notify(); }
   /// Empty unless the board is unclaimed.
@@ -52,6 +56,8 @@ class Agent final : public http::Handler {
   Answer put_snapshot(Request* request);
   Answer post_change(Request* request);
   Answer post_confirm(Request* request);
+  Answer post_rollback(Request* request);
+  Answer post_lock(Request* request);
   Answer post_power(Request* request);
   Answer post_backup(Request* request);
   Answer post_claim(Request* request);
@@ -71,6 +77,7 @@ class Agent final : public http::Handler {
   std::unique_ptr<http::Server> server_;
   std::optional<boards::ServiceResponder> discovery_;
   std::string run_id_;  // tells clients that the supervisor has restarted
+  CommandLock lock_{run_id_};
   Identity identity_;
   std::shared_ptr<const tls::Context> context_;
   async::Signal poll_now_;

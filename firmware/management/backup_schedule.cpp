@@ -2,6 +2,7 @@
 
 #include "firmware/management/profile.h"
 #include "firmware/node/config/stored_data.h"
+#include "firmware/node/vitals.h"
 #include "platform/async/sync.h"
 #include "platform/base/encoding/utf8.h"
 #include "platform/base/text.h"
@@ -32,6 +33,16 @@ std::optional<std::chrono::seconds> due_interval(os::Storage& storage, const Lay
 }  // namespace
 
 Task<void> BackupSchedule::poll() {
+  co_await run_when_due();
+  // The server alerts by this file.
+  std::ignore = co_await async::run_on(world_.storage_lane, [this, failure = failure_] {
+    const std::string file = node::backup_failure_file(layout_.data_dir);
+    return failure.empty() ? world_.storage.remove_file(file)
+                           : write_private(world_.storage, file, failure.substr(0, 1000));
+  });
+}
+
+Task<void> BackupSchedule::run_when_due() {
   const MonotonicTime now = world_.clock.now();
   if (job_.pid != 0) {
     read_output();
@@ -50,8 +61,8 @@ Task<void> BackupSchedule::poll() {
   if (last_activity_ && now - *last_activity_ < std::min(*interval, retry_interval)) co_return;
   started_ = now;
   last_activity_ = now;
-  auto child = boards::start_child(
-      {.program = program_, .arguments = {"backup-job", layout_.settings_file}});
+  auto child =
+      boards::start_child({.program = program_, .arguments = {command_, layout_.settings_file}});
   if (child) {
     job_ = std::move(*child);
   } else {
@@ -79,8 +90,8 @@ void BackupSchedule::kill_job() {
   boards::signal_child(job_.pid, signal_kill);
 }
 
-void BackupSchedule::on_child_end(const boards::ChildEnd& end) {
-  if (end.pid != job_.pid) return;
+bool BackupSchedule::on_child_end(const boards::ChildEnd& end) {
+  if (end.pid != job_.pid) return false;
   read_output();
   const std::string output = to_utf8(trim(std::exchange(output_tail_, {})));
   const std::string last_line = output.substr(output.rfind('\n') + 1);
@@ -89,6 +100,7 @@ void BackupSchedule::on_child_end(const boards::ChildEnd& end) {
   // The pause after a failure counts from the end of the job.
   last_activity_ = failure_.empty() ? started_ : world_.clock.now();
   if (!failure_.empty()) log_.error("the scheduled backup failed", LogField("why", failure_));
+  return true;
 }
 
 }  // namespace tripod::management

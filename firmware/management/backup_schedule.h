@@ -1,5 +1,5 @@
 #pragma once
-// Starts `tripod backup-job` when [backup] interval has passed. The job is a process of its own, so
+// Starts the backup job when [backup] interval has passed. The job is a process of its own, so
 // its memory and a file server that hangs do not touch the supervisor. Loop thread only.
 
 #include "firmware/management/host.h"
@@ -10,15 +10,18 @@ namespace tripod::management {
 
 class BackupSchedule {
  public:
-  BackupSchedule(os::World world, Layout layout, std::string program, Logger log)
+  BackupSchedule(os::World world, Layout layout, std::string program, std::string command,
+                 Logger log)
       : world_(world),
         layout_(std::move(layout)),
         program_(std::move(program)),
+        command_(std::move(command)),
         log_(std::move(log)) {}
 
   /// To be called now and then, while the server is ready.
   Task<void> poll();
-  void on_child_end(const boards::ChildEnd& end);
+  /// True if that was the job.
+  bool on_child_end(const boards::ChildEnd& end);
   void kill_job();
   /// The settings have changed: a job that failed is tried again at once.
   void retry_now() {
@@ -30,11 +33,13 @@ class BackupSchedule {
   std::chrono::seconds running_for() const;
 
  private:
+  Task<void> run_when_due();
   void read_output();
 
   os::World world_;
   Layout layout_;
   std::string program_;
+  std::string command_;
   Logger log_;
   boards::Child job_;
   MonotonicTime started_;

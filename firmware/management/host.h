@@ -3,6 +3,7 @@
 
 #include <functional>
 
+#include "firmware/management/status_report.h"
 #include "firmware/node/config/config.h"
 #include "platform/async/task.h"
 #include "platform/boards/supervise/heartbeat.h"
@@ -30,9 +31,12 @@ struct HostFacts {
   boards::Heartbeat heartbeat;
   int restarts = 0;
   std::string last_end;  // of the server
-  std::string problem;   // why it is not started
+  ExitReason last_exit = ExitReason::none;
+  std::string problem;  // why it is not started
   bool update_on_trial = false;
-  bool shared_machine = false;  // it refuses to reboot and to shut down
+  bool shared_machine = false;       // it refuses to reboot and to shut down
+  std::string update_rollback = {};  // why it went back from its last update
+  std::vector<std::string> dhcp_time_servers = {};
 };
 
 enum class PowerAction : std::uint8_t { reboot, shutdown, reset };

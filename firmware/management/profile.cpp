@@ -17,6 +17,20 @@ std::string Profile::text_of(const std::string& path) const {
   return found == files.end() ? "" : decode_by_byte_order_mark(found->second).value_or("");
 }
 
+// A comment and no key, because boards of release 0.2.0 refuse keys that they do not know, and it
+// must change together with force-new-cluster.
+constexpr std::string_view recovery_mark = "\n# tripod recover is under way\n";
+
+bool Profile::is_recovering() const {
+  return settings.contains(recovery_mark);
+}
+
+void Profile::set_recovering(bool recovering) {
+  if (const auto mark = settings.find(recovery_mark); mark != Bytes::npos)
+    settings.erase(mark, recovery_mark.size() - 1);
+  if (recovering) settings += recovery_mark;
+}
+
 json::Value Profile::to_json() const {
   json::Object encoded;
   for (const auto& [path, content] : files) encoded[path] = to_base64(content);
@@ -98,6 +112,16 @@ Result<> write_private(os::Storage& storage, const std::string& path, BytesView 
     return {};
   TRY(storage.make_directories(folder_of(path), 0700));
   return storage.replace_file(path, content, 0600);
+}
+
+Result<std::string> back_up(os::Storage& storage, const std::string& path, BytesView next) {
+  if (!storage.exists(path)) return std::string();
+  const Bytes before = TRY(storage.read_file(path, profile_file_bytes_max));
+  if (before == next) return std::string();
+  std::string backup = path + ".old";
+  for (int n = 2; storage.exists(backup); ++n) backup = std::format("{}.old-{}", path, n);
+  TRY(storage.replace_file(backup, before, 0600));
+  return backup;
 }
 
 }  // namespace tripod::management

@@ -9,6 +9,7 @@
 
 namespace tripod::management {
 
+inline constexpr const char* data_folder = "/var/lib/tripod";
 inline constexpr std::size_t profile_file_bytes_max = 1 << 20;
 
 struct Profile {
@@ -23,6 +24,9 @@ struct Profile {
   /// Empty if it has no such file.
   std::string text_of(const std::string& path) const;
 
+  /// Of the survivor, while `tripod recover` has boards to bring back.
+  bool is_recovering() const;
+  void set_recovering(bool recovering);
   json::Value to_json() const;
   static Result<Profile> from_json(const json::Value& value);
 };
@@ -42,5 +46,8 @@ std::string folder_of(const std::string& path);
 json::Value read_record(os::Storage& storage, const std::string& path);
 /// Writes a private file and its folders, unless it has that content. Blocks.
 Result<> write_private(os::Storage& storage, const std::string& path, BytesView content);
+/// Copies `path` to a free one of PATH.old, PATH.old-2, ... if it exists and differs from `next`.
+/// Returns that name, or an empty one. Blocks.
+Result<std::string> back_up(os::Storage& storage, const std::string& path, BytesView next);
 
 }  // namespace tripod::management

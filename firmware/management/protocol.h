@@ -13,8 +13,8 @@ inline constexpr std::uint16_t port = 6445;
 inline constexpr std::string_view service_type = "_tripod._tcp.local";
 inline constexpr std::string_view administrators = "system:masters";
 inline constexpr std::size_t message_bytes_max = 3 << 20;
-/// In the settings of the survivor, while `tripod recover` has boards to bring back.
-inline constexpr std::string_view recovery_mark = "\n# tripod recover is under way\n";
+/// Of the answer to POST /v1/lock: Status::lock_generation when the lock was taken.
+inline constexpr std::string_view lock_generation_header = "tripod-lock-generation";
 
 /// Other errors are 500.
 inline constexpr std::pair<ErrorCode, int> http_statuses[] = {

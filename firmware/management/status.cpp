@@ -20,8 +20,8 @@ namespace {
 
 constexpr std::size_t member_bytes_max = 512 << 10;  // lists up to 200 volumes
 
-json::Object network_status() {
-  json::Array addresses;
+NetworkStatus network_status() {
+  std::vector<std::string> addresses;
   for (const auto& own : boards::own_addresses().value_or(std::vector<boards::OwnAddress>())) {
     if (!own.link.loopback && !own.address.ip.is_link_local())
       addresses.emplace_back(own.address.to_string());
@@ -32,13 +32,11 @@ json::Object network_status() {
     const std::string_view ip = trim(line.substr(line.find(' ') + 1));
     if (line.starts_with("nameserver ") && boards::parse_ip(ip)) nameservers.push_back(ip);
   }
-  return {{"addresses", std::move(addresses)},
-          {"gateway", boards::default_gateway()},
-          {"nameservers", join(nameservers, ", ")}};
+  return {std::move(addresses), boards::default_gateway(), join(nameservers, ", ")};
 }
 
 /// Counters of all processors. In /proc/stat the fourth and fifth are idle and waiting for a disk.
-json::Object cpu_status() {
+CpuStatus cpu_status() {
   const Bytes text = boards::read_text("/proc/stat", 256).value_or("");
   std::uint64_t total = 0;
   std::uint64_t busy = 0;
@@ -49,73 +47,76 @@ json::Object cpu_status() {
     total += *ticks;
     if (column != 4 && column != 5) busy += *ticks;
   }
-  return {{"busyTicks", busy}, {"totalTicks", total}};
+  return {busy, total};
 }
 
-void add_machine(json::Object& status, os::Storage& storage, const Layout& layout, int server_pid) {
+void add_machine(Status& status, os::Storage& storage, const Layout& layout, int server_pid) {
   const boards::MemoryUse memory = boards::memory_use(server_pid);
   const os::DiskFacts disk = boards::PodGround().disk(layout.data_dir);
   const sensors::Readings readings = sensors::read_sensors(storage, "/sys");
-  status["uptimeSeconds"] = boards::uptime().count() / 1000;
-  status["network"] = network_status();
-  status["cpu"] = cpu_status();
-  status["memory"] = json::Object{{"totalBytes", memory.total_bytes},
-                                  {"availableBytes", memory.available_bytes},
-                                  {"serverBytes", memory.child_bytes},
-                                  {"supervisorBytes", memory.own_bytes}};
-  status["disk"] = json::Object{{"totalBytes", disk.total_bytes}, {"freeBytes", disk.free_bytes}};
-  if (const std::string device = boards::unflushed_usb_disk_of(layout.data_dir); !device.empty())
-    status["disk"].as_object()["unflushedUSBDevice"] = device;
-  if (readings.celsius) status["celsius"] = *readings.celsius;
+  status.uptime_s = boards::uptime().count() / 1000;
+  status.network = network_status();
+  status.cpu = cpu_status();
+  status.memory = {memory.total_bytes, memory.available_bytes, memory.child_bytes,
+                   memory.own_bytes};
+  status.disk = {disk.total_bytes, disk.free_bytes, boards::unflushed_usb_disk_of(layout.data_dir)};
+  status.celsius = readings.celsius;
   if (const auto found = sensors::diagnose(readings); found && found->problem)
-    status["hardwareProblem"] = found->message;
+    status.hardware_problem = found->message;
 }
 
-json::Array certificate_status(const Profile& profile, const node::Config& config) {
+std::vector<CertificateStatus> certificate_status(const Profile& profile,
+                                                  const node::Config& config) {
   std::map<std::string, std::string> paths = {{"ca", config.apiserver.files.authority},
                                               {"etcd-ca", config.etcd.peer_files.authority}};
   for (const node::CertificateFiles& files : node::certificate_files(config))
     paths.emplace(files.use->name, files.certificate);
-  json::Array certificates;
+  std::vector<CertificateStatus> certificates;
   for (const auto& [name, path] : paths) {
-    const auto facts = pki::describe(profile.text_of(path));
-    if (!facts) continue;
-    certificates.push_back(json::Object{{"name", name},
-                                        {"authority", facts->is_authority},
-                                        {"notAfter", to_rfc3339(facts->not_after)}});
+    if (const auto facts = pki::describe(profile.text_of(path)))
+      certificates.push_back({name, facts->is_authority, to_rfc3339(facts->not_after)});
   }
   return certificates;
 }
 
 /// Returns the server's local address, if the settings are known.
-std::optional<os::Address> add_settings(json::Object& status, os::Storage& storage,
+std::optional<os::Address> add_settings(Status& status, os::Storage& storage,
                                         const Layout& layout) {
   const Profile profile = read_profile(storage, layout);
   const json::Value change = read_record(storage, layout.state("last-change.json"));
-  const bool recorded = change.is_null() || json::find(change, "failure") != nullptr;
-  status["lastChange"] = json::Object{
-      {"id", json::get_string(change, "id")},
-      {"failure", recorded ? json::get_string(change, "failure") : "its outcome was not recorded"}};
-  status["lastBackup"] = read_record(storage, layout.state("last-backup.json"));
+  if (!change.is_null()) status.last_change.failure = "its outcome was not recorded";
+  json::read_fields(change, status.last_change);
+  json::read_fields(read_record(storage, layout.state("last-backup.json")), status.last_backup);
   auto config = profile.config();
   if (!config) {
     const auto last_good = storage.read_file(layout.state("last-good.ini"), ini::file_bytes_max);
     if (last_good || !profile.settings.empty())
-      status["settingsProblem"] = to_utf8(config.error().message);
+      status.settings_problem = to_utf8(config.error().message);
     config = node::load_config(last_good.value_or(""), layout.settings_file, {});
   }
   if (!config) return std::nullopt;
-  status["name"] = config->name;
-  status["address"] = config->apiserver.options.advertise_address;
-  status["apiPort"] = config->apiserver.options.secure_port;
-  status["initialCluster"] = config->etcd.options.initial_cluster;
-  status["forced"] = config->etcd.options.force_new_cluster;
-  status["recovering"] =
-      config->etcd.options.force_new_cluster && profile.settings.contains(recovery_mark);
-  status["joins"] = config->joins();
-  status["certificates"] = certificate_status(profile, *config);
-  if (!config->backup.target.empty()) status["backupSeconds"] = config->backup.interval.count();
+  status.name = config->name;
+  status.address = config->apiserver.options.advertise_address;
+  status.api_port = config->apiserver.options.secure_port;
+  status.initial_cluster = config->etcd.options.initial_cluster;
+  status.forced = config->etcd.options.force_new_cluster;
+  status.recovering = status.forced && profile.is_recovering();
+  status.joins = config->joins();
+  status.certificates = certificate_status(profile, *config);
+  if (!config->backup.target.empty()) status.backup_interval_s = config->backup.interval.count();
   return config->metrics.listen;
+}
+
+/// The board keeps the id for the times when its server does not run, until it is blank again.
+std::string sync_cluster_id(const Status& status, os::Storage& storage, const Layout& layout) {
+  const std::string file = layout.state("cluster-id");
+  if (status.etcd) {
+    std::ignore = write_private(storage, file, status.etcd->cluster_id);  // the disk may be full
+    return status.etcd->cluster_id;
+  }
+  if (status.name.empty() && status.settings_problem.empty())
+    std::ignore = storage.remove_file(file);
+  return storage.read_file(file, 64).value_or("");
 }
 
 /// Null if the server does not answer.
@@ -129,32 +130,38 @@ Task<json::Value> ask_server(os::World world, os::Address address) {
   co_return json::parse(answer ? answer->body : "").value_or(json::Value());
 }
 
-std::string_view state_of(const HostFacts& facts) {
-  if (facts.server_pid == 0) return "stopped";
-  if (facts.heartbeat.health == boards::Health::starting) return "starting";
-  return facts.heartbeat.health == boards::Health::ready ? "ready" : "not ready";
+ServerState state_of(const HostFacts& facts) {
+  using enum ServerState;
+  if (facts.server_pid == 0) return stopped;
+  if (facts.heartbeat.health == boards::Health::starting) return starting;
+  return facts.heartbeat.health == boards::Health::ready ? ready : not_ready;
 }
 
 }  // namespace
 
-Task<json::Value> read_status(os::World world, Layout layout, HostFacts facts) {
-  json::Object status{{"name", ""},
-                      {"hostname", world.board.hostname()},
-                      {"version", facts.version},
-                      {"commit", source_commit()},
-                      {"model", facts.model},
-                      {"sharedMachine", facts.shared_machine},
-                      {"state", state_of(facts)},
-                      {"detail", to_utf8(facts.heartbeat.text)},
-                      {"problem", to_utf8(facts.problem)},
-                      {"restarts", facts.restarts},
-                      {"lastEnd", to_utf8(facts.last_end)}};
+Task<Status> read_status(os::World world, Layout layout, HostFacts facts) {
+  Status status{.hostname = world.board.hostname(),
+                .version = facts.version,
+                .commit = std::string(source_commit()),
+                .model = facts.model,
+                .shared_machine = facts.shared_machine,
+                .state = state_of(facts),
+                .detail = to_utf8(facts.heartbeat.text),
+                .problem = to_utf8(facts.problem),
+                .restarts = facts.restarts,
+                .last_end = to_utf8(facts.last_end),
+                .last_exit = facts.last_exit,
+                .update_rollback = to_utf8(facts.update_rollback)};
   const auto server = co_await async::run_on(world.storage_lane, [&] {
     add_machine(status, world.storage, layout, facts.server_pid);
     return add_settings(status, world.storage, layout);
   });
-  if (server && facts.server_pid != 0) status["etcd"] = co_await ask_server(world, *server);
-  status["time"] = to_rfc3339_micro(world.clock.wall_now());
+  status.network.ntp_servers = join(facts.dhcp_time_servers, ", ");
+  if (server && facts.server_pid != 0)
+    json::read_fields(co_await ask_server(world, *server), status.etcd);
+  status.cluster_id = co_await async::run_on(
+      world.storage_lane, [&] { return sync_cluster_id(status, world.storage, layout); });
+  status.time = to_rfc3339_micro(world.clock.wall_now());
   co_return status;
 }
 

@@ -7,6 +7,6 @@
 
 namespace tripod::management {
 
-Task<json::Value> read_status(os::World world, Layout layout, HostFacts facts);
+Task<Status> read_status(os::World world, Layout layout, HostFacts facts);
 
 }  // namespace tripod::management

@@ -4,23 +4,22 @@
 #include <format>
 
 #include "firmware/etcd/server/upkeep/space_recovery.h"
+#include "firmware/node/member_report.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
 
 namespace tripod::node {
 namespace {
 
-/// Null without an alarm.
-json::Value alarm_details(const etcd::Member& member) {
+std::optional<AlarmReport> alarm_details(const etcd::Member& member) {
   const auto status = member.status();
-  if (!status || member.alarms().empty()) return nullptr;
-  return json::Object{
-      {"corrupt", !member.alarms(etcd::AlarmType::corrupt).empty()},
-      {"overQuota", member.has_quota_alarm()},
-      {"diskFull", member.no_space()},
-      {"sizeBytes", status->db_size},
-      {"resumeBytes", etcd::size_to_resume(status->db_size_quota, member.options())},
-      {"quotaBytes", status->db_size_quota}};
+  if (!status || member.alarms().empty()) return std::nullopt;
+  return AlarmReport{.corrupt = !member.alarms(etcd::AlarmType::corrupt).empty(),
+                     .over_quota = member.has_quota_alarm(),
+                     .disk_full = member.no_space(),
+                     .size_bytes = status->db_size,
+                     .resume_bytes = etcd::size_to_resume(status->db_size_quota, member.options()),
+                     .quota_bytes = status->db_size_quota};
 }
 
 }  // namespace
@@ -30,29 +29,30 @@ Task<json::Value> member_status(etcd::Member* member, const Config* config, json
   const auto listed = co_await member->member_list({}, etcd::Credentials::board());
   if (!listed) co_return nullptr;
   const std::vector<etcd::Member::Neighbour> peers = member->neighbours();
-  json::Array members;
-  for (const etcd::MemberInfo& each : listed->members) {
-    const auto peer = std::ranges::find(peers, each.id, &etcd::Member::Neighbour::id);
-    members.push_back(json::Object{{"id", std::format("{:x}", each.id)},
-                                   {"name", each.name},
-                                   {"peerURL", each.peer_urls.empty() ? "" : each.peer_urls[0]},
-                                   {"learner", each.is_learner},
-                                   {"started", !each.client_urls.empty()},
-                                   {"connected", peer == peers.end() || peer->connected}});
-  }
   const metrics::Histogram& syncs =
       member->metrics().histogram("etcd_disk_wal_fsync_duration_seconds", "", {});
-  co_return json::Object{{"members", std::move(members)},
-                         {"hasLeader", member->has_quorum()},
-                         {"leads", member->is_leader()},
-                         {"appliedIndex", member->applied_index()},
-                         {"alarms", member->alarms().size()},
-                         {"syncs", syncs.count()},
-                         {"syncSeconds", syncs.sum()},
-                         {"virtualIP", join(config->balancer.virtual_ip, ", ")},
-                         {"volumes", std::move(volumes)},
-                         {"alarmDetails", alarm_details(*member)},
-                         {"clusterID", std::format("{:016x}", listed->header.cluster_id)}};
+  const auto status = member->status();
+  MemberReport report{.has_leader = member->has_quorum(),
+                      .leads = member->is_leader(),
+                      .applied_index = member->applied_index(),
+                      .alarms = member->alarms().size(),
+                      .alarm_details = alarm_details(*member),
+                      .syncs = syncs.count(),
+                      .sync_s = syncs.sum(),
+                      .size_bytes = status ? status->db_size : 0,
+                      .virtual_ip = join(config->balancer.virtual_ip, ", "),
+                      .cluster_id = std::format("{:016x}", listed->header.cluster_id),
+                      .volumes = std::move(volumes)};
+  for (const etcd::MemberInfo& each : listed->members) {
+    const auto peer = std::ranges::find(peers, each.id, &etcd::Member::Neighbour::id);
+    report.members.push_back({.id = std::format("{:x}", each.id),
+                              .name = each.name,
+                              .peer_url = each.peer_urls.empty() ? "" : each.peer_urls[0],
+                              .learner = each.is_learner,
+                              .started = !each.client_urls.empty(),
+                              .connected = peer == peers.end() || peer->connected});
+  }
+  co_return json::write_fields(report);
 }
 
 Task<void> record_new_address(etcd::Member* member) {

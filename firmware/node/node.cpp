@@ -132,6 +132,7 @@ struct Node::Parts {
   std::unique_ptr<VolumeService> volume_service;    // in front of both
   std::unique_ptr<Renewal> renewal;
   sensors::Readings readings;
+  alerts::BoardFacts board_facts;
   SharedNotes alert_notes{member};
   std::unique_ptr<alerts::Notifier> notifier;  // null: nobody wants to be told
   std::unique_ptr<apiserver::Server> api;
@@ -491,7 +492,7 @@ void Node::make_notifier() {
   if (p.config.alerts.webhook.empty()) return;
   p.notifier = std::make_unique<alerts::Notifier>(
       p.config.alerts, p.world, p.alert_notes, p.config.data_dir + "/alerts-told",
-      [&p] { return facts_of(*p.member, *p.renewal, p.readings, p.volumes()); });
+      [&p] { return facts_of(*p.member, *p.renewal, p.board_facts, p.readings, p.volumes()); });
 }
 
 void Node::start_watching() {
@@ -501,7 +502,10 @@ void Node::start_watching() {
     p.readings = readings;
     set_sensor_metrics(p.metrics, readings);
   }));
-  if (p.slots != nullptr) p.components.spawn(show_update(p.slots, p.world, &p.metrics));
+  if (p.slots != nullptr)
+    p.components.spawn(show_update(p.slots, p.world, &p.metrics, &p.board_facts));
+  if (!p.config.backup.target.empty())
+    p.components.spawn(watch_backups(p.config.data_dir, p.world, &p.metrics, &p.board_facts));
 }
 
 void Node::take_new_certificates() {

@@ -53,13 +53,31 @@ void register_process_metrics(metrics::Registry& registry, os::World world,
   });
 }
 
-Task<void> show_update(update::Slots* slots, os::World world, metrics::Registry* registry) {
-  const auto facts = co_await async::run_on(world.storage_lane, [slots] { return slots->facts(); });
-  if (!facts) co_return;
+std::string backup_failure_file(const std::string& data_dir) {
+  return data_dir + "/board/backup-failure";
+}
+
+Task<void> show_update(update::Slots* slots, os::World world, metrics::Registry* registry,
+                       alerts::BoardFacts* facts) {
+  const auto slot = co_await async::run_on(world.storage_lane, [slots] { return slots->facts(); });
+  if (!slot) co_return;
+  facts->update_rollback = boards::rollback_reason(slot->last);
   registry
       ->gauge("tripod_update_undone",
               "1 while the board runs the slot that it had before its last update.")
-      .set(facts->last.phase == boards::UpdatePhase::failed ? 1 : 0);
+      .set(facts->update_rollback.empty() ? 0 : 1);
+}
+
+Task<void> watch_backups(std::string data_dir, os::World world, metrics::Registry* registry,
+                         alerts::BoardFacts* facts) {
+  auto& failed = registry->gauge("tripod_backup_failed",
+                                 "1 while this board's last scheduled backup has failed.");
+  do {
+    facts->backup_failure = co_await async::run_on(world.storage_lane, [&] {
+      return world.storage.read_file(backup_failure_file(data_dir), 4096).value_or("");
+    });
+    failed.set(facts->backup_failure.empty() ? 0 : 1);
+  } while (co_await async::sleep_for(world.clock, std::chrono::seconds(10)));
 }
 
 void set_sensor_metrics(metrics::Registry& registry, const sensors::Readings& readings) {
@@ -103,7 +121,7 @@ Task<Result<>> SharedNotes::remove(std::string name) {
                                                       etcd::Credentials::board()));
 }
 
-alerts::Facts facts_of(const etcd::Member& member, const Renewal& renewal,
+alerts::Facts facts_of(const etcd::Member& member, const Renewal& renewal, alerts::BoardFacts known,
                        const sensors::Readings& readings, const json::Value& volumes) {
   alerts::Facts facts;
   facts.knows_volumes = volumes.is_array();
@@ -130,10 +148,11 @@ alerts::Facts facts_of(const etcd::Member& member, const Renewal& renewal,
     const auto other = std::ranges::find(facts.others, alarm.member_id, &alerts::Neighbour::id);
     if (other != facts.others.end()) facts.damaged.push_back(other->name);
   }
-  facts.disk_free_bytes = member.disk_free_bytes();
-  facts.certificate = renewal.first_to_end();
+  facts.board = std::move(known);
+  facts.board.disk_free_bytes = member.disk_free_bytes();
+  facts.board.certificate = renewal.first_to_end();
   if (const auto found = sensors::diagnose(readings); found && found->problem)
-    facts.hardware_problem = found->message;
+    facts.board.hardware_problem = found->message;
   return facts;
 }
 

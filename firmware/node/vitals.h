@@ -15,8 +15,16 @@ namespace tripod::node {
 void register_process_metrics(metrics::Registry& registry, os::World world,
                               std::uint64_t memory_bytes);
 
-/// Shows whether the last update was undone. An update begins with a start: once is enough.
-Task<void> show_update(update::Slots* slots, os::World world, metrics::Registry* registry);
+/// Where the supervisor writes why the last scheduled backup failed.
+std::string backup_failure_file(const std::string& data_dir);
+
+/// Notes whether the last update was undone, in `facts` and as a metric. An update begins with a
+/// start: once is enough.
+Task<void> show_update(update::Slots* slots, os::World world, metrics::Registry* registry,
+                       alerts::BoardFacts* facts);
+/// The same for a failed backup, until its scope is cancelled.
+Task<void> watch_backups(std::string data_dir, os::World world, metrics::Registry* registry,
+                         alerts::BoardFacts* facts);
 
 /// A series exists once the machine has given a reading for it.
 void set_sensor_metrics(metrics::Registry& registry, const sensors::Readings& readings);
@@ -35,7 +43,8 @@ class SharedNotes final : public alerts::Notes {
   const std::unique_ptr<etcd::Member>& member_;
 };
 
-alerts::Facts facts_of(const etcd::Member& member, const Renewal& renewal,
+/// `known`: what show_update() and watch_backups() have noted.
+alerts::Facts facts_of(const etcd::Member& member, const Renewal& renewal, alerts::BoardFacts known,
                        const sensors::Readings& readings = {}, const json::Value& volumes = {});
 
 }  // namespace tripod::node

@@ -185,8 +185,8 @@ Task<std::vector<Result<BoardStatus>>> Rollout::statuses() {
 }
 
 Task<Result<>> Rollout::run() {
-  auto head = CO_TRY(check_update_file(options_.file));
-  head_ = std::move(head);
+  for (const auto& [kind, file] : options_.files_by_kind) head_ = CO_TRY(check_update_file(file));
+  if (options_.files_by_kind.empty()) head_ = CO_TRY(check_update_file(options_.file));
   CO_TRY(co_await ask_all());
   for (const Known& known : known_) {
     if (!known.status.ready) {
@@ -195,10 +195,12 @@ Task<Result<>> Rollout::run() {
           std::format("{} is not ready; fix it before boards are updated", known.status.name));
     }
     // Of one that runs it already, too: it may be a file for other boards, or by another key.
+    const Bytes& file = file_for(known.status);
+    const auto head = CO_TRY(boards::decode_update_head(file));
     auto answer =
         co_await async::with_timeout(clock_, options_.request_timeout,
                                      request(known.board.transport, board_services::check_update,
-                                             options_.file.substr(0, head_.bytes)));
+                                             file.substr(0, head.value_or(head_).bytes)));
     if (!answer) co_return wrap(known.status.name, answer.error());
     auto fine = outcome_of(answer->head.status, answer->body);
     if (!fine)
@@ -218,6 +220,7 @@ Task<Result<>> Rollout::run() {
     }
     auto next = next_board(choices);
     if (!next) break;
+    if (options_.before_each_board) CO_TRY(co_await options_.before_each_board());
     CO_TRY(co_await update(&known_[*next]));
     CO_TRY(co_await wait_until_all_ready());
   }
@@ -235,7 +238,7 @@ Task<Result<>> Rollout::run() {
 Task<Result<>> Rollout::update(Known* known) {
   const std::string name = known->status.name;
   options_.say(std::format("{}: sending tripod {}", name, head_.manifest.version));
-  if (auto sent = co_await send(known->board.transport); !sent) {
+  if (auto sent = co_await send(known); !sent) {
     co_return fail(sent.error().code, std::format("{}: {}", name, sent.error().message));
   }
   options_.say(std::format("{}: restarts to try it", name));
@@ -244,9 +247,14 @@ Task<Result<>> Rollout::update(Known* known) {
   co_return Result<>{};
 }
 
-Task<Result<>> Rollout::send(http::Transport* transport) {
+const Bytes& Rollout::file_for(const BoardStatus& status) const {
+  const auto own = options_.files_by_kind.find(status.board);
+  return own == options_.files_by_kind.end() ? options_.file : own->second;
+}
+
+Task<Result<>> Rollout::send(const Known* known) {
   co_return co_await async::with_timeout(clock_, transfer_timeout,
-                                         upload(transport, &options_.file));
+                                         upload(known->board.transport, &file_for(known->status)));
 }
 
 Task<Result<>> Rollout::wait_until_kept(Known* known) {

@@ -7,6 +7,7 @@
 // Loop thread. A board is a transport to its door (door.h).
 
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -50,6 +51,10 @@ struct RolloutOptions {
   std::chrono::seconds board_timeout{900};  // from the restart until it is kept or given up
   std::chrono::seconds poll_interval{2};
   bool waits_for_resyncs = true;
+  /// If it fails, the rollout ends.
+  std::function<Task<Result<>>()> before_each_board = {};
+  /// In place of `file`, for boards of several kinds. All have one version and build.
+  std::map<std::string, Bytes> files_by_kind = {};
 };
 
 class Rollout {
@@ -71,7 +76,8 @@ class Rollout {
   Task<void> ask_into(http::Transport* transport, Result<BoardStatus>* out);
   Task<Result<>> ask_all();
   Task<Result<>> update(Known* known);
-  Task<Result<>> send(http::Transport* transport);
+  const Bytes& file_for(const BoardStatus& status) const;
+  Task<Result<>> send(const Known* known);
   Task<Result<>> wait_until_kept(Known* known);
   Task<Result<>> wait_until_all_ready();
   Task<Result<>> wait_for_resyncs();

@@ -110,6 +110,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
 class Proxy(Handler):
     def answer(self, body):
         mock = self.server.mock
+        if self.path == "/v1/lock":  # its answer has no end
+            return 404, {"message": "no such route"}
         if self.path.startswith("/tripod/v1/volumes"):
             return mock.answer(self.server.board, self.command, self.path.removeprefix("/tripod/v1/volumes"), body)
         with contextlib.closing(http.client.HTTPSConnection(*self.server.server_address, context=mock.admin, timeout=60)) as board:

@@ -3,6 +3,7 @@ what any such lab offers; `Machines` is the one whose boards run the package's s
 
 import contextlib
 import functools
+import hashlib
 import itertools
 import json
 import shutil
@@ -119,7 +120,7 @@ class Machines(Operator):
         self.nodes = tripod_cluster.Process("none", folder, [], folder)
 
     def prepare(self):
-        for number in (1, 2, 3):
+        for number in range(1, len(self.network.names) + 1):
             self.boards.append(Machine(self, number))
 
     def cut_power(self, *numbers):
@@ -157,12 +158,34 @@ class Machines(Operator):
             run(["umount", "--lazy", board.data])
 
 
+def restore_copy(lab, backup, *more, folder="copy", **how):
+    """Onto the machines 4 to 6, with the shared address .11."""
+    return lab.tripod("restore", backup, "--dir", lab.folder / folder, "--address", f"{lab.address(4)}/24", "--yes", *more, **how)
+
+
+def operator_of_copy(lab):
+    copy = Operator(lab.folder, lab.subnet, lab.first + 3)
+    copy.home, copy.boards, copy.written = lab.folder / "copy", lab.boards[3:], dict(lab.written)
+    copy.numbers = itertools.count(1000)
+    return copy
+
+
+def files_of(home, machines):
+    """The digests of an owner's folder, and of the settings, keys and change logs of these machines."""
+    paths = [*home.rglob("*"), *(path for each in machines for path in (each.settings, *(each.data / "pki").rglob("*"),
+                                                                        *each.data.glob("board/*change*")))]
+    return {str(path): hashlib.sha256(path.read_bytes()).hexdigest() for path in paths if path.is_file()}
+
+
 class Place:
     why_not = staticmethod(why_not)
+
+    def __init__(self, machines=3):
+        self.machines = machines
 
     @contextlib.contextmanager
     def cluster(self, folder, _preset, _overrides):
         for name in ("kubectl-1.32", "busybox"):
             peer(name)
-        with Lab(3) as network:
+        with Lab(self.machines) as network:
             yield Machines(folder, network)

@@ -1,7 +1,7 @@
 """The dependency diagram of the house: who may include and link whom.
 
-cli, main -> appliance -> management -> node -> update, balancer, alerts, fencing, storage, kubelet, network, scheduler, controllers
--> election, apiserver -> kube, etcd -> platform
+cli, main -> appliance -> operations -> management -> node -> update, balancer, alerts, fencing, storage, kubelet, network, scheduler,
+controllers -> election, apiserver -> kube, etcd -> platform
 """
 
 import re
@@ -62,9 +62,10 @@ COMPOSED = set(PLATFORM) | set(FIRMWARE)
 FIRMWARE |= {
     "firmware/node": COMPOSED,
     "firmware/management": set(PLATFORM) | {"firmware/node", "firmware/etcd"},
+    "firmware/operations": COMPOSED | {"firmware/node", "firmware/management"},
     # Process 1; the server is its child.
-    "firmware/appliance": set(PLATFORM) | {"firmware/node", "firmware/management", "firmware/update"},
-    "firmware/cli": COMPOSED | {"firmware/node", "firmware/management", "firmware/appliance"},
+    "firmware/appliance": set(PLATFORM) | {"firmware/node", "firmware/management", "firmware/operations", "firmware/update"},
+    "firmware/cli": COMPOSED | {"firmware/node", "firmware/management", "firmware/operations", "firmware/appliance"},
     "firmware": COMPOSED | {"firmware/node", "firmware/appliance", "firmware/cli"},  # main.cpp
 }
 TOOLS = {"tools": set(PLATFORM) | {"firmware/kube", "firmware/kubelet", "tools/load"}, "tools/load": set(PLATFORM),
@@ -111,6 +112,7 @@ LIBRARIES = {
     "nettle": (r"nettle/", {"platform/tls", "platform/base"}),
     "re2": (r"re2/|absl/", {"platform/regex"}),
     "snappy": (r"snappy\.h", {"platform/snappy"}),
+    "lzma": (r"lzma\.h", {"platform/archive"}),
     "zstd": (r"zstd\.h", {"platform/archive"}),
     "nftnl": (r"libnftnl/|libmnl/", {"platform/boards"}),
     "zlib": (r"zlib\.h", {"platform/http", "platform/spdy"}),

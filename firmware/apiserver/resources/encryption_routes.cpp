@@ -1,5 +1,6 @@
 #include "firmware/apiserver/resources/encryption_routes.h"
 
+#include "firmware/apiserver/auth/access.h"
 #include "firmware/apiserver/catalog/etcd_errors.h"
 #include "firmware/apiserver/resources/rewrite.h"
 
@@ -41,7 +42,7 @@ Task<kube::Outcome<>> count_unreadable(const Backend* backend, const Resource* r
 
 bool is_encryption_request(const RequestInfo& info) {
   return (info.path == "/encryption/v1/rewrite" && info.verb == "post") ||
-         (info.path == "/encryption/v1/unreadable" && info.verb == "get");
+         (info.path == unreadable_objects_path && info.verb == "get");
 }
 
 Task<kube::Outcome<Reply>> answer_encryption(const Backend* backend, const RequestInfo* info) {
@@ -57,6 +58,8 @@ Task<kube::Outcome<Reply>> answer_encryption(const Backend* backend, const Reque
         backend->caches.codec().encrypts(*row))
       CO_TRY(co_await count_unreadable(backend, row.get(), &found));
   }
+  if (found.objects == 0 && backend->access.tokens().locked())
+    found = {.objects = 1, .first_key = "the key that signs tokens"};
   co_return json_reply(json::Object{{"objects", found.objects}, {"first", found.first_key}});
 }
 

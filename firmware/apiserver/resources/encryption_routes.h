@@ -10,6 +10,9 @@
 
 namespace tripod::apiserver {
 
+/// It is answered also while the server refuses all other requests for lack of a key.
+inline constexpr std::string_view unreadable_objects_path = "/encryption/v1/unreadable";
+
 bool is_encryption_request(const RequestInfo& info);
 Task<kube::Outcome<Reply>> answer_encryption(const Backend* backend, const RequestInfo* info);
 

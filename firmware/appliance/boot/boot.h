@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "firmware/management/changes/journal.h"
+#include "firmware/management/profile.h"
 #include "firmware/node/config/board_settings.h"
 #include "firmware/node/config/config.h"
 #include "platform/base/log.h"
@@ -18,7 +19,7 @@ namespace tripod::appliance {
 
 inline constexpr std::string_view boot_label = "TRIPOD-BOOT";
 inline constexpr const char* boot_folder = "/boot";
-inline constexpr const char* data_folder = "/var/lib/tripod";
+using management::data_folder;
 inline constexpr const char* state_folder = "/var/lib/tripod/board";  // what process 1 keeps
 inline constexpr const char* saved_time_file = "/var/lib/tripod/board/last-time";
 

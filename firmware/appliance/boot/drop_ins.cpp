@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "firmware/management/profile.h"
 #include "platform/base/hash/sha256.h"
 
 namespace tripod::appliance {
@@ -52,22 +53,12 @@ Result<> copy(os::Storage& storage, const DropIns& drop_ins, const std::string& 
               BytesView bytes) {
   const std::string target = drop_ins.to + "/" + name;
   TRY(storage.make_directories(target.substr(0, target.rfind('/')), 0700));
-  if (drop_ins.keep_replaced) TRY(back_up(storage, target, bytes));
+  if (drop_ins.keep_replaced) TRY(management::back_up(storage, target, bytes));
   return storage.replace_file(target, bytes,
                               name.ends_with(".key") || name.ends_with(".yaml") ? 0600 : 0644);
 }
 
 }  // namespace
-
-Result<std::string> back_up(os::Storage& storage, const std::string& path, BytesView next) {
-  if (!storage.exists(path)) return std::string();
-  const Bytes before = TRY(storage.read_file(path, file_bytes_max));
-  if (before == next) return std::string();
-  std::string backup = path + ".old";
-  for (int n = 2; storage.exists(backup); ++n) backup = std::format("{}.old-{}", path, n);
-  TRY(storage.replace_file(backup, before, 0600));
-  return backup;
-}
 
 Result<std::vector<std::string>> copy_drop_ins(os::Storage& storage, const DropIns& drop_ins) {
   std::vector<std::string> files;

@@ -18,10 +18,6 @@ struct DropIns {
   bool keep_replaced = false;  // a file with other content stays as NAME.old
 };
 
-/// Copies `path` to a free one of PATH.old, PATH.old-2, ... if it exists and differs from `next`.
-/// Returns that name, or an empty one.
-Result<std::string> back_up(os::Storage& storage, const std::string& path, BytesView next);
-
 /// Returns the names of the files that were copied, relative to the folder. Fails on the first that
 /// cannot be.
 Result<std::vector<std::string>> copy_drop_ins(os::Storage& storage, const DropIns& drop_ins);

@@ -30,6 +30,7 @@ class SlotTrial {
   void health(bool healthy, std::string_view why);
   /// From begin() on, until the slot is kept: the old one may be the next to run.
   bool on_trial() const { return on_trial_; }
+  const boards::UpdateRecord& last_update() const { return record_; }
   /// The board ends: a slot on trial has not proved itself, and this is why.
   void ends(std::string_view why);
   /// The slot that was just written is to be tried: what the board ends for.

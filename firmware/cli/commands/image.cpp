@@ -4,11 +4,10 @@
 #include <cstdio>
 #include <format>
 
-#include "firmware/cli/arguments.h"
-#include "firmware/cli/commands/image_send.h"
-#include "firmware/cli/human_size.h"
+#include "firmware/cli/dispatch.h"
 #include "firmware/cli/loop_task.h"
 #include "firmware/kubelet/images/images.h"
+#include "firmware/operations/human_size.h"
 #include "platform/base/text.h"
 #include "platform/linux/files/directory_trees.h"
 #include "platform/linux/files/file_reader.h"
@@ -56,7 +55,7 @@ Task<Result<std::string>> list(kubelet::Images* images) {
   std::string said = std::format("{:<60} {:<13} {}\n", "NAME", "ID", "SIZE");
   for (const kubelet::Image& image : CO_TRY(co_await images->list())) {
     const std::string id = image.id.substr(image.id.find(':') + 1, id_digits);
-    const std::string size = human_size(static_cast<std::int64_t>(image.size_bytes));
+    const std::string size = operations::human_size(static_cast<std::int64_t>(image.size_bytes));
     for (const std::string& name : image.tags.empty() ? image.digests : image.tags) {
       said += std::format("{:<60} {:<13} {}\n", name, id, size);
     }
@@ -77,31 +76,9 @@ Task<Result<std::string>> remove(kubelet::Images* images, std::string name) {
   co_return std::format("removed: {}\n", name);
 }
 
-Result<Flags> flags_of(std::string_view verb, std::span<const std::string> arguments) {
-  if (verb == "pull")
-    return parse_arguments(arguments, {"dir", "registry", "pull-secret", "cacert"}, {});
-  if (verb == "import")
-    return parse_arguments(arguments, {"dir", "kubeconfig", "context", "nodes"}, {});
-  return parse_arguments(arguments, {"dir"}, {});
-}
-
-}  // namespace
-
-Result<std::string> image_command(linux_os::Machine& machine,
-                                  std::span<const std::string> arguments) {
-  const std::string verb = arguments.empty() ? "" : arguments[0];
-  if (!std::ranges::contains(std::array{"import", "pull", "list", "remove"}, verb)) {
-    return wrong("expected import, pull, list or remove");
-  }
-  const Flags flags = TRY(flags_of(verb, arguments.subspan(1)));
-  if (flags.plain().size() != (verb == "list" ? 0 : 1)) {
-    return wrong(verb == "import" ? "expected one FILE"
-                 : verb == "list" ? "expected flags only"
-                                  : "expected one NAME");
-  }
+Result<std::string> image_command(linux_os::Machine& machine, std::string_view verb,
+                                  const Flags& flags) {
   const std::string what = verb == "list" ? "" : flags.plain()[0];
-  if (flags.has("kubeconfig") || flags.has("context") || flags.has("nodes"))
-    return send_images(machine, flags, what);
   const os::World world = machine.world();
   kubelet::ImageOptions options{
       .prefer_chacha20 = !linux_os::Machine::has_aes_instructions(),
@@ -129,6 +106,26 @@ Result<std::string> image_command(linux_os::Machine& machine,
     if (!added) return wrap("--pull-secret " + file, added.error());
   }
   return run_task(machine, pull(&images, std::move(request)));
+}
+
+}  // namespace
+
+Result<std::string> image_import(linux_os::Machine& machine, const Flags& flags) {
+  if (!flags.has("kubeconfig") && !flags.has("context") && !flags.has("nodes"))
+    return image_command(machine, "import", flags);
+  return TRY(run_operation(machine, "image import", operations::image_send, flags)).text;
+}
+
+Result<std::string> image_pull(linux_os::Machine& machine, const Flags& flags) {
+  return image_command(machine, "pull", flags);
+}
+
+Result<std::string> image_list(linux_os::Machine& machine, const Flags& flags) {
+  return image_command(machine, "list", flags);
+}
+
+Result<std::string> image_remove(linux_os::Machine& machine, const Flags& flags) {
+  return image_command(machine, "remove", flags);
 }
 
 }  // namespace tripod::cli

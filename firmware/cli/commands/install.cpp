@@ -5,7 +5,6 @@
 #include "firmware/appliance/boot/boot.h"
 #include "firmware/appliance/boot/card_folder.h"
 #include "firmware/appliance/boot/drop_ins.h"
-#include "firmware/cli/arguments.h"
 #include "firmware/management/identity.h"
 #include "firmware/node/config/plausible.h"
 #include "platform/base/text.h"
@@ -88,7 +87,7 @@ Result<std::string> install_files(os::Storage& storage, const InstallPaths& path
     remark = std::format("  copied into pki/, where what differed stays as NAME.old: {}\n",
                          join(copied, ", "));
   const std::string file = paths.settings + "/tripod.ini";
-  const std::string backup = TRY(appliance::back_up(storage, file, text));
+  const std::string backup = TRY(management::back_up(storage, file, text));
   if (!backup.empty()) remark += std::format("  the earlier tripod.ini is {} now\n", backup);
   TRY(storage.replace_file(file, text, 0600));  // it may hold a token
   return remark;
@@ -109,9 +108,7 @@ Result<std::string> install_unclaimed(os::World world, const std::string& root) 
 
 }  // namespace
 
-Result<std::string> install_command(linux_os::Machine& machine,
-                                    std::span<const std::string> arguments) {
-  const Flags flags = TRY(parse_arguments(arguments, {"root"}, {"unclaimed"}));
+Result<std::string> install_command(linux_os::Machine& machine, const Flags& flags) {
   if (flags.plain().size() != (flags.on("unclaimed") ? 0U : 1U))
     return fail(ErrorCode::invalid, "expected the folder of one board");
   os::Storage& storage = machine.world().storage;

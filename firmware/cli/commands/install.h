@@ -6,18 +6,12 @@
 #include <string>
 #include <string_view>
 
+#include "firmware/cli/command_table.h"
 #include "platform/linux/machine.h"
 
 namespace tripod::cli {
 
-inline constexpr std::string_view install_usage =
-    "  install FOLDER [--root DIR]                     make this machine the board whose FOLDER\n"
-    "                                                  `tripod init` made, e.g. home/board-1;\n"
-    "                                                  DIR: a mounted system, instead of /\n"
-    "  install --unclaimed [--root DIR]                let `tripod adopt` claim this machine\n";
-
 /// What to tell the user. Changes nothing on a machine that is another board.
-Result<std::string> install_command(linux_os::Machine& machine,
-                                    std::span<const std::string> arguments);
+Result<std::string> install_command(linux_os::Machine& machine, const Flags& flags);
 
 }  // namespace tripod::cli

@@ -4,7 +4,6 @@
 #include <cstdio>
 #include <format>
 
-#include "firmware/cli/arguments.h"
 #include "firmware/cli/loop_task.h"
 #include "firmware/management/protocol.h"
 #include "firmware/node/config/stored_data.h"
@@ -109,13 +108,9 @@ Result<std::string> leave_cluster(linux_os::Machine& machine, const node::Config
 
 }  // namespace
 
-Result<std::string> reset_command(linux_os::Machine& machine,
-                                  std::span<const std::string> arguments) {
-  auto flags = parse_arguments(arguments, {"config"}, {"yes", "force", "keep-pki"});
-  if (!flags) return std::unexpected(flags.error());
-  if (!flags->plain().empty()) return fail(ErrorCode::invalid, "expected flags only");
+Result<std::string> reset_command(linux_os::Machine& machine, const Flags& flags) {
   const os::World world = machine.world();
-  const std::string file = flags->get("config", "/etc/tripod/tripod.ini");
+  const std::string file = flags.get("config", "/etc/tripod/tripod.ini");
   auto read = node::read_config_file(world.storage, file, {});
   if (!read && !world.storage.exists(file)) return wrap("--config " + file, read.error());
   const node::Config config = TRY(std::move(read)).config;
@@ -127,18 +122,18 @@ Result<std::string> reset_command(linux_os::Machine& machine,
   if (run_task(machine, look_for_server(
                             world, {config.apiserver.options.advertise_address, management::port})))
     return fail(ErrorCode::conflict, "the service runs; first: systemctl stop tripod");
-  const std::vector<std::string> folders = folders_of(world, config, flags->on("keep-pki"));
+  const std::vector<std::string> folders = folders_of(world, config, flags.on("keep-pki"));
   if (folders.empty()) return std::format("{}: has no data; nothing to do\n", config.name);
   std::string list;
   for (const std::string& folder : folders) list += "  " + folder + "\n";
   std::fputs(
       std::format("{}: leaves its cluster; everything goes in\n{}", config.name, list).c_str(),
       stdout);
-  if (!flags->on("yes") && !person_agrees()) {
+  if (!flags.on("yes") && !person_agrees()) {
     return fail(ErrorCode::cancelled, "nothing was removed; expected yes, or --yes");
   }
   auto left = leave_cluster(machine, config);
-  if (!left && !flags->on("force")) {
+  if (!left && !flags.on("force")) {
     return fail(
         left.error().code,
         std::format("could not leave the cluster: {}; nothing was removed. Expected --force "

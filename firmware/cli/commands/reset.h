@@ -6,20 +6,12 @@
 #include <span>
 #include <string>
 
+#include "firmware/cli/command_table.h"
 #include "platform/linux/machine.h"
 
 namespace tripod::cli {
 
-inline constexpr std::string_view reset_usage =
-    "  reset --config FILE [--yes] [--force] [--keep-pki]\n"
-    "                                                  remove this stopped board from its "
-    "cluster,\n"
-    "                                                  and delete its pods and data, but not its\n"
-    "                                                  volumes; --force: even if the cluster is\n"
-    "                                                  unreachable\n";
-
 /// What to print on success; prints what will go, and asks on standard input unless --yes.
-Result<std::string> reset_command(linux_os::Machine& machine,
-                                  std::span<const std::string> arguments);
+Result<std::string> reset_command(linux_os::Machine& machine, const Flags& flags);
 
 }  // namespace tripod::cli

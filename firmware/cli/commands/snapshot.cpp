@@ -3,13 +3,12 @@
 #include <algorithm>
 #include <format>
 
-#include "firmware/cli/arguments.h"
-#include "firmware/cli/human_size.h"
 #include "firmware/etcd/backup/import.h"
 #include "firmware/etcd/backup/restore.h"
 #include "firmware/etcd/backup/snapshot_file.h"
 #include "firmware/etcd/remote/remote_client.h"
 #include "firmware/node/config/config.h"
+#include "firmware/operations/human_size.h"
 #include "platform/base/text.h"
 #include "platform/ini/schema.h"
 #include "platform/linux/files/file_reader.h"
@@ -110,53 +109,6 @@ Result<T> wait(linux_os::Machine& machine, etcd::RemoteClient& client, Task<Resu
 
 // --- save and import ---
 
-Result<std::string> the_file(const Flags& flags) {
-  if (flags.plain().size() != 1) return wrong("expected one FILE");
-  return flags.plain()[0];
-}
-
-Result<std::string> save(linux_os::Machine& machine, const Flags& flags) {
-  auto file = the_file(flags);
-  if (!file) return file;
-  auto options = TRY(remote_options(machine, flags, "endpoints"));
-  if (options.endpoints.size() != 1) {
-    return wrong("--endpoints: a snapshot is of one member; expected one endpoint");
-  }
-  os::Storage& storage = machine.world().storage;
-  const std::string part = *file + ".part";
-  auto writer = TRY(storage.create_file(part, 0600));
-  const bool plain = any_plain(options);
-  etcd::RemoteClient client(machine.world(), std::move(options));
-  auto size = wait(machine, client,
-                   client.snapshot([&](BytesView piece) { return writer->append(piece); }));
-  Result<> done;
-  if (!size) done = not_answered(size.error(), plain);
-  if (done) done = writer->sync();
-  if (done)
-    done = etcd::backup::read_snapshot(files_of(machine), part, etcd::backup::HashCheck::required,
-                                       nullptr);
-  if (done) done = storage.rename_file(part, *file);
-  if (!done) {
-    (void)storage.remove_file(part);
-    return std::unexpected(done.error());
-  }
-  return std::format("Snapshot saved at {} ({} bytes)\n", *file, *size);
-}
-
-Result<std::string> import_etcd(linux_os::Machine& machine, const Flags& flags) {
-  auto file = the_file(flags);
-  if (!file) return file;
-  auto options = TRY(remote_options(machine, flags, "from"));
-  const bool plain = any_plain(options);
-  etcd::RemoteClient client(machine.world(), std::move(options));
-  auto report =
-      wait(machine, client, etcd::backup::import_snapshot(machine.world(), &client, *file));
-  if (!report) return not_answered(report.error(), plain);
-  return std::format(
-      "{}: {} keys and {} leases at revision {}; `tripod snapshot restore` makes members of it\n",
-      *file, report->keys, report->leases, report->revision);
-}
-
 // --- status ---
 
 std::string table_of(const std::vector<std::pair<std::string, std::string>>& columns) {
@@ -172,16 +124,57 @@ std::string table_of(const std::vector<std::pair<std::string, std::string>>& col
   return line + "\n" + head + "\n" + line + "\n" + row + "\n" + line + "\n";
 }
 
-Result<std::string> status(linux_os::Machine& machine, const Flags& flags) {
-  auto file = the_file(flags);
-  if (!file) return file;
+}  // namespace
+
+Result<std::string> snapshot_save(linux_os::Machine& machine, const Flags& flags) {
+  const std::string& file = flags.plain()[0];
+  auto options = TRY(remote_options(machine, flags, "endpoints"));
+  if (options.endpoints.size() != 1) {
+    return wrong("--endpoints: a snapshot is of one member; expected one endpoint");
+  }
+  os::Storage& storage = machine.world().storage;
+  const std::string part = file + ".part";
+  auto writer = TRY(storage.create_file(part, 0600));
+  const bool plain = any_plain(options);
+  etcd::RemoteClient client(machine.world(), std::move(options));
+  auto size = wait(machine, client,
+                   client.snapshot([&](BytesView piece) { return writer->append(piece); }));
+  Result<> done;
+  if (!size) done = not_answered(size.error(), plain);
+  if (done) done = writer->sync();
+  if (done)
+    done = etcd::backup::read_snapshot(files_of(machine), part, etcd::backup::HashCheck::required,
+                                       nullptr);
+  if (done) done = storage.rename_file(part, file);
+  if (!done) {
+    (void)storage.remove_file(part);
+    return std::unexpected(done.error());
+  }
+  return std::format("Snapshot saved at {} ({} bytes)\n", file, *size);
+}
+
+Result<std::string> snapshot_import(linux_os::Machine& machine, const Flags& flags) {
+  const std::string& file = flags.plain()[0];
+  auto options = TRY(remote_options(machine, flags, "from"));
+  const bool plain = any_plain(options);
+  etcd::RemoteClient client(machine.world(), std::move(options));
+  auto report =
+      wait(machine, client, etcd::backup::import_snapshot(machine.world(), &client, file));
+  if (!report) return not_answered(report.error(), plain);
+  return std::format(
+      "{}: {} keys and {} leases at revision {}; `tripod snapshot restore` makes members of it\n",
+      file, report->keys, report->leases, report->revision);
+}
+
+Result<std::string> snapshot_status(linux_os::Machine& machine, const Flags& flags) {
+  const std::string& file = flags.plain()[0];
   const std::string form = flags.get("write-out", "simple");
   if (form != "simple" && form != "json" && form != "table") {
     return wrong(std::format("--write-out {}: expected simple, json or table", form));
   }
-  auto found = TRY(etcd::backup::snapshot_status(files_of(machine), *file));
+  auto found = TRY(etcd::backup::snapshot_status(files_of(machine), file));
   const std::string hash = std::format("{:x}", found.hash);
-  const std::string size = human_size(found.total_size);
+  const std::string size = operations::human_size(found.total_size);
   if (form == "json") {
     return std::format(
         "{{\"hash\":{},\"revision\":{},\"totalKey\":{},\"totalSize\":{},\"version\":\"{}\"}}\n",
@@ -198,13 +191,10 @@ Result<std::string> status(linux_os::Machine& machine, const Flags& flags) {
                      found.version);
 }
 
-// --- restore ---
-
-Result<std::string> restore(linux_os::Machine& machine, const Flags& flags) {
-  auto file = the_file(flags);
-  if (!file) return file;
+Result<std::string> snapshot_restore(linux_os::Machine& machine, const Flags& flags) {
+  const std::string& file = flags.plain()[0];
   etcd::backup::RestoreOptions options;
-  options.snapshot = *file;
+  options.snapshot = file;
   options.name = flags.get("name", options.name);
   options.data_dir = flags.get("data-dir", options.name + ".etcd");
   options.initial_cluster = flags.get("initial-cluster", options.name + "=http://127.0.0.1:2380");
@@ -223,33 +213,6 @@ Result<std::string> restore(linux_os::Machine& machine, const Flags& flags) {
   return std::format("{}: member {:x} ({}) of cluster {:x}, {} members, revision {}\n",
                      options.data_dir, report.member, options.name, report.cluster, report.members,
                      report.revision);
-}
-
-}  // namespace
-
-Result<std::string> snapshot_command(linux_os::Machine& machine,
-                                     std::span<const std::string> arguments) {
-  using Do = Result<std::string> (*)(linux_os::Machine&, const Flags&);
-  const auto run = [&](Do act, std::initializer_list<std::string_view> known,
-                       std::initializer_list<std::string_view> switches) -> Result<std::string> {
-    std::vector<std::string> given(arguments.begin() + 1, arguments.end());
-    for (std::string& argument : given) {
-      if (argument == "-w") argument = "--write-out";
-    }
-    auto flags = TRY(parse_arguments(given, known, switches));
-    return act(machine, flags);
-  };
-  const std::string_view verb = arguments.empty() ? std::string_view() : arguments[0];
-  if (verb == "save") return run(save, {"endpoints", "cacert", "cert", "key"}, {});
-  if (verb == "status") return run(status, {"write-out"}, {});
-  if (verb == "import") return run(import_etcd, {"from", "cacert", "cert", "key"}, {});
-  if (verb == "restore") {
-    return run(restore,
-               {"data-dir", "name", "initial-cluster", "initial-cluster-token",
-                "initial-advertise-peer-urls", "bump-revision"},
-               {"skip-hash-check", "mark-compacted"});
-  }
-  return wrong("expected save, status, restore or import");
 }
 
 }  // namespace tripod::cli

@@ -59,7 +59,7 @@ Changes::Changes(os::World world, Layout layout, Host& host, LogStore& log, Scop
       journal_(world.storage, layout_) {}
 
 Result<> Changes::check_idle() const {
-  if (!phase().empty())
+  if (phase() != ChangePhase::none)
     return fail(ErrorCode::conflict, "another change is under way; see `tripod status`");
   // The old slot might not understand the new settings.
   if (host_.host_facts().update_on_trial)
@@ -207,6 +207,15 @@ void Changes::resume(JournalEntry trial) {
         scope_.spawn(roll_back(*std::exchange(trial_, std::nullopt),
                                why.empty() ? "no client reached the board to confirm it" : why));
       });
+}
+
+Result<> Changes::end_trial(std::string why) {
+  if (phase() != ChangePhase::trial || scope_.cancelled())
+    return fail(ErrorCode::conflict, "no change is on trial");
+  deadline_.reset();
+  busy_ = true;
+  scope_.spawn(roll_back(*std::exchange(trial_, std::nullopt), std::move(why)));
+  return {};
 }
 
 Task<void> Changes::roll_back(JournalEntry entry, std::string why) {

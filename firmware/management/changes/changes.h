@@ -21,11 +21,14 @@ class Changes {
   Task<Result<json::Value>> begin(json::Value request, std::string user);
   /// `unavailable` while the server is worse off than before the change.
   Task<Result<>> confirm(std::string id, std::string user);
+  /// Begins the rollback of the change that is on trial.
+  Result<> end_trial(std::string why);
   Task<Result<>> receive_snapshot(http::Exchange* exchange);
 
   Result<> check_idle() const;
-  /// "applying", "trial", or empty.
-  std::string_view phase() const { return busy_ ? "applying" : trial_ ? "trial" : ""; }
+  ChangePhase phase() const {
+    return busy_ ? ChangePhase::applying : trial_ ? ChangePhase::trial : ChangePhase::none;
+  }
 
  private:
   struct Plan;

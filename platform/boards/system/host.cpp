@@ -82,6 +82,10 @@ Result<Descriptor> lock_path(const std::string& path) {
   return file;
 }
 
+bool has_terminal() {
+  return ::isatty(STDIN_FILENO) == 1;
+}
+
 std::string default_gateway() {
   const Bytes table = read_text("/proc/net/route").value_or("");
   for (const std::string_view line : split(table, '\n')) {

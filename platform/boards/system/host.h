@@ -25,6 +25,9 @@ void sync_file_system(const std::string& path);
 /// Waits for an exclusive lock, also against other threads. It lasts as long as the descriptor.
 Result<Descriptor> lock_path(const std::string& path);
 
+/// Whether standard input is a terminal.
+bool has_terminal();
+
 /// The IPv4 default route's; empty without one.
 std::string default_gateway();
 /// What the calling thread mounts from now on is its own, and ends with the process.

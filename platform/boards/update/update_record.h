@@ -27,6 +27,10 @@ struct UpdateRecord {
 };
 
 std::string_view name_of(UpdatePhase phase);
+/// "0.3.0: the server ended" after a rollback, else empty.
+inline std::string rollback_reason(const UpdateRecord& record) {
+  return record.phase == UpdatePhase::failed ? record.version + ": " + record.reason : "";
+}
 
 std::string encode_update_record(const UpdateRecord& record);
 /// Nothing for what it did not write.

@@ -1,4 +1,4 @@
-add_subdirectory(cli)
+add_subdirectory(operations)
 add_subdirectory(etcd)
 add_subdirectory(kube)
 add_subdirectory(kubelet/images)

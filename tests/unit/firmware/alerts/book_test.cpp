@@ -22,7 +22,7 @@ class BookTest : public testing::Test {
       const auto number = static_cast<std::uint64_t>(each);
       return Neighbour{number, std::format("board-{}", each), runs_.at(each)};
     };
-    Facts facts{.self = member(board), .disk_free_bytes = std::uint64_t{10} << 30};
+    Facts facts{.self = member(board), .board = {.disk_free_bytes = std::uint64_t{10} << 30}};
     for (const auto& [each, runs] : runs_) {
       if (each != board) facts.others.push_back(member(each));
     }
@@ -119,9 +119,10 @@ TEST_F(BookTest, without_a_leader_only_the_first_of_those_that_hear_one_another_
 
 TEST_F(BookTest, a_board_tells_of_its_own_disk_and_certificates) {
   change_ = [](Facts& facts) {
-    if (facts.self.id == 3) facts.disk_free_bytes = disk_free_bytes_min - 1;
+    if (facts.self.id == 3) facts.board.disk_free_bytes = disk_free_bytes_min - 1;
     if (facts.self.id == 1)
-      facts.certificate = {"board", start - std::chrono::days(360), start + std::chrono::days(5)};
+      facts.board.certificate = {"board", start - std::chrono::days(360),
+                                 start + std::chrono::days(5)};
   };
   look();
   EXPECT_EQ(after(minutes(3)), (Said{"1: CertificateEnds/board-1", "3: DiskNearlyFull/board-3"}));
@@ -131,7 +132,7 @@ TEST_F(BookTest, a_board_tells_of_its_own_disk_and_certificates) {
 
 TEST_F(BookTest, what_a_board_knew_alone_ends_when_it_is_removed) {
   change_ = [](Facts& facts) {
-    if (facts.self.id == 3) facts.disk_free_bytes = 0;
+    if (facts.self.id == 3) facts.board.disk_free_bytes = 0;
   };
   look();
   EXPECT_EQ(after(minutes(3)), Said{"3: DiskNearlyFull/board-3"});
@@ -152,12 +153,13 @@ TEST(Findings, a_certificate_is_late_only_when_no_renewal_would_have_left_so_lit
       return std::chrono::duration_cast<std::chrono::microseconds>(each);
     };
     Facts facts;
-    facts.certificate = {"board", start - in_micros(lifetime - left), start + in_micros(left)};
+    facts.board.certificate = {"board", start - in_micros(lifetime - left),
+                               start + in_micros(left)};
     return !find(facts, start).empty();
   };
   using std::chrono::days;
-  EXPECT_TRUE(ends_soon(days(365), days(13)));
-  EXPECT_FALSE(ends_soon(days(365), days(15)));
+  EXPECT_TRUE(ends_soon(days(365), days(29)));
+  EXPECT_FALSE(ends_soon(days(365), days(31)));
   EXPECT_FALSE(ends_soon(days(1), std::chrono::hours(7))) << "short ones are renewed late, too";
   EXPECT_TRUE(ends_soon(days(1), std::chrono::hours(3)));
 }

@@ -103,7 +103,7 @@ class NotifierTest : public testing::Test {
   Facts facts_{.self = {1, "board-1"},
                .others = {{2, "board-2"}, {3, "board-3"}},
                .leads = true,
-               .disk_free_bytes = std::uint64_t{10} << 30};
+               .board = {.disk_free_bytes = std::uint64_t{10} << 30}};
   Hook hook_;
   SharedNotes notes_;
   int looks_ = 0;
@@ -138,11 +138,11 @@ TEST_F(NotifierTest, remembers_by_itself_while_there_is_no_quorum) {
 }
 
 TEST_F(NotifierTest, says_once_that_it_is_over_while_no_note_can_be_removed) {
-  facts_.disk_free_bytes = 1;
+  facts_.board.disk_free_bytes = 1;
   run([](NotifierTest* self) -> Task<void> {
     co_await live_until(self, 1);
     self->notes_.quorum = false;
-    self->facts_.disk_free_bytes = std::uint64_t{10} << 30;
+    self->facts_.board.disk_free_bytes = std::uint64_t{10} << 30;
     co_await live_until(self, 2);
   });
   EXPECT_EQ(hook_.heard,

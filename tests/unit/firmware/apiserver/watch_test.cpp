@@ -28,7 +28,7 @@ TEST_F(ApiServerTest, watch_tells_every_change) {
   EXPECT_EQ(json::get_string(all.events[3], "object", "data", "k"), "v");
 }
 
-TEST_F(ApiServerTest, an_object_replaced_by_what_cannot_be_read_is_gone) {
+TEST_F(ApiServerTest, an_object_replaced_by_what_cannot_be_read_leaves_watches_and_fails_lists) {
   const Answer created = post(config_maps, config_map("a"));
   Watching& all = watch(std::string(config_maps) + "?watch=true");
   run([](etcd::Client* etcd) -> Task<void> {
@@ -41,7 +41,7 @@ TEST_F(ApiServerTest, an_object_replaced_by_what_cannot_be_read_is_gone) {
   EXPECT_EQ(all.types(), (Types{"ADDED", "DELETED"}));
   const Answer listed =
       get(std::string(config_maps) + "?resourceVersion=" + std::string(created.version()));
-  EXPECT_EQ(json::get_array(listed.body, "items")->size(), 0U);
+  EXPECT_EQ(json::get_string(listed.body, "reason"), "StorageReadError");
 }
 
 TEST_F(ApiServerTest, watch_resumes_after_a_resource_version) {

@@ -1,0 +1,125 @@
+#include "firmware/alerts/checks.h"
+
+#include <algorithm>
+#include <format>
+
+#include "platform/base/check.h"
+
+namespace tripod::alerts {
+namespace {
+
+std::string diagnose_disk(const BoardFacts& facts, WallTime) {
+  if (facts.disk_free_bytes.value_or(disk_free_bytes_min) >= disk_free_bytes_min) return "";
+  return std::format("the disk has {} MiB left", facts.disk_free_bytes.value_or(0) >> 20);
+}
+
+/// A renewal begins with a third of the lifetime left, so half of that means that it has failed.
+std::string diagnose_certificate(const BoardFacts& facts, WallTime now) {
+  if (!facts.certificate) return "";
+  const Certificate& certificate = *facts.certificate;
+  const Duration lifetime = certificate.not_after - certificate.not_before;
+  if (certificate.not_after - now >= std::min<Duration>(certificate_left_min, lifetime / 6))
+    return "";
+  return std::format("the certificate {} {} on {}", certificate.use,
+                     certificate.not_after < now ? "expired" : "expires",
+                     to_rfc3339(certificate.not_after));
+}
+
+std::string diagnose_clock(const BoardFacts& facts, WallTime) {
+  if (std::chrono::abs(facts.clock_offset) <= clock_offset_max) return "";
+  return std::format("its clock differs from yours by {} s", facts.clock_offset.count());
+}
+
+std::string diagnose_backup(const BoardFacts& facts, WallTime) {
+  return facts.backup_failure.empty() ? "" : "the scheduled backup failed: " + facts.backup_failure;
+}
+
+std::string diagnose_update(const BoardFacts& facts, WallTime) {
+  return facts.update_rollback.empty() ? "" : "it went back from " + facts.update_rollback;
+}
+
+/// Every board reports every volume. The median ignores one board that is cut off from the others.
+std::string copies_expression(int copies) {
+  return std::format(
+      "floor(quantile by (cluster, namespace, persistentvolumeclaim, volume) (0.5, "
+      "tripod_volume_current_copies)) == {}",
+      copies);
+}
+
+constexpr Check check_table[] = {
+    {Kind::board_gone, "BoardGone", "warning", "does not answer the other boards",
+     "Look at its power, its cable and its screen. The cluster works while most boards are up. "
+     "A board that will not come back: tripod board replace."},
+    {Kind::no_quorum, "NoQuorum", "critical", "The cluster has no leader: too few boards are up",
+     "Nothing can be changed until most of the boards run and reach one another. Bring one back; "
+     "pods go on meanwhile."},
+    {Kind::data_damaged, "DataDamaged", "critical", "has damaged data",
+     "The other boards have intact copies. To give this board a new copy, run: tripod board "
+     "replace"},
+    {Kind::disk_nearly_full, "DiskNearlyFull", "warning", "has little room left on its disk",
+     "Writes are refused once it is full. Remove what you do not need, or take a larger card.",
+     diagnose_disk, "tripod disk usage BOARD",
+     [] {
+       return std::format("tripod_disk_free_bytes < {} * 1024 * 1024", disk_free_bytes_min >> 20);
+     }},
+    {Kind::certificate_ends, "CertificateEnds", "warning", "has a certificate that expires soon",
+     "It should have been renewed long ago. The board's log says why it was not.",
+     diagnose_certificate, "tripod certs renew",
+     [] {
+       return std::format("tripod_certificate_not_after_timestamp_seconds - time() < {} * 86400",
+                          certificate_left_min.count());
+     }},
+    {Kind::hardware_problem, "HardwareProblem", "warning", "is too hot or short of power",
+     "Check its cooling, its power supply and the cable. Undervoltage can damage data.",
+     [](const BoardFacts& facts, WallTime) { return facts.hardware_problem; },
+     "check cooling and power supply", [] { return std::string("tripod_hardware_problem == 1"); }},
+    {Kind::clock_off, "ClockOff", "warning", "has the wrong time",
+     "Certificates and tokens fail when a clock is far off.", diagnose_clock,
+     "on a card: tripod config set board.ntp-servers=SERVER; elsewhere: timedatectl set-ntp true",
+     [] {
+       return std::format("abs({0} - timestamp({0})) > {1}", "tripod_clock_timestamp_seconds",
+                          clock_offset_max.count());
+     }},
+    {Kind::backup_failed, "BackupFailed", "critical", "could not make the scheduled backup",
+     "It tries again every ten minutes. Check the server that [backup] target names.",
+     diagnose_backup, "tripod config get backup.target",
+     [] { return std::string("tripod_backup_failed == 1"); }},
+    {Kind::update_undone, "UpdateUndone", "warning", "runs what it ran before its last update",
+     "Send another update, or the same again once the reason is gone.", diagnose_update,
+     "tripod update FILE", [] { return std::string("tripod_update_undone == 1"); }},
+    {Kind::volume_degraded, "VolumeDegraded", "warning", "has only one current copy",
+     "It would not outlive the loss of that board. See: tripod status.", nullptr, "",
+     [] { return copies_expression(1); }},
+    {Kind::volume_unavailable, "VolumeUnavailable", "critical",
+     "has no current copy on a board that is up",
+     "Its pods wait. Start the board that has the copy. See: tripod status.", nullptr, "",
+     [] { return copies_expression(0); }},
+    {Kind::volume_lost, "VolumeLost", "critical", "has no current copy any more",
+     "Use a backup (tripod volume restore) or a stale copy (tripod volume promote)."},
+    {Kind::volume_damaged, "VolumeDamaged", "critical", "has a damaged file system",
+     "Its pods wait. Run: tripod volume repair."},
+    {Kind::volume_warning, "VolumeWarning", "warning", "needs attention", "See: tripod status."},
+};
+
+}  // namespace
+
+std::span<const Check> checks() {
+  return check_table;
+}
+
+const Check& check_of(Kind kind) {
+  const Check* found = std::ranges::find(check_table, kind, &Check::kind);
+  CHECK(found != std::end(check_table));
+  return *found;
+}
+
+std::vector<Failure> check_board(const BoardFacts& facts, WallTime now) {
+  std::vector<Failure> failures;
+  for (const Check& check : check_table) {
+    std::string detail = check.diagnose == nullptr ? "" : check.diagnose(facts, now);
+    if (!detail.empty()) failures.push_back({check.kind, std::move(detail)});
+  }
+  return failures;
+}
+
+}  // namespace tripod::alerts

@@ -1,0 +1,164 @@
+#include "firmware/cli/dispatch.h"
+
+#include <algorithm>
+#include <array>
+#include <cstdio>
+
+#include "firmware/cli/arguments.h"
+#include "firmware/cli/completion.h"
+#include "firmware/cli/help.h"
+#include "firmware/cli/loop_task.h"
+#include "firmware/management/commit.h"
+#include "firmware/management/version.h"
+#include "platform/async/sync.h"
+#include "platform/base/text.h"
+#include "platform/boards/system/host.h"
+
+namespace tripod::cli {
+namespace {
+
+using operations::Output;
+using operations::printable;
+
+void put(std::FILE* to, std::string_view text) {
+  std::ignore = std::fwrite(text.data(), 1, text.size(), to);
+  std::ignore = std::fflush(to);
+}
+
+class Terminal final : public operations::Console {
+ public:
+  explicit Terminal(os::Lane& lane) : lane_(lane) {}
+
+  void progress(std::string_view line) override { put(stderr, printable(line) + "\n"); }
+  void write(std::string_view bytes) override { put(stdout, bytes); }
+  bool is_open() const override { return std::ferror(stdout) == 0; }
+  bool is_interactive() const override { return boards::has_terminal(); }
+  /// The loop goes on meanwhile, or the boards would take the command for dead.
+  Task<bool> ask() override {
+    put(stderr, "Type yes to continue: ");
+    return async::run_on(lane_, [] {
+      std::array<char, 16> line{};
+      return std::fgets(line.data(), line.size(), stdin) != nullptr && trim(line.data()) == "yes";
+    });
+  }
+
+ private:
+  os::Lane& lane_;
+};
+
+int run_row(const CommandRow& row, std::string_view program,
+            std::span<const std::string> arguments) {
+  if (const Program* own = std::get_if<Program>(&row.run)) return (*own)(program, arguments);
+  const auto flags = parse_arguments(row, arguments);
+  const bool prints_json = std::ranges::contains(row.flags, 'o', &Flag::letter);
+  if (!flags) {
+    put(stderr, printable(std::format("tripod: {}: {}\nusage: tripod {}\n", row.name,
+                                      flags.error().message, trim(usage_entry(row)))));
+    // The exit codes of the releases, on which scripts may depend.
+    return prints_json ? exit_usage : exit_failure;
+  }
+  const auto machine = linux_os::Machine::create(LogLevel::error);
+  const LocalCommand* local = std::get_if<LocalCommand>(&row.run);
+  auto output = local != nullptr ? operations::as_output((*local)(*machine, *flags))
+                                 : run_operation(*machine, row.name,
+                                                 std::get<operations::Operation>(row.run), *flags);
+  if (!output) {
+    const std::string message = printable(output.error().message);
+    output = Output{"", json::Object{{"error", message}},
+                    complain(std::format("{}: {}", row.name, message))};
+  }
+  if (output->json.is_null()) output->json = json::Object{{"message", trim(output->text)}};
+  const bool as_json = prints_json && flags->has("output");
+  put(stdout, as_json ? json::serialize(output->json) + "\n" : printable(output->text));
+  return output->exit_code;
+}
+
+}  // namespace
+
+int dispatch(std::string_view program, std::span<const std::string> arguments) {
+  std::string_view command = arguments[0];
+  if (command == "__complete") {
+    put(stdout, complete(arguments.subspan(1)));
+    return 0;
+  }
+  if (std::ranges::any_of(arguments.subspan(1),
+                          [](const std::string& a) { return a == "--help" || a == "-h"; }))
+    return print_help(program, arguments.first(1));
+  if (command == "--help" || command == "-h") command = "help";
+  if (command == "--version") command = "version";
+  std::vector<std::string_view> verbs;
+  for (const CommandRow& row : all_commands()) {
+    const auto words = split(row.name, ' ');
+    if (words[0] != command) continue;
+    if (words.size() == 1 || (arguments.size() > 1 && arguments[1] == words[1]))
+      return run_row(row, program, arguments.subspan(words.size()));
+    verbs.push_back(words[1]);
+  }
+  if (verbs.empty()) return wrong_usage(std::format("unknown command \"{}\"", command));
+  return wrong_usage(std::format("{}: expected one of {}", command, join(verbs, ", ")), command);
+}
+
+Result<Flags> parse_as(std::string_view command, std::span<const std::string> arguments) {
+  const std::vector<CommandRow> rows = all_commands();
+  const auto row = std::ranges::find(rows, command, &CommandRow::name);
+  CHECK(row != rows.end(), command);
+  return parse_arguments(*row, arguments);
+}
+
+Result<Output> run_operation(linux_os::Machine& machine, std::string_view name,
+                             operations::Operation operation, const Flags& flags) {
+  const auto timeout = ini::parse_duration(flags.get("timeout", "5m"));
+  if (!timeout || *timeout < std::chrono::seconds(5) || *timeout > std::chrono::hours(1))
+    return operations::refuse("--timeout: expected 5s to 1h");
+  Terminal terminal(machine.world().log_lane);
+  operations::Context context{machine,  machine.world(),
+                              terminal, std::string(name),
+                              flags,    std::chrono::floor<std::chrono::seconds>(*timeout)};
+  TRY(context.use_credentials(kube::Kubeconfig()));
+  return run_task(machine, operations::execute(&context, operation));
+}
+
+int complain(std::string_view message) {
+  put(stderr, std::format("tripod: {}\n", message));
+  return exit_failure;
+}
+
+int wrong_usage(std::string_view message, std::string_view command) {
+  const std::string usage = usage_of(command);
+  put(stderr, std::format("tripod: {}\n{}", message, usage.empty() ? hint_of_help() : usage));
+  return exit_usage;
+}
+
+int print_help(std::string_view, std::span<const std::string> arguments) {
+  const std::string text = arguments.empty() ? whole_usage() : usage_of(arguments[0]);
+  if (text.empty()) return wrong_usage(std::format("unknown command \"{}\"", arguments[0]));
+  put(stdout, text);
+  return 0;
+}
+
+int print_version(std::string_view, std::span<const std::string>) {
+  put(stdout,
+      std::format("tripod {} (commit {})\n", management::version, management::source_commit()));
+  return 0;
+}
+
+int print_completion(std::string_view, std::span<const std::string> arguments) {
+  const auto script = completion_script(arguments.empty() ? "" : arguments.back());
+  if (!script) return wrong_usage(script.error().message, "completion");
+  put(stdout, *script);
+  return 0;
+}
+
+int print_table(std::string_view, std::span<const std::string>) {
+  json::Array rows;
+  for (const Topic& topic : command_topics()) {
+    for (const CommandRow& row : topic.rows) {
+      if (row.summary.empty()) continue;
+      rows.push_back(json::Array{topic.title, row.name, synopsis_of(row), row.summary});
+    }
+  }
+  put(stdout, json::serialize(rows) + "\n");
+  return 0;
+}
+
+}  // namespace tripod::cli

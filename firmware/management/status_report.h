@@ -1,0 +1,208 @@
+#pragma once
+// The answer to GET /v1/status, for the board that writes it and the command that reads it. The
+// names on the wire are released: `tripod status -o json` prints them.
+
+#include <array>
+
+#include "firmware/node/member_report.h"
+
+namespace tripod::management {
+
+enum class ServerState : std::uint8_t { unknown, stopped, starting, not_ready, ready };
+constexpr std::array<std::string_view, 5> names_of(ServerState) {
+  return {"unreachable", "stopped", "starting", "not ready", "ready"};
+}
+
+enum class ChangePhase : std::uint8_t { none, applying, trial };
+constexpr std::array<std::string_view, 3> names_of(ChangePhase) {
+  return {"", "applying", "trial"};
+}
+
+/// Why the server ended last. `data_lost`: it needs a new copy of the etcd data.
+enum class ExitReason : std::uint8_t { none, failed, data_lost };
+constexpr std::array<std::string_view, 3> names_of(ExitReason) {
+  return {"", "failed", "dataLost"};
+}
+
+struct NetworkStatus {
+  std::vector<std::string> addresses = {};  // with their prefixes
+  std::string gateway = {};
+  std::string nameservers = {};
+  std::string ntp_servers = {};  // those of the DHCP lease
+
+  static void fields(auto& self, auto visit) {
+    visit("addresses", self.addresses);
+    visit("gateway", self.gateway);
+    visit("nameservers", self.nameservers);
+    visit("ntp-servers", self.ntp_servers, json::Empty::omitted);
+  }
+};
+
+struct CpuStatus {
+  std::uint64_t busy_ticks = 0;
+  std::uint64_t total_ticks = 0;
+
+  static void fields(auto& self, auto visit) {
+    visit("busyTicks", self.busy_ticks);
+    visit("totalTicks", self.total_ticks);
+  }
+};
+
+struct MemoryStatus {
+  std::uint64_t total_bytes = 0;
+  std::uint64_t available_bytes = 0;
+  std::uint64_t server_bytes = 0;
+  std::uint64_t supervisor_bytes = 0;
+
+  static void fields(auto& self, auto visit) {
+    visit("totalBytes", self.total_bytes);
+    visit("availableBytes", self.available_bytes);
+    visit("serverBytes", self.server_bytes);
+    visit("supervisorBytes", self.supervisor_bytes);
+  }
+};
+
+struct DiskStatus {
+  std::uint64_t total_bytes = 0;
+  std::uint64_t free_bytes = 0;
+  std::string unflushed_usb_device = {};
+
+  static void fields(auto& self, auto visit) {
+    visit("totalBytes", self.total_bytes);
+    visit("freeBytes", self.free_bytes);
+    visit("unflushedUSBDevice", self.unflushed_usb_device, json::Empty::omitted);
+  }
+};
+
+struct CertificateStatus {
+  std::string name = {};
+  bool authority = false;
+  std::string not_after = {};
+
+  static void fields(auto& self, auto visit) {
+    visit("name", self.name);
+    visit("authority", self.authority);
+    visit("notAfter", self.not_after);
+  }
+};
+
+struct ChangeOutcome {
+  std::string id = {};
+  std::string failure = {};  // empty: it was kept
+
+  static void fields(auto& self, auto visit) {
+    visit("id", self.id);
+    visit("failure", self.failure);
+  }
+};
+
+struct BackupRecord {
+  std::string time = {};
+  std::string target = {};
+  std::string missing = {};  // the volumes that it lacks
+
+  static void fields(auto& self, auto visit) {
+    visit("time", self.time);
+    visit("target", self.target);
+    visit("missing", self.missing);
+  }
+};
+
+struct Status {
+  std::string name = {};  // empty without settings
+  std::string hostname = {};
+  std::string address = {};
+  std::uint16_t api_port = 0;
+  std::string version = {};
+  std::string commit = {};
+  std::string model = {};  // empty under another operating system
+  bool shared_machine = false;
+  bool claimed = false;
+  std::string cluster_id = {};  // empty until its member has run, and in release 0.2.0
+  std::string time = {};
+  std::string run = {};              // changes when the supervisor starts
+  std::string lock_generation = {};  // changes when a command releases the lock
+  ServerState state = {};
+  std::string detail = {};   // of the state
+  std::string problem = {};  // why the server is not started
+  std::int64_t restarts = 0;
+  std::string last_end = {};  // for people
+  ExitReason last_exit = {};
+  std::optional<node::MemberReport> etcd = {};
+  std::string settings_problem = {};
+  std::string initial_cluster = {};
+  bool forced = false;  // [etcd] force-new-cluster
+  bool recovering = false;
+  bool joins = false;
+  std::vector<CertificateStatus> certificates = {};
+  ChangePhase change = {};
+  ChangeOutcome last_change = {};
+  std::string update_rollback = {};  // why it went back from its last update
+  std::optional<BackupRecord> last_backup = {};
+  std::optional<std::int64_t> backup_interval_s = {};
+  std::string backup_failure = {};
+  std::int64_t backup_running_s = 0;
+  std::int64_t uptime_s = 0;
+  NetworkStatus network = {};
+  CpuStatus cpu = {};
+  MemoryStatus memory = {};
+  DiskStatus disk = {};
+  std::optional<double> celsius = {};
+  std::string hardware_problem = {};
+
+  static void fields(auto& self, auto visit) {
+    visit("name", self.name);
+    visit("hostname", self.hostname);
+    visit("address", self.address, json::Empty::omitted);
+    visit("apiPort", self.api_port);
+    visit("version", self.version);
+    visit("commit", self.commit, json::Empty::omitted);
+    visit("model", self.model);
+    visit("sharedMachine", self.shared_machine);
+    visit("claimed", self.claimed);
+    visit("clusterID", self.cluster_id, json::Empty::omitted);
+    visit("time", self.time);
+    visit("run", self.run);
+    visit("lockGeneration", self.lock_generation, json::Empty::omitted);
+    visit("state", self.state);
+    visit("detail", self.detail);
+    visit("problem", self.problem);
+    visit("restarts", self.restarts);
+    visit("lastEnd", self.last_end);
+    visit("lastExit", self.last_exit, json::Empty::omitted);
+    visit("etcd", self.etcd);
+    visit("settingsProblem", self.settings_problem, json::Empty::omitted);
+    visit("initialCluster", self.initial_cluster, json::Empty::omitted);
+    visit("forced", self.forced);
+    visit("recovering", self.recovering);
+    visit("joins", self.joins);
+    visit("certificates", self.certificates);
+    visit("change", self.change);
+    visit("lastChange", self.last_change);
+    visit("updateRollback", self.update_rollback, json::Empty::omitted);
+    visit("lastBackup", self.last_backup);
+    visit("backupSeconds", self.backup_interval_s, json::Empty::omitted);
+    visit("backupFailure", self.backup_failure);
+    visit("backupRunningSeconds", self.backup_running_s);
+    visit("uptimeSeconds", self.uptime_s);
+    visit("network", self.network);
+    visit("cpu", self.cpu);
+    visit("memory", self.memory);
+    visit("disk", self.disk);
+    visit("celsius", self.celsius, json::Empty::omitted);
+    visit("hardwareProblem", self.hardware_problem, json::Empty::omitted);
+  }
+};
+
+inline Status parse_status(const json::Value& document) {
+  Status status;
+  json::read_fields(document, status);
+  // Release 0.2.0 has only the text.
+  if (status.last_exit == ExitReason::none && !status.last_end.empty()) {
+    status.last_exit =
+        status.last_end.starts_with("exit code 65") ? ExitReason::data_lost : ExitReason::failed;
+  }
+  return status;
+}
+
+}  // namespace tripod::management

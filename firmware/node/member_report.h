@@ -1,0 +1,75 @@
+#pragma once
+// The answer to GET /member on the local port: this board's etcd member as its supervisor passes
+// it on to commands. The names on the wire are released.
+
+#include "platform/json/fields.h"
+
+namespace tripod::node {
+
+struct PeerReport {
+  std::string id = {};
+  std::string name = {};  // empty until it has started
+  std::string peer_url = {};
+  bool learner = false;
+  bool started = false;
+  bool connected = false;  // to the member that reports
+
+  static void fields(auto& self, auto visit) {
+    visit("id", self.id);
+    visit("name", self.name);
+    visit("peerURL", self.peer_url);
+    visit("learner", self.learner);
+    visit("started", self.started);
+    visit("connected", self.connected);
+  }
+};
+
+struct AlarmReport {
+  bool corrupt = false;
+  bool over_quota = false;
+  bool disk_full = false;
+  std::int64_t size_bytes = 0;
+  std::int64_t resume_bytes = 0;  // below this size the alarm NOSPACE ends
+  std::int64_t quota_bytes = 0;
+
+  static void fields(auto& self, auto visit) {
+    visit("corrupt", self.corrupt);
+    visit("overQuota", self.over_quota);
+    visit("diskFull", self.disk_full);
+    visit("sizeBytes", self.size_bytes);
+    visit("resumeBytes", self.resume_bytes);
+    visit("quotaBytes", self.quota_bytes);
+  }
+};
+
+struct MemberReport {
+  std::vector<PeerReport> members = {};
+  bool has_leader = false;
+  bool leads = false;
+  std::uint64_t applied_index = 0;
+  std::uint64_t alarms = 0;
+  std::optional<AlarmReport> alarm_details = {};
+  std::uint64_t syncs = 0;
+  double sync_s = 0;
+  std::int64_t size_bytes = 0;  // of state.db; 0 from release 0.2.0
+  std::string virtual_ip = {};
+  std::string cluster_id = {};  // empty from release 0.2.0
+  json::Value volumes = {};     // a list; "unknown" if they cannot be read; or null
+
+  static void fields(auto& self, auto visit) {
+    visit("members", self.members);
+    visit("hasLeader", self.has_leader);
+    visit("leads", self.leads);
+    visit("appliedIndex", self.applied_index);
+    visit("alarms", self.alarms);
+    visit("alarmDetails", self.alarm_details);
+    visit("syncs", self.syncs);
+    visit("syncSeconds", self.sync_s);
+    visit("sizeBytes", self.size_bytes);
+    visit("virtualIP", self.virtual_ip);
+    visit("clusterID", self.cluster_id, json::Empty::omitted);
+    visit("volumes", self.volumes, json::Empty::omitted);
+  }
+};
+
+}  // namespace tripod::node

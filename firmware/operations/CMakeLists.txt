@@ -1,0 +1,26 @@
+foreach(kind html css js)
+  file(READ status/dashboard/page.${kind} page_${kind})
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS status/dashboard/page.${kind})
+endforeach()
+configure_file(status/dashboard/assets.h.in ${CMAKE_BINARY_DIR}/generated/firmware/operations/status/dashboard/assets.h
+  @ONLY)
+
+tripod_library(operations COLD
+  SOURCES
+    context.cpp operations.cpp
+    backup/backup.cpp backup/backup_file.cpp backup/restore.cpp backup/s3_store.cpp backup/sink.cpp backup/targets.cpp
+    client/admin.cpp client/authorities.cpp client/board.cpp client/changes.cpp client/connection.cpp
+    client/identity.cpp
+    client/inventory.cpp client/lock.cpp client/profiles.cpp client/session.cpp client/steps.cpp client/trial_checks.cpp
+    cluster/address.cpp cluster/certs.cpp cluster/config.cpp cluster/image_send.cpp cluster/membership.cpp
+    cluster/power.cpp
+    cluster/tokens.cpp
+    setup/adopt.cpp setup/init.cpp setup/pki.cpp
+    status/dashboard/dashboard.cpp status/diagnostics.cpp status/status.cpp
+    updates/release.cpp updates/update.cpp updates/update_file.cpp
+    volumes/commands.cpp volumes/repair.cpp volumes/transfer.cpp volumes/volume.cpp volumes/volume_api.cpp
+  DEPS
+    tripod_management tripod_node tripod_alerts tripod_update tripod_etcd_backup tripod_kube_client tripod_archive
+    tripod_linux
+    tripod_pki tripod_ini tripod_async)
+target_include_directories(tripod_operations PRIVATE ${CMAKE_BINARY_DIR}/generated)

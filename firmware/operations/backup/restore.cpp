@@ -1,0 +1,309 @@
+// `tripod restore`: a backup onto the boards of its cluster, or onto blank ones.
+
+#include <algorithm>
+#include <ranges>
+
+#include "firmware/etcd/server/origin/bootstrap.h"
+#include "firmware/node/config/plausible.h"
+#include "firmware/operations/backup/backup_file.h"
+#include "firmware/operations/client/steps.h"
+#include "firmware/operations/operations.h"
+#include "firmware/operations/setup/pki.h"
+#include "firmware/operations/volumes/transfer.h"
+#include "platform/base/text.h"
+
+namespace tripod::operations {
+namespace {
+
+using SavedVolumes = std::vector<SavedVolume>;
+
+Result<Backup> open_backup(const Context& context, BackupReader& reader) {
+  context.progress("checking " + context.flags.plain()[0]);
+  auto backup = reader.read_cluster(context.world);
+  if (!backup) return backup;
+  const auto key = context.world.storage.read_file(context.home() + "/pki/ca.key", 1 << 20);
+  if (key && *key != backup->authorities.kubernetes.pair().key_pem)
+    return refuse(
+        "{} has other CAs than the backup, which is of another cluster or older than "
+        "`tripod certs rotate`. It needs a new folder, and blank boards: `tripod board reset` "
+        "erases a board, and a machine with the package then needs `tripod install --unclaimed` "
+        "and a restart of its service",
+        context.home());
+  return backup;
+}
+
+Result<> write_home(const Context& context, const Backup& backup, const std::string& kubeconfig) {
+  TRY(backup.authorities.write(context.world, context.home() + "/pki/"));
+  TRY(management::back_up(context.world.storage, context.admin.server_file, kubeconfig));
+  return management::write_private(context.world.storage, context.admin.server_file, kubeconfig);
+}
+
+Result<SavedVolumes> check_saved_volumes(const Context& context, BackupReader& reader) {
+  if (context.flags.on("no-volumes")) return {};
+  auto saved = reader.check_volumes();
+  if (saved) return saved;
+  return refuse("{}; --no-volumes restores the rest", saved.error().message);
+}
+
+std::string plan_for_volumes(const Cluster& found, const SavedVolumes& saved) {
+  std::string plan;
+  if (!saved.empty())
+    plan =
+        "\nReplicated volumes with a current copy keep their data. The others get the data of the "
+        "backup, in place of any stale copy.";
+  std::vector<std::string> unsaved;
+  for (const Volume& volume : parse_volumes(reported_volumes(found))) {
+    if (!std::ranges::contains(saved, volume.name, &SavedVolume::name))
+      unsaved.push_back(volume.claim);
+  }
+  if (unsaved.empty()) return plan;
+  return plan + "\nOf these volumes, the cluster forgets those that are newer than the backup: " +
+         join(unsaved, ", ");
+}
+
+/// Where the cluster was when the backup was made.
+struct Origin {
+  std::vector<std::string> addresses;
+  std::string virtual_ip;
+};
+
+Result<Origin> origin_of(const Site& site) {
+  Origin origin{.virtual_ip = site.virtual_ip};
+  for (const Profile& profile : site.profiles)
+    origin.addresses.push_back(TRY(profile.config()).apiserver.options.advertise_address);
+  return origin;
+}
+
+/// The boards that may be overwritten, and the blank ones.
+Task<Result<Cluster>> find_targets(Context* context, std::vector<std::string> addresses) {
+  // Not the kubeconfig's server: a copy elsewhere may still have the original's virtual IP.
+  for (const auto& [name, address] : recorded_boards(*context)) addresses.push_back(address);
+  if (context->flags.has("boards")) addresses.clear();
+  Cluster found = co_await survey(context, Browse::always, addresses);
+  // A running cluster elsewhere is not meant when there are blank boards for the copy.
+  const bool is_elsewhere = found.doubt == Doubt::elsewhere ||
+                            (context->expected_ids.empty() && !context->flags.has("boards") &&
+                             std::ranges::none_of(found.boards, [&](const Board& board) {
+                               return std::ranges::contains(addresses, board.address);
+                             }));
+  if (is_elsewhere && !found.spares.empty())
+    co_return Cluster{.spares = found.spares, .foreign = found.foreign, .copies = found.boards};
+  if (found.doubt != Doubt::none)
+    found = CO_TRY(co_await survey_without_doubt(context, Browse::always));
+  co_return co_await lock_boards(context, std::move(found), Browse::always);
+}
+
+/// A board of the original cluster that runs, and that the restore leaves alone.
+Task<std::optional<Board>> find_original(Context* context, const Cluster* found, Origin origin) {
+  for (const Board& board : found->copies) {
+    if (board.answers()) co_return board;
+  }
+  std::set<std::string> addresses(origin.addresses.begin(), origin.addresses.end());
+  for (const auto& [name, address] : recorded_boards(*context)) addresses.insert(address);
+  for (const std::string& address : addresses) {
+    if (std::ranges::contains(found->boards, address, &Board::address)) continue;
+    const Board board = co_await inspect(context, address);
+    if (!board.name.empty()) co_return board;
+  }
+  co_return std::nullopt;
+}
+
+/// A copy must take nothing from its original. Returns a warning about what they still share.
+Result<std::string> check_copy(const Context& context, const Site& site, const Origin& origin,
+                               const Board& original) {
+  const std::string runs = std::format("the original cluster runs at {}", original.host);
+  const bool is_its_folder =
+      context.expected_ids.contains(original.status.cluster_id) ||
+      std::ranges::contains(recorded_boards(context) | std::views::values, original.address);
+  if (is_its_folder)
+    return refuse("{}, and {} is its folder; a copy needs a new --dir", runs, context.home());
+  if (!site.virtual_ip.empty() && site.virtual_ip == origin.virtual_ip)
+    return refuse("{} and has {}; expected another --virtual-ip", runs, site.virtual_ip);
+  const node::Config config = TRY(site.profiles.front().config());
+  if (!config.controller_manager.load_balancer_pool.empty() &&
+      !context.flags.has("load-balancer-pool"))
+    return refuse("{} and announces its pool; expected another --load-balancer-pool", runs);
+  std::string warning = std::format(
+      "\nwarning: {}. The copy runs the same pods, with the same shares and credentials.", runs);
+  if (!config.backup.target.empty())
+    warning +=
+        " It writes backups of its own to backup.target, and removes none of the original's.";
+  return warning;
+}
+
+/// The id that the restored members will compute.
+Result<std::string> planned_id(const Profile& profile) {
+  const node::Config config = TRY(profile.config());
+  const etcd::ClusterPlan plan = TRY(etcd::plan_cluster(config.etcd.options));
+  return std::format("{:016x}", plan.cluster);
+}
+
+Task<Result<std::vector<Board>>> agree_on_targets(Context* context, const Backup* backup,
+                                                  const SavedVolumes* saved, Origin origin) {
+  std::vector<Member> wanted;
+  std::vector<std::string> addresses;
+  for (Profile profile : backup->site.profiles) {
+    CO_TRY(assign_arguments(*context, profile));
+    const node::Config config = CO_TRY(profile.config());
+    CO_TRY(node::check_plausible(config));
+    addresses.push_back(config.apiserver.options.advertise_address);
+    wanted.push_back({.name = config.name, .address = addresses.back()});
+  }
+  const Cluster found = CO_TRY(co_await find_targets(context, addresses));
+  for (const Board& board : found.boards) {
+    if (board.answers() && !board.is_removed &&
+        !std::ranges::contains(wanted, board.name, &Member::name))
+      co_return refuse("{} is not in the backup; switch it off or reset it first", board.label());
+  }
+  auto boards = CO_TRY(assign_boards(*context, found, wanted));
+  std::string warning;
+  if (const auto original = co_await find_original(context, &found, origin))
+    warning = CO_TRY(check_copy(*context, backup->site, origin, *original));
+  std::string plan = std::format("The cluster goes back to its state and settings of {}, on:",
+                                 to_rfc3339(backup->time));
+  for (std::size_t i = 0; i < wanted.size(); ++i) {
+    if (!boards[i].is_card() && boards[i].prefix_of(wanted[i].address).empty())
+      co_return refuse("{} does not have {}; give the present addresses by --address",
+                       wanted[i].name, wanted[i].address);
+    CO_TRY(co_await check_address_free(context, wanted[i].address, boards));
+    plan += std::format("\n  {} at {}: {}", wanted[i].name, wanted[i].address, describe(boards[i]));
+  }
+  CO_TRY(co_await context->confirm(plan + plan_for_volumes(found, *saved) + warning));
+  co_return boards;
+}
+
+/// A board that has settings keeps those about its own hardware.
+Task<Result<>> keep_hardware(Context* context, Board board, Profile* profile) {
+  if (board.name.empty()) co_return Result<>{};
+  const auto now = CO_TRY(co_await fetch_profile(context, board)).config();
+  if (!now) co_return Result<>{};
+  for (const auto& [name, value] : {std::pair("board.data-disk", now->board.data_disk),
+                                    std::pair("board.interface", now->board.interface)}) {
+    CO_TRY(
+        profile->set(name, value.empty() ? std::nullopt : std::optional<std::string_view>(value)));
+  }
+  co_return Result<>{};
+}
+
+/// Waits until the boards know which copies have survived.
+Task<Result<VolumeListing>> await_volume_states(Context* context, const Cluster* cluster,
+                                                bool expects_volumes) {
+  const MonotonicTime deadline = context->world.clock.now() + context->timeout;
+  for (bool first = true;; first = false) {
+    auto listing = co_await list_volumes(context, cluster);
+    const auto is_unsettled = [](const Volume& volume) {
+      return volume.state == "Recovering" || volume.state == "Unavailable";
+    };
+    if (context->world.clock.now() > deadline ||
+        (listing && !(expects_volumes && listing->volumes.empty()) &&
+         std::ranges::none_of(listing->volumes, is_unsettled))) {
+      co_return listing;
+    }
+    if (first)
+      context->progress("waiting until the boards have compared their copies of the volumes");
+    CO_TRY(co_await context->pause());
+  }
+}
+
+/// `outcome`: restored, kept, skipped or failed.
+void report_volume(Output& output, const std::string& claim, std::string_view outcome,
+                   const std::string& message) {
+  const bool failed = outcome == "failed";
+  output.text += std::format("{}{}: {}\n", failed ? "error: " : "", claim, message);
+  if (failed || outcome == "skipped")
+    output.text += std::format("  -> tripod volume restore {} FILE\n", claim);
+  if (failed) output.exit_code = 1;
+  json::ensure_array(output.json, {"volumes"})
+      .push_back(json::Object{{"claim", claim}, {"outcome", outcome}, {"message", message}});
+}
+
+/// Imports the volumes that are Lost. A failure with one does not stop the others.
+Command restore_volumes(Context* context, const Cluster* cluster, BackupReader* reader,
+                        SavedVolumes index, Output output) {
+  auto listing = co_await await_volume_states(context, cluster, !index.empty());
+  if (!listing) co_return wrap("the cluster is restored, but not its volumes", listing.error());
+  // Both are ordered by claim, so the file is read once.
+  for (Volume& volume : listing->volumes) {
+    if (!volume.has_data()) continue;
+    const auto saved = find_saved(index, volume.name);
+    if (volume.state == "Healthy" || volume.state == "Degraded" || volume.state == "Damaged") {
+      report_volume(output, volume.claim, "kept", "a copy survived, and keeps its newer data");
+    } else if (volume.state != "Lost") {
+      report_volume(output, volume.claim, "failed", "left alone, because it is " + volume.state);
+    } else if (context->flags.on("no-volumes")) {
+      report_volume(output, volume.claim, "skipped", "it is Lost");
+    } else if (!saved) {
+      report_volume(output, volume.claim, "failed", "it is Lost, and the backup lacks its data");
+    } else if (const auto board =
+                   co_await import_volume(context, &*listing, volume, reader, *saved)) {
+      volume.state = "Degraded";
+      volume.copies = {{*board, true, true}};
+      report_volume(output, volume.claim, "restored", "restored from the backup on " + *board);
+    } else {
+      report_volume(output, volume.claim, "failed", board.error().message);
+    }
+  }
+  for (const SavedVolume& saved : index) {
+    if (!std::ranges::contains(listing->volumes, saved.name, &Volume::name))
+      report_volume(output, saved.claim, "failed",
+                    "the restored cluster does not have this volume");
+  }
+  co_return output;
+}
+
+}  // namespace
+
+Command restore(Context* context) {
+  if (context->flags.get("dir").empty())
+    co_return refuse("--dir: expected the folder for the cluster's keys");
+  const os::World& world = context->world;
+  const std::string home = context->home();
+  const std::string passphrase =
+      CO_TRY(read_passphrase(world, context->flags.get("passphrase-file")));
+  BackupReader reader(context->flags.plain()[0], passphrase);
+  Backup backup = CO_TRY(open_backup(*context, reader));
+  const SavedVolumes saved = CO_TRY(check_saved_volumes(*context, reader));
+  Site& site = backup.site;
+  const Origin origin = CO_TRY(origin_of(site));
+  CO_TRY(relocate(*context, site, backup.authorities, "new"));
+  const std::string kubeconfig =
+      CO_TRY(log_in_as(*context, backup.authorities, site.server, "kubernetes-admin"));
+  context->admin.server_file = home + "/admin.conf";
+  CO_TRY(expect_recorded_cluster(*context));
+  const json::Value result =
+      json::Object{{"server", site.server}, {"kubeconfig", home + "/admin.conf"}};
+  if (context->flags.on("keys-only")) {
+    CO_TRY(write_home(*context, backup, kubeconfig));
+    const char* verdict = context->flags.on("no-volumes") ? "" : "The backup is whole. ";
+    co_return Output{verdict + home + " has its CAs and a new admin.conf.\n", result};
+  }
+  const auto boards = CO_TRY(co_await agree_on_targets(context, &backup, &saved, origin));
+  CO_TRY(write_home(*context, backup, kubeconfig));
+  if (!world.storage.exists(home + "/pki/update.pub"))
+    CO_TRY(make_update_key(world, home + "/pki"));
+  const Bytes update_key = CO_TRY(world.storage.read_file(home + "/pki/update.pub", 4096));
+  // With another cluster id, restored boards and those with the old data refuse each other.
+  const std::string token = std::format("restored-{:016x}", world.entropy.next());
+  std::vector<Change> changes;
+  for (std::size_t i = 0; i < boards.size(); ++i) {
+    Profile& profile = site.profiles[i];
+    profile.files[profile.data_dir + "/pki/update.pub"] = update_key;
+    CO_TRY(profile.set("etcd.initial-cluster-token", token));
+    CO_TRY(co_await keep_hardware(context, boards[i], &profile));
+    Change change = CO_TRY(co_await prepare_board(context, boards[i], profile, "restore"));
+    context->progress(change.board.name + ": sending the snapshot");
+    CO_TRY(co_await upload_snapshot(context, change.board, backup.snapshot_gz));
+    changes.push_back(std::move(change));
+  }
+  // If this is interrupted, some boards have the old id and some the new one.
+  context->expected_ids.insert(CO_TRY(planned_id(changes.front().next)));
+  CO_TRY(record_cluster(*context, context->expected_ids));
+  const Cluster restored = CO_TRY(co_await start_together(context, std::move(changes)));
+  CO_TRY(co_await announce(context, &restored, &site));
+  Output output{std::format("The cluster is restored at {}.\n  export KUBECONFIG={}/admin.conf\n",
+                            site.server, home),
+                result};
+  co_return co_await restore_volumes(context, &restored, &reader, saved, std::move(output));
+}
+
+}  // namespace tripod::operations

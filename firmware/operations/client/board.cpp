@@ -1,0 +1,142 @@
+#include "firmware/operations/client/board.h"
+
+#include <algorithm>
+
+#include "firmware/management/identity.h"
+#include "firmware/management/protocol.h"
+#include "platform/http/gzip.h"
+#include "platform/pki/authority.h"
+#include "platform/tls/stream.h"
+
+namespace tripod::operations {
+namespace {
+
+using Stream = std::unique_ptr<os::Stream>;
+
+Board::Owner owner_by(const Bytes& certificate, const std::string& authority) {
+  const auto facts = pki::describe(certificate).value_or(pki::CertificateFacts());
+  // Nodes can get server certificates, too.
+  if (facts.server && !std::ranges::contains(facts.organizations, std::string("system:nodes")) &&
+      pki::is_signed_by(certificate, authority)) {
+    return Board::Owner::this_cluster;
+  }
+  return facts.common_name == "unclaimed board" ? Board::Owner::nobody
+                                                : Board::Owner::other_cluster;
+}
+
+/// Learns the owner of a board that has none yet; else the peer must be the one that was seen.
+Task<Result<Stream>> handshake(Context* context, Board* board, Stream lower) {
+  Stream session =
+      CO_TRY(co_await tls::connect(context->world, context->tls, std::move(lower), "tripod"));
+  const Bytes certificate = tls::peer_certificate(*session);
+  const Board::Owner owner = owner_by(certificate, context->admin.certificate_authority_data);
+  const std::string fingerprint = management::fingerprint_of(certificate);
+  if (board->owner == Board::Owner::unknown) {
+    board->owner = owner;
+    board->fingerprint = fingerprint;
+  }
+  if (owner == Board::Owner::other_cluster)
+    co_return fail(ErrorCode::denied, "the board belongs to another cluster");
+  if (owner != board->owner || (owner == Board::Owner::nobody && fingerprint != board->fingerprint))
+    co_return fail(ErrorCode::denied, "another board answers there now");
+  co_return session;
+}
+
+Task<Result<json::Value>> round_trip(Context* context, Board* board, std::string request,
+                                     Bytes body, Duration timeout) {
+  const auto connection = connect_to_board(context, board);
+  const auto response = co_await connection->send(request_head(request), std::move(body), timeout);
+  co_await connection->close();
+  co_return response.and_then(document_of);
+}
+
+}  // namespace
+
+std::string Board::prefix_of(std::string_view ip) const {
+  for (const std::string& prefix : status.network.addresses) {
+    if (prefix.substr(0, prefix.find('/')) == ip) return prefix;
+  }
+  return "";
+}
+
+std::unique_ptr<Connection> connect_to_board(Context* context, Board* board) {
+  const auto tls = [context, board](Stream lower) {
+    return handshake(context, board, std::move(lower));
+  };
+  return std::make_unique<Connection>(
+      context->world,
+      http::NetworkOptions{.host = board->host, .port = management::port, .tls = tls});
+}
+
+Task<Board> inspect(Context* context, std::string host) {
+  Board board{.host = std::move(host)};
+  const auto status = co_await round_trip(context, &board, "GET /v1/status", {}, status_timeout);
+  if (!status) {
+    board.error = status.error().message;
+    co_return board;
+  }
+  board.status = management::parse_status(*status);
+  if (board.owner != Board::Owner::this_cluster) co_return board;
+  board.name = board.status.name;
+  board.address = board.status.address;
+  const WallTime now = context->world.clock.wall_now();
+  const auto offset = parse_rfc3339(board.status.time).value_or(now) - now;
+  board.clock_offset_s = std::chrono::round<std::chrono::seconds>(offset).count();
+  co_return board;
+}
+
+Task<Result<json::Value>> call(Context* context, Board board, std::string request, json::Value body,
+                               Duration timeout) {
+  if (request != "POST /v1/claim") board.owner = Board::Owner::this_cluster;
+  auto reply = co_await round_trip(context, &board, std::move(request),
+                                   body.is_null() ? Bytes() : json::serialize(body), timeout);
+  if (!reply) co_return wrap(board.label(), reply.error());
+  co_return reply;
+}
+
+Task<Result<Profile>> fetch_profile(Context* context, Board board) {
+  const json::Value reply = CO_TRY(co_await call(context, std::move(board), "GET /v1/profile"));
+  co_return Profile::from_json(reply);
+}
+
+Task<Result<>> upload_snapshot(Context* context, Board board, Bytes gzipped) {
+  board.owner = Board::Owner::this_cluster;
+  http::GzipReader reader;
+  reader.add(std::move(gzipped));
+  const auto connection = connect_to_board(context, &board);
+  const auto response = co_await connection->upload(
+      request_head("PUT /v1/snapshot"), [&reader] { return reader.next(); }, std::chrono::hours(1));
+  co_await connection->close();
+  if (const Result<> stored = response.and_then(check_status); !stored)
+    co_return wrap(board.label(), stored.error());
+  co_return Result<>{};
+}
+
+Result<Session> api_of(const Context& context, const Board& board) {
+  return context.session(board.host.contains('%') ? board.address : board.host,
+                         board.status.api_port);
+}
+
+Task<Result<Board>> wait_until(Context* context, Board board, std::string what,
+                               std::function<bool(const Board&)> done) {
+  const MonotonicTime deadline = context->world.clock.now() + context->timeout;
+  context->progress(std::format("{}: waiting until it {}", board.label(), what));
+  while (true) {
+    Board now = co_await inspect(context, board.host);
+    if (done(now)) co_return now;
+    if (context->world.clock.now() > deadline) {
+      co_return refuse(
+          "{}: timed out waiting until it {}; see `tripod status` and `tripod logs {}`",
+          board.label(), what, board.label());
+    }
+    CO_TRY(co_await context->pause());
+  }
+}
+
+Task<Result<Board>> wait_ready(Context* context, Board board) {
+  return wait_until(context, std::move(board), "is ready", [](const Board& now) {
+    return now.owner == Board::Owner::this_cluster && now.is_ready();
+  });
+}
+
+}  // namespace tripod::operations

@@ -1,0 +1,65 @@
+#pragma once
+// Calls to the management API of one board.
+//
+// A board proves its owner by an API server's certificate of the cluster's authority. Its dates and
+// addresses do not count: expired and moved boards are the ones to rescue. A restored copy has the
+// same authority; identity.h tells the two apart.
+
+#include "firmware/management/profile.h"
+#include "firmware/management/status_report.h"
+#include "firmware/operations/client/connection.h"
+#include "firmware/operations/context.h"
+
+namespace tripod::operations {
+
+using management::ChangePhase;
+using management::Profile;
+
+struct Board {
+  enum class Owner : std::uint8_t { unknown, nobody, this_cluster, other_cluster };
+
+  std::string host;     // where it was reached
+  std::string name;     // empty without settings
+  std::string address;  // as its settings say
+  Owner owner = Owner::unknown;
+  std::string fingerprint;
+  management::Status status;  // its state is `unknown` if it gave none
+  std::string error;          // why not
+  std::int64_t clock_offset_s = 0;
+  bool is_removed = false;  // it still runs, but the cluster no longer has it as a member
+
+  bool answers() const { return status.state != management::ServerState::unknown; }
+  bool is_ready() const { return status.state == management::ServerState::ready; }
+  bool is_card() const { return !status.model.empty(); }
+  /// All defaults while its etcd member does not run.
+  node::MemberReport member() const { return status.etcd.value_or(node::MemberReport()); }
+  bool leads() const { return status.etcd && status.etcd->leads; }
+  bool has_leader() const { return status.etcd && status.etcd->has_leader; }
+  /// With the length of its network; empty if the board does not have it now.
+  std::string prefix_of(std::string_view ip) const;
+  const std::string& label() const { return name.empty() ? host : name; }
+};
+
+/// If `board` has no owner yet, the handshake notes it there. Otherwise the peer must have that
+/// owner. Both arguments outlive the connection.
+std::unique_ptr<Connection> connect_to_board(Context* context, Board* board);
+/// The status of the board that answers at that address.
+Task<Board> inspect(Context* context, std::string host);
+/// `request`: "GET /v1/logs?source=server". Errors begin with the board's name.
+Task<Result<json::Value>> call(Context* context, Board board, std::string request,
+                               json::Value body = nullptr,
+                               Duration timeout = std::chrono::minutes(5));
+Task<Result<Profile>> fetch_profile(Context* context, Board board);
+Task<Result<>> upload_snapshot(Context* context, Board board, Bytes gzipped);
+/// The Kubernetes API of that board itself.
+Result<Session> api_of(const Context& context, const Board& board);
+
+/// Polls until `done` holds, for at most the context's timeout.
+Task<Result<Board>> wait_until(Context* context, Board board, std::string what,
+                               std::function<bool(const Board&)> done);
+Task<Result<Board>> wait_ready(Context* context, Board board);
+
+/// For calls that a board answers from memory.
+inline constexpr Duration status_timeout = std::chrono::seconds(15);
+
+}  // namespace tripod::operations

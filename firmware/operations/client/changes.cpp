@@ -1,0 +1,148 @@
+#include "firmware/operations/client/changes.h"
+
+#include "firmware/operations/client/lock.h"
+#include "firmware/operations/client/trial_checks.h"
+#include "firmware/operations/human_size.h"
+#include "platform/base/hash/sha256.h"
+#include "platform/json/items.h"
+
+namespace tripod::operations {
+namespace {
+
+constexpr Duration reboot_allowance = std::chrono::minutes(5);
+/// A board that is ready may have to wait for an election, or for a webhook's endpoints.
+constexpr Duration failing_trial_time_max = std::chrono::seconds(30);
+
+struct StartedChange {
+  Change change;
+  Abilities before;
+  std::string id = {};
+  std::string objection = {};  // why its trial is not confirmed
+  std::optional<MonotonicTime> objecting_since = {};
+};
+
+json::Value change_request(const Context& context, const Change& change, bool dry_run) {
+  // The board may have renewed a file since.
+  Profile next = change.next;
+  std::erase_if(next.files, [&](const auto& file) {
+    const auto old = change.base.files.find(file.first);
+    return old != change.base.files.end() && old->second == file.second;
+  });
+  return json::Object{{"profile", next.to_json()},
+                      {"base", to_hex(sha256(change.base.settings))},
+                      {"data", change.data},
+                      {"trialSeconds", change.on_trial ? context.timeout.count() : 0},
+                      {"dryRun", dry_run}};
+}
+
+/// The first write would raise the alarm NOSPACE on all boards.
+Result<> check_quota(const Change& change) {
+  constexpr std::int64_t quota_bytes_min = 1 << 20;
+  const auto before = change.base.config();
+  const auto after = change.next.config();
+  if (!before || !after) return {};
+  const std::int64_t quota = after->etcd.options.quota_backend_bytes;
+  const std::int64_t needed = std::max(change.board.member().size_bytes, quota_bytes_min);
+  const std::int64_t old_quota = before->etcd.options.quota_backend_bytes;
+  const bool is_lowered = quota > 0 && (old_quota <= 0 || quota < old_quota);
+  if (!is_lowered || quota > needed) return {};
+  return refuse(
+      "{}: etcd.quota-backend-bytes={} would refuse all writes; expected a number of bytes above "
+      "{} ({})",
+      change.board.label(), quota, needed, human_size(needed));
+}
+
+/// Confirms the trial, or ends it if the board has lost an ability. True: it is kept.
+Task<bool> judge_trial(Context* context, Board board, StartedChange* started) {
+  const Result<> able = co_await check_abilities(context, board, started->before);
+  if (able) {
+    started->objection.clear();
+    co_return (co_await call(context, board, "POST /v1/confirm", json::Object{{"id", started->id}},
+                             status_timeout))
+        .has_value();
+  }
+  const bool may_pass = able.error() == ErrorCode::unavailable;
+  if (may_pass && !board.is_ready()) co_return false;  // the board knows the reason better
+  const MonotonicTime now = context->world.clock.now();
+  const MonotonicTime since = started->objecting_since.value_or(now);
+  started->objecting_since = since;
+  started->objection = able.error().message;
+  // Release 0.2.0 lacks the route, and rolls back when the trial's time is up.
+  if (!may_pass || now - since > failing_trial_time_max) {
+    std::ignore = co_await call(context, board, "POST /v1/rollback",
+                                json::Object{{"why", started->objection}}, status_timeout);
+  }
+  co_return false;
+}
+
+/// A trial is confirmed only at the board's new address: that is what proves it reachable.
+Task<Result<Board>> await_change(Context* context, StartedChange started) {
+  const Board& before = started.change.board;
+  const auto config = started.change.next.config();
+  const std::string address = config ? config->apiserver.options.advertise_address : before.address;
+  const std::string host = address == before.address ? before.host : address;
+  const MonotonicTime deadline = context->world.clock.now() + context->timeout +
+                                 (started.change.on_trial ? reboot_allowance : Duration());
+  while (context->world.clock.now() < deadline) {
+    CO_TRY(co_await context->pause());
+    Board now = co_await inspect(context, host);
+    if (now.owner == Board::Owner::this_cluster && now.status.change == ChangePhase::trial &&
+        co_await judge_trial(context, now, &started)) {
+      co_return now;
+    }
+    if (!now.answers() && host != before.host) now = co_await inspect(context, before.host);
+    if (now.owner != Board::Owner::this_cluster || now.status.last_change.id != started.id ||
+        now.status.change != ChangePhase::none) {
+      continue;
+    }
+    if (now.status.last_change.failure.empty()) co_return now;
+    // The next command should find the board as it was.
+    if (started.change.on_trial && before.is_ready())
+      std::ignore = co_await wait_ready(context, now);
+    co_return refuse("{}: {}", now.label(),
+                     started.objection.empty() ? now.status.last_change.failure
+                                               : "rolled back: " + started.objection);
+  }
+  co_return refuse("{} has not come back at {}; when it has, run this command again",
+                   before.label(), host);
+}
+
+}  // namespace
+
+Task<Result<Change>> draft_change(Context* context, Board board) {
+  const Profile profile = CO_TRY(co_await fetch_profile(context, board));
+  co_return Change{.board = std::move(board), .base = profile, .next = profile};
+}
+
+Task<Result<bool>> check_change(Context* context, Change change) {
+  CO_TRY(check_quota(change));
+  const json::Value reply = CO_TRY(co_await call(context, change.board, "POST /v1/change",
+                                                 change_request(*context, change, true)));
+  co_return change.base.settings != change.next.settings ||
+      !json::items_of(reply, "changed").empty();
+}
+
+Task<Result<std::vector<Board>>> apply_changes(Context* context, std::vector<Change> changes) {
+  if (!changes.empty()) CO_TRY(co_await renew_lock(context));
+  std::vector<StartedChange> started;
+  for (Change& change : changes) {
+    const Abilities before = co_await measure_abilities(context, &change);
+    started.push_back({std::move(change), before});
+  }
+  for (StartedChange& each : started) {
+    const json::Value reply = CO_TRY(co_await call(context, each.change.board, "POST /v1/change",
+                                                   change_request(*context, each.change, false)));
+    context->progress(
+        std::format("{}: {} with the new settings", each.change.board.label(),
+                    json::get_bool(reply, "reboot") ? "rebooting" : "starting the server"));
+    each.id = text_at(reply, "id");
+  }
+  std::vector<Board> boards;
+  for (StartedChange& each : started) {
+    Board board = CO_TRY(co_await await_change(context, std::move(each)));
+    boards.push_back(std::move(board));
+  }
+  co_return boards;
+}
+
+}  // namespace tripod::operations

@@ -1,0 +1,24 @@
+#pragma once
+// Changes of a board's settings, files and etcd data (firmware/management/changes).
+
+#include "firmware/operations/client/board.h"
+
+namespace tripod::operations {
+
+struct Change {
+  Board board;
+  Profile base;  // what the board had when `next` was made
+  Profile next;
+  std::string data = "keep";  // or wipe, restore
+  bool on_trial = false;
+};
+
+/// One that changes nothing yet.
+Task<Result<Change>> draft_change(Context* context, Board board);
+/// Has the board validate it. False: the board has that profile already.
+Task<Result<bool>> check_change(Context* context, Change change);
+/// Starts all at once, and returns the boards once each has kept its change. A trial is kept only
+/// if the board can still do what it could before (trial_checks.h).
+Task<Result<std::vector<Board>>> apply_changes(Context* context, std::vector<Change> changes);
+
+}  // namespace tripod::operations

@@ -1,0 +1,376 @@
+#include "firmware/operations/client/inventory.h"
+
+#include <algorithm>
+#include <set>
+
+#include "firmware/management/protocol.h"
+#include "platform/async/child_scope.h"
+#include "platform/base/text.h"
+#include "platform/boards/net/mdns/service_discovery.h"
+#include "platform/json/items.h"
+#include "platform/pki/authority.h"
+
+namespace tripod::operations {
+namespace {
+
+constexpr int state_retries_max = 2;  // a second apart, as heartbeats are
+
+using Seen = std::map<std::string, Board>;  // by host
+
+Task<void> inspect_into(Context* context, std::string host, Board* out) {
+  *out = co_await inspect(context, std::move(host));
+}
+
+Task<void> inspect_new(Context* context, std::vector<std::string> hosts, Seen* seen) {
+  async::ChildScope scope(co_await async::current_scope());
+  for (const std::string& host : hosts) {
+    if (!host.empty() && !seen->contains(host))
+      scope.spawn(inspect_into(context, host, &(*seen)[host]));
+  }
+  co_await scope.join();
+}
+
+std::string host_of_url(std::string_view url) {
+  return node::parse_endpoint(url).value_or(node::EtcdServer()).host;
+}
+
+/// As the board with the newest state knows them.
+void add_members(Cluster& cluster) {
+  const auto best = std::ranges::max_element(cluster.boards, {}, [](const Board& board) {
+    return std::tuple(board.leads(), board.has_leader(), board.status.etcd.has_value(),
+                      board.member().applied_index, board.status.initial_cluster.size());
+  });
+  if (best == cluster.boards.end()) return;
+  const node::MemberReport report = best->member();
+  cluster.virtual_ip = report.virtual_ip;
+  for (const node::PeerReport& peer : report.members) {
+    cluster.members.push_back({peer.name.empty() ? peer.id : peer.name, peer.peer_url,
+                               host_of_url(peer.peer_url), peer.learner, peer.connected,
+                               peer.started});
+  }
+  if (cluster.members.empty()) cluster.members = parse_members(best->status.initial_cluster);
+  for (Board& board : cluster.boards) {
+    // One that is about to join is no member yet, either.
+    const bool was_member =
+        board.status.joins ? !board.status.last_end.empty() : !board.status.initial_cluster.empty();
+    board.is_removed = report.has_leader && was_member && !board.is_ready() &&
+                       !std::ranges::contains(cluster.members, board.name, &Member::name) &&
+                       !std::ranges::contains(cluster.members, board.address, &Member::address);
+  }
+}
+
+/// `named`: the addresses of the user's flags, kubeconfig and folder.
+void set_copies_apart(const Context& context, const Seen& seen,
+                      const std::vector<std::string>& named, Cluster& cluster) {
+  Expectation expected{.ids = context.expected_ids};
+  for (const auto& [host, board] : seen) {
+    const std::string shared = board.member().virtual_ip;
+    for (const std::string& address : {host, board.address, shared.substr(0, shared.find('/'))}) {
+      if (!address.empty() && std::ranges::contains(named, address))
+        expected.runs.insert(board.status.run);
+    }
+  }
+  Identification sorted = identify(std::move(cluster.boards), expected);
+  cluster.boards = std::move(sorted.own);
+  cluster.copies = std::move(sorted.copies);
+  cluster.id = sorted.id;
+  cluster.doubt = sorted.doubt;
+}
+
+std::string why_absent(const Cluster& cluster, const Seen& seen, const std::string& address) {
+  const auto tried = seen.find(address);
+  if (tried != seen.end() && !tried->second.answers()) return tried->second.error;
+  return std::ranges::contains(cluster.copies, address, &Board::host)
+             ? "a board of another cluster is at its address"
+             : "a blank board is at its address";
+}
+
+Cluster assemble(const Context& context, const Seen& seen, const std::vector<std::string>& named) {
+  std::vector<Board> found;
+  for (const auto& [host, board] : seen) found.push_back(board);
+  // A board answers at several addresses. Its own is best; a shared one may move to another board.
+  std::ranges::stable_sort(found, {}, [&](const Board& board) {
+    return std::tuple(board.host != board.address, board.host == context.admin.host,
+                      board.host.contains(':'), board.host.size());
+  });
+  Cluster cluster;
+  std::set<std::string> identities;
+  for (const Board& board : found) {
+    if (!board.answers()) cluster.unreachable += std::format("\n  {}: {}", board.host, board.error);
+    if (!identities.insert(board.fingerprint + board.status.run).second) continue;
+    if (board.owner == Board::Owner::other_cluster) cluster.foreign.push_back(board);
+    if (!board.answers()) continue;
+    const bool blank = board.owner == Board::Owner::nobody ||
+                       (board.name.empty() && board.status.settings_problem.empty());
+    (blank ? cluster.spares : cluster.boards).push_back(board);
+  }
+  set_copies_apart(context, seen, named, cluster);
+  for (const Board& board : cluster.copies) {
+    cluster.unreachable +=
+        std::format("\n  {}: it has the same CAs, but belongs to another cluster", board.host);
+  }
+  add_members(cluster);
+  for (const Member& member : cluster.members) {
+    if (std::ranges::contains(cluster.boards, member.name, &Board::name) ||
+        std::ranges::contains(cluster.boards, member.address, &Board::address)) {
+      continue;
+    }
+    cluster.boards.push_back({.host = member.address,
+                              .name = member.name,
+                              .address = member.address,
+                              .error = why_absent(cluster, seen, member.address)});
+  }
+  std::ranges::stable_sort(cluster.boards, {}, [](const Board& board) {
+    return std::pair(board.name, !board.is_ready());
+  });
+  return cluster;
+}
+
+std::string list_hosts(const std::vector<Board>& boards) {
+  std::vector<std::string> hosts;
+  for (const Board& board : boards) {
+    if (board.answers()) hosts.push_back(board.host);
+  }
+  return join(hosts, ", ");
+}
+
+std::string describe_doubt(const Context& context, const Cluster& cluster) {
+  if (cluster.doubt == Doubt::other_id) {
+    return std::format(
+        "the boards at {} have the CAs of {}, but are another cluster: a restored copy of it, or "
+        "its original",
+        list_hosts(cluster.copies), context.home());
+  }
+  if (cluster.doubt == Doubt::several)
+    return std::format("the boards at {} belong to several clusters with the same CAs",
+                       list_hosts(cluster.boards));
+  return std::format(
+      "no board answers at {}; those at {} have the same CAs, but may be a restored copy or the "
+      "original",
+      context.admin.host, list_hosts(cluster.boards));
+}
+
+/// From now on the operation is about the boards that were in doubt.
+Task<Cluster> accept_doubt(Context* context, Cluster cluster, Browse browse) {
+  if (cluster.doubt != Doubt::other_id) co_return cluster;
+  context->expected_ids.clear();
+  co_return co_await survey(context, browse);
+}
+
+/// --yes does not answer this question: a script cannot have meant it.
+Task<Result<Cluster>> resolve_doubt(Context* context, Cluster cluster, Browse browse) {
+  if (cluster.doubt != Doubt::none) {
+    const std::string doubt = describe_doubt(*context, cluster);
+    bool accepted = false;
+    if (cluster.doubt != Doubt::several && context->console.is_interactive()) {
+      context->progress(std::format("warning: {}. Are they the cluster that you mean?", doubt));
+      accepted = co_await context->console.ask();
+    }
+    if (!accepted) {
+      co_return refuse("nothing was changed: {}. If you mean them, {}", doubt,
+                       cluster.doubt == Doubt::other_id
+                           ? "delete " + identity_file(context->home())
+                           : std::string("name the boards of one cluster by --boards"));
+    }
+    cluster = co_await accept_doubt(context, std::move(cluster), browse);
+    if (cluster.doubt == Doubt::several) co_return refuse("{}", describe_doubt(*context, cluster));
+    if (!cluster.id.empty()) context->expected_ids = {cluster.id};
+  }
+  context->confirmed_id = cluster.id;
+  co_return cluster;
+}
+
+/// Looks again while a board's state lags, and fails if no board answers.
+Task<Result<Cluster>> settle_survey(Context* context, Cluster cluster, Browse browse) {
+  // A board's state is that of its last heartbeat, which may be from before an election ended.
+  const auto lags = [](const Board& board) { return !board.is_ready() && board.has_leader(); };
+  for (int retry = 0; retry < state_retries_max && std::ranges::any_of(cluster.boards, lags);
+       ++retry) {
+    CO_TRY(co_await context->pause());
+    cluster = co_await survey(context, browse);
+  }
+  if (!cluster.boards.empty() ||
+      std::ranges::contains(cluster.spares, Board::Owner::this_cluster, &Board::owner))
+    co_return cluster;
+  const auto own = pki::describe(context->admin.client_certificate_data);
+  if (own && own->not_after < context->world.clock.wall_now()) {
+    co_return refuse("your certificate expired on {}; run `tripod certs renew`",
+                     to_rfc3339(own->not_after));
+  }
+  co_return fail(
+      ErrorCode::unavailable,
+      std::format(
+          "no board of this cluster answers on port {}. Is {} a current administrator's "
+          "kubeconfig? "
+          "--boards names other addresses. Boards started by `tripod run` have no management API{}",
+          management::port, context->admin.server_file, cluster.unreachable));
+}
+
+}  // namespace
+
+std::vector<Member> parse_members(std::string_view initial_cluster) {
+  std::vector<Member> members;
+  for (const std::string& item : ini::split_list(initial_cluster)) {
+    const std::string url = item.substr(item.find('=') + 1);
+    members.push_back({item.substr(0, item.find('=')), url, host_of_url(url)});
+  }
+  return members;
+}
+
+Result<Board> Cluster::find(std::string_view name) const {
+  std::vector<std::string> names;
+  for (const Board& board : boards) {
+    names.push_back(board.label());
+    if (name.empty() || (board.name != name && board.address != name && board.host != name))
+      continue;
+    if (board.answers()) return board;
+    return fail(ErrorCode::unavailable, std::format("{} does not answer: {}", name, board.error));
+  }
+  for (const Board& spare : spares) {
+    if (spare.owner == Board::Owner::this_cluster && spare.host == name) return spare;
+  }
+  return fail(ErrorCode::not_found,
+              std::format("no board \"{}\"; there are {}", name, join(names, ", ")));
+}
+
+Result<std::vector<Board>> Cluster::all() const {
+  std::vector<Board> ordered = boards;
+  std::erase_if(ordered, [](const Board& board) { return board.is_removed; });
+  for (const Board& board : ordered) TRY(find(board.label()));
+  if (ordered.empty()) return refuse("no board of this cluster has settings");
+  // Those that are down first: restarting them costs no vote.
+  std::ranges::stable_sort(ordered, {},
+                           [](const Board& each) { return each.is_ready() + each.leads(); });
+  return ordered;
+}
+
+const Board* Cluster::ready_board(std::string_view except) const {
+  const Board* best = nullptr;
+  for (const Board& board : boards) {
+    if (board.is_ready() && board.name != except && (best == nullptr || board.leads()))
+      best = &board;
+  }
+  return best;
+}
+
+bool Cluster::has_quorum() const {
+  return std::ranges::any_of(
+      boards, [](const Board& board) { return board.is_ready() || board.has_leader(); });
+}
+
+Result<> Cluster::check_spare_vote(const Context& context, std::string_view name) const {
+  const auto voters = std::ranges::count(members, false, &Member::learner);
+  const auto others = std::ranges::count_if(members, [&](const Member& member) {
+    const auto board = find(member.name);
+    return !member.learner && member.name != name && member.connected && board && board->is_ready();
+  });
+  if (context.flags.on("force") || !has_quorum() || voters <= 1 || 2 * others > voters) return {};
+  return refuse(
+      "without {}, {} of {} members would be up, which is no quorum; --force does it anyway", name,
+      others, voters);
+}
+
+Result<Session> Cluster::api(const Context& context, std::string_view except) const {
+  const Board* board = ready_board(except);
+  if (board == nullptr)
+    return fail(ErrorCode::unavailable, "no board is ready; see `tripod status`");
+  return api_of(context, *board);
+}
+
+std::map<std::string, std::string> recorded_boards(const Context& context) {
+  std::map<std::string, std::string> boards;
+  os::Storage& storage = context.world.storage;
+  if (context.admin.server_file.empty()) return boards;
+  for (const std::string& name :
+       storage.list(context.home()).value_or(std::vector<std::string>())) {
+    const std::string file = std::format("{}/{}/tripod.ini", context.home(), name);
+    const auto text = storage.read_file(file, ini::file_bytes_max);
+    if (!text) continue;
+    if (const auto config = node::load_config(*text, file, {}); config && config->name == name)
+      boards[name] = config->apiserver.options.advertise_address;
+  }
+  return boards;
+}
+
+Task<Cluster> survey(Context* context, Browse browse, std::vector<std::string> known) {
+  if (context->flags.has("boards")) {
+    // `tripod update` also takes the port of the API server.
+    for (const std::string& item : ini::split_list(context->flags.get("boards")))
+      known.push_back(os::parse_address(item).value_or(os::Address{item, 0}).ip);
+  } else if (known.empty()) {
+    known.push_back(context->admin.host);
+    for (const auto& [name, address] : recorded_boards(*context)) known.push_back(address);
+  }
+  const std::vector<std::string> named = known;
+  // Boards on loopback are on no link.
+  if (context->flags.has("boards") || context->admin.host.starts_with("127."))
+    browse = Browse::never;
+  Seen seen;
+  while (true) {
+    if (browse == Browse::always) {
+      const auto hosts = co_await boards::browse_service(&context->machine.loop(),
+                                                         std::string(management::service_type));
+      known.insert(known.end(), hosts.begin(), hosts.end());
+    }
+    co_await inspect_new(context, known, &seen);
+    for (const Board& board : assemble(*context, seen, named).boards)
+      known.push_back(board.address);
+    co_await inspect_new(context, known, &seen);
+    Cluster cluster = assemble(*context, seen, named);
+    if (context->expected_ids.empty() && cluster.doubt == Doubt::none && !cluster.id.empty())
+      context->expected_ids = {cluster.id};
+    if (browse != Browse::if_missing || cluster.all()) co_return cluster;
+    browse = Browse::always;
+  }
+}
+
+Task<Result<Cluster>> survey_without_doubt(Context* context, Browse browse) {
+  Cluster cluster = co_await survey(context, browse);
+  co_return co_await resolve_doubt(context, std::move(cluster), browse);
+}
+
+Task<Result<Cluster>> find_cluster(Context* context, Browse browse) {
+  if (context->admin.client_certificate_data.empty()) CO_TRY(context->log_in());
+  Cluster cluster = CO_TRY(co_await survey_without_doubt(context, browse));
+  co_return co_await settle_survey(context, std::move(cluster), browse);
+}
+
+Task<Result<Cluster>> observe_cluster(Context* context) {
+  if (context->admin.client_certificate_data.empty()) CO_TRY(context->log_in());
+  Cluster cluster = co_await survey(context, Browse::if_missing);
+  if (cluster.doubt == Doubt::none) {
+    context->confirmed_id = cluster.id;
+  } else {
+    context->progress("warning: " + describe_doubt(*context, cluster));
+    cluster = co_await accept_doubt(context, std::move(cluster), Browse::if_missing);
+  }
+  co_return co_await settle_survey(context, std::move(cluster), Browse::if_missing);
+}
+
+Task<Result<Session>> open_server(Context* context) {
+  CO_TRY(context->log_in_to_api());
+  if (context->expected_ids.empty()) co_return context->server();
+  const Board board = co_await inspect(context, context->admin.host);
+  const std::string& id = board.status.cluster_id;
+  if (!id.empty() && !context->expected_ids.contains(id)) {
+    CO_TRY(co_await resolve_doubt(context, {.copies = {board}, .doubt = Doubt::other_id},
+                                  Browse::never));
+  }
+  co_return context->server();
+}
+
+Task<Result<std::vector<os::Address>>> published_servers(Session session) {
+  const json::Value endpoints = CO_TRY(co_await ask(
+      std::move(session), "GET", "/api/v1/namespaces/default/endpoints/kubernetes", {}));
+  std::vector<os::Address> servers;
+  for (const json::Value& subset : json::items_of(endpoints, "subsets")) {
+    for (const json::Value& port : json::items_of(subset, "ports")) {
+      const auto number = static_cast<std::uint16_t>(json::get_int(port, "port").value_or(0));
+      for (const json::Value& address : json::items_of(subset, "addresses"))
+        servers.push_back({text_at(address, "ip"), number});
+    }
+  }
+  co_return servers;
+}
+
+}  // namespace tripod::operations

@@ -1,0 +1,320 @@
+#include "firmware/operations/client/profiles.h"
+
+#include <algorithm>
+#include <set>
+
+#include "firmware/management/protocol.h"
+#include "firmware/node/config/plausible.h"
+#include "firmware/node/provisioning/certificates.h"
+#include "firmware/operations/setup/init.h"
+#include "platform/base/text.h"
+#include "platform/boards/net/network_plan.h"
+
+namespace tripod::operations {
+namespace {
+
+std::string ip_of(std::string_view prefix) {
+  return std::string(prefix.substr(0, prefix.find_first_of("/-")));
+}
+
+/// Sets each value to what `edit` makes of its name and value.
+Result<> edit_values(
+    Profile& profile,
+    const std::function<std::string(const std::string&, const std::string&)>& edit) {
+  for (const ini::Entry& entry : TRY(ini::parse(profile.settings, profile.settings_file))) {
+    const std::string name = entry.section + "." + entry.key;
+    TRY(profile.set(name, edit(name, entry.value)));
+  }
+  return {};
+}
+
+bool names_own_address(std::string_view key) {
+  return key.ends_with("-urls") || key == "board.address" || key == "apiserver.bind-address" ||
+         key == "balancer.listen" || key == "kubelet.node-ip" || key == "metrics.listen";
+}
+
+/// `paths`: absolute ones. Settings that name them relatively get absolute ones.
+Result<> rename_files(Profile& profile, const Renames& paths) {
+  const node::Config config = TRY(profile.config());
+  for (const ini::Setting& setting : node::config_keys()) {
+    if (setting.kind != ini::Kind::path) continue;
+    if (const auto found = paths.find(ini::text_field(setting, &config)); found != paths.end())
+      TRY(profile.set(std::format("{}.{}", setting.section, setting.key), found->second));
+  }
+  if (const auto& keys = config.apiserver.key_files; !keys.empty())
+    TRY(profile.set("apiserver.service-account-key-file", rename_in(join(keys, ", "), paths)));
+  return {};
+}
+
+/// Without a shared address, clients know only the balancer of the board that is replaced.
+Result<> add_balancer(Profile& profile, const node::Config& other, const os::Address& listen,
+                      const std::string& folder) {
+  TRY(profile.set("node.roles", join(other.role_names, ", ") + ", balancer"));
+  TRY(profile.set("balancer.listen", listen.to_string()));
+  TRY(profile.set("balancer.health-check-ca-file", other.apiserver.files.authority));
+  TRY(profile.set("balancer.health-check-cert-file", folder + "balancer.crt"));
+  return profile.set("balancer.health-check-key-file", folder + "balancer.key");
+}
+
+/// What lay in the old network needs a new value.
+Result<> check_not_left_behind(const Context& context, const Site& site, const node::Config& old,
+                               const PlannedBoard& first) {
+  const auto network = boards::parse_prefix(std::format("{}/{}", first.ip, first.prefix_length));
+  const auto before = boards::parse_ip(old.apiserver.options.advertise_address);
+  if (boards::holds(*network, *before)) return {};
+  for (const auto& [flag, value] :
+       {std::pair("virtual-ip", site.virtual_ip),
+        std::pair("gateway", join(old.board.gateway, ",")),
+        std::pair("load-balancer-pool", join(old.controller_manager.load_balancer_pool, ","))}) {
+    if (!value.empty() && !context.flags.has(flag))
+      return refuse("--{}: expected a value for the new network; the old one is {}", flag, value);
+  }
+  return {};
+}
+
+Result<Renames> plan_addresses(const Context& context, Site& site) {
+  const Flags& flags = context.flags;
+  if (!flags.has("address")) {
+    if (flags.has("virtual-ip")) return refuse("--virtual-ip: expected together with --address");
+    return Renames();
+  }
+  const auto planned = plan_boards(flags.get("address"), site.profiles.size());
+  if (!planned) return wrap("--address", planned.error());
+  Renames renames;
+  for (std::size_t i = 0; i < planned->size(); ++i) {
+    const node::Config old = TRY(site.profiles[i].config());
+    const PlannedBoard& board = (*planned)[i];
+    TRY(check_not_left_behind(context, site, old, board));
+    renames[old.apiserver.options.advertise_address] = board.ip;
+    for (const std::string& prefix : old.board.address) {
+      if (ip_of(prefix) == old.apiserver.options.advertise_address)
+        renames[prefix.substr(0, prefix.find('@'))] =
+            std::format("{}/{}", board.ip, board.prefix_length);
+    }
+    // The router is often the name server and the time server, too.
+    if (old.board.gateway.size() == 1 && !flags.get("gateway").empty())
+      renames[old.board.gateway[0]] = flags.get("gateway");
+  }
+  if (flags.has("virtual-ip")) {
+    site.virtual_ip = plan_virtual_ip(flags.get("virtual-ip"), planned->front());
+    if (!boards::parse_prefix(site.virtual_ip))
+      return refuse("--virtual-ip: expected one IP address");
+  }
+  return renames;
+}
+
+Result<> move_profile(const Context& context, const Site& site, Profile& profile,
+                      const Renames& renames) {
+  TRY(edit_values(profile, [&](const std::string& name, const std::string& value) {
+    if (name == "balancer.virtual-ip") return site.virtual_ip;
+    const bool moves = names_own_address(name) || name.starts_with("board.") ||
+                       name == "balancer.backends" || name == "etcd.initial-cluster";
+    return moves ? rename_in(value, renames) : value;
+  }));
+  for (const std::string_view name :
+       {"board.gateway", "board.nameservers", "board.ntp-servers", "services.load-balancer-pool"}) {
+    const std::string_view flag = name.substr(name.find('.') + 1);
+    if (context.flags.has(flag)) TRY(profile.set(name, context.flags.get(flag)));
+  }
+  return {};
+}
+
+/// A Debian machine's settings do not have its prefix length: a home network's is assumed.
+std::optional<boards::IpPrefix> network_of(const node::Config& config) {
+  const std::string& own = config.apiserver.options.advertise_address;
+  for (const std::string& prefix : config.board.address)
+    if (ip_of(prefix) == own) return boards::parse_prefix(prefix.substr(0, prefix.find('@')));
+  return boards::parse_prefix(own + "/24");
+}
+
+/// Adds the settings that name an IPv4 address of the network which the board has left.
+Result<> find_stale_settings(const node::Config& old, const Profile& moved,
+                             std::set<std::string>& names) {
+  const auto before = network_of(old);
+  const auto after = network_of(TRY(moved.config()));
+  if (!before || !after) return {};
+  for (ini::Entry& entry : TRY(ini::parse(moved.settings, moved.settings_file))) {
+    std::ranges::replace_if(
+        entry.value, [](unsigned char c) { return std::isalnum(c) == 0 && c != '.'; }, ' ');
+    for (const std::string_view word : split(entry.value, ' ')) {
+      const auto ip = boards::parse_ip(word);
+      if (ip && boards::holds(*before, *ip) && !boards::holds(*after, *ip))
+        names.insert(entry.section + "." + entry.key);
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+std::string rename_in(std::string_view text, const Renames& renames) {
+  const auto is_part = [&](std::size_t at) {
+    return at < text.size() &&
+           (std::isalnum(static_cast<unsigned char>(text[at])) != 0 || text[at] == '.');
+  };
+  std::string out;
+  for (std::size_t at = 0; at < text.size();) {
+    const Renames::value_type* longest = nullptr;
+    for (const auto& rename : renames) {
+      if (!rename.first.empty() && text.substr(at).starts_with(rename.first) &&
+          (at == 0 || !is_part(at - 1)) && !is_part(at + rename.first.size())) {
+        longest = &rename;
+      }
+    }
+    out += longest != nullptr ? std::string_view(longest->second) : text.substr(at, 1);
+    at += longest != nullptr ? longest->first.size() : 1;
+  }
+  return out;
+}
+
+Result<Profile> derive_profile(const Context& context, Profile other, const Member& member,
+                               const Authorities& authorities) {
+  const node::Config old = TRY(other.config());
+  const auto api_names = TRY(pki::describe(other.text_of(old.apiserver.files.certificate))).names;
+  const std::string folder = std::format("{}/pki/{}/", other.data_dir, member.name);
+  Profile profile = std::move(other);
+  Renames paths;
+  for (const node::CertificateFiles& files : node::certificate_files(old)) {
+    paths[files.certificate] = std::format("{}{}.crt", folder, files.use->name);
+    paths[files.key] = std::format("{}{}.key", folder, files.use->name);
+  }
+  std::erase_if(profile.files, [&](const auto& file) {
+    return paths.contains(file.first) || file.first.contains("/pki/" + old.name + "/");
+  });
+  TRY(rename_files(profile, paths));
+  TRY(edit_values(profile, [&](const std::string& name, const std::string& value) {
+    if (name == "node.name" || name == "etcd.name" || name == "board.hostname") return member.name;
+    if (!names_own_address(name)) return value;
+    return rename_in(value, {{old.apiserver.options.advertise_address, member.address}});
+  }));
+  if (profile.settings.starts_with("# tripod, " + old.name))
+    profile.settings.replace(0, profile.settings.find('\n'), "# tripod, " + member.name);
+  for (const char* name : {"board.data-disk", "board.interface", "balancer.virtual-ip-preferred"})
+    TRY(profile.set(name, std::nullopt));
+  if (const os::Address server{context.admin.host, context.admin.port};
+      !old.has(node::Role::balancer) &&
+      server == os::Address{member.address, old.balancer.options.listen.port}) {
+    TRY(add_balancer(profile, old, server, folder));
+  }
+  TRY(set_members(profile, {member}, "existing"));
+  TRY(reissue(context.world, profile, authorities, api_names));
+  return profile;
+}
+
+Result<> set_members(Profile& profile, const std::vector<Member>& members, std::string_view state) {
+  for (const char* name :
+       {"node.join", "node.join-token", "node.join-ca-hash", "etcd.force-new-cluster"})
+    TRY(profile.set(name, std::nullopt));
+  profile.set_recovering(false);
+  std::string list;
+  for (const Member& member : members)
+    list += std::format("{}{}={}", list.empty() ? "" : ",", member.name, member.peer_url);
+  TRY(profile.set("etcd.initial-cluster", list));
+  return profile.set("etcd.initial-cluster-state", state);
+}
+
+Result<> fit_to(Profile& profile, const Profile& target) {
+  const std::string keys = profile.data_dir + "/pki/";
+  Renames paths;
+  std::map<std::string, Bytes> files;
+  for (const auto& [path, content] : profile.files) {
+    std::string name = path.substr(path.starts_with(keys) ? keys.size() : 1);
+    if (!path.starts_with(keys)) std::ranges::replace(name, '/', '-');
+    if (name.starts_with('.') || name.contains("/.")) continue;  // what macOS leaves on a card
+    paths[path] = target.data_dir + "/pki/" + name;
+    files[paths[path]] = content;
+  }
+  TRY(rename_files(profile, paths));
+  TRY(profile.set("node.data-dir", target.data_dir));
+  profile = {target.settings_file, target.data_dir, profile.settings, std::move(files)};
+  return {};
+}
+
+Result<> assign(const Context& context, Profile& profile, std::string_view assignment) {
+  const std::size_t equals = assignment.find('=');
+  if (equals == std::string_view::npos) {
+    if (!assignment.ends_with('-'))
+      return refuse("\"{}\": expected SECTION.KEY=VALUE, or SECTION.KEY- to remove it", assignment);
+    return profile.set(assignment.substr(0, assignment.size() - 1), std::nullopt);
+  }
+  const std::string_view name = assignment.substr(0, equals);
+  std::string value(assignment.substr(equals + 1));
+  for (const ini::Setting& setting : node::config_keys()) {
+    if (lower(name) != std::format("{}.{}", setting.section, setting.key)) continue;
+    if (value.empty() && setting.fallback.empty()) return profile.set(name, std::nullopt);
+    if (setting.kind == ini::Kind::path && !profile.files.contains(value) &&
+        context.world.storage.exists(value))
+      context.progress(std::format(
+          "note: {1} means a path on the board; {0}=@{1} uploads your file", name, value));
+  }
+  if (value.starts_with('@')) {
+    Bytes content =
+        TRY(context.world.storage.read_file(value.substr(1), management::profile_file_bytes_max));
+    value = std::format("{}/pki/files/{}", profile.data_dir, name);
+    profile.files[value] = std::move(content);
+  }
+  return profile.set(name, value);
+}
+
+Result<> load_folder(const Context& context, const std::string& path, Profile& profile) {
+  os::Storage& storage = context.world.storage;
+  profile.settings =
+      TRY(storage.read_file(storage.list(path) ? path + "/tripod.ini" : path, ini::file_bytes_max));
+  for (const std::string& file : management::files_below(storage, path + "/pki")) {
+    if (file.ends_with("/admin.key") || file.ends_with("/update.key"))
+      return refuse("{} belongs on no board; expected the folder of one board", file);
+    if (file.substr(path.size()).contains("/.")) continue;
+    Bytes content = TRY(storage.read_file(file, management::profile_file_bytes_max));
+    profile.files[profile.data_dir + file.substr(path.size())] = std::move(content);
+  }
+  return {};
+}
+
+Result<> record_board(const Context& context, const Profile& profile) {
+  if (!local_authorities(context)) return {};  // as ~/.kube, which is no place for it
+  const std::string name = TRY(profile.config()).name;
+  const std::string file = std::format("{}/{}/tripod.ini", context.home(), name);
+  TRY(management::back_up(context.world.storage, file, profile.settings));
+  return management::write_private(context.world.storage, file, profile.settings);
+}
+
+Result<> relocate(const Context& context, Site& site, const Authorities& authorities,
+                  std::string_view state) {
+  const Renames renames = TRY(plan_addresses(context, site));
+  std::vector<Member> members;
+  std::vector<std::string> addresses;
+  std::optional<os::Address> endpoint;
+  std::vector<node::Config> old;
+  for (Profile& profile : site.profiles) {
+    old.push_back(TRY(profile.config()));
+    TRY(move_profile(context, site, profile, renames));
+    const node::Config config = TRY(profile.config());
+    TRY(node::check_plausible(config));
+    if (!config.has(node::Role::etcd))
+      return refuse("{} has no etcd member of its own", config.name);
+    members.push_back(
+        {config.etcd.options.name, config.etcd.options.initial_advertise_peer_urls[0]});
+    addresses.push_back(config.apiserver.options.advertise_address);
+    if (!endpoint && (config.has(node::Role::balancer) || !site.virtual_ip.empty()))
+      endpoint = {addresses.back(), config.balancer.options.listen.port};
+  }
+  if (!site.virtual_ip.empty()) addresses.push_back(endpoint->ip = ip_of(site.virtual_ip));
+  // A DNS name stays: its owner points it to the new address.
+  const auto server = node::parse_endpoint(site.server);
+  if (!renames.empty() && server && boards::parse_ip(server->host))
+    site.server = endpoint ? "https://" + endpoint->to_string() : rename_in(site.server, renames);
+  std::set<std::string> stale;
+  for (std::size_t i = 0; i < site.profiles.size(); ++i) {
+    Profile& profile = site.profiles[i];
+    TRY(set_members(profile, members, state));
+    TRY(reissue(context.world, profile, authorities, addresses));
+    TRY(find_stale_settings(old[i], profile, stale));
+  }
+  for (const std::string& name : stale) {
+    context.progress(std::format(
+        "warning: {0} names the old network; afterwards, run: tripod config set {0}=VALUE", name));
+  }
+  return {};
+}
+
+}  // namespace tripod::operations

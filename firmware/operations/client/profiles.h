@@ -1,0 +1,40 @@
+#pragma once
+// Makes the profiles of boards out of others: for another name, another address, another machine.
+
+#include "firmware/operations/client/authorities.h"
+#include "firmware/operations/client/changes.h"
+
+namespace tripod::operations {
+
+/// old -> new
+using Renames = std::map<std::string, std::string>;
+/// Replaces whole names and addresses, in one pass.
+std::string rename_in(std::string_view text, const Renames& renames);
+
+/// For `member`, from the profile of another board. It has new keys, and nothing that belongs to
+/// the other's hardware.
+Result<Profile> derive_profile(const Context& context, Profile other, const Member& member,
+                               const Authorities& authorities);
+/// Lists these members in [etcd] initial-cluster, in place of a way to join.
+Result<> set_members(Profile& profile, const std::vector<Member>& members, std::string_view state);
+/// Moves its files to where the machine of `target` keeps them.
+Result<> fit_to(Profile& profile, const Profile& target);
+
+/// `assignment`: SECTION.KEY=VALUE, SECTION.KEY=@LOCAL-FILE, or SECTION.KEY- to remove it.
+Result<> assign(const Context& context, Profile& profile, std::string_view assignment);
+/// The settings and pki/ of a board's folder as `tripod init` writes it, or a single tripod.ini.
+Result<> load_folder(const Context& context, const std::string& path, Profile& profile);
+/// Keeps NAME/tripod.ini in the context's home, where later commands look for addresses.
+Result<> record_board(const Context& context, const Profile& profile);
+
+/// All boards of a cluster, and how clients reach it.
+struct Site {
+  std::vector<Profile> profiles;  // by name
+  std::string virtual_ip;
+  std::string server;  // of kubeconfigs
+};
+/// Applies --address, --virtual-ip and the like, lists the members anew, and issues certificates.
+Result<> relocate(const Context& context, Site& site, const Authorities& authorities,
+                  std::string_view state);
+
+}  // namespace tripod::operations

@@ -1,0 +1,195 @@
+#include "firmware/operations/client/steps.h"
+
+#include <algorithm>
+
+#include "firmware/management/identity.h"
+#include "firmware/management/protocol.h"
+#include "firmware/operations/cluster/address.h"
+#include "platform/async/sync.h"
+#include "platform/base/text.h"
+
+namespace tripod::operations {
+
+std::string describe(const Board& board) {
+  if (!board.name.empty()) return std::format("{} at {}", board.name, board.host);
+  return std::format(
+      "the blank {} at {} ({})", board.is_card() ? board.status.model : "machine", board.host,
+      board.owner == Board::Owner::nobody ? "fingerprint " + board.fingerprint : "claimed");
+}
+
+Result<std::vector<Board>> chosen_spares(const Context& context, const Cluster& cluster) {
+  if (!context.flags.has("with")) return cluster.spares;
+  std::vector<Board> chosen;
+  for (const std::string& name : ini::split_list(context.flags.get("with"))) {
+    const auto found = std::ranges::find_if(cluster.spares, [&](const Board& spare) {
+      return spare.host == name || spare.fingerprint == lower(name);
+    });
+    if (found == cluster.spares.end())
+      return refuse(
+          "--with {}: no blank board has this address or fingerprint; see `tripod discover`", name);
+    if (std::ranges::contains(chosen, found->host, &Board::host))
+      return refuse("--with names {} twice", found->host);
+    chosen.push_back(*found);
+  }
+  return chosen;
+}
+
+Result<std::vector<Board>> assign_boards(const Context& context, const Cluster& cluster,
+                                         const std::vector<Member>& wanted) {
+  std::vector<Board> spares = TRY(chosen_spares(context, cluster));
+  // What a blank board says of itself proves nothing, so it must not decide among several.
+  const auto needed =
+      std::ranges::count_if(wanted, [&](const Member& each) { return !cluster.find(each.name); });
+  if (needed > 0 && needed < std::ssize(spares))
+    return refuse("{} blank board(s) needed, {} found; choose by --with", needed, spares.size());
+  std::vector<Board> boards(wanted.size());
+  for (std::size_t i = 0; i < wanted.size(); ++i) {
+    const auto there = std::ranges::find_if(
+        spares, [&](const Board& spare) { return !spare.prefix_of(wanted[i].address).empty(); });
+    if (auto own = cluster.find(wanted[i].name)) {
+      boards[i] = std::move(*own);
+    } else if (there != spares.end()) {
+      boards[i] = std::move(*there);
+      spares.erase(there);
+    }
+  }
+  if (!context.flags.has("with")) std::erase_if(spares, std::not_fn(&Board::is_card));
+  const auto missing = std::ranges::count(boards, false, &Board::answers);
+  if (missing > std::ssize(spares) || !std::ranges::all_of(spares, &Board::is_card)) {
+    return refuse(
+        "{} blank card(s) needed, {} found; see `tripod discover`. A machine with the "
+        "package counts only if its own network settings give it the board's address{}",
+        missing, std::ranges::count_if(spares, &Board::is_card),
+        cluster.foreign.empty() ? ""
+                                : ". It keeps its owner when it is reset: there, run `tripod "
+                                  "install --unclaimed` and restart the service");
+  }
+  if (missing < std::ssize(spares) && context.flags.has("with"))
+    return refuse(
+        "--with names more boards than are missing; switch off a board that is to be replaced");
+  auto next = spares.begin();
+  for (Board& board : boards) {
+    if (!board.answers()) board = *next++;
+  }
+  return boards;
+}
+
+Task<Result<>> check_address_free(Context* context, std::string address,
+                                  std::vector<Board> boards) {
+  for (const Board& board : boards) {
+    if (!board.prefix_of(address).empty()) co_return Result<>{};
+  }
+  const auto reached = co_await async::with_timeout(
+      context->world.clock, std::chrono::seconds(1),
+      async::connect(context->world.network, {address, management::port}));
+  if (!reached && reached.error() != ErrorCode::refused) co_return Result<>{};
+  co_return refuse("another machine has the address {}; expected one that is free", address);
+}
+
+Result<> assign_arguments(const Context& context, Profile& profile) {
+  for (const std::string& argument : context.flags.plain()) {
+    if (argument.contains('=')) TRY(assign(context, profile, argument));
+  }
+  return {};
+}
+
+Task<Result<Change>> prepare_board(Context* context, Board board, Profile profile,
+                                   std::string data) {
+  CO_TRY(assign_arguments(*context, profile));
+  const node::Config config = CO_TRY(profile.config());
+  if (board.owner == Board::Owner::nobody) {
+    const auto identity = management::identity_in(profile);
+    if (!identity) co_return refuse("{} has no certificate for its API server", config.name);
+    json::Value claim = identity->to_json();
+    json::set(claim, {"time"}, json::Value(to_rfc3339_micro(context->world.clock.wall_now())));
+    CO_TRY(co_await call(context, board, "POST /v1/claim", std::move(claim)));
+    context->progress(std::format("{}: claimed {}", config.name, board.host));
+  }
+  board.name = config.name;
+  Change change = CO_TRY(co_await draft_change(context, std::move(board)));
+  CO_TRY(fit_to(profile, change.next));
+  change.next = std::move(profile);
+  change.data = std::move(data);
+  CO_TRY(co_await check_change(context, change));
+  co_return change;
+}
+
+Task<Result<std::vector<std::string>>> roll_out(Context* context, std::vector<Change> changes) {
+  std::vector<Change> needed;
+  for (Change& change : changes) {
+    if (CO_TRY(co_await check_change(context, change))) needed.push_back(std::move(change));
+  }
+  std::vector<std::string> names;
+  for (const Change& change : needed) {
+    if (context->flags.on("dry-run")) {
+      names.push_back(change.board.label());
+      continue;
+    }
+    // The board before this one may need a moment to be counted again.
+    Cluster cluster = co_await survey(context, Browse::if_missing, {change.board.host});
+    for (int i = 0;
+         i < 30 && !names.empty() && !cluster.check_spare_vote(*context, change.board.name); ++i) {
+      CO_TRY(co_await context->pause());
+      cluster = co_await survey(context, Browse::if_missing, {change.board.host});
+    }
+    CO_TRY(cluster.check_spare_vote(*context, change.board.name));
+    const auto applied = co_await apply_changes(context, {change});
+    if (!applied && !names.empty()) context->progress("changed before that: " + join(names, ", "));
+    const Board board = CO_TRY(applied).front();
+    if (!change.on_trial && change.board.is_ready()) CO_TRY(co_await wait_ready(context, board));
+    names.push_back(board.label());
+  }
+  co_return names;
+}
+
+Task<Result<Cluster>> start_together(Context* context, std::vector<Change> changes) {
+  for (const Change& change : changes) CO_TRY(record_board(*context, change.next));
+  const std::vector<Board> boards = CO_TRY(co_await apply_changes(context, std::move(changes)));
+  std::vector<std::string> hosts;
+  std::set<std::string> ids;
+  for (const Board& board : boards) {
+    const Board ready = CO_TRY(co_await wait_ready(context, board));
+    hosts.push_back(ready.host);
+    if (!ready.status.cluster_id.empty()) ids.insert(ready.status.cluster_id);
+  }
+  // These boards are the cluster now, whatever the folder has said.
+  if (!ids.empty()) {
+    context->expected_ids = ids;
+    context->confirmed_id.clear();
+    CO_TRY(record_cluster(*context, ids));
+  }
+  co_return co_await survey(context, Browse::never, hosts);
+}
+
+Task<Result<>> announce(Context* context, const Cluster* cluster, const Site* site) {
+  const Session session = CO_TRY(cluster->api(*context));
+  // The state may hold an address from `tripod address set`, which counts before the files.
+  const auto listed = ini::split_list(site->virtual_ip);
+  const json::Value wanted = json::Object{{"addresses", json::Array(listed.begin(), listed.end())}};
+  if (!listed.empty()) {
+    CO_TRY(co_await retry(context, context->timeout, [&] {
+      return ask(session, "PUT", std::string(kube::board_services::share_address.path), wanted);
+    }));
+  }
+  CO_TRY(co_await publish_server(session, site->server, !listed.empty()));
+  const auto server = node::parse_endpoint(site->server);
+  if (!server) co_return Result<>{};
+  const Session entry = CO_TRY(context->session(server->host, server->port));
+  const auto reached = co_await retry(context, std::chrono::minutes(1),
+                                      [&] { return ask(entry, "GET", "/version", {}); });
+  if (!reached) context->progress("warning: " + reached.error().message);
+  co_return Result<>{};
+}
+
+Task<Result<json::Value>> retry(Context* context, Duration timeout,
+                                std::function<Task<Result<json::Value>>()> attempt) {
+  const MonotonicTime deadline = context->world.clock.now() + timeout;
+  while (true) {
+    auto result = co_await attempt();
+    if (result || result.error() == ErrorCode::not_found || context->world.clock.now() > deadline)
+      co_return result;
+    CO_TRY(co_await context->pause());
+  }
+}
+
+}  // namespace tripod::operations

@@ -1,0 +1,37 @@
+#pragma once
+// Steps that several commands take: claiming blank boards, changing one board after another, and
+// telling clients where the cluster is.
+
+#include "firmware/operations/client/profiles.h"
+
+namespace tripod::operations {
+
+/// "192.168.1.103 (raspberry-pi-4, fingerprint ...)", or its name.
+std::string describe(const Board& board);
+/// Those that --with names by address or fingerprint; else all.
+Result<std::vector<Board>> chosen_spares(const Context& context, const Cluster& cluster);
+/// A board for each of `wanted`: the one of that name if it answers, else a blank one.
+Result<std::vector<Board>> assign_boards(const Context& context, const Cluster& cluster,
+                                         const std::vector<Member>& wanted);
+/// Fails if a machine that is none of `boards` has that address.
+Task<Result<>> check_address_free(Context* context, std::string address, std::vector<Board> boards);
+
+/// Applies the SECTION.KEY=VALUE among the operation's arguments.
+Result<> assign_arguments(const Context& context, Profile& profile);
+/// Claims the board if it is unclaimed, and has it validate the change to `profile`.
+/// It calls assign_arguments().
+Task<Result<Change>> prepare_board(Context* context, Board board, Profile profile,
+                                   std::string data);
+
+/// Validates all, then applies one after another. Returns the names of those that changed.
+Task<Result<std::vector<std::string>>> roll_out(Context* context, std::vector<Change> changes);
+/// Applies all at once, and waits until the boards are ready.
+Task<Result<Cluster>> start_together(Context* context, std::vector<Change> changes);
+/// Makes the shared address, cluster-info and the user's kubeconfig agree with `site`.
+Task<Result<>> announce(Context* context, const Cluster* cluster, const Site* site);
+
+/// Repeats `attempt` once a second until it succeeds, for at most `timeout`.
+Task<Result<json::Value>> retry(Context* context, Duration timeout,
+                                std::function<Task<Result<json::Value>>()> attempt);
+
+}  // namespace tripod::operations

@@ -1,0 +1,257 @@
+#include "firmware/operations/cluster/address.h"
+
+#include <algorithm>
+#include <format>
+#include <functional>
+
+#include "firmware/kube/bootstrap/board_services.h"
+#include "firmware/kube/client/config/cluster_info.h"
+#include "firmware/operations/client/session.h"
+#include "firmware/operations/operations.h"
+#include "platform/async/sync.h"
+#include "platform/base/text.h"
+#include "platform/ini/schema.h"
+#include "platform/os/text_file.h"
+#include "platform/yaml/yaml.h"
+
+namespace tripod::operations {
+namespace {
+
+using kube::board_services::share_address;
+using kube::board_services::shared_address;
+
+constexpr Duration patience = std::chrono::seconds(90);  // boards look at certificates every minute
+constexpr Duration pause = Milliseconds(500);
+constexpr int attempts_max = 5;
+constexpr unsigned private_mode = 0600;
+
+/// What a board says of the address.
+struct Shared {
+  std::vector<std::string> addresses;  // without the length of their network
+  std::uint16_t port = 0;
+  std::string holder;
+  std::vector<std::string> servers;
+  std::string troubles;  // a line for each server that is not ready for it
+};
+
+std::vector<std::string> addresses_in(const json::Value& answer) {
+  std::vector<std::string> addresses;
+  const json::Array* listed = json::get_array(answer, "addresses");
+  for (const json::Value& each : listed != nullptr ? *listed : json::Array()) {
+    const std::string_view address = json::as_string(each);
+    addresses.emplace_back(address.substr(0, address.find('/')));
+  }
+  return addresses;
+}
+
+Task<Result<Shared>> look(Session session) {
+  const auto answer = co_await ask(std::move(session), std::string(shared_address.method),
+                                   std::string(shared_address.path), {});
+  if (!answer && answer.error() == ErrorCode::not_found) {
+    co_return fail(ErrorCode::unsupported,
+                   "the board that answered has an older release: expected this one on all boards");
+  }
+  if (!answer) co_return std::unexpected(answer.error());
+  Shared shared{.port = static_cast<std::uint16_t>(json::get_int(*answer, "port").value_or(0)),
+                .holder = std::string(json::get_string(*answer, "holder"))};
+  shared.addresses = addresses_in(*answer);
+  const json::Object* servers = json::get_object(*answer, "servers");
+  for (const auto& [server, trouble] : servers != nullptr ? *servers : json::Object()) {
+    shared.servers.emplace_back(server);
+    if (json::as_string(trouble).empty()) continue;
+    shared.troubles += std::format("  {}: {}\n", shared.servers.back(), json::as_string(trouble));
+  }
+  co_return shared;
+}
+
+Task<Result<json::Value>> set(Session session, const std::vector<std::string>& addresses) {
+  json::Array wanted;
+  for (const std::string& address : addresses) wanted.emplace_back(json::String(address));
+  return ask(std::move(session), std::string(share_address.method), std::string(share_address.path),
+             json::Object{{"addresses", std::move(wanted)}});
+}
+
+/// Until clients who come to the address, as `session` does, find every API server behind it.
+Task<Result<>> wait_for(Session session, std::string address) {
+  os::Clock& clock = session.caller.world.clock;
+  const MonotonicTime limit = clock.now() + patience;
+  std::string trouble;
+  do {
+    const auto shared = co_await look(session);
+    if (!shared) {
+      trouble = std::format("  {}\n", shared.error().message);
+    } else if (std::ranges::contains(shared->addresses, address)) {
+      trouble = shared->troubles;
+      if (trouble.empty()) co_return Result<>{};
+    }
+    CO_TRY(co_await async::sleep_for(clock, pause));
+  } while (clock.now() < limit);
+  co_return fail(ErrorCode::unavailable,
+                 std::format("not all boards have applied the address yet, so no kubeconfig was "
+                             "changed. Run the command again once this is fixed:\n{}",
+                             trouble));
+}
+
+// --- who names it ---
+
+/// Changes one text of a ConfigMap, if there is such a one.
+Task<Result<>> rewrite(Session session, std::string path, std::string key,
+                       std::function<std::string(std::string_view)> edit) {
+  Error trouble;
+  for (int attempt = 0; attempt < attempts_max; ++attempt) {
+    auto found = co_await ask(session, "GET", path, {});
+    if (!found && found.error() == ErrorCode::not_found) co_return Result<>{};
+    if (!found) co_return wrap(path, found.error());
+    const std::string_view before = json::get_string(*found, "data", key);
+    std::string after = edit(before);
+    if (after == before) co_return Result<>{};
+    json::set(*found, {"data", key}, json::Value(json::String(after)));
+    auto written = co_await ask(session, "PUT", path, std::move(*found));
+    if (written) co_return Result<>{};
+    trouble = written.error();
+    if (trouble != ErrorCode::conflict) break;
+  }
+  co_return wrap(path, trouble);
+}
+
+/// `endpoint` "192.168.1.10:6443"; empty for none.
+std::string with_endpoint(std::string_view configuration, const std::string& endpoint) {
+  auto document = yaml::parse(configuration);
+  if (!document || !document->value.is_object()) return std::string(configuration);
+  constexpr std::string_view key = "controlPlaneEndpoint";
+  if (endpoint.empty()) {
+    json::erase(document->value, {key});
+  } else {
+    json::set(document->value, {key}, json::Value(json::String(endpoint)));
+  }
+  return yaml::serialize(document->value);
+}
+
+/// In the kubeconfig that the command was given.
+Result<> rename_server(const Session& session, const std::string& url) {
+  os::Storage& storage = session.caller.world.storage;
+  std::string text = TRY(os::read_text_file(storage, session.file, kube::kubeconfig_bytes_max));
+  bool found = false;
+  constexpr std::string_view of_urls = "0123456789.:/abcdefghijklmnopqrstuvwxyz-";
+  for (std::size_t at = 0; (at = text.find(session.url, at)) != std::string::npos;) {
+    const std::size_t end = at + session.url.size();
+    const bool whole = end == text.size() || !of_urls.contains(text[end]);
+    if (whole) text.replace(at, session.url.size(), url);
+    found = found || whole;
+    at += whole ? url.size() : 1;
+  }
+  if (!found) {
+    return fail(ErrorCode::invalid,
+                std::format("the cluster is at {} now, but {} does not have the text {}; change "
+                            "its server by hand",
+                            url, session.file, session.url));
+  }
+  return storage.replace_file(session.file, text, private_mode);
+}
+
+/// From now on clients come to `server`, by which `session` has come.
+Task<Result<std::string>> tell_everybody(Session session, bool shared) {
+  const std::string url = node::url_of(session.server);
+  CO_TRY(co_await publish_server(session, url, shared));
+  co_return std::format(
+      "{0} and cluster-info now name {1}.\n"
+      "On each existing worker node, run:\n"
+      "  sed -i 's|server: .*|server: {1}|' /etc/kubernetes/kubelet.conf\n"
+      "  systemctl restart kubelet\n",
+      session.file, url);
+}
+
+// --- the commands ---
+
+Task<Result<std::string>> show(Session session) {
+  const Shared shared = CO_TRY(co_await look(std::move(session)));
+  if (shared.addresses.empty()) co_return "no virtual IP is set\n";
+  co_return std::format("{}, port {}, at {}\n{}", join(shared.addresses, ", "), shared.port,
+                        shared.holder.empty() ? "no board" : shared.holder, shared.troubles);
+}
+
+Task<Result<std::string>> share(Session session, std::vector<std::string> addresses) {
+  const Shared before = CO_TRY(co_await look(session));
+  const json::Value accepted = CO_TRY(co_await set(session, addresses));
+  const std::string first = addresses_in(accepted).front();
+  session.server = {.tls = true, .host = first, .port = before.port};
+  CO_TRY(co_await wait_for(session, first));
+  co_return co_await tell_everybody(std::move(session), true);
+}
+
+/// Another way to the cluster than by the address: a board that balances at its own, else any API
+/// server.
+Task<Result<node::EtcdServer>> find_other(Session session, Shared shared) {
+  for (const bool balancer : {true, false}) {
+    for (const std::string& url : shared.servers) {
+      session.server = CO_TRY(node::parse_api_url(url));
+      if (balancer) session.server.port = shared.port;
+      if (co_await ask(session, "GET", "/version", {})) co_return session.server;
+    }
+  }
+  co_return fail(ErrorCode::unavailable, "no board answers at its own address");
+}
+
+/// Until no board that answers has an address any more.
+Task<Result<>> wait_removed(Session session, std::vector<std::string> servers) {
+  os::Clock& clock = session.caller.world.clock;
+  const MonotonicTime limit = clock.now() + patience;
+  for (const std::string& url : servers) {
+    session.server = CO_TRY(node::parse_api_url(url));
+    for (auto seen = co_await look(session); seen && !seen->addresses.empty();
+         seen = co_await look(session)) {
+      if (clock.now() >= limit)
+        co_return fail(ErrorCode::timeout,
+                       std::format("the address is removed, but {} still has it", url));
+      CO_TRY(co_await async::sleep_for(clock, pause));
+    }
+  }
+  co_return Result<>{};
+}
+
+Task<Result<std::string>> give_up(Session session) {
+  const Shared shared = CO_TRY(co_await look(session));
+  if (shared.addresses.empty()) co_return "no virtual IP is set\n";
+  if (std::ranges::contains(shared.addresses, session.server.host)) {
+    session.server = CO_TRY(co_await find_other(session, shared));
+  }
+  CO_TRY(co_await set(session, {}));
+  std::string told = CO_TRY(co_await tell_everybody(session, false));
+  CO_TRY(co_await wait_removed(std::move(session), shared.servers));
+  co_return told;
+}
+
+}  // namespace
+
+Task<Result<>> publish_server(Session session, std::string url, bool shared) {
+  const std::string endpoint = shared ? url.substr(std::string_view("https://").size()) : "";
+  CO_TRY(co_await rewrite(
+      session, "/api/v1/namespaces/kube-public/configmaps/cluster-info", "kubeconfig",
+      [&](std::string_view) { return kube::cluster_kubeconfig(url, session.authority_pem); }));
+  CO_TRY(co_await rewrite(session, "/api/v1/namespaces/kube-system/configmaps/kubeadm-config",
+                          "ClusterConfiguration",
+                          [&](std::string_view text) { return with_endpoint(text, endpoint); }));
+  co_return url == session.url ? Result<>() : rename_server(session, url);
+}
+
+Command address_show(Context* context) {
+  CO_TRY(context->log_in_to_api());
+  const Session session = CO_TRY(context->server());
+  co_return as_output(co_await show(session));
+}
+
+Command address_set(Context* context) {
+  const auto addresses = ini::split_list(join(context->flags.plain(), ","));
+  if (addresses.empty()) co_return refuse("expected an address, for example 192.168.1.10");
+  const Session session = CO_TRY(co_await open_server(context));
+  CO_TRY(need_authority(session));
+  co_return as_output(co_await share(session, addresses));
+}
+
+Command address_remove(Context* context) {
+  const Session session = CO_TRY(co_await open_server(context));
+  CO_TRY(need_authority(session));
+  co_return as_output(co_await give_up(session));
+}
+
+}  // namespace tripod::operations

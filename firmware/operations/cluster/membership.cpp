@@ -1,0 +1,317 @@
+// `tripod board remove`, `board replace`, `recover` and `move`: who the members are, and where.
+
+#include <algorithm>
+
+#include "firmware/management/protocol.h"
+#include "firmware/operations/client/steps.h"
+#include "firmware/operations/cluster/tokens.h"
+#include "firmware/operations/operations.h"
+#include "firmware/operations/volumes/volume_api.h"
+#include "platform/base/text.h"
+#include "platform/boards/net/ip.h"
+#include "platform/json/items.h"
+
+namespace tripod::operations {
+namespace {
+
+/// A board that has settings keeps them. A blank one gets those of `model`.
+Task<Result<Profile>> profile_for(Context* context, const Cluster* cluster, Member member,
+                                  Board target, Board model) {
+  if (!target.name.empty()) {
+    Profile own = CO_TRY(co_await fetch_profile(context, target));
+    if (own.config()) co_return own;
+  }
+  const Authorities authorities = CO_TRY(co_await find_authorities(context, cluster));
+  Profile other = CO_TRY(co_await fetch_profile(context, model));
+  const node::Config config = CO_TRY(other.config());
+  if (!config.has(node::Role::etcd))
+    co_return refuse("{} has no etcd member of its own", model.name);
+  member.peer_url = rename_in(config.etcd.options.initial_advertise_peer_urls[0],
+                              {{model.address, member.address}});
+  co_return derive_profile(*context, std::move(other), member, authorities);
+}
+
+/// Makes `target` the member of that name, with a new copy of the data. The board joins by a
+/// token, and so finishes by itself after a power cut.
+Task<Result<>> rejoin(Context* context, const Cluster* cluster, Member member, Board target) {
+  const Session session = CO_TRY(cluster->api(*context, member.name));
+  const Board model = *cluster->ready_board(member.name);
+  Profile profile = CO_TRY(co_await profile_for(context, cluster, member, target, model));
+  const JoinLines lines = CO_TRY(co_await create_join_token(session, "for " + member.name));
+  for (const char* name :
+       {"etcd.initial-cluster", "etcd.initial-cluster-state", "etcd.force-new-cluster"})
+    CO_TRY(profile.set(name, std::nullopt));
+  CO_TRY(profile.set("node.join", node::url_of({true, model.address, session.server.port})));
+  CO_TRY(profile.set("node.join-token", lines.token));
+  CO_TRY(profile.set("node.join-ca-hash", lines.ca_hash));
+  const Change change = CO_TRY(co_await prepare_board(context, target, std::move(profile), "wipe"));
+  CO_TRY(record_board(*context, change.next));
+  CO_TRY(co_await drain(context, cluster, target));
+  if (target.is_ready()) CO_TRY(co_await check_copies_after_drain(context, target));
+  const auto removed = co_await retry(context, context->timeout,
+                                      [&] { return remove_member(session, member.name); });
+  if (!removed && removed.error() != ErrorCode::not_found)
+    co_return std::unexpected(removed.error());
+  const auto started = CO_TRY(co_await apply_changes(context, {change}));
+  const Board joined = CO_TRY(co_await wait_ready(context, started[0]));
+  std::ignore = co_await remove_join_token(session, lines);  // else it expires in a day
+  co_return co_await uncordon(context, joined);
+}
+
+Result<Member> member_to_replace(const Context& context, const Cluster& cluster) {
+  Member member{.name = context.flags.plain()[0]};
+  member.address = recorded_boards(context)[member.name];
+  for (const Board& board : cluster.boards) {
+    if (board.name == member.name) member.address = board.address;
+  }
+  if (context.flags.has("address") && cluster.find(member.name) &&
+      context.flags.get("address") != member.address)
+    return refuse("{} is running; switch it off before another board takes its name", member.name);
+  member.address = context.flags.get("address", member.address);
+  if (boards::parse_ip(member.address)) return member;
+  if (context.flags.has("address"))
+    return refuse("--address: expected an IP address without a prefix");
+  return refuse("no board \"{}\" is known; --address IP adds a new one of that name", member.name);
+}
+
+bool is_recovering(const Board& board) {
+  return board.status.recovering;
+}
+
+Result<Board> choose_survivor(const Context& context, const Cluster& cluster) {
+  if (!context.flags.plain().empty()) return cluster.find(context.flags.plain()[0]);
+  std::vector<Board> running;
+  std::string list;
+  for (const Board& board : cluster.boards) {
+    if (!board.status.etcd) continue;
+    running.push_back(board);
+    list += std::format("\n  {}: {} log entries applied", board.name, board.member().applied_index);
+  }
+  if (running.size() == 1) return running[0];
+  if (running.empty())
+    return refuse(
+        "no board has an etcd member that runs; see `tripod status`, or use `tripod restore`");
+  return refuse("several members run; name the one whose data to keep:{}", list);
+}
+
+Task<Result<Board>> set_force(Context* context, Board survivor, std::vector<Member> members,
+                              bool force) {
+  Change change = CO_TRY(co_await draft_change(context, std::move(survivor)));
+  CO_TRY(set_members(change.next, members, "existing"));
+  if (force) CO_TRY(change.next.set("etcd.force-new-cluster", "true"));
+  change.next.set_recovering(force);
+  const auto boards = CO_TRY(co_await apply_changes(context, {change}));
+  co_return boards[0];
+}
+
+/// While force-new-cluster stays in the survivor's settings, their initial-cluster says whom the
+/// recovery has yet to bring back.
+Task<Result<Board>> go_on_alone(Context* context, const Cluster* cluster) {
+  Board survivor = CO_TRY(choose_survivor(*context, *cluster));
+  if (!survivor.status.etcd)
+    co_return refuse("the etcd member of {} does not run; see `tripod status`", survivor.label());
+  std::vector<Member> members = cluster->members;
+  std::erase_if(members, [](const Member& each) { return each.learner && !each.started; });
+  if (is_recovering(survivor)) members = parse_members(survivor.status.initial_cluster);
+  CO_TRY(co_await context->confirm(std::format(
+      "{} goes on alone, with the data that it has. Writes that reached only the other boards are "
+      "lost.\nMake sure that those are dead or switched off, and not just cut off from it.",
+      survivor.name)));
+  // The setting acts once, and again after a start without it.
+  if (survivor.status.forced) {
+    survivor = CO_TRY(co_await set_force(context, survivor, members, false));
+    CO_TRY(co_await wait_until(context, survivor, "runs",
+                               [](const Board& now) { return now.status.etcd.has_value(); }));
+  }
+  survivor = CO_TRY(co_await set_force(context, survivor, members, true));
+  co_return co_await wait_ready(context, survivor);
+}
+
+Task<Result<>> bring_back(Context* context, std::vector<Member> members) {
+  const Cluster cluster = CO_TRY(co_await find_cluster(context, Browse::always));
+  std::vector<Member> missing;
+  for (const Member& member : members) {
+    auto board = cluster.find(member.name);
+    const bool is_member = std::ranges::contains(cluster.members, member.address, &Member::address);
+    // One that joins by itself after an interruption may get its vote at any moment.
+    if (board && !board->is_ready() && (is_member || board->status.joins)) {
+      board = CO_TRY(co_await wait_until(
+          context, *board, "has joined or given up",
+          [](const Board& now) { return now.is_ready() || !now.status.last_end.empty(); }));
+    }
+    if (!board || !board->is_ready()) missing.push_back(member);
+  }
+  if (missing.empty()) co_return Result<>{};
+  const auto boards = assign_boards(*context, cluster, missing);
+  if (!boards) {
+    co_return refuse(
+        "the cluster serves again, but lacks boards; run `tripod recover` again when "
+        "they are there: {}",
+        boards.error().message);
+  }
+  std::string plan = "These boards get the keys of the cluster and a copy of its data:";
+  for (std::size_t i = 0; i < missing.size(); ++i) {
+    CO_TRY(co_await check_address_free(context, missing[i].address, *boards));
+    plan += std::format("\n  {}: {}", missing[i].name, describe((*boards)[i]));
+    const SoleCopies sole =
+        sole_copies(parse_volumes(reported_volumes(cluster)), cluster, missing[i].name);
+    if ((*boards)[i].name.empty() && !sole.claims.empty())
+      plan += "; the old board has the only current copy of " + join(sole.claims, ", ");
+  }
+  if (!co_await context->confirm(plan)) {
+    co_return fail(ErrorCode::cancelled,
+                   "the cluster serves again, but lacks these boards; run `tripod recover` again "
+                   "to add them");
+  }
+  for (std::size_t i = 0; i < missing.size(); ++i)
+    CO_TRY(co_await rejoin(context, &cluster, missing[i], (*boards)[i]));
+  co_return Result<>{};
+}
+
+/// The kubeconfig's server needs no management API, and takes tokens.
+Task<Result<Session>> session_for_removal(Context* context, std::string name) {
+  CO_TRY(context->log_in_to_api());
+  auto locking = context->flags.has("boards") ? lock_cluster(context) : lock_if_managed(context);
+  const Cluster cluster = CO_TRY(co_await std::move(locking));
+  // Scripts that were written for released versions call it without --yes.
+  if (const auto board = cluster.find(name);
+      board && board->is_ready() && context->console.is_interactive()) {
+    CO_TRY(co_await context->confirm(
+        std::format("{} is running. This removes it from the cluster without a drain; `tripod "
+                    "board reset` drains it first.",
+                    name)));
+  }
+  co_return context->flags.has("boards") ? cluster.api(*context, name) : context->server();
+}
+
+/// etcd's refusals name no remedy.
+std::unexpected<Error> with_remedy(Error error) {
+  if (error.message.contains("unhealthy cluster")) {
+    error.message +=
+        "; the other boards would have no quorum. Start or remove those that are down first, and "
+        "wait five seconds after a start";
+  } else if (error.message.starts_with("etcdserver: ") &&
+             (error.message.contains("timed out") || error.message.contains("no leader"))) {
+    error.message += "; without a quorum, start the other boards or run `tripod recover`";
+  }
+  return std::unexpected(std::move(error));
+}
+
+std::string describe_removal(const std::string& name, const json::Value& removed) {
+  std::vector<std::string_view> members;
+  for (const json::Value& member : json::items_of(removed, "members"))
+    members.push_back(json::as_string(member));
+  return std::format("{}: etcd member {} removed; the members are {}\n", name,
+                     json::get_string(removed, "id"), join(members, ", "));
+}
+
+}  // namespace
+
+Command board_remove(Context* context) {
+  const std::string name = context->flags.plain()[0];
+  const Session session = CO_TRY(co_await session_for_removal(context, name));
+  if (!context->flags.on("force")) CO_TRY(co_await check_spare_copies(session, name));
+  const auto member = co_await remove_member(session, name);
+  if (!member && member.error() != ErrorCode::not_found) co_return with_remedy(member.error());
+  const auto node = co_await remove_node(session, name);
+  const bool node_deleted = node.value_or(false);
+  if (!member && !node_deleted) co_return std::unexpected(member.error());
+  std::string text = member ? describe_removal(name, *member) : "";
+  if (node_deleted) text += name + ": Node deleted\n";
+  if (!node) text += node.error().message + "\n";
+  if (member) {
+    text +=
+        "Its server stops and does not start again with its data. To add the board again, run\n"
+        "`tripod board replace`, or reset it and let it join by a new token.\n"
+        "Its certificates stay valid until they expire: after a theft, run `tripod certs "
+        "rotate`.\n";
+  }
+  co_return Output{text, json::Object{{"name", name},
+                                      {"memberRemoved", member.has_value()},
+                                      {"nodeDeleted", node_deleted},
+                                      {"message", trim(text)}}};
+}
+
+Command board_replace(Context* context) {
+  const Cluster cluster = CO_TRY(co_await lock_cluster(context, Browse::always));
+  const Member member = CO_TRY(member_to_replace(*context, cluster));
+  if (cluster.ready_board(member.name) == nullptr)
+    co_return refuse("no other board is ready; without a quorum, use `tripod recover`");
+  CO_TRY(cluster.check_spare_vote(*context, member.name));
+  const auto boards = CO_TRY(assign_boards(*context, cluster, {member}));
+  CO_TRY(co_await check_address_free(context, member.address, boards));
+  // A board that only lacks etcd data keeps its copies, and needs this command to serve them again.
+  if (boards[0].name.empty() || boards[0].is_ready())
+    CO_TRY(co_await check_spare_copies(context, cluster, member.name));
+  CO_TRY(co_await context->confirm(
+      boards[0].name.empty()
+          ? std::format(
+                "{} at {} will be {}.\nLocal volumes of an old board do not move, and its card "
+                "must not be started again.",
+                member.name, member.address, describe(boards[0]))
+          : std::format("{} sets its etcd data aside and gets a new copy. Its volumes stay.",
+                        member.name)));
+  CO_TRY(co_await rejoin(context, &cluster, member, boards[0]));
+  co_return Output{member.name + " is a member and ready\n"};
+}
+
+Command recover(Context* context) {
+  Cluster cluster = CO_TRY(co_await lock_cluster(context));
+  if (!cluster.has_quorum()) {
+    context->progress("no quorum; looking again in 15 s, in case an election is under way");
+    for (int second = 0; second < 15; ++second) CO_TRY(co_await context->pause());
+    cluster = CO_TRY(co_await find_cluster(context));
+  }
+  const auto unfinished = std::ranges::find_if(cluster.boards, is_recovering);
+  if (cluster.has_quorum() && unfinished == cluster.boards.end())
+    co_return refuse("the cluster has a quorum; `tripod board replace NAME` replaces a lost board");
+  auto first_step =
+      cluster.has_quorum() ? wait_ready(context, *unfinished) : go_on_alone(context, &cluster);
+  Board survivor = CO_TRY(co_await std::move(first_step));
+  const auto members = parse_members(survivor.status.initial_cluster);
+  CO_TRY(co_await bring_back(context, members));
+  survivor = CO_TRY(co_await set_force(context, survivor, members, false));
+  CO_TRY(co_await wait_ready(context, survivor));
+  co_return Output{
+      std::format("recovered from {}: {} members are ready\n", survivor.name, members.size())};
+}
+
+Command move_cluster(Context* context) {
+  if (!context->flags.has("address"))
+    co_return refuse("--address: expected the first board's new address, with its prefix");
+  Cluster cluster = CO_TRY(co_await lock_cluster(context, Browse::always));
+  CO_TRY(cluster.all());
+  std::erase_if(cluster.boards, [](const Board& board) { return board.is_removed; });
+  const Authorities authorities = CO_TRY(co_await find_authorities(context, &cluster));
+  Site site{.virtual_ip = cluster.virtual_ip, .server = context->admin.server};
+  std::vector<Change> changes;
+  for (const Board& board : cluster.boards) {
+    Change change = CO_TRY(co_await draft_change(context, board));
+    const node::Config config = CO_TRY(change.next.config());
+    if (!cluster.has_quorum() && site.virtual_ip.empty())
+      site.virtual_ip = join(config.balancer.virtual_ip, ", ");
+    site.profiles.push_back(change.next);
+    changes.push_back(std::move(change));
+  }
+  CO_TRY(relocate(*context, site, authorities, "existing"));
+  std::string plan = "All boards restart at once, with their data. The API moves to " + site.server;
+  for (std::size_t i = 0; i < changes.size(); ++i) {
+    const Board& board = changes[i].board;
+    changes[i].next = site.profiles[i];
+    const std::string address = site.profiles[i].config()->apiserver.options.advertise_address;
+    if (!board.is_card() && board.prefix_of(address).empty())
+      co_return refuse("{} does not have {}; change the machine's own network settings first",
+                       board.name, address);
+    CO_TRY(co_await check_address_free(context, address, {board}));
+    CO_TRY(co_await check_change(context, changes[i]));
+    plan += std::format("\n  {}: {} -> {}", board.name, board.address, address);
+  }
+  CO_TRY(co_await context->confirm(plan));
+  const Cluster moved = CO_TRY(co_await start_together(context, std::move(changes)));
+  CO_TRY(co_await announce(context, &moved, &site));
+  co_return Output{std::format("The cluster is ready at {}, and {} names it.\n", site.server,
+                               context->admin.server_file),
+                   json::Object{{"server", site.server}}};
+}
+
+}  // namespace tripod::operations

@@ -1,0 +1,213 @@
+// `tripod reboot`, `shutdown` and `board reset`, and the drain before them.
+
+#include <algorithm>
+
+#include "firmware/operations/client/steps.h"
+#include "firmware/operations/cluster/tokens.h"
+#include "firmware/operations/operations.h"
+#include "firmware/operations/volumes/volume_api.h"
+#include "platform/base/text.h"
+#include "platform/json/items.h"
+
+namespace tripod::operations {
+namespace {
+
+constexpr std::string_view drained_annotation = "tripod.dev/drained";
+
+Task<Result<json::Value>> set_cordon(Session session, std::string name, bool cordoned) {
+  const std::string path = "/api/v1/nodes/" + name;
+  json::Value node = CO_TRY(co_await ask(session, "GET", path, {}));
+  const bool ours = json::find(node, "metadata", "annotations", drained_annotation) != nullptr;
+  if (cordoned ? json::get_bool(node, "spec", "unschedulable") : !ours) co_return node;
+  json::set(node, {"spec", "unschedulable"}, cordoned);
+  json::erase(node, {"metadata", "annotations", drained_annotation});
+  if (cordoned) json::set(node, {"metadata", "annotations", drained_annotation}, "true");
+  co_return co_await ask(session, "PUT", path, std::move(node));
+}
+
+/// Pods without a controller stay: nothing would make them again.
+bool is_evictable(const json::Value& pod) {
+  const std::string phase = text_at(pod, "status", "phase");
+  return phase != "Succeeded" && phase != "Failed" &&
+         std::ranges::any_of(
+             json::items_of(pod, "metadata", "ownerReferences"), [](const json::Value& owner) {
+               return json::get_bool(owner, "controller") &&
+                      text_at(owner, "kind") != "DaemonSet" && text_at(owner, "kind") != "Node";
+             });
+}
+
+/// Fails while pods are left.
+Task<Result<json::Value>> evict_pods(Context* context, Session session, std::string node) {
+  const json::Value pods = CO_TRY(
+      co_await ask(session, "GET", "/api/v1/pods?fieldSelector=spec.nodeName%3D" + node, {}));
+  std::string left;
+  for (const json::Value& pod : json::items_of(pods, "items")) {
+    if (!is_evictable(pod)) continue;
+    const std::string space = text_at(pod, "metadata", "namespace");
+    const std::string name = text_at(pod, "metadata", "name");
+    left += std::format("\n  {}/{}", space, name);
+    if (json::find(pod, "metadata", "deletionTimestamp") != nullptr) continue;
+    json::Value eviction = json::Object{{"apiVersion", "policy/v1"}, {"kind", "Eviction"}};
+    json::set(eviction, {"metadata", "name"}, json::Value(name));
+    const auto evicted = co_await ask(
+        session, "POST", std::format("/api/v1/namespaces/{}/pods/{}/eviction", space, name),
+        std::move(eviction));
+    if (evicted) context->progress(std::format("{}: evicting {}/{}", node, space, name));
+    if (!evicted) left += ": " + evicted.error().message;
+  }
+  if (left.empty()) co_return nullptr;
+  co_return refuse("{} could not be drained; --no-drain goes on without. These pods are left:{}",
+                   node, left);
+}
+
+Task<Result<json::Value>> request_power(Context* context, const Board& board,
+                                        std::string_view action) {
+  return call(context, board, "POST /v1/power", json::Object{{"action", action}});
+}
+
+Result<std::vector<Board>> chosen_boards(const Context& context, const Cluster& cluster) {
+  if (context.flags.on("all") != context.flags.plain().empty())
+    return refuse("expected either a BOARD or --all");
+  std::vector<Board> boards;
+  for (const std::string& name : context.flags.plain()) boards.push_back(TRY(cluster.find(name)));
+  for (const Board& board : cluster.boards) {
+    if (!context.flags.on("all")) break;
+    if (board.answers()) boards.insert(board.leads() ? boards.end() : boards.begin(), board);
+    if (!board.answers()) context.progress(board.label() + ": does not answer; left out");
+  }
+  for (const Board& board : boards) {
+    if (!board.status.shared_machine) continue;
+    return refuse(
+        "{} shares its machine (`tripod supervise --shared-machine`), so it does not reboot or "
+        "power off; stop and start its process instead, for example with tools/cluster",
+        board.label());
+  }
+  return boards;
+}
+
+/// Whether the cluster keeps its quorum and its volumes while that board is off.
+Task<Result<>> check_dispensable(Context* context, std::string name) {
+  Cluster cluster = CO_TRY(co_await find_cluster(context));
+  CO_TRY(cluster.check_spare_vote(*context, name));
+  // A single board never has a second copy.
+  if (cluster.boards.size() == 1 || parse_volumes(reported_volumes(cluster)).empty())
+    co_return Result<>{};
+  CO_TRY(co_await check_spare_copies(context, std::move(cluster), name));
+  // That may have taken minutes.
+  co_return (co_await survey(context, Browse::if_missing)).check_spare_vote(*context, name);
+}
+
+Task<Result<>> drain_and_request(Context* context, Board board, std::string action) {
+  CO_TRY(co_await renew_lock(context));
+  CO_TRY(co_await check_dispensable(context, board.name));
+  const Cluster before = CO_TRY(co_await find_cluster(context));
+  CO_TRY(co_await drain(context, &before, board));
+  // The drain moves volumes, and another board may have failed during it.
+  Result<> done = co_await check_dispensable(context, board.name);
+  if (done) done = (co_await request_power(context, board, action)).transform([](auto&&) {});
+  if (!done && board.is_ready()) std::ignore = co_await uncordon(context, board);
+  co_return done;
+}
+
+}  // namespace
+
+Task<Result<>> drain(Context* context, const Cluster* cluster, Board board) {
+  const auto session = cluster->api(*context, board.name);
+  if (context->flags.on("no-drain") || !board.is_ready() || !session) co_return Result<>{};
+  auto done = co_await retry(context, context->timeout,
+                             [&] { return set_cordon(*session, board.name, true); });
+  if (!done && done.error() == ErrorCode::not_found) co_return Result<>{};
+  context->progress(board.name + ": draining");
+  if (done)
+    done = co_await retry(context, context->timeout,
+                          [&] { return evict_pods(context, *session, board.name); });
+  if (done) co_return Result<>{};
+  std::ignore = co_await uncordon(context, board);
+  co_return std::unexpected(done.error());
+}
+
+Task<Result<>> uncordon(Context* context, Board board) {
+  if (context->flags.on("no-drain")) co_return Result<>{};
+  const Session session = CO_TRY(Cluster{.boards = {board}}.api(*context));
+  const auto done = co_await retry(context, context->timeout,
+                                   [&] { return set_cordon(session, board.name, false); });
+  if (done || done.error() == ErrorCode::not_found) co_return Result<>{};
+  co_return wrap(board.name + " stays cordoned", done.error());
+}
+
+Task<Result<>> check_copies_after_drain(Context* context, Board board) {
+  Cluster cluster = co_await survey(context, Browse::if_missing);
+  Result<> checked = co_await check_spare_copies(context, std::move(cluster), board.name);
+  if (!checked && board.is_ready()) std::ignore = co_await uncordon(context, board);
+  co_return checked;
+}
+
+Command reboot(Context* context) {
+  const Cluster cluster = CO_TRY(co_await lock_cluster(context));
+  const auto boards = CO_TRY(chosen_boards(*context, cluster));
+  std::vector<std::string> names;
+  for (const Board& board : boards) {
+    CO_TRY(co_await drain_and_request(context, board, "reboot"));
+    const Board back = CO_TRY(co_await wait_until(context, board, "is back", [&](const Board& now) {
+      return now.answers() && now.status.run != board.status.run &&
+             (now.is_ready() || !board.is_ready());
+    }));
+    if (back.is_ready()) CO_TRY(co_await uncordon(context, back));
+    names.push_back(board.label());
+  }
+  co_return Output{"rebooted " + join(names, ", ") + "\n"};
+}
+
+Command shutdown(Context* context) {
+  const Cluster cluster = CO_TRY(co_await lock_cluster(context));
+  const auto boards = CO_TRY(chosen_boards(*context, cluster));
+  const bool all = context->flags.on("all");
+  if (!all) CO_TRY(cluster.check_spare_vote(*context, boards[0].name));
+  const std::string subject = all ? "all boards" : boards[0].label();
+  CO_TRY(co_await context->confirm("This powers off " + subject +
+                                   ". No command switches a board on again."));
+  for (const Board& board : boards) {
+    if (all) CO_TRY(co_await request_power(context, board, "shutdown"));
+    if (!all) CO_TRY(co_await drain_and_request(context, board, "shutdown"));
+  }
+  for (const Board& board : boards)
+    CO_TRY(co_await wait_until(context, board, "stops answering", std::not_fn(&Board::answers)));
+  co_return Output{"shut down " + subject +
+                   (all ? "\n" : "; its node stays cordoned until `kubectl uncordon`\n")};
+}
+
+Command board_reset(Context* context) {
+  const Cluster cluster = CO_TRY(co_await lock_cluster(context));
+  const Board board = CO_TRY(cluster.find(context->flags.plain()[0]));
+  const auto others = cluster.api(*context, board.name);
+  if (!others && !board.name.empty() && !context->flags.on("force")) {
+    co_return refuse(
+        "no other board is ready, so {} may have the last copy of the cluster's data; "
+        "--force erases it anyway",
+        board.name);
+  }
+  // Of two members, the one that stays is a quorum once the other is removed.
+  if (cluster.members.size() != 2) CO_TRY(cluster.check_spare_vote(*context, board.name));
+  // A card that was replaced has the name of its successor.
+  const bool is_member = !board.name.empty() && cluster.find(board.name)->host == board.host;
+  if (is_member) CO_TRY(co_await check_spare_copies(context, cluster, board.name));
+  CO_TRY(co_await context->confirm(
+      std::format("This removes {} from the cluster, and erases its settings, keys and data{}.",
+                  describe(board), board.is_card() ? ", volumes included" : "")));
+  CO_TRY(co_await drain(context, &cluster, board));
+  if (others && is_member) {
+    CO_TRY(co_await check_copies_after_drain(context, board));
+    const auto removed = co_await retry(context, std::chrono::seconds(20),
+                                        [&] { return remove_member(*others, board.name); });
+    if (!removed && removed.error() != ErrorCode::not_found && !context->flags.on("force"))
+      co_return std::unexpected(removed.error());
+    if (const auto gone = co_await remove_node(*others, board.name); !gone)
+      context->progress(gone.error().message);
+  }
+  CO_TRY(co_await request_power(context, board, "reset"));
+  CO_TRY(co_await wait_until(context, board, "has left",
+                             [](const Board& now) { return now.name.empty(); }));
+  co_return Output{board.label() + " is reset; `tripod discover` will list it without a name\n"};
+}
+
+}  // namespace tripod::operations

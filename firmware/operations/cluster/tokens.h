@@ -1,0 +1,24 @@
+#pragma once
+// Commands that speak to a cluster's API with an admin's kubeconfig:
+//
+//   tripod token create|list|delete   bootstrap tokens, by which boards and nodes join
+//   tripod token new-key              another key signs the tokens of service accounts
+//   tripod secrets rewrite            after encryption-provider-config has changed
+
+#include <span>
+#include <string>
+
+#include "firmware/operations/client/session.h"
+#include "firmware/operations/setup/init.h"
+
+namespace tripod::operations {
+
+/// For one board, valid for a day.
+Task<Result<JoinLines>> create_join_token(Session session, std::string description);
+Task<Result<std::string>> remove_join_token(Session session, const JoinLines& lines);
+/// `not_found` if there is none of that name.
+Task<Result<json::Value>> remove_member(Session session, const std::string& name);
+/// False if there is none of that name.
+Task<Result<bool>> remove_node(Session session, std::string name);
+
+}  // namespace tripod::operations

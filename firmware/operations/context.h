@@ -1,0 +1,74 @@
+#pragma once
+// What an operation works with: its parameters, the user's credentials, and the console.
+
+#include <set>
+
+#include "firmware/kube/client/config/kubeconfig.h"
+#include "firmware/operations/client/session.h"
+#include "firmware/operations/console.h"
+#include "firmware/operations/flags.h"
+#include "platform/linux/machine.h"
+
+namespace tripod::operations {
+
+struct ClusterLock;
+
+struct Context {
+  linux_os::Machine& machine;
+  os::World world;
+  Console& console;
+  std::string name;  // of the operation, as other users see it while it holds the lock
+  Flags flags;
+  std::chrono::seconds timeout{300};  // of each wait for a board
+  kube::Kubeconfig admin = {};        // empty until log_in()
+  std::shared_ptr<const tls::Context> tls = {};
+  /// Boards with another id belong to a copy of the cluster (client/identity.h). Empty: not known.
+  std::set<std::string> expected_ids = {};
+  std::string confirmed_id = {};  // for the folder, once the operation has succeeded
+  std::shared_ptr<ClusterLock> lock = {};
+
+  Result<> use_credentials(kube::Kubeconfig config);
+  /// With the kubeconfig that read_admin() finds. Fails if --dir is the folder of another cluster.
+  Result<> log_in_to_api();
+  /// The same for the management API, which needs a certificate.
+  Result<> log_in();
+  /// The folder of `tripod init` or `adopt`: --dir, else that of the kubeconfig.
+  std::string home() const;
+  /// The Kubernetes API of one board.
+  Result<Session> session(const std::string& host, std::uint16_t port) const;
+  /// The Kubernetes API at the kubeconfig's server.
+  Result<Session> server() const;
+  void progress(std::string_view line) const { console.progress(line); }
+  /// Asks, unless --yes was given.
+  Task<Result<>> confirm(std::string what) const;
+  Task<Result<>> pause() const;
+};
+
+struct Output {
+  std::string text;
+  json::Value json = nullptr;  // null: {"message": text}
+  int exit_code = 0;
+};
+using Command = Task<Result<Output>>;
+
+inline Result<Output> as_output(Result<std::string> text) {
+  return std::move(text).transform([](std::string whole) { return Output{std::move(whole)}; });
+}
+
+/// Without the control characters by which a text could command a terminal.
+std::string printable(std::string_view text);
+
+using Table = std::vector<std::vector<std::string>>;
+std::string format_table(const Table& rows);
+
+template <typename... Keys>
+std::string text_at(const json::Value& root, const Keys&... keys) {
+  return std::string(json::get_string(root, keys...));
+}
+
+template <typename... Arguments>
+std::unexpected<Error> refuse(std::format_string<Arguments...> form, Arguments&&... arguments) {
+  return fail(ErrorCode::invalid, std::format(form, std::forward<Arguments>(arguments)...));
+}
+
+}  // namespace tripod::operations

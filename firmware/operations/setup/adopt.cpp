@@ -1,0 +1,189 @@
+// `tripod discover` and `tripod adopt`: from blank boards to a cluster.
+
+#include <algorithm>
+
+#include "firmware/operations/client/steps.h"
+#include "firmware/operations/operations.h"
+#include "firmware/operations/setup/init.h"
+#include "platform/base/text.h"
+
+namespace tripod::operations {
+namespace {
+
+constexpr std::string_view network_flags[] = {"virtual-ip",        "gateway", "nameservers",
+                                              "ntp-servers",       "names",   "service-cidr",
+                                              "load-balancer-pool"};
+
+std::string from_lease(const Board& board, std::string_view flag) {
+  const management::NetworkStatus& network = board.status.network;
+  if (!board.is_card()) return "";
+  if (flag == "gateway") return network.gateway;
+  if (flag == "nameservers") return network.nameservers;
+  return flag == "ntp-servers" ? network.ntp_servers : "";
+}
+
+/// The flags of `tripod init`. What no flag says is taken from the boards' DHCP leases.
+Result<Flags> init_flags(const Context& context, const std::vector<Board>& blank) {
+  const Flags& flags = context.flags;
+  std::vector<std::string> current;
+  for (const Board& board : blank) {
+    current.push_back(board.prefix_of(board.host));
+    if (current.back().empty() && !flags.has("address"))
+      return refuse("{} has no address that it could keep; expected --address", describe(board));
+  }
+  Flags init{{"dir", flags.get("dir")},
+             {"boards", std::to_string(blank.size())},
+             {"address", flags.get("address", join(current, ","))}};
+  for (const std::string_view flag : network_flags) {
+    const std::string value = flags.get(flag, from_lease(blank[0], flag));
+    if (printable(value) != value || value.contains('\n'))
+      return refuse("--{}: expected one line", flag);
+    if (!value.empty()) init.set(flag, value);
+  }
+  if (flags.on("encrypt-secrets")) init.set("encrypt-secrets", "true");
+  if (!flags.on("no-pods")) init.set("pods", "true");
+  return init;
+}
+
+/// Shows who becomes what, and asks.
+Task<Result<std::vector<Board>>> agree_on_boards(Context* context, const Cluster* found,
+                                                 std::vector<Member> wanted) {
+  auto boards = CO_TRY(assign_boards(*context, *found, wanted));
+  std::string plan = "These boards get the keys of the cluster:";
+  for (std::size_t i = 0; i < wanted.size(); ++i) {
+    CO_TRY(co_await check_address_free(context, wanted[i].address, boards));
+    plan += std::format("\n  {} at {}: {}", wanted[i].name, wanted[i].address, describe(boards[i]));
+  }
+  CO_TRY(co_await context->confirm(plan));
+  co_return boards;
+}
+
+Result<> log_in_at_home(Context& context) {
+  const std::string file = context.home() + "/admin.conf";
+  auto config = TRY(kube::Kubeconfig::load(context.world.storage, std::span(&file, 1)));
+  TRY(context.use_credentials(std::move(config)));
+  return expect_recorded_cluster(context);
+}
+
+using Adoption = std::map<std::string, Board>;  // by the name that each gets
+
+Adoption by_name(const std::vector<Member>& wanted, const std::vector<Board>& boards) {
+  Adoption adoption;
+  for (std::size_t i = 0; i < wanted.size(); ++i) adoption[wanted[i].name] = boards[i];
+  return adoption;
+}
+
+Task<Result<Adoption>> plan_new_cluster(Context* context) {
+  const Cluster found = co_await survey(context, Browse::always);
+  const auto blank = CO_TRY(chosen_spares(*context, found));
+  if (blank.empty()) {
+    co_return refuse(
+        "no unclaimed board found. A new card needs a minute for its first start; "
+        "--boards names addresses where mDNS does not pass{}",
+        found.unreachable);
+  }
+  const Flags init = CO_TRY(init_flags(*context, blank));
+  const auto planned = plan_boards(init.get("address"), blank.size());
+  if (!planned) co_return wrap("--address", planned.error());
+  std::vector<Member> wanted;
+  for (const PlannedBoard& board : *planned)
+    wanted.push_back({.name = board.name, .address = board.ip});
+  for (const std::string& shared : ini::split_list(context->flags.get("virtual-ip")))
+    CO_TRY(co_await check_address_free(context, shared.substr(0, shared.find('/')), {}));
+  if (blank.size() < 3)
+    context->progress("warning: with fewer than three boards, the loss of one stops the cluster");
+  if (!context->flags.has("virtual-ip") && blank.size() > 1)
+    context->progress("warning: without --virtual-ip, kubectl depends on board-1");
+  if (!context->flags.has("address") && blank[0].is_card())
+    context->progress(
+        "warning: the boards keep their DHCP addresses for good; reserve them in the router");
+  const auto boards = CO_TRY(co_await agree_on_boards(context, &found, wanted));
+  CO_TRY(init_cluster(context->world, init));
+  CO_TRY(log_in_at_home(*context));
+  co_return by_name(wanted, boards);
+}
+
+/// The folder is of `tripod init`, or of an adoption that was interrupted.
+Task<Result<Adoption>> plan_from_folder(Context* context) {
+  context->progress(std::format("{} has a cluster's files already: they count in place of flags",
+                                context->home()));
+  CO_TRY(log_in_at_home(*context));
+  const Cluster found = CO_TRY(co_await survey_without_doubt(context, Browse::always));
+  std::vector<Member> wanted;
+  for (const auto& [name, address] : recorded_boards(*context)) {
+    if (found.find(name)) continue;
+    const auto member = std::ranges::find(found.members, name, &Member::name);
+    if (member != found.members.end() && member->started && found.spares.empty()) {
+      // It is a member, and no blank board could be meant in its place: it may be starting.
+      CO_TRY(co_await wait_until(context, {.host = address, .name = name}, "answers",
+                                 [](const Board& now) { return !now.name.empty(); }));
+      continue;
+    }
+    if (member == found.members.end() ? !found.members.empty() : member->started)
+      co_return refuse(
+          "{0} has been a member before; use `tripod board replace {0}` or `tripod recover`", name);
+    wanted.push_back({.name = name, .address = address});
+  }
+  if (wanted.empty()) {
+    context->progress("all its boards are adopted, and stay as they are; see `tripod config set`");
+    co_return Adoption();
+  }
+  const auto boards = CO_TRY(co_await agree_on_boards(context, &found, wanted));
+  co_return by_name(wanted, boards);
+}
+
+}  // namespace
+
+Command discover(Context* context) {
+  if (const auto known = context->log_in(); !known && context->flags.has("kubeconfig"))
+    CO_TRY(known);
+  const Cluster found = co_await survey(context, Browse::always);
+  Table table = {{"ADDRESS", "OWNER", "NAME", "MODEL", "FINGERPRINT"}};
+  json::Array items;
+  for (const auto* boards : {&found.spares, &found.boards, &found.copies, &found.foreign}) {
+    for (const Board& board : *boards) {
+      using enum Board::Owner;
+      if (board.owner == unknown) continue;
+      const char* owner = board.owner == nobody                                    ? "unclaimed"
+                          : boards != &found.copies && board.owner == this_cluster ? "this cluster"
+                                                                                   : "claimed";
+      const std::string model = board.status.model;
+      table.push_back({board.host, owner, board.name, model, board.fingerprint});
+      items.push_back(json::Object{{"address", board.host},
+                                   {"owner", owner},
+                                   {"name", board.name},
+                                   {"model", model},
+                                   {"fingerprint", board.fingerprint}});
+    }
+  }
+  co_return Output{items.empty() ? "no board found on the local network\n" : format_table(table),
+                   json::Object{{"boards", items}}, items.empty()};
+}
+
+Command adopt(Context* context) {
+  if (context->flags.get("dir").empty())
+    co_return refuse("--dir: expected the folder for the cluster's keys");
+  const std::string home = context->home();
+  auto planning = context->world.storage.exists(home + "/admin.conf") ? plan_from_folder(context)
+                                                                      : plan_new_cluster(context);
+  const Adoption adoption = CO_TRY(co_await std::move(planning));
+  std::vector<Change> changes;
+  for (const auto& [name, board] : adoption) {
+    Profile profile{.settings_file = std::format("{}/{}/tripod.ini", home, name),
+                    .data_dir = management::data_folder};
+    CO_TRY(load_folder(*context, home + "/" + name, profile));
+    Change change = CO_TRY(co_await prepare_board(context, board, std::move(profile), "keep"));
+    changes.push_back(std::move(change));
+  }
+  CO_TRY(co_await start_together(context, std::move(changes)));
+  const Session entry = CO_TRY(context->session(context->admin.host, context->admin.port));
+  CO_TRY(
+      co_await retry(context, context->timeout, [&] { return ask(entry, "GET", "/version", {}); }));
+  co_return Output{
+      std::format("The cluster is ready at {0}. Keep {1}: it has the keys.\n"
+                  "  export KUBECONFIG={1}/admin.conf\n",
+                  context->admin.server, home),
+      json::Object{{"server", context->admin.server}, {"kubeconfig", home + "/admin.conf"}}};
+}
+
+}  // namespace tripod::operations

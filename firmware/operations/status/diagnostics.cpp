@@ -1,0 +1,222 @@
+// `tripod logs`, `tripod disk` and `tripod support`.
+
+#include <algorithm>
+#include <set>
+
+#include "firmware/operations/human_size.h"
+#include "firmware/operations/operations.h"
+#include "platform/archive/small_tar.h"
+#include "platform/base/text.h"
+#include "platform/https/s3_signature.h"
+#include "platform/ini/redact.h"
+#include "platform/json/items.h"
+
+namespace tripod::operations {
+namespace {
+
+constexpr std::size_t summary_items_max = 2000;
+
+json::Object summarize_item(std::string_view kind, const json::Value& item) {
+  json::Object row{{"namespace", text_at(item, "metadata", "namespace")},
+                   {"name", text_at(item, "metadata", "name")}};
+  if (kind == "events") {
+    row["name"] = text_at(item, "involvedObject", "name");
+    row["time"] =
+        std::max(text_at(item, "lastTimestamp"), text_at(item, "metadata", "creationTimestamp"));
+    for (const char* field : {"type", "reason", "message"}) row[field] = text_at(item, field);
+    return row;
+  }
+  row["ready"] = std::ranges::any_of(
+      json::items_of(item, "status", "conditions"), [](const json::Value& each) {
+        return text_at(each, "type") == "Ready" && text_at(each, "status") == "True";
+      });
+  if (kind == "nodes") {
+    row["cordoned"] = json::get_bool(item, "spec", "unschedulable");
+    return row;
+  }
+  std::int64_t restarts = 0;
+  row["status"] = text_at(item, "status", "phase");
+  for (const json::Value& container : json::items_of(item, "status", "containerStatuses")) {
+    restarts += json::get_int(container, "restartCount").value_or(0);
+    if (const auto why = text_at(container, "state", "waiting", "reason"); !why.empty())
+      row["status"] = why;
+  }
+  if (json::find(item, "metadata", "deletionTimestamp") != nullptr) row["status"] = "Terminating";
+  row["restarts"] = restarts;
+  row["node"] = text_at(item, "spec", "nodeName");
+  return row;
+}
+
+Task<Result<Board>> named_board(Context* context) {
+  const Cluster cluster = CO_TRY(co_await observe_cluster(context));
+  co_return cluster.find(context->flags.plain()[0]);
+}
+
+std::string last_lines(std::string_view text, std::size_t count) {
+  const auto lines = split(text, '\n');  // the last one is empty
+  return join(std::span(lines).last(std::min(count, lines.size() - 1) + 1), "\n");
+}
+
+/// Relative to the data directory.
+std::string disk_query(std::string_view path) {
+  while (path.ends_with('/')) path.remove_suffix(1);
+  return "/v1/disk?path=" + http::percent_encode(path);
+}
+
+/// Without comments, which may hold anything. Values that may be secret are added to `secrets`.
+std::string redacted_settings(const Profile& profile, std::set<std::string>& secrets) {
+  std::string text;
+  const auto entries = ini::parse(profile.settings, "");
+  if (!entries) return "does not parse\n";
+  for (const ini::Entry& entry : *entries) {
+    const bool known = std::ranges::contains(node::config_keys(), entry.key, &ini::Setting::key);
+    const bool secret =
+        !known || entry.key == "join-token" || entry.key == "webhook" || entry.value.contains('@');
+    if (secret && entry.value.size() > 3) secrets.insert(entry.value);
+    text += std::format("{}.{} = {}\n", entry.section, entry.key, secret ? "***" : entry.value);
+  }
+  return text;
+}
+
+/// Errors quote settings, also those of earlier files: "[node] join-token = ...".
+std::string redact(std::string text, const std::set<std::string>& secrets) {
+  for (const std::string& secret : secrets) {
+    for (std::size_t at = 0; (at = text.find(secret, at)) != std::string::npos; at += 3)
+      text.replace(at, secret.size(), "***");
+  }
+  std::string out;
+  for (std::string_view line : split(text, '\n')) {
+    const std::size_t value = line.find(" = ", line.find(": ["));
+    const std::string_view kept = line.substr(0, value);
+    out += kept.contains("://") ? ini::redact_passwords(kept) : std::string(kept);
+    out += value == std::string_view::npos ? "\n" : " = ***\n";
+  }
+  out.pop_back();
+  return out;
+}
+
+void redact_strings(json::Value& value, const std::set<std::string>& secrets) {
+  if (value.is_string()) value = redact(std::string(json::as_string(value)), secrets);
+  if (json::Array* items = value.if_array()) {
+    for (json::Value& item : *items) redact_strings(item, secrets);
+  } else if (json::Object* members = value.if_object()) {
+    for (auto& member : *members) redact_strings(member.value(), secrets);
+  }
+}
+
+}  // namespace
+
+Task<Result<json::Value>> summarize(Session session, std::string kind) {
+  json::Array rows;
+  std::string next;
+  do {
+    const json::Value page = CO_TRY(co_await ask(
+        session, "GET",
+        std::format("/api/v1/{}?limit=250&continue={}", kind, http::percent_encode(next)), {}));
+    for (const json::Value& item : json::items_of(page, "items"))
+      rows.push_back(summarize_item(kind, item));
+    next = text_at(page, "metadata", "continue");
+  } while (!next.empty() && rows.size() < summary_items_max);
+  co_return json::Object{{"items", std::move(rows)}, {"truncated", !next.empty()}};
+}
+
+Command logs(Context* context) {
+  const Flags& flags = context->flags;
+  const bool previous = flags.on("previous");
+  if (flags.on("changes") + previous + flags.on("follow") > 1 ||
+      (flags.on("changes") && flags.on("kernel")))
+    co_return refuse("--changes stands alone, and --previous cannot be followed");
+  const auto tail = to_number<std::size_t>(flags.get("tail", "1000000"));
+  if (!tail) co_return refuse("--tail: expected a number of lines");
+  const char* source = flags.on("changes")  ? "changes"
+                       : flags.on("kernel") ? (previous ? "previous-kernel" : "kernel")
+                                            : (previous ? "previous" : "server");
+  const std::string request = std::format("GET /v1/logs?source={}", source);
+  const Board board = CO_TRY(co_await named_board(context));
+  json::Value last = CO_TRY(co_await call(context, board, request));
+  std::string text = last_lines(text_at(last, "text"), *tail);
+  if (text_at(last, "text").empty()) context->progress(board.label() + ": that log is empty");
+  if (!flags.on("follow")) co_return Output{text, json::Object{{"text", text}}};
+  for (bool connected = true; context->console.is_open();) {
+    if (!text.empty())
+      context->console.write(flags.has("output")
+                                 ? json::serialize(json::Object{{"text", text}}) + "\n"
+                                 : printable(text));
+    CO_TRY(co_await context->pause());
+    auto more = co_await call(context, board,
+                              std::format("{}&run={}&after={}", request, text_at(last, "run"),
+                                          json::get_int(last, "next").value_or(0)));
+    if (std::exchange(connected, more.has_value()) && !more)
+      context->progress(more.error().message + "; retrying");
+    text = more ? text_at(*more, "text") : "";
+    if (more) last = std::move(*more);
+  }
+  co_return Output{};
+}
+
+Command disk_usage(Context* context) {
+  const auto& arguments = context->flags.plain();
+  const Board board = CO_TRY(co_await named_board(context));
+  const json::Value usage = CO_TRY(
+      co_await call(context, board, "GET " + disk_query(arguments.size() > 1 ? arguments[1] : "")));
+  Table table = {{"SIZE", "PATH"}};
+  for (const json::Value& entry : json::items_of(usage, "entries"))
+    table.push_back(
+        {human_size(json::get_int(entry, "bytes").value_or(0)), text_at(entry, "path")});
+  co_return Output{format_table(table), usage};
+}
+
+Command disk_remove(Context* context) {
+  const std::string& path = context->flags.plain()[1];
+  const Cluster cluster = CO_TRY(co_await find_cluster(context));
+  const Board board = CO_TRY(cluster.find(context->flags.plain()[0]));
+  CO_TRY(co_await context->confirm(
+      std::format("This deletes {} on {} for good.", path, board.label())));
+  CO_TRY(co_await call(context, board, "DELETE " + disk_query(path)));
+  co_return Output{std::format("{}: removed {}\n", board.label(), path)};
+}
+
+Command support(Context* context) {
+  const WallTime now = context->world.clock.wall_now();
+  const auto& arguments = context->flags.plain();
+  const std::string file =
+      arguments.empty() ? "tripod-support-" + https::compact_time(now) + ".tar.gz" : arguments[0];
+  const Cluster cluster = CO_TRY(co_await observe_cluster(context));
+  if (context->world.storage.exists(file))
+    CO_TRY(co_await context->confirm("This overwrites " + file + "."));
+  std::map<std::string, json::Value> parts = {{"status.json", status_report(*context, cluster)}};
+  std::set<std::string> secrets;
+  for (const Board& board : cluster.boards) {
+    if (!board.answers()) continue;
+    context->progress(board.label() + ": collecting settings and logs");
+    const auto profile = co_await fetch_profile(context, board);
+    parts[board.label() + "/settings.txt"] =
+        profile ? redacted_settings(*profile, secrets) : profile.error().message;
+    if (!profile) continue;  // its secrets are not known
+    for (const std::string source :
+         {"server", "previous", "kernel", "previous-kernel", "changes"}) {
+      const auto log = co_await call(context, board, "GET /v1/logs?source=" + source);
+      parts[board.label() + "/" + source + ".log"] =
+          log ? text_at(*log, "text") : log.error().message;
+    }
+  }
+  for (const std::string kind : {"nodes", "pods", "events"}) {
+    const auto session = cluster.api(*context);
+    if (!session) break;
+    const auto list = co_await summarize(*session, kind);
+    parts[kind + ".json"] = list ? *list : json::Object{{"error", list.error().message}};
+  }
+  archive::Files files;
+  for (auto& [name, value] : parts) {
+    redact_strings(value, secrets);
+    files["support/" + name] =
+        value.is_string() ? std::string(json::as_string(value)) : json::serialize(value);
+  }
+  const Bytes tar = CO_TRY(archive::write_tar(files, now));
+  CO_TRY(context->world.storage.replace_file(file, archive::gzip(tar), 0600));
+  co_return Output{
+      file + ": saved. It has names, addresses and event messages: look before you publish it.\n",
+      json::Object{{"file", file}}};
+}
+
+}  // namespace tripod::operations

@@ -1,0 +1,188 @@
+// `tripod update`: finds the boards and the files for them; firmware/update rolls them out.
+
+#include <algorithm>
+#include <list>
+
+#include "firmware/operations/operations.h"
+#include "firmware/operations/updates/release.h"
+#include "firmware/operations/updates/update_file.h"
+#include "firmware/update/rollout.h"
+#include "platform/async/sync.h"
+
+namespace tripod::operations {
+namespace {
+
+constexpr std::uint16_t default_api_port = 6444;
+
+/// "192.168.1.11", "192.168.1.11:6444", "[fd00::1]:6444".
+Result<os::Address> parse_board(const std::string& text) {
+  for (const std::string& form : {text, std::format("{}:{}", text, default_api_port),
+                                  std::format("[{}]:{}", text, default_api_port)}) {
+    if (auto address = os::parse_address(form)) return *address;
+  }
+  return refuse(
+      "--boards \"{}\": expected an IP address, for example 192.168.1.11 or 192.168.1.11:6444",
+      text);
+}
+
+/// Not by the management API, which the boards of the first releases lack.
+Task<Result<std::vector<os::Address>>> choose_servers(Context* context) {
+  std::vector<os::Address> servers;
+  for (const std::string& text : ini::split_list(context->flags.get("boards")))
+    servers.push_back(CO_TRY(parse_board(text)));
+  if (!servers.empty()) co_return servers;
+  const Session session = CO_TRY(context->server());
+  auto published = co_await published_servers(session);
+  if (published && !published->empty()) co_return published;
+  co_return refuse("asking {} which boards there are: {}; name them by --boards",
+                   context->admin.server, published ? "it names none" : published.error().message);
+}
+
+/// The connections of a rollout. close() must be awaited before it dies.
+class Targets {
+ public:
+  Result<> open(const Context& context, const std::vector<os::Address>& servers) {
+    std::vector<Session> sessions;
+    sessions.reserve(servers.size());
+    for (const os::Address& server : servers)
+      sessions.push_back(TRY(context.session(server.ip, server.port)));
+    for (std::size_t i = 0; i < servers.size(); ++i) {
+      connections_.emplace_back(sessions[i], slow_connect_timeout);
+      boards_.push_back({servers[i].to_string(), &connections_.back()});
+    }
+    return {};
+  }
+  const std::vector<update::RolloutBoard>& boards() const { return boards_; }
+  Task<void> close() {
+    for (Connection& connection : connections_) co_await connection.close();
+  }
+
+ private:
+  std::list<Connection> connections_;
+  std::vector<update::RolloutBoard> boards_;
+};
+
+Task<std::vector<Result<update::BoardStatus>>> statuses_of(Context* context,
+                                                           const Targets* targets) {
+  update::Rollout rollout({.boards = targets->boards()}, context->world.clock);
+  co_return co_await rollout.statuses();
+}
+
+/// A signed file for each kind of board.
+Task<Result<std::map<std::string, Bytes>>> sign_release(Context* context, const Targets* targets,
+                                                        std::vector<ReleaseImage> images) {
+  const std::string key_file = context->home() + "/pki/update.key";
+  if (!context->world.storage.exists(key_file))
+    co_return refuse("{} is missing; name the folder of `tripod adopt` or `tripod init` by --dir",
+                     key_file);
+  const auto statuses = co_await statuses_of(context, targets);
+  std::map<std::string, ReleaseImage> needed;
+  for (std::size_t i = 0; i < statuses.size(); ++i) {
+    const Result<update::BoardStatus>& status = statuses[i];
+    if (!status) co_return wrap(targets->boards()[i].address, status.error());
+    if (!status->updatable) co_return refuse("{}; --boards names the cards", describe(*status));
+    const auto image = std::ranges::find(
+        images, status->board, [](const ReleaseImage& each) { return each.manifest.board; });
+    if (image == images.end()) {
+      co_return refuse(
+          "{} is a {}, and {} has no image for that; a release's folder serves mixed boards",
+          status->name, status->board, context->flags.plain()[0]);
+    }
+    needed[status->board] = *image;
+  }
+  std::map<std::string, Bytes> files;
+  for (const auto& [kind, image] : needed) {
+    context->progress("checking and signing " + image.path);
+    // That takes a while, in which the boards' pings have to be answered.
+    const os::World& world = context->world;
+    const ReleaseImage* source = &image;
+    Bytes slot = CO_TRY(
+        co_await async::run_on(world.storage_lane, [source] { return read_boot_slot(*source); }));
+    files[kind] = CO_TRY(sign_update(world, image.manifest, std::move(slot), key_file));
+  }
+  co_return files;
+}
+
+Task<Result<>> roll_out_update(Context* context, const Targets* targets, Bytes file,
+                               std::vector<ReleaseImage> images) {
+  update::RolloutOptions options{
+      .boards = targets->boards(),
+      .file = std::move(file),
+      .say = [context](std::string_view line) { context->console.write(printable(line) + "\n"); },
+      .waits_for_resyncs = !context->flags.on("force"),
+      .before_each_board = [context] { return renew_lock(context); }};
+  if (!images.empty())
+    options.files_by_kind = CO_TRY(co_await sign_release(context, targets, std::move(images)));
+  update::Rollout rollout(std::move(options), context->world.clock);
+  co_return co_await rollout.run();
+}
+
+/// Each board reboots, also while the boards that are not updated are down.
+Result<> check_spare_votes(const Context& context, const Cluster& cluster,
+                           const std::vector<os::Address>& servers) {
+  const auto is_updated = [&](const std::string& host) {
+    return std::ranges::contains(servers, host, &os::Address::ip);
+  };
+  for (const Member& member : cluster.members) {
+    // With fewer than three members, every update interrupts the API.
+    if (member.learner || member.connected || is_updated(member.address) ||
+        cluster.members.size() < 3)
+      continue;
+    for (const Board& board : cluster.boards) {
+      if (is_updated(board.host)) TRY(cluster.check_spare_vote(context, board.name));
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+Command update_status(Context* context) {
+  if (context->flags.has("force")) co_return refuse("--force: only for an update with a FILE");
+  CO_TRY(context->log_in_to_api());
+  const auto servers = CO_TRY(co_await choose_servers(context));
+  Targets targets;
+  CO_TRY(targets.open(*context, servers));
+  const auto statuses = co_await statuses_of(context, &targets);
+  co_await targets.close();
+  for (std::size_t i = 0; i < statuses.size(); ++i) {
+    const std::string line =
+        statuses[i] ? describe(*statuses[i])
+                    : std::format("{}: {}", servers[i].to_string(), statuses[i].error().message);
+    context->console.write(printable(line) + "\n");
+  }
+  const auto unknown = std::ranges::count_if(statuses, [](const auto& each) { return !each; });
+  if (unknown == 0) co_return Output{};
+  co_return refuse("{} of {} boards did not say how they are", unknown, statuses.size());
+}
+
+Command update_boards(Context* context) {
+  const std::string& path = context->flags.plain()[0];
+  if (path == "status") co_return co_await update_status(context);  // behind a flag
+  Bytes file;
+  std::vector<ReleaseImage> images;
+  if (is_release(context->world.storage, path)) {
+    images = CO_TRY(find_release_images(context->world.storage, path));
+  } else {
+    file = CO_TRY(context->world.storage.read_file(path, update_file_bytes_max));
+    if (const auto whole = update::check_update_file(file); !whole)
+      co_return wrap(path, whole.error());
+  }
+  CO_TRY(context->log_in_to_api());
+  const Cluster cluster = CO_TRY(co_await lock_if_managed(context));
+  const auto servers = CO_TRY(co_await choose_servers(context));
+  for (const Board& copy : cluster.copies) {
+    if (std::ranges::contains(servers, copy.host, &os::Address::ip))
+      co_return refuse("{} has the same CAs, but belongs to another cluster", copy.host);
+  }
+  CO_TRY(check_spare_votes(*context, cluster, servers));
+  Targets targets;
+  CO_TRY(targets.open(*context, servers));
+  const Result<> done =
+      co_await roll_out_update(context, &targets, std::move(file), std::move(images));
+  co_await targets.close();
+  CO_TRY(done);
+  co_return Output{};
+}
+
+}  // namespace tripod::operations

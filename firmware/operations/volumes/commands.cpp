@@ -1,0 +1,106 @@
+// `tripod volume list`, `restore` and `promote`.
+
+#include <algorithm>
+
+#include "firmware/operations/operations.h"
+#include "firmware/operations/volumes/transfer.h"
+
+namespace tripod::operations {
+namespace {
+
+/// The board with the newest stale copy that is complete.
+Task<Result<Board>> find_promotable_board(Context* context, const Cluster* cluster, Volume volume) {
+  for (const Volume::Copy& copy : stale_copies(volume, *cluster)) {
+    const Board board = CO_TRY(cluster->find(copy.board));
+    const auto api = CO_TRY(VolumeApi::open(*context, board));
+    const auto checked = co_await api->send_with_retries(
+        {"GET", "/" + http::percent_encode(volume.name) + "/promote"});
+    co_await api->close();
+    // Release 0.2.0 does not know that request, and promotes only a replica.
+    if (checked || (checked.error() == ErrorCode::not_found && !copy.primary)) co_return board;
+    if (checked.error() != ErrorCode::conflict && checked.error() != ErrorCode::not_found)
+      co_return std::unexpected(checked.error());
+  }
+  co_return refuse(
+      "no board that answers has a complete stale copy of {0}; use `tripod volume restore {0} "
+      "FILE`",
+      volume.claim);
+}
+
+}  // namespace
+
+Command volume_list(Context* context) {
+  const Cluster cluster = CO_TRY(co_await observe_cluster(context));
+  json::Value list = observed_volumes(cluster);
+  if (list.is_null() && !cluster.has_quorum())
+    co_return refuse("no board reports volumes; see `tripod status`");
+  if (list.is_null()) list = json::Object{{"volumes", json::Array()}};
+  const Volumes volumes = parse_volumes(list);
+  std::string notes;
+  for (const Volume& volume : volumes) {
+    if (!volume.message.empty()) notes += std::format("{}: {}\n", volume.claim, volume.message);
+    for (const Volume::Warning& warning : volume.warnings)
+      notes += std::format("{}: {}\n", volume.claim, warning.message);
+  }
+  const std::string table =
+      volumes.empty() ? "no replicated volumes\n" : format_table(volume_table(volumes));
+  co_return Output{table + (notes.empty() ? "" : "\n" + notes), std::move(list)};
+}
+
+Command volume_restore(Context* context) {
+  const Flags& flags = context->flags;
+  const Cluster cluster = CO_TRY(co_await lock_cluster(context));
+  CO_TRY(cluster.api(*context));
+  const VolumeListing listing = CO_TRY(co_await list_volumes(context, &cluster));
+  const Volume volume = CO_TRY(find_volume(listing.volumes, flags.plain()[0]));
+  if (volume.mounted)
+    co_return refuse(
+        "{} is mounted; stop its pods first, for example by `kubectl scale --replicas=0`",
+        volume.claim);
+  const std::string passphrase =
+      CO_TRY(read_passphrase(context->world, flags.get("passphrase-file")));
+  BackupReader reader(flags.plain()[1], passphrase);
+  context->progress("checking " + flags.plain()[1]);
+  const WallTime time = CO_TRY(reader.read_cluster(context->world)).time;
+  const auto index = CO_TRY(reader.check_volumes());
+  const bool is_same = std::ranges::contains(index, volume.name, &SavedVolume::name);
+  const SavedVolume saved =
+      CO_TRY(find_saved(index, flags.get("from", is_same ? volume.name : volume.claim)));
+  if (saved.size_bytes > volume.size_bytes)
+    co_return refuse(
+        "the saved volume has {} bytes, and {} only {}; raise the claim's storage request",
+        saved.size_bytes, volume.claim, volume.size_bytes);
+  CO_TRY(co_await context->confirm(
+      std::format("This replaces all data of {} by those that {} had at {}.", volume.claim,
+                  saved.claim, to_rfc3339(time))));
+  const std::string board =
+      CO_TRY(co_await import_volume(context, &listing, volume, &reader, saved));
+  co_return Output{std::format("{} is restored on {}\n", volume.claim, board),
+                   json::Object{{"claim", volume.claim}, {"name", volume.name}, {"board", board}}};
+}
+
+Command volume_promote(Context* context) {
+  const Cluster cluster = CO_TRY(co_await lock_cluster(context));
+  CO_TRY(cluster.api(*context));
+  const VolumeListing listing = CO_TRY(co_await list_volumes(context, &cluster));
+  const Volume volume = CO_TRY(find_volume(listing.volumes, context->flags.plain()[0]));
+  if (!volume.is_offline())
+    co_return refuse("{} is {}; expected a volume that is Lost or Unavailable", volume.claim,
+                     volume.state);
+  const Result<Board> board = co_await find_promotable_board(context, &cluster, volume);
+  if (!board) co_return std::unexpected(board.error());
+  CO_TRY(co_await context->confirm(std::format(
+      "The stale copy of {} on {} becomes the primary. The writes that it lacks are lost, even if "
+      "the other board returns.",
+      volume.claim, board->name)));
+  const auto api = CO_TRY(VolumeApi::open(*context, *board));
+  const auto promoted = co_await api->send_with_retries(
+      {"POST", "/" + http::percent_encode(volume.name) + "/promote"});
+  co_await api->close();
+  CO_TRY(promoted);
+  co_return Output{
+      std::format("{} has its primary on {}\n", volume.claim, board->name),
+      json::Object{{"claim", volume.claim}, {"name", volume.name}, {"board", board->name}}};
+}
+
+}  // namespace tripod::operations

@@ -1,0 +1,135 @@
+"""Commands that would hurt the cluster, and the remedies that their refusals name. The tests build on each other."""
+
+import base64
+import json
+import os
+import pty
+import re
+import shutil
+import subprocess
+
+import drills
+from managed_lab import Place, files_of
+
+PLACE, CLUSTER, LONG, SECONDS_MAX = Place(), False, True, 480
+
+
+def test_an_interrupted_change_can_be_run_again_at_once(t):
+    lab = t.cluster
+    drills.adopt(lab, "--no-pods")
+    words = ("config", "set", "node.log-level=debug", "--timeout", "1h")
+    with lab.background(*words) as command:
+        command.wait_for_line("a restart", lambda line: "with the new settings" in line, lab.timeout)
+    assert "interrupted command" in lab.tripod(*words).err
+    assert set(lab.tripod("config", "get", "node.log-level", "-o", "json").json().values()) == {"debug"}
+
+
+def test_adopt_waits_for_a_member_that_is_starting(t):
+    lab = t.cluster
+    lab.cut_power(3)
+    with lab.background("adopt", "--dir", lab.home) as command:
+        command.wait_for_line("that it waits", lambda line: "board-3: waiting until it answers" in line, lab.timeout)
+        lab.power_on(3)
+        assert command.child.wait(lab.timeout) == 0, command.lines
+    lab.wait_healthy()
+
+
+def test_a_change_after_which_no_write_is_taken_is_not_kept(t):
+    lab = t.cluster
+    before = files_of(lab.home, lab.boards)
+    lab.refused("would refuse all writes", "config", "set", "etcd.quota-backend-bytes=8")
+    assert files_of(lab.home, lab.boards) == before
+    lab.tripod("config", "set", "apiserver.disable-admission-plugins=ValidatingAdmissionWebhook", "--board", "board-1")
+    webhook = {"name": "dead.example.com", "clientConfig": {"url": "https://127.0.0.1:1"}, "sideEffects": "None", "admissionReviewVersions": ["v1"],
+               "rules": [{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["configmaps"]}]}
+    lab.kubectl("create", "-f-", stdin=json.dumps({"apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingWebhookConfiguration",
+                                                   "metadata": {"name": "dead"}, "webhooks": [webhook]}))
+    lab.refused("it takes no writes", "config", "set", "apiserver.disable-admission-plugins-", "--board", "board-1", "--timeout", "15s")
+    lab.kubectl("delete", "validatingwebhookconfiguration", "dead")
+    lab.check_data()
+
+
+def test_a_key_cannot_be_removed_before_its_secrets_are_rewritten(t):
+    lab = t.cluster
+    old = "{name: key-1, secret: %s}" % re.search(r"secret: (.*)", (lab.pki / "encryption.yaml").read_text())[1]
+    new = "{name: key-2, secret: %s}" % base64.b64encode(os.urandom(32)).decode()
+
+    def keys(*listed):
+        file = t.write("keys.yaml", "apiVersion: apiserver.config.k8s.io/v1\nkind: EncryptionConfiguration\nresources:\n"
+                                    "- resources: [secrets]\n  providers: [{aesgcm: {keys: [%s]}}]\n" % ", ".join(listed))
+        return "config", "set", f"apiserver.encryption-provider-config=@{file}"
+    lab.refused("tripod secrets rewrite", *keys(new))
+    lab.refused("do not decrypt", "config", "set", "apiserver.encryption-provider-config-")
+    lab.check_data()
+    lab.tripod(*keys(new), "--board", "board-1", "--no-rollback")
+    lab.wait_problem("add the old key again")
+    assert "failed to read" in lab.kubectl(f"--server=https://{lab.address(1)}:6444", "get", "secrets", check=False).err
+    lab.tripod(*keys(old, new))
+    lab.tripod(*keys(new, old))
+    lab.tripod("secrets", "rewrite")
+    lab.tripod(*keys(new))
+    lab.check_data()
+
+
+def test_of_two_shutdowns_at_once_one_is_refused(t):
+    lab = t.cluster
+    commands = [t.cleanups.enter_context(lab.background("shutdown", f"board-{number}", "--yes")) for number in (2, 3)]
+    codes = [command.child.wait(lab.timeout) for command in commands]
+    assert sorted(codes) == [0, 1], [command.lines for command in commands]
+    commands[codes.index(1)].wait_for_line("the reason", lambda line: "which is no quorum" in line)
+    assert sum((board.root / "asked").exists() for board in lab.boards) == 1
+    lab.cut_power(2 + codes.index(0))
+    lab.power_on(2, 3)
+    lab.check_data()
+
+
+def test_a_removed_board_blocks_nothing(t):
+    lab = t.cluster
+    keyboard, terminal = pty.openpty()
+    os.write(keyboard, b"no\n")
+    asked = subprocess.run([lab.binary, "board", "remove", "board-3"], env=lab.environment(), stdin=terminal, capture_output=True, text=True)
+    os.close(keyboard)
+    os.close(terminal)
+    assert asked.returncode == 1 and "board-3 is running" in asked.stderr, asked
+    lab.until("it is removed", lambda: lab.tripod("board", "remove", "board-3"))
+    lab.wait_problem("tripod board replace board-3")
+    lab.refused("no quorum", "certs", "rotate", "--yes")
+    assert not list(lab.pki.glob("next-*"))
+    assert lab.tripod("config", "set", "node.log-level=info", "--force", "-o", "json").json()["changed"] in (
+        ["board-1", "board-2"], ["board-2", "board-1"])
+    lab.tripod("board", "replace", "board-3", "--yes", "--force")
+    lab.check_data()
+
+
+def test_the_folder_follows_a_rotation_with_another_kubeconfig(t):
+    lab = t.cluster
+    lab.tripod("backup", t.folder / "old.backup")
+    stale = (lab.home / "admin.conf").read_text()
+    other = ("--kubeconfig", shutil.copy(lab.home / "admin.conf", t.folder / "config"), "--dir", lab.home, "--yes")
+    lab.tripod("certs", "rotate", *other)
+    lab.tripod("certs", "rotate", "--finish", *other)
+    lab.kubectl("get", "namespace", "default")
+    (lab.home / "admin.conf").write_text(stale)  # as release 0.2.0 left it
+    before = files_of(lab.home, lab.boards)
+    lab.refused("no board", "certs", "renew", "board-9")
+    assert files_of(lab.home, lab.boards) == before
+    lab.tripod("certs", "renew")
+    lab.kubectl("get", "namespace", "default")
+
+
+def test_a_backup_from_before_a_rotation_is_restored_as_advised(t):
+    lab = t.cluster
+    restore = ("restore", t.folder / "old.backup", "--yes", "--dir")
+    advice = lab.refused("tripod board reset", *restore, lab.home).err
+    assert "tripod install --unclaimed" in advice, advice
+    for board in reversed(lab.boards):
+        lab.tripod("board", "reset", f"board-{board.number}", "--force", "--yes", "--boards", lab.address(board.number))
+    lab.refused("tripod install --unclaimed", *restore, t.folder / "new-home")
+    for board in lab.boards:
+        lab.tripod("install", "--unclaimed", "--root", board.root)
+        board.stop()
+        board.start()
+    lab.wait_discovered(3)
+    lab.home = t.folder / "new-home"
+    lab.tripod(*restore, lab.home)
+    lab.check_data()

@@ -1,0 +1,108 @@
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <filesystem>
+
+#include "firmware/cli/loop_task.h"
+#include "firmware/operations/backup/backup_file.h"
+#include "firmware/operations/backup/targets.h"
+#include "platform/archive/small_tar.h"
+
+namespace tripod::operations {
+namespace {
+
+class BackupFileTest : public testing::Test {
+ protected:
+  void SetUp() override {
+    ASSERT_NE(mkdtemp(root.data()), nullptr);
+    path = root + "/file";
+  }
+  void TearDown() override { std::filesystem::remove_all(root); }
+
+  Task<Result<>> write(std::string passphrase) {
+    const WallTime now = world.clock.wall_now();
+    const auto authority =
+        CO_TRY(pki::Authority::create("ca", std::chrono::days(1), now, world.entropy));
+    const Site site{.profiles = {Profile{.settings_file = "/tripod.ini", .data_dir = "/data"}}};
+    FileSink sink(world.storage, path + ".partial");
+    BackupWriter writer(world, sink, passphrase);
+    CO_TRY(co_await writer.begin(
+        {now, site, {authority, authority}, archive::gzip("db" + sha256("db"))}));
+    CO_TRY(co_await writer.add_piece("broken", {0, "half"}));
+    CO_TRY(writer.end_volume({.name = "broken", .claim = "a/broken", .error = "I/O error"}));
+    CO_TRY(writer.end_volume({.name = "empty", .claim = "a/empty", .size_bytes = 4096}));
+    CO_TRY(co_await writer.add_piece("large", {0, "first"}));
+    CO_TRY(co_await writer.add_piece("large", {9'000'000'000, "last"}));
+    CO_TRY(writer.end_volume({.name = "large", .claim = "a/large", .size_bytes = 9'000'000'004}));
+    CO_TRY(co_await writer.finish());
+    co_return sink.commit(path);
+  }
+
+  Result<std::vector<SavedVolume>> check(const std::string& passphrase = "") {
+    BackupReader reader(path, passphrase);
+    TRY(reader.read_cluster(world));
+    return reader.check_volumes();
+  }
+
+  static Result<std::string> pieces_of(BackupReader& reader, const SavedVolume& volume) {
+    TRY(reader.seek(volume));
+    std::string text;
+    while (true) {
+      const auto piece = TRY(reader.next_piece());
+      if (!piece) return text;
+      text += std::format("{}:{} ", piece->offset, piece->data);
+    }
+  }
+
+  std::unique_ptr<linux_os::Machine> machine = linux_os::Machine::create(LogLevel::error);
+  os::World world = machine->world();
+  std::string root = testing::TempDir() + "backup-XXXXXX";
+  std::string path;
+};
+
+TEST_F(BackupFileTest, gives_its_volumes_back_in_any_order) {
+  ASSERT_TRUE(cli::run_task(*machine, write("words")));
+  const auto index = check("words");
+  ASSERT_TRUE(index) << index.error().message;
+  BackupReader reader(path, "words");
+  for (int round = 0; round < 2; ++round) {
+    EXPECT_EQ(pieces_of(reader, *find_saved(*index, "a/large")).value_or("refused"),
+              "0:first 9000000000:last ");
+    EXPECT_EQ(pieces_of(reader, *find_saved(*index, "empty")).value_or("refused"), "");
+  }
+  EXPECT_THAT(find_saved(*index, "a/broken").error().message, testing::EndsWith("I/O error"));
+  EXPECT_THAT(find_saved(*index, "a/b").error().message, testing::EndsWith("has a/empty, a/large"));
+  EXPECT_THAT(check().error().message, testing::EndsWith("expected --passphrase-file"));
+}
+
+TEST_F(BackupFileTest, is_refused_if_truncated_changed_or_short_of_a_piece) {
+  ASSERT_TRUE(cli::run_task(*machine, write("")));
+  const auto index = check();
+  ASSERT_TRUE(index) << index.error().message;
+  const Bytes whole = *world.storage.read_file(path, 1 << 20);
+  for (std::size_t size = 0; size < whole.find_last_not_of('\0'); size += 256) {
+    ASSERT_TRUE(world.storage.replace_file(path, whole.substr(0, size), 0600));
+    EXPECT_FALSE(check()) << size;
+  }
+  for (const Bytes& damaged : {Bytes(whole).erase(whole.rfind("volumes/large"), 1024),
+                               Bytes(whole).replace(whole.rfind("first"), 1, "F")}) {
+    ASSERT_TRUE(world.storage.replace_file(path, damaged, 0600));
+    EXPECT_FALSE(check());
+    BackupReader reader(path, "");
+    EXPECT_FALSE(pieces_of(reader, index->back())) << "also if it changes after the check";
+  }
+}
+
+TEST(Retention, removes_no_complete_backup_for_an_incomplete_one) {
+  std::vector<std::string> names = {"1Z.backup", "2Z.backup"};
+  for (const std::string name : {"3Z.backup", "4Z.backup", "5Z.backup"})
+    names.insert(names.end(), {name, name + ".missing"});
+  EXPECT_THAT(surplus_backups(names, "", "5Z.backup", 2),
+              testing::ElementsAre("3Z.backup", "3Z.backup.missing"));
+  EXPECT_THAT(surplus_backups(names, "", "6Z.backup", 2),
+              testing::ElementsAre("4Z.backup", "4Z.backup.missing", "3Z.backup",
+                                   "3Z.backup.missing", "1Z.backup"));
+}
+
+}  // namespace
+}  // namespace tripod::operations
