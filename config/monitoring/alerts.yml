@@ -123,7 +123,10 @@ groups:
             Beyond it nothing can be created. Delete what nobody needs, or raise `[etcd] quota-backend-bytes` on all boards.
 
       - alert: CertificateEnds
-        expr: tripod_certificate_not_after_timestamp_seconds - time() < 30 * 86400
+        expr: >-
+          tripod_certificate_not_after_timestamp_seconds - time() < 30 * 86400
+          unless tripod_certificate_not_after_timestamp_seconds - time() >=
+          (tripod_certificate_not_after_timestamp_seconds - tripod_certificate_not_before_timestamp_seconds) / 6
         for: 5m
         labels:
           severity: warning
@@ -163,6 +166,7 @@ groups:
           summary: "{{ $labels.instance }} could not make the scheduled backup"
           description: >-
             It tries again every ten minutes. `tripod status` has the reason.
+
       - alert: UpdateUndone
         expr: tripod_update_undone == 1
         labels:

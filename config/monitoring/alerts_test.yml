@@ -56,6 +56,11 @@ tests:
         values: 2147483648x30
       - series: tripod_certificate_not_after_timestamp_seconds{instance="board-1", cluster="home", use="board"}
         values: 10000000x30
+      # A certificate for twelve days is not due yet.
+      - series: tripod_certificate_not_after_timestamp_seconds{instance="board-1", cluster="home", use="etcd"}
+        values: 1036800x30
+      - series: tripod_certificate_not_before_timestamp_seconds{instance="board-1", cluster="home", use="etcd"}
+        values: 0x30
       - series: process_resident_memory_bytes{instance="board-1", cluster="home"}
         values: 20000000x30
       - series: tripod_memory_limit_bytes{instance="board-1", cluster="home"}

@@ -14,11 +14,14 @@ std::string diagnose_disk(const BoardFacts& facts, WallTime) {
 }
 
 /// A renewal begins with a third of the lifetime left, so half of that means that it has failed.
+constexpr int certificate_lifetime_parts = 6;
+
 std::string diagnose_certificate(const BoardFacts& facts, WallTime now) {
   if (!facts.certificate) return "";
   const Certificate& certificate = *facts.certificate;
   const Duration lifetime = certificate.not_after - certificate.not_before;
-  if (certificate.not_after - now >= std::min<Duration>(certificate_left_min, lifetime / 6))
+  if (certificate.not_after - now >=
+      std::min<Duration>(certificate_left_min, lifetime / certificate_lifetime_parts))
     return "";
   return std::format("the certificate {} {} on {}", certificate.use,
                      certificate.not_after < now ? "expired" : "expires",
@@ -66,8 +69,10 @@ constexpr Check check_table[] = {
      "It should have been renewed long ago. The board's log says why it was not.",
      diagnose_certificate, "tripod certs renew",
      [] {
-       return std::format("tripod_certificate_not_after_timestamp_seconds - time() < {} * 86400",
-                          certificate_left_min.count());
+       return std::format("{0} - time() < {2} * 86400 unless {0} - time() >= ({0} - {1}) / {3}",
+                          "tripod_certificate_not_after_timestamp_seconds",
+                          "tripod_certificate_not_before_timestamp_seconds",
+                          certificate_left_min.count(), certificate_lifetime_parts);
      }},
     {Kind::hardware_problem, "HardwareProblem", "warning", "is too hot or short of power",
      "Check its cooling, its power supply and the cable. Undervoltage can damage data.",

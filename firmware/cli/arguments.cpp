@@ -32,10 +32,13 @@ Result<GivenFlag> find_flag(const CommandRow& row, std::string_view argument) {
 }
 
 Result<> check_plain(const CommandRow& row, const std::vector<std::string>& plain) {
-  if (plain.size() < row.arguments_min)
-    return refuse("too few arguments; expected {}", row.arguments);
+  const bool takes_one = row.arguments_min == 1 && row.arguments_max == 1;
+  const std::string expected =
+      std::format("; expected {}{}", takes_one ? "one " : "", row.arguments);
+  if (plain.size() < row.arguments_min) return refuse("too few arguments{}", expected);
   if (plain.size() > row.arguments_max)
-    return refuse("unexpected argument \"{}\"", plain[row.arguments_max]);
+    return refuse("unexpected argument \"{}\"{}", plain[row.arguments_max],
+                  row.arguments.empty() ? "" : expected);
   for (const std::string& extra : std::span(plain).subspan(row.arguments_min)) {
     if (row.extra == CommandRow::Extra::assignments && !extra.contains('='))
       return refuse("\"{}\": expected SECTION.KEY=VALUE; --with chooses boards", extra);

@@ -46,16 +46,24 @@ class Terminal final : public operations::Console {
   os::Lane& lane_;
 };
 
-int run_row(const CommandRow& row, std::string_view program,
-            std::span<const std::string> arguments) {
+bool prints_json(const CommandRow& row) {
+  return std::ranges::contains(row.flags, 'o', &Flag::letter);
+}
+
+/// The exit codes of the releases, on which scripts may depend.
+int usage_exit_code(const CommandRow& row, std::span<const std::string> arguments) {
+  return prints_json(row) || arguments.empty() ? exit_usage : exit_failure;
+}
+
+/// `given`: what follows the first word of the command.
+int run_row(const CommandRow& row, std::string_view program, std::span<const std::string> given) {
+  const auto arguments = given.subspan(split(row.name, ' ').size() - 1);
   if (const Program* own = std::get_if<Program>(&row.run)) return (*own)(program, arguments);
   const auto flags = parse_arguments(row, arguments);
-  const bool prints_json = std::ranges::contains(row.flags, 'o', &Flag::letter);
   if (!flags) {
     put(stderr, printable(std::format("tripod: {}: {}\nusage: tripod {}\n", row.name,
                                       flags.error().message, trim(usage_entry(row)))));
-    // The exit codes of the releases, on which scripts may depend.
-    return prints_json ? exit_usage : exit_failure;
+    return usage_exit_code(row, given);
   }
   const auto machine = linux_os::Machine::create(LogLevel::error);
   const LocalCommand* local = std::get_if<LocalCommand>(&row.run);
@@ -68,7 +76,7 @@ int run_row(const CommandRow& row, std::string_view program,
                     complain(std::format("{}: {}", row.name, message))};
   }
   if (output->json.is_null()) output->json = json::Object{{"message", trim(output->text)}};
-  const bool as_json = prints_json && flags->has("output");
+  const bool as_json = prints_json(row) && flags->has("output");
   put(stdout, as_json ? json::serialize(output->json) + "\n" : printable(output->text));
   return output->exit_code;
 }
@@ -87,15 +95,20 @@ int dispatch(std::string_view program, std::span<const std::string> arguments) {
   if (command == "--help" || command == "-h") command = "help";
   if (command == "--version") command = "version";
   std::vector<std::string_view> verbs;
+  int exit_code = exit_usage;
   for (const CommandRow& row : all_commands()) {
     const auto words = split(row.name, ' ');
     if (words[0] != command) continue;
     if (words.size() == 1 || (arguments.size() > 1 && arguments[1] == words[1]))
-      return run_row(row, program, arguments.subspan(words.size()));
+      return run_row(row, program, arguments.subspan(1));
     verbs.push_back(words[1]);
+    exit_code = usage_exit_code(row, arguments.subspan(1));
   }
   if (verbs.empty()) return wrong_usage(std::format("unknown command \"{}\"", command));
-  return wrong_usage(std::format("{}: expected one of {}", command, join(verbs, ", ")), command);
+  std::string expected = join(verbs, ", ");
+  if (verbs.size() > 1) expected.replace(expected.rfind(','), 1, " or");
+  wrong_usage(std::format("{}: expected {}", command, expected), command);
+  return exit_code;
 }
 
 Result<Flags> parse_as(std::string_view command, std::span<const std::string> arguments) {

@@ -74,7 +74,8 @@ std::vector<CertificateStatus> certificate_status(const Profile& profile,
   std::vector<CertificateStatus> certificates;
   for (const auto& [name, path] : paths) {
     if (const auto facts = pki::describe(profile.text_of(path)))
-      certificates.push_back({name, facts->is_authority, to_rfc3339(facts->not_after)});
+      certificates.push_back(
+          {name, facts->is_authority, to_rfc3339(facts->not_after), to_rfc3339(facts->not_before)});
   }
   return certificates;
 }

@@ -78,11 +78,13 @@ struct CertificateStatus {
   std::string name = {};
   bool authority = false;
   std::string not_after = {};
+  std::string not_before = {};
 
   static void fields(auto& self, auto visit) {
     visit("name", self.name);
     visit("authority", self.authority);
     visit("notAfter", self.not_after);
+    visit("notBefore", self.not_before);
   }
 };
 

@@ -24,6 +24,8 @@ struct Context {
   std::shared_ptr<const tls::Context> tls = {};
   /// Boards with another id belong to a copy of the cluster (client/identity.h). Empty: not known.
   std::set<std::string> expected_ids = {};
+  /// Where boards are looked for. Empty: at the kubeconfig's server and the folder's addresses.
+  std::vector<std::string> board_addresses = {};
   std::string confirmed_id = {};  // for the folder, once the operation has succeeded
   std::shared_ptr<ClusterLock> lock = {};
 

@@ -6,6 +6,8 @@ Command execute(Context* context, Operation operation) {
   auto output = co_await operation(context);
   co_await release_lock(context);
   if (!output || context->confirmed_id.empty() || context->flags.on("dry-run")) co_return output;
+  // Only the restore that has recorded two ids knows which of them stays.
+  if (context->expected_ids.size() > 1) co_return output;
   // The folder may be read-only; the addresses in it identify the cluster then.
   std::ignore = record_cluster(*context, {context->confirmed_id});
   co_return output;

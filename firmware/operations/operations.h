@@ -12,6 +12,8 @@ Command execute(Context* context, Operation operation);
 // status.cpp
 /// What `tripod status -o json` prints.
 json::Value status_report(const Context& context, const Cluster& cluster);
+/// More problems for that report. Each board decrypts all Secrets for it.
+Task<json::Array> unreadable_objects(const Context* context, const Cluster* cluster);
 Command status(Context* context);
 Command certs_check(Context* context);
 

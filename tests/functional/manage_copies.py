@@ -25,13 +25,16 @@ def test_a_copy_takes_nothing_from_its_original(t):
     (name, content), = server.objects.items()
     backup = t.folder / "lab.backup"
     backup.write_bytes(content)
+    before = files_of(lab.home, lab.boards[:3])
+    assert "may be a restored copy" in restore_copy(lab, backup, check=False).err, "the spare boards are not up yet"
     lab.insert_blank(4, 5, 6)
     lab.wait_discovered(3)
-    before = files_of(lab.home, lab.boards[:3])
     spares, shared = ",".join(map(lab.address, (4, 5, 6))), ("--virtual-ip", f"{lab.subnet}.11")
     assert "expected another --virtual-ip" in restore_copy(lab, backup, check=False).err
     assert "a copy needs a new --dir" in restore_copy(lab, backup, *shared, "--boards", spares, folder="home", check=False).err
     assert "unknown key" in restore_copy(lab, backup, *shared, "node.log-levl=debug", check=False).err
+    assert "another machine has the address" in restore_copy(lab, backup, "--virtual-ip", lab.address(2), check=False).err
+    assert "A copy needs another --address" in restore_copy(lab, backup, *shared, "--address", f"{lab.address(1)}/24", check=False).err
     assert not (lab.folder / "copy").exists() and len(lab.wait_discovered(3)) == 3
     assert "the original cluster runs" in restore_copy(lab, backup, *shared).err
     copy = operator_of_copy(lab)
@@ -50,10 +53,28 @@ def test_each_folder_finds_its_own_cluster(t):
     before = files_of(lab.home, lab.boards[:3]), files_of(copy.home, copy.boards)
     assert lab.status()["clusterID"] != copy.status()["clusterID"]
     assert [each["address"] for each in lab.wait_discovered(3, "this cluster")] == [lab.address(n) for n in (1, 2, 3)]
+    lab.refused("running cluster", "restore", t.folder / "lab.backup", "--dir", lab.home)  # it gets as far as its question
     lab.refused("belong to two clusters", "certs", "rotate", "--dir", copy.home, "--yes")
     lab.refused("are another cluster", "config", "set", "node.log-level=debug", "--boards", copy.address(1))
     lab.refused("are another cluster", "board", "reset", "board-1", "--force", "--yes", "--boards", copy.address(1))
     assert (files_of(lab.home, lab.boards[:3]), files_of(copy.home, copy.boards)) == before
+
+
+def test_a_folder_without_an_id_is_known_by_its_addresses(t):
+    lab, copy = t.cluster, operator_of_copy(t.cluster)
+    old = shutil.copytree(lab.home, t.folder / "of-0.2.0", ignore=shutil.ignore_patterns("cluster-id"))
+    before = files_of(old, lab.boards)
+    copy.refused("nothing was changed", "certs", "rotate", "--dir", old, "--yes")
+    copy.refused("addresses of other boards", "certs", "rotate", "--dir", old, "--yes", "--boards", copy.address(1))
+    assert files_of(old, lab.boards) == before
+
+
+def test_a_kubeconfig_that_leads_to_the_original_changes_nothing_there(t):
+    lab, copy = t.cluster, operator_of_copy(t.cluster)
+    folder = shutil.copytree(copy.home, t.folder / "misled")
+    shutil.copy(lab.home / "admin.conf", folder)
+    copy.refused("are another cluster", "board", "remove", "board-2", "--kubeconfig", folder / "admin.conf")
+    assert [board["state"] for board in lab.status()["boards"]] == ["ready"] * 3
 
 
 def test_the_original_is_not_taken_for_a_copy_that_is_off(t):

@@ -14,6 +14,14 @@ from managed_lab import Place, files_of
 PLACE, CLUSTER, LONG, SECONDS_MAX = Place(), False, True, 480
 
 
+def test_a_refused_adoption_leaves_no_folder(t):
+    lab = t.cluster
+    lab.insert_blank(1, 2, 3)
+    lab.wait_discovered(3)
+    lab.refused("unknown key", "adopt", "--dir", lab.home, "--yes", "node.log-levl=debug")
+    assert not lab.home.exists() and len(lab.wait_discovered(3)) == 3
+
+
 def test_an_interrupted_change_can_be_run_again_at_once(t):
     lab = t.cluster
     drills.adopt(lab, "--no-pods")
@@ -49,6 +57,22 @@ def test_a_change_after_which_no_write_is_taken_is_not_kept(t):
     lab.check_data()
 
 
+def test_settings_that_break_the_cluster_are_refused(t):
+    lab = t.cluster
+    lab.tripod("init", "--dir", t.folder / "other", "--address", f"{lab.address(1)}/24")
+    before = files_of(lab.home, lab.boards)
+    lab.refused("CA of another cluster", "config", "apply", "board-1", t.folder / "other/board-1", "--no-rollback")
+    lab.refused("role controller-manager", "config", "set", "node.roles=etcd,apiserver,balancer")
+    lab.refused("the same on all boards", "config", "set", "apiserver.service-cluster-ip-range=10.97.0.0/16", "--board", "board-2")
+    lab.tripod("config", "set", "node.roles=etcd,apiserver,balancer", "--board", "board-2", "--dry-run")
+    lab.refused("--dir", "certs", "renew", "--dir", t.folder / "hom")
+    assert files_of(lab.home, lab.boards) == before
+    (lab.home / "cluster-id").write_text("garbage\n")
+    lab.refused("is damaged; delete it", "certs", "renew")
+    (lab.home / "cluster-id").unlink()
+    lab.tripod("certs", "renew")
+
+
 def test_a_key_cannot_be_removed_before_its_secrets_are_rewritten(t):
     lab = t.cluster
     old = "{name: key-1, secret: %s}" % re.search(r"secret: (.*)", (lab.pki / "encryption.yaml").read_text())[1]
@@ -61,9 +85,9 @@ def test_a_key_cannot_be_removed_before_its_secrets_are_rewritten(t):
     lab.refused("tripod secrets rewrite", *keys(new))
     lab.refused("do not decrypt", "config", "set", "apiserver.encryption-provider-config-")
     lab.check_data()
-    lab.tripod(*keys(new), "--board", "board-1", "--no-rollback")
+    lab.refused("board-1", *keys(new), "--board", "board-1", "--no-rollback", "--timeout", "8s")  # it does not become ready
     lab.wait_problem("add the old key again")
-    assert "failed to read" in lab.kubectl(f"--server=https://{lab.address(1)}:6444", "get", "secrets", check=False).err
+    assert lab.kubectl(f"--server=https://{lab.address(1)}:6444", "get", "secrets", check=False).code != 0
     lab.tripod(*keys(old, new))
     lab.tripod(*keys(new, old))
     lab.tripod("secrets", "rewrite")
@@ -97,6 +121,9 @@ def test_a_removed_board_blocks_nothing(t):
     assert not list(lab.pki.glob("next-*"))
     assert lab.tripod("config", "set", "node.log-level=info", "--force", "-o", "json").json()["changed"] in (
         ["board-1", "board-2"], ["board-2", "board-1"])
+    tokens = lab.tripod("token", "list").out
+    lab.refused("unknown key", "board", "replace", "board-3", "node.log-levl=debug", "--yes", "--force")
+    assert lab.tripod("token", "list").out == tokens
     lab.tripod("board", "replace", "board-3", "--yes", "--force")
     lab.check_data()
 

@@ -22,11 +22,15 @@ class Sequence:
     def command(self, own):
         board = f"board-{self.random.randint(1, 3)}"
         rotation = ("certs", "rotate", *(["--finish"] if (own.home / "pki/next-ca.crt").exists() else []), "--yes")
-        return self.random.choice([
+        backup = ("backup", self.lab.folder / f"{own.home.name}.backup", "--yes")
+        restore = ("restore", backup[1], "--dir", own.home, "--yes")
+        words = self.random.choice([
             ("config", "set", f"alerts.patience={self.random.randint(61, 999)}s", "--board", board),
             ("config", "set", f"alerts.patience={self.random.randint(61, 999)}s"),
-            ("certs", "renew", board), rotation, ("board", "replace", board, "--yes"),
-            ("backup", self.lab.folder / f"{own.home.name}.backup", "--yes")])
+            ("certs", "renew", board), rotation, ("board", "replace", board, "--yes"), backup, restore])
+        if words is restore:
+            own.tripod(*backup)
+        return words
 
     def plain(self, own, _other, words):
         own.tripod(*words)
@@ -35,7 +39,8 @@ class Sequence:
         self.must_refuse(own, *words, *(("--boards", other.address(1)) if words[0] == "config" else ("--dir", other.home)))
 
     def with_wrong_boards(self, own, other, words):
-        self.must_refuse(own, *words, "--boards", ",".join(map(other.address, (1, 2, 3))))
+        for each in (words, ("board", "reset", "board-1", "--force", "--yes"), ("board", "remove", "board-2"), ("shutdown", "--all", "--yes")):
+            self.must_refuse(own, *each, "--boards", ",".join(map(other.address, (1, 2, 3))))
 
     def with_a_mistake(self, own, _other, _words):
         self.must_refuse(own, *self.random.choice([
@@ -53,8 +58,8 @@ class Sequence:
     def twice_at_once(self, own, _other, words):
         with own.background("config", "set", f"alerts.patience={self.random.randint(61, 999)}s") as second:
             own.tripod(*words)
-            # It may have begun with a certificate that the rotation has ended since.
-            assert second.child.wait(own.timeout) == 0 or "--finish" in words, second.lines
+            # It may have begun with a certificate that the rotation has ended since, or with the id from before the restore.
+            assert second.child.wait(own.timeout) == 0 or {"--finish", "restore"} & set(words), second.lines
 
     def must_refuse(self, own, *words):
         before = [files_of(side.home, machines) for side, machines in self.sides]

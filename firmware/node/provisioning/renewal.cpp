@@ -135,6 +135,11 @@ void Renewal::read_own() {
                "When a certificate of this board ends", {{"use", std::string(files.use->name)}})
         .set(static_cast<double>(
             std::chrono::floor<seconds>(facts->not_after.time_since_epoch()).count()));
+    metrics_
+        .gauge("tripod_certificate_not_before_timestamp_seconds",
+               "When a certificate of this board begins", {{"use", std::string(files.use->name)}})
+        .set(static_cast<double>(
+            std::chrono::floor<seconds>(facts->not_before.time_since_epoch()).count()));
     if (!first_to_end_ || facts->not_after < first_to_end_->not_after) {
       first_to_end_ = {.use = std::string(files.use->name),
                        .not_before = facts->not_before,

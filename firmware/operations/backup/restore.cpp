@@ -11,6 +11,7 @@
 #include "firmware/operations/setup/pki.h"
 #include "firmware/operations/volumes/transfer.h"
 #include "platform/base/text.h"
+#include "platform/boards/net/ip.h"
 
 namespace tripod::operations {
 namespace {
@@ -22,18 +23,26 @@ Result<Backup> open_backup(const Context& context, BackupReader& reader) {
   auto backup = reader.read_cluster(context.world);
   if (!backup) return backup;
   const auto key = context.world.storage.read_file(context.home() + "/pki/ca.key", 1 << 20);
-  if (key && *key != backup->authorities.kubernetes.pair().key_pem)
-    return refuse(
-        "{} has other CAs than the backup, which is of another cluster or older than "
-        "`tripod certs rotate`. It needs a new folder, and blank boards: `tripod board reset` "
-        "erases a board, and a machine with the package then needs `tripod install --unclaimed` "
-        "and a restart of its service",
-        context.home());
-  return backup;
+  if (!key || *key == backup->authorities.kubernetes.pair().key_pem) return backup;
+  if (context.flags.on("keys-only"))
+    return refuse("{} has other CAs than the backup; expected a new folder", context.home());
+  return refuse(
+      "{} has other CAs than the backup, which is of another cluster or older than "
+      "`tripod certs rotate`. It needs a new folder, and blank boards: `tripod board reset` "
+      "erases a board, and a machine with the package then needs `tripod install --unclaimed` "
+      "and a restart of its service",
+      context.home());
 }
 
-Result<> write_home(const Context& context, const Backup& backup, const std::string& kubeconfig) {
-  TRY(backup.authorities.write(context.world, context.home() + "/pki/"));
+/// Returns the text of the new kubeconfig.
+Result<std::string> log_in_with(Context& context, const Backup& backup) {
+  std::string kubeconfig =
+      TRY(log_in_as(context, backup.authorities, backup.site.server, "kubernetes-admin"));
+  context.admin.server_file = context.home() + "/admin.conf";
+  return kubeconfig;
+}
+
+Result<> write_kubeconfig(const Context& context, const std::string& kubeconfig) {
   TRY(management::back_up(context.world.storage, context.admin.server_file, kubeconfig));
   return management::write_private(context.world.storage, context.admin.server_file, kubeconfig);
 }
@@ -74,12 +83,19 @@ Result<Origin> origin_of(const Site& site) {
   return origin;
 }
 
+/// A new folder and new addresses are how a restore is rehearsed.
+bool may_mean_copy(const Context& context) {
+  return context.flags.has("address") && !has_recorded_id(context) &&
+         recorded_boards(context).empty();
+}
+
 /// The boards that may be overwritten, and the blank ones.
 Task<Result<Cluster>> find_targets(Context* context, std::vector<std::string> addresses) {
   // Not the kubeconfig's server: a copy elsewhere may still have the original's virtual IP.
   for (const auto& [name, address] : recorded_boards(*context)) addresses.push_back(address);
   if (context->flags.has("boards")) addresses.clear();
-  Cluster found = co_await survey(context, Browse::always, addresses);
+  context->board_addresses = addresses;
+  Cluster found = co_await survey(context, Browse::always);
   // A running cluster elsewhere is not meant when there are blank boards for the copy.
   const bool is_elsewhere = found.doubt == Doubt::elsewhere ||
                             (context->expected_ids.empty() && !context->flags.has("boards") &&
@@ -88,6 +104,11 @@ Task<Result<Cluster>> find_targets(Context* context, std::vector<std::string> ad
                              }));
   if (is_elsewhere && !found.spares.empty())
     co_return Cluster{.spares = found.spares, .foreign = found.foreign, .copies = found.boards};
+  if (may_mean_copy(*context) && !context->flags.has("boards") && found.has_quorum() &&
+      !found.spares.empty())
+    co_return refuse(
+        "the cluster runs at these addresses. A copy needs another --address; to overwrite the "
+        "cluster, name its boards by --boards");
   if (found.doubt != Doubt::none)
     found = CO_TRY(co_await survey_without_doubt(context, Browse::always));
   co_return co_await lock_boards(context, std::move(found), Browse::always);
@@ -96,7 +117,7 @@ Task<Result<Cluster>> find_targets(Context* context, std::vector<std::string> ad
 /// A board of the original cluster that runs, and that the restore leaves alone.
 Task<std::optional<Board>> find_original(Context* context, const Cluster* found, Origin origin) {
   for (const Board& board : found->copies) {
-    if (board.answers()) co_return board;
+    if (board.answers() && may_mean_copy(*context)) co_return board;
   }
   std::set<std::string> addresses(origin.addresses.begin(), origin.addresses.end());
   for (const auto& [name, address] : recorded_boards(*context)) addresses.insert(address);
@@ -131,6 +152,17 @@ Result<std::string> check_copy(const Context& context, const Site& site, const O
   return warning;
 }
 
+/// A DNS name leads to the original, so a copy is reached by its address.
+Result<> replace_server_name(Site& site) {
+  auto server = node::parse_endpoint(site.server);
+  if (!server || boards::parse_ip(server->host)) return {};
+  const Origin copy = TRY(origin_of(site));
+  const std::string& shared = copy.virtual_ip;
+  server->host = shared.empty() ? copy.addresses.front() : shared.substr(0, shared.find('/'));
+  site.server = node::url_of(*server);
+  return {};
+}
+
 /// The id that the restored members will compute.
 Result<std::string> planned_id(const Profile& profile) {
   const node::Config config = TRY(profile.config());
@@ -138,7 +170,7 @@ Result<std::string> planned_id(const Profile& profile) {
   return std::format("{:016x}", plan.cluster);
 }
 
-Task<Result<std::vector<Board>>> agree_on_targets(Context* context, const Backup* backup,
+Task<Result<std::vector<Board>>> agree_on_targets(Context* context, Backup* backup,
                                                   const SavedVolumes* saved, Origin origin) {
   std::vector<Member> wanted;
   std::vector<std::string> addresses;
@@ -157,17 +189,25 @@ Task<Result<std::vector<Board>>> agree_on_targets(Context* context, const Backup
   }
   auto boards = CO_TRY(assign_boards(*context, found, wanted));
   std::string warning;
-  if (const auto original = co_await find_original(context, &found, origin))
+  if (const auto original = co_await find_original(context, &found, origin)) {
     warning = CO_TRY(check_copy(*context, backup->site, origin, *original));
+    CO_TRY(replace_server_name(backup->site));
+  }
   std::string plan = std::format("The cluster goes back to its state and settings of {}, on:",
                                  to_rfc3339(backup->time));
   for (std::size_t i = 0; i < wanted.size(); ++i) {
     if (!boards[i].is_card() && boards[i].prefix_of(wanted[i].address).empty())
-      co_return refuse("{} does not have {}; give the present addresses by --address",
-                       wanted[i].name, wanted[i].address);
+      co_return refuse(
+          "{} does not have {}; give the present addresses by --address{}", wanted[i].name,
+          wanted[i].address,
+          found.spares.empty() ? "" : ", or a new --dir for a copy on the blank boards");
     CO_TRY(co_await check_address_free(context, wanted[i].address, boards));
     plan += std::format("\n  {} at {}: {}", wanted[i].name, wanted[i].address, describe(boards[i]));
   }
+  if (backup->site.virtual_ip != origin.virtual_ip)
+    CO_TRY(co_await check_virtual_ip_free(context, backup->site.virtual_ip, boards));
+  if (found.has_quorum())
+    plan += "\nThese boards are a running cluster. It loses all changes since then.";
   CO_TRY(co_await context->confirm(plan + plan_for_volumes(found, *saved) + warning));
   co_return boards;
 }
@@ -266,19 +306,20 @@ Command restore(Context* context) {
   Site& site = backup.site;
   const Origin origin = CO_TRY(origin_of(site));
   CO_TRY(relocate(*context, site, backup.authorities, "new"));
-  const std::string kubeconfig =
-      CO_TRY(log_in_as(*context, backup.authorities, site.server, "kubernetes-admin"));
-  context->admin.server_file = home + "/admin.conf";
+  std::string kubeconfig = CO_TRY(log_in_with(*context, backup));
   CO_TRY(expect_recorded_cluster(*context));
-  const json::Value result =
-      json::Object{{"server", site.server}, {"kubeconfig", home + "/admin.conf"}};
+  const auto result = [&] {
+    return json::Object{{"server", site.server}, {"kubeconfig", home + "/admin.conf"}};
+  };
   if (context->flags.on("keys-only")) {
-    CO_TRY(write_home(*context, backup, kubeconfig));
+    CO_TRY(backup.authorities.write(world, home + "/pki/"));
+    CO_TRY(write_kubeconfig(*context, kubeconfig));
     const char* verdict = context->flags.on("no-volumes") ? "" : "The backup is whole. ";
-    co_return Output{verdict + home + " has its CAs and a new admin.conf.\n", result};
+    co_return Output{verdict + home + " has its CAs and a new admin.conf.\n", result()};
   }
   const auto boards = CO_TRY(co_await agree_on_targets(context, &backup, &saved, origin));
-  CO_TRY(write_home(*context, backup, kubeconfig));
+  if (context->admin.server != site.server) kubeconfig = CO_TRY(log_in_with(*context, backup));
+  CO_TRY(backup.authorities.write(world, home + "/pki/"));
   if (!world.storage.exists(home + "/pki/update.pub"))
     CO_TRY(make_update_key(world, home + "/pki"));
   const Bytes update_key = CO_TRY(world.storage.read_file(home + "/pki/update.pub", 4096));
@@ -295,6 +336,7 @@ Command restore(Context* context) {
     CO_TRY(co_await upload_snapshot(context, change.board, backup.snapshot_gz));
     changes.push_back(std::move(change));
   }
+  CO_TRY(write_kubeconfig(*context, kubeconfig));
   // If this is interrupted, some boards have the old id and some the new one.
   context->expected_ids.insert(CO_TRY(planned_id(changes.front().next)));
   CO_TRY(record_cluster(*context, context->expected_ids));
@@ -302,7 +344,7 @@ Command restore(Context* context) {
   CO_TRY(co_await announce(context, &restored, &site));
   Output output{std::format("The cluster is restored at {}.\n  export KUBECONFIG={}/admin.conf\n",
                             site.server, home),
-                result};
+                result()};
   co_return co_await restore_volumes(context, &restored, &reader, saved, std::move(output));
 }
 

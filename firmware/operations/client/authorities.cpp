@@ -105,6 +105,9 @@ Result<Authorities> local_authorities(const Context& context) {
 }
 
 Task<Result<Authorities>> find_authorities(Context* context, const Cluster* cluster) {
+  if (const auto folder = context->world.storage.list(context->home());
+      context->flags.has("dir") && !folder)
+    co_return wrap("--dir", folder.error());
   for (const Board& board : cluster->boards) {
     if (!board.answers()) continue;
     const Profile profile = CO_TRY(co_await fetch_profile(context, board));
@@ -201,8 +204,10 @@ Result<> update_kubeconfig(Context& context, const std::string& authority_pem,
   const auto at_home = kube::Kubeconfig::load(context.world.storage, std::span(&file, 1));
   kube::Kubeconfig next = TRY(rewrite_kubeconfig(context, context.admin, authority_pem, signer));
   // The folder is what the owner keeps, so its kubeconfig has to follow the one that is in use.
-  if (context.flags.has("dir") && at_home &&
-      boards::real_path(file) != boards::real_path(next.server_file))
+  const bool is_of_this_cluster =
+      at_home && (context.flags.has("dir") ||
+                  at_home->certificate_authority_data == context.admin.certificate_authority_data);
+  if (is_of_this_cluster && boards::real_path(file) != boards::real_path(next.server_file))
     TRY(rewrite_kubeconfig(context, *at_home, authority_pem, signer));
   return context.use_credentials(std::move(next));
 }

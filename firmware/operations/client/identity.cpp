@@ -9,6 +9,8 @@
 namespace tripod::operations {
 namespace {
 
+constexpr std::size_t cluster_id_digits = 16;
+
 std::set<std::string> ids_of(const std::vector<Board>& boards) {
   std::set<std::string> ids;
   for (const Board& board : boards) ids.insert(board.status.cluster_id);
@@ -69,11 +71,14 @@ Identification identify(std::vector<Board> boards, const Expectation& expected) 
   }
   const std::set<std::string> found = ids_of(result.own);
   if (found.size() == 1) result.id = *found.begin();
-  if (!expected.ids.empty()) {
-    if (result.own.empty() && has_copy_at_address) result.doubt = Doubt::other_id;
-  } else if (found.size() > 1) {
+  const auto is_named = [&](const Board& board) {
+    return expected.runs.contains(board.status.run);
+  };
+  if (has_copy_at_address && std::ranges::none_of(result.own, is_named)) {
+    result.doubt = Doubt::other_id;
+  } else if (expected.ids.empty() && found.size() > 1) {
     result.doubt = Doubt::several;
-  } else if (anchors.empty() && !found.empty()) {
+  } else if (anchors.empty() && !result.own.empty()) {
     result.doubt = Doubt::elsewhere;
   }
   return result;
@@ -90,6 +95,13 @@ Result<> expect_recorded_cluster(Context& context) {
   }
   const auto of_kubeconfig = recorded_ids(context, management::folder_of(file));
   context.expected_ids = recorded_ids(context, home);
+  const auto is_id = [](const std::string& id) {
+    return id.size() == cluster_id_digits &&
+           id.find_first_not_of("0123456789abcdef") == std::string::npos;
+  };
+  if (!std::ranges::all_of(context.expected_ids, is_id))
+    return refuse("{} is damaged; delete it, and the next command writes it again",
+                  identity_file(home));
   if (context.expected_ids.empty()) context.expected_ids = of_kubeconfig;
   if (of_kubeconfig.empty() || of_kubeconfig == context.expected_ids) return {};
   return refuse("{} and {} belong to two clusters, of which one is a restored copy of the other",
@@ -103,6 +115,10 @@ Result<> record_cluster(const Context& context, const std::set<std::string>& ids
     return {};
   return management::write_private(context.world.storage, identity_file(context.home()),
                                    join(ids, "\n") + "\n");
+}
+
+bool has_recorded_id(const Context& context) {
+  return !recorded_ids(context, context.home()).empty();
 }
 
 std::string identity_file(const std::string& folder) {

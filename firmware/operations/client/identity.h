@@ -11,9 +11,10 @@ namespace tripod::operations {
 /// Why it is not certain that the boards are the cluster that the user means.
 enum class Doubt : std::uint8_t {
   none,
-  other_id,   // boards with another id than the folder's are at its addresses
-  elsewhere,  // no id is recorded, and the boards were found at other addresses
-  several,    // no id is recorded, and boards of several clusters qualify
+  other_id,      // boards with another id than the folder's are at its addresses
+  elsewhere,     // the boards were found at other addresses, and no id shows that they are meant
+  several,       // no id is recorded, and boards of several clusters qualify
+  other_folder,  // --dir has no id, and the addresses of other boards
 };
 
 struct Expectation {
@@ -37,6 +38,7 @@ Result<> expect_recorded_cluster(Context& context);
 /// Does nothing for a folder without this cluster's CA, such as ~/.kube. There are several ids
 /// while a restore replaces one by another.
 Result<> record_cluster(const Context& context, const std::set<std::string>& ids);
+bool has_recorded_id(const Context& context);
 std::string identity_file(const std::string& folder);
 
 }  // namespace tripod::operations

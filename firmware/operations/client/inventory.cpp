@@ -59,6 +59,15 @@ void add_members(Cluster& cluster) {
   }
 }
 
+/// A folder of release 0.2.0 has no id, and only its addresses say whose it is.
+bool is_other_folder(const Context& context, const std::vector<Board>& boards) {
+  if (!context.flags.has("dir") || boards.empty() || has_recorded_id(context)) return false;
+  const auto recorded = recorded_boards(context);
+  return !recorded.empty() && std::ranges::none_of(recorded, [&](const auto& entry) {
+    return std::ranges::contains(boards, entry.second, &Board::address);
+  });
+}
+
 /// `named`: the addresses of the user's flags, kubeconfig and folder.
 void set_copies_apart(const Context& context, const Seen& seen,
                       const std::vector<std::string>& named, Cluster& cluster) {
@@ -75,6 +84,8 @@ void set_copies_apart(const Context& context, const Seen& seen,
   cluster.copies = std::move(sorted.copies);
   cluster.id = sorted.id;
   cluster.doubt = sorted.doubt;
+  if (cluster.doubt == Doubt::none && is_other_folder(context, cluster.boards))
+    cluster.doubt = Doubt::other_folder;
 }
 
 std::string why_absent(const Cluster& cluster, const Seen& seen, const std::string& address) {
@@ -144,10 +155,23 @@ std::string describe_doubt(const Context& context, const Cluster& cluster) {
   if (cluster.doubt == Doubt::several)
     return std::format("the boards at {} belong to several clusters with the same CAs",
                        list_hosts(cluster.boards));
+  if (cluster.doubt == Doubt::other_folder)
+    return std::format("{} has the addresses of other boards than those at {}", context.home(),
+                       list_hosts(cluster.boards));
   return std::format(
       "no board answers at {}; those at {} have the same CAs, but may be a restored copy or the "
       "original",
-      context.admin.host, list_hosts(cluster.boards));
+      context.board_addresses.empty() ? context.admin.host : join(context.board_addresses, ", "),
+      list_hosts(cluster.boards));
+}
+
+std::string remedy_for_doubt(const Context& context, const Cluster& cluster) {
+  const std::string file = identity_file(context.home());
+  if (cluster.doubt == Doubt::other_id) return "delete " + file;
+  if (cluster.doubt == Doubt::other_folder)
+    return std::format("run: echo {} > {}", cluster.id.empty() ? "0000000000000000" : cluster.id,
+                       file);
+  return "name the boards of one cluster by --boards";
 }
 
 /// From now on the operation is about the boards that were in doubt.
@@ -168,9 +192,7 @@ Task<Result<Cluster>> resolve_doubt(Context* context, Cluster cluster, Browse br
     }
     if (!accepted) {
       co_return refuse("nothing was changed: {}. If you mean them, {}", doubt,
-                       cluster.doubt == Doubt::other_id
-                           ? "delete " + identity_file(context->home())
-                           : std::string("name the boards of one cluster by --boards"));
+                       remedy_for_doubt(*context, cluster));
     }
     cluster = co_await accept_doubt(context, std::move(cluster), browse);
     if (cluster.doubt == Doubt::several) co_return refuse("{}", describe_doubt(*context, cluster));
@@ -297,6 +319,8 @@ Task<Cluster> survey(Context* context, Browse browse, std::vector<std::string> k
     // `tripod update` also takes the port of the API server.
     for (const std::string& item : ini::split_list(context->flags.get("boards")))
       known.push_back(os::parse_address(item).value_or(os::Address{item, 0}).ip);
+  } else if (known.empty() && !context->board_addresses.empty()) {
+    known = context->board_addresses;
   } else if (known.empty()) {
     known.push_back(context->admin.host);
     for (const auto& [name, address] : recorded_boards(*context)) known.push_back(address);

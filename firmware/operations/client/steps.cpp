@@ -86,6 +86,13 @@ Task<Result<>> check_address_free(Context* context, std::string address,
   co_return refuse("another machine has the address {}; expected one that is free", address);
 }
 
+Task<Result<>> check_virtual_ip_free(Context* context, std::string addresses,
+                                     std::vector<Board> boards) {
+  for (const std::string& shared : ini::split_list(addresses))
+    CO_TRY(co_await check_address_free(context, shared.substr(0, shared.find('/')), boards));
+  co_return Result<>{};
+}
+
 Result<> assign_arguments(const Context& context, Profile& profile) {
   for (const std::string& argument : context.flags.plain()) {
     if (argument.contains('=')) TRY(assign(context, profile, argument));

@@ -15,6 +15,9 @@ Result<std::vector<Board>> assign_boards(const Context& context, const Cluster& 
                                          const std::vector<Member>& wanted);
 /// Fails if a machine that is none of `boards` has that address.
 Task<Result<>> check_address_free(Context* context, std::string address, std::vector<Board> boards);
+/// The same for each address in a value of [balancer] virtual-ip.
+Task<Result<>> check_virtual_ip_free(Context* context, std::string addresses,
+                                     std::vector<Board> boards);
 
 /// Applies the SECTION.KEY=VALUE among the operation's arguments.
 Result<> assign_arguments(const Context& context, Profile& profile);

@@ -4,6 +4,7 @@
 
 #include "firmware/management/changes/validation.h"
 #include "firmware/operations/client/steps.h"
+#include "firmware/operations/cluster/config_checks.h"
 #include "firmware/operations/operations.h"
 #include "platform/base/encoding/byte_order_mark.h"
 #include "platform/base/encoding/utf8.h"
@@ -45,6 +46,7 @@ Command commit(Context* context, std::vector<Change> changes) {
         management::changed_names(change.base.settings, {.settings = change.next.settings});
     if (!keys.empty()) context->progress(change.board.label() + ": differs in " + join(keys, ", "));
   }
+  CO_TRY(co_await check_cluster_settings(context, &changes));
   const auto names = CO_TRY(co_await roll_out(context, std::move(changes)));
   const char* verb = context->flags.on("dry-run") ? "valid; would change " : "changed ";
   co_return Output{names.empty() ? "nothing to change\n" : verb + join(names, ", ") + "\n",

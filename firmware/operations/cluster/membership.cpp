@@ -31,6 +31,16 @@ Task<Result<Profile>> profile_for(Context* context, const Cluster* cluster, Memb
   co_return derive_profile(*context, std::move(other), member, authorities);
 }
 
+/// All that may be refused before the old member is removed.
+Task<Result<Change>> prepare_rejoin(Context* context, const Cluster* cluster, Board target,
+                                    Profile profile) {
+  Change change = CO_TRY(co_await prepare_board(context, target, std::move(profile), "wipe"));
+  CO_TRY(co_await drain(context, cluster, target));
+  if (target.is_ready()) CO_TRY(co_await check_copies_after_drain(context, target));
+  CO_TRY(record_board(*context, change.next));
+  co_return change;
+}
+
 /// Makes `target` the member of that name, with a new copy of the data. The board joins by a
 /// token, and so finishes by itself after a power cut.
 Task<Result<>> rejoin(Context* context, const Cluster* cluster, Member member, Board target) {
@@ -44,10 +54,9 @@ Task<Result<>> rejoin(Context* context, const Cluster* cluster, Member member, B
   CO_TRY(profile.set("node.join", node::url_of({true, model.address, session.server.port})));
   CO_TRY(profile.set("node.join-token", lines.token));
   CO_TRY(profile.set("node.join-ca-hash", lines.ca_hash));
-  const Change change = CO_TRY(co_await prepare_board(context, target, std::move(profile), "wipe"));
-  CO_TRY(record_board(*context, change.next));
-  CO_TRY(co_await drain(context, cluster, target));
-  if (target.is_ready()) CO_TRY(co_await check_copies_after_drain(context, target));
+  auto prepared = co_await prepare_rejoin(context, cluster, target, std::move(profile));
+  if (!prepared) std::ignore = co_await remove_join_token(session, lines);
+  const Change change = CO_TRY(std::move(prepared));
   const auto removed = co_await retry(context, context->timeout,
                                       [&] { return remove_member(session, member.name); });
   if (!removed && removed.error() != ErrorCode::not_found)
@@ -170,7 +179,11 @@ Task<Result<>> bring_back(Context* context, std::vector<Member> members) {
 
 /// The kubeconfig's server needs no management API, and takes tokens.
 Task<Result<Session>> session_for_removal(Context* context, std::string name) {
-  CO_TRY(context->log_in_to_api());
+  if (context->flags.has("boards")) {
+    CO_TRY(context->log_in_to_api());
+  } else {
+    CO_TRY(co_await open_server(context));
+  }
   auto locking = context->flags.has("boards") ? lock_cluster(context) : lock_if_managed(context);
   const Cluster cluster = CO_TRY(co_await std::move(locking));
   // Scripts that were written for released versions call it without --yes.
@@ -306,6 +319,7 @@ Command move_cluster(Context* context) {
     CO_TRY(co_await check_change(context, changes[i]));
     plan += std::format("\n  {}: {} -> {}", board.name, board.address, address);
   }
+  CO_TRY(co_await check_virtual_ip_free(context, context->flags.get("virtual-ip"), cluster.boards));
   CO_TRY(co_await context->confirm(plan));
   const Cluster moved = CO_TRY(co_await start_together(context, std::move(changes)));
   CO_TRY(co_await announce(context, &moved, &site));

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "firmware/node/config/plausible.h"
 #include "firmware/operations/client/steps.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/setup/init.h"
@@ -45,6 +46,18 @@ Result<Flags> init_flags(const Context& context, const std::vector<Board>& blank
   return init;
 }
 
+/// Whether every board accepts its settings with the command's assignments.
+Result<> check_assignments(const Context& context, const ClusterPlan& plan) {
+  for (std::size_t i = 0; i < plan.boards.size(); ++i) {
+    Profile profile{.settings_file = "tripod.ini", .data_dir = management::data_folder};
+    profile.settings = board_ini(plan, i);
+    TRY(assign_arguments(context, profile));
+    const node::Config config = TRY(profile.config());
+    TRY(node::check_plausible(config));
+  }
+  return {};
+}
+
 /// Shows who becomes what, and asks.
 Task<Result<std::vector<Board>>> agree_on_boards(Context* context, const Cluster* found,
                                                  std::vector<Member> wanted) {
@@ -83,13 +96,12 @@ Task<Result<Adoption>> plan_new_cluster(Context* context) {
         found.unreachable);
   }
   const Flags init = CO_TRY(init_flags(*context, blank));
-  const auto planned = plan_boards(init.get("address"), blank.size());
-  if (!planned) co_return wrap("--address", planned.error());
+  const ClusterPlan plan = CO_TRY(plan_cluster(init));
+  CO_TRY(check_assignments(*context, plan));
   std::vector<Member> wanted;
-  for (const PlannedBoard& board : *planned)
+  for (const PlannedBoard& board : plan.boards)
     wanted.push_back({.name = board.name, .address = board.ip});
-  for (const std::string& shared : ini::split_list(context->flags.get("virtual-ip")))
-    CO_TRY(co_await check_address_free(context, shared.substr(0, shared.find('/')), {}));
+  CO_TRY(co_await check_virtual_ip_free(context, context->flags.get("virtual-ip"), {}));
   if (blank.size() < 3)
     context->progress("warning: with fewer than three boards, the loss of one stops the cluster");
   if (!context->flags.has("virtual-ip") && blank.size() > 1)

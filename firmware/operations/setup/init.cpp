@@ -358,11 +358,16 @@ Result<> check_plan(const ClusterPlan& plan) {
   return {};
 }
 
+Result<ClusterPlan> plan_cluster(const Flags& flags) {
+  auto plan = TRY(plan_of(flags));
+  TRY(check_plan(plan));
+  return plan;
+}
+
 Result<std::string> init_cluster(os::World world, const Flags& flags) {
   if (flags.get("dir").empty())
     return fail(ErrorCode::invalid, "--dir: expected the folder to write to");
-  auto plan = TRY(plan_of(flags));
-  TRY(check_plan(plan));
+  auto plan = TRY(plan_cluster(flags));
 
   const std::string folder = flags.get("dir");
   PkiPlan pki{.folder = folder + "/pki",

@@ -53,7 +53,7 @@ alerts::BoardFacts facts_of(const Board& board) {
   for (const management::CertificateStatus& each : status.certificates) {
     const auto end = parse_rfc3339(each.not_after);
     if (end && !each.authority && (!facts.certificate || *end < facts.certificate->not_after))
-      facts.certificate = {each.name, WallTime(), *end};
+      facts.certificate = {each.name, parse_rfc3339(each.not_before).value_or(WallTime()), *end};
   }
   return facts;
 }
@@ -267,12 +267,15 @@ Task<json::Array> node_problems(Session session) {
   co_return problems;
 }
 
+}  // namespace
+
 /// Boards may have different keys, so each one is asked.
 Task<json::Array> unreadable_objects(const Context* context, const Cluster* cluster) {
   json::Array problems;
   for (const Board& board : cluster->boards) {
     const auto session = api_of(*context, board);
-    if (!board.is_ready() || !session) continue;
+    // A missing key may be why it is not ready.
+    if ((!board.is_ready() && !board.has_leader()) || !session) continue;
     const json::Value found =
         (co_await ask(*session, "GET", "/encryption/v1/unreadable", {})).value_or(json::Value());
     const std::int64_t count = json::get_int(found, "objects").value_or(0);
@@ -288,8 +291,6 @@ Task<json::Array> unreadable_objects(const Context* context, const Cluster* clus
   }
   co_return problems;
 }
-
-}  // namespace
 
 json::Value status_report(const Context& context, const Cluster& cluster) {
   const std::string shared = cluster.virtual_ip.substr(0, cluster.virtual_ip.find('/'));

@@ -163,12 +163,18 @@ Command update_boards(Context* context) {
   std::vector<ReleaseImage> images;
   if (is_release(context->world.storage, path)) {
     images = CO_TRY(find_release_images(context->world.storage, path));
+  } else if (path.ends_with(".img") || path.ends_with(".manifest") || path.ends_with(".bmap")) {
+    co_return refuse("{}: expected the release's packed image, which ends in .img.xz", path);
   } else {
     file = CO_TRY(context->world.storage.read_file(path, update_file_bytes_max));
     if (const auto whole = update::check_update_file(file); !whole)
       co_return wrap(path, whole.error());
   }
-  CO_TRY(context->log_in_to_api());
+  if (context->flags.has("boards")) {
+    CO_TRY(context->log_in_to_api());
+  } else {
+    CO_TRY(co_await open_server(context));
+  }
   const Cluster cluster = CO_TRY(co_await lock_if_managed(context));
   const auto servers = CO_TRY(co_await choose_servers(context));
   for (const Board& copy : cluster.copies) {

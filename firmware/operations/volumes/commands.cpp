@@ -73,6 +73,8 @@ Command volume_restore(Context* context) {
   CO_TRY(co_await context->confirm(
       std::format("This replaces all data of {} by those that {} had at {}.", volume.claim,
                   saved.claim, to_rfc3339(time))));
+  // While a large file was checked, the boards may have taken this command for dead.
+  CO_TRY(co_await renew_lock(context));
   const std::string board =
       CO_TRY(co_await import_volume(context, &listing, volume, &reader, saved));
   co_return Output{std::format("{} is restored on {}\n", volume.claim, board),

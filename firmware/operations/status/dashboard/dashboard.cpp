@@ -13,6 +13,7 @@
 namespace tripod::operations {
 namespace {
 
+constexpr Duration key_check_interval = std::chrono::minutes(1);
 constexpr const char* content_policy =
     "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; "
     "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for "
@@ -81,13 +82,21 @@ class Dashboard final : public http::Handler {
                               .address = old.address,
                               .error = "nor does any other"});
     }
+    if (context_.world.clock.now() >= next_key_check_) {
+      next_key_check_ = context_.world.clock.now() + key_check_interval;
+      key_problems_ = co_await unreadable_objects(&context_, &now);
+    }
     cluster_ = std::move(now);
-    co_return status_report(context_, cluster_);
+    json::Value report = status_report(context_, cluster_);
+    std::ranges::copy(key_problems_, std::back_inserter(json::ensure_array(report, {"problems"})));
+    co_return report;
   }
 
   Context& context_;
   Cluster cluster_;
   std::string token_;
+  json::Array key_problems_;
+  MonotonicTime next_key_check_ = {};
 };
 
 }  // namespace

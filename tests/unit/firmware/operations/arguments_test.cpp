@@ -37,7 +37,7 @@ TEST(Arguments, refuse_what_the_row_lacks) {
   EXPECT_THAT(refusal_of("logs", {"a", "-fx"}), HasSubstr("unknown argument"));
   EXPECT_EQ(refusal_of("logs", {"a", "--tail"}), "--tail: expected a value");
   EXPECT_EQ(refusal_of("logs", {"a", "--kernel=yes"}), "--kernel: expected true or false");
-  EXPECT_EQ(refusal_of("logs", {}), "too few arguments; expected BOARD");
+  EXPECT_EQ(refusal_of("logs", {}), "too few arguments; expected one BOARD");
   EXPECT_EQ(refusal_of("status", {"-o", "yaml"}), "-o yaml: expected json");
   EXPECT_THAT(refusal_of("adopt", {"10.0.0.1"}), HasSubstr("--with chooses boards"));
 }

@@ -24,7 +24,7 @@ std::vector<Board> original_and_copy() {
 }
 
 TEST(Identity, a_recorded_id_decides_wherever_the_boards_are) {
-  const Identification found = identify(original_and_copy(), {{"copy"}, {"a"}});
+  const Identification found = identify(original_and_copy(), {{"copy"}, {}});
   EXPECT_EQ(hosts_of(found.own), "c");
   EXPECT_EQ(hosts_of(found.copies), "ab");
   EXPECT_EQ(found.doubt, Doubt::none);
@@ -41,6 +41,9 @@ TEST(Identity, is_in_doubt_where_nothing_decides) {
   EXPECT_EQ(identify(original_and_copy(), {{}, {"a", "c"}}).doubt, Doubt::several);
   EXPECT_EQ(identify(original_and_copy(), {}).doubt, Doubt::several);
   EXPECT_EQ(identify({board_at("c", "one", "copy")}, {}).doubt, Doubt::elsewhere);
+  EXPECT_EQ(identify({board_at("a", "one", "")}, {}).doubt, Doubt::elsewhere);
+  EXPECT_EQ(identify({board_at("a", "one", "")}, {{"copy"}, {}}).doubt, Doubt::elsewhere);
+  EXPECT_EQ(identify(original_and_copy(), {{"copy"}, {"a"}}).doubt, Doubt::other_id);
   const Identification replaced = identify(original_and_copy(), {{"gone"}, {"a"}});
   EXPECT_EQ(replaced.doubt, Doubt::other_id);
   EXPECT_TRUE(replaced.own.empty());

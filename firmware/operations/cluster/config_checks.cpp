@@ -1,0 +1,74 @@
+#include "firmware/operations/cluster/config_checks.h"
+
+#include <algorithm>
+
+#include "firmware/management/identity.h"
+#include "firmware/operations/client/inventory.h"
+#include "firmware/operations/client/profiles.h"
+#include "platform/pki/authority.h"
+
+namespace tripod::operations {
+namespace {
+
+/// What some boards have together.
+struct SharedSettings {
+  bool has_controller_manager = false;
+  bool has_scheduler = false;
+  std::set<std::string> service_ranges;
+
+  void add(const Profile& profile) {
+    const auto config = profile.config();
+    if (!config) return;
+    has_controller_manager = has_controller_manager || config->has(node::Role::controller_manager);
+    has_scheduler = has_scheduler || config->has(node::Role::scheduler);
+    if (config->has(node::Role::apiserver))
+      service_ranges.insert(config->apiserver.options.service_cluster_ip_range);
+  }
+  friend bool operator==(const SharedSettings&, const SharedSettings&) = default;
+};
+
+Result<> check_access(const Context& context, const Change& change) {
+  const auto identity = management::identity_in(change.next);
+  if (!identity || identity == management::identity_in(change.base) ||
+      pki::is_signed_by(context.admin.client_certificate_data, identity->authority_pem))
+    return {};
+  return refuse(
+      "{} would no longer accept your certificate: these files have the CA of another cluster; "
+      "--force does it anyway",
+      change.board.label());
+}
+
+}  // namespace
+
+Task<Result<>> check_cluster_settings(Context* context, const std::vector<Change>* changes) {
+  if (context->flags.on("force")) co_return Result<>{};
+  SharedSettings before;
+  SharedSettings after;
+  for (const Change& change : *changes) {
+    CO_TRY(check_access(*context, change));
+    before.add(change.base);
+    after.add(change.next);
+  }
+  // A file that does not parse is refused by its board, with the line.
+  const auto parses = [](const Change& change) { return change.next.config().has_value(); };
+  if (before == after || !std::ranges::all_of(*changes, parses)) co_return Result<>{};
+  const Cluster cluster = co_await survey(context, Browse::never);
+  for (const Board& board : cluster.boards) {
+    const auto is_changed = [&](const Change& change) { return change.board.name == board.name; };
+    if (!board.answers() || board.is_removed || std::ranges::any_of(*changes, is_changed)) continue;
+    const Profile profile = CO_TRY(co_await fetch_profile(context, board));
+    before.add(profile);
+    after.add(profile);
+  }
+  if (before.has_controller_manager && !after.has_controller_manager)
+    co_return refuse("no board would have the role controller-manager; --force does it anyway");
+  if (before.has_scheduler && !after.has_scheduler)
+    co_return refuse("no board would have the role scheduler; --force does it anyway");
+  if (after.service_ranges.size() > std::max<std::size_t>(before.service_ranges.size(), 1))
+    co_return refuse(
+        "apiserver.service-cluster-ip-range must be the same on all boards; --force does it "
+        "anyway");
+  co_return Result<>{};
+}
+
+}  // namespace tripod::operations
