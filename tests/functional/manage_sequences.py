@@ -21,13 +21,14 @@ class Sequence:
 
     def command(self, own):
         board = f"board-{self.random.randint(1, 3)}"
-        rotation = ("certs", "rotate", *(["--finish"] if (own.home / "pki/next-ca.crt").exists() else []), "--yes")
+        is_rotating = (own.home / "pki/next-ca.crt").exists()  # no board can join then
+        rotation = ("certs", "rotate", *(["--finish"] if is_rotating else []), "--yes")
         backup = ("backup", self.lab.folder / f"{own.home.name}.backup", "--yes")
         restore = ("restore", backup[1], "--dir", own.home, "--yes")
         words = self.random.choice([
             ("config", "set", f"alerts.patience={self.random.randint(61, 999)}s", "--board", board),
             ("config", "set", f"alerts.patience={self.random.randint(61, 999)}s"),
-            ("certs", "renew", board), rotation, ("board", "replace", board, "--yes"), backup, restore])
+            ("certs", "renew", board), rotation, rotation if is_rotating else ("board", "replace", board, "--yes"), backup, restore])
         if words is restore:
             own.tripod(*backup)
         return words
