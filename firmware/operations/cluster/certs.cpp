@@ -170,7 +170,7 @@ Command certs_renew(Context* context) {
   if (!cluster) {
     // Without the boards, only CAs that the kubeconfig trusts are known to be the cluster's.
     if (local && context->admin.certificate_authority_data == on_disk.certificate_authority_data &&
-        cluster.error() == ErrorCode::unavailable) {
+        cluster.error() == ErrorCode::unavailable && !context->flags.has("boards")) {
       CO_TRY(renew_own_files(*context, on_disk, *local, true));
       context->progress(context->admin.server_file + ": renewed");
     }
