@@ -167,6 +167,16 @@ groups:
           description: >-
             It tries again every ten minutes. `tripod status` has the reason.
 
+      - alert: BackupOld
+        expr: time() - tripod_backup_last_timestamp_seconds > 2 * tripod_backup_interval_seconds + 3600
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} knows of no recent backup"
+          description: >-
+            The schedule has missed two backups. See `tripod status`.
+
       - alert: UpdateUndone
         expr: tripod_update_undone == 1
         labels:

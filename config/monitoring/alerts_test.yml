@@ -112,6 +112,10 @@ tests:
         values: 1000+60x30
       - series: tripod_update_undone{instance="board-1", cluster="home"}
         values: 1x30
+      - series: tripod_backup_last_timestamp_seconds{instance="board-1", cluster="home"}
+        values: -200000x30
+      - series: tripod_backup_interval_seconds{instance="board-1", cluster="home"}
+        values: 86400x30
       - series: tripod_backup_failed{instance="board-1", cluster="home"}
         values: 1x30
       - series: tripod_hardware_problem{instance="board-1", cluster="home"}
@@ -134,6 +138,7 @@ tests:
           - {labels: '{alertname="MemoryNearLimit", instance="board-1"}', value: 1}
           - {labels: '{alertname="ClockOff", instance="board-1"}', value: 1}
           - {labels: '{alertname="BackupFailed", instance="board-1"}', value: 1}
+          - {labels: '{alertname="BackupOld", instance="board-1"}', value: 1}
           - {labels: '{alertname="UpdateUndone", instance="board-1"}', value: 1}
 
   # Volume a is healthy, though board-3 is cut off. b stays degraded, c resyncs in time, and d has no copy.

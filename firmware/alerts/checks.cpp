@@ -37,6 +37,12 @@ std::string diagnose_backup(const BoardFacts& facts, WallTime) {
   return facts.backup_failure.empty() ? "" : "the scheduled backup failed: " + facts.backup_failure;
 }
 
+std::string diagnose_backup_age(const BoardFacts& facts, WallTime now) {
+  if (!facts.last_backup || now - *facts.last_backup <= backup_age_max(facts.backup_interval))
+    return "";
+  return "the last backup is of " + to_rfc3339(*facts.last_backup);
+}
+
 std::string diagnose_update(const BoardFacts& facts, WallTime) {
   return facts.update_rollback.empty() ? "" : "it went back from " + facts.update_rollback;
 }
@@ -89,6 +95,15 @@ constexpr Check check_table[] = {
      "It tries again every ten minutes. Check the server that [backup] target names.",
      diagnose_backup, "tripod config get backup.target",
      [] { return std::string("tripod_backup_failed == 1"); }},
+    {Kind::backup_old, "BackupOld", "warning", "knows of no recent backup",
+     "The schedule has missed two backups. See: tripod status.", diagnose_backup_age,
+     "tripod backup FILE",
+     [] {
+       return std::format(
+           "time() - tripod_backup_last_timestamp_seconds > 2 * tripod_backup_interval_seconds + "
+           "{}",
+           backup_age_max({}).count());
+     }},
     {Kind::update_undone, "UpdateUndone", "warning", "runs what it ran before its last update",
      "Send another update, or the same again once the reason is gone.", diagnose_update,
      "tripod update FILE", [] { return std::string("tripod_update_undone == 1"); }},

@@ -27,12 +27,18 @@ enum class Kind : std::uint8_t {
   clock_off,
   backup_failed,
   update_undone,
+  backup_old,
 };
 
 inline constexpr std::uint64_t disk_free_bytes_min = 256 << 20;
 /// Renewals begin long before.
 inline constexpr std::chrono::days certificate_left_min{30};
 inline constexpr std::chrono::seconds clock_offset_max{5};
+
+/// One scheduled backup may fail, and the next may take an hour.
+inline std::chrono::seconds backup_age_max(std::chrono::seconds interval) {
+  return 2 * interval + std::chrono::hours(1);
+}
 
 struct Certificate {
   std::string use;
@@ -48,6 +54,8 @@ struct BoardFacts {
   std::string hardware_problem = {};            // heat or power
   std::string backup_failure = {};              // of its last scheduled backup
   std::string update_rollback = {};             // why it went back from its last update
+  std::optional<WallTime> last_backup = {};     // that it knows of, by any board
+  std::chrono::seconds backup_interval = {};
 };
 
 struct Check {

@@ -28,6 +28,7 @@ constexpr Flag required(Flag optional) {
 
 constexpr Flag address{"address", "IP/PREFIX"};
 constexpr Flag all{"all"};
+constexpr Flag backup{"backup", "NAME"};
 constexpr Flag board{"board", "BOARD"};
 constexpr Flag boards{"boards", "IP,..."};
 constexpr Flag context{"context", "NAME", 0, Flag::Shown::never};
@@ -79,6 +80,14 @@ FlagList network(FlagList own) {
 FlagList changing(FlagList own = {}) {
   return managed(
       extended(std::move(own), {{"dry-run"}, {"no-rollback"}, flag::force, flag::timeout}));
+}
+
+/// For one that reads backups from a target.
+FlagList from_target(FlagList own) {
+  return extended(std::move(own), {{"s3-endpoint", "URL"},
+                                   {"s3-credentials-file", "FILE"},
+                                   {"s3-region", "NAME"},
+                                   {"s3-ca-file", "FILE"}});
 }
 
 FlagList etcd_client(Flag servers) {
@@ -176,19 +185,22 @@ Topic boards_and_updates() {
 
 Topic backups() {
   return {"Backup and restore", {
+    {"backup list", op::backup_list, "the backups in TARGET, else in the cluster's backup.target", "[TARGET]", 0, 1,
+     managed(from_target({}))},
     {"backup", op::backup, "save state, keys, settings and volumes", "FILE", 1, 1,
      managed({flag::passphrase_file, flag::no_volumes, flag::dir, flag::yes, flag::timeout})},
     {op::backup_job_command, op::backup_job, "", "SETTINGS", 1, 1, managed()},
-    {"restore", op::restore, "restore a backup onto its own or blank boards", "FILE [SECTION.KEY=VALUE...]", 1, any_count,
-     founding(network({flag::required(flag::dir), flag::passphrase_file, {"keys-only"}, flag::no_volumes, flag::with,
-                       flag::address})), Extra::assignments},
+    {"restore", op::restore, "restore a backup onto its own or blank boards", "FILE|TARGET [SECTION.KEY=VALUE...]",
+     1, any_count,
+     founding(network(from_target({flag::required(flag::dir), flag::passphrase_file, {"keys-only"}, flag::no_volumes,
+                                   flag::with, flag::address, flag::backup}))), Extra::assignments},
     {"recover", op::recover, "rebuild a lost majority from one board", "[SURVIVOR]", 0, 1,
      managed({flag::with, flag::dir, flag::yes, flag::timeout})},
     {"move", op::move_cluster, "give all boards new addresses", "", 0, 0,
      managed(network({flag::required(flag::address), flag::dir, flag::yes, flag::timeout}))},
     {"volume list", op::volume_list, "replicated volumes and their copies", "", 0, 0, managed()},
-    {"volume restore", op::volume_restore, "replace a volume's data by those in a backup", "NAMESPACE/CLAIM FILE", 2, 2,
-     managed({{"from", "NAMESPACE/CLAIM"}, flag::passphrase_file, flag::yes, flag::timeout})},
+    {"volume restore", op::volume_restore, "replace a volume's data by those in a backup", "NAMESPACE/CLAIM FILE|TARGET", 2, 2,
+     managed(from_target({{"from", "NAMESPACE/CLAIM"}, flag::passphrase_file, flag::yes, flag::timeout, flag::backup}))},
     {"volume promote", op::volume_promote, "go on from a stale copy; loses newer writes", "NAMESPACE/CLAIM", 1, 1,
      managed({flag::yes, flag::timeout})},
     {"volume repair", op::volume_repair, "save it to FILE, then repair its file system", "NAMESPACE/CLAIM FILE", 2, 2,

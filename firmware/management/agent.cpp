@@ -277,7 +277,7 @@ Agent::Answer Agent::post_backup(Request* request) {
   const std::string_view target = json::get_string(request->body, "target");
   BackupRecord made;
   json::read_fields(request->body, made);
-  made.time = to_rfc3339(loop_.wall_now());
+  if (!parse_rfc3339(made.time)) made.time = to_rfc3339(loop_.wall_now());
   const std::string record = json::serialize(json::write_fields(made));
   const Layout& layout = options_.layout;
   CO_TRY(co_await async::run_on(world_.storage_lane, [&]() -> Result<> {

@@ -102,11 +102,13 @@ struct BackupRecord {
   std::string time = {};
   std::string target = {};
   std::string missing = {};  // the volumes that it lacks
+  std::string warning = {};  // what went wrong, though the backup counts
 
   static void fields(auto& self, auto visit) {
     visit("time", self.time);
     visit("target", self.target);
     visit("missing", self.missing);
+    visit("warning", self.warning, json::Empty::omitted);
   }
 };
 

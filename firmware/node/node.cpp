@@ -505,7 +505,8 @@ void Node::start_watching() {
   if (p.slots != nullptr)
     p.components.spawn(show_update(p.slots, p.world, &p.metrics, &p.board_facts));
   if (!p.config.backup.target.empty())
-    p.components.spawn(watch_backups(p.config.data_dir, p.world, &p.metrics, &p.board_facts));
+    p.components.spawn(watch_backups(p.config.data_dir, p.config.backup.interval, p.world,
+                                     &p.metrics, &p.board_facts));
 }
 
 void Node::take_new_certificates() {

@@ -68,11 +68,24 @@ Task<void> show_update(update::Slots* slots, os::World world, metrics::Registry*
       .set(facts->update_rollback.empty() ? 0 : 1);
 }
 
-Task<void> watch_backups(std::string data_dir, os::World world, metrics::Registry* registry,
-                         alerts::BoardFacts* facts) {
+Task<void> watch_backups(std::string data_dir, std::chrono::seconds interval, os::World world,
+                         metrics::Registry* registry, alerts::BoardFacts* facts) {
   auto& failed = registry->gauge("tripod_backup_failed",
                                  "1 while this board's last scheduled backup has failed.");
+  facts->backup_interval = interval;
+  registry->gauge("tripod_backup_interval_seconds", "The time between scheduled backups.")
+      .set(static_cast<double>(interval.count()));
   do {
+    // The supervisor writes both files.
+    const Bytes record = co_await async::run_on(world.storage_lane, [&] {
+      return world.storage.read_file(data_dir + "/board/last-backup.json", 16 << 10).value_or("");
+    });
+    if (const auto time =
+            parse_rfc3339(json::get_string(json::parse(record).value_or(json::Value()), "time"))) {
+      facts->last_backup = *time;
+      registry->gauge("tripod_backup_last_timestamp_seconds", "When the last backup was made.")
+          .set(std::chrono::duration<double>(time->time_since_epoch()).count());
+    }
     facts->backup_failure = co_await async::run_on(world.storage_lane, [&] {
       return world.storage.read_file(backup_failure_file(data_dir), 4096).value_or("");
     });

@@ -22,9 +22,9 @@ std::string backup_failure_file(const std::string& data_dir);
 /// start: once is enough.
 Task<void> show_update(update::Slots* slots, os::World world, metrics::Registry* registry,
                        alerts::BoardFacts* facts);
-/// The same for a failed backup, until its scope is cancelled.
-Task<void> watch_backups(std::string data_dir, os::World world, metrics::Registry* registry,
-                         alerts::BoardFacts* facts);
+/// The same for the failure and the age of backups, until its scope is cancelled.
+Task<void> watch_backups(std::string data_dir, std::chrono::seconds interval, os::World world,
+                         metrics::Registry* registry, alerts::BoardFacts* facts);
 
 /// A series exists once the machine has given a reading for it.
 void set_sensor_metrics(metrics::Registry& registry, const sensors::Readings& readings);

@@ -8,7 +8,8 @@ configure_file(status/dashboard/assets.h.in ${CMAKE_BINARY_DIR}/generated/firmwa
 tripod_library(operations COLD
   SOURCES
     context.cpp operations.cpp
-    backup/backup.cpp backup/backup_file.cpp backup/restore.cpp backup/s3_store.cpp backup/sink.cpp backup/targets.cpp
+    backup/backup.cpp backup/backup_file.cpp backup/job.cpp backup/lease.cpp backup/restore.cpp backup/s3_client.cpp
+    backup/s3_store.cpp backup/sink.cpp backup/source.cpp backup/targets.cpp
     client/admin.cpp client/authorities.cpp client/board.cpp client/changes.cpp client/connection.cpp
     client/identity.cpp
     client/inventory.cpp client/lock.cpp client/profiles.cpp client/session.cpp client/steps.cpp client/trial_checks.cpp

@@ -88,6 +88,7 @@ Task<Result<>> back_up_volume(Context* context, const Cluster* cluster, std::str
 
 // backup/ and dashboard/
 Command backup(Context* context);
+Command backup_list(Context* context);
 Command backup_job(Context* context);
 Command restore(Context* context);
 Command dashboard(Context* context);

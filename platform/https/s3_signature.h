@@ -9,10 +9,11 @@ struct S3Credentials {
   std::string access_key_id;
   std::string secret_access_key;
   std::string region;
+  std::string session_token = {};  // of temporary credentials
 };
 
 /// Adds the headers that authenticate the request. Its authority is set, its path and query are
-/// percent-encoded, and the query is sorted by name.
+/// percent-encoded, and the query is sorted by name. A Content-MD5 header is signed, too.
 void sign_s3_request(http::RequestHead& head, BytesView body, const S3Credentials& credentials,
                      WallTime now);
 

@@ -1,11 +1,9 @@
 """A restored copy beside its original, on one link. Both have the same CAs and board names. The tests build on each other."""
 
-import http.server
 import shutil
-import threading
 
 import drills
-from manage_keys import Bucket
+import s3_mock
 from managed_lab import Place, files_of, operator_of_copy, restore_copy
 
 PLACE, CLUSTER, LONG, SECONDS_MAX = Place(6), False, True, 480
@@ -14,11 +12,7 @@ PLACE, CLUSTER, LONG, SECONDS_MAX = Place(6), False, True, 480
 def test_a_copy_takes_nothing_from_its_original(t):
     lab = t.cluster
     drills.adopt(lab, "--no-pods")
-    server = t.cleanups.enter_context(http.server.ThreadingHTTPServer((f"{lab.subnet}.1", 9000), Bucket))
-    server.objects, server.deleted = {}, []
-    threading.Thread(target=server.serve_forever, daemon=True).start()
-    t.cleanups.callback(server.shutdown)
-    credentials = t.write("s3", "[default]\naws_access_key_id = key\naws_secret_access_key = secret\n")
+    server, credentials = s3_mock.serve(t, f"{lab.subnet}.1", s3_mock.Store()), t.write("s3", s3_mock.CREDENTIALS)
     lab.tripod("config", "set", "--board=board-1", "backup.target=s3://bucket/lab", f"backup.s3-endpoint=http://{lab.subnet}.1:9000",
                f"backup.s3-credentials-file=@{credentials}", "backup.retention=1")
     lab.until("a scheduled backup", lambda: lab.status()["lastBackup"])

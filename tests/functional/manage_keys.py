@@ -1,11 +1,9 @@
 """Certificates and backups, on machines that run the package's service."""
 
-import hashlib
-import http.server
 import shutil
-import threading
 
 import drills
+import s3_mock
 from managed_lab import Place
 
 PLACE, CLUSTER, LONG, SECONDS_MAX = Place(), False, True, 480
@@ -57,36 +55,10 @@ def test_the_authorities_are_rotated(t):
     lab.until("pods are given the new one", lambda: lab.kubectl(*root).out == (lab.pki / "ca.crt").read_text())
 
 
-class Bucket(http.server.BaseHTTPRequestHandler):
-    """The signature itself is checked in the unit test."""
-
-    protocol_version = "HTTP/1.1"
-
-    def do_GET(self):
-        objects, body = self.server.objects, self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        allowed = "Credential=key/" in self.headers["Authorization"] and self.headers["x-amz-content-sha256"] == hashlib.sha256(body).hexdigest()
-        if allowed and self.command == "PUT":
-            objects[self.path] = body
-        if allowed and self.command == "DELETE":
-            self.server.deleted.append(objects.pop(self.path))
-        text = "".join(f"<Key>{name.removeprefix('/bucket/')}</Key>" for name in objects) if allowed else "<Code>InvalidAccessKeyId</Code>"
-        self.send_response(200 if allowed else 403)
-        self.send_header("Content-Length", len(text))
-        self.end_headers()
-        self.wfile.write(text.encode())
-
-    do_PUT = do_DELETE = do_GET
-
-    def log_message(self, *_):
-        pass
-
-
 def test_a_scheduled_backup_restores_the_running_cluster(t):
     lab = t.cluster
-    server = t.cleanups.enter_context(http.server.ThreadingHTTPServer((f"{lab.subnet}.1", 9000), Bucket))
-    server.objects, server.deleted = {"/bucket/lab/notes.txt": b"mine"}, []
-    threading.Thread(target=server.serve_forever, daemon=True).start()
-    t.cleanups.callback(server.shutdown)
+    server = s3_mock.serve(t, f"{lab.subnet}.1", s3_mock.Store())
+    server.objects["lab/notes.txt"] = b"mine"
 
     def credentials(key):
         return "backup.s3-credentials-file=@" + str(t.write("s3", f"[default]\naws_access_key_id = {key}\naws_secret_access_key = secret\n"))
@@ -96,7 +68,7 @@ def test_a_scheduled_backup_restores_the_running_cluster(t):
     lab.until("so has Prometheus", lambda: "\ntripod_backup_failed 1" in lab.kubectl(f"--server=https://{lab.address(2)}:6444", "get", "--raw=/metrics").out)
     lab.tripod("config", "set", "--board=board-2", credentials("key"))
     t.eventually("an old one is removed", lambda: server.deleted, 240)
-    assert "/bucket/lab/notes.txt" in server.objects and lab.status()["lastBackup"]
+    assert "lab/notes.txt" in server.objects and lab.status()["lastBackup"]
     file = t.folder / "scheduled.backup"
     restore = ("restore", file, "--dir", lab.home, "--passphrase-file", t.write("same-words", "a b"))
     lab.kubectl("delete", "secret", "data-0")

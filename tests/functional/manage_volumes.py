@@ -3,8 +3,6 @@ network namespace with loopback alone. There a proxy has the boards' addresses, 
 
 import contextlib
 import ctypes
-import hashlib
-import hmac
 import http.client
 import http.server
 import json
@@ -16,9 +14,9 @@ import socketserver
 import ssl
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from urllib.parse import parse_qsl, quote
 
 import drills
+import s3_mock
 from harness import ROOT, run
 from managed_lab import Place
 from netlab import ip
@@ -93,7 +91,6 @@ class Handler(http.server.BaseHTTPRequestHandler):
             reply = json.dumps(reply).encode() if isinstance(reply, dict) else reply
             self.send_response(status)
             self.send_header("Content-Length", len(reply))
-            self.send_header("ETag", f'"{hashlib.md5(body).hexdigest()}"')
             self.end_headers()
             self.wfile.write(reply)
 
@@ -129,46 +126,6 @@ class Relay(socketserver.BaseRequestHandler):
             other = {board: self.request, self.request: board}
             while data := (ready := select.select(list(other), [], [])[0][0]).recv(MIB):
                 other[ready].sendall(data)
-
-
-class Bucket(Handler):
-    def is_signed(self, path, query, body):
-        time = self.headers["x-amz-date"]
-        scope, key = f"{time[:8]}/us-east-1/s3/aws4_request", b"AWS4secret"
-        names = ("host", "x-amz-content-sha256", "x-amz-date")
-        canonical = "\n".join([self.command, path, "&".join(f"{name}={quote(query[name], safe='')}" for name in sorted(query)),
-                               *(f"{name}:{self.headers[name]}" for name in names), "", ";".join(names), hashlib.sha256(body).hexdigest()])
-        for part in (*scope.split("/"), f"AWS4-HMAC-SHA256\n{time}\n{scope}\n{hashlib.sha256(canonical.encode()).hexdigest()}"):
-            key = hmac.digest(key, part.encode(), "sha256")
-        return self.headers["Authorization"].endswith(key.hex())
-
-    def answer(self, body):
-        path, _, text = self.path.partition("?")
-        s3, key, query = self.server, path.removeprefix("/bucket/"), dict(parse_qsl(text, keep_blank_values=True))
-        if not self.is_signed(path, query, body) or query.get("uploadId", "a+b/c") != "a+b/c":
-            return 403, b"<Code>SignatureDoesNotMatch</Code>"
-        if status := s3.faults.pop((self.command, *query), None):
-            return status, b"<Error><Code>Planted</Code></Error>"
-        match self.command, *query:
-            case "GET", *_:
-                return 200, "".join(f"<Key>{name}</Key><UploadId>a+b/c</UploadId>"
-                                    for name in (s3.uploads if "uploads" in query else s3.objects)).encode()
-            case "POST", "uploads":
-                s3.uploads[key] = {}
-                return 200, b"<UploadId>a+b/c</UploadId>"
-            case "PUT", "partNumber", "uploadId":
-                s3.uploads[key][query["partNumber"], hashlib.md5(body).hexdigest()] = body
-            case "POST", "uploadId":
-                sent = s3.uploads.pop(key)
-                parts = [sent[each] for each in re.findall(r'<PartNumber>(\d+)</PartNumber><ETag>"(\w+)"', body.decode())]
-                assert min(map(len, parts[:-1])) >= 5 * MIB
-                s3.objects[key] = b"".join(parts)
-                return 200, b"<CompleteMultipartUploadResult/>"
-            case "DELETE", *_:
-                del (s3.uploads if query else s3.objects)[key]
-            case ("PUT",):
-                s3.objects[key] = body
-        return 200, b""
 
 
 class Mock(Volumes):
@@ -212,9 +169,7 @@ class Mock(Volumes):
         return self.inside(self.lab.refused, *words, **how)
 
     def backup_job(self, settings):
-        root = self.lab.boards[0].root
-        (root / "job.ini").write_text(f"{self.lab.boards[0].settings.read_text()}\n[backup]\nretention = 1\n{settings}\n")
-        return self.inside(run, ["unshare", f"--root={root}", "/bin/tripod", "backup-job", "/job.ini"], check=False, timeout=200)
+        return self.inside(run, self.lab.boards[0].backup_job(f"retention = 1\n{settings}"), check=False, timeout=200)
 
 
 def test_status_and_promote(t):
@@ -290,7 +245,8 @@ def test_scheduled_backups(t):
     mock, root, content = Mock(t), t.cluster.boards[0].root, image(2, 50)
     mock.add("pvc-1", "shop/cache", image(3, 6))
     mock.add("pvc-2", "shop/db", content)
-    s3 = mock.serve("127.0.0.1", 9000, Bucket, objects={}, uploads={}, faults={("PUT", "partNumber", "uploadId"): 403})
+    s3 = mock.serve("127.0.0.1", 9000, s3_mock.Handler, store=s3_mock.Store()).store
+    s3.faults = {("PUT", "partNumber", "uploadId"): 403}
     (root / "key").write_text("aws_access_key_id = key\naws_secret_access_key = secret\n")
     settings = "target = s3://bucket/lab\ns3-endpoint = http://127.0.0.1:9000\ns3-credentials-file = /key"
     done = mock.backup_job(settings)
@@ -303,10 +259,11 @@ def test_scheduled_backups(t):
     assert (done := mock.backup_job(settings)).code == 1 and "lacks shop/cache (board-1: I/O error)" in done.err, done
     kept, incomplete, note = sorted(s3.objects)
     assert kept == complete and note == incomplete + ".missing" and not s3.uploads
-    file, mock.images["pvc-2"] = t.folder / "s3.backup", {}
-    file.write_bytes(s3.objects[incomplete])
-    mock.refused("could not be read when the backup was made", "volume", "restore", "shop/cache", file, "--yes")
-    mock.tripod("volume", "restore", "shop/db", file, "--yes")
+    mock.images["pvc-2"] = {}
+    target = ("s3://bucket/lab", "--s3-endpoint=http://127.0.0.1:9000", "--s3-credentials-file", root / "key", "--yes")
+    mock.refused("could not be read when the backup was made", "volume", "restore", "shop/cache", *target)
+    mock.tripod("volume", "restore", "shop/cache", *target, "--backup", complete.removeprefix("lab/"))
+    assert "is incomplete" in mock.tripod("volume", "restore", "shop/db", *target).err
     assert mock.images["pvc-2"] == content
     (root / "backups").mkdir()
     for volumes in ("true", "false"):

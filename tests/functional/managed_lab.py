@@ -70,11 +70,11 @@ class Operator:
         body = json.dumps({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "stringData": {"text": name * 500}})
         self.written[name] = self.until("a write", lambda: self.kubectl("apply", "--validate=false", "-o=json", "-f-", stdin=body).json())
 
-    def check_data(self):
+    def check_data(self, numbers=(1, 2, 3)):
         """Each board has exactly what was written, and the cluster takes more."""
         self.wait_healthy()
         expected = {name: (each["metadata"]["uid"], each["data"]) for name, each in self.written.items()}
-        for number in (1, 2, 3):
+        for number in numbers:
             words = (f"--server=https://{self.address(number)}:6444", "get", "--raw=/api/v1/namespaces/default/secrets")
             items = self.until("a read", functools.partial(self.kubectl, *words)).json()["items"]
             assert {each["metadata"]["name"]: (each["metadata"]["uid"], each["data"]) for each in items} == expected, number
@@ -98,6 +98,11 @@ class Machine(tripod_cluster.Process):
         (self.root / "bin/systemctl").write_text('#!/bin/sh\necho "$2" > /asked; kill $PPID\n')
         (self.root / "bin/systemctl").chmod(0o755)
         run(["mount", "-t", "tmpfs", "-o", "size=200m", "none", self.data])
+
+    def backup_job(self, settings):
+        """The command line of one scheduled backup with these lines of [backup]."""
+        (self.root / "job.ini").write_text(f"{self.settings.read_text()}\n[backup]\n{settings}\n")
+        return ["unshare", f"--root={self.root}", "/bin/tripod", "backup-job", "/job.ini"]
 
     def wipe(self):
         self.kill()
@@ -180,12 +185,12 @@ def files_of(home, machines):
 class Place:
     why_not = staticmethod(why_not)
 
-    def __init__(self, machines=3):
-        self.machines = machines
+    def __init__(self, machines=3, peers=()):
+        self.machines, self.peers = machines, peers
 
     @contextlib.contextmanager
     def cluster(self, folder, _preset, _overrides):
-        for name in ("kubectl-1.32", "busybox"):
+        for name in ("kubectl-1.32", "busybox", *self.peers):
             peer(name)
         with Lab(self.machines) as network:
             yield Machines(folder, network)

@@ -350,6 +350,8 @@ PEERS = {peer.name: peer for peer in [
     HostPackage("dnsmasq", "dnsmasq-base", "/usr/sbin/dnsmasq"),
     HostPackage("dnsperf", "dnsperf", "/usr/bin/dnsperf"),
     CondaProgram("coredns", "coredns", "1.8.4"),
+    CondaProgram("rclone", "rclone", "1.73.3"),
+    CondaProgram("weed", "seaweedfs", "4.18"),
     CondaProgram("traefik", "traefik", "3.7.1"),
     CondaProgram("kube-proxy", "kubernetes-node", "1.34.3"),
     HostPackage("iperf3", "iperf3", "/usr/bin/iperf3"),
@@ -360,7 +362,8 @@ PEERS = {peer.name: peer for peer in [
     Program("cni-plugins", "bookworm", "containernetworking-plugins", "1.1.", "usr/lib/cni"),
 ]}
 ONLY_BY_NAME = {"cni-plugins", "containerd", "coredns", "dnsperf", "haproxy", "iperf3", "kube-apiserver", "kube-proxy", "kubelet", "runc",
-                "containerd-2", "device-plugin", "oracle", "traefik", "kube-controller-manager", "kube-scheduler", "operator-load"}
+                "containerd-2", "device-plugin", "oracle", "traefik", "kube-controller-manager", "kube-scheduler", "operator-load",
+                "rclone", "weed"}
 
 
 def for_tests():

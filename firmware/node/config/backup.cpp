@@ -26,6 +26,7 @@ Result<S3Key> parse_s3_key(std::string_view text) {
   int count = 0;
   // The parser's own errors would quote the secret.
   for (const ini::Entry& entry : ini::parse(text, "").value_or(std::vector<ini::Entry>())) {
+    if (entry.key == "aws_session_token") key.session_token = entry.value;
     if (entry.key != "aws_access_key_id" && entry.key != "aws_secret_access_key") continue;
     (entry.key == "aws_access_key_id" ? key.id : key.secret) = entry.value;
     ++count;

@@ -33,6 +33,7 @@ Result<BackupTarget> parse_backup_target(std::string_view text);
 struct S3Key {
   std::string id;
   std::string secret;
+  std::string session_token;  // empty unless the key is temporary
 };
 /// From the text of a credentials file as the AWS CLI writes it, with one profile.
 Result<S3Key> parse_s3_key(std::string_view text);

@@ -6,7 +6,9 @@
 #include "firmware/etcd/server/origin/bootstrap.h"
 #include "firmware/node/config/plausible.h"
 #include "firmware/operations/backup/backup_file.h"
+#include "firmware/operations/backup/source.h"
 #include "firmware/operations/client/steps.h"
+#include "firmware/operations/cluster/tokens.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/setup/pki.h"
 #include "firmware/operations/volumes/transfer.h"
@@ -19,7 +21,6 @@ namespace {
 using SavedVolumes = std::vector<SavedVolume>;
 
 Result<Backup> open_backup(const Context& context, BackupReader& reader) {
-  context.progress("checking " + context.flags.plain()[0]);
   auto backup = reader.read_cluster(context.world);
   if (!backup) return backup;
   const auto key = context.world.storage.read_file(context.home() + "/pki/ca.key", 1 << 20);
@@ -170,8 +171,55 @@ Result<std::string> planned_id(const Profile& profile) {
   return std::format("{:016x}", plan.cluster);
 }
 
-Task<Result<std::vector<Board>>> agree_on_targets(Context* context, Backup* backup,
-                                                  const SavedVolumes* saved, Origin origin) {
+/// If --with names fewer boards than are missing, the cluster comes back with fewer. Takes the
+/// others out of `site` and `wanted`, and returns them.
+Result<std::vector<Member>> leave_out_boards(const Context& context, const Cluster& found,
+                                             Site& site, std::vector<Member>& wanted) {
+  if (!context.flags.has("with")) return {};
+  std::vector<Board> spares = TRY(chosen_spares(context, found));
+  std::vector<bool> has_board;
+  for (const Member& member : wanted) {
+    const auto has_address = [&](const Board& spare) {
+      return !spare.prefix_of(member.address).empty();
+    };
+    has_board.push_back(found.find(member.name) || std::erase_if(spares, has_address) > 0);
+  }
+  std::vector<Member> kept;
+  std::vector<Member> left_out;
+  std::vector<Profile> profiles;
+  for (std::size_t i = 0; i < wanted.size(); ++i) {
+    if (!has_board[i] && spares.empty()) {
+      left_out.push_back(wanted[i]);
+      continue;
+    }
+    if (!has_board[i]) spares.pop_back();
+    kept.push_back(wanted[i]);
+    kept.back().peer_url =
+        TRY(site.profiles[i].config()).etcd.options.initial_advertise_peer_urls[0];
+    profiles.push_back(site.profiles[i]);
+  }
+  if (left_out.empty()) return left_out;
+  if (kept.empty()) return refuse("--with: expected at least one blank board");
+  const auto balances = [](const Profile& profile) {
+    return profile.config()->has(node::Role::balancer);
+  };
+  if (site.virtual_ip.empty() && std::ranges::none_of(profiles, balances) &&
+      std::ranges::any_of(site.profiles, balances))
+    return refuse("the cluster has no virtual IP, so it needs {}, at {}", left_out[0].name,
+                  left_out[0].address);
+  for (Profile& profile : profiles) TRY(set_members(profile, kept, "new"));
+  site.profiles = std::move(profiles);
+  wanted = std::move(kept);
+  return left_out;
+}
+
+struct RestorePlan {
+  std::vector<Board> boards;  // in the order of the site's profiles
+  std::vector<Member> left_out;
+};
+
+Task<Result<RestorePlan>> agree_on_targets(Context* context, Backup* backup,
+                                           const SavedVolumes* saved, Origin origin) {
   std::vector<Member> wanted;
   std::vector<std::string> addresses;
   for (Profile profile : backup->site.profiles) {
@@ -187,6 +235,7 @@ Task<Result<std::vector<Board>>> agree_on_targets(Context* context, Backup* back
         !std::ranges::contains(wanted, board.name, &Member::name))
       co_return refuse("{} is not in the backup; switch it off or reset it first", board.label());
   }
+  const auto left_out = CO_TRY(leave_out_boards(*context, found, backup->site, wanted));
   auto boards = CO_TRY(assign_boards(*context, found, wanted));
   std::string warning;
   if (const auto original = co_await find_original(context, &found, origin)) {
@@ -204,12 +253,15 @@ Task<Result<std::vector<Board>>> agree_on_targets(Context* context, Backup* back
     CO_TRY(co_await check_address_free(context, wanted[i].address, boards));
     plan += std::format("\n  {} at {}: {}", wanted[i].name, wanted[i].address, describe(boards[i]));
   }
+  for (const Member& member : left_out)
+    plan += std::format("\n  {} is left out. The cluster forgets it, and its copies of volumes",
+                        member.name);
   if (backup->site.virtual_ip != origin.virtual_ip)
     CO_TRY(co_await check_virtual_ip_free(context, backup->site.virtual_ip, boards));
   if (found.has_quorum())
     plan += "\nThese boards are a running cluster. It loses all changes since then.";
   CO_TRY(co_await context->confirm(plan + plan_for_volumes(found, *saved) + warning));
-  co_return boards;
+  co_return RestorePlan{std::move(boards), left_out};
 }
 
 /// A board that has settings keeps those about its own hardware.
@@ -300,7 +352,10 @@ Command restore(Context* context) {
   const std::string home = context->home();
   const std::string passphrase =
       CO_TRY(read_passphrase(world, context->flags.get("passphrase-file")));
-  BackupReader reader(context->flags.plain()[0], passphrase);
+  const BackupSource source =
+      CO_TRY(co_await open_source(context, context->flags.plain()[0], nullptr));
+  context->progress("checking " + source.label);
+  BackupReader reader(source.path, passphrase);
   Backup backup = CO_TRY(open_backup(*context, reader));
   const SavedVolumes saved = CO_TRY(check_saved_volumes(*context, reader));
   Site& site = backup.site;
@@ -317,7 +372,8 @@ Command restore(Context* context) {
     const char* verdict = context->flags.on("no-volumes") ? "" : "The backup is whole. ";
     co_return Output{verdict + home + " has its CAs and a new admin.conf.\n", result()};
   }
-  const auto boards = CO_TRY(co_await agree_on_targets(context, &backup, &saved, origin));
+  const auto [boards, left_out] =
+      CO_TRY(co_await agree_on_targets(context, &backup, &saved, origin));
   if (context->admin.server != site.server) kubeconfig = CO_TRY(log_in_with(*context, backup));
   CO_TRY(backup.authorities.write(world, home + "/pki/"));
   if (!world.storage.exists(home + "/pki/update.pub"))
@@ -345,6 +401,13 @@ Command restore(Context* context) {
   Output output{std::format("The cluster is restored at {}.\n  export KUBECONFIG={}/admin.conf\n",
                             site.server, home),
                 result()};
+  for (const Member& member : left_out) {
+    const Session session = CO_TRY(restored.api(*context));
+    CO_TRY(co_await remove_node(session, member.name));
+    output.text += std::format(
+        "To add {0} again, start a blank board and run: tripod board replace {0} --address {1}\n",
+        member.name, member.address);
+  }
   co_return co_await restore_volumes(context, &restored, &reader, saved, std::move(output));
 }
 

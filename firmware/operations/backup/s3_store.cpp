@@ -3,52 +3,34 @@
 #include <algorithm>
 
 #include "platform/base/text.h"
-#include "platform/http/network_transport.h"
-#include "platform/https/s3_signature.h"
-#include "platform/https/url.h"
-#include "platform/os/text_file.h"
-#include "platform/tls/stream.h"
 
 namespace tripod::operations {
 namespace {
 
-constexpr const char* system_authorities = "/etc/ssl/certs/ca-certificates.crt";
-constexpr std::size_t s3_text_bytes_max = 1 << 20;
 constexpr int s3_parts_max = 10'000;
 constexpr std::int64_t s3_part_bytes_min = 5 << 20;
 constexpr std::int64_t s3_part_bytes_max = 64 << 20;  // a part is held in memory
-constexpr int s3_attempts_max = 7;
-constexpr Duration s3_request_timeout = std::chrono::minutes(15);
+constexpr int s3_pages_max = 1000;
 
-/// The texts of all elements of that name. Entities stay: the names of backups have none.
-std::vector<std::string> xml_texts(std::string_view xml, const std::string& element) {
-  std::vector<std::string> texts;
-  for (const std::string_view part : split(xml, '<')) {
-    if (part.starts_with(element + ">")) texts.emplace_back(part.substr(element.size() + 1));
-  }
-  return texts;
-}
-
-/// Addresses the bucket by path, which every server of the protocol understands.
 class S3Store final : public BackupStore {
  public:
-  S3Store(os::World world, Console& console, http::NetworkOptions options,
-          https::S3Credentials credentials, std::string authority, const node::BackupTarget& target,
-          const NewBackup& backup)
-      : world_(world),
-        console_(console),
-        transport_(world.executor, world.clock, world.network, std::move(options)),
-        credentials_(std::move(credentials)),
-        authority_(std::move(authority)),
-        bucket_(target.host),
-        folder_(target.host + target.path),
-        key_prefix_(target.path.substr(1) + backup.prefix),
-        object_(folder_ + backup.name),
-        // A tenth of the parts is left for the overhead of the archive.
-        part_bytes_(static_cast<std::size_t>(std::clamp(backup.size_bytes / (s3_parts_max * 9 / 10),
-                                                        s3_part_bytes_min, s3_part_bytes_max))) {}
+  S3Store(Console& console, std::unique_ptr<S3Client> client, std::string folder)
+      : console_(console), client_(std::move(client)), folder_(std::move(folder)) {}
+
+  Task<Result<>> begin(NewBackup backup) override {
+    key_prefix_ = folder_ + backup.prefix;
+    key_ = folder_ + backup.name;
+    // A tenth of the parts is left for the overhead of the archive.
+    part_bytes_ = static_cast<std::size_t>(std::clamp(backup.size_bytes / (s3_parts_max * 9 / 10),
+                                                      s3_part_bytes_min, s3_part_bytes_max));
+    // That shows whether this is an S3 server, and how it addresses the bucket.
+    const auto listed = co_await list(backup.name);
+    if (!listed && listed.error() != ErrorCode::denied) co_return std::unexpected(listed.error());
+    co_return Result<>{};
+  }
 
   Task<Result<>> write(Bytes bytes) override {
+    CHECK(!key_.empty());
     for (BytesView rest = bytes; !rest.empty();) {
       if (part_.size() == part_bytes_) CO_TRY(co_await upload_part());
       part_.reserve(part_bytes_);
@@ -61,13 +43,13 @@ class S3Store final : public BackupStore {
 
   Task<Result<>> commit() override {
     if (upload_query_.empty()) {
-      CO_TRY(co_await request("PUT", object_, "", std::exchange(part_, {})));
+      CO_TRY(co_await client_->send({"PUT", key_, "", std::exchange(part_, {})}));
     } else {
       CO_TRY(co_await upload_part());
-      const auto reply = CO_TRY(co_await request(
-          "POST", object_, upload_query_,
-          R"(<CompleteMultipartUpload xmlns="http://s3.amazonaws.com/doc/2006-03-01/">)" +
-              part_list_ + "</CompleteMultipartUpload>"));
+      const auto reply = CO_TRY(co_await client_->send(
+          {"POST", key_, upload_query_,
+           R"(<CompleteMultipartUpload xmlns="http://s3.amazonaws.com/doc/2006-03-01/">)" +
+               part_list_ + "</CompleteMultipartUpload>"}));
       if (!reply.body.contains("<CompleteMultipartUploadResult"))
         co_return refuse("the server did not confirm the multipart upload");
       upload_query_.clear();
@@ -77,72 +59,93 @@ class S3Store final : public BackupStore {
   }
 
   Task<Result<>> put(std::string name, Bytes content) override {
-    CO_TRY(co_await request("PUT", folder_ + name, "", std::move(content)));
+    CO_TRY(co_await client_->send({"PUT", folder_ + name, "", std::move(content)}));
     co_return Result<>{};
   }
 
-  Task<Result<std::vector<std::string>>> list() override {
-    const auto reply = CO_TRY(co_await request(
-        "GET", bucket_, "list-type=2&prefix=" + http::percent_encode(key_prefix_), {}));
-    std::vector<std::string> names = xml_texts(reply.body, "Key");
-    for (std::string& name : names) name.erase(0, name.rfind('/') + 1);
-    co_return names;
+  Task<Result<std::vector<StoredFile>>> list(std::string prefix) override {
+    const std::string query = "list-type=2&prefix=" + http::percent_encode(folder_ + prefix);
+    std::vector<StoredFile> files;
+    std::string continuation;
+    for (int page = 0; page < s3_pages_max; ++page) {
+      const auto reply = CO_TRY(co_await client_->send({"GET", "", continuation + query}));
+      if (!reply.body.contains("<ListBucketResult"))
+        co_return refuse("the server does not answer as S3 does; check backup.s3-endpoint");
+      for (const std::string_view entry : xml_elements(reply.body, "Contents")) {
+        const std::string key = xml_text(entry, "Key");
+        if (!key.starts_with(folder_ + prefix) ||
+            key.find('/', folder_.size()) != std::string::npos)
+          continue;
+        files.push_back({key.substr(folder_.size()),
+                         to_number<std::int64_t>(xml_text(entry, "Size")).value_or(-1)});
+      }
+      if (xml_text(reply.body, "IsTruncated") != "true") co_return files;
+      const std::string token = xml_text(reply.body, "NextContinuationToken");
+      if (token.empty()) break;
+      continuation = std::format("continuation-token={}&", http::percent_encode(token));
+    }
+    co_return refuse("the server's listing has no end");
+  }
+
+  Task<Result<>> read(std::string name, Sink* sink) override {
+    for (std::size_t offset = 0;;) {
+      const std::string range =
+          std::format("bytes={}-{}", offset, offset + s3_response_bytes_max - 1);
+      auto reply = CO_TRY(co_await client_->send({"GET", folder_ + name, "", {}, range}));
+      if (reply.head.status != 206) {
+        if (offset > 0) co_return refuse("the server has ignored the range of {}", name);
+        if (!reply.head.headers.has("etag") && reply.body.starts_with('<'))
+          co_return fail(ErrorCode::denied, "the server answers with a page in place of the file");
+        co_return co_await sink->write(std::move(reply.body));
+      }
+      // "bytes 0-99/1234"
+      const std::string sent(reply.head.headers.get("content-range"));
+      const auto size = to_number<std::size_t>(sent.substr(sent.find('/') + 1));
+      if (!size || reply.body.empty() || !sent.starts_with(std::format("bytes {}-", offset)))
+        co_return refuse("the server has sent another range of {} than {}", name, range);
+      offset += reply.body.size();
+      CO_TRY(co_await sink->write(std::move(reply.body)));
+      if (offset >= *size) co_return Result<>{};
+    }
   }
 
   Task<Result<>> remove(std::string name) override {
-    CO_TRY(co_await request("DELETE", folder_ + name, "", {}));
+    const std::string key = folder_ + name;
+    const auto deleted = CO_TRY(co_await client_->send({"DELETE", key}));
+    if (deleted.head.headers.get("x-amz-delete-marker") != "true") co_return Result<>{};
+    // A bucket with versioning has only hidden the object. The marker goes last.
+    const auto versions = CO_TRY(co_await client_->send(
+        {"GET", "", std::format("prefix={}&versions=", http::percent_encode(key))}));
+    for (const char* kind : {"Version", "DeleteMarker"}) {
+      for (const std::string_view version : xml_elements(versions.body, kind)) {
+        if (xml_text(version, "Key") != key) continue;
+        CO_TRY(co_await client_->send(
+            {"DELETE", key, "versionId=" + http::percent_encode(xml_text(version, "VersionId"))}));
+      }
+    }
     co_return Result<>{};
   }
 
   Task<void> close() override {
     if (!upload_query_.empty())
-      std::ignore = co_await request("DELETE", object_, upload_query_, {});
-    co_await transport_.drain();
+      std::ignore = co_await client_->send({"DELETE", key_, upload_query_});
+    co_await client_->close();
   }
 
  private:
-  /// `query` is signed as it is, so its names are sorted and each has its "=".
-  Task<Result<http::Response>> request(std::string method, std::string path, std::string query,
-                                       Bytes body) {
-    http::RequestHead head{
-        .method = std::move(method), .query = std::move(query), .authority = authority_};
-    for (const std::string_view part : split(path, '/'))
-      head.path += "/" + http::percent_encode(part);
-    for (int attempt = 1;; ++attempt) {
-      https::sign_s3_request(head, body, credentials_, world_.clock.wall_now());
-      auto reply = co_await async::with_timeout(
-          world_.clock, s3_request_timeout, http::fetch(transport_, head, body, s3_text_bytes_max));
-      // Until the server has answered once, a wrong setting is the likely cause.
-      bool transient = reached_;
-      if (reply) {
-        reached_ = true;
-        const int status = reply->head.status;
-        const std::string code = join(xml_texts(reply->body, "Code"), " ");
-        // CompleteMultipartUpload can report an error with status 200.
-        if (status / 100 == 2 && code.empty()) co_return reply;
-        transient = status == 200 || status == 429 || (status >= 500 && status != 501) ||
-                    code == "RequestTimeout";
-        reply = refuse("{} {}: {} {}", head.method, head.path, status, code);
-      }
-      if (!transient || attempt == s3_attempts_max) co_return reply;
-      console_.progress(reply.error().message + "; retrying");
-      CO_TRY(co_await async::sleep_for(world_.clock, std::chrono::seconds(1 << (attempt - 1))));
-    }
-  }
-
   Task<Result<>> upload_part() {
     if (upload_query_.empty()) {
-      const auto created = CO_TRY(co_await request("POST", object_, "uploads=", {}));
-      const auto ids = xml_texts(created.body, "UploadId");
-      if (ids.size() != 1) co_return refuse("the server started no multipart upload");
-      upload_query_ = "uploadId=" + http::percent_encode(ids[0]);
+      const auto created = CO_TRY(co_await client_->send({"POST", key_, "uploads="}));
+      const std::string id = xml_text(created.body, "UploadId");
+      if (id.empty()) co_return refuse("the server started no multipart upload");
+      upload_query_ = "uploadId=" + http::percent_encode(id);
     }
     if (++parts_ > s3_parts_max)
       co_return refuse("the backup is larger than {} parts of {} MiB", s3_parts_max,
                        part_bytes_ >> 20);
     const auto reply = CO_TRY(
-        co_await request("PUT", object_, std::format("partNumber={}&{}", parts_, upload_query_),
-                         std::exchange(part_, {})));
+        co_await client_->send({"PUT", key_, std::format("partNumber={}&{}", parts_, upload_query_),
+                                std::exchange(part_, {})}));
     part_list_ += std::format("<Part><PartNumber>{}</PartNumber><ETag>{}</ETag></Part>", parts_,
                               reply.head.headers.get("etag"));
     console_.progress(std::format("uploaded part {}", parts_));
@@ -151,61 +154,36 @@ class S3Store final : public BackupStore {
 
   /// The parts of a job that was killed take space until their upload is aborted.
   Task<Result<>> abort_old_uploads() {
-    const auto reply = CO_TRY(co_await request(
-        "GET", bucket_, "prefix=" + http::percent_encode(key_prefix_) + "&uploads=", {}));
-    const auto keys = xml_texts(reply.body, "Key");
-    const auto ids = xml_texts(reply.body, "UploadId");
-    for (std::size_t i = 0; i < keys.size() && keys.size() == ids.size(); ++i) {
-      const std::string object = bucket_ + "/" + keys[i];
-      if (keys[i].starts_with(key_prefix_) && object < object_ && !ids[i].empty())
-        CO_TRY(co_await request("DELETE", object, "uploadId=" + http::percent_encode(ids[i]), {}));
+    const auto reply = CO_TRY(co_await client_->send(
+        {"GET", "", "prefix=" + http::percent_encode(key_prefix_) + "&uploads="}));
+    for (const std::string_view upload : xml_elements(reply.body, "Upload")) {
+      const std::string key = xml_text(upload, "Key");
+      const std::string id = xml_text(upload, "UploadId");
+      if (key.starts_with(key_prefix_) && key < key_ && !id.empty())
+        CO_TRY(co_await client_->send({"DELETE", key, "uploadId=" + http::percent_encode(id)}));
     }
     co_return Result<>{};
   }
 
-  os::World world_;
   Console& console_;
-  http::NetworkTransport transport_;
-  https::S3Credentials credentials_;
-  std::string authority_;
-  std::string bucket_;
-  std::string folder_;      // "BUCKET/PATH/"
-  std::string key_prefix_;  // of this cluster's backups, without the bucket
-  std::string object_;
-  std::size_t part_bytes_;
+  std::unique_ptr<S3Client> client_;
+  std::string folder_;      // "PATH/", or empty
+  std::string key_prefix_;  // of this cluster's backups
+  std::string key_;         // of the new backup
+  std::size_t part_bytes_ = 0;
   Bytes part_;
   int parts_ = 0;
   std::string part_list_;     // XML
   std::string upload_query_;  // empty unless a multipart upload is open
-  bool reached_ = false;
 };
 
 }  // namespace
 
 Result<std::unique_ptr<BackupStore>> open_s3_store(os::World world, Console& console,
-                                                   const node::BackupSection& settings,
-                                                   const node::BackupTarget& target,
-                                                   const NewBackup& backup) {
-  const https::Url url = TRY(https::parse_web_url(settings.s3_endpoint));
-  const node::S3Key key =
-      TRY(os::read_text_file(world.storage, settings.s3_credentials_file, s3_text_bytes_max)
-              .and_then(node::parse_s3_key));
-  http::NetworkOptions options{.host = url.host, .port = url.port};
-  if (url.tls) {
-    const std::string trusted = TRY(os::read_text_file(
-        world.storage, settings.s3_ca_file.empty() ? system_authorities : settings.s3_ca_file,
-        s3_text_bytes_max));
-    const auto context =
-        TRY(tls::Context::open(tls::Context::Side::client,
-                               {.authority_pem = trusted, .alpn = {"http/1.1"}}, world.entropy));
-    options.tls = [world, context, host = url.host](std::unique_ptr<os::Stream> lower) {
-      return tls::connect(world, context, std::move(lower), host);
-    };
-  }
-  return std::make_unique<S3Store>(world, console, std::move(options),
-                                   https::S3Credentials{key.id, key.secret, settings.s3_region},
-                                   std::string(split(settings.s3_endpoint, '/')[2]), target,
-                                   backup);
+                                                   const S3Access& access,
+                                                   const node::BackupTarget& target) {
+  auto client = TRY(S3Client::open(world, console, access, target.host));
+  return std::make_unique<S3Store>(console, std::move(client), target.path.substr(1));
 }
 
 }  // namespace tripod::operations

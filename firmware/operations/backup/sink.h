@@ -20,6 +20,9 @@ class FileSink final : public Sink {
   ~FileSink() override;
 
   Task<Result<>> write(Bytes bytes) override;
+  /// After it, temporary() has all that was written.
+  Result<> sync() { return file_ ? file_->sync() : Result<>{}; }
+  const std::string& temporary() const { return temporary_; }
   Result<> commit(const std::string& path);
 
  private:
@@ -29,23 +32,31 @@ class FileSink final : public Sink {
   std::size_t unsynced_bytes_ = 0;
 };
 
-/// The folder or bucket of scheduled backups. write() adds to the new backup.
-class BackupStore : public Sink {
- public:
-  /// Makes the new backup visible, and removes what interrupted ones have left.
-  virtual Task<Result<>> commit() = 0;
-  virtual Task<Result<>> put(std::string name, Bytes content) = 0;
-  virtual Task<Result<std::vector<std::string>>> list() = 0;
-  virtual Task<Result<>> remove(std::string name) = 0;
-  /// To be awaited before it dies. A backup that was not committed is discarded.
-  virtual Task<void> close() = 0;
-};
-
 struct NewBackup {
   std::string prefix;  // of the names of all backups of this cluster
   std::string name;
   std::string board;            // which makes it
   std::int64_t size_bytes = 0;  // if nothing could be compressed
+};
+
+struct StoredFile {
+  std::string name;
+  std::int64_t size_bytes = 0;
+};
+
+/// The folder or bucket of scheduled backups. After begin(), write() adds to the new backup.
+class BackupStore : public Sink {
+ public:
+  virtual Task<Result<>> begin(NewBackup backup) = 0;
+  /// Makes the new backup visible, and removes what interrupted ones have left.
+  virtual Task<Result<>> commit() = 0;
+  virtual Task<Result<>> put(std::string name, Bytes content) = 0;
+  virtual Task<Result<std::vector<StoredFile>>> list(std::string prefix) = 0;
+  /// Fails with `denied` or `not_found` if the store does not give the file out.
+  virtual Task<Result<>> read(std::string name, Sink* sink) = 0;
+  virtual Task<Result<>> remove(std::string name) = 0;
+  /// To be awaited before it dies. A backup that was not committed is discarded.
+  virtual Task<void> close() = 0;
 };
 
 }  // namespace tripod::operations

@@ -5,8 +5,11 @@
 #include "firmware/kubelet/volumes/nfs.h"
 #include "firmware/operations/backup/s3_store.h"
 #include "platform/async/sync.h"
+#include "platform/base/hash/sha256.h"
+#include "platform/base/text.h"
 #include "platform/boards/containers/pod_ground.h"
 #include "platform/boards/system/host.h"
+#include "platform/linux/files/file_reader.h"
 
 namespace tripod::operations {
 namespace {
@@ -15,17 +18,19 @@ constexpr const char* nfs_mount_point = "/run/tripod-backup/";
 
 class FolderStore final : public BackupStore {
  public:
-  /// Each board has one temporary name, so that failed attempts do not pile up.
-  FolderStore(os::Storage& storage, std::string folder, const NewBackup& backup)
-      : storage_(storage),
-        folder_(std::move(folder)),
-        name_(backup.name),
-        temporary_prefix_(backup.prefix + "partial-"),
-        file_(storage, folder_ + temporary_prefix_ + backup.board) {}
+  FolderStore(os::Storage& storage, std::string folder)
+      : storage_(storage), folder_(std::move(folder)) {}
 
-  Task<Result<>> write(Bytes bytes) override { return file_.write(std::move(bytes)); }
+  /// Each board has one temporary name, so that failed attempts do not pile up.
+  Task<Result<>> begin(NewBackup backup) override {
+    name_ = backup.name;
+    temporary_prefix_ = backup.prefix + "partial-";
+    file_ = std::make_unique<FileSink>(storage_, folder_ + temporary_prefix_ + backup.board);
+    co_return Result<>{};
+  }
+  Task<Result<>> write(Bytes bytes) override { return file_->write(std::move(bytes)); }
   Task<Result<>> commit() override {
-    CO_TRY(file_.commit(folder_ + name_));
+    CO_TRY(file_->commit(folder_ + name_));
     const auto names = CO_TRY(storage_.list(folder_));
     for (const std::string& name : names) {
       if (name.starts_with(temporary_prefix_)) std::ignore = storage_.remove_file(folder_ + name);
@@ -35,7 +40,24 @@ class FolderStore final : public BackupStore {
   Task<Result<>> put(std::string name, Bytes content) override {
     co_return storage_.replace_file(folder_ + name, content, 0600);
   }
-  Task<Result<std::vector<std::string>>> list() override { co_return storage_.list(folder_); }
+  Task<Result<std::vector<StoredFile>>> list(std::string prefix) override {
+    std::vector<StoredFile> files;
+    const auto names = CO_TRY(storage_.list(folder_));
+    for (const std::string& name : names) {
+      if (!name.starts_with(prefix)) continue;
+      const auto file = linux_os::open_file(folder_ + name);
+      files.push_back({name, file ? static_cast<std::int64_t>((*file)->size_bytes()) : -1});
+    }
+    co_return files;
+  }
+  Task<Result<>> read(std::string name, Sink* sink) override {
+    const auto file = CO_TRY(linux_os::open_file(folder_ + name));
+    while (true) {
+      Bytes piece = CO_TRY(file->read(1 << 20));
+      if (piece.empty()) co_return Result<>{};
+      CO_TRY(co_await sink->write(std::move(piece)));
+    }
+  }
   Task<Result<>> remove(std::string name) override {
     co_return storage_.remove_file(folder_ + name);
   }
@@ -46,7 +68,7 @@ class FolderStore final : public BackupStore {
   std::string folder_;
   std::string name_;
   std::string temporary_prefix_;
-  FileSink file_;
+  std::unique_ptr<FileSink> file_;
 };
 
 Task<Result<>> mount_nfs(os::World world, node::BackupTarget target) {
@@ -90,15 +112,31 @@ std::vector<std::string> surplus_backups(std::vector<std::string> names, const s
   return surplus;
 }
 
-Task<Result<std::unique_ptr<BackupStore>>> open_store(os::World world, Console* console,
-                                                      node::BackupSection settings,
-                                                      NewBackup backup) {
+S3Access s3_access_of(const node::BackupSection& settings, const Profile& profile) {
+  return {settings.s3_endpoint, settings.s3_region, profile.text_of(settings.s3_credentials_file),
+          profile.text_of(settings.s3_ca_file)};
+}
+
+Task<Result<std::unique_ptr<BackupStore>>> open_store(Context* context, std::string target,
+                                                      S3Access access) {
   using enum node::BackupTarget::Kind;
-  const node::BackupTarget target = CO_TRY(node::parse_backup_target(settings.target));
-  if (target.kind == s3) co_return open_s3_store(world, *console, settings, target, backup);
-  if (target.kind == nfs) CO_TRY(co_await mount_nfs(world, target));
-  co_return std::make_unique<FolderStore>(
-      world.storage, target.kind == nfs ? nfs_mount_point : target.path, backup);
+  const os::World& world = context->world;
+  const node::BackupTarget place = CO_TRY(node::parse_backup_target(target));
+  if (place.kind == s3) co_return open_s3_store(world, context->console, access, place);
+  if (place.kind == nfs) CO_TRY(co_await mount_nfs(world, place));
+  co_return std::make_unique<FolderStore>(world.storage,
+                                          place.kind == nfs ? nfs_mount_point : place.path);
+}
+
+/// Clusters that share a target must not remove each other's files. The cluster's id tells a copy
+/// from its original; the namespace's uid tells two clusters apart that were founded alike.
+Task<Result<std::string>> backup_prefix(Context* context, const Cluster* cluster) {
+  if (cluster->id.empty()) co_return refuse("the boards do not report one id of their cluster");
+  const Session session = CO_TRY(cluster->api(*context));
+  const json::Value system =
+      CO_TRY(co_await ask(session, "GET", "/api/v1/namespaces/kube-system", {}));
+  co_return std::format(
+      "tripod-{}-", to_hex(sha256(cluster->id + text_at(system, "metadata", "uid"))).substr(0, 8));
 }
 
 }  // namespace tripod::operations

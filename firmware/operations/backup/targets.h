@@ -1,8 +1,9 @@
 #pragma once
-// Stores a scheduled backup in a folder, on NFS or on S3.
+// The stores of scheduled backups: a folder, NFS or S3.
 
+#include "firmware/operations/backup/s3_client.h"
 #include "firmware/operations/backup/sink.h"
-#include "firmware/operations/console.h"
+#include "firmware/operations/client/inventory.h"
 
 namespace tripod::operations {
 
@@ -10,9 +11,13 @@ namespace tripod::operations {
 /// itself cannot tell, because S3 needs it before the first byte.
 inline constexpr const char* missing_note_suffix = ".missing";
 
-Task<Result<std::unique_ptr<BackupStore>>> open_store(os::World world, Console* console,
-                                                      node::BackupSection settings,
-                                                      NewBackup backup);
+/// With the files that those settings name, from the profile of their board.
+S3Access s3_access_of(const node::BackupSection& settings, const Profile& profile);
+/// `target`: as [backup] target.
+Task<Result<std::unique_ptr<BackupStore>>> open_store(Context* context, std::string target,
+                                                      S3Access access);
+/// Of the names of that cluster's backups.
+Task<Result<std::string>> backup_prefix(Context* context, const Cluster* cluster);
 
 /// Which of `names` to remove once `newest` is stored: each backup with `retention` newer ones. For
 /// a complete backup, only complete ones count. Others' files are never among them. Pure.

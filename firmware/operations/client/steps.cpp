@@ -24,6 +24,11 @@ Result<std::vector<Board>> chosen_spares(const Context& context, const Cluster& 
     const auto found = std::ranges::find_if(cluster.spares, [&](const Board& spare) {
       return spare.host == name || spare.fingerprint == lower(name);
     });
+    // A command that is run again may have made it a board of the cluster.
+    const auto is_taken = [&](const Board& board) {
+      return board.answers() && (board.host == name || board.fingerprint == lower(name));
+    };
+    if (found == cluster.spares.end() && std::ranges::any_of(cluster.boards, is_taken)) continue;
     if (found == cluster.spares.end())
       return refuse(
           "--with {}: no blank board has this address or fingerprint; see `tripod discover`", name);
@@ -58,8 +63,9 @@ Result<std::vector<Board>> assign_boards(const Context& context, const Cluster& 
   if (missing > std::ssize(spares) || !std::ranges::all_of(spares, &Board::is_card)) {
     return refuse(
         "{} blank card(s) needed, {} found; see `tripod discover`. A machine with the "
-        "package counts only if its own network settings give it the board's address{}",
+        "package counts only if its own network settings give it the board's address{}{}",
         missing, std::ranges::count_if(spares, &Board::is_card),
+        context.name == "restore" ? ". --with restores onto fewer boards" : "",
         cluster.foreign.empty() ? ""
                                 : ". It keeps its owner when it is reset: there, run `tripod "
                                   "install --unclaimed` and restart the service");

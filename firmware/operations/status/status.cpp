@@ -213,17 +213,22 @@ class Diagnosis {
   void check_backups() {
     std::chrono::seconds age_max = manual_backup_age_max;
     std::string missing;
+    std::string warning;
     for (const Board& board : cluster_.boards) {
       if (const auto& made = board.status.last_backup; made && made->time > last_backup) {
         last_backup = made->time;
         missing = made->missing;
+        warning = made->warning;
       }
       if (const auto interval = board.status.backup_interval_s)
-        age_max = std::chrono::seconds(2 * *interval) + std::chrono::hours(1);
+        age_max = alerts::backup_age_max(std::chrono::seconds(*interval));
     }
     if (!missing.empty())
       add(true, "cluster", "the last backup lacks " + missing,
           "once the volumes are available: tripod backup FILE");
+    if (!warning.empty())
+      add(false, "cluster", "the last backup is stored, but " + warning,
+          "check the permissions of the key or folder for backup.target");
     const auto time = parse_rfc3339(last_backup);
     if (!time || context_.world.clock.wall_now() - *time > age_max)
       add(false, "cluster", time ? "the last backup is old" : "no board knows of a backup",

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "firmware/operations/backup/source.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/volumes/transfer.h"
 
@@ -59,8 +60,9 @@ Command volume_restore(Context* context) {
         volume.claim);
   const std::string passphrase =
       CO_TRY(read_passphrase(context->world, flags.get("passphrase-file")));
-  BackupReader reader(flags.plain()[1], passphrase);
-  context->progress("checking " + flags.plain()[1]);
+  const BackupSource source = CO_TRY(co_await open_source(context, flags.plain()[1], &cluster));
+  BackupReader reader(source.path, passphrase);
+  context->progress("checking " + source.label);
   const WallTime time = CO_TRY(reader.read_cluster(context->world)).time;
   const auto index = CO_TRY(reader.check_volumes());
   const bool is_same = std::ranges::contains(index, volume.name, &SavedVolume::name);

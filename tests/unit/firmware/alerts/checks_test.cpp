@@ -37,6 +37,8 @@ TEST(Checks, fail_each_for_its_own_fact) {
       {{.clock_offset = std::chrono::seconds(-6)}, Kind::clock_off},
       {{.hardware_problem = "hot"}, Kind::hardware_problem},
       {{.backup_failure = "403"}, Kind::backup_failed},
+      {{.last_backup = now - std::chrono::hours(50), .backup_interval = std::chrono::days(1)},
+       Kind::backup_old},
       {{.update_rollback = "0.4.0: it hung"}, Kind::update_undone}};
   for (const auto& [facts, kind] : cases)
     EXPECT_THAT(check_board(facts, now),

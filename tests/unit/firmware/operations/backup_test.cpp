@@ -5,7 +5,7 @@
 
 #include "firmware/cli/loop_task.h"
 #include "firmware/operations/backup/backup_file.h"
-#include "firmware/operations/backup/targets.h"
+#include "firmware/operations/backup/source.h"
 #include "platform/archive/small_tar.h"
 
 namespace tripod::operations {
@@ -102,6 +102,30 @@ TEST(Retention, removes_no_complete_backup_for_an_incomplete_one) {
   EXPECT_THAT(surplus_backups(names, "", "6Z.backup", 2),
               testing::ElementsAre("4Z.backup", "4Z.backup.missing", "3Z.backup",
                                    "3Z.backup.missing", "1Z.backup"));
+}
+
+TEST(Source, takes_the_newest_backup_unless_clusters_share_the_target) {
+  const std::string old = "tripod-aaaaaaaa-20260101T000000Z.backup";
+  const std::string newer = "tripod-aaaaaaaa-20260102T030405Z.backup";
+  const std::string others = "tripod-bbbbbbbb-20260103T000000Z.backup";
+  std::vector<StoredFile> files = {{old},
+                                   {newer},
+                                   {newer + ".missing"},
+                                   {"tripod-aaaaaaaa-partial-board-1"},
+                                   {"tripod-aaaaaaaa-xxxxxxxxTxxxxxxZ.backup"}};
+  const auto chosen = [&](std::string_view name, std::string_view prefix) {
+    const auto backup = choose_backup(find_backups(files), name, prefix);
+    return backup ? backup->name : backup.error().message;
+  };
+  ASSERT_EQ(find_backups(files).size(), 2U);
+  EXPECT_EQ(find_backups(files)[0].time, "2026-01-02T03:04:05Z");
+  EXPECT_FALSE(find_backups(files)[0].is_complete);
+  EXPECT_EQ(chosen("", ""), newer);
+  EXPECT_EQ(chosen(old, ""), old);
+  EXPECT_THAT(chosen(others, ""), testing::HasSubstr("has no backup"));
+  files.push_back({others});
+  EXPECT_THAT(chosen("", ""), testing::EndsWith(others + ", " + newer));
+  EXPECT_EQ(chosen("", "tripod-aaaaaaaa-"), newer);
 }
 
 }  // namespace

@@ -1,0 +1,99 @@
+"""Scheduled backups on real S3 servers from conda-forge, which are killed in the middle, as is the job."""
+
+import base64
+import contextlib
+import json
+import os
+import socket
+import subprocess
+import time
+
+import s3_mock
+from harness import Background, peer, run
+from managed_lab import Place
+
+PLACE, CLUSTER, ON_REQUEST, SECONDS_MAX = Place(1, ("rclone", "weed")), False, True, 900
+PORT = 9000
+
+
+def rclone(t, address):
+    (t.folder / "rclone/bucket").mkdir(parents=True, exist_ok=True)
+    return [peer("rclone"), "serve", "s3", t.folder / "rclone", "--auth-key", "key,secret", "--addr", f"{address}:{PORT}"]
+
+
+def seaweedfs(t, address):
+    (t.folder / "weed").mkdir(exist_ok=True)
+    users = {"identities": [{"name": "lab", "credentials": [{"accessKey": "key", "secretKey": "secret"}], "actions": ["Admin"]}]}
+    return [peer("weed"), "server", f"-dir={t.folder}/weed", f"-ip={address}", "-s3", f"-s3.port={PORT}", "-master.volumeSizeLimitMB=200",
+            "-volume.fileSizeLimitMB=64", f"-s3.config={t.write('users.json', json.dumps(users))}", "-master.telemetry=false"]
+
+
+@contextlib.contextmanager
+def running(t, command):
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, cwd=t.folder) as server:
+        try:
+            t.cluster.until("the server listens", lambda: socket.create_connection((f"{t.cluster.subnet}.1", PORT), 1).close() is None)
+            yield server
+        finally:
+            server.kill()
+
+
+def prepare(lab):
+    """One board whose backup has several parts."""
+    if lab.home.exists():
+        return
+    lab.insert_blank(1)
+    lab.wait_discovered(1)
+    lab.tripod("adopt", "--dir", lab.home, "--no-pods", "--yes")
+    lab.write_data()
+    for number in range(22):
+        lab.kubectl("create", "-f-", stdin=json.dumps({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": f"large-{number}"},
+                                                       "binaryData": {"data": base64.b64encode(os.urandom(700_000)).decode()}}))
+    (lab.boards[0].root / "key").write_text(s3_mock.CREDENTIALS)
+
+
+def exercise(t, make_command):
+    lab = t.cluster
+    prepare(lab)
+    address, name = f"{lab.subnet}.1", make_command.__name__
+    job = lab.boards[0].backup_job(f"target = s3://bucket/{name}\ns3-endpoint = http://{address}:{PORT}\ns3-credentials-file = /key\nretention = 2")
+    target = (f"s3://bucket/{name}", f"--s3-endpoint=http://{address}:{PORT}", "--s3-credentials-file", lab.boards[0].root / "key")
+
+    def check_all():
+        names = [each["name"] for each in lab.tripod("backup", "list", *target, "-o", "json").json()["backups"]]
+        for each in names:
+            assert "whole" in lab.tripod("restore", *target, "--backup", each, "--dir", t.folder / "check", "--keys-only").out
+        time.sleep(1)  # the name of a backup has whole seconds
+        return names
+
+    with running(t, make_command(t, address)) as server:
+        lab.until("the bucket is there", lambda: run([
+            peer("rclone"), "mkdir", f":s3,provider=Other,access_key_id=key,secret_access_key=secret,endpoint='http://{address}:{PORT}':bucket"]))
+        lab.until("the first backup", lambda: run(job, timeout=200))
+        first, shown = check_all(), lab.status()["lastBackup"]
+        with Background(job) as killed:
+            killed.wait_for_line("a part", lambda line: "uploaded part 1" in line)
+            killed.child.kill()
+        assert check_all() == first and lab.status()["lastBackup"] == shown
+        interrupted = t.cleanups.enter_context(Background(job))
+        interrupted.wait_for_line("a part", lambda line: "uploaded part 1" in line)
+        server.kill()
+    with running(t, make_command(t, address)):
+        counts = interrupted.child.wait(300) == 0
+        assert (lab.status()["lastBackup"] != shown) == counts, interrupted.lines
+        assert len(lab.until("the server is back", check_all)) == 1 + counts, interrupted.lines
+        for _ in range(2):
+            assert "warning" not in run(job, timeout=200).err
+            names = check_all()
+        assert len(names) == 2 and first[0] not in names
+        lab.kubectl("delete", "secret", *lab.written)
+        lab.tripod("restore", *target, "--backup", names[0], "--dir", lab.home, "--yes")
+        lab.check_data([1])
+
+
+def test_rclone(t):
+    exercise(t, rclone)
+
+
+def test_seaweedfs(t):
+    exercise(t, seaweedfs)
