@@ -245,7 +245,7 @@ def test_scheduled_backups(t):
     mock, root, content = Mock(t), t.cluster.boards[0].root, image(2, 50)
     mock.add("pvc-1", "shop/cache", image(3, 6))
     mock.add("pvc-2", "shop/db", content)
-    s3 = mock.serve("127.0.0.1", 9000, s3_mock.Handler, store=s3_mock.Store()).store
+    s3 = mock.serve("127.0.0.1", 9000, s3_mock.Handler, store=s3_mock.Store("range-as-200")).store
     s3.faults = {("PUT", "partNumber", "uploadId"): 403}
     (root / "key").write_text("aws_access_key_id = key\naws_secret_access_key = secret\n")
     settings = "target = s3://bucket/lab\ns3-endpoint = http://127.0.0.1:9000\ns3-credentials-file = /key"

@@ -92,7 +92,8 @@ class S3Store final : public BackupStore {
       const std::string range =
           std::format("bytes={}-{}", offset, offset + s3_response_bytes_max - 1);
       auto reply = CO_TRY(co_await client_->send({"GET", folder_ + name, "", {}, range}));
-      if (reply.head.status != 206) {
+      // rclone sends a range with the status 200.
+      if (!reply.head.headers.has("content-range")) {
         if (offset > 0) co_return refuse("the server has ignored the range of {}", name);
         if (!reply.head.headers.has("etag") && reply.body.starts_with('<'))
           co_return fail(ErrorCode::denied, "the server answers with a page in place of the file");
