@@ -43,7 +43,7 @@ def test_what_cannot_be_read_back_does_not_count(t):
     lab, store = t.cluster, serve(t)
     for modes, reason in (({"web-page"}, "does not answer as S3 does"), ({"forgets"}, "cannot be read back"), ({"flips"}, "differs from what was sent"),
                           ({"truncates"}, "differs from what was sent"), ({"truncates", "no-read"}, "cannot be read back"),
-                          ({"no-read", "no-list"}, "cannot be read back")):
+                          ({"no-read", "no-list"}, "cannot be read back"), ({"login-proxy"}, "302")):
         store.modes = modes
         done = back_up(lab, store)
         assert done.code == 1 and reason in done.err, (modes, done)
@@ -66,13 +66,15 @@ def test_odd_servers_take_backups_and_lose_old_ones(t):
 def test_a_key_with_few_rights_gets_a_warning(t):
     lab, store = t.cluster, serve(t)
     assert back_up(lab, store).code == 0
-    for mode, warning in (("no-delete", "old ones were not removed"), ("no-list", "old ones were not removed"), ("no-read", "only its size")):
-        store.modes, before = {mode}, lab.status()["lastBackup"]
+    for modes, warning in (({"no-delete"}, "old ones were not removed"), ({"no-list"}, "old ones were not removed"),
+                           ({"versioned", "locked"}, "old ones were not removed"), ({"no-read"}, "only its size")):
+        store.modes, before = modes, lab.status()["lastBackup"]
         assert back_up(lab, store, retention=1).code == 0
         status = lab.status()
         problem, = (each for each in status["problems"] if "backup" in each["message"])
         assert status["lastBackup"] > before and problem["severity"] == "warning" and warning in problem["message"], status
         check_newest(t, store)
+    assert len(store.objects) == 1 and not store.hidden
 
 
 def test_the_holder_of_the_lease_makes_the_backup(t):

@@ -261,6 +261,8 @@ def test_scheduled_backups(t):
     assert kept == complete and note == incomplete + ".missing" and not s3.uploads
     mock.images["pvc-2"] = {}
     target = ("s3://bucket/lab", "--s3-endpoint=http://127.0.0.1:9000", "--s3-credentials-file", root / "key", "--yes")
+    mock.refused("its newest backup is incomplete", "volume", "restore", "shop/db", *target)
+    target += ("--backup", incomplete.removeprefix("lab/"))
     mock.refused("could not be read when the backup was made", "volume", "restore", "shop/cache", *target)
     mock.tripod("volume", "restore", "shop/cache", *target, "--backup", complete.removeprefix("lab/"))
     assert "is incomplete" in mock.tripod("volume", "restore", "shop/db", *target).err

@@ -67,6 +67,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         modes, stamp = self.store.modes, self.headers["x-amz-date"]
         if "web-page" in modes:
             return 200, b"<!doctype html><p>Please sign in", {}
+        if "login-proxy" in modes and not self.headers["Host"].startswith("other."):
+            return 302, b"", {"Location": f"http://other.example:{self.server.server_address[1]}{self.path}"}
         if "redirects" in modes and not self.headers["Host"].startswith("other."):
             return refusal(307, "TemporaryRedirect", Location=f"http://other.example:{self.server.server_address[1]}{self.path}")
         found = re.fullmatch(r"AWS4-HMAC-SHA256 Credential=(\w+)/(\S+),SignedHeaders=(\S+),Signature=(\w+)", self.headers["Authorization"])
@@ -128,7 +130,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             case "DELETE", "uploadId":
                 del store.uploads[key]
             case "DELETE", "versionId":
-                del store.hidden[key, query["versionId"]]
+                return self.delete_version(key, query["versionId"])
             case ("DELETE",):
                 return self.delete(key)
         return 200, b"", tag
@@ -150,7 +152,16 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if "versioned" not in store.modes:
             return 204, b"", {}
         store.hidden |= {(key, "data"): store.deleted[-1], (key, "marker"): b""}
-        return 204, b"", {"x-amz-delete-marker": "true"}
+        return 204, b"", {"x-amz-delete-marker": "true", "x-amz-version-id": "marker"}
+
+    def delete_version(self, key, version):
+        store = self.store
+        if version == "data" and "locked" in store.modes:
+            return refusal(403, "AccessDenied")
+        del store.hidden[key, version]
+        if (key, "data") in store.hidden:
+            store.objects[key] = store.hidden.pop((key, "data"))
+        return 204, b"", {}
 
 
 def serve(t, address, store, port=9000):

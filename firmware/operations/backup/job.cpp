@@ -192,9 +192,10 @@ Command backup_job(Context* context) {
                    "scheduled-backup"));
   const Cluster cluster = CO_TRY(co_await find_cluster(context, Browse::never));
   for (const Board& board : cluster.boards) {
-    // Boards of release 0.2.0 take no Lease: the first of them by name makes the backups.
-    if (board.status.lock_generation.empty() && board.name < config.name && board.is_ready() &&
-        board.status.backup_interval_s && board.status.backup_failure.empty()) {
+    // The first board by name tries first. That keeps the backups in one board's folder, and
+    // decides where there is no Lease: on boards of release 0.2.0, and while etcd is full.
+    if (board.name < config.name && board.is_ready() && board.status.backup_interval_s &&
+        board.status.backup_failure.empty()) {
       co_return Output{board.name + " makes the backups\n"};
     }
     // Its Lease may expire during one slow request.

@@ -207,6 +207,13 @@ Result<std::vector<Member>> leave_out_boards(const Context& context, const Clust
       std::ranges::any_of(site.profiles, balances))
     return refuse("the cluster has no virtual IP, so it needs {}, at {}", left_out[0].name,
                   left_out[0].address);
+  if (auto server = node::parse_endpoint(site.server);
+      server && std::ranges::contains(left_out, server->host, &Member::address)) {
+    const auto balancer = std::ranges::find_if(profiles, balances);
+    const Profile& entry = balancer == profiles.end() ? profiles.front() : *balancer;
+    server->host = TRY(entry.config()).apiserver.options.advertise_address;
+    site.server = node::url_of(*server);
+  }
   for (Profile& profile : profiles) TRY(set_members(profile, kept, "new"));
   site.profiles = std::move(profiles);
   wanted = std::move(kept);

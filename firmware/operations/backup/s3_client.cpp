@@ -160,7 +160,8 @@ Task<bool> S3Client::adapt(const S3Request* request, const http::Response* refus
   const bool is_other_region = !region.empty() && region != credentials_.region &&
                                printable(region) == region && !region.contains('\n');
   if (is_other_region) credentials_.region = region;
-  if (refusal->head.status / 100 == 3) {
+  // Not the redirects of a proxy, as to a login page: its host would get the key and the backup.
+  if (code == "PermanentRedirect" || code == "TemporaryRedirect" || code == "Redirect") {
     const std::string endpoint = xml_text(refusal->body, "Endpoint");
     std::string location(headers.get("location"));
     if (location.empty() && !endpoint.empty())

@@ -114,17 +114,12 @@ class S3Store final : public BackupStore {
     const std::string key = folder_ + name;
     const auto deleted = CO_TRY(co_await client_->send({"DELETE", key}));
     if (deleted.head.headers.get("x-amz-delete-marker") != "true") co_return Result<>{};
-    // A bucket with versioning has only hidden the object. The marker goes last.
-    const auto versions = CO_TRY(co_await client_->send(
-        {"GET", "", std::format("prefix={}&versions=", http::percent_encode(key))}));
-    for (const char* kind : {"Version", "DeleteMarker"}) {
-      for (const std::string_view version : xml_elements(versions.body, kind)) {
-        if (xml_text(version, "Key") != key) continue;
-        CO_TRY(co_await client_->send(
-            {"DELETE", key, "versionId=" + http::percent_encode(xml_text(version, "VersionId"))}));
-      }
-    }
-    co_return Result<>{};
+    // A bucket with versioning has only hidden the object.
+    const Result<> removed = co_await remove_versions(key);
+    // Object Lock may keep it for now. A later backup has to see it again, to try again.
+    const std::string marker(deleted.head.headers.get("x-amz-version-id"));
+    if (!removed && !marker.empty()) std::ignore = co_await remove_version(key, marker);
+    co_return removed;
   }
 
   Task<void> close() override {
@@ -134,6 +129,22 @@ class S3Store final : public BackupStore {
   }
 
  private:
+  Task<Result<http::Response>> remove_version(std::string key, std::string version) {
+    return client_->send({"DELETE", std::move(key), "versionId=" + http::percent_encode(version)});
+  }
+
+  Task<Result<>> remove_versions(std::string key) {
+    const auto versions = CO_TRY(co_await client_->send(
+        {"GET", "", std::format("prefix={}&versions=", http::percent_encode(key))}));
+    for (const char* kind : {"Version", "DeleteMarker"}) {
+      for (const std::string_view version : xml_elements(versions.body, kind)) {
+        if (xml_text(version, "Key") == key)
+          CO_TRY(co_await remove_version(key, xml_text(version, "VersionId")));
+      }
+    }
+    co_return Result<>{};
+  }
+
   Task<Result<>> upload_part() {
     if (upload_query_.empty()) {
       const auto created = CO_TRY(co_await client_->send({"POST", key_, "uploads="}));

@@ -121,6 +121,10 @@ Task<Result<BackupSource>> fetch_backup(Context* context, const OpenTarget* open
   const auto chosen =
       choose_backup(open->backups, context->flags.get("backup"), open->access.own_prefix);
   if (!chosen) co_return wrap(target, chosen.error());
+  // A restored cluster soon adds backups of its own.
+  if (!context->flags.has("backup"))
+    context->progress("to run this command again with the same backup, add --backup " +
+                      chosen->name);
   if (!chosen->is_complete)
     context->progress(
         std::format("warning: {0} is incomplete; see {0}{1}", chosen->name, missing_note_suffix));
@@ -172,17 +176,29 @@ Result<StoredBackup> choose_backup(const std::vector<StoredBackup>& backups, std
     return refuse("it has no backup {}; see `tripod backup list`", name);
   }
   if (backups.empty()) return refuse("it has no backups");
-  const auto own = std::ranges::find(backups, own_prefix, &StoredBackup::prefix);
-  if (own != backups.end()) return *own;
-  std::set<std::string> prefixes;
-  std::vector<std::string> newest;
+  const bool has_own = std::ranges::contains(backups, own_prefix, &StoredBackup::prefix);
+  // Of each cluster: the newest, and the newest complete one.
+  std::vector<StoredBackup> candidates;
+  std::vector<std::string> names;
   for (const StoredBackup& backup : backups) {
-    if (prefixes.insert(backup.prefix).second) newest.push_back(backup.name);
+    const auto displaces = [&](const StoredBackup& newer) {
+      return newer.prefix == backup.prefix && (newer.is_complete || !backup.is_complete);
+    };
+    if ((has_own && backup.prefix != own_prefix) || std::ranges::any_of(candidates, displaces))
+      continue;
+    candidates.push_back(backup);
+    names.push_back(backup.name + (backup.is_complete ? "" : " (incomplete)"));
   }
-  if (newest.size() == 1) return backups.front();
-  return refuse(
-      "it has the backups of several clusters; choose by --backup. The newest of each: {}",
-      join(newest, ", "));
+  const bool is_foreign = !own_prefix.empty() && !has_own;
+  if (candidates.size() == 1 && !is_foreign) return candidates.front();
+  const bool is_shared = std::ranges::any_of(candidates, [&](const StoredBackup& each) {
+    return each.prefix != candidates.front().prefix;
+  });
+  return refuse("{}; choose by --backup, for example from: {}",
+                is_foreign  ? "its backups are of another cluster, or from before a restore"
+                : is_shared ? "it has the backups of several clusters"
+                            : "its newest backup is incomplete",
+                join(names, ", "));
 }
 
 Task<Result<BackupSource>> open_source(Context* context, std::string argument,

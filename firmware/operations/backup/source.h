@@ -27,8 +27,8 @@ struct StoredBackup {
 
 /// The backups among `files`, the newest first. Pure.
 std::vector<StoredBackup> find_backups(const std::vector<StoredFile>& files);
-/// Without a `name`, the newest with `own_prefix`. Where none has it, all must be of one cluster.
-/// Pure.
+/// Without a `name`, the newest with `own_prefix`; if that is empty, all must be of one cluster.
+/// Fails where the user has to choose, as between an incomplete one and an older one. Pure.
 Result<StoredBackup> choose_backup(const std::vector<StoredBackup>& backups, std::string_view name,
                                    std::string_view own_prefix);
 

@@ -31,7 +31,11 @@ Result<std::vector<Board>> chosen_spares(const Context& context, const Cluster& 
     if (found == cluster.spares.end() && std::ranges::any_of(cluster.boards, is_taken)) continue;
     if (found == cluster.spares.end())
       return refuse(
-          "--with {}: no blank board has this address or fingerprint; see `tripod discover`", name);
+          "--with {}: no blank board has this address or fingerprint; see `tripod discover`{}",
+          name,
+          context.name == "restore"
+              ? ". Name a board that is restored already by its present address"
+              : "");
     if (std::ranges::contains(chosen, found->host, &Board::host))
       return refuse("--with names {} twice", found->host);
     chosen.push_back(*found);

@@ -120,7 +120,10 @@ TEST(Source, takes_the_newest_backup_unless_clusters_share_the_target) {
   ASSERT_EQ(find_backups(files).size(), 2U);
   EXPECT_EQ(find_backups(files)[0].time, "2026-01-02T03:04:05Z");
   EXPECT_FALSE(find_backups(files)[0].is_complete);
+  EXPECT_THAT(chosen("", ""), testing::EndsWith(newer + " (incomplete), " + old));
+  std::erase_if(files, [](const StoredFile& file) { return file.name.ends_with(".missing"); });
   EXPECT_EQ(chosen("", ""), newer);
+  EXPECT_THAT(chosen("", "tripod-cccccccc-"), testing::HasSubstr("of another cluster"));
   EXPECT_EQ(chosen(old, ""), old);
   EXPECT_THAT(chosen(others, ""), testing::HasSubstr("has no backup"));
   files.push_back({others});
