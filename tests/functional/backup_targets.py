@@ -41,9 +41,9 @@ def check_newest(t, store):
 
 def test_what_cannot_be_read_back_does_not_count(t):
     lab, store = t.cluster, serve(t)
-    for modes, reason in (({"web-page"}, "does not answer as S3 does"), ({"forgets"}, "cannot be read back"), ({"flips"}, "differs from what was sent"),
-                          ({"truncates"}, "differs from what was sent"), ({"truncates", "no-read"}, "cannot be read back"),
-                          ({"no-read", "no-list"}, "cannot be read back"), ({"login-proxy"}, "302")):
+    for modes, reason in (({"web-page"}, "does not answer as S3 does"), ({"forgets"}, "cannot be read back"), ({"login-proxy"}, "302"),
+                          ({"flips"}, "differs from what was sent"), ({"truncates"}, "differs from what was sent"),
+                          ({"truncates", "no-read"}, "cannot be read back"), ({"no-read", "no-list"}, "cannot be read back")):
         store.modes = modes
         done = back_up(lab, store)
         assert done.code == 1 and reason in done.err, (modes, done)
@@ -82,7 +82,8 @@ def test_the_holder_of_the_lease_makes_the_backup(t):
 
     def hold(seconds_ago):
         renewed = time.strftime("%Y-%m-%dT%H:%M:%S.000000Z", time.gmtime(time.time() - seconds_ago))
-        lab.kubectl("-n", "kube-system", "patch", "lease", "tripod-backup", "-p", json.dumps({"spec": {"holderIdentity": "board-2", "renewTime": renewed}}))
+        patch = {"spec": {"holderIdentity": "board-2", "renewTime": renewed}}
+        lab.kubectl("-n", "kube-system", "patch", "lease", "tripod-backup", "-p", json.dumps(patch))
     hold(0)
     assert "board-2 is making a backup" in back_up(lab, store).out and not store.objects
     hold(600)
@@ -91,7 +92,8 @@ def test_the_holder_of_the_lease_makes_the_backup(t):
     lab.tripod("config", "set", "backup.target=s3://bucket/new", f"backup.{endpoint[2:]}", f"backup.s3-credentials-file=@{key}")
     listed = lab.until("a scheduled backup", lambda: lab.tripod("backup", "list", "-o", "json").json()["backups"])
     lab.until("all boards know of it", lambda: all(board["lastBackup"]["target"] == "s3://bucket/new" for board in lab.status()["boards"]))
-    assert [(f"new/{each['name']}", each["bytes"]) for each in listed] == [(key, len(content)) for key, content in store.objects.items() if key[0] == "n"]
+    stored, = ((key, len(content)) for key, content in store.objects.items() if key.startswith("new/"))
+    assert [(f"new/{each['name']}", each["bytes"]) for each in listed] == [stored]
     lab.until("Prometheus has its time", lambda: "\ntripod_backup_last_timestamp_seconds" in lab.kubectl("get", "--raw=/metrics").out)
     lab.tripod("config", "set", "backup.target-", "backup.s3-endpoint-", "backup.s3-credentials-file-")
 

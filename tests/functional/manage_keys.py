@@ -65,7 +65,8 @@ def test_a_scheduled_backup_restores_the_running_cluster(t):
     lab.tripod("config", "set", "--board=board-2", "backup.target=s3://bucket/lab", f"backup.s3-endpoint=http://{lab.subnet}.1:9000",
                credentials("wrong"), "backup.interval=30s", "backup.retention=1", "backup.passphrase-file=@" + str(t.write("words", "a b \r\n")))
     lab.until("status has the failure", lambda: "403 InvalidAccessKeyId" in lab.tripod("status", check=False).out)
-    lab.until("so has Prometheus", lambda: "\ntripod_backup_failed 1" in lab.kubectl(f"--server=https://{lab.address(2)}:6444", "get", "--raw=/metrics").out)
+    metrics = (f"--server=https://{lab.address(2)}:6444", "get", "--raw=/metrics")
+    lab.until("so has Prometheus", lambda: "\ntripod_backup_failed 1" in lab.kubectl(*metrics).out)
     lab.tripod("config", "set", "--board=board-2", credentials("key"))
     t.eventually("an old one is removed", lambda: server.deleted, 240)
     assert "lab/notes.txt" in server.objects and lab.status()["lastBackup"]

@@ -142,7 +142,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             return refusal(404, "NoSuchKey")
         content, (first, last) = self.store.objects[key], map(int, re.findall(r"\d+", self.headers["Range"]))
         piece = content[first:last + 1]
-        return 200 if "range-as-200" in self.store.modes else 206, piece, {"ETag": '"1"', "Content-Range": f"bytes {first}-{first + len(piece) - 1}/{len(content)}"}
+        status = 200 if "range-as-200" in self.store.modes else 206
+        return status, piece, {"ETag": '"1"', "Content-Range": f"bytes {first}-{first + len(piece) - 1}/{len(content)}"}
 
     def delete(self, key):
         store = self.store

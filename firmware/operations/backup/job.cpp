@@ -77,6 +77,7 @@ Task<Result<std::string>> read_back(const BackupJob* job, BackupStore* store, st
 Task<Result<>> prune(BackupStore* store, NewBackup backup, std::size_t retention) {
   std::vector<std::string> names;
   auto files = CO_TRY(co_await store->list(backup.prefix));
+  names.reserve(files.size());
   for (StoredFile& file : files) names.push_back(std::move(file.name));
   Result<> outcome;
   for (const std::string& name : surplus_backups(names, backup.prefix, backup.name, retention)) {

@@ -99,6 +99,7 @@ Task<Result<Adoption>> plan_new_cluster(Context* context) {
   const ClusterPlan plan = CO_TRY(plan_cluster(init));
   CO_TRY(check_assignments(*context, plan));
   std::vector<Member> wanted;
+  wanted.reserve(plan.boards.size());
   for (const PlannedBoard& board : plan.boards)
     wanted.push_back({.name = board.name, .address = board.ip});
   CO_TRY(co_await check_virtual_ip_free(context, context->flags.get("virtual-ip"), {}));
