@@ -98,8 +98,17 @@ Task<Result<>> check_address_free(Context* context, std::string address,
 
 Task<Result<>> check_virtual_ip_free(Context* context, std::string addresses,
                                      std::vector<Board> boards) {
-  for (const std::string& shared : ini::split_list(addresses))
-    CO_TRY(co_await check_address_free(context, shared.substr(0, shared.find('/')), boards));
+  for (const std::string& shared : ini::split_list(addresses)) {
+    const std::string address = shared.substr(0, shared.find('/'));
+    const Result<> free = co_await check_address_free(context, address, boards);
+    if (free) continue;
+    // One of the boards may have taken it since its status was read.
+    const Board holder = co_await inspect(context, address);
+    const auto is_holder = [&](const Board& board) {
+      return board.status.run == holder.status.run;
+    };
+    if (!holder.answers() || std::ranges::none_of(boards, is_holder)) co_return free;
+  }
   co_return Result<>{};
 }
 
