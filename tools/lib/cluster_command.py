@@ -397,7 +397,10 @@ def replace(options):
         raise ClusterError(f"`{options.name}`: expected a board's number")
     others = [b for b in live(cluster.boards) if b is not board and b.ready()]
     # After `tripod recover`, not every board is a member.
-    members = cluster.etcdctl("member", "list", boards=others[:1]).splitlines() if others else cluster.boards
+    members = cluster.boards
+    if others:
+        with contextlib.suppress(ClusterError):  # a board is still ready for a moment after the quorum is lost
+            members = cluster.etcdctl("member", "list", boards=others[:1]).splitlines()
     if 2 * len(others) <= len(members):
         raise ClusterError(f"{board.name} is replaced only while the others are a majority of etcd's members; "
                            f"{len(others)} of {len(members)} are ready")
