@@ -53,8 +53,8 @@ Result<> erase_board(os::Storage& storage, const management::Layout& layout) {
     folders.insert(folders.begin(), {running, read->config.etcd.options.data_dir});
   }
   for (const std::string& folder : folders) TRY(boards::remove_contents(folder));
-  for (const char* name :
-       {"last-good.ini", "dropped-in", "last-change.json", "last-backup.json", "restore.db"})
+  for (const char* name : {"last-good.ini", "dropped-in", "last-change.json", "last-backup.json",
+                           "restored-at", "restore.db"})
     std::ignore = storage.remove_file(layout.state(name));
   return storage.replace_file(layout.settings_file, "", 0600);
 }

@@ -69,6 +69,11 @@ Result<Flags> parse_arguments(const CommandRow& row, std::span<const std::string
     if (flag->letter == 'o' && value != "json") return refuse("-o {}: expected json", *value);
     flags.set(flag->name, std::string(*value));
   }
+  for (const Flag& flag : row.flags) {
+    if (flag.shown != Flag::Shown::in_place_of_arguments || !flags.has(flag.name)) continue;
+    if (!flags.plain().empty()) return refuse("--{}: expected no {}", flag.name, row.arguments);
+    return flags;
+  }
   TRY(check_plain(row, flags.plain()));
   return flags;
 }

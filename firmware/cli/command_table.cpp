@@ -87,7 +87,9 @@ FlagList from_target(FlagList own) {
   return extended(std::move(own), {{"s3-endpoint", "URL"},
                                    {"s3-credentials-file", "FILE"},
                                    {"s3-region", "NAME"},
-                                   {"s3-ca-file", "FILE"}});
+                                   {"s3-ca-file", "FILE"},
+                                   {"rest-credentials-file", "FILE"},
+                                   {"rest-ca-file", "FILE"}});
 }
 
 FlagList etcd_client(Flag servers) {
@@ -186,10 +188,11 @@ Topic boards_and_updates() {
 Topic backups() {
   return {"Backup and restore", {
     {"backup list", op::backup_list, "the backups in TARGET, else in the cluster's backup.target", "[TARGET]", 0, 1,
-     managed(from_target({}))},
-    {"backup", op::backup, "save state, keys, settings and volumes", "FILE", 1, 1,
-     managed({flag::passphrase_file, flag::no_volumes, flag::dir, flag::yes, flag::timeout})},
-    {op::backup_job_command, op::backup_job, "", "SETTINGS", 1, 1, managed()},
+     managed(from_target({flag::passphrase_file}))},
+    {"backup", op::backup, "save state, keys, settings and replicated volumes to FILE; --now: make the scheduled backup instead",
+     "FILE", 1, 1,
+     managed({{"now", "", 0, Flag::Shown::in_place_of_arguments}, flag::passphrase_file, flag::no_volumes, flag::dir, flag::yes, flag::timeout})},
+    {op::backup_job_command, op::backup_job, "", "SETTINGS", 1, 1, managed({flag::force, {"claim"}})},
     {"restore", op::restore, "restore a backup onto its own or blank boards", "FILE|TARGET [SECTION.KEY=VALUE...]",
      1, any_count,
      founding(network(from_target({flag::required(flag::dir), flag::passphrase_file, {"keys-only"}, flag::no_volumes,
@@ -199,7 +202,8 @@ Topic backups() {
     {"move", op::move_cluster, "give all boards new addresses", "", 0, 0,
      managed(network({flag::required(flag::address), flag::dir, flag::yes, flag::timeout}))},
     {"volume list", op::volume_list, "replicated volumes and their copies", "", 0, 0, managed()},
-    {"volume restore", op::volume_restore, "replace a volume's data by those in a backup", "NAMESPACE/CLAIM FILE|TARGET", 2, 2,
+    {"volume restore", op::volume_restore, "replace a claim's data by those in a backup, by default in backup.target",
+     "NAMESPACE/CLAIM [FILE|TARGET]", 1, 2,
      managed(from_target({{"from", "NAMESPACE/CLAIM"}, flag::passphrase_file, flag::yes, flag::timeout, flag::backup}))},
     {"volume promote", op::volume_promote, "go on from a stale copy; loses newer writes", "NAMESPACE/CLAIM", 1, 1,
      managed({flag::yes, flag::timeout})},

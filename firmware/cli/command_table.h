@@ -15,7 +15,12 @@ struct Flag {
   std::string_view name;
   std::string_view value = {};  // as the help shows it; empty for a switch
   char letter = 0;              // of its short form
-  enum class Shown : std::uint8_t { optional, required, never } shown = Shown::optional;
+  enum class Shown : std::uint8_t {
+    optional,
+    required,
+    never,
+    in_place_of_arguments
+  } shown = Shown::optional;
 };
 
 /// Works on this machine's files, runs the loop itself if it needs one, and returns what to print.

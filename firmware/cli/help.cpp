@@ -38,6 +38,7 @@ std::string synopsis_of(const CommandRow& row) {
   std::vector<std::string> parts;
   if (!row.arguments.empty()) parts.emplace_back(row.arguments);
   for (const Flag& flag : row.flags) {
+    if (flag.shown == Flag::Shown::in_place_of_arguments) parts.front() += "|" + form_of(flag);
     if (flag.shown == Flag::Shown::required) parts.push_back(form_of(flag));
     if (flag.shown == Flag::Shown::optional) parts.push_back("[" + form_of(flag) + "]");
   }

@@ -18,6 +18,10 @@ constexpr std::uint64_t quota_memory_bytes = 128 << 20;  // limits as on the sma
 /// A command whose machine has vanished holds the lock for this long, and for the ping's timeout.
 constexpr std::chrono::seconds client_ping_interval{20};
 constexpr Duration agent_poll_interval = std::chrono::seconds(30);
+/// Less than the backup's, so that one claim that hangs does not end the whole backup.
+constexpr Duration claim_job_silence_max = std::chrono::minutes(20);
+constexpr Duration claim_job_client_timeout = std::chrono::seconds(90);
+constexpr Duration job_report_wait_max = std::chrono::seconds(5);
 
 /// For the network and the name of a board whose tripod.ini breaks later.
 void keep_good_settings(os::Storage& storage, const Layout& layout) {
@@ -51,6 +55,7 @@ Agent::Agent(Options options, linux_os::Machine& machine, Host& host, LogStore& 
                }),
       backups_(world_, options_.layout, options_.program, options_.backup_command,
                Logger(log, "backup")),
+      claim_job_(world_, options_.program, claim_job_silence_max),
       ledger_(quota::Limits(quota_memory_bytes)),
       handshakes_(loop_, ledger_),
       run_id_(std::format("{:016x}", world_.entropy.next())) {
@@ -76,7 +81,16 @@ Task<void> Agent::stop() {
   scope_.cancel();
   co_await server_->drain(loop_.now() + std::chrono::seconds(1));
   co_await scope_.join();
-  backups_.kill_job();
+  for (JobProcess* job : {&backups_.job(), &claim_job_}) job->kill("the board stops");
+}
+
+void Agent::on_child_end(const boards::ChildEnd& end) {
+  if (backups_.on_child_end(end)) {
+    reload();
+  } else if (!claim_job_.on_child_end(end)) {
+    return;
+  }
+  job_ended_.notify();
 }
 
 void Agent::on_network_change() {
@@ -95,6 +109,10 @@ Task<void> Agent::poll() {
     if (host_.host_facts().heartbeat.health == boards::Health::ready &&
         changes_.phase() == ChangePhase::none)
       co_await backups_.poll();
+    claim_job_.poll();
+    if (claim_job_.report().is_running &&
+        loop_.now() - claim_job_asked_at_ > claim_job_client_timeout)
+      claim_job_.kill("nobody has asked for the outcome any more");
     world_.board.release_memory();
     std::ignore = co_await async::with_timeout(loop_, agent_poll_interval, poll_now_.wait());
   }
@@ -169,7 +187,8 @@ Agent::Answer Agent::route(http::Exchange* exchange) {
       {"POST /v1/change", &Agent::post_change}, {"POST /v1/confirm", &Agent::post_confirm},
       {"POST /v1/power", &Agent::post_power},   {"POST /v1/backup", &Agent::post_backup},
       {"POST /v1/claim", &Agent::post_claim},   {"POST /v1/rollback", &Agent::post_rollback},
-      {"POST /v1/lock", &Agent::post_lock}};
+      {"POST /v1/lock", &Agent::post_lock},     {"POST /v1/job", &Agent::post_job},
+      {"GET /v1/job", &Agent::get_job}};
   const http::RequestHead& head = exchange->request();
   Request request{.exchange = exchange};
   request.user = CO_TRY(authenticate(*exchange));
@@ -233,6 +252,7 @@ Agent::Answer Agent::delete_disk(Request* request) {
 
 Agent::Answer Agent::put_snapshot(Request* request) {
   CO_TRY(co_await changes_.receive_snapshot(request->exchange));
+  CO_TRY(co_await backups_.note_restore());
   co_await log_.audit(options_.layout, request->user + ": uploaded a snapshot");
   co_return json::Object();
 }
@@ -287,6 +307,37 @@ Agent::Answer Agent::post_backup(Request* request) {
   }));
   co_await log_.audit(layout, std::format("{}: backup to {}", request->user, target));
   co_return json::Object();
+}
+
+Agent::Answer Agent::post_job(Request* request) {
+  const std::string_view kind = json::get_string(request->body, "kind");
+  if (kind != "backup" && kind != "claim")
+    co_return fail(ErrorCode::invalid, "kind: expected backup or claim");
+  const bool is_backup = kind == "backup";
+  CO_TRY(is_backup
+             ? backups_.start_now()
+             : claim_job_.start({options_.backup_command, options_.layout.settings_file, "--claim"},
+                                json::serialize(request->body)));
+  if (!is_backup) claim_job_asked_at_ = loop_.now();
+  const JobReport started = (is_backup ? backups_.job() : claim_job_).report();
+  if (json::get_string(request->body, "action") == "restore") {
+    co_await log_.audit(options_.layout,
+                        std::format("{}: restores the files of {}", request->user,
+                                    json::get_string(request->body, "claim", "claim")));
+  }
+  co_return json::write_fields(started);
+}
+
+Agent::Answer Agent::get_job(Request* request) {
+  const std::string& id = request->query["id"];
+  JobProcess& job = claim_job_.report().id == id ? claim_job_ : backups_.job();
+  if (&job == &claim_job_) claim_job_asked_at_ = loop_.now();
+  if (job.report().id == id && job.report().is_running)
+    std::ignore = co_await async::with_timeout(loop_, job_report_wait_max, job_ended_.wait());
+  if (id.empty() || job.report().id != id)
+    co_return fail(ErrorCode::not_found, "the job is gone; the board may have restarted");
+  job.poll();
+  co_return json::write_fields(job.report());
 }
 
 Agent::Answer Agent::post_claim(Request* request) {

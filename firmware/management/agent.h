@@ -28,9 +28,7 @@ class Agent final : public http::Handler {
   /// Before it is destroyed.
   Task<void> stop();
   void on_network_change();
-  void on_child_end(const boards::ChildEnd& end) {
-    if (backups_.on_child_end(end)) reload();
-  }
+  void on_child_end(const boards::ChildEnd& end);
   /// The files may have changed.
   void reload() { poll_now_.notify(); }
   /// Empty unless the board is unclaimed.
@@ -60,6 +58,8 @@ class Agent final : public http::Handler {
   Answer post_lock(Request* request);
   Answer post_power(Request* request);
   Answer post_backup(Request* request);
+  Answer post_job(Request* request);
+  Answer get_job(Request* request);
   Answer post_claim(Request* request);
 
   Options options_;
@@ -72,6 +72,9 @@ class Agent final : public http::Handler {
 
   Changes changes_;
   BackupSchedule backups_;
+  JobProcess claim_job_;  // saves or restores the files of one claim
+  MonotonicTime claim_job_asked_at_;
+  async::Signal job_ended_;
   quota::Ledger ledger_;
   quota::Door handshakes_;
   std::unique_ptr<http::Server> server_;

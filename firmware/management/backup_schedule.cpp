@@ -4,16 +4,14 @@
 #include "firmware/node/config/stored_data.h"
 #include "firmware/node/vitals.h"
 #include "platform/async/sync.h"
-#include "platform/base/encoding/utf8.h"
-#include "platform/base/text.h"
 
 namespace tripod::management {
 namespace {
 
 constexpr std::chrono::seconds retry_interval = std::chrono::minutes(10);
-/// A job may take hours, and prints its progress. One that is silent for this long is stuck.
 constexpr Duration job_silence_max = std::chrono::minutes(30);
-constexpr std::size_t output_tail_bytes = 4096;
+constexpr Duration pause_after_restore = std::chrono::minutes(15);
+constexpr std::string_view restore_time_file = "restored-at";
 
 /// The interval, if a backup is due.
 std::optional<std::chrono::seconds> due_interval(os::Storage& storage, const Layout& layout,
@@ -21,6 +19,11 @@ std::optional<std::chrono::seconds> due_interval(os::Storage& storage, const Lay
   const auto file = node::read_config_file(storage, layout.settings_file, {});
   if (!file || file->config.backup.target.empty()) return std::nullopt;
   const node::BackupSection& backup = file->config.backup;
+  const auto restored =
+      parse_rfc3339(storage.read_file(layout.state(restore_time_file), 64).value_or(""));
+  if (backup.target.starts_with(node::restic_scheme) && restored &&
+      std::chrono::abs(now - *restored) < pause_after_restore)
+    return std::nullopt;
   const json::Value record = read_record(storage, layout.state("last-scheduled-backup.json"));
   const auto last = parse_rfc3339(json::get_string(record, "time"));
   if (last && std::chrono::abs(now - *last) < backup.interval &&
@@ -31,6 +34,20 @@ std::optional<std::chrono::seconds> due_interval(os::Storage& storage, const Lay
 }
 
 }  // namespace
+
+BackupSchedule::BackupSchedule(os::World world, Layout layout, std::string program,
+                               std::string command, Logger log)
+    : world_(world),
+      layout_(std::move(layout)),
+      command_(std::move(command)),
+      log_(std::move(log)),
+      job_(world, std::move(program), job_silence_max) {}
+
+Task<Result<>> BackupSchedule::note_restore() {
+  return async::run_on(world_.storage_lane, [this, time = to_rfc3339(world_.clock.wall_now())] {
+    return write_private(world_.storage, layout_.state(restore_time_file), time);
+  });
+}
 
 Task<void> BackupSchedule::poll() {
   co_await run_when_due();
@@ -43,63 +60,46 @@ Task<void> BackupSchedule::poll() {
 }
 
 Task<void> BackupSchedule::run_when_due() {
-  const MonotonicTime now = world_.clock.now();
-  if (job_.pid != 0) {
-    read_output();
-    if (now - last_activity_.value_or(now) > job_silence_max) kill_job();
-    co_return;
-  }
+  job_.poll();
+  if (job_.report().is_running) co_return;
   const auto interval =
       co_await async::run_on(world_.storage_lane, [this, time = world_.clock.wall_now()] {
         return due_interval(world_.storage, layout_, time);
       });
+  if (job_.report().is_running) co_return;
   if (!interval) {
     failure_.clear();
-    last_activity_.reset();
+    last_attempt_.reset();
     co_return;
   }
-  if (last_activity_ && now - *last_activity_ < std::min(*interval, retry_interval)) co_return;
-  started_ = now;
-  last_activity_ = now;
-  auto child =
-      boards::start_child({.program = program_, .arguments = {command_, layout_.settings_file}});
-  if (child) {
-    job_ = std::move(*child);
-  } else {
-    failure_ = child.error().message;
-  }
+  if (last_attempt_ && world_.clock.now() - *last_attempt_ < std::min(*interval, retry_interval))
+    co_return;
+  last_attempt_ = world_.clock.now();
+  if (const Result<> started = start({}); !started) failure_ = started.error().message;
 }
 
-void BackupSchedule::read_output() {
-  while (true) {
-    const Bytes more = boards::read_available(job_.output.get()).value_or("");
-    if (more.empty()) return;
-    last_activity_ = world_.clock.now();
-    output_tail_ += more;
-    output_tail_.erase(0, output_tail_.size() - std::min(output_tail_.size(), output_tail_bytes));
-  }
+Result<> BackupSchedule::start(std::vector<std::string> flags) {
+  flags.insert(flags.begin(), {command_, layout_.settings_file});
+  TRY(job_.start(std::move(flags)));
+  started_ = world_.clock.now();
+  last_attempt_ = started_;
+  return {};
 }
 
 std::chrono::seconds BackupSchedule::running_for() const {
-  if (job_.pid == 0) return {};
+  if (!job_.report().is_running) return {};
   return std::chrono::floor<std::chrono::seconds>(world_.clock.now() - started_);
 }
 
-void BackupSchedule::kill_job() {
-  constexpr int signal_kill = 9;
-  boards::signal_child(job_.pid, signal_kill);
-}
-
 bool BackupSchedule::on_child_end(const boards::ChildEnd& end) {
-  if (end.pid != job_.pid) return false;
-  read_output();
-  const std::string output = to_utf8(trim(std::exchange(output_tail_, {})));
-  const std::string last_line = output.substr(output.rfind('\n') + 1);
-  job_ = {};
-  failure_ = end.signal != 0 ? end.text : end.exit_code != 0 ? last_line : "";
-  // The pause after a failure counts from the end of the job.
-  last_activity_ = failure_.empty() ? started_ : world_.clock.now();
-  if (!failure_.empty()) log_.error("the scheduled backup failed", LogField("why", failure_));
+  if (!job_.on_child_end(end)) return false;
+  const JobReport& report = job_.report();
+  if (report.exit_code == exit_backup_busy) return true;
+  failure_ = report.exit_code != 0 ? report.last_line : "";
+  if (failure_.empty()) return true;
+  log_.error("the scheduled backup failed", LogField("why", failure_));
+  // The pause counts from the end of the job, unless the settings have changed since its start.
+  if (last_attempt_) last_attempt_ = world_.clock.now();
   return true;
 }
 

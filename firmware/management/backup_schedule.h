@@ -1,50 +1,44 @@
 #pragma once
-// Starts the backup job when [backup] interval has passed. The job is a process of its own, so
-// its memory and a file server that hangs do not touch the supervisor. Loop thread only.
+// Starts the backup job when [backup] interval has passed, or on request. Loop thread only.
 
 #include "firmware/management/host.h"
-#include "platform/boards/supervise/child.h"
-#include "platform/os/board.h"
+#include "firmware/management/job_process.h"
 
 namespace tripod::management {
 
 class BackupSchedule {
  public:
   BackupSchedule(os::World world, Layout layout, std::string program, std::string command,
-                 Logger log)
-      : world_(world),
-        layout_(std::move(layout)),
-        program_(std::move(program)),
-        command_(std::move(command)),
-        log_(std::move(log)) {}
+                 Logger log);
 
   /// To be called now and then, while the server is ready.
   Task<void> poll();
+  /// Fails with `conflict` while a job runs.
+  Result<> start_now() { return start({"--force"}); }
   /// True if that was the job.
   bool on_child_end(const boards::ChildEnd& end);
-  void kill_job();
   /// The settings have changed: a job that failed is tried again at once.
-  void retry_now() {
-    if (job_.pid == 0) last_activity_.reset();
-  }
+  void retry_now() { last_attempt_.reset(); }
+  /// A restore has begun. A backup into a repository waits until that has taken the Lease, because
+  /// the files of the claims are not back yet.
+  Task<Result<>> note_restore();
   /// Why the last job failed; empty if it did not.
   const std::string& failure() const { return failure_; }
   /// Zero without a job.
   std::chrono::seconds running_for() const;
+  JobProcess& job() { return job_; }
 
  private:
   Task<void> run_when_due();
-  void read_output();
+  Result<> start(std::vector<std::string> flags);
 
   os::World world_;
   Layout layout_;
-  std::string program_;
   std::string command_;
   Logger log_;
-  boards::Child job_;
+  JobProcess job_;
   MonotonicTime started_;
-  std::optional<MonotonicTime> last_activity_;  // a job started, printed or ended
-  std::string output_tail_;
+  std::optional<MonotonicTime> last_attempt_;  // a job has started, or has failed
   std::string failure_;
 };
 

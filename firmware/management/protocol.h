@@ -2,6 +2,7 @@
 // What the management API and its clients share.
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 #include <utility>
 
@@ -15,6 +16,23 @@ inline constexpr std::string_view administrators = "system:masters";
 inline constexpr std::size_t message_bytes_max = 3 << 20;
 /// Of the answer to POST /v1/lock: Status::lock_generation when the lock was taken.
 inline constexpr std::string_view lock_generation_header = "tripod-lock-generation";
+
+/// The answer of POST and GET /v1/job.
+struct JobReport {
+  std::string id = {};
+  bool is_running = false;
+  std::string last_line = {};  // its progress, its result, or why it has failed
+  int exit_code = 0;
+
+  static void fields(auto& self, auto visit) {
+    visit("id", self.id);
+    visit("running", self.is_running);
+    visit("lastLine", self.last_line);
+    visit("exitCode", self.exit_code);
+  }
+};
+/// Of a backup that was asked for while another board makes one.
+inline constexpr int exit_backup_busy = 75;
 
 /// Other errors are 500.
 inline constexpr std::pair<ErrorCode, int> http_statuses[] = {

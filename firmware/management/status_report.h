@@ -101,14 +101,16 @@ struct ChangeOutcome {
 struct BackupRecord {
   std::string time = {};
   std::string target = {};
-  std::string missing = {};  // the volumes that it lacks
-  std::string warning = {};  // what went wrong, though the backup counts
+  std::string missing = {};      // the volumes that it lacks
+  std::string warning = {};      // what went wrong, though the backup counts
+  std::string unsupported = {};  // the claims of a kind that it cannot save
 
   static void fields(auto& self, auto visit) {
     visit("time", self.time);
     visit("target", self.target);
     visit("missing", self.missing);
     visit("warning", self.warning, json::Empty::omitted);
+    visit("unsupported", self.unsupported, json::Empty::omitted);
   }
 };
 

@@ -121,9 +121,13 @@ class FileCheck {
       note(&file, read(file).and_then(parse_passphrase));
     if (const std::string& file = backup.s3_credentials_file; !file.empty())
       note(&file, read(file).and_then(parse_s3_key));
-    if (const std::string& file = backup.s3_ca_file; !file.empty())
-      note(&file,
-           read(file).and_then([&](std::string pem) { return open_client(std::move(pem)); }));
+    if (const std::string& file = backup.rest_credentials_file; !file.empty())
+      note(&file, read(file).and_then(parse_rest_login));
+    for (const std::string* file : {&backup.s3_ca_file, &backup.rest_ca_file}) {
+      if (file->empty()) continue;
+      note(file,
+           read(*file).and_then([&](std::string pem) { return open_client(std::move(pem)); }));
+    }
   }
 
   void check_kubelet() {

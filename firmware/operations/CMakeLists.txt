@@ -10,8 +10,12 @@ tripod_library(operations COLD
     context.cpp operations.cpp
     backup/backup.cpp backup/backup_file.cpp backup/job.cpp backup/lease.cpp backup/restore.cpp backup/s3_client.cpp
     backup/s3_store.cpp backup/sink.cpp backup/source.cpp backup/targets.cpp
+    backup/restore_volumes.cpp backup/stored_backup.cpp backup/target_access.cpp
+    backup/restic/catalog.cpp backup/restic/claim_job.cpp backup/restic/claims.cpp backup/restic/output.cpp
+    backup/restic/repository_backup.cpp backup/restic/restic.cpp backup/restic/restore_files.cpp backup/restic/save.cpp
+    backup/restic/verify.cpp
     client/admin.cpp client/authorities.cpp client/board.cpp client/changes.cpp client/connection.cpp
-    client/identity.cpp
+    client/identity.cpp client/jobs.cpp
     client/inventory.cpp client/lock.cpp client/profiles.cpp client/session.cpp client/steps.cpp client/trial_checks.cpp
     cluster/address.cpp cluster/certs.cpp cluster/config.cpp cluster/image_send.cpp cluster/membership.cpp
     cluster/config_checks.cpp cluster/power.cpp cluster/tokens.cpp
@@ -21,6 +25,6 @@ tripod_library(operations COLD
     volumes/commands.cpp volumes/repair.cpp volumes/transfer.cpp volumes/volume.cpp volumes/volume_api.cpp
   DEPS
     tripod_management tripod_node tripod_alerts tripod_update tripod_etcd_backup tripod_kube_client tripod_archive
-    tripod_linux
+    tripod_linux tripod_boards_replication
     tripod_pki tripod_ini tripod_async)
 target_include_directories(tripod_operations PRIVATE ${CMAKE_BINARY_DIR}/generated)

@@ -3,7 +3,7 @@ tripod_library(boards COLD
           containers/log_lines.cpp containers/namespaces.cpp containers/pod_ground.cpp containers/runtime.cpp
           containers/ending.cpp containers/measures.cpp containers/mounts.cpp containers/volume_processes.cpp
           containers/host_paths.cpp containers/unix_listener.cpp containers/volume_folders.cpp
-          containers/volume_clone.cpp
+          containers/volume_clone.cpp backup/local_folder.cpp backup/sandbox.cpp
           disk/block_devices.cpp disk/formatting.cpp disk/loop_mount.cpp disk/partition_table.cpp
           disk/superblock.cpp disk/write_cache.cpp drivers/drivers.cpp drivers/hardware_report.cpp
           net/address/address_claim.cpp net/address/address_guard.cpp net/address/held_addresses.cpp
@@ -22,6 +22,7 @@ tripod_library(boards COLD
 tripod_library(boards_replication COLD
   SOURCES replication/copy_file.cpp replication/drbd.cpp replication/file_system.cpp replication/jobs.cpp
           replication/layout.cpp replication/mapper.cpp replication/notes.cpp replication/replicas.cpp
+          replication/transfer_mount.cpp
   DEPS tripod_boards)
 
 tripod_library(boards_pod_network COLD

@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -50,6 +51,7 @@ std::unique_ptr<os::Stream> adopt(Loop& loop, Descriptor& descriptor) {
 [[noreturn]] void become(const ChildProcess::Options& options, std::array<int, 3> streams,
                          char* const* arguments, char* const* environment) {
   setsid();
+  if (options.ends_with_parent) prctl(PR_SET_PDEATHSIG, SIGKILL);
   if (options.terminal) ioctl(streams[0], TIOCSCTTY, 0);
   for (int i = 0; i < 3; ++i) dup2(streams[static_cast<std::size_t>(i)], i);
   signal(SIGPIPE, SIG_DFL);

@@ -1,6 +1,6 @@
 #pragma once
 // A program that runs beside this one, with its standard streams as os::Stream: three, or one
-// terminal. Of the product, only pods start any.
+// terminal.
 //
 // Loop thread only.
 
@@ -30,6 +30,7 @@ class ChildProcess {
     std::string companion_file = {};
     /// "NAME=value". With any, it has these alone; else those of this program.
     std::vector<std::string> environment = {};
+    bool ends_with_parent = false;
   };
 
   /// `ended` is called once with its exit code (128 and more: a signal), not from within this call.

@@ -6,6 +6,8 @@ import functools
 import hashlib
 import itertools
 import json
+import os
+import re
 import shutil
 import subprocess
 
@@ -20,13 +22,14 @@ class Operator:
 
     def __init__(self, folder, subnet, first):
         self.folder, self.home, self.subnet, self.first = folder, folder / "home", subnet, first
+        self.path = os.environ["PATH"]
         self.binary, self.written, self.numbers = tripod_cluster.program("tripod"), {}, itertools.count()
 
     def address(self, number):
         return f"{self.subnet}.{self.first + number - 1}"
 
     def environment(self):
-        return {"KUBECONFIG": str(self.home / "admin.conf"), "HOME": str(self.folder)}
+        return {"KUBECONFIG": str(self.home / "admin.conf"), "HOME": str(self.folder), "PATH": self.path}
 
     def tripod(self, *words, env=None, stdin="", check=True):
         return run([self.binary, *words], env=self.environment() | (env or {}), stdin=stdin, timeout=4 * self.timeout, check=check)
@@ -97,7 +100,15 @@ class Machine(tripod_cluster.Process):
         (self.root / "dev/null").touch()
         (self.root / "bin/systemctl").write_text('#!/bin/sh\necho "$2" > /asked; kill $PPID\n')
         (self.root / "bin/systemctl").chmod(0o755)
+        run(["mount", "--bind", self.root, self.root])  # only the root of a mount can be made private
         run(["mount", "-t", "tmpfs", "-o", "size=200m", "none", self.data])
+
+    def install(self, program):
+        """With the libraries that it is linked with."""
+        shutil.copy(program, self.root / "bin")
+        for library in re.findall(r"/\S+", run(["ldd", program]).out):
+            (self.root / library[1:]).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(library, self.root / library[1:])
 
     def backup_job(self, settings):
         """The command line of one scheduled backup with these lines of [backup]."""
@@ -160,7 +171,7 @@ class Machines(Operator):
     def destroy(self):
         for board in self.boards:
             board.kill()
-            run(["umount", "--lazy", board.data])
+            run(["umount", "--lazy", board.root])
 
 
 def restore_copy(lab, backup, *more, folder="copy", **how):

@@ -1,24 +1,56 @@
 #include "firmware/node/config/backup.h"
 
 #include "platform/base/text.h"
+#include "platform/https/url.h"
 #include "platform/ini/document.h"
 
 namespace tripod::node {
+namespace {
+
+Result<BackupTarget> parse_repository(std::string_view text) {
+  using enum BackupTarget::Kind;
+  const auto malformed =
+      fail(ErrorCode::invalid,
+           "expected restic:s3:https://SERVER/BUCKET/PREFIX, restic:rest:https://SERVER/PATH, "
+           "restic:nfs://SERVER/PATH or restic:/FOLDER");
+  if (text.starts_with('/') || text.starts_with("nfs://")) {
+    auto target = parse_backup_target(text);
+    if (!target) return malformed;
+    target->is_restic = true;
+    return target;
+  }
+  const bool is_s3 = text.starts_with("s3:");
+  if (!is_s3 && !text.starts_with("rest:")) return malformed;
+  std::string url(text.substr(text.find(':') + 1));
+  if (url.contains('@'))
+    return fail(ErrorCode::invalid,
+                "expected a URL without a password; a credentials file keeps it out of the logs");
+  // As in restic's manual: s3:s3.us-east-1.amazonaws.com/BUCKET
+  if (is_s3 && !url.contains("//")) url.insert(0, "https://");
+  const auto parsed = https::parse_web_url(url);
+  if (!parsed || (is_s3 && parsed->path == "/") || url.find_first_of(" ?#") != std::string::npos)
+    return malformed;
+  return BackupTarget{is_s3 ? s3 : rest, "", "", true, std::move(url)};
+}
+
+}  // namespace
 
 Result<BackupTarget> parse_backup_target(std::string_view text) {
   using enum BackupTarget::Kind;
+  if (text.starts_with(restic_scheme)) return parse_repository(text.substr(restic_scheme.size()));
   const BackupTarget::Kind kind = text.starts_with("nfs://")  ? nfs
                                   : text.starts_with("s3://") ? s3
                                                               : folder;
-  std::string rest(kind == folder ? text : text.substr(text.find("//") + 2));
-  if (!rest.ends_with('/')) rest += '/';
-  BackupTarget target{kind, rest.substr(0, rest.find('/')), rest.substr(rest.find('/'))};
+  std::string tail(kind == folder ? text : text.substr(text.find("//") + 2));
+  if (!tail.ends_with('/')) tail += '/';
+  BackupTarget target{kind, tail.substr(0, tail.find('/')), tail.substr(tail.find('/'))};
   if (kind == nfs && target.host.ends_with(':')) target.host.pop_back();  // as mount(8) has it
   if (target.host.empty() == (kind == folder) &&
       target.host.find_first_of(":@ ") == std::string::npos) {
     return target;
   }
-  return fail(ErrorCode::invalid, "expected nfs://SERVER/PATH, s3://BUCKET/PREFIX or /FOLDER");
+  return fail(ErrorCode::invalid,
+              "expected nfs://SERVER/PATH, s3://BUCKET/PREFIX or /FOLDER, or restic:REPOSITORY");
 }
 
 Result<S3Key> parse_s3_key(std::string_view text) {
@@ -34,6 +66,14 @@ Result<S3Key> parse_s3_key(std::string_view text) {
   if (count == 2 && !key.id.empty() && !key.secret.empty()) return key;
   return fail(ErrorCode::invalid,
               "expected one line each for aws_access_key_id and aws_secret_access_key");
+}
+
+Result<RestLogin> parse_rest_login(std::string_view text) {
+  const std::string_view line = trim(text);
+  const std::size_t colon = line.find(':');
+  if (colon == 0 || colon == line.npos || colon + 1 == line.size() || line.contains('\n'))
+    return fail(ErrorCode::invalid, "expected one line USER:PASSWORD");
+  return RestLogin{std::string(line.substr(0, colon)), std::string(line.substr(colon + 1))};
 }
 
 Result<std::string> parse_passphrase(std::string_view text) {

@@ -18,16 +18,29 @@ struct BackupSection {
   std::string s3_credentials_file;
   std::string s3_ca_file;
   bool volumes = true;
+  std::string rest_credentials_file;
+  std::string rest_ca_file;
+  std::uint32_t restic_keep_daily = 0;
+  std::uint32_t restic_keep_weekly = 0;
+  std::uint32_t restic_keep_monthly = 0;
+  std::chrono::seconds restic_check_interval{};
+  std::uint32_t restic_memory_mib = 0;
+  std::uint32_t restic_disk_mib_per_second = 0;
 };
 
 struct BackupTarget {
-  enum class Kind : std::uint8_t { folder, nfs, s3 };
+  enum class Kind : std::uint8_t { folder, nfs, s3, rest };
   Kind kind = Kind::folder;
   std::string host;  // the NFS server, or the bucket
   std::string path;  // begins and ends with '/'
+  bool is_restic = false;
+  std::string url = {};  // of a repository on S3 or a REST server, in place of `host` and `path`
 };
 
-/// "nfs://SERVER/PATH", "s3://BUCKET[/PREFIX]" or "/FOLDER".
+inline constexpr std::string_view restic_scheme = "restic:";
+
+/// "nfs://SERVER/PATH", "s3://BUCKET[/PREFIX]" or "/FOLDER". Or "restic:" and then the first or the
+/// last of these, "s3:URL" or "rest:URL".
 Result<BackupTarget> parse_backup_target(std::string_view text);
 
 struct S3Key {
@@ -37,6 +50,12 @@ struct S3Key {
 };
 /// From the text of a credentials file as the AWS CLI writes it, with one profile.
 Result<S3Key> parse_s3_key(std::string_view text);
+struct RestLogin {
+  std::string user;
+  std::string password;
+};
+/// From a line "USER:PASSWORD".
+Result<RestLogin> parse_rest_login(std::string_view text);
 /// The first line of the text.
 Result<std::string> parse_passphrase(std::string_view text);
 

@@ -417,8 +417,11 @@ class Checker {
     const BackupSection& backup = config_.backup;
     const auto target = parse_backup_target(backup.target);
     if (!target) return wrong(&backup.target, target.error().message);
+    if (target->is_restic)
+      need({&backup.passphrase_file}, "expected a file, because restic encrypts its repository");
     if (target->kind != BackupTarget::Kind::s3) return;
     need({&backup.s3_credentials_file}, "expected a file, because the target is on S3");
+    if (target->is_restic) return;
     if (const auto url = https::parse_web_url(backup.s3_endpoint); !url || url->path != "/")
       wrong(&backup.s3_endpoint, "expected a URL without a path, for example https://nas.lan:9000");
   }

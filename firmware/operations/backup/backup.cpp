@@ -4,6 +4,7 @@
 
 #include "firmware/etcd/remote/remote_client.h"
 #include "firmware/management/identity.h"
+#include "firmware/operations/client/jobs.h"
 #include "firmware/operations/human_size.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/volumes/transfer.h"
@@ -15,6 +16,7 @@ namespace tripod::operations {
 namespace {
 
 constexpr int volume_list_attempts_max = 5;
+constexpr Duration busy_retry_delay = std::chrono::seconds(10);
 
 Task<Result<Bytes>> fetch_snapshot(os::World world, const Profile* profile,
                                    const Authorities* authorities) {
@@ -94,6 +96,38 @@ Task<Result<Volumes>> volumes_to_save(Context* context, const Cluster* cluster) 
   }
 }
 
+/// `tripod backup --now`
+Command run_scheduled_backup(Context* context) {
+  if (context->flags.has("passphrase-file") || context->flags.has("no-volumes"))
+    co_return refuse(
+        "--now uses the settings of [backup]; expected no --passphrase-file or --no-volumes");
+  const Cluster cluster = CO_TRY(co_await find_cluster(context));
+  const auto board = std::ranges::find_if(cluster.boards, [](const Board& each) {
+    return each.is_ready() && each.status.backup_interval_s;
+  });
+  if (board == cluster.boards.end())
+    co_return refuse("no board that is ready has a backup.target; set one, or name a FILE");
+  const MonotonicTime deadline = context->world.clock.now() + context->timeout;
+  while (true) {
+    context->progress(board->name + ": starting the backup, which goes on if this command ends");
+    const auto report =
+        CO_TRY(co_await run_board_job(context, *board, json::Object{{"kind", "backup"}}));
+    if (report.exit_code == 0) break;
+    if (report.exit_code != management::exit_backup_busy || context->world.clock.now() > deadline)
+      co_return refuse("{}: {}", board->name, report.last_line);
+    context->progress(report.last_line + "; waiting");
+    CO_TRY(co_await async::sleep_for(context->world.clock, busy_retry_delay));
+  }
+  const auto made = (co_await inspect(context, board->host)).status.last_backup;
+  if (!made)
+    co_return refuse("{} has not recorded the backup; see `tripod backup list`", board->name);
+  std::string text = std::format("The backup is in {}.\n", made->target);
+  if (!made->warning.empty()) text += std::format("warning: {}\n", made->warning);
+  if (!made->unsupported.empty())
+    text += std::format("warning: it has no files of {}; see `tripod status`\n", made->unsupported);
+  co_return Output{std::move(text), json::write_fields(*made)};
+}
+
 }  // namespace
 
 Task<Result<BackupContents>> gather_contents(Context* context, const Cluster* cluster,
@@ -140,8 +174,9 @@ Result<> check_backup_name(const Context& context, const std::string& file) {
   if (context.flags.get("passphrase-file", "none").empty())
     return refuse("--passphrase-file: expected a file");
   if (file == "-" || file.starts_with("/dev/") || file.contains("://") ||
-      context.world.storage.list(file))
-    return refuse("{}: expected the name of a local file; [backup] target is for NFS and S3", file);
+      file.starts_with(node::restic_scheme) || context.world.storage.list(file))
+    return refuse(
+        "{}: expected the name of a local file; [backup] target is for restic, NFS and S3", file);
   TRY(context.world.storage.list(management::folder_of(file)));
   return {};
 }
@@ -158,6 +193,7 @@ Task<Result<>> back_up_volume(Context* context, const Cluster* cluster, std::str
 
 Command backup(Context* context) {
   const Flags& flags = context->flags;
+  if (flags.on("now")) co_return co_await run_scheduled_backup(context);
   std::string file = flags.plain()[0];
   CO_TRY(check_backup_name(*context, file));
   const std::string passphrase =

@@ -121,7 +121,7 @@ Result<> BackupWriter::end_volume(SavedVolume volume) {
   return written_;
 }
 
-Task<Result<>> BackupWriter::finish() {
+Task<Result<>> BackupWriter::finish(json::Value repository_index) {
   json::Array index;
   for (const SavedVolume& volume : volumes_) {
     index.push_back(json::Object{{"name", volume.name},
@@ -130,8 +130,9 @@ Task<Result<>> BackupWriter::finish() {
                                  {"sha256", volume.sha256},
                                  {"error", printable(volume.error)}});
   }
-  return add_member(index_member,
-                    archive::gzip(json::serialize(json::Object{{"volumes", std::move(index)}})));
+  json::Object document{{"volumes", std::move(index)}};
+  if (!repository_index.is_null()) document["repository"] = std::move(repository_index);
+  return add_member(index_member, archive::gzip(json::serialize(document)));
 }
 
 Task<Result<>> BackupWriter::add_member(std::string path, Bytes content) {
@@ -266,6 +267,7 @@ Result<std::vector<SavedVolume>> BackupReader::check_volumes() {
       hash.update(TRY(members_->take(path)));
     }
     const json::Value index = TRY(members_->take(index_member).and_then(unpack_json));
+    if (const json::Value* more = json::find(index, "repository")) repository_index_ = *more;
     for (const json::Value& each : json::items_of(index, "volumes")) {
       SavedVolume volume{text_at(each, "name"), text_at(each, "claim"),
                          json::get_int(each, "sizeBytes").value_or(0), text_at(each, "sha256"),

@@ -7,6 +7,7 @@
 //   volumes/NAME/OFFSET.gz  up to 1 MiB of a volume's ext4 image, at that decimal byte offset;
 //                           what no piece covers is zeros
 //   volumes.json.gz         "volumes": name, claim, sizeBytes, sha256 and error of each.
+//                           "repository": the index of a backup in a repository (restic/claims.h).
 //                           A file without this member is truncated.
 
 #include "firmware/operations/backup/sink.h"
@@ -48,7 +49,7 @@ class BackupWriter {
   Task<Result<>> add_piece(std::string volume, VolumePiece piece);
   /// After its pieces; sets the checksum. Fails if the sink has failed.
   Result<> end_volume(SavedVolume volume);
-  Task<Result<>> finish();
+  Task<Result<>> finish(json::Value repository_index = nullptr);
 
   const std::vector<SavedVolume>& volumes() const { return volumes_; }
   std::int64_t size_bytes() const { return size_bytes_; }
@@ -75,6 +76,8 @@ class BackupReader {
   Result<Backup> read_cluster(os::World world);
   /// After read_cluster(): reads and checks the rest of the file.
   Result<std::vector<SavedVolume>> check_volumes();
+  /// After check_volumes().
+  const json::Value& repository_index() const { return repository_index_; }
 
   /// Goes to the volume's first piece. In the order of the file, all volumes take one pass.
   Result<> seek(const SavedVolume& volume);
@@ -89,6 +92,7 @@ class BackupReader {
   std::string path_;
   std::string passphrase_;
   std::unique_ptr<Members> members_;  // null after an error
+  json::Value repository_index_;
   SavedVolume volume_;
   Sha256 hash_;
 };

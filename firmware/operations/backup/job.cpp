@@ -5,7 +5,10 @@
 #include "firmware/node/config/stored_data.h"
 #include "firmware/operations/backup/backup.h"
 #include "firmware/operations/backup/lease.h"
+#include "firmware/operations/backup/restic/claim_job.h"
+#include "firmware/operations/backup/restic/save.h"
 #include "firmware/operations/backup/targets.h"
+#include "firmware/operations/client/jobs.h"
 #include "firmware/operations/human_size.h"
 #include "firmware/operations/operations.h"
 #include "platform/base/text.h"
@@ -143,11 +146,32 @@ std::optional<management::BackupRecord> find_missed_backup(const BackupJob& job)
     return time && record.target == settings.target &&
            std::chrono::abs(job.context->world.clock.wall_now() - *time) < settings.interval / 2;
   };
-  if (is_recent(job.last)) return std::nullopt;  // somebody has started the job by hand
+  if (job.context->flags.on("force") || is_recent(job.last))
+    return std::nullopt;  // started by hand
   for (const Board& board : job.cluster.boards) {
     if (const auto& made = board.status.last_backup; made && is_recent(*made)) return made;
   }
   return std::nullopt;
+}
+
+Task<Result<management::BackupRecord>> save_to_target(const BackupJob* job) {
+  Context* context = job->context;
+  const node::BackupSection& settings = job->config.backup;
+  if (settings.target.starts_with(node::restic_scheme)) {
+    co_return co_await with_keepalive(
+        context, [job] { return job->lease->renew_when_due(); },
+        save_to_repository(context, &job->cluster, &job->config, job->lease));
+  }
+  const S3Access access = CO_TRY(read_s3_access(context->world.storage, settings));
+  const auto store = CO_TRY(co_await open_store(context, settings.target, access));
+  auto made = co_await store_backup(job, store.get());
+  co_await store->close();
+  co_return made;
+}
+
+/// Whoever has asked for this backup must learn that it was not made.
+Output leave_to_other_board(const Context& context, const std::string& reason) {
+  return {reason + "\n", nullptr, context.flags.on("force") ? management::exit_backup_busy : 0};
 }
 
 Command run_as_holder(BackupJob* job) {
@@ -162,11 +186,7 @@ Command run_as_holder(BackupJob* job) {
   if (const std::string& shared = job->cluster.virtual_ip; !shared.empty())
     context->admin.server = node::url_of(
         {true, shared.substr(0, shared.find('/')), config.balancer.options.listen.port});
-  const S3Access access = CO_TRY(read_s3_access(context->world.storage, config.backup));
-  const auto store = co_await open_store(context, config.backup.target, access);
-  if (!store) co_return wrap(config.backup.target, store.error());
-  const auto made = co_await store_backup(job, store->get());
-  co_await (*store)->close();
+  const auto made = co_await save_to_target(job);
   if (!made) co_return wrap(config.backup.target, made.error());
   // An incomplete one counts for the schedule, or all other volumes would be sent again and again.
   co_await record_backup(context, job->cluster.boards, *made, true);
@@ -182,6 +202,8 @@ Command backup_job(Context* context) {
   const std::string& file = context->flags.plain()[0];
   BackupJob job{context, CO_TRY(node::read_config_file(world.storage, file, {})).config, {}};
   const node::Config& config = job.config;
+  if (context->flags.on("claim")) co_return co_await claim_job(context, &config);
+  if (config.backup.target.empty()) co_return refuse("{} has no backup.target", config.name);
   const management::Layout layout{file, config.data_dir};
   json::read_fields(
       management::read_record(world.storage, layout.state("last-scheduled-backup.json")), job.last);
@@ -195,21 +217,22 @@ Command backup_job(Context* context) {
   for (const Board& board : cluster.boards) {
     // The first board by name tries first. That keeps the backups in one board's folder, and
     // decides where there is no Lease: on boards of release 0.2.0, and while etcd is full.
-    if (board.name < config.name && board.is_ready() && board.status.backup_interval_s &&
-        board.status.backup_failure.empty()) {
+    if (!context->flags.on("force") && board.name < config.name && board.is_ready() &&
+        board.status.backup_interval_s && board.status.backup_failure.empty()) {
       co_return Output{board.name + " makes the backups\n"};
     }
     // Its Lease may expire during one slow request.
     if (board.name != config.name && board.status.backup_running_s > job_start_s_max)
-      co_return Output{board.name + " is making a backup\n"};
-    if (board.name == config.name && board.is_card() && config.backup.target.starts_with('/'))
-      co_return refuse(
-          "a folder on a card is lost with it; expected nfs:// or s3:// in [backup] target");
+      co_return leave_to_other_board(*context, board.name + " is making a backup");
+    if (board.name == config.name && board.is_card() &&
+        CO_TRY(node::parse_backup_target(config.backup.target)).kind ==
+            node::BackupTarget::Kind::folder)
+      co_return refuse("a folder on a card is lost with it; expected a server in [backup] target");
   }
   BackupLease lease(CO_TRY(context->server()), config.name);
   const Result<> acquired = co_await lease.acquire();
   if (!acquired && acquired.error() == ErrorCode::conflict)
-    co_return Output{acquired.error().message + "\n"};
+    co_return leave_to_other_board(*context, acquired.error().message);
   // A cluster that takes no writes, as when etcd is full, needs its backup all the more.
   if (!acquired) context->progress("warning: no Lease: " + acquired.error().message);
   job.lease = &lease;

@@ -42,10 +42,10 @@ Task<Result<>> BackupLease::acquire() {
 }
 
 Task<Result<>> BackupLease::renew_when_due() {
-  if (session_.caller.world.clock.now() - renewed_ < backup_lease_renewal_interval)
-    co_return Result<>{};
+  if (session_.caller.world.clock.now() - renewed_ < backup_lease_renewal_interval) co_return held_;
   const Result<> renewed = co_await acquire();
-  co_return renewed || renewed.error() == ErrorCode::conflict ? renewed : Result<>{};
+  if (renewed || renewed.error() == ErrorCode::conflict) held_ = renewed;
+  co_return held_;
 }
 
 Task<void> BackupLease::release() {

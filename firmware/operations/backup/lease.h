@@ -22,6 +22,7 @@ class BackupLease {
   Session session_;
   std::string holder_;
   MonotonicTime renewed_ = {};
+  Result<> held_;  // fails while another board has taken over
 };
 
 }  // namespace tripod::operations

@@ -6,12 +6,12 @@
 #include "firmware/etcd/server/origin/bootstrap.h"
 #include "firmware/node/config/plausible.h"
 #include "firmware/operations/backup/backup_file.h"
-#include "firmware/operations/backup/source.h"
+#include "firmware/operations/backup/restore_volumes.h"
 #include "firmware/operations/client/steps.h"
 #include "firmware/operations/cluster/tokens.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/setup/pki.h"
-#include "firmware/operations/volumes/transfer.h"
+#include "firmware/operations/volumes/volume.h"
 #include "platform/base/text.h"
 #include "platform/boards/net/ip.h"
 
@@ -48,11 +48,35 @@ Result<> write_kubeconfig(const Context& context, const std::string& kubeconfig)
   return management::write_private(context.world.storage, context.admin.server_file, kubeconfig);
 }
 
-Result<SavedVolumes> check_saved_volumes(const Context& context, BackupReader& reader) {
-  if (context.flags.on("no-volumes")) return {};
-  auto saved = reader.check_volumes();
-  if (saved) return saved;
-  return refuse("{}; --no-volumes restores the rest", saved.error().message);
+/// Returns the replicated ones. Of a repository, only --keys-only reads the files here.
+Task<Result<SavedVolumes>> check_saved_volumes(Context* context, const BackupSource* source,
+                                               BackupReader* reader) {
+  if (context->flags.on("no-volumes")) co_return SavedVolumes();
+  Result<SavedVolumes> saved = reader->check_volumes();
+  if (const RepositorySource* repository = source->repository.get(); repository && saved) {
+    for (const Claim& claim : repository->backup.index.claims) {
+      if (claim.kind == Claim::Kind::replicated)
+        saved->push_back({claim.volume, claim.claim, 0, "", claim.error});
+    }
+    if (context->flags.on("keys-only")) {
+      const Result<> read = co_await repository->backup.check_files(context, &repository->restic);
+      if (!read) saved = std::unexpected(read.error());
+    }
+  }
+  if (saved) co_return saved;
+  co_return refuse("{}; --no-volumes restores the rest", saved.error().message);
+}
+
+/// Boards read the files of claims themselves.
+Result<> check_repository_reach(const Context& context, const BackupSource& source,
+                                const Board& board) {
+  const RepositorySource* repository = source.repository.get();
+  if (repository == nullptr || !repository->access.is_folder() || !board.is_card() ||
+      repository->backup.index.claims.empty() || context.flags.on("no-volumes"))
+    return {};
+  return refuse(
+      "cards cannot read a folder of this machine; serve it by NFS, or by `rclone serve restic`, "
+      "and name that address");
 }
 
 std::string plan_for_volumes(const Cluster& found, const SavedVolumes& saved) {
@@ -226,7 +250,8 @@ struct RestorePlan {
 };
 
 Task<Result<RestorePlan>> agree_on_targets(Context* context, Backup* backup,
-                                           const SavedVolumes* saved, Origin origin) {
+                                           const BackupSource* source, const SavedVolumes* saved,
+                                           Origin origin) {
   std::vector<Member> wanted;
   std::vector<std::string> addresses;
   for (Profile profile : backup->site.profiles) {
@@ -257,6 +282,7 @@ Task<Result<RestorePlan>> agree_on_targets(Context* context, Backup* backup,
           "{} does not have {}; give the present addresses by --address{}", wanted[i].name,
           wanted[i].address,
           found.spares.empty() ? "" : ", or a new --dir for a copy on the blank boards");
+    CO_TRY(check_repository_reach(*context, *source, boards[i]));
     CO_TRY(co_await check_address_free(context, wanted[i].address, boards));
     plan += std::format("\n  {} at {}: {}", wanted[i].name, wanted[i].address, describe(boards[i]));
   }
@@ -267,6 +293,9 @@ Task<Result<RestorePlan>> agree_on_targets(Context* context, Backup* backup,
     CO_TRY(co_await check_virtual_ip_free(context, backup->site.virtual_ip, boards));
   if (found.has_quorum())
     plan += "\nThese boards are a running cluster. It loses all changes since then.";
+  if (source->repository && !context->flags.on("no-volumes"))
+    plan +=
+        "\nlocal-path claims keep their folders. Those without one get the files of the backup.";
   CO_TRY(co_await context->confirm(plan + plan_for_volumes(found, *saved) + warning));
   co_return RestorePlan{std::move(boards), left_out};
 }
@@ -284,72 +313,6 @@ Task<Result<>> keep_hardware(Context* context, Board board, Profile* profile) {
   co_return Result<>{};
 }
 
-/// Waits until the boards know which copies have survived.
-Task<Result<VolumeListing>> await_volume_states(Context* context, const Cluster* cluster,
-                                                bool expects_volumes) {
-  const MonotonicTime deadline = context->world.clock.now() + context->timeout;
-  for (bool first = true;; first = false) {
-    auto listing = co_await list_volumes(context, cluster);
-    const auto is_unsettled = [](const Volume& volume) {
-      return volume.state == "Recovering" || volume.state == "Unavailable";
-    };
-    if (context->world.clock.now() > deadline ||
-        (listing && !(expects_volumes && listing->volumes.empty()) &&
-         std::ranges::none_of(listing->volumes, is_unsettled))) {
-      co_return listing;
-    }
-    if (first)
-      context->progress("waiting until the boards have compared their copies of the volumes");
-    CO_TRY(co_await context->pause());
-  }
-}
-
-/// `outcome`: restored, kept, skipped or failed.
-void report_volume(Output& output, const std::string& claim, std::string_view outcome,
-                   const std::string& message) {
-  const bool failed = outcome == "failed";
-  output.text += std::format("{}{}: {}\n", failed ? "error: " : "", claim, message);
-  if (failed || outcome == "skipped")
-    output.text += std::format("  -> tripod volume restore {} FILE\n", claim);
-  if (failed) output.exit_code = 1;
-  json::ensure_array(output.json, {"volumes"})
-      .push_back(json::Object{{"claim", claim}, {"outcome", outcome}, {"message", message}});
-}
-
-/// Imports the volumes that are Lost. A failure with one does not stop the others.
-Command restore_volumes(Context* context, const Cluster* cluster, BackupReader* reader,
-                        SavedVolumes index, Output output) {
-  auto listing = co_await await_volume_states(context, cluster, !index.empty());
-  if (!listing) co_return wrap("the cluster is restored, but not its volumes", listing.error());
-  // Both are ordered by claim, so the file is read once.
-  for (Volume& volume : listing->volumes) {
-    if (!volume.has_data()) continue;
-    const auto saved = find_saved(index, volume.name);
-    if (volume.state == "Healthy" || volume.state == "Degraded" || volume.state == "Damaged") {
-      report_volume(output, volume.claim, "kept", "a copy survived, and keeps its newer data");
-    } else if (volume.state != "Lost") {
-      report_volume(output, volume.claim, "failed", "left alone, because it is " + volume.state);
-    } else if (context->flags.on("no-volumes")) {
-      report_volume(output, volume.claim, "skipped", "it is Lost");
-    } else if (!saved) {
-      report_volume(output, volume.claim, "failed", "it is Lost, and the backup lacks its data");
-    } else if (const auto board =
-                   co_await import_volume(context, &*listing, volume, reader, *saved)) {
-      volume.state = "Degraded";
-      volume.copies = {{*board, true, true}};
-      report_volume(output, volume.claim, "restored", "restored from the backup on " + *board);
-    } else {
-      report_volume(output, volume.claim, "failed", board.error().message);
-    }
-  }
-  for (const SavedVolume& saved : index) {
-    if (!std::ranges::contains(listing->volumes, saved.name, &Volume::name))
-      report_volume(output, saved.claim, "failed",
-                    "the restored cluster does not have this volume");
-  }
-  co_return output;
-}
-
 }  // namespace
 
 Command restore(Context* context) {
@@ -364,8 +327,9 @@ Command restore(Context* context) {
   context->progress("checking " + source.label);
   BackupReader reader(source.path, passphrase);
   Backup backup = CO_TRY(open_backup(*context, reader));
-  const SavedVolumes saved = CO_TRY(check_saved_volumes(*context, reader));
+  const SavedVolumes saved = CO_TRY(co_await check_saved_volumes(context, &source, &reader));
   Site& site = backup.site;
+  if (source.repository) source.repository->prefer_target_of(site.profiles.front());
   const Origin origin = CO_TRY(origin_of(site));
   CO_TRY(relocate(*context, site, backup.authorities, "new"));
   std::string kubeconfig = CO_TRY(log_in_with(*context, backup));
@@ -380,7 +344,7 @@ Command restore(Context* context) {
     co_return Output{verdict + home + " has its CAs and a new admin.conf.\n", result()};
   }
   const auto [boards, left_out] =
-      CO_TRY(co_await agree_on_targets(context, &backup, &saved, origin));
+      CO_TRY(co_await agree_on_targets(context, &backup, &source, &saved, origin));
   if (context->admin.server != site.server) kubeconfig = CO_TRY(log_in_with(*context, backup));
   CO_TRY(backup.authorities.write(world, home + "/pki/"));
   if (!world.storage.exists(home + "/pki/update.pub"))
@@ -415,7 +379,8 @@ Command restore(Context* context) {
         "To add {0} again, start a blank board and run: tripod board replace {0} --address {1}\n",
         member.name, member.address);
   }
-  co_return co_await restore_volumes(context, &restored, &reader, saved, std::move(output));
+  co_return co_await restore_volumes(
+      {context, &restored, &source, &reader, saved, left_out, std::move(output)});
 }
 
 }  // namespace tripod::operations

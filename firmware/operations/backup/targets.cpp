@@ -14,8 +14,6 @@
 namespace tripod::operations {
 namespace {
 
-constexpr const char* nfs_mount_point = "/run/tripod-backup/";
-
 class FolderStore final : public BackupStore {
  public:
   FolderStore(os::Storage& storage, std::string folder)
@@ -51,6 +49,7 @@ class FolderStore final : public BackupStore {
     co_return files;
   }
   Task<Result<>> read(std::string name, Sink* sink) override {
+    boards::drop_cached_pages(folder_ + name);
     const auto file = CO_TRY(linux_os::open_file(folder_ + name));
     while (true) {
       Bytes piece = CO_TRY(file->read(1 << 20));
@@ -71,9 +70,12 @@ class FolderStore final : public BackupStore {
   std::unique_ptr<FileSink> file_;
 };
 
+}  // namespace
+
 Task<Result<>> mount_nfs(os::World world, node::BackupTarget target) {
   const auto addresses = CO_TRY(co_await async::resolve(world.network, target.host));
-  const kubelet::NfsShare share{target.host, target.path, false, {"soft"}};
+  // With a shared cache, one job would read back what another has only sent.
+  const kubelet::NfsShare share{target.host, target.path, false, {"soft", "nosharecache"}};
   CO_TRY(co_await async::with_timeout(
       world.clock, std::chrono::seconds(15),
       async::connect(world.network, {addresses.front(), share.port()})));
@@ -85,8 +87,6 @@ Task<Result<>> mount_nfs(os::World world, node::BackupTarget target) {
   }
   co_return mounted;
 }
-
-}  // namespace
 
 std::vector<std::string> surplus_backups(std::vector<std::string> names, const std::string& prefix,
                                          const std::string& newest, std::size_t retention) {
@@ -122,6 +122,7 @@ Task<Result<std::unique_ptr<BackupStore>>> open_store(Context* context, std::str
   using enum node::BackupTarget::Kind;
   const os::World& world = context->world;
   const node::BackupTarget place = CO_TRY(node::parse_backup_target(target));
+  CHECK(!place.is_restic);
   if (place.kind == s3) co_return open_s3_store(world, context->console, access, place);
   if (place.kind == nfs) CO_TRY(co_await mount_nfs(world, place));
   co_return std::make_unique<FolderStore>(world.storage,

@@ -11,9 +11,13 @@ namespace tripod::operations {
 /// itself cannot tell, because S3 needs it before the first byte.
 inline constexpr const char* missing_note_suffix = ".missing";
 
+inline constexpr const char* nfs_mount_point = "/run/tripod-backup/";
+/// At `nfs_mount_point`, for this thread and its children alone.
+Task<Result<>> mount_nfs(os::World world, node::BackupTarget target);
+
 /// With the files that those settings name, from the profile of their board.
 S3Access s3_access_of(const node::BackupSection& settings, const Profile& profile);
-/// `target`: as [backup] target.
+/// `target`: as [backup] target, but no repository of restic.
 Task<Result<std::unique_ptr<BackupStore>>> open_store(Context* context, std::string target,
                                                       S3Access access);
 /// Of the names of that cluster's backups.

@@ -214,25 +214,33 @@ class Diagnosis {
     std::chrono::seconds age_max = manual_backup_age_max;
     std::string missing;
     std::string warning;
+    std::string unsupported;
+    std::string remedy = "tripod backup FILE";
     for (const Board& board : cluster_.boards) {
+      if (board.status.backup_interval_s) remedy = "tripod backup --now";
       if (const auto& made = board.status.last_backup; made && made->time > last_backup) {
         last_backup = made->time;
         missing = made->missing;
         warning = made->warning;
+        unsupported = made->unsupported;
       }
       if (const auto interval = board.status.backup_interval_s)
         age_max = alerts::backup_age_max(std::chrono::seconds(*interval));
     }
     if (!missing.empty())
       add(true, "cluster", "the last backup lacks " + missing,
-          "once the volumes are available: tripod backup FILE");
+          "once the volumes are available: " + remedy);
+    if (!unsupported.empty())
+      add(false, "cluster",
+          "backups have no files of " + unsupported +
+              ", which is neither local-path nor replicated",
+          "back it up where it is stored, then: kubectl annotate pvc NAME tripod.dev/backup=false");
     if (!warning.empty())
       add(false, "cluster", "the last backup is stored, but " + warning,
-          "check the permissions of the key or folder for backup.target");
+          "check that, or the permissions for backup.target; then: " + remedy);
     const auto time = parse_rfc3339(last_backup);
     if (!time || context_.world.clock.wall_now() - *time > age_max)
-      add(false, "cluster", time ? "the last backup is old" : "no board knows of a backup",
-          "tripod backup FILE");
+      add(false, "cluster", time ? "the last backup is old" : "no board knows of a backup", remedy);
   }
 
   const Context& context_;

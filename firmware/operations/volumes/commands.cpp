@@ -2,7 +2,8 @@
 
 #include <algorithm>
 
-#include "firmware/operations/backup/source.h"
+#include "firmware/operations/backup/restic/restore_files.h"
+#include "firmware/operations/backup/target_access.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/volumes/transfer.h"
 
@@ -26,6 +27,12 @@ Task<Result<Board>> find_promotable_board(Context* context, const Cluster* clust
       "no board that answers has a complete stale copy of {0}; use `tripod volume restore {0} "
       "FILE`",
       volume.claim);
+}
+
+/// An empty `target` means the cluster's.
+Task<Result<bool>> means_repository(Context* context, std::string target, const Cluster* cluster) {
+  if (!target.empty()) co_return target.starts_with(node::restic_scheme);
+  co_return CO_TRY(co_await find_target_access(context, "", cluster)).is_repository();
 }
 
 }  // namespace
@@ -52,15 +59,17 @@ Command volume_restore(Context* context) {
   const Flags& flags = context->flags;
   const Cluster cluster = CO_TRY(co_await lock_cluster(context));
   CO_TRY(cluster.api(*context));
+  const std::string target = flags.plain().size() > 1 ? flags.plain()[1] : "";
+  if (CO_TRY(co_await means_repository(context, target, &cluster))) {
+    const BackupSource source = CO_TRY(co_await open_source(context, target, &cluster));
+    co_return co_await restore_one_claim(context, &cluster, source.repository.get());
+  }
   const VolumeListing listing = CO_TRY(co_await list_volumes(context, &cluster));
   const Volume volume = CO_TRY(find_volume(listing.volumes, flags.plain()[0]));
-  if (volume.mounted)
-    co_return refuse(
-        "{} is mounted; stop its pods first, for example by `kubectl scale --replicas=0`",
-        volume.claim);
+  CO_TRY(volume.check_unmounted());
   const std::string passphrase =
       CO_TRY(read_passphrase(context->world, flags.get("passphrase-file")));
-  const BackupSource source = CO_TRY(co_await open_source(context, flags.plain()[1], &cluster));
+  const BackupSource source = CO_TRY(co_await open_source(context, target, &cluster));
   BackupReader reader(source.path, passphrase);
   context->progress("checking " + source.label);
   const WallTime time = CO_TRY(reader.read_cluster(context->world)).time;

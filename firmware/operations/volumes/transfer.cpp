@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "firmware/operations/client/jobs.h"
 #include "firmware/operations/human_size.h"
-#include "platform/async/child_scope.h"
 #include "platform/base/text.h"
 
 namespace tripod::operations {
@@ -14,29 +14,16 @@ constexpr std::size_t start_field_bytes = 8;
 /// For requests that make the board sync or copy a volume.
 constexpr Duration disk_work_timeout = std::chrono::minutes(20);
 constexpr Duration cleanup_timeout = std::chrono::seconds(20);
-/// A board removes a snapshot that is unused for two minutes.
-constexpr Duration keepalive_interval = std::chrono::seconds(30);
 /// The lines also tell the schedule that its job is not stuck.
 constexpr Duration progress_interval = std::chrono::seconds(15);
 
-/// A snapshot or an import that is open on a board.
-struct Transfer {
-  std::unique_ptr<VolumeApi> api;
-  std::string path;
-  std::string claim;
-  std::int64_t size_bytes = 0;
-  MonotonicTime reported;
-
-  std::string path_at(std::int64_t offset) const { return std::format("{}/{}", path, offset); }
-
-  void report(const Context& context, std::int64_t offset) {
-    const MonotonicTime now = context.world.clock.now();
-    if (now - reported < progress_interval) return;
-    reported = now;
-    context.progress(
-        std::format("{}: {} of {}", claim, human_size(offset), human_size(size_bytes)));
-  }
-};
+void report_offset(const Context& context, Transfer& transfer, std::int64_t offset) {
+  const MonotonicTime now = context.world.clock.now();
+  if (now - transfer.reported < progress_interval) return;
+  transfer.reported = now;
+  context.progress(std::format("{}: {} of {}", transfer.claim, human_size(offset),
+                               human_size(transfer.size_bytes)));
+}
 
 bool is_all_zeros(BytesView data) {
   return data.find_first_not_of('\0') == BytesView::npos;
@@ -59,36 +46,12 @@ Task<Result<Transfer>> start_transfer(Context* context, Result<Board> board, Vol
     co_await api->close();
     co_return std::unexpected(started.error());
   }
-  co_return Transfer{std::move(api), path + "/" + http::percent_encode(text_at(*started, "id")),
-                     volume.claim, json::get_int(*started, "sizeBytes").value_or(0),
+  co_return Transfer{*board,
+                     std::move(api),
+                     path + "/" + http::percent_encode(text_at(*started, "id")),
+                     volume.claim,
+                     json::get_int(*started, "sizeBytes").value_or(0),
                      context->world.clock.now()};
-}
-
-/// Follows a primary that moves. Without a value, the volume was deleted meanwhile.
-Task<Result<std::optional<Transfer>>> start_snapshot(Context* context, const Cluster* cluster,
-                                                     Volume volume) {
-  const MonotonicTime deadline = context->world.clock.now() + context->timeout;
-  for (bool first = true;; first = false) {
-    if (const auto listing = co_await list_volumes(context, cluster)) {
-      const auto now = find_volume(listing->volumes, volume.name);
-      if (!now && !listing->supported.empty()) co_return std::nullopt;
-      volume = now.value_or(volume);
-    }
-    if (volume.is_offline()) co_return refuse("it is {}", volume.state);
-    auto started =
-        co_await start_transfer(context, cluster->find(volume.primary()), volume, "snapshot", {});
-    if (started) co_return std::move(*started);
-    if (!may_start_later(started.error()) || !cluster->has_quorum() ||
-        context->world.clock.now() > deadline)
-      co_return std::unexpected(started.error());
-    if (first) context->progress(started.error().message + "; retrying");
-    CO_TRY(co_await context->pause());
-  }
-}
-
-Task<void> keep_snapshot(Context* context, Transfer* snapshot, std::int64_t offset) {
-  while (co_await async::sleep_for(context->world.clock, keepalive_interval))
-    std::ignore = co_await snapshot->api->send({"GET", snapshot->path_at(offset)});
 }
 
 Result<VolumePiece> decode_piece(BytesView reply, std::int64_t offset, std::int64_t size_bytes) {
@@ -113,32 +76,32 @@ Task<Result<>> download_snapshot(Context* context, Transfer* snapshot, std::stri
     const Bytes reply =
         CO_TRY(co_await snapshot->api->send_with_retries({"GET", snapshot->path_at(offset)}));
     VolumePiece piece = CO_TRY(decode_piece(reply, offset, snapshot->size_bytes));
-    const std::int64_t asked = std::exchange(offset, piece.offset + std::ssize(piece.data));
-    snapshot->report(*context, offset);
+    offset = piece.offset + std::ssize(piece.data);
+    report_offset(*context, *snapshot, offset);
     if (is_all_zeros(piece.data)) continue;
     // The write may upload a whole part to a slow server.
-    async::ChildScope keepalive(co_await async::current_scope());
-    keepalive.spawn(keep_snapshot(context, snapshot, asked));
-    const Result<> written = co_await writer->add_piece(name, std::move(piece));
-    keepalive.cancel();
-    co_await keepalive.join();
-    CO_TRY(written);
+    CO_TRY(co_await with_keepalive(
+        context, [=] { return snapshot->touch(false); },
+        writer->add_piece(name, std::move(piece))));
   }
   co_return Result<>{};
 }
 
-Task<Result<>> upload_and_commit(Context* context, Transfer* upload, BackupReader* reader) {
+Task<Result<>> upload_pieces(Context* context, Transfer* upload, BackupReader* reader) {
   while (true) {
     const std::optional<VolumePiece> piece = CO_TRY(reader->next_piece());
-    if (!piece) break;
+    if (!piece) co_return Result<>{};
     for (std::size_t at = 0; at < piece->data.size(); at += import_bytes_max) {
       Bytes data = piece->data.substr(at, import_bytes_max);
       if (is_all_zeros(data)) continue;
       const std::string path = upload->path_at(piece->offset + static_cast<std::int64_t>(at));
       CO_TRY(co_await upload->api->send_with_retries({"PUT", path, std::move(data)}));
     }
-    upload->report(*context, piece->offset);
+    report_offset(*context, *upload, piece->offset);
   }
+}
+
+Task<Result<>> commit_import(Transfer* upload) {
   const auto committed =
       co_await upload->api->send_with_retries({"POST", upload->path, {}, disk_work_timeout});
   if (!committed && committed.error() == ErrorCode::closed)
@@ -147,21 +110,19 @@ Task<Result<>> upload_and_commit(Context* context, Transfer* upload, BackupReade
   co_return Result<>{};
 }
 
-Task<Result<>> import_on(Context* context, Board board, Volume volume, BackupReader* reader,
-                         SavedVolume saved) {
-  // First, because it can take longer than an unused import lasts.
-  CO_TRY(reader->seek(saved));
+Task<Result<>> import_on(Context* context, Board board, Volume volume, ImportSource source) {
+  if (source.prepare) CO_TRY(source.prepare());
   context->progress(std::format("{}: restoring {} onto {}", volume.claim,
-                                human_size(saved.size_bytes), board.name));
-  const Bytes request = json::serialize(json::Object{{"sizeBytes", saved.size_bytes}});
+                                human_size(source.size_bytes), board.name));
+  const Bytes request = json::serialize(json::Object{{"sizeBytes", source.size_bytes}});
   const MonotonicTime deadline = context->world.clock.now() + context->timeout;
   for (bool first = true;; first = false) {
     auto upload = co_await start_transfer(context, board, volume, "import", request);
     if (upload) {
-      upload->size_bytes = saved.size_bytes;
-      Result<> done = co_await upload_and_commit(context, &*upload, reader);
-      if (!done)
-        std::ignore = co_await upload->api->send({"DELETE", upload->path, {}, cleanup_timeout});
+      upload->size_bytes = source.size_bytes;
+      Result<> done = co_await source.fill(&*upload);
+      if (done) done = co_await commit_import(&*upload);
+      if (!done) co_await upload->discard();
       co_await upload->api->close();
       co_return done;
     }
@@ -188,6 +149,36 @@ Task<std::set<std::string>> find_user_nodes(Context* context, std::vector<Board>
 
 }  // namespace
 
+Task<Result<>> Transfer::touch(bool is_import) const {
+  CO_TRY(co_await api->send({is_import ? "PUT" : "GET", path_at(0)}));
+  co_return Result<>{};
+}
+
+Task<void> Transfer::discard() const {
+  std::ignore = co_await api->send({"DELETE", path, {}, cleanup_timeout});
+}
+
+Task<Result<std::optional<Transfer>>> start_snapshot(Context* context, const Cluster* cluster,
+                                                     Volume volume) {
+  const MonotonicTime deadline = context->world.clock.now() + context->timeout;
+  for (bool first = true;; first = false) {
+    if (const auto listing = co_await list_volumes(context, cluster)) {
+      const auto now = find_volume(listing->volumes, volume.name);
+      if (!now && !listing->supported.empty()) co_return std::nullopt;
+      volume = now.value_or(volume);
+    }
+    if (volume.is_offline()) co_return refuse("it is {}", volume.state);
+    auto started =
+        co_await start_transfer(context, cluster->find(volume.primary()), volume, "snapshot", {});
+    if (started) co_return std::move(*started);
+    if (!may_start_later(started.error()) || !cluster->has_quorum() ||
+        context->world.clock.now() > deadline)
+      co_return std::unexpected(started.error());
+    if (first) context->progress(started.error().message + "; retrying");
+    CO_TRY(co_await context->pause());
+  }
+}
+
 Task<Result<>> save_volume(Context* context, const Cluster* cluster, Volume volume,
                            BackupWriter* writer) {
   context->progress(std::format("{}: saving {}", volume.claim, human_size(volume.size_bytes)));
@@ -202,19 +193,26 @@ Task<Result<>> save_volume(Context* context, const Cluster* cluster, Volume volu
   saved.size_bytes = snapshot->size_bytes;
   const Result<> read = co_await download_snapshot(context, &*snapshot, volume.name, writer);
   if (!read) saved.error = read.error().message;
-  std::ignore = co_await snapshot->api->send({"DELETE", snapshot->path, {}, cleanup_timeout});
+  co_await snapshot->discard();
   co_await snapshot->api->close();
   co_return writer->end_volume(std::move(saved));
 }
 
 Task<Result<std::string>> import_volume(Context* context, const VolumeListing* listing,
                                         Volume volume, BackupReader* reader, SavedVolume saved) {
+  return import_from(context, listing, std::move(volume),
+                     {saved.size_bytes, [=] { return reader->seek(saved); },
+                      [=](Transfer* upload) { return upload_pieces(context, upload, reader); }});
+}
+
+Task<Result<std::string>> import_from(Context* context, const VolumeListing* listing, Volume volume,
+                                      ImportSource source) {
   const auto user_nodes = co_await find_user_nodes(context, listing->supported, volume);
   const auto boards = rank_for_import(listing->supported, listing->volumes, volume, user_nodes);
   if (boards.empty()) co_return refuse("no board that is ready can hold replicated volumes");
   std::vector<std::string> refusals;
   for (const Board& board : boards) {
-    const Result<> done = co_await import_on(context, board, volume, reader, saved);
+    const Result<> done = co_await import_on(context, board, volume, source);
     if (done) co_return board.name;
     if (done.error() != ErrorCode::no_space) co_return std::unexpected(done.error());
     refusals.push_back(done.error().message);

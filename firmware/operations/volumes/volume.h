@@ -9,6 +9,11 @@ namespace tripod::operations {
 
 inline constexpr std::string_view volumes_path = "/tripod/v1/volumes";
 
+inline std::unexpected<Error> refuse_mounted(std::string_view claim) {
+  return refuse("{} is mounted; stop its pods first, for example by `kubectl scale --replicas=0`",
+                claim);
+}
+
 struct Volume {
   struct Copy {
     std::string board;
@@ -35,6 +40,7 @@ struct Volume {
 
   bool has_data() const { return state != "Creating" && state != "Deleting"; }
   bool is_offline() const { return state == "Unavailable" || state == "Lost"; }
+  Result<> check_unmounted() const { return mounted ? refuse_mounted(claim) : Result<>(); }
   /// Its board; empty without one.
   std::string primary() const;
   std::string name_space() const { return claim.substr(0, claim.find('/')); }

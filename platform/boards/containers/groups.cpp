@@ -242,6 +242,24 @@ Result<> limit_writes_of_group(const std::string& group, const std::string& devi
   return limit(folder);
 }
 
+Result<> limit_io_of_group(const std::string& group, const std::string& device,
+                           std::uint64_t bytes_per_second) {
+  TRY(limit_writes_of_group(group, device, bytes_per_second));
+  if (is_second_version()) {
+    return write_text(std::format("{}{}/io.max", root, group),
+                      std::format("{} rbps={}", device, limit_text(bytes_per_second, "max")));
+  }
+  return write_text(std::format("{}/blkio{}/blkio.throttle.read_bps_device", root, group),
+                    std::format("{} {}", device, bytes_per_second));
+}
+
+Result<> join_group(const std::string& group) {
+  for (const std::string& folder : folders_of(group)) {
+    if (::access(folder.c_str(), F_OK) == 0) TRY(write_text(folder + "/cgroup.procs", "0"));
+  }
+  return {};
+}
+
 Result<> remove_group(const std::string& group) {
   for (const std::string& folder : folders_of(group)) TRY(remove_folder(folder));
   return {};

@@ -18,6 +18,11 @@ Result<os::GroupUse> use_of_group(const std::string& group);
 std::optional<os::PressureStall> parse_pressure(std::string_view text);
 Result<> limit_writes_of_group(const std::string& group, const std::string& device,
                                std::uint64_t bytes_per_second);
+/// Reads and writes, each. The limit holds for a group without groups below it.
+Result<> limit_io_of_group(const std::string& group, const std::string& device,
+                           std::uint64_t bytes_per_second);
+/// Moves this process into a group that bound_group() has made.
+Result<> join_group(const std::string& group);
 /// With those below it. No error when it is not there. Kills the processes in it, and fails until
 /// they are gone.
 Result<> remove_group(const std::string& group);

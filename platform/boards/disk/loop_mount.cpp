@@ -12,11 +12,12 @@
 
 namespace tripod::boards {
 
-Result<LoopDevice> attach_loop(const Descriptor& file, bool writable) {
+Result<LoopDevice> attach_loop(const Descriptor& file, bool writable, std::uint64_t offset) {
   const auto control = TRY(open_file("/dev/loop-control", O_RDWR));
   loop_config config{};
   config.fd = static_cast<unsigned>(file.get());
   config.block_size = 512;
+  config.info.lo_offset = offset;
   config.info.lo_flags = (writable ? LO_FLAGS_DIRECT_IO : LO_FLAGS_READ_ONLY) | LO_FLAGS_AUTOCLEAR;
   // Another process may take the free device first.
   for (int tries_left = 100;; --tries_left) {

@@ -13,7 +13,7 @@ struct LoopDevice {
   Descriptor descriptor;
 };
 /// A writable one bypasses the page cache, where the file system allows that.
-Result<LoopDevice> attach_loop(const Descriptor& file, bool writable);
+Result<LoopDevice> attach_loop(const Descriptor& file, bool writable, std::uint64_t offset = 0);
 
 /// Read-only, with programs allowed. Makes the mount point.
 Result<> mount_squashfs(const std::string& file, const std::string& point);

@@ -16,6 +16,7 @@
 #include <format>
 
 #include "platform/base/text.h"
+#include "platform/boards/backup/local_folder.h"
 #include "platform/boards/disk/little_endian.h"
 #include "platform/boards/replication/copy_file.h"
 #include "platform/boards/system/command.h"
@@ -127,6 +128,19 @@ std::uint64_t device_bytes(const Layout& layout) {
   return to_number<std::uint64_t>(trim(sectors.value_or(""))).value_or(0) * 512;
 }
 
+std::vector<std::string> format_command(const std::string& device, bool is_zeros) {
+  // Either way the kernel has nothing to initialize later, so an idle volume is never written to.
+  return {mke2fs,
+          "-qF",
+          "-text4",
+          "-b4096",
+          "-I256",
+          "-m0",
+          "-Ometadata_csum",
+          is_zeros ? "-Enodiscard,assume_storage_prezeroed=1" : "-Enodiscard,lazy_itable_init=0",
+          device};
+}
+
 Result<> format_file_system(const Layout& layout, const std::string& source) {
   // Users get a folder below the root: lost+found makes databases refuse a new volume.
   const std::string data = layout.run_path("contents/data");
@@ -136,21 +150,14 @@ Result<> format_file_system(const Layout& layout, const std::string& source) {
     if (::unshare(CLONE_NEWNS) != 0 ||
         ::mount(nullptr, "/", nullptr, MS_REC | MS_SLAVE, nullptr) != 0)
       return os_failure("making a mount namespace");
-    TRY(bind_folder(source, data));
-    // A pod could replace a file with a link to the host's files while root copies it.
-    if (::mount(nullptr, data.c_str(), nullptr,
-                MS_REMOUNT | MS_BIND | MS_RDONLY | MS_NODEV | MS_NOSYMFOLLOW, nullptr) != 0)
-      return os_failure("restricting the mount of " + source);
+    TRY(bind_for_reading(source, data));
   }
-  // Either way the kernel has nothing to initialize later, so an idle volume is never written to.
   const bool is_zeros =
       open_file(layout.folder() + "/format-began", O_WRONLY | O_CREAT | O_EXCL).has_value();
   TRY(flush(layout.folder()));
-  TRY(run_tool(
-      {mke2fs, "-qF", "-text4", "-b4096", "-I256", "-m0", "-Ometadata_csum",
-       is_zeros ? "-Enodiscard,assume_storage_prezeroed=1" : "-Enodiscard,lazy_itable_init=0", "-d",
-       layout.run_path("contents"), layout.device()},
-      whole_volume_timeout));
+  std::vector<std::string> command = format_command(layout.device(), is_zeros);
+  command.insert(command.end() - 1, {"-d", layout.run_path("contents")});
+  TRY(run_tool(std::move(command), whole_volume_timeout));
   return layout.set_marker("formatted", "yes");
 }
 

@@ -12,6 +12,8 @@ bool is_mounted(const Layout& layout);
 void observe_file_system(const Layout& layout, os::ReplicaState& state);
 std::uint64_t device_bytes(const Layout& layout);
 
+/// `is_zeros`: the device has nothing else.
+std::vector<std::string> format_command(const std::string& device, bool is_zeros);
 /// Gives the calling process mounts of its own.
 Result<> format_file_system(const Layout& layout, const std::string& source);
 Result<> mount_file_system(const Layout& layout);

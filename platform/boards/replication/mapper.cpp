@@ -129,7 +129,12 @@ Result<> take_snapshot(const Layout& layout) {
 Result<> drop_snapshot(const Layout& layout) {
   if (layout.marker("snapshot").empty()) return {};
   TRY(run_dmsetup({"resume", layout.layer_name("origin")}));  // if take_snapshot() was killed
-  TRY(remove_layer(layout, "snapshot"));
+  if (!remove_layer(layout, "snapshot")) {
+    // A backup has it mounted. That gets I/O errors from now on, and holds the volume no longer.
+    const std::string name = layout.layer_name("snapshot");
+    TRY(run_dmsetup({"wipe_table", "--force", "--noflush", "--nolockfs", name}));
+    TRY(run_dmsetup({"remove", "--deferred", name}));
+  }
   layout.remove_marker("snapshot");
   return {};
 }

@@ -56,6 +56,7 @@ struct Prepared {
   int parent;
   const char* program;
   char* const* arguments;
+  int input;
   int output;
   int heartbeat;
   bool grouped;
@@ -88,7 +89,7 @@ struct Prepared {
   sigset_t none;
   sigemptyset(&none);
   ::sigprocmask(SIG_SETMASK, &none, nullptr);
-  int input = ::open("/dev/null", O_RDONLY | O_CLOEXEC);
+  int input = prepared.input >= 0 ? prepared.input : ::open("/dev/null", O_RDONLY | O_CLOEXEC);
   if (input >= 0) ::dup2(input, STDIN_FILENO);
   ::dup2(prepared.output, STDOUT_FILENO);
   ::dup2(prepared.output, STDERR_FILENO);
@@ -123,6 +124,7 @@ Result<Child> start_child(const ChildSpec& spec) {
       .parent = ::getpid(),
       .program = spec.program.c_str(),
       .arguments = arguments.data(),
+      .input = spec.input,
       .output = output.writer.get(),
       .heartbeat = heartbeat.writer.get(),
       .grouped = grouped,

@@ -24,6 +24,7 @@ struct ChildSpec {
   /// About ten times the CPU weight of a kernel thread. Those do the I/O of pods, and no cgroup
   /// limits them.
   bool high_cpu_weight = false;
+  int input = -1;  // a descriptor for its standard input
 };
 
 struct Child {

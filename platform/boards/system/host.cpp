@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <spawn.h>
 #include <sys/file.h>
+#include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
@@ -80,6 +81,22 @@ Result<Descriptor> lock_path(const std::string& path) {
   Descriptor file = TRY(open_file(path, O_RDONLY));
   if (::flock(file.get(), LOCK_EX) != 0) return os_failure("locking " + path);
   return file;
+}
+
+Result<Descriptor> make_memory_file(BytesView content) {
+  Descriptor file(::memfd_create("tripod", MFD_CLOEXEC));
+  if (!file) return os_failure("making a file in memory");
+  TRY(write_at(file.get(), 0, content));
+  return file;
+}
+
+std::string path_of_open_file(const Descriptor& file) {
+  return std::format("/proc/{}/fd/{}", ::getpid(), file.get());
+}
+
+void drop_cached_pages(const std::string& path) {
+  if (const auto file = open_file(path, O_RDONLY))
+    ::posix_fadvise(file->get(), 0, 0, POSIX_FADV_DONTNEED);
 }
 
 bool has_terminal() {

@@ -25,6 +25,13 @@ void sync_file_system(const std::string& path);
 /// Waits for an exclusive lock, also against other threads. It lasts as long as the descriptor.
 Result<Descriptor> lock_path(const std::string& path);
 
+/// A file without a name, in memory. It lasts as long as the descriptor.
+Result<Descriptor> make_memory_file(BytesView content);
+/// A path of an open file, for this process and for its children of the same user.
+std::string path_of_open_file(const Descriptor& file);
+/// The next read of this synced file goes to its disk or server.
+void drop_cached_pages(const std::string& path);
+
 /// Whether standard input is a terminal.
 bool has_terminal();
 

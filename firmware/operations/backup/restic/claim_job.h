@@ -1,0 +1,55 @@
+#pragma once
+// The job that saves or restores the files of one claim, on the board that has them. It does not
+// use the Kubernetes API: its caller opens the snapshot or the import of a replicated volume.
+
+#include "firmware/operations/backup/restic/claims.h"
+#include "firmware/operations/backup/restic/restic.h"
+#include "firmware/operations/client/board.h"
+
+namespace tripod::operations {
+
+struct ClaimRequest {
+  /// `flush` precedes the snapshot of a replicated volume.
+  enum class Action : std::uint8_t { unknown, flush, save, restore };
+
+  Action action = Action::unknown;
+  Claim claim = {};
+  RepositoryAccess repository = {};
+  std::string backup = {};  // to save: its name
+  // To restore:
+  std::string snapshot = {};  // empty: the volume gets no files
+  Claim saved = {};
+  bool replaces = false;  // a folder that is there; else that is kept
+
+  static void fields(auto& self, auto visit) {
+    visit("action", self.action);
+    visit("claim", self.claim);
+    visit("repository", self.repository);
+    visit("backup", self.backup);
+    visit("snapshot", self.snapshot);
+    visit("saved", self.saved);
+    visit("replaces", self.replaces);
+  }
+};
+constexpr std::array<std::string_view, 4> names_of(ClaimRequest::Action) {
+  return {"unknown", "flush", "save", "restore"};
+}
+
+struct ClaimResult {
+  std::int64_t used_bytes = 0;
+  bool is_kept = false;
+  std::string error = {};
+
+  static void fields(auto& self, auto visit) {
+    visit("usedBytes", self.used_bytes);
+    visit("kept", self.is_kept);
+    visit("error", self.error);
+  }
+};
+
+/// Has `board` run the job, and shows its progress.
+Task<Result<ClaimResult>> run_claim_job(Context* context, Board board, ClaimRequest request);
+/// The job itself. It reads the request from its standard input.
+Command claim_job(Context* context, const node::Config* config);
+
+}  // namespace tripod::operations

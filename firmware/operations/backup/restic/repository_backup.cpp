@@ -1,0 +1,81 @@
+#include "firmware/operations/backup/restic/repository_backup.h"
+
+#include <algorithm>
+
+#include "firmware/operations/human_size.h"
+#include "platform/base/text.h"
+#include "platform/boards/system/host.h"
+#include "platform/json/fields.h"
+
+namespace tripod::operations {
+namespace {
+
+constexpr std::int64_t check_progress_bytes = 256 << 20;
+
+}  // namespace
+
+Task<Result<RepositorySnapshots>> list_snapshots(const Restic* restic) {
+  co_return parse_snapshots(CO_TRY(co_await restic->read(snapshot_list_arguments())));
+}
+
+Task<Result<RepositoryBackup>> RepositoryBackup::open(Context* context, const Restic* restic,
+                                                      RepositorySnapshots snapshots,
+                                                      std::string name) {
+  const RepositorySnapshot* state = find_snapshot(snapshots, name, state_snapshot_path);
+  if (state == nullptr) co_return refuse("the repository does not list {}", name);
+  const Bytes content = CO_TRY(co_await restic->read({"dump", state->id, state_snapshot_path}));
+  RepositoryBackup backup{
+      std::move(name), std::move(snapshots), CO_TRY(boards::make_memory_file(content)), {}};
+  BackupReader reader(boards::path_of_open_file(backup.state_file), "");
+  if (const auto read = reader.read_cluster(context->world); !read)
+    co_return wrap(backup.name, read.error());
+  CO_TRY(reader.check_volumes());
+  json::read_fields(reader.repository_index(), backup.index);
+  for (Claim& claim : backup.index.claims) {
+    if (claim.is_excluded || !claim.error.empty()) continue;
+    const RepositorySnapshot* files =
+        find_snapshot(backup.snapshots, backup.name, claim.snapshot_path());
+    if (files == nullptr) claim.error = "its snapshot has been removed from the repository";
+    if (files != nullptr && files->is_repaired)
+      claim.error = "a repair of the repository has cut files out of its snapshot";
+  }
+  co_return backup;
+}
+
+Result<Claim> RepositoryBackup::find(std::string_view wanted) const {
+  std::vector<std::string> saved;
+  for (const Claim& claim : index.claims) {
+    if (claim.error.empty() && !claim.is_excluded) saved.push_back(claim.claim);
+    if (claim.claim != wanted && claim.volume != wanted) continue;
+    if (claim.error.empty()) return claim;
+    return refuse("the backup lacks {}: {}", claim.claim, claim.error);
+  }
+  return refuse("the backup has no files of {}; it has {}", wanted,
+                saved.empty() ? "none" : join(saved, ", "));
+}
+
+std::string RepositoryBackup::snapshot_of(const Claim& saved) const {
+  if (saved.is_excluded) return "";
+  const RepositorySnapshot* files = find_snapshot(snapshots, name, saved.snapshot_path());
+  CHECK(files != nullptr && saved.error.empty());
+  return files->id;
+}
+
+Task<Result<>> RepositoryBackup::check_files(Context* context, const Restic* restic) const {
+  for (const Claim& claim : index.claims) {
+    if (claim.is_excluded) continue;
+    CO_TRY(find(claim.claim));
+    context->progress(std::format("{}: reading {}", claim.claim, human_size(claim.used_bytes)));
+    std::int64_t done = 0;
+    const Result<> read =
+        co_await restic->stream({"dump", snapshot_of(claim), "/"}, [&](BytesView data) {
+          const std::int64_t before = std::exchange(done, done + std::ssize(data));
+          if (before / check_progress_bytes != done / check_progress_bytes)
+            context->progress(std::format("{}: {}", claim.claim, human_size(done)));
+        });
+    if (!read) co_return wrap(claim.claim, read.error());
+  }
+  co_return Result<>{};
+}
+
+}  // namespace tripod::operations

@@ -1,0 +1,30 @@
+#pragma once
+// One backup in a repository, as it is read.
+
+#include "firmware/operations/backup/backup_file.h"
+#include "firmware/operations/backup/restic/catalog.h"
+#include "firmware/operations/backup/restic/claims.h"
+#include "firmware/operations/backup/restic/restic.h"
+
+namespace tripod::operations {
+
+Task<Result<RepositorySnapshots>> list_snapshots(const Restic* restic);
+
+struct RepositoryBackup {
+  std::string name;
+  RepositorySnapshots snapshots;
+  boards::Descriptor state_file;  // a backup file without volumes, in memory
+  RepositoryIndex index;          // a claim whose snapshot is gone or repaired has an error
+
+  /// Downloads and checks its state snapshot.
+  static Task<Result<RepositoryBackup>> open(Context* context, const Restic* restic,
+                                             RepositorySnapshots snapshots, std::string name);
+  /// By claim or by the volume's name. Fails unless the backup has its files, or excludes it.
+  Result<Claim> find(std::string_view wanted) const;
+  /// Its id; empty for a claim that is excluded.
+  std::string snapshot_of(const Claim& saved) const;
+  /// Reads all files of all claims. Fails if any is missing.
+  Task<Result<>> check_files(Context* context, const Restic* restic) const;
+};
+
+}  // namespace tripod::operations

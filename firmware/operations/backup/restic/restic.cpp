@@ -1,0 +1,223 @@
+#include "firmware/operations/backup/restic/restic.h"
+
+#include "firmware/operations/backup/restic/output.h"
+#include "firmware/operations/backup/targets.h"
+#include "platform/async/sync.h"
+#include "platform/base/text.h"
+#include "platform/boards/backup/sandbox.h"
+#include "platform/boards/system/host.h"
+#include "platform/linux/local_program.h"
+
+namespace tripod::operations {
+namespace {
+
+/// From 0.17 on, its exit codes tell a missing repository from other failures.
+constexpr int restic_minor_version_min = 17;
+/// restic repeats a request for 15 minutes, also at an address that has never answered.
+constexpr int retries_before_start_max = 4;
+constexpr std::size_t restic_line_bytes_max = 64 << 10;
+constexpr std::size_t restic_output_bytes_max = std::size_t{1} << 30;
+/// Of the limit on memory, what is not Go's heap: packs before their upload, and this process.
+constexpr std::uint32_t mib_beside_heap = 96;
+constexpr const char* inherited_variables[] = {"PATH",       "SSL_CERT_FILE", "SSL_CERT_DIR",
+                                               "HTTP_PROXY", "HTTPS_PROXY",   "NO_PROXY",
+                                               "http_proxy", "https_proxy",   "no_proxy"};
+
+Result<> check_restic_version(std::string_view printed) {
+  const auto numbers = split(printed.substr(printed.find(' ') + 1), '.');  // "restic 0.18.0 ..."
+  if (printed.starts_with("restic ") && numbers.size() > 2 &&
+      (numbers[0] != "0" || to_number<int>(numbers[1]) >= restic_minor_version_min))
+    return {};
+  return fail(ErrorCode::unsupported,
+              std::format("this machine needs restic 0.{} or later in its PATH, and has {:.13}",
+                          restic_minor_version_min, printed.empty() ? "none" : printed));
+}
+
+}  // namespace
+
+struct Restic::Outcome {
+  int exit_code = 0;
+  ResticErrors errors;
+};
+
+class Restic::Process final : public os::ProgramObserver {
+ public:
+  Process(const Context& context, std::string label, std::function<void(BytesView)> on_data)
+      : context_(context), label_(std::move(label)), on_data_(std::move(on_data)) {}
+
+  void on_output(bool is_error, BytesView data) override {
+    if (!is_error && on_data_) {
+      has_started_ = true;
+      return on_data_(data);
+    }
+    Bytes& line = is_error ? error_line_ : output_line_;
+    for (const char byte : data) {
+      if (byte != '\n' && line.size() < restic_line_bytes_max) line += byte;
+      if (byte != '\n') continue;
+      is_error ? on_error_line(line) : on_output_line(line);
+      line.clear();
+    }
+  }
+  void on_ended(int code) override { ended.set(Outcome{code, errors_}); }
+  void on_taken() override {}
+
+  async::Oneshot<Outcome> ended;
+
+ private:
+  void on_output_line(std::string_view line) {
+    const std::string progress = progress_in_line(line);
+    if (progress.empty()) return;
+    has_started_ = true;
+    if (std::exchange(progress_, progress) != progress) context_.progress(label_ + ": " + progress);
+  }
+  void on_error_line(std::string_view line) {
+    const int before = errors_.retries();
+    errors_.add(line);
+    if (errors_.retries() == before) return;
+    if (has_started_) return context_.progress(label_ + ": " + errors_.last_retry());
+    if (errors_.retries() >= retries_before_start_max) on_ended(1);
+  }
+
+  const Context& context_;
+  std::string label_;
+  std::function<void(BytesView)> on_data_;
+  Bytes output_line_;
+  Bytes error_line_;
+  std::string progress_;
+  ResticErrors errors_;
+  bool has_started_ = false;
+};
+
+Result<RepositoryAccess> repository_access_of(const node::BackupSection& settings,
+                                              const TextOfFile& text_of) {
+  using enum node::BackupTarget::Kind;
+  const auto kind = TRY(node::parse_backup_target(settings.target)).kind;
+  RepositoryAccess access{.target = settings.target, .region = settings.s3_region};
+  access.passphrase = TRY(text_of(settings.passphrase_file).and_then(node::parse_passphrase));
+  if (kind != s3 && kind != rest) return access;
+  const std::string& login =
+      kind == s3 ? settings.s3_credentials_file : settings.rest_credentials_file;
+  const std::string& authority = kind == s3 ? settings.s3_ca_file : settings.rest_ca_file;
+  if (!login.empty()) access.credentials = TRY(text_of(login));
+  if (!authority.empty()) access.authority_pem = TRY(text_of(authority));
+  return access;
+}
+
+Result<> Restic::use_access(const RepositoryAccess& access) {
+  using enum node::BackupTarget::Kind;
+  const node::BackupTarget place = TRY(node::parse_backup_target(access.target));
+  const auto set = [&](std::string_view name, std::string_view value) {
+    if (!value.empty()) environment_.push_back(std::format("{}={}", name, value));
+  };
+  for (const char* name : inherited_variables) set(name, context_->world.board.environment(name));
+  set("RESTIC_PASSWORD", access.passphrase);
+  set("RESTIC_PROGRESS_FPS", "0.1");
+  set("RESTIC_REPOSITORY", place.kind == s3     ? "s3:" + place.url
+                           : place.kind == rest ? "rest:" + place.url
+                           : place.kind == nfs  ? nfs_mount_point
+                                                : place.path);
+  // restic would make it, also where a disk is not mounted.
+  if (place.kind == folder) TRY(context_->world.storage.list(place.path));
+  if (place.kind == s3) {
+    const node::S3Key key = TRY(node::parse_s3_key(access.credentials));
+    set("AWS_ACCESS_KEY_ID", key.id);
+    set("AWS_SECRET_ACCESS_KEY", key.secret);
+    set("AWS_SESSION_TOKEN", key.session_token);
+    if (access.region != "us-east-1") set("AWS_DEFAULT_REGION", access.region);  // else it asks
+  } else if (place.kind == rest && !access.credentials.empty()) {
+    const node::RestLogin login = TRY(node::parse_rest_login(access.credentials));
+    set("RESTIC_REST_USERNAME", login.user);
+    set("RESTIC_REST_PASSWORD", login.password);
+  }
+  if (!access.authority_pem.empty()) {
+    authority_file_ = TRY(boards::make_memory_file(access.authority_pem));
+    flags_.push_back("--cacert=" + boards::path_of_open_file(authority_file_));
+  }
+  // Each connection has a pack of 16 MiB in memory.
+  if (!place.url.empty())
+    flags_.emplace_back(place.kind == s3 ? "--option=s3.connections=2"
+                                         : "--option=rest.connections=2");
+  return {};
+}
+
+Task<Result<Restic>> Restic::open(Context* context, RepositoryAccess access) {
+  Restic restic(*context);
+  CO_TRY(restic.use_access(access));
+  CO_TRY(check_restic_version((co_await restic.read({"version"})).value_or("")));
+  const node::BackupTarget place = CO_TRY(node::parse_backup_target(access.target));
+  if (place.kind == node::BackupTarget::Kind::nfs)
+    CO_TRY(co_await mount_nfs(context->world, place));
+  co_return restic;
+}
+
+Task<Result<Restic>> Restic::open_on_board(Context* context, RepositoryAccess access,
+                                           const node::Config* config) {
+  const node::BackupSection& settings = config->backup;
+  const Result<> limited = boards::enter_limited_group(
+      {std::uint64_t{settings.restic_memory_mib} << 20, config->data_dir,
+       std::uint64_t{settings.restic_disk_mib_per_second} << 20});
+  if (!limited) context->progress("restic runs without limits: " + limited.error().message);
+  // A board that does not run as root has no pods, and does without these two.
+  std::ignore = boards::use_host_name_of_boot();
+  const bool has_scratch = boards::use_scratch_folder(claims_mount_folder).has_value();
+  Restic restic = CO_TRY(co_await open(context, std::move(access)));
+  if (has_scratch) restic.environment_.push_back(std::format("TMPDIR={}", claims_mount_folder));
+  restic.environment_.insert(
+      restic.environment_.end(),
+      {"GOMAXPROCS=2",
+       std::format("GOMEMLIMIT={}MiB", settings.restic_memory_mib - mib_beside_heap)});
+  restic.cache_flag_ = std::format("--cache-dir={}/restic-cache", config->data_dir);
+  restic.flags_.emplace_back("--cleanup-cache");
+  co_return restic;
+}
+
+Task<Result<Restic::Outcome>> Restic::spawn(std::string label, std::vector<std::string> arguments,
+                                            Bytes input,
+                                            std::function<void(BytesView)> on_data) const {
+  arguments.insert(arguments.begin(), flags_.begin(), flags_.end());
+  arguments.insert(arguments.begin(), "restic");
+  Process process(*context_, std::move(label), std::move(on_data));
+  const auto program = CO_TRY(linux_os::LocalProgram::start(context_->machine.loop(),
+                                                            {.arguments = std::move(arguments),
+                                                             .folder = "/",
+                                                             .input = !input.empty(),
+                                                             .environment = environment_,
+                                                             .ends_with_parent = true},
+                                                            process));
+  if (!input.empty()) {
+    program->write(input);
+    program->end_input();
+  }
+  co_return co_await process.ended;
+}
+
+Task<Result<>> Restic::stream(std::vector<std::string> arguments,
+                              std::function<void(BytesView)> on_data) const {
+  arguments.insert(arguments.begin(), {"--no-lock", "--no-cache"});
+  const Outcome outcome =
+      CO_TRY(co_await spawn("restic", std::move(arguments), {}, std::move(on_data)));
+  co_return outcome.errors.result(outcome.exit_code);
+}
+
+Task<Result<Bytes>> Restic::read(std::vector<std::string> arguments) const {
+  Bytes output;
+  CO_TRY(co_await stream(std::move(arguments), [&](BytesView data) {
+    if (output.size() <= restic_output_bytes_max) output += data;
+  }));
+  if (output.size() > restic_output_bytes_max)
+    co_return fail(ErrorCode::too_large, "restic has printed more than 1 GiB");
+  co_return output;
+}
+
+Task<Result<>> Restic::run(std::string label, std::vector<std::string> arguments,
+                           Bytes input) const {
+  arguments.insert(arguments.begin(), cache_flag_);
+  for (bool is_first = true;; is_first = false) {
+    const Outcome outcome = CO_TRY(co_await spawn(label, arguments, input, {}));
+    const Result<> result = outcome.errors.result(outcome.exit_code);
+    if (result || result.error() != ErrorCode::conflict || !is_first) co_return result;
+    CO_TRY(co_await spawn(label, {"--no-cache", "unlock"}, {}, {}));
+  }
+}
+
+}  // namespace tripod::operations

@@ -1,0 +1,69 @@
+#pragma once
+// Runs the program restic on one repository. Loop thread only.
+
+#include "firmware/node/config/config.h"
+#include "firmware/operations/context.h"
+#include "platform/boards/system/files.h"
+
+namespace tripod::operations {
+
+/// Only the job that mounts something there sees it. Snapshots have a claim's files below it.
+inline constexpr const char* claims_mount_folder = "/run/tripod-claims";
+
+struct RepositoryAccess {
+  std::string target = {};  // as [backup] target
+  std::string passphrase = {};
+  std::string credentials = {};  // the text of the file for S3 or for the REST server
+  std::string region = {};
+  std::string authority_pem = {};
+
+  bool is_folder() const { return target.starts_with("restic:/"); }
+  static void fields(auto& self, auto visit) {
+    visit("target", self.target);
+    visit("passphrase", self.passphrase);
+    visit("credentials", self.credentials);
+    visit("region", self.region);
+    visit("authority", self.authority_pem);
+  }
+};
+
+using TextOfFile = std::function<Result<std::string>(const std::string& path)>;
+/// `settings` have a repository as their target.
+Result<RepositoryAccess> repository_access_of(const node::BackupSection& settings,
+                                              const TextOfFile& text_of);
+
+class Restic {
+ public:
+  /// Checks the program's version and mounts NFS, but does not ask the repository yet.
+  static Task<Result<Restic>> open(Context* context, RepositoryAccess access);
+  /// The same for a job on a board. It puts this process under the limits of [backup] first.
+  static Task<Result<Restic>> open_on_board(Context* context, RepositoryAccess access,
+                                            const node::Config* config);
+
+  // These fail with `not_found` without a repository, and with `denied` for a wrong passphrase.
+
+  /// For a command that prints data. It takes no lock, and all data come from the repository.
+  Task<Result<>> stream(std::vector<std::string> arguments,
+                        std::function<void(BytesView)> on_data) const;
+  Task<Result<Bytes>> read(std::vector<std::string> arguments) const;
+  /// For a command that prints progress, which is shown after `label`. It removes stale locks that
+  /// are in its way. A backup fails if it could not read a file that still exists.
+  Task<Result<>> run(std::string label, std::vector<std::string> arguments, Bytes input = {}) const;
+
+ private:
+  class Process;
+  struct Outcome;
+
+  explicit Restic(Context& context) : context_(&context) {}
+  Result<> use_access(const RepositoryAccess& access);
+  Task<Result<Outcome>> spawn(std::string label, std::vector<std::string> arguments, Bytes input,
+                              std::function<void(BytesView)> on_data) const;
+
+  Context* context_;
+  std::vector<std::string> flags_;
+  std::vector<std::string> environment_;  // with the secrets, which `ps` would show in flags
+  std::string cache_flag_ = "--no-cache";
+  boards::Descriptor authority_file_;
+};
+
+}  // namespace tripod::operations

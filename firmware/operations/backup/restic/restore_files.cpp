@@ -1,0 +1,135 @@
+#include "firmware/operations/backup/restic/restore_files.h"
+
+#include <algorithm>
+
+#include "firmware/kube/object.h"
+#include "firmware/operations/backup/restic/claim_job.h"
+#include "firmware/operations/client/jobs.h"
+#include "firmware/operations/client/lock.h"
+#include "firmware/operations/client/steps.h"
+#include "firmware/operations/human_size.h"
+#include "firmware/operations/volumes/transfer.h"
+
+namespace tripod::operations {
+namespace {
+
+ClaimRequest restore_request(const RepositorySource& source, Claim claim, const Claim& saved) {
+  return {.action = ClaimRequest::Action::restore,
+          .claim = std::move(claim),
+          .repository = source.access,
+          .snapshot = source.backup.snapshot_of(saved),
+          .saved = saved};
+}
+
+Task<Result<>> fill_from_repository(Context* context, Transfer* upload, ClaimRequest request) {
+  CO_TRY(co_await with_keepalive(
+      context, [=] { return upload->touch(true); },
+      run_claim_job(context, upload->board, std::move(request))));
+  co_return Result<>{};
+}
+
+/// Succeeds once it is gone. Its claim protects it by a finalizer.
+Task<Result<json::Value>> force_volume_away(Session session, std::string path) {
+  std::ignore = co_await ask(session, "DELETE", path, {});
+  auto left = co_await ask(session, "GET", path, {});
+  if (!left && left.error() == ErrorCode::not_found) co_return json::Value();
+  if (!left) co_return left;
+  json::erase(*left, {"metadata", "finalizers"});
+  CO_TRY(co_await ask(session, "PUT", path, *left));
+  co_return refuse("{} is still there", path);
+}
+
+Task<Result<Claim>> find_restorable_claim(Session session, std::string wanted) {
+  const ClaimListing listing = CO_TRY(co_await list_claims(session));
+  for (const Claim& claim : listing.claims) {
+    if (claim.claim != wanted && claim.volume != wanted) continue;
+    if (claim.kind != Claim::Kind::other) co_return claim;
+    co_return refuse("{} is neither of the class local-path nor replicated", claim.claim);
+  }
+  co_return refuse(
+      "there is no bound claim {}; expected NAMESPACE/CLAIM. A new claim is bound once a pod has "
+      "used it",
+      wanted);
+}
+
+}  // namespace
+
+Task<Result<std::string>> import_claim_files(Context* context, const VolumeListing* listing,
+                                             Volume volume, const RepositorySource* source,
+                                             Claim saved) {
+  const ClaimRequest request = restore_request(
+      *source, {.claim = volume.claim, .volume = volume.name, .kind = Claim::Kind::replicated},
+      saved);
+  return import_from(context, listing, volume, {volume.size_bytes, {}, [=](Transfer* upload) {
+                                                  return fill_from_repository(context, upload,
+                                                                              request);
+                                                }});
+}
+
+Task<Result<bool>> restore_claim_folder(Context* context, Board board, Claim claim,
+                                        const RepositorySource* source, Claim saved,
+                                        ExistingFolder existing) {
+  context->progress(std::format("{}: restoring {} onto {}", claim.claim,
+                                human_size(saved.used_bytes), board.name));
+  ClaimRequest request = restore_request(*source, std::move(claim), saved);
+  request.replaces = existing == ExistingFolder::replace;
+  co_return !CO_TRY(co_await run_claim_job(context, std::move(board), std::move(request))).is_kept;
+}
+
+Task<Result<>> move_local_volume(Context* context, Session session, std::string volume,
+                                 std::string node) {
+  const std::string volumes = "/api/v1/persistentvolumes";
+  const std::string path = volumes + "/" + http::percent_encode(volume);
+  json::Value moved = CO_TRY(co_await ask(session, "GET", path, {}));
+  json::erase(moved, {"status"});
+  for (const char* field : {"uid", "resourceVersion", "managedFields", "creationTimestamp"})
+    json::erase(moved, {"metadata", field});
+  kube::set_annotation(moved, "tripod.dev/reclaimed-by", node);
+  const json::Object on_node{{"key", "kubernetes.io/hostname"},
+                             {"operator", "In"},
+                             {"values", json::Array{json::Value(node)}}};
+  json::set(moved, {"spec", "nodeAffinity", "required", "nodeSelectorTerms"},
+            json::Array{json::Object{{"matchExpressions", json::Array{on_node}}}});
+  CO_TRY(
+      co_await retry(context, context->timeout, [&] { return force_volume_away(session, path); }));
+  CO_TRY(co_await retry(context, context->timeout,
+                        [&] { return ask(session, "POST", volumes, moved); }));
+  co_return Result<>{};
+}
+
+Command restore_one_claim(Context* context, const Cluster* cluster,
+                          const RepositorySource* source) {
+  const Session session = CO_TRY(cluster->api(*context));
+  const Claim claim = CO_TRY(co_await find_restorable_claim(session, context->flags.plain()[0]));
+  const Claim saved = CO_TRY(source->backup.find(context->flags.get("from", claim.claim)));
+  if (saved.is_excluded)
+    co_return refuse("the backup has no files of {}, because of its annotation {}", saved.claim,
+                     backup_annotation);
+  const bool is_local = claim.kind == Claim::Kind::local;
+  const VolumeListing listing = CO_TRY(co_await list_volumes(context, cluster));
+  const Result<Volume> volume = find_volume(listing.volumes, claim.volume);
+  const Result<Board> own = cluster->find(claim.node);
+  if (is_local && !own)
+    co_return refuse("{} is on {}: {}. If that board is gone for good, make the claim anew first",
+                     claim.claim, claim.node, own.error().message);
+  if (!is_local) CO_TRY(volume.and_then(&Volume::check_unmounted));
+  if (!is_local && saved.used_bytes > volume->size_bytes)
+    co_return refuse(
+        "the saved files take {} bytes, and {} has only {}; raise the claim's storage request",
+        saved.used_bytes, claim.claim, volume->size_bytes);
+  CO_TRY(co_await context->confirm(
+      std::format("This replaces all files of {} by those that {} had at {}.", claim.claim,
+                  saved.claim, parse_backup_name(source->backup.name).value().time)));
+  CO_TRY(co_await renew_lock(context));
+  std::string board = claim.node;
+  if (is_local) {
+    CO_TRY(co_await restore_claim_folder(context, *own, claim, source, saved,
+                                         ExistingFolder::replace));
+  } else {
+    board = CO_TRY(co_await import_claim_files(context, &listing, *volume, source, saved));
+  }
+  co_return Output{std::format("{} is restored on {}\n", claim.claim, board),
+                   json::Object{{"claim", claim.claim}, {"name", claim.volume}, {"board", board}}};
+}
+
+}  // namespace tripod::operations

@@ -1,0 +1,28 @@
+#pragma once
+// Brings the files of a claim back from a repository.
+
+#include "firmware/operations/backup/source.h"
+#include "firmware/operations/volumes/volume_api.h"
+
+namespace tripod::operations {
+
+/// Replaces all copies of a replicated volume, and returns the board that took the files.
+Task<Result<std::string>> import_claim_files(Context* context, const VolumeListing* listing,
+                                             Volume volume, const RepositorySource* source,
+                                             Claim saved);
+
+enum class ExistingFolder : std::uint8_t { keep, replace };
+/// Makes the folder of a local claim on `board`. False: it has kept one that was there.
+Task<Result<bool>> restore_claim_folder(Context* context, Board board, Claim claim,
+                                        const RepositorySource* source, Claim saved,
+                                        ExistingFolder existing);
+
+/// Binds a local claim to another node. Its PersistentVolume is made anew, since its node affinity
+/// cannot change.
+Task<Result<>> move_local_volume(Context* context, Session session, std::string volume,
+                                 std::string node);
+
+/// `tripod volume restore` from a repository.
+Command restore_one_claim(Context* context, const Cluster* cluster, const RepositorySource* source);
+
+}  // namespace tripod::operations

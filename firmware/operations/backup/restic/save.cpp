@@ -1,0 +1,224 @@
+#include "firmware/operations/backup/restic/save.h"
+
+#include <algorithm>
+
+#include "firmware/operations/backup/backup.h"
+#include "firmware/operations/backup/restic/claim_job.h"
+#include "firmware/operations/backup/restic/repository_backup.h"
+#include "firmware/operations/backup/restic/verify.h"
+#include "firmware/operations/backup/targets.h"
+#include "firmware/operations/client/jobs.h"
+#include "firmware/operations/volumes/transfer.h"
+#include "platform/base/text.h"
+#include "platform/json/fields.h"
+#include "platform/os/text_file.h"
+
+namespace tripod::operations {
+namespace {
+
+constexpr std::int64_t check_parts_max = 256;          // of `restic check --read-data-subset`
+constexpr std::size_t forgotten_snapshots_max = 5000;  // for one command line
+
+struct RepositoryJob {
+  Context* context;
+  const Cluster* cluster;
+  const node::BackupSection& settings;
+  RepositoryAccess access;
+  Restic restic;
+  StoredBackup backup = {};
+  RepositoryIndex index = {};
+};
+
+class MemorySink final : public Sink {
+ public:
+  Task<Result<>> write(Bytes bytes) override {
+    content += bytes;
+    co_return Result<>{};
+  }
+  Bytes content;
+};
+
+std::string first_and_count(const std::vector<std::string>& items) {
+  return BackupSummary{.saved = {}, .missing = items}.brief_missing();
+}
+
+/// Makes the repository if there is none. Takes over from its last backup what was verified.
+Task<Result<>> open_repository(RepositoryJob* job) {
+  const auto snapshots = co_await list_snapshots(&job->restic);
+  if (!snapshots && snapshots.error() == ErrorCode::not_found)
+    co_return co_await job->restic.run("making the repository", {"init"});
+  const std::vector<StoredBackup> backups = backups_in(CO_TRY(snapshots));
+  if (backups.empty()) co_return Result<>{};
+  const auto own = std::ranges::find(backups, job->backup.prefix, &StoredBackup::prefix);
+  const std::string& name = own != backups.end() ? own->name : backups.front().name;
+  // If that is damaged, all data are read.
+  if (auto last = co_await RepositoryBackup::open(job->context, &job->restic, *snapshots, name))
+    job->index = {.verified_packs = std::move(last->index.verified_packs),
+                  .checks = last->index.checks};
+  co_return Result<>{};
+}
+
+/// Without a value, the volume was deleted meanwhile.
+Task<Result<std::optional<ClaimResult>>> save_replicated_claim(const RepositoryJob* job,
+                                                               ClaimRequest request) {
+  Context* context = job->context;
+  const VolumeListing listing = CO_TRY(co_await list_volumes(context, job->cluster));
+  const Volume volume = CO_TRY(find_volume(listing.volumes, request.claim.volume));
+  if (const auto primary = job->cluster->find(volume.primary()); primary && volume.mounted)
+    CO_TRY(co_await run_claim_job(context, *primary, {ClaimRequest::Action::flush, request.claim}));
+  const std::optional<Transfer> snapshot =
+      CO_TRY(co_await start_snapshot(context, job->cluster, volume));
+  if (!snapshot) co_return std::nullopt;
+  Result<ClaimResult> saved = co_await with_keepalive(
+      context, [&] { return snapshot->touch(false); },
+      run_claim_job(context, snapshot->board, std::move(request)));
+  // A snapshot that has run out of space or has been dropped gives errors from then on.
+  if (const Result<> intact = co_await snapshot->touch(false); !intact)
+    saved = wrap("its snapshot has not lasted", intact.error());
+  co_await snapshot->discard();
+  co_await snapshot->api->close();
+  co_return CO_TRY(saved);
+}
+
+Task<Result<std::optional<ClaimResult>>> save_claim(const RepositoryJob* job, Claim claim) {
+  job->context->progress(claim.claim + ": saving its files");
+  ClaimRequest request{ClaimRequest::Action::save, claim, job->access, job->backup.name};
+  if (claim.kind == Claim::Kind::replicated)
+    co_return co_await save_replicated_claim(job, std::move(request));
+  const auto known = std::ranges::find(job->cluster->boards, claim.node, &Board::name);
+  if (known == job->cluster->boards.end())
+    co_return refuse("its node {} is no board of the cluster", claim.node);
+  const Board board = CO_TRY(job->cluster->find(claim.node));
+  co_return CO_TRY(co_await run_claim_job(job->context, board, std::move(request)));
+}
+
+/// Fills in the claims of the index. Returns the record with what the backup does not have.
+Task<Result<management::BackupRecord>> save_claims(RepositoryJob* job) {
+  management::BackupRecord made{.target = job->settings.target};
+  if (!job->settings.volumes) co_return made;
+  const Session session = CO_TRY(job->cluster->api(*job->context));
+  ClaimListing listing = CO_TRY(co_await list_claims(session));
+  std::vector<std::string> unsupported;
+  for (Claim& claim : listing.claims) {
+    if (claim.kind == Claim::Kind::other) {
+      if (!claim.is_excluded) unsupported.push_back(claim.claim);
+      continue;
+    }
+    if (!claim.is_excluded) {
+      const auto saved = co_await save_claim(job, claim);
+      if (saved && !*saved) continue;
+      if (saved) claim.used_bytes = (*saved)->used_bytes;
+      if (!saved) claim.error = saved.error().message;
+    }
+    job->index.claims.push_back(std::move(claim));
+  }
+  // Files may have gone with their claim.
+  if (const auto now = co_await list_claims(session)) {
+    std::erase_if(job->index.claims, [&](const Claim& claim) {
+      return !claim.error.empty() &&
+             !std::ranges::contains(now->claims, claim.volume, &Claim::volume);
+    });
+  }
+  made.unsupported = first_and_count(unsupported);
+  if (!listing.misspelt.empty())
+    made.warning = std::format("the annotation {} of {} is neither \"true\" nor \"false\"",
+                               backup_annotation, first_and_count(listing.misspelt));
+  co_return made;
+}
+
+/// The claims that the backup lacks, each with the reason.
+std::vector<std::string> note_missing_claims(RepositoryJob& job,
+                                             const RepositorySnapshots& snapshots) {
+  std::vector<std::string> missing;
+  for (Claim& claim : job.index.claims) {
+    if (claim.error.empty() && !claim.is_excluded &&
+        find_snapshot(snapshots, job.backup.name, claim.snapshot_path()) == nullptr)
+      claim.error = "its board has another repository at that address";
+    if (!claim.error.empty()) missing.push_back(std::format("{} ({})", claim.claim, claim.error));
+  }
+  return missing;
+}
+
+/// This snapshot makes the others a backup, so it comes last.
+Task<Result<>> save_state(const RepositoryJob* job, Backup state) {
+  MemorySink file;
+  BackupWriter writer(job->context->world, file, "");
+  CO_TRY(co_await writer.begin(std::move(state)));
+  CO_TRY(co_await writer.finish(json::write_fields(job->index)));
+  const Bytes digest = sha256(file.content);
+  const auto claims = std::ranges::count(job->index.claims, false, &Claim::is_excluded);
+  std::vector<std::string> arguments =
+      state_snapshot_flags(static_cast<std::size_t>(claims), job->backup.is_complete);
+  std::ranges::move(snapshot_flags(job->backup.name), std::back_inserter(arguments));
+  arguments.insert(arguments.begin(), "backup");
+  CO_TRY(co_await job->restic.run("the cluster's state", std::move(arguments),
+                                  std::move(file.content)));
+  const std::vector<std::string> filter{"--tag=" + job->backup.name,
+                                        std::format("--path={}", state_snapshot_path)};
+  Sha256 found;
+  Result<> read =
+      co_await job->restic.stream({"dump", filter[0], filter[1], "latest", state_snapshot_path},
+                                  [&](BytesView data) { found.update(data); });
+  if (read && found.finish() == digest) co_return Result<>{};
+  // It must not displace a good one.
+  std::ignore = co_await job->restic.run(
+      "removing it", {"forget", filter[0], filter[1], "--unsafe-allow-remove-all"});
+  co_return read ? fail(ErrorCode::corrupt, "the cluster's state differs from what was sent")
+                 : wrap("the cluster's state cannot be read back", read.error());
+}
+
+Task<Result<>> forget_surplus(const RepositoryJob* job, const RepositorySnapshots* snapshots) {
+  const node::BackupSection& settings = job->settings;
+  std::vector<std::string> arguments =
+      surplus_snapshots(*snapshots, job->backup,
+                        {settings.retention, settings.restic_keep_daily,
+                         settings.restic_keep_weekly, settings.restic_keep_monthly});
+  if (arguments.empty()) co_return Result<>{};
+  arguments.resize(std::min(arguments.size(), forgotten_snapshots_max));
+  const std::vector<std::string> ids = arguments;
+  arguments.insert(arguments.begin(), {"forget", "--prune", "--max-repack-size=2G"});
+  CO_TRY(co_await job->restic.run("removing old backups", std::move(arguments)));
+  // restic 0.18.0 ends with success where it may not delete.
+  const RepositorySnapshots left = CO_TRY(co_await list_snapshots(&job->restic));
+  if (std::ranges::none_of(left,
+                           [&](const auto& each) { return std::ranges::contains(ids, each.id); }))
+    co_return Result<>{};
+  co_return fail(ErrorCode::denied, "the server does not let restic delete");
+}
+
+}  // namespace
+
+Task<Result<management::BackupRecord>> save_to_repository(Context* context, const Cluster* cluster,
+                                                          const node::Config* config,
+                                                          BackupLease* lease) {
+  const node::BackupSection& settings = config->backup;
+  const RepositoryAccess access =
+      CO_TRY(repository_access_of(settings, [&](const std::string& path) {
+        return os::read_text_file(context->world.storage, path, management::profile_file_bytes_max);
+      }));
+  RepositoryJob job{context, cluster, settings, access,
+                    CO_TRY(co_await Restic::open_on_board(context, access, config))};
+  job.backup.prefix = CO_TRY(co_await backup_prefix(context, cluster));
+  CO_TRY(co_await open_repository(&job));
+  Backup state = CO_TRY(co_await gather_contents(context, cluster, false, "")).cluster;
+  job.backup = parse_backup_name(job.backup.prefix + https::compact_time(state.time)).value();
+  management::BackupRecord made = CO_TRY(co_await save_claims(&job));
+  const RepositorySnapshots snapshots = CO_TRY(co_await list_snapshots(&job.restic));
+  made.missing = first_and_count(note_missing_claims(job, snapshots));
+  job.backup.is_complete = made.missing.empty();
+  context->progress("checking the repository");
+  const std::int64_t parts = std::clamp<std::int64_t>(
+      settings.restic_check_interval / settings.interval, 1, check_parts_max);
+  if (const Result<> verified = co_await verify_repository(context, &job.restic, parts, &job.index);
+      !verified)
+    co_return wrap("the check of the repository has failed", verified.error());
+  CO_TRY(co_await lease->renew_when_due());
+  CO_TRY(co_await save_state(&job, std::move(state)));
+  if (const Result<> forgotten = co_await forget_surplus(&job, &snapshots); !forgotten) {
+    made.warning += std::format("{}old ones were not removed: {}", made.warning.empty() ? "" : "; ",
+                                forgotten.error().message);
+  }
+  co_return made;
+}
+
+}  // namespace tripod::operations

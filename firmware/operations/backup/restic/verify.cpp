@@ -1,0 +1,62 @@
+#include "firmware/operations/backup/restic/verify.h"
+
+#include <algorithm>
+
+#include "platform/base/hash/sha256.h"
+#include "platform/base/text.h"
+
+namespace tripod::operations {
+namespace {
+
+/// restic reads single packs only with one start for each, which takes about as long as this many
+/// packs in a run over all.
+constexpr std::size_t packs_per_start = 4;
+
+/// Sorted.
+Task<Result<std::vector<std::string>>> list_packs(const Restic* restic) {
+  const Bytes printed = CO_TRY(co_await restic->read({"list", "packs"}));
+  std::vector<std::string> packs;
+  for (const std::string_view line : split(printed, '\n')) {
+    if (line.size() == 2 * Sha256::digest_bytes) packs.emplace_back(line);
+  }
+  std::ranges::sort(packs);
+  co_return packs;
+}
+
+/// The id of a pack is the SHA-256 of its file.
+Task<Result<>> read_pack(const Restic* restic, std::string id) {
+  Sha256 hash;
+  CO_TRY(co_await restic->stream({"cat", "pack", id}, [&](BytesView data) { hash.update(data); }));
+  if (to_hex(hash.finish()) == id) co_return Result<>{};
+  // An upload that was interrupted may have left a part of a pack, which nothing uses.
+  const Result<> pruned =
+      co_await restic->run("removing unused data", {"prune", "--max-repack-size=0"});
+  if (pruned && !std::ranges::contains(CO_TRY(co_await list_packs(restic)), id))
+    co_return Result<>{};
+  co_return fail(ErrorCode::corrupt, std::format("the pack {} differs from what was sent", id));
+}
+
+}  // namespace
+
+Task<Result<>> verify_repository(Context* context, const Restic* restic, std::int64_t parts,
+                                 RepositoryIndex* index) {
+  std::vector<std::string> packs = CO_TRY(co_await list_packs(restic));
+  std::vector<std::string> fresh;
+  std::ranges::sort(index->verified_packs);
+  std::ranges::set_difference(packs, index->verified_packs, std::back_inserter(fresh));
+  const bool reads_all = parts == 1 || fresh.size() * packs_per_start >= packs.size();
+  const std::int64_t part = index->checks % parts + 1;
+  CO_TRY(co_await restic->run(
+      "checking the repository",
+      {"check", "--no-lock",
+       reads_all ? "--read-data" : std::format("--read-data-subset={}/{}", part, parts)}));
+  for (std::size_t i = 0; !reads_all && i < fresh.size(); ++i) {
+    context->progress(std::format("reading back pack {} of {}", i + 1, fresh.size()));
+    CO_TRY(co_await read_pack(restic, fresh[i]));
+  }
+  index->verified_packs = std::move(packs);
+  ++index->checks;
+  co_return Result<>{};
+}
+
+}  // namespace tripod::operations

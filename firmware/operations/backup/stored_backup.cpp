@@ -1,0 +1,54 @@
+#include "firmware/operations/backup/stored_backup.h"
+
+#include <algorithm>
+
+#include "firmware/operations/context.h"
+#include "platform/base/text.h"
+
+namespace tripod::operations {
+
+std::optional<StoredBackup> parse_backup_name(std::string_view name) {
+  constexpr std::string_view form = "tripod-01234567-20261231T070000Z";
+  constexpr std::size_t time_at = 16;
+  if (name.size() != form.size() || !name.starts_with("tripod-") || !name.ends_with('Z'))
+    return std::nullopt;
+  std::string time(name.substr(time_at));
+  time.insert(13, ":").insert(11, ":").insert(6, "-").insert(4, "-");
+  if (!parse_rfc3339(time)) return std::nullopt;
+  return StoredBackup{std::string(name), std::string(name.substr(0, time_at)), std::move(time)};
+}
+
+Result<StoredBackup> choose_backup(const std::vector<StoredBackup>& backups, std::string_view name,
+                                   std::string_view own_prefix) {
+  if (!name.empty()) {
+    const auto named = std::ranges::find(backups, name, &StoredBackup::name);
+    if (named != backups.end()) return *named;
+    return refuse("it has no backup {}; see `tripod backup list`", name);
+  }
+  if (backups.empty()) return refuse("it has no backups");
+  const bool has_own = std::ranges::contains(backups, own_prefix, &StoredBackup::prefix);
+  // Of each cluster: the newest, and the newest complete one.
+  std::vector<StoredBackup> candidates;
+  std::vector<std::string> names;
+  for (const StoredBackup& backup : backups) {
+    const auto displaces = [&](const StoredBackup& newer) {
+      return newer.prefix == backup.prefix && (newer.is_complete || !backup.is_complete);
+    };
+    if ((has_own && backup.prefix != own_prefix) || std::ranges::any_of(candidates, displaces))
+      continue;
+    candidates.push_back(backup);
+    names.push_back(backup.name + (backup.is_complete ? "" : " (incomplete)"));
+  }
+  const bool is_foreign = !own_prefix.empty() && !has_own;
+  if (candidates.size() == 1 && !is_foreign) return candidates.front();
+  const bool is_shared = std::ranges::any_of(candidates, [&](const StoredBackup& each) {
+    return each.prefix != candidates.front().prefix;
+  });
+  return refuse("{}; choose by --backup, for example from: {}",
+                is_foreign  ? "its backups are of another cluster, or from before a restore"
+                : is_shared ? "it has the backups of several clusters"
+                            : "its newest backup is incomplete",
+                join(names, ", "));
+}
+
+}  // namespace tripod::operations

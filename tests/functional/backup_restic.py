@@ -1,0 +1,161 @@
+"""Backups into a repository of restic, with the files of local-path claims. The tests build on each other."""
+
+import os
+import shutil
+
+import claim_folders
+import drills
+import rest_mock
+from claim_folders import PASSPHRASE, add_claim, describe, folder_of
+from harness import peer, run
+from managed_lab import Place
+
+PLACE, CLUSTER, LONG, SECONDS_MAX = Place(3, ("restic",)), False, True, 600
+STORE = rest_mock.Store()
+
+
+def serve(t):
+    lab = t.cluster
+    if not lab.home.exists():
+        claim_folders.install_restic(lab)
+        drills.adopt(lab, "--no-pods")
+        lab.target = f"restic:rest:http://{lab.subnet}.1:{rest_mock.PORT}/lab"
+        lab.passphrase, lab.login = lab.folder / "passphrase", lab.folder / "login"
+        lab.passphrase.write_text(f"{PASSPHRASE}\n")
+        lab.login.write_text(f"{rest_mock.LOGIN}\r\n")
+        lab.secrets = ("--passphrase-file", lab.passphrase, "--rest-credentials-file", lab.login)
+        lab.photos, lab.wiki = add_claim(lab, "photos", lab.boards[1]), add_claim(lab, "wiki", lab.boards[2])
+    STORE.modes = set()
+    t.cleanups.enter_context(rest_mock.serving(f"{lab.subnet}.1", STORE))
+    return lab
+
+
+def restic(lab, *words):
+    user, password = rest_mock.LOGIN.split(":")
+    return run([peer("restic"), "--no-cache", "-r", lab.target.removeprefix("restic:"), "-p", lab.passphrase, *words],
+               env={"RESTIC_REST_USERNAME": user, "RESTIC_REST_PASSWORD": password})
+
+
+def backups(lab):
+    return lab.tripod("backup", "list", "-o=json").json()["backups"]
+
+
+def problems(lab):
+    return {each["message"]: each["severity"] for each in lab.status()["problems"] if "backup" in each["message"]}
+
+
+def test_settings_that_cannot_work_are_refused(t):
+    lab = serve(t)
+    lab.refused("has a backup.target", "backup", "--now")
+    lab.refused("passphrase-file", "config", "set", f"backup.target={lab.target}")
+    for target, reason in (("rest:http://me:secret@nas.test/", "without a password"), ("sftp:nas.test:/srv", "restic:rest:https://"),
+                           ("s3://bucket/lab", "restic:s3:https://"), ("s3:https://nas.test/bucket", "s3-credentials-file")):
+        lab.refused(reason, "config", "set", f"backup.target=restic:{target}", f"backup.passphrase-file=@{lab.passphrase}")
+    lab.refused("there is no repository", "backup", "list", lab.target, *lab.secrets)
+    lab.refused("401", "backup", "list", lab.target, *lab.secrets[:2])
+    lab.refused("needs restic", "backup", "list", lab.target, *lab.secrets, env={"PATH": "/none"})
+
+
+def test_a_backup_has_the_files_of_all_claims(t):
+    lab = serve(t)
+    claim_folders.fill(lab.photos)
+    (lab.wiki / "page").write_text("first")
+    (add_claim(lab, "cache", lab.boards[0], "false") / "large").write_bytes(os.urandom(5_000_000))
+    add_claim(lab, "films")
+    lab.tripod("config", "set", f"backup.target={lab.target}", f"backup.passphrase-file=@{lab.passphrase}",
+               f"backup.rest-credentials-file=@{lab.login}", "backup.retention=1")
+    lab.until("the schedule makes a backup", lambda: lab.status()["lastBackup"])
+    assert 2_000_000 < STORE.received < 3_000_000
+    (message, severity), = problems(lab).items()
+    assert severity == "warning" and "no files of default/films" in message, message
+    lab.kubectl("annotate", "pvc", "films", "tripod.dev/backup=false")
+    path = "/run/tripod-claims/default/wiki"
+    assert restic(lab, "dump", "--path", path, "latest", f"{path}/page").out == "first"
+    lab.refused("passphrase is not", "backup", "list", lab.target, "--passphrase-file", lab.login, *lab.secrets[2:])
+
+
+def test_only_changes_are_sent_and_only_own_old_backups_go(t):
+    lab = serve(t)
+    restic(lab, "backup", lab.login)
+    first, = backups(lab)
+    STORE.received = 0
+    (lab.wiki / "page").write_text("second")
+    assert lab.tripod("backup", "--now").out == f"The backup is in {lab.target}.\n"
+    second, = backups(lab)
+    assert second["complete"] and second["time"] > first["time"] and STORE.received < 500_000 and not problems(lab)
+    assert len(restic(lab, "snapshots", "--json").json()) == 4
+
+
+def test_data_that_the_server_has_damaged_do_not_count(t):
+    """The repository has too many packs to be read whole, so only the new ones are."""
+    lab = serve(t)
+    ballast = add_claim(lab, "ballast", lab.boards[0])
+    for number in range(8):
+        restic(lab, "backup", t.write(f"other-{number}", str(number)))
+    STORE.modes = {"append-only"}
+    assert "old ones were not removed" in lab.tripod("backup", "--now").out and set(problems(lab).values()) == {"warning"}
+    shown, files = lab.status()["lastBackup"], dict(STORE.files)
+    for mode in ("flips", "forgets"):
+        STORE.modes = {mode}
+        (ballast / "new").write_bytes(os.urandom(1_000_000))
+        lab.refused("the check of the repository has failed", "backup", "--now")
+        assert lab.status()["lastBackup"] == shown and any("failed" in each for each in problems(lab)), mode
+        STORE.files = dict(files)
+    lab.kubectl("delete", "pvc", "ballast")
+
+
+def test_a_claim_is_replaced_whole_or_not_at_all(t):
+    lab = serve(t)
+    saved = describe(lab.photos)
+    (lab.photos / "a b/photo").write_text("overwritten")
+    (lab.photos / "newer").touch()
+    changed = describe(lab.photos)
+    lab.refused("nothing was changed", "volume", "restore", "default/photos")
+    lab.refused("annotation", "volume", "restore", "default/cache", "--yes")
+    files = dict(STORE.files)
+    STORE.files |= {name: bytes(len(data)) for name, data in files.items() if len(data) > 1_500_000}
+    lab.refused("board-2: restic", "volume", "restore", "default/photos", "--yes")
+    lab.refused("default/photos", "restore", lab.target, *lab.secrets, "--dir", t.folder / "check", "--keys-only")
+    assert describe(lab.photos) == changed
+    STORE.files = files
+    lab.tripod("volume", "restore", "default/photos", "--yes")
+    assert describe(lab.photos) == saved and list(lab.photos.parent.iterdir()) == [lab.photos]
+
+
+def test_a_backup_without_a_board_displaces_no_complete_one(t):
+    lab = serve(t)
+    complete = backups(lab)[0]
+    (lab.wiki / "upload").write_bytes(os.urandom(1_000_000))
+    STORE.modes = {"stalls"}
+    with lab.background("backup", "--now") as command:
+        assert STORE.stalled.wait(60)
+        lab.cut_power(3)
+        STORE.modes = set()
+        lab.power_on(3)
+        command.wait_for_line("its end", lambda line: "the backup lacks default/wiki" in line, 120)
+    newest, *older = backups(lab)
+    assert not newest["complete"] and complete in older and "error" in problems(lab).values()
+    lab.refused("newest backup is incomplete", "volume", "restore", "default/wiki", "--yes")
+    lab.wait_discovered(3, None)
+    lab.until("board-3 is ready", lambda: lab.status()["boards"][2]["state"] == "ready")
+    lab.tripod("backup", "--now")
+    assert [each["complete"] for each in backups(lab)] == [True] and not problems(lab)
+
+
+def test_three_boards_come_back_as_one_with_all_files(t):
+    lab = serve(t)
+    saved = {name: describe(folder) for name, folder in (("photos", lab.photos), ("wiki", lab.wiki))}
+    lab.cut_power(1, 2, 3)
+    shutil.rmtree(lab.home)
+    lab.insert_blank(2)
+    lab.wait_discovered(1)
+    done = lab.tripod("restore", lab.target, *lab.secrets, "--dir", lab.home, "--with", lab.address(2), "--yes", "-o=json")
+    assert {each["claim"]: each["outcome"] for each in done.json()["volumes"]} == {f"default/{name}": "restored" for name in (*saved, "cache")}
+    assert {name: describe(folder_of(lab.boards[1], name)) for name in saved} == saved
+    assert not list(folder_of(lab.boards[1], "cache").iterdir())
+    claim_folders.wait_bound(lab, "wiki")
+    assert '"board-2"' in lab.kubectl("get", "pv", "pvc-wiki", "-o=jsonpath={.spec.nodeAffinity}").out
+    lab.check_data([2])
+    (folder_of(lab.boards[1], "wiki") / "page").write_text("newer")
+    done = lab.tripod("restore", lab.target, *lab.secrets, "--dir", lab.home, "--with", lab.address(2), "--yes", "-o=json", check=False)
+    print(done)
