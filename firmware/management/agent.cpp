@@ -305,6 +305,7 @@ Agent::Answer Agent::post_backup(Request* request) {
       TRY(write_private(world_.storage, layout.state("last-scheduled-backup.json"), record));
     return write_private(world_.storage, layout.state("last-backup.json"), record);
   }));
+  if (json::get_bool(request->body, "scheduled")) backups_.retry_now();
   co_await log_.audit(layout, std::format("{}: backup to {}", request->user, target));
   co_return json::Object();
 }

@@ -9,6 +9,8 @@ namespace tripod::management {
 namespace {
 
 constexpr std::chrono::seconds retry_interval = std::chrono::minutes(10);
+/// Each attempt downloads much, and only a person can repair the damage.
+constexpr std::chrono::seconds retry_interval_after_damage = std::chrono::hours(6);
 constexpr Duration job_silence_max = std::chrono::minutes(30);
 constexpr Duration pause_after_restore = std::chrono::minutes(15);
 constexpr std::string_view restore_time_file = "restored-at";
@@ -67,13 +69,15 @@ Task<void> BackupSchedule::run_when_due() {
         return due_interval(world_.storage, layout_, time);
       });
   if (job_.report().is_running) co_return;
+  const bool was_damaged = job_.report().exit_code == exit_repository_damaged;
   if (!interval) {
-    failure_.clear();
-    last_attempt_.reset();
+    // Damage also concerns the last backup that has succeeded.
+    if (!was_damaged || !last_attempt_) failure_.clear();
+    if (failure_.empty()) last_attempt_.reset();
     co_return;
   }
-  if (last_attempt_ && world_.clock.now() - *last_attempt_ < std::min(*interval, retry_interval))
-    co_return;
+  const auto pause = was_damaged ? retry_interval_after_damage : retry_interval;
+  if (last_attempt_ && world_.clock.now() - *last_attempt_ < std::min(*interval, pause)) co_return;
   last_attempt_ = world_.clock.now();
   if (const Result<> started = start({}); !started) failure_ = started.error().message;
 }

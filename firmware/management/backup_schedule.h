@@ -17,7 +17,7 @@ class BackupSchedule {
   Result<> start_now() { return start({"--force"}); }
   /// True if that was the job.
   bool on_child_end(const boards::ChildEnd& end);
-  /// The settings have changed: a job that failed is tried again at once.
+  /// The settings have changed, or a backup was made: an earlier failure delays no job any more.
   void retry_now() { last_attempt_.reset(); }
   /// A restore has begun. A backup into a repository waits until that has taken the Lease, because
   /// the files of the claims are not back yet.

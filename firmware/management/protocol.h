@@ -33,6 +33,7 @@ struct JobReport {
 };
 /// Of a backup that was asked for while another board makes one.
 inline constexpr int exit_backup_busy = 75;
+inline constexpr int exit_repository_damaged = 76;
 
 /// Other errors are 500.
 inline constexpr std::pair<ErrorCode, int> http_statuses[] = {

@@ -100,8 +100,17 @@ def test_data_that_the_server_has_damaged_do_not_count(t):
         (ballast / "new").write_bytes(os.urandom(1_000_000))
         lab.refused("the check of the repository has failed", "backup", "--now")
         assert lab.status()["lastBackup"] == shown and any("failed" in each for each in problems(lab)), mode
+        assert not backups(lab)[0]["complete"]
         STORE.files = dict(files)
     lab.kubectl("delete", "pvc", "ballast")
+    lab.kubectl("delete", "pv", "pvc-ballast")
+
+
+def test_a_snapshot_that_cannot_be_read_is_not_passed_over(t):
+    lab = serve(t)
+    STORE.files[f"/lab/snapshots/{'0' * 64}"] = b"damaged"
+    lab.refused("may be unreadable", "volume", "restore", "default/photos", "--yes")
+    STORE.files.popitem()
 
 
 def test_a_claim_is_replaced_whole_or_not_at_all(t):
@@ -157,5 +166,5 @@ def test_three_boards_come_back_as_one_with_all_files(t):
     assert '"board-2"' in lab.kubectl("get", "pv", "pvc-wiki", "-o=jsonpath={.spec.nodeAffinity}").out
     lab.check_data([2])
     (folder_of(lab.boards[1], "wiki") / "page").write_text("newer")
-    done = lab.tripod("restore", lab.target, *lab.secrets, "--dir", lab.home, "--with", lab.address(2), "--yes", "-o=json", check=False)
-    print(done)
+    done = lab.tripod("restore", lab.target, *lab.secrets, "--dir", lab.home, "--with", lab.address(2), "--yes", "-o=json")
+    assert {each["outcome"] for each in done.json()["volumes"]} == {"kept"} and (folder_of(lab.boards[1], "wiki") / "page").read_text() == "newer"

@@ -1,4 +1,4 @@
-"""Scheduled backups on real S3 servers from conda-forge, which are killed in the middle, as is the job."""
+"""Scheduled backups on real servers from conda-forge, which are killed in the middle, as are the job and the board."""
 
 import base64
 import contextlib
@@ -8,17 +8,27 @@ import socket
 import subprocess
 import time
 
+import claim_folders
 import s3_mock
-from harness import Background, peer, run
+from harness import Background, peer, run, wait_for
 from managed_lab import Place
 
-PLACE, CLUSTER, ON_REQUEST, SECONDS_MAX = Place(1, ("rclone", "weed")), False, True, 900
+PLACE, CLUSTER, ON_REQUEST, SECONDS_MAX = Place(1, ("rclone", "weed", "restic")), False, True, 1500
 PORT = 9000
 
 
 def rclone(t, address):
     (t.folder / "rclone/bucket").mkdir(parents=True, exist_ok=True)
     return [peer("rclone"), "serve", "s3", t.folder / "rclone", "--auth-key", "key,secret", "--addr", f"{address}:{PORT}"]
+
+
+def rest_server(t, address):
+    return [peer("rclone"), "serve", "restic", t.folder / "rest", "--addr", f"{address}:{PORT}"]
+
+
+def make_bucket(lab):
+    remote = f":s3,provider=Other,access_key_id=key,secret_access_key=secret,endpoint='http://{lab.subnet}.1:{PORT}':bucket"
+    lab.until("the bucket is there", lambda: run([peer("rclone"), "mkdir", remote]))
 
 
 def seaweedfs(t, address):
@@ -42,6 +52,7 @@ def prepare(lab):
     """One board whose backup has several parts."""
     if lab.home.exists():
         return
+    claim_folders.install_restic(lab)
     lab.insert_blank(1)
     lab.wait_discovered(1)
     lab.tripod("adopt", "--dir", lab.home, "--no-pods", "--yes")
@@ -67,8 +78,7 @@ def exercise(t, make_command):
         return names
 
     with running(t, make_command(t, address)) as server:
-        lab.until("the bucket is there", lambda: run([
-            peer("rclone"), "mkdir", f":s3,provider=Other,access_key_id=key,secret_access_key=secret,endpoint='http://{address}:{PORT}':bucket"]))
+        make_bucket(lab)
         lab.until("the first backup", lambda: run(job, timeout=200))
         first, shown = check_all(), lab.status()["lastBackup"]
         with Background(job) as killed:
@@ -97,3 +107,69 @@ def test_rclone(t):
 
 def test_seaweedfs(t):
     exercise(t, seaweedfs)
+
+
+def exercise_repository(t, make_command, repository):
+    lab, name = t.cluster, make_command.__name__.replace("_", "-")
+    prepare(lab)
+    address, key = f"{lab.subnet}.1", lab.boards[0].root / "key"
+    folder, passphrase = claim_folders.add_claim(lab, name, lab.boards[0]), t.write("passphrase", "a b")
+    target = f"restic:{repository.format(f'http://{address}:{PORT}')}"
+    secrets = ("--passphrase-file", passphrase, *(("--s3-credentials-file", key) if repository.startswith("s3") else ()))
+
+    def start_upload(store):
+        """Returns once the server has a part of the new data."""
+        def size():
+            return int(run(["du", "-sb", store], check=False).out.split()[0])
+        before = size()
+        (folder / "file").write_bytes(os.urandom(50_000_000))
+        command = t.cleanups.enter_context(lab.background("backup", "--now"))
+        wait_for("an upload", lambda: size() > before + 5_000_000, 120, 0.01)
+        return command
+
+    def check_newest(expected):
+        newest = lab.tripod("backup", "list", "-o=json").json()["backups"][0]["name"]
+        assert "whole" in lab.tripod("restore", target, *secrets, "--backup", newest, "--dir", t.folder / "check", "--keys-only").out
+        (folder / "file").unlink()
+        lab.tripod("volume", "restore", f"default/{name}", "--yes")
+        assert claim_folders.describe(folder) == expected
+
+    store = t.folder / {rclone: "rclone", seaweedfs: "weed", rest_server: "rest"}[make_command]
+    (folder / "file").write_text("first")
+    with running(t, make_command(t, address)) as server:
+        if repository.startswith("s3"):
+            make_bucket(lab)
+        lab.tripod("config", "set", f"backup.target={target}", f"backup.passphrase-file=@{passphrase}", f"backup.s3-credentials-file=@{key}")
+        lab.tripod("backup", "--now")
+        first, shown = claim_folders.describe(folder), lab.status()["lastBackup"]
+        command = start_upload(store)
+        lab.cut_power(1)
+        command.stop()
+        lab.power_on(1)
+        lab.wait_healthy()
+        assert lab.status()["lastBackup"] == shown
+        check_newest(first)
+        command = start_upload(store)
+        server.kill()
+    with running(t, make_command(t, address)):
+        counts = command.child.wait(600) == 0
+        print(f"         after the server was killed: {command.lines[-1]}")
+        assert (lab.status()["lastBackup"] != shown) or not counts, command.lines
+        if not counts:
+            lab.tripod("backup", "--now")
+        check_newest(claim_folders.describe(folder))
+        lab.tripod("config", "set", "backup.target-")
+        lab.kubectl("delete", "pvc", name)
+        (folder / "file").unlink()
+
+
+def test_restic_on_rclone(t):
+    exercise_repository(t, rclone, "s3:{}/bucket/repository")
+
+
+def test_restic_on_seaweedfs(t):
+    exercise_repository(t, seaweedfs, "s3:{}/bucket/repository")
+
+
+def test_restic_on_a_rest_server(t):
+    exercise_repository(t, rest_server, "rest:{}/")

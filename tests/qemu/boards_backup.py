@@ -82,31 +82,36 @@ def test_restic_has_limits_and_reads_lately_changed_files_again(t):
 
 def test_a_backup_that_hangs_does_not_hold_a_volume(t):
     lab = lab_of(t)
-    primary, replica = lab.wait_state("notes")
     lab.request("PATCH", f"{volume_lab.CLAIMS}/data", {"metadata": {"annotations": {"tripod.dev/backup": "false"}}})
-    lab.shell("notes-0", "head -c 2000000 /dev/urandom > /notes/upload")
+    lab.claim("doomed", "16Mi")
+    lab.start_pod("first", lab.pod_spec(SLEEP, ["doomed"]))
+    lab.shell("first", "head -c 2000000 /dev/urandom > /doomed/upload")
+    (primary, replica), name = lab.wait_state("doomed"), lab.volumes()["doomed"]["name"]
     STORE.modes = {"stalls"}
     with ThreadPoolExecutor(1) as thread:
         try:
-            backup = thread.submit(tripod, lab, "backup", "--now", check=False)
+            backup = thread.submit(tripod, lab, "backup", "--now")
             assert STORE.stalled.wait(600)
-            lab.scale("notes", 0)
-            lab.start_pod("pinned", lab.pod_spec(SLEEP, ["notes"], board=replica))
-            lab.shell("pinned", "rm -r /notes/*")
+            lab.delete_pod("first")
+            lab.start_pod("moved", lab.pod_spec(SLEEP, ["doomed"], board=replica))
+            lab.shell("moved", "rm /doomed/upload")
+            lab.delete_pod("moved")
+            lab.request("DELETE", f"{volume_lab.CLAIMS}/doomed")
+            lab.until("only the snapshot is left", lambda: lab.host_shell(primary, f"cat /sys/block/*/dm/name | grep {name}") == f"{name}-snapshot", 120)
         finally:
             STORE.modes = set()
-        print(f"         {backup.result().err.splitlines()[-1]}")
-    lab.delete_pod("pinned")
-    lab.until("it is unmounted", lambda: not lab.volumes()["notes"]["mounted"])
-    lab.until("the snapshot is gone", lambda: "snapshot" not in lab.host_shell(primary, "cat /sys/block/*/dm/name || true"))
+        backup.result()
+    lab.until("the snapshot is gone", lambda: name not in lab.host_shell(primary, "cat /sys/block/*/dm/name || true"))
 
 
 def test_one_claim_is_restored_once_its_pods_have_stopped(t):
     lab = lab_of(t)
     lab.shell("photos-0", "rm -r /photos/*")
     assert "stop its pods" in tripod(lab, "volume", "restore", "default/photos", "--backup", lab.backup, "--yes", check=False).err
-    lab.scale("photos", 0)
+    lab.shell("notes-0", "rm -r /notes/*")
     for name in ("photos", "notes"):
+        lab.scale(name, 0)
+        lab.until("it is unmounted", lambda name=name: not lab.volumes().get(name, {}).get("mounted"))
         tripod(lab, "volume", "restore", f"default/{name}", "--backup", lab.backup, "--yes")
         lab.scale(name, 1)
     assert listings(lab) == lab.listings
@@ -124,7 +129,8 @@ def restore_onto_blank_cards(t, boards):
     lab.power_on(*boards)
 
     def blank():
-        found = run([tripod_cluster.program("tripod"), "discover", "-o=json"], env={"HOME": str(t.folder), "KUBECONFIG": ""}).json()["boards"]
+        found = run([tripod_cluster.program("tripod"), "discover", "-o=json"], env={"HOME": str(t.folder), "KUBECONFIG": ""},
+                    check=False).json()["boards"]
         return len(found) == len(boards) and not any("%" in each["address"] for each in found) and [each["address"] for each in found]
     done = run([tripod_cluster.program("tripod"), "restore", f"restic:{REPOSITORY}", "--passphrase-file", lab.passphrase, "--rest-credentials-file",
                 lab.login, "--backup", lab.backup, "--dir", t.folder / f"home-{len(boards)}", "--with", ",".join(lab.until("blank cards", blank)),

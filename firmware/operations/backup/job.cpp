@@ -160,7 +160,8 @@ Task<Result<management::BackupRecord>> save_to_target(const BackupJob* job) {
   if (settings.target.starts_with(node::restic_scheme)) {
     co_return co_await with_keepalive(
         context, [job] { return job->lease->renew_when_due(); },
-        save_to_repository(context, &job->cluster, &job->config, job->lease));
+        save_to_repository(context, &job->cluster, &job->config, job->lease,
+                           context->flags.on("force") || job->last.target != settings.target));
   }
   const S3Access access = CO_TRY(read_s3_access(context->world.storage, settings));
   const auto store = CO_TRY(co_await open_store(context, settings.target, access));
@@ -187,6 +188,10 @@ Command run_as_holder(BackupJob* job) {
     context->admin.server = node::url_of(
         {true, shared.substr(0, shared.find('/')), config.balancer.options.listen.port});
   const auto made = co_await save_to_target(job);
+  if (!made && made.error() == ErrorCode::corrupt &&
+      config.backup.target.starts_with(node::restic_scheme))
+    co_return Output{std::format("{}: {}\n", config.backup.target, made.error().message), nullptr,
+                     management::exit_repository_damaged};
   if (!made) co_return wrap(config.backup.target, made.error());
   // An incomplete one counts for the schedule, or all other volumes would be sent again and again.
   co_await record_backup(context, job->cluster.boards, *made, true);

@@ -68,15 +68,18 @@ Task<Result<SavedVolumes>> check_saved_volumes(Context* context, const BackupSou
 }
 
 /// Boards read the files of claims themselves.
-Result<> check_repository_reach(const Context& context, const BackupSource& source,
-                                const Board& board) {
+Result<std::string> plan_for_repository(const Context& context, const BackupSource& source,
+                                        const std::vector<Board>& boards) {
   const RepositorySource* repository = source.repository.get();
-  if (repository == nullptr || !repository->access.is_folder() || !board.is_card() ||
-      repository->backup.index.claims.empty() || context.flags.on("no-volumes"))
-    return {};
-  return refuse(
-      "cards cannot read a folder of this machine; serve it by NFS, or by `rclone serve restic`, "
-      "and name that address");
+  if (repository == nullptr || repository->backup.index.claims.empty() ||
+      context.flags.on("no-volumes"))
+    return "";
+  std::set<std::string> targets;
+  for (const Board& board : boards) targets.insert(TRY(repository->access_for(board)).target);
+  return std::format(
+      "\nlocal-path claims keep their folders. For claims whose data are gone, the boards must "
+      "reach {}.",
+      join(targets, " and "));
 }
 
 std::string plan_for_volumes(const Cluster& found, const SavedVolumes& saved) {
@@ -282,7 +285,6 @@ Task<Result<RestorePlan>> agree_on_targets(Context* context, Backup* backup,
           "{} does not have {}; give the present addresses by --address{}", wanted[i].name,
           wanted[i].address,
           found.spares.empty() ? "" : ", or a new --dir for a copy on the blank boards");
-    CO_TRY(check_repository_reach(*context, *source, boards[i]));
     CO_TRY(co_await check_address_free(context, wanted[i].address, boards));
     plan += std::format("\n  {} at {}: {}", wanted[i].name, wanted[i].address, describe(boards[i]));
   }
@@ -293,9 +295,7 @@ Task<Result<RestorePlan>> agree_on_targets(Context* context, Backup* backup,
     CO_TRY(co_await check_virtual_ip_free(context, backup->site.virtual_ip, boards));
   if (found.has_quorum())
     plan += "\nThese boards are a running cluster. It loses all changes since then.";
-  if (source->repository && !context->flags.on("no-volumes"))
-    plan +=
-        "\nlocal-path claims keep their folders. Those without one get the files of the backup.";
+  plan += CO_TRY(plan_for_repository(*context, *source, boards));
   CO_TRY(co_await context->confirm(plan + plan_for_volumes(found, *saved) + warning));
   co_return RestorePlan{std::move(boards), left_out};
 }
@@ -329,7 +329,7 @@ Command restore(Context* context) {
   Backup backup = CO_TRY(open_backup(*context, reader));
   const SavedVolumes saved = CO_TRY(co_await check_saved_volumes(context, &source, &reader));
   Site& site = backup.site;
-  if (source.repository) source.repository->prefer_target_of(site.profiles.front());
+  if (source.repository) source.repository->note_settings(site.profiles.front());
   const Origin origin = CO_TRY(origin_of(site));
   CO_TRY(relocate(*context, site, backup.authorities, "new"));
   std::string kubeconfig = CO_TRY(log_in_with(*context, backup));

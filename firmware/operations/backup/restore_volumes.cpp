@@ -31,12 +31,14 @@ Task<Result<VolumeListing>> await_volume_states(Context* context, const Cluster*
 }
 
 /// `outcome`: restored, kept, skipped or failed.
-void report_volume(Output& output, const std::string& claim, std::string_view outcome,
+void report_volume(VolumeRestore* restore, const std::string& claim, std::string_view outcome,
                    const std::string& message) {
+  Output& output = restore->output;
   const bool failed = outcome == "failed";
   output.text += std::format("{}{}: {}\n", failed ? "error: " : "", claim, message);
   if (failed || outcome == "skipped")
-    output.text += std::format("  -> tripod volume restore {} FILE|TARGET\n", claim);
+    output.text +=
+        std::format("  -> tripod volume restore {} {}\n", claim, restore->source->arguments);
   if (failed) output.exit_code = 1;
   json::ensure_array(output.json, {"volumes"})
       .push_back(json::Object{{"claim", claim}, {"outcome", outcome}, {"message", message}});
@@ -56,6 +58,9 @@ Task<Result<std::string>> import_lost_volume(const VolumeRestore* restore,
   if (repository != nullptr) {
     const Claim saved = CO_TRY(repository->backup.find(volume->name));
     is_excluded = saved.is_excluded;
+    if (is_excluded && co_await find_promotable_board(restore->context, restore->cluster, *volume))
+      co_return refuse("it is not backed up, but has a stale copy; use `tripod volume promote {}`",
+                       volume->claim);
     board =
         CO_TRY(co_await import_claim_files(restore->context, listing, *volume, repository, saved));
   } else {
@@ -70,27 +75,26 @@ Task<Result<std::string>> import_lost_volume(const VolumeRestore* restore,
 }
 
 Task<Result<>> restore_replicated_volumes(VolumeRestore* restore) {
-  Output& output = restore->output;
   VolumeListing listing = CO_TRY(
       co_await await_volume_states(restore->context, restore->cluster, !restore->saved.empty()));
   // Both are ordered by claim, so a file is read once.
   for (Volume& volume : listing.volumes) {
     if (!volume.has_data()) continue;
     if (volume.state == "Healthy" || volume.state == "Degraded" || volume.state == "Damaged") {
-      report_volume(output, volume.claim, "kept", "a copy survived, and keeps its newer data");
+      report_volume(restore, volume.claim, "kept", "a copy survived, and keeps its newer data");
     } else if (volume.state != "Lost") {
-      report_volume(output, volume.claim, "failed", "left alone, because it is " + volume.state);
+      report_volume(restore, volume.claim, "failed", "left alone, because it is " + volume.state);
     } else if (restore->context->flags.on("no-volumes")) {
-      report_volume(output, volume.claim, "skipped", "it is Lost");
+      report_volume(restore, volume.claim, "skipped", "it is Lost");
     } else {
       const auto done = co_await import_lost_volume(restore, &listing, &volume);
-      report_volume(output, volume.claim, done ? "restored" : "failed",
+      report_volume(restore, volume.claim, done ? "restored" : "failed",
                     done ? *done : done.error().message);
     }
   }
   for (const SavedVolume& saved : restore->saved) {
     if (!std::ranges::contains(listing.volumes, saved.name, &Volume::name))
-      report_volume(output, saved.claim, "failed",
+      report_volume(restore, saved.claim, "failed",
                     "the restored cluster does not have this volume");
   }
   co_return Result<>{};
@@ -109,29 +113,29 @@ Task<Result<>> restore_local_claim(VolumeRestore* restore, Session session, Clai
   const Result<Claim> saved = repository->backup.find(claim.volume);
   const Result<Board> board = board_for_local_claim(*restore, claim);
   if (!board && (!saved || saved->is_excluded)) {
-    report_volume(restore->output, claim.claim, "kept",
-                  "it is left as it is on the node " + claim.node);
+    report_volume(restore, claim.claim, "kept", "it is left as it is on the node " + claim.node);
     co_return Result<>{};
   }
-  if (!board || !saved) co_return std::unexpected(board ? saved.error() : board.error());
+  if (!board) co_return std::unexpected(board.error());
   const bool is_restored = CO_TRY(co_await restore_claim_folder(
-      restore->context, *board, claim, repository, *saved, ExistingFolder::keep));
+      restore->context, *board, claim, repository,
+      saved ? *saved : Claim{.error = saved.error().message}, ExistingFolder::keep));
   if (board->name != claim.node)
     CO_TRY(co_await move_local_volume(restore->context, session, claim.volume, board->name));
-  report_volume(restore->output, claim.claim, is_restored ? "restored" : "kept",
+  report_volume(restore, claim.claim, is_restored ? "restored" : "kept",
                 is_restored ? restored_message(saved->is_excluded, board->name)
                             : "its folder survived, and keeps its newer data");
   co_return Result<>{};
 }
 
 Task<Result<>> restore_all_claims(VolumeRestore* restore, Session session) {
-  const ClaimListing listing = CO_TRY(co_await list_claims(session));
+  const ClaimListing listing = CO_TRY(co_await list_claims(restore->context, restore->cluster));
   for (const Claim& claim : listing.claims) {
     if (claim.kind != Claim::Kind::local) continue;
     if (restore->context->flags.on("no-volumes")) {
-      report_volume(restore->output, claim.claim, "skipped", "its files were not restored");
+      report_volume(restore, claim.claim, "skipped", "its files were not restored");
     } else if (const Result<> done = co_await restore_local_claim(restore, session, claim); !done) {
-      report_volume(restore->output, claim.claim, "failed", done.error().message);
+      report_volume(restore, claim.claim, "failed", done.error().message);
     }
   }
   co_return co_await restore_replicated_volumes(restore);

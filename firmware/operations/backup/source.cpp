@@ -20,6 +20,7 @@ struct OpenTarget {
   std::unique_ptr<BackupStore> store = {};
   std::optional<Restic> restic = {};
   RepositorySnapshots snapshots = {};
+  std::string skipped = {};  // why some snapshots are not among them
 };
 
 std::unexpected<Error> explain_unopened(const std::string& target, const Error& error) {
@@ -37,8 +38,9 @@ Task<Result<OpenTarget>> open_target(Context* context, std::string argument,
   if (open.access.is_repository()) {
     auto restic = co_await Restic::open(context, open.access.repository);
     if (!restic) co_return explain_unopened(target, restic.error());
-    auto snapshots = co_await list_snapshots(&*restic);
+    auto snapshots = co_await list_snapshots(&*restic, &open.skipped);
     if (!snapshots) co_return wrap(target, snapshots.error());
+    if (!open.skipped.empty()) context->progress("warning: restic: " + open.skipped);
     open.restic = std::move(*restic);
     open.snapshots = std::move(*snapshots);
     open.backups = backups_in(open.snapshots);
@@ -87,8 +89,8 @@ Task<Result<BackupSource>> fetch_from_repository(Context* context, OpenTarget* o
   const std::string path = boards::path_of_open_file(backup->state_file);
   auto repository = std::make_unique<RepositorySource>(std::move(*open->restic), std::move(*backup),
                                                        open->access.repository);
-  if (open->access.settings) repository->prefer_target_of(*open->access.settings);
-  co_return BackupSource{name, path, nullptr, std::move(repository)};
+  if (open->access.settings) repository->note_settings(*open->access.settings);
+  co_return BackupSource{name, path, nullptr, "", std::move(repository)};
 }
 
 /// A restore reads a file twice: it checks all of it before it changes anything.
@@ -98,6 +100,10 @@ Task<Result<BackupSource>> fetch_backup(Context* context, OpenTarget* open) {
   const auto chosen =
       choose_backup(open->backups, context->flags.get("backup"), open->access.own_prefix);
   if (!chosen) co_return wrap(target, chosen.error());
+  if (!open->skipped.empty() && !context->flags.has("backup"))
+    co_return refuse(
+        "{}: the newest backup may be unreadable; to take the newest readable one, add --backup {}",
+        target, chosen->name);
   // A restored cluster soon adds backups of its own.
   if (!context->flags.has("backup"))
     context->progress("to run this command again with the same backup, add --backup " +
@@ -127,9 +133,16 @@ Task<Result<BackupSource>> fetch_backup(Context* context, OpenTarget* open) {
 
 }  // namespace
 
-void RepositorySource::prefer_target_of(const Profile& profile) {
-  const auto own = repository_access_of(profile);
-  if (access.is_folder() && own && !own->is_folder()) access = *own;
+void RepositorySource::note_settings(const Profile& profile) {
+  if (const auto own = repository_access_of(profile)) configured = *own;
+}
+
+Result<RepositoryAccess> RepositorySource::access_for(const Board& board) const {
+  if (!access.is_folder() || !board.is_card()) return access;
+  if (configured && !configured->is_folder()) return *configured;
+  return refuse(
+      "cards cannot read a folder of this machine; serve it by NFS, or by `rclone serve restic`, "
+      "and name that address");
 }
 
 std::vector<StoredBackup> find_backups(const std::vector<StoredFile>& files) {
@@ -160,6 +173,8 @@ Task<Result<BackupSource>> open_source(Context* context, std::string argument,
   OpenTarget open = CO_TRY(co_await open_target(context, argument, cluster));
   auto source = co_await fetch_backup(context, &open);
   if (open.store) co_await open.store->close();
+  // Without the name, a restored cluster would take a backup of its own.
+  if (source) source->arguments = std::format("{} --backup {}", open.access.target, source->label);
   co_return source;
 }
 

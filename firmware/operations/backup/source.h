@@ -10,17 +10,20 @@ namespace tripod::operations {
 struct RepositorySource {
   Restic restic;
   RepositoryBackup backup;
-  RepositoryAccess access;  // by which the boards read the files of claims
+  RepositoryAccess access;
+  std::optional<RepositoryAccess> configured = {};  // the target in the cluster's settings
 
-  /// A folder on this machine may be a mount or a copy of the repository in a board's settings.
-  /// Boards then read that one.
-  void prefer_target_of(const Profile& profile);
+  void note_settings(const Profile& profile);
+  /// How that board reads the files of claims. A card cannot read a folder of this machine, which
+  /// may however be a mount of the configured target.
+  Result<RepositoryAccess> access_for(const Board& board) const;
 };
 
 struct BackupSource {
-  std::string label;                                  // for messages
-  std::string path;                                   // of a local file
-  std::unique_ptr<FileSink> download;                 // removes that file, if it is a copy
+  std::string label;                   // for messages
+  std::string path;                    // of a local file
+  std::unique_ptr<FileSink> download;  // removes that file, if it is a copy
+  std::string arguments = "FILE";      // by which another command takes the same backup
   std::unique_ptr<RepositorySource> repository = {};  // has the claims then, and the file has none
 };
 

@@ -10,25 +10,6 @@
 namespace tripod::operations {
 namespace {
 
-/// The board with the newest stale copy that is complete.
-Task<Result<Board>> find_promotable_board(Context* context, const Cluster* cluster, Volume volume) {
-  for (const Volume::Copy& copy : stale_copies(volume, *cluster)) {
-    const Board board = CO_TRY(cluster->find(copy.board));
-    const auto api = CO_TRY(VolumeApi::open(*context, board));
-    const auto checked = co_await api->send_with_retries(
-        {"GET", "/" + http::percent_encode(volume.name) + "/promote"});
-    co_await api->close();
-    // Release 0.2.0 does not know that request, and promotes only a replica.
-    if (checked || (checked.error() == ErrorCode::not_found && !copy.primary)) co_return board;
-    if (checked.error() != ErrorCode::conflict && checked.error() != ErrorCode::not_found)
-      co_return std::unexpected(checked.error());
-  }
-  co_return refuse(
-      "no board that answers has a complete stale copy of {0}; use `tripod volume restore {0} "
-      "FILE`",
-      volume.claim);
-}
-
 /// An empty `target` means the cluster's.
 Task<Result<bool>> means_repository(Context* context, std::string target, const Cluster* cluster) {
   if (!target.empty()) co_return target.starts_with(node::restic_scheme);

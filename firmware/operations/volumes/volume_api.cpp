@@ -63,6 +63,24 @@ Task<Result<VolumeListing>> list_volumes(Context* context, const Cluster* cluste
   co_return listing;
 }
 
+Task<Result<Board>> find_promotable_board(Context* context, const Cluster* cluster, Volume volume) {
+  for (const Volume::Copy& copy : stale_copies(volume, *cluster)) {
+    const Board board = CO_TRY(cluster->find(copy.board));
+    const auto api = CO_TRY(VolumeApi::open(*context, board));
+    const auto checked = co_await api->send_with_retries(
+        {"GET", "/" + http::percent_encode(volume.name) + "/promote"});
+    co_await api->close();
+    // Release 0.2.0 does not know that request, and promotes only a replica.
+    if (checked || (checked.error() == ErrorCode::not_found && !copy.primary)) co_return board;
+    if (checked.error() != ErrorCode::conflict && checked.error() != ErrorCode::not_found)
+      co_return std::unexpected(checked.error());
+  }
+  co_return refuse(
+      "no board that answers has a complete stale copy of {0}; use `tripod volume restore {0} "
+      "FILE`",
+      volume.claim);
+}
+
 Task<Result<>> check_spare_copies(Context* context, Cluster cluster, std::string board) {
   if (context->flags.on("force")) co_return Result<>{};
   const MonotonicTime start = context->world.clock.now();

@@ -39,6 +39,9 @@ struct VolumeListing {
 /// Asks each board once. Empty if the boards have no replicated volumes.
 Task<Result<VolumeListing>> list_volumes(Context* context, const Cluster* cluster);
 
+/// The board with the newest stale copy that is complete.
+Task<Result<Board>> find_promotable_board(Context* context, const Cluster* cluster, Volume volume);
+
 /// Fails if `board` has the only current copy of a volume, unless --force was given. Waits for a
 /// resync that is under way, for at most the context's timeout.
 Task<Result<>> check_spare_copies(Context* context, Cluster cluster, std::string board);

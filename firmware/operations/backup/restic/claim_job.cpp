@@ -121,6 +121,7 @@ Task<Result<ClaimResult>> restore_local_folder(const ClaimJob* job, const Restic
   const std::string& path = job->request.claim.path;
   if (!job->request.replaces && !ground.kind_of(path).empty())
     co_return ClaimResult{.is_kept = true};
+  if (!job->request.saved.error.empty()) co_return refuse("{}", job->request.saved.error);
   const std::string staging = path + ".restoring";
   CO_TRY(ground.make_folder(management::folder_of(path), 0700, {}));
   CO_TRY(ground.remove_tree(staging));

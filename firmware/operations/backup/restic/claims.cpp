@@ -5,6 +5,7 @@
 #include "firmware/kube/local_volume_jobs.h"
 #include "firmware/kube/replicated_volumes.h"
 #include "firmware/operations/backup/restic/restic.h"
+#include "firmware/operations/volumes/volume_api.h"
 #include "platform/json/items.h"
 
 namespace tripod::operations {
@@ -19,6 +20,10 @@ std::string node_of_local_volume(const json::Value& volume) {
     }
   }
   return "";
+}
+
+std::string retained_key(std::string_view volume) {
+  return std::format(".retained/{}", volume);
 }
 
 Claim claim_of_volume(std::string key, const json::Value& volume) {
@@ -41,32 +46,45 @@ std::string Claim::snapshot_path() const {
   return std::format("{}/{}", claims_mount_folder, claim);
 }
 
-ClaimListing parse_claims(const json::Value& claims, const json::Value& volumes) {
-  std::map<std::string_view, const json::Value*> by_name;
-  for (const json::Value& volume : json::items_of(volumes, "items"))
-    by_name[kube::name_of(volume)] = &volume;
+ClaimListing parse_claims(const json::Value& claims, const json::Value& volumes,
+                          const Volumes& replicated) {
+  std::map<std::string_view, const json::Value*> by_uid;
+  for (const json::Value& claim : json::items_of(claims, "items"))
+    by_uid[kube::uid_of(claim)] = &claim;
   ClaimListing listing;
-  for (const json::Value& each : json::items_of(claims, "items")) {
-    const auto bound = by_name.find(json::get_string(each, "spec", "volumeName"));
-    // Anybody can name another's volume in a claim.
-    if (bound == by_name.end() ||
-        json::get_string(*bound->second, "spec", "claimRef", "uid") != kube::uid_of(each))
+  std::set<std::string> seen;
+  for (const json::Value& volume : json::items_of(volumes, "items")) {
+    // By the volume's word, because anybody can name another's volume in a claim.
+    const auto owner = by_uid.find(json::get_string(volume, "spec", "claimRef", "uid"));
+    const bool is_bound = owner != by_uid.end();
+    Claim claim = claim_of_volume(
+        is_bound ? kube::key_of(*owner->second) : retained_key(kube::name_of(volume)), volume);
+    seen.insert(claim.volume);
+    if (!is_bound &&
+        (claim.kind == Claim::Kind::other ||
+         json::get_string(volume, "spec", "persistentVolumeReclaimPolicy") == "Delete"))
       continue;
-    Claim claim = claim_of_volume(kube::key_of(each), *bound->second);
-    const std::string_view wish = kube::annotation(each, backup_annotation);
+    const std::string_view wish =
+        kube::annotation(is_bound ? *owner->second : volume, backup_annotation);
     claim.is_excluded = wish == "false";
     if (!wish.empty() && wish != "true" && wish != "false") listing.misspelt.push_back(claim.claim);
     listing.claims.push_back(std::move(claim));
+  }
+  for (const Volume& volume : replicated) {
+    if (volume.has_data() && !seen.contains(volume.name))
+      listing.claims.push_back({retained_key(volume.name), volume.name, Claim::Kind::replicated});
   }
   std::ranges::sort(listing.claims, {}, &Claim::claim);
   return listing;
 }
 
-Task<Result<ClaimListing>> list_claims(Session session) {
+Task<Result<ClaimListing>> list_claims(Context* context, const Cluster* cluster) {
+  const Session session = CO_TRY(cluster->api(*context));
+  const VolumeListing replicated = CO_TRY(co_await list_volumes(context, cluster));
+  const json::Value volumes = CO_TRY(co_await ask(session, "GET", "/api/v1/persistentvolumes", {}));
   const json::Value claims =
       CO_TRY(co_await ask(session, "GET", "/api/v1/persistentvolumeclaims", {}));
-  const json::Value volumes = CO_TRY(co_await ask(session, "GET", "/api/v1/persistentvolumes", {}));
-  co_return parse_claims(claims, volumes);
+  co_return parse_claims(claims, volumes, replicated.volumes);
 }
 
 }  // namespace tripod::operations

@@ -1,7 +1,7 @@
 #pragma once
 // The claims whose files a repository holds, and the index of a backup.
 
-#include "firmware/operations/client/session.h"
+#include "firmware/operations/volumes/volume.h"
 
 namespace tripod::operations {
 
@@ -11,7 +11,8 @@ inline constexpr std::string_view backup_annotation = "tripod.dev/backup";
 struct Claim {
   enum class Kind : std::uint8_t { other, local, replicated };
 
-  std::string claim = {};   // "namespace/name"
+  std::string claim =
+      {};  // "namespace/name"; ".retained/VOLUME" for data that have outlived their claim
   std::string volume = {};  // the name of the PersistentVolume, or of the replicated volume
   Kind kind = Kind::other;
   std::string node = {};  // of a local volume, as is `path`
@@ -54,8 +55,9 @@ struct ClaimListing {
   std::vector<Claim> claims;          // those with a volume, ordered by claim
   std::vector<std::string> misspelt;  // claims whose annotation is neither "true" nor "false"
 };
-/// From the lists of PersistentVolumeClaims and PersistentVolumes. Pure.
-ClaimListing parse_claims(const json::Value& claims, const json::Value& volumes);
-Task<Result<ClaimListing>> list_claims(Session session);
+/// From the lists of PersistentVolumeClaims, PersistentVolumes and replicated volumes. Pure.
+ClaimListing parse_claims(const json::Value& claims, const json::Value& volumes,
+                          const Volumes& replicated);
+Task<Result<ClaimListing>> list_claims(Context* context, const Cluster* cluster);
 
 }  // namespace tripod::operations

@@ -47,6 +47,8 @@ void ResticErrors::add(std::string_view line) {
       if (has_vanished) return;
     }
   }
+  if (message.contains("operation successful after")) return;
+  if (message.ends_with("repository contains errors")) is_damaged_ = true;
   if (message.starts_with("Fatal: ")) message.erase(0, message.find(' ') + 1);
   std::ranges::replace(message, '\n', ' ');
   message = printable(message.substr(0, restic_message_bytes_max));
@@ -59,11 +61,16 @@ void ResticErrors::add(std::string_view line) {
   }
 }
 
+std::string ResticErrors::complaints() const {
+  return join(messages_, "; ");
+}
+
 Result<> ResticErrors::result(int exit_code) const {
   if (exit_code == 0) return {};
   // Pods go on deleting files while a folder is read.
   if (exit_code == some_files_unread && has_vanished_files_ && !has_unread_files_) return {};
-  const std::string said = messages_.empty() ? last_retry_ : join(messages_, "; ");
+  const std::string said = messages_.empty() ? last_retry_ : complaints();
+  if (is_damaged_) return fail(ErrorCode::corrupt, "restic: " + said);
   switch (exit_code) {
     case no_repository: return fail(ErrorCode::not_found, "there is no repository of restic");
     case repository_locked: return fail(ErrorCode::conflict, said);

@@ -19,13 +19,16 @@ class ResticErrors {
   /// How often it has said that it repeats a request.
   int retries() const { return retries_; }
   const std::string& last_retry() const { return last_retry_; }
-  /// `conflict`: the repository is locked. The other codes are those of restic.h.
+  /// What it has complained of. It may end with success all the same.
+  std::string complaints() const;
+  /// `corrupt`: a check has found damage. `conflict`: the repository is locked. The other codes are those of restic.h.
   Result<> result(int exit_code) const;
 
  private:
   std::vector<std::string> messages_;  // the first few
   std::string last_retry_;
   int retries_ = 0;
+  bool is_damaged_ = false;
   bool has_vanished_files_ = false;
   bool has_unread_files_ = false;
 };

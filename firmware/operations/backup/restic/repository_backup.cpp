@@ -14,8 +14,8 @@ constexpr std::int64_t check_progress_bytes = 256 << 20;
 
 }  // namespace
 
-Task<Result<RepositorySnapshots>> list_snapshots(const Restic* restic) {
-  co_return parse_snapshots(CO_TRY(co_await restic->read(snapshot_list_arguments())));
+Task<Result<RepositorySnapshots>> list_snapshots(const Restic* restic, std::string* skipped) {
+  co_return parse_snapshots(CO_TRY(co_await restic->read(snapshot_list_arguments(), skipped)));
 }
 
 Task<Result<RepositoryBackup>> RepositoryBackup::open(Context* context, const Restic* restic,
@@ -67,12 +67,15 @@ Task<Result<>> RepositoryBackup::check_files(Context* context, const Restic* res
     CO_TRY(find(claim.claim));
     context->progress(std::format("{}: reading {}", claim.claim, human_size(claim.used_bytes)));
     std::int64_t done = 0;
-    const Result<> read =
-        co_await restic->stream({"dump", snapshot_of(claim), "/"}, [&](BytesView data) {
-          const std::int64_t before = std::exchange(done, done + std::ssize(data));
-          if (before / check_progress_bytes != done / check_progress_bytes)
-            context->progress(std::format("{}: {}", claim.claim, human_size(done)));
-        });
+    // `restic dump` passes over a folder that it cannot read.
+    auto read = co_await restic->stream({"ls", snapshot_of(claim)}, [](BytesView) {});
+    if (read)
+      read = co_await restic->stream(
+          {"dump", snapshot_of(claim), claim.snapshot_path()}, [&](BytesView data) {
+            const std::int64_t before = std::exchange(done, done + std::ssize(data));
+            if (before / check_progress_bytes != done / check_progress_bytes)
+              context->progress(std::format("{}: {}", claim.claim, human_size(done)));
+          });
     if (!read) co_return wrap(claim.claim, read.error());
   }
   co_return Result<>{};

@@ -8,7 +8,8 @@
 
 namespace tripod::operations {
 
-Task<Result<RepositorySnapshots>> list_snapshots(const Restic* restic);
+/// `skipped` gets restic's words about the snapshots that it could not read, if any.
+Task<Result<RepositorySnapshots>> list_snapshots(const Restic* restic, std::string* skipped);
 
 struct RepositoryBackup {
   std::string name;

@@ -191,21 +191,24 @@ Task<Result<Restic::Outcome>> Restic::spawn(std::string label, std::vector<std::
   co_return co_await process.ended;
 }
 
-Task<Result<>> Restic::stream(std::vector<std::string> arguments,
-                              std::function<void(BytesView)> on_data) const {
+Task<Result<std::string>> Restic::stream(std::vector<std::string> arguments,
+                                         std::function<void(BytesView)> on_data) const {
   arguments.insert(arguments.begin(), {"--no-lock", "--no-cache"});
   const Outcome outcome =
       CO_TRY(co_await spawn("restic", std::move(arguments), {}, std::move(on_data)));
-  co_return outcome.errors.result(outcome.exit_code);
+  CO_TRY(outcome.errors.result(outcome.exit_code));
+  co_return outcome.errors.complaints();
 }
 
-Task<Result<Bytes>> Restic::read(std::vector<std::string> arguments) const {
+Task<Result<Bytes>> Restic::read(std::vector<std::string> arguments,
+                                 std::string* complaints) const {
   Bytes output;
-  CO_TRY(co_await stream(std::move(arguments), [&](BytesView data) {
+  const std::string said = CO_TRY(co_await stream(std::move(arguments), [&](BytesView data) {
     if (output.size() <= restic_output_bytes_max) output += data;
   }));
   if (output.size() > restic_output_bytes_max)
     co_return fail(ErrorCode::too_large, "restic has printed more than 1 GiB");
+  if (complaints != nullptr) *complaints = said;
   co_return output;
 }
 

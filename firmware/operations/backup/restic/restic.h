@@ -43,9 +43,11 @@ class Restic {
   // These fail with `not_found` without a repository, and with `denied` for a wrong passphrase.
 
   /// For a command that prints data. It takes no lock, and all data come from the repository.
-  Task<Result<>> stream(std::vector<std::string> arguments,
-                        std::function<void(BytesView)> on_data) const;
-  Task<Result<Bytes>> read(std::vector<std::string> arguments) const;
+  /// Returns what restic has complained of without failing.
+  Task<Result<std::string>> stream(std::vector<std::string> arguments,
+                                   std::function<void(BytesView)> on_data) const;
+  Task<Result<Bytes>> read(std::vector<std::string> arguments,
+                           std::string* complaints = nullptr) const;
   /// For a command that prints progress, which is shown after `label`. It removes stale locks that
   /// are in its way. A backup fails if it could not read a file that still exists.
   Task<Result<>> run(std::string label, std::vector<std::string> arguments, Bytes input = {}) const;

@@ -13,15 +13,19 @@
 namespace tripod::operations {
 namespace {
 
-ClaimRequest restore_request(const RepositorySource& source, Claim claim, const Claim& saved) {
-  return {.action = ClaimRequest::Action::restore,
-          .claim = std::move(claim),
-          .repository = source.access,
-          .snapshot = source.backup.snapshot_of(saved),
-          .saved = saved};
+Result<ClaimRequest> restore_request(const RepositorySource& source, const Board& board,
+                                     Claim claim, const Claim& saved) {
+  return ClaimRequest{.action = ClaimRequest::Action::restore,
+                      .claim = std::move(claim),
+                      .repository = TRY(source.access_for(board)),
+                      .snapshot = saved.error.empty() ? source.backup.snapshot_of(saved) : "",
+                      .saved = saved};
 }
 
-Task<Result<>> fill_from_repository(Context* context, Transfer* upload, ClaimRequest request) {
+Task<Result<>> fill_from_repository(Context* context, Transfer* upload,
+                                    const RepositorySource* source, Claim claim, Claim saved) {
+  CHECK(saved.error.empty());
+  ClaimRequest request = CO_TRY(restore_request(*source, upload->board, std::move(claim), saved));
   CO_TRY(co_await with_keepalive(
       context, [=] { return upload->touch(true); },
       run_claim_job(context, upload->board, std::move(request))));
@@ -39,8 +43,9 @@ Task<Result<json::Value>> force_volume_away(Session session, std::string path) {
   co_return refuse("{} is still there", path);
 }
 
-Task<Result<Claim>> find_restorable_claim(Session session, std::string wanted) {
-  const ClaimListing listing = CO_TRY(co_await list_claims(session));
+Task<Result<Claim>> find_restorable_claim(Context* context, const Cluster* cluster,
+                                          std::string wanted) {
+  const ClaimListing listing = CO_TRY(co_await list_claims(context, cluster));
   for (const Claim& claim : listing.claims) {
     if (claim.claim != wanted && claim.volume != wanted) continue;
     if (claim.kind != Claim::Kind::other) co_return claim;
@@ -57,21 +62,20 @@ Task<Result<Claim>> find_restorable_claim(Session session, std::string wanted) {
 Task<Result<std::string>> import_claim_files(Context* context, const VolumeListing* listing,
                                              Volume volume, const RepositorySource* source,
                                              Claim saved) {
-  const ClaimRequest request = restore_request(
-      *source, {.claim = volume.claim, .volume = volume.name, .kind = Claim::Kind::replicated},
-      saved);
+  const Claim claim{.claim = volume.claim, .volume = volume.name, .kind = Claim::Kind::replicated};
   return import_from(context, listing, volume, {volume.size_bytes, {}, [=](Transfer* upload) {
                                                   return fill_from_repository(context, upload,
-                                                                              request);
+                                                                              source, claim, saved);
                                                 }});
 }
 
 Task<Result<bool>> restore_claim_folder(Context* context, Board board, Claim claim,
                                         const RepositorySource* source, Claim saved,
                                         ExistingFolder existing) {
-  context->progress(std::format("{}: restoring {} onto {}", claim.claim,
-                                human_size(saved.used_bytes), board.name));
-  ClaimRequest request = restore_request(*source, std::move(claim), saved);
+  context->progress(std::format(
+      "{}: restoring {} onto {}{}", claim.claim, human_size(saved.used_bytes), board.name,
+      existing == ExistingFolder::keep ? ", unless its folder is there" : ""));
+  ClaimRequest request = CO_TRY(restore_request(*source, board, std::move(claim), saved));
   request.replaces = existing == ExistingFolder::replace;
   co_return !CO_TRY(co_await run_claim_job(context, std::move(board), std::move(request))).is_kept;
 }
@@ -99,8 +103,8 @@ Task<Result<>> move_local_volume(Context* context, Session session, std::string 
 
 Command restore_one_claim(Context* context, const Cluster* cluster,
                           const RepositorySource* source) {
-  const Session session = CO_TRY(cluster->api(*context));
-  const Claim claim = CO_TRY(co_await find_restorable_claim(session, context->flags.plain()[0]));
+  const Claim claim =
+      CO_TRY(co_await find_restorable_claim(context, cluster, context->flags.plain()[0]));
   const Claim saved = CO_TRY(source->backup.find(context->flags.get("from", claim.claim)));
   if (saved.is_excluded)
     co_return refuse("the backup has no files of {}, because of its annotation {}", saved.claim,
@@ -117,6 +121,10 @@ Command restore_one_claim(Context* context, const Cluster* cluster,
     co_return refuse(
         "the saved files take {} bytes, and {} has only {}; raise the claim's storage request",
         saved.used_bytes, claim.claim, volume->size_bytes);
+  const RepositoryAccess access =
+      CO_TRY(source->access_for(is_local ? *own : *cluster->ready_board()));
+  if (access.target != source->access.target)
+    context->progress("the board will read " + access.target);
   CO_TRY(co_await context->confirm(
       std::format("This replaces all files of {} by those that {} had at {}.", claim.claim,
                   saved.claim, parse_backup_name(source->backup.name).value().time)));

@@ -12,7 +12,8 @@ Task<Result<std::string>> import_claim_files(Context* context, const VolumeListi
                                              Claim saved);
 
 enum class ExistingFolder : std::uint8_t { keep, replace };
-/// Makes the folder of a local claim on `board`. False: it has kept one that was there.
+/// Makes the folder of a local claim on `board`. False: it has kept one that was there. Otherwise
+/// it fails with the error of `saved`, if that has one.
 Task<Result<bool>> restore_claim_folder(Context* context, Board board, Claim claim,
                                         const RepositorySource* source, Claim saved,
                                         ExistingFolder existing);

@@ -43,8 +43,11 @@ std::string first_and_count(const std::vector<std::string>& items) {
 }
 
 /// Makes the repository if there is none. Takes over from its last backup what was verified.
-Task<Result<>> open_repository(RepositoryJob* job) {
-  const auto snapshots = co_await list_snapshots(&job->restic);
+Task<Result<>> open_repository(RepositoryJob* job, bool may_create) {
+  const auto snapshots = co_await list_snapshots(&job->restic, nullptr);
+  if (!snapshots && snapshots.error() == ErrorCode::not_found && !may_create)
+    co_return refuse(
+        "the repository is gone. If its disk is mounted, `tripod backup --now` makes a new one");
   if (!snapshots && snapshots.error() == ErrorCode::not_found)
     co_return co_await job->restic.run("making the repository", {"init"});
   const std::vector<StoredBackup> backups = backups_in(CO_TRY(snapshots));
@@ -96,8 +99,7 @@ Task<Result<std::optional<ClaimResult>>> save_claim(const RepositoryJob* job, Cl
 Task<Result<management::BackupRecord>> save_claims(RepositoryJob* job) {
   management::BackupRecord made{.target = job->settings.target};
   if (!job->settings.volumes) co_return made;
-  const Session session = CO_TRY(job->cluster->api(*job->context));
-  ClaimListing listing = CO_TRY(co_await list_claims(session));
+  ClaimListing listing = CO_TRY(co_await list_claims(job->context, job->cluster));
   std::vector<std::string> unsupported;
   for (Claim& claim : listing.claims) {
     if (claim.kind == Claim::Kind::other) {
@@ -113,7 +115,7 @@ Task<Result<management::BackupRecord>> save_claims(RepositoryJob* job) {
     job->index.claims.push_back(std::move(claim));
   }
   // Files may have gone with their claim.
-  if (const auto now = co_await list_claims(session)) {
+  if (const auto now = co_await list_claims(job->context, job->cluster)) {
     std::erase_if(job->index.claims, [&](const Claim& claim) {
       return !claim.error.empty() &&
              !std::ranges::contains(now->claims, claim.volume, &Claim::volume);
@@ -156,7 +158,7 @@ Task<Result<>> save_state(const RepositoryJob* job, Backup state) {
   const std::vector<std::string> filter{"--tag=" + job->backup.name,
                                         std::format("--path={}", state_snapshot_path)};
   Sha256 found;
-  Result<> read =
+  const auto read =
       co_await job->restic.stream({"dump", filter[0], filter[1], "latest", state_snapshot_path},
                                   [&](BytesView data) { found.update(data); });
   if (read && found.finish() == digest) co_return Result<>{};
@@ -167,30 +169,46 @@ Task<Result<>> save_state(const RepositoryJob* job, Backup state) {
                  : wrap("the cluster's state cannot be read back", read.error());
 }
 
-Task<Result<>> forget_surplus(const RepositoryJob* job, const RepositorySnapshots* snapshots) {
+/// Returns whether it has forgotten any.
+Task<Result<bool>> forget_surplus(const RepositoryJob* job, const RepositorySnapshots* snapshots) {
   const node::BackupSection& settings = job->settings;
-  std::vector<std::string> arguments =
+  std::vector<std::string> ids =
       surplus_snapshots(*snapshots, job->backup,
                         {settings.retention, settings.restic_keep_daily,
                          settings.restic_keep_weekly, settings.restic_keep_monthly});
-  if (arguments.empty()) co_return Result<>{};
-  arguments.resize(std::min(arguments.size(), forgotten_snapshots_max));
-  const std::vector<std::string> ids = arguments;
-  arguments.insert(arguments.begin(), {"forget", "--prune", "--max-repack-size=2G"});
+  if (ids.empty()) co_return false;
+  ids.resize(std::min(ids.size(), forgotten_snapshots_max));
+  std::vector<std::string> arguments = ids;
+  arguments.insert(arguments.begin(), "forget");
   CO_TRY(co_await job->restic.run("removing old backups", std::move(arguments)));
-  // restic 0.18.0 ends with success where it may not delete.
-  const RepositorySnapshots left = CO_TRY(co_await list_snapshots(&job->restic));
+  // restic 0.18.0 succeeds where it may not delete. With --prune, it would delete their data then.
+  const RepositorySnapshots left = CO_TRY(co_await list_snapshots(&job->restic, nullptr));
   if (std::ranges::none_of(left,
                            [&](const auto& each) { return std::ranges::contains(ids, each.id); }))
-    co_return Result<>{};
+    co_return true;
   co_return fail(ErrorCode::denied, "the server does not let restic delete");
+}
+
+/// Returns why old backups have stayed. Fails if the repository is damaged afterwards.
+Task<Result<std::string>> apply_retention(RepositoryJob* job,
+                                          const RepositorySnapshots* snapshots) {
+  const Result<bool> forgotten = co_await forget_surplus(job, snapshots);
+  if (!forgotten || !*forgotten) co_return forgotten ? "" : forgotten.error().message;
+  const Result<> pruned =
+      co_await job->restic.run("removing unused data", {"prune", "--max-repack-size=2G"});
+  // It has moved data of the new backup into new packs.
+  const Result<> verified = co_await verify_repository(job->context, &job->restic, 0, &job->index);
+  if (!verified)
+    co_return wrap("after old backups were removed, the check of the repository has failed",
+                   verified.error());
+  co_return pruned ? "" : pruned.error().message;
 }
 
 }  // namespace
 
 Task<Result<management::BackupRecord>> save_to_repository(Context* context, const Cluster* cluster,
                                                           const node::Config* config,
-                                                          BackupLease* lease) {
+                                                          BackupLease* lease, bool may_create) {
   const node::BackupSection& settings = config->backup;
   const RepositoryAccess access =
       CO_TRY(repository_access_of(settings, [&](const std::string& path) {
@@ -199,25 +217,29 @@ Task<Result<management::BackupRecord>> save_to_repository(Context* context, cons
   RepositoryJob job{context, cluster, settings, access,
                     CO_TRY(co_await Restic::open_on_board(context, access, config))};
   job.backup.prefix = CO_TRY(co_await backup_prefix(context, cluster));
-  CO_TRY(co_await open_repository(&job));
+  CO_TRY(co_await open_repository(&job, may_create));
   Backup state = CO_TRY(co_await gather_contents(context, cluster, false, "")).cluster;
   job.backup = parse_backup_name(job.backup.prefix + https::compact_time(state.time)).value();
   management::BackupRecord made = CO_TRY(co_await save_claims(&job));
-  const RepositorySnapshots snapshots = CO_TRY(co_await list_snapshots(&job.restic));
+  std::string unremoved;  // if a snapshot cannot be read, the retention cannot tell what it needs
+  const RepositorySnapshots snapshots = CO_TRY(co_await list_snapshots(&job.restic, &unremoved));
   made.missing = first_and_count(note_missing_claims(job, snapshots));
-  job.backup.is_complete = made.missing.empty();
-  context->progress("checking the repository");
   const std::int64_t parts = std::clamp<std::int64_t>(
       settings.restic_check_interval / settings.interval, 1, check_parts_max);
-  if (const Result<> verified = co_await verify_repository(context, &job.restic, parts, &job.index);
-      !verified)
-    co_return wrap("the check of the repository has failed", verified.error());
+  const Result<> verified = co_await verify_repository(context, &job.restic, parts, &job.index);
+  job.backup.is_complete = verified && made.missing.empty();
   CO_TRY(co_await lease->renew_when_due());
-  CO_TRY(co_await save_state(&job, std::move(state)));
-  if (const Result<> forgotten = co_await forget_surplus(&job, &snapshots); !forgotten) {
-    made.warning += std::format("{}old ones were not removed: {}", made.warning.empty() ? "" : "; ",
-                                forgotten.error().message);
+  if (!verified) {
+    // The damage may be in old data only, so this may yet be the best backup.
+    if (verified.error() == ErrorCode::corrupt)
+      std::ignore = co_await save_state(&job, std::move(state));
+    co_return wrap("the check of the repository has failed", verified.error());
   }
+  CO_TRY(co_await save_state(&job, std::move(state)));
+  if (unremoved.empty()) unremoved = CO_TRY(co_await apply_retention(&job, &snapshots));
+  if (!unremoved.empty())
+    made.warning +=
+        std::format("{}old ones were not removed: {}", made.warning.empty() ? "" : "; ", unremoved);
   co_return made;
 }
 

@@ -7,8 +7,9 @@
 namespace tripod::operations {
 
 /// A claim that cannot be read is no failure, but missing. `config` is that of this board.
+/// Fails with `corrupt` if the repository is damaged.
 Task<Result<management::BackupRecord>> save_to_repository(Context* context, const Cluster* cluster,
                                                           const node::Config* config,
-                                                          BackupLease* lease);
+                                                          BackupLease* lease, bool may_create);
 
 }  // namespace tripod::operations

@@ -45,11 +45,12 @@ Task<Result<>> verify_repository(Context* context, const Restic* restic, std::in
   std::ranges::sort(index->verified_packs);
   std::ranges::set_difference(packs, index->verified_packs, std::back_inserter(fresh));
   const bool reads_all = parts == 1 || fresh.size() * packs_per_start >= packs.size();
-  const std::int64_t part = index->checks % parts + 1;
-  CO_TRY(co_await restic->run(
-      "checking the repository",
-      {"check", "--no-lock",
-       reads_all ? "--read-data" : std::format("--read-data-subset={}/{}", part, parts)}));
+  std::vector<std::string> check{"check", "--no-lock"};
+  if (reads_all) check.emplace_back("--read-data");
+  if (!reads_all && parts > 0)
+    check.push_back(std::format("--read-data-subset={}/{}", index->checks % parts + 1, parts));
+  context->progress("checking the repository");
+  CO_TRY(co_await restic->run("checking the repository", std::move(check)));
   for (std::size_t i = 0; !reads_all && i < fresh.size(); ++i) {
     context->progress(std::format("reading back pack {} of {}", i + 1, fresh.size()));
     CO_TRY(co_await read_pack(restic, fresh[i]));

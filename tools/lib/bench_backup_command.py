@@ -1,0 +1,148 @@
+"""A board's backup of a local-path claim, beside restic run by hand on the same files. Both go to rclone's REST server on this machine.
+Needs root and conda-forge, and four times the size on the disk."""
+
+import argparse
+import concurrent.futures
+import contextlib
+import os
+import random
+import re
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import NamedTuple
+
+import bench_page
+from project import ROOT
+
+sys.path.append(str(ROOT / "tests/functional"))
+
+import claim_folders  # noqa: E402
+from harness import peer, run  # noqa: E402
+from managed_lab import Machines, Place  # noqa: E402
+
+PORT = 8000
+SIDES = ("`restic backup` by hand", "by hand with `check` and `forget --prune`", "`tripod backup --now`")
+
+
+class Sample(NamedTuple):
+    seconds: float
+    sent_bytes: int
+    memory_bytes: int
+
+
+def restic_memory_bytes() -> int:
+    """What this benchmark's restic, and a job of tripod, have resident without files that can be dropped."""
+    total = 0
+    for process in Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(OSError):
+            words = (process / "cmdline").read_bytes().split(b"\0")
+            if words[0].endswith(b"restic") or b"backup-job" in words:
+                total += 1024 * sum(map(int, re.findall(r"RssAnon:\s+(\d+)", (process / "status").read_text())))
+                # Packs wait for their upload in deleted files, which a board has in memory.
+                total += sum(file.stat().st_size for file in (process / "fd").iterdir() if "restic-temp-pack" in os.readlink(file))
+    return total
+
+
+def measure(repository: Path, work: Callable[[], object]) -> Sample:
+    def files() -> dict[Path, int]:
+        return {path: path.stat().st_size for path in repository.rglob("*") if path.is_file()}
+
+    def timed() -> float:
+        began = time.monotonic()
+        work()
+        return time.monotonic() - began
+    before, memory = files(), 0
+    with concurrent.futures.ThreadPoolExecutor(1) as thread:
+        seconds = thread.submit(timed)
+        while not seconds.done():
+            memory = max(memory, restic_memory_bytes())
+            time.sleep(0.1)
+    return Sample(seconds.result(), sum(size for path, size in files().items() if path not in before), memory)
+
+
+@contextlib.contextmanager
+def board_with_server(folder: Path) -> Iterator[Machines]:
+    with Place(1, ("restic", "rclone")).cluster(folder, "release", {}) as lab, contextlib.ExitStack() as cleanups:
+        cleanups.callback(lab.destroy)
+        lab.prepare()
+        board = lab.boards[0]
+        claim_folders.install_restic(lab)
+        lab.insert_blank(1)
+        lab.wait_discovered(1)
+        lab.tripod("adopt", "--dir", lab.home, "--no-pods", "--yes")
+        lab.cut_power(1)
+        for point, source in ((board.data / "volumes", folder / "volumes"), (board.data / "restic-cache", folder / "cache"),
+                              (board.root / "sys/fs/cgroup", Path("/sys/fs/cgroup"))):
+            for each in (point, source):
+                each.mkdir(parents=True, exist_ok=True)
+            run(["mount", "--rbind", "--make-rslave", source, point])
+        lab.power_on(1)
+        lab.wait_healthy()
+        (folder / "served").mkdir()
+        server = cleanups.enter_context(subprocess.Popen(
+            [peer("rclone"), "serve", "restic", folder / "served", "--addr", f"{lab.subnet}.1:{PORT}"], stderr=subprocess.DEVNULL))
+        cleanups.callback(server.kill)
+        yield lab
+
+
+def compare(folder: Path, count: int, options: argparse.Namespace) -> Iterator[str]:
+    with board_with_server(folder) as lab:
+        data, passphrase = claim_folders.add_claim(lab, "data", lab.boards[0]), folder / "passphrase"
+        files, size = [data / f"{number // 100}/{number}" for number in range(count)], (options.mib << 20) // count
+        for file in files:
+            file.parent.mkdir(exist_ok=True)
+            file.write_bytes(os.urandom(size))
+        passphrase.write_text("a b")
+        server = f"rest:http://{lab.subnet}.1:{PORT}"
+
+        def restic(repository: int, *words: object) -> None:
+            run([peer("restic"), "-r", f"{server}/{repository}", "-p", passphrase, "--cache-dir", folder / "own-cache", *words], timeout=3000)
+
+        def with_upkeep() -> None:
+            for words in (("backup", data), ("check", "--read-data-subset=1/30"), ("forget", "--keep-last=7", "--prune")):
+                restic(1, *words)
+
+        def first_scheduled() -> None:
+            lab.tripod("config", "set", f"backup.target=restic:{server}/2", f"backup.passphrase-file=@{passphrase}")
+            lab.until("the first backup", lambda: lab.status()["lastBackup"])
+        lab.timeout = 3000
+        for repository in (0, 1):
+            restic(repository, "init")
+        sides = [lambda: restic(0, "backup", data), with_upkeep, lambda: lab.tripod("backup", "--now")]
+        first = [measure(folder / f"served/{n}", work) for n, work in enumerate([*sides[:2], first_scheduled])]
+        rounds = []
+        for _ in range(options.rounds):
+            for file in random.sample(files, count // 100):
+                file.write_bytes(os.urandom(size))
+            os.sync()
+            rounds.append([measure(folder / f"served/{n}", work) for n, work in enumerate(sides)])
+        by_hand = statistics.median(each[0].seconds for each in rounds)
+        for side, whole, samples in zip(SIDES, first, zip(*rounds)):
+            seconds, sent, _ = (statistics.median(values) for values in zip(*samples))
+            yield (f"| {count:,} | {side} | {100 * sent / (count * size):.2f} % | {seconds:.1f} s | {seconds / by_hand:.1f} | "
+                   f"{max(each.memory_bytes for each in (whole, *samples)) >> 20} MiB |")
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(prog="tools/bench backup", description=__doc__)
+    parser.add_argument("--mib", type=int, default=2048, help="the size of the claim")
+    parser.add_argument("--files", type=int, default=10_000, help="their number; a second run has ten times as many")
+    parser.add_argument("--rounds", type=int, default=3, help="in each, 1 %% of the files get new content")
+    parser.add_argument("--write", action="store_true", help=bench_page.HELP)
+    options = parser.parse_args()
+    lines = ["| files | | sent | time | ratio | peak memory |", "|---|---|---|---|---|---|"]
+    for count in (options.files, 10 * options.files):
+        with tempfile.TemporaryDirectory(prefix="tripod-bench-backup-") as folder:
+            lines += compare(Path(folder), count, options)
+    print(*lines, sep="\n")
+    if options.write:
+        bench_page.write("backup", "\n".join(lines), f"{options.mib:,} MiB of random data; medians of {options.rounds} rounds")
+
+
+if __name__ == "__main__":
+    main()
