@@ -4,6 +4,7 @@
 #include "firmware/node/config/stored_data.h"
 #include "firmware/node/vitals.h"
 #include "platform/async/sync.h"
+#include "platform/base/hash/sha256.h"
 
 namespace tripod::management {
 namespace {
@@ -15,24 +16,32 @@ constexpr Duration job_silence_max = std::chrono::minutes(30);
 constexpr Duration pause_after_restore = std::chrono::minutes(15);
 constexpr std::string_view restore_time_file = "restored-at";
 
-/// The interval, if a backup is due.
-std::optional<std::chrono::seconds> due_interval(os::Storage& storage, const Layout& layout,
-                                                 WallTime now) {
+struct ScheduleState {
+  std::chrono::seconds interval;
+  bool is_due;
+  Bytes secrets_digest;  // of what opens a repository
+};
+
+/// Without a value, no backup is to be made.
+std::optional<ScheduleState> read_schedule(os::Storage& storage, const Layout& layout,
+                                           WallTime now) {
   const auto file = node::read_config_file(storage, layout.settings_file, {});
   if (!file || file->config.backup.target.empty()) return std::nullopt;
   const node::BackupSection& backup = file->config.backup;
-  const auto restored =
-      parse_rfc3339(storage.read_file(layout.state(restore_time_file), 64).value_or(""));
-  if (backup.target.starts_with(node::restic_scheme) && restored &&
-      std::chrono::abs(now - *restored) < pause_after_restore)
-    return std::nullopt;
+  Sha256 secrets;
+  if (backup.target.starts_with(node::restic_scheme)) {
+    const auto restored =
+        parse_rfc3339(storage.read_file(layout.state(restore_time_file), 64).value_or(""));
+    if (restored && std::chrono::abs(now - *restored) < pause_after_restore) return std::nullopt;
+    for (const std::string& path :
+         {backup.passphrase_file, backup.s3_credentials_file, backup.rest_credentials_file})
+      secrets.update(storage.read_file(path, profile_file_bytes_max).value_or(""));
+  }
   const json::Value record = read_record(storage, layout.state("last-scheduled-backup.json"));
   const auto last = parse_rfc3339(json::get_string(record, "time"));
-  if (last && std::chrono::abs(now - *last) < backup.interval &&
-      json::get_string(record, "target") == backup.target) {
-    return std::nullopt;
-  }
-  return backup.interval;
+  const bool is_due = !last || std::chrono::abs(now - *last) >= backup.interval ||
+                      json::get_string(record, "target") != backup.target;
+  return ScheduleState{backup.interval, is_due, secrets.finish()};
 }
 
 }  // namespace
@@ -64,20 +73,25 @@ Task<void> BackupSchedule::poll() {
 Task<void> BackupSchedule::run_when_due() {
   job_.poll();
   if (job_.report().is_running) co_return;
-  const auto interval =
+  const auto state =
       co_await async::run_on(world_.storage_lane, [this, time = world_.clock.wall_now()] {
-        return due_interval(world_.storage, layout_, time);
+        return read_schedule(world_.storage, layout_, time);
       });
   if (job_.report().is_running) co_return;
-  const bool was_damaged = job_.report().exit_code == exit_repository_damaged;
-  if (!interval) {
-    // Damage also concerns the last backup that has succeeded.
-    if (!was_damaged || !last_attempt_) failure_.clear();
-    if (failure_.empty()) last_attempt_.reset();
+  // New secrets are tried at once, while their owner still has the old ones.
+  const bool has_new_secrets =
+      state && !secrets_digest_.empty() && secrets_digest_ != state->secrets_digest;
+  if (state) secrets_digest_ = state->secrets_digest;
+  const bool is_retry = !failure_.empty() && last_attempt_;
+  if (!state || !(state->is_due || has_new_secrets || is_retry)) {
+    if (!is_retry) failure_.clear();
+    if (!is_retry) last_attempt_.reset();
     co_return;
   }
-  const auto pause = was_damaged ? retry_interval_after_damage : retry_interval;
-  if (last_attempt_ && world_.clock.now() - *last_attempt_ < std::min(*interval, pause)) co_return;
+  const bool was_damaged = job_.report().exit_code == exit_repository_damaged;
+  const auto pause =
+      std::min(state->interval, was_damaged ? retry_interval_after_damage : retry_interval);
+  if (!has_new_secrets && last_attempt_ && world_.clock.now() - *last_attempt_ < pause) co_return;
   last_attempt_ = world_.clock.now();
   if (const Result<> started = start({}); !started) failure_ = started.error().message;
 }

@@ -40,6 +40,7 @@ class BackupSchedule {
   MonotonicTime started_;
   std::optional<MonotonicTime> last_attempt_;  // a job has started, or has failed
   std::string failure_;
+  Bytes secrets_digest_;  // at the last poll
 };
 
 }  // namespace tripod::management

@@ -49,10 +49,11 @@ def test_settings_that_cannot_work_are_refused(t):
     lab.refused("has a backup.target", "backup", "--now")
     lab.refused("passphrase-file", "config", "set", f"backup.target={lab.target}")
     for target, reason in (("rest:http://me:secret@nas.test/", "without a password"), ("sftp:nas.test:/srv", "restic:rest:https://"),
-                           ("s3://bucket/lab", "restic:s3:https://"), ("s3:https://nas.test/bucket", "s3-credentials-file")):
+                           ("s3://bucket/lab", "restic:s3:https://"), ("//nas.test/lab", "restic:/FOLDER"),
+                           ("s3:https://nas.test/bucket", "s3-credentials-file")):
         lab.refused(reason, "config", "set", f"backup.target=restic:{target}", f"backup.passphrase-file=@{lab.passphrase}")
     lab.refused("there is no repository", "backup", "list", lab.target, *lab.secrets)
-    lab.refused("401", "backup", "list", lab.target, *lab.secrets[:2])
+    lab.refused("rest-credentials-file", "backup", "list", lab.target, *lab.secrets[:2])
     lab.refused("needs restic", "backup", "list", lab.target, *lab.secrets, env={"PATH": "/none"})
 
 
@@ -84,6 +85,17 @@ def test_only_changes_are_sent_and_only_own_old_backups_go(t):
     second, = backups(lab)
     assert second["complete"] and second["time"] > first["time"] and STORE.received < 500_000 and not problems(lab)
     assert len(restic(lab, "snapshots", "--json").json()) == 4
+
+
+def test_a_wrong_new_passphrase_and_a_vanished_repository_show_in_status(t):
+    lab = serve(t)
+    shown = lab.status()["lastBackup"]
+    lab.tripod("config", "set", f"backup.passphrase-file=@{lab.login}")
+    lab.until("it has been tried", lambda: any("restic key passwd" in each for each in problems(lab)))
+    lab.tripod("config", "set", f"backup.passphrase-file=@{lab.passphrase}")
+    lab.until("the right one has been tried", lambda: lab.status()["lastBackup"] != shown and not problems(lab))
+    STORE.files = {}
+    assert "the repository was gone" in lab.tripod("backup", "--now").out
 
 
 def test_data_that_the_server_has_damaged_do_not_count(t):

@@ -13,6 +13,7 @@ Result<BackupTarget> parse_repository(std::string_view text) {
       fail(ErrorCode::invalid,
            "expected restic:s3:https://SERVER/BUCKET/PREFIX, restic:rest:https://SERVER/PATH, "
            "restic:nfs://SERVER/PATH or restic:/FOLDER");
+  if (text.starts_with("//")) return malformed;
   if (text.starts_with('/') || text.starts_with("nfs://")) {
     auto target = parse_backup_target(text);
     if (!target) return malformed;

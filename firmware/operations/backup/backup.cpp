@@ -201,6 +201,11 @@ Command backup(Context* context) {
   if (context->world.storage.exists(file))
     CO_TRY(co_await context->confirm("This overwrites " + file + "."));
   const Cluster cluster = CO_TRY(co_await find_cluster(context));
+  if (std::ranges::any_of(cluster.boards, [](const Board& each) {
+        return each.status.backup_interval_s.has_value();
+      }))
+    context->progress(std::format(
+        "writing the file {}; a backup to backup.target is `tripod backup --now`", file));
   auto contents =
       CO_TRY(co_await gather_contents(context, &cluster, !flags.on("no-volumes"), passphrase));
   FileSink sink(context->world.storage, file + ".partial");

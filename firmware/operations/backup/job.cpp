@@ -158,10 +158,13 @@ Task<Result<management::BackupRecord>> save_to_target(const BackupJob* job) {
   Context* context = job->context;
   const node::BackupSection& settings = job->config.backup;
   if (settings.target.starts_with(node::restic_scheme)) {
+    const MissingRepository missing = job->last.target != settings.target
+                                          ? MissingRepository::create
+                                      : context->flags.on("force") ? MissingRepository::replace
+                                                                   : MissingRepository::refuse;
     co_return co_await with_keepalive(
         context, [job] { return job->lease->renew_when_due(); },
-        save_to_repository(context, &job->cluster, &job->config, job->lease,
-                           context->flags.on("force") || job->last.target != settings.target));
+        save_to_repository(context, &job->cluster, &job->config, job->lease, missing));
   }
   const S3Access access = CO_TRY(read_s3_access(context->world.storage, settings));
   const auto store = CO_TRY(co_await open_store(context, settings.target, access));

@@ -77,7 +77,8 @@ Result<std::string> plan_for_repository(const Context& context, const BackupSour
   std::set<std::string> targets;
   for (const Board& board : boards) targets.insert(TRY(repository->access_for(board)).target);
   return std::format(
-      "\nlocal-path claims keep their folders. For claims whose data are gone, the boards must "
+      "\nlocal-path claims whose folders are there keep them. For claims whose data are gone, the "
+      "boards must "
       "reach {}.",
       join(targets, " and "));
 }
@@ -96,6 +97,25 @@ std::string plan_for_volumes(const Cluster& found, const SavedVolumes& saved) {
   if (unsaved.empty()) return plan;
   return plan + "\nOf these volumes, the cluster forgets those that are newer than the backup: " +
          join(unsaved, ", ");
+}
+
+/// The restored boards get the secrets that they had, which may have been changed since.
+std::string warn_of_old_secrets(const BackupSource& source) {
+  const RepositorySource* repository = source.repository.get();
+  if (repository == nullptr || !repository->configured) return "";
+  const RepositoryAccess& old = *repository->configured;
+  const RepositoryAccess& given = repository->access;
+  std::string settings;
+  if (old.passphrase != given.passphrase) settings += " backup.passphrase-file=@FILE";
+  if (trim(old.credentials) != trim(given.credentials))
+    settings += std::format(" backup.{}-credentials-file=@FILE",
+                            old.target.starts_with("restic:s3:") ? "s3" : "rest");
+  if (old.target != given.target || settings.empty()) return "";
+  return std::format(
+      "warning: the cluster has the secrets of the backup again, which are not those that you "
+      "gave. "
+      "If they are out of date: tripod config set{}\n",
+      settings);
 }
 
 /// Where the cluster was when the backup was made.
@@ -372,6 +392,7 @@ Command restore(Context* context) {
   Output output{std::format("The cluster is restored at {}.\n  export KUBECONFIG={}/admin.conf\n",
                             site.server, home),
                 result()};
+  output.text += warn_of_old_secrets(source);
   for (const Member& member : left_out) {
     const Session session = CO_TRY(restored.api(*context));
     CO_TRY(co_await remove_node(session, member.name));

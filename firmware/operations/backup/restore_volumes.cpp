@@ -129,6 +129,7 @@ Task<Result<>> restore_local_claim(VolumeRestore* restore, Session session, Clai
 }
 
 Task<Result<>> restore_all_claims(VolumeRestore* restore, Session session) {
+  CO_TRY(co_await await_volume_states(restore->context, restore->cluster, !restore->saved.empty()));
   const ClaimListing listing = CO_TRY(co_await list_claims(restore->context, restore->cluster));
   for (const Claim& claim : listing.claims) {
     if (claim.kind != Claim::Kind::local) continue;
@@ -160,6 +161,12 @@ Command restore_volumes(VolumeRestore restore) {
       co_await (restore.source->repository ? restore_from_repository(&restore)
                                            : restore_replicated_volumes(&restore));
   if (!done) co_return wrap("the cluster is restored, but not its volumes", done.error());
+  const auto is_kept = [](const json::Value& each) { return text_at(each, "outcome") == "kept"; };
+  if (std::ranges::any_of(json::items_of(restore.output.json, "volumes"), is_kept))
+    restore.output.text += std::format(
+        "To give a claim the data of the backup instead: tripod volume restore NAMESPACE/CLAIM "
+        "{}\n",
+        restore.source->arguments);
   co_return std::move(restore.output);
 }
 

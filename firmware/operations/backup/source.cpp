@@ -189,9 +189,8 @@ Command backup_list(Context* context) {
     auto found = co_await observe_cluster(context);
     if (!found)
       co_return refuse(
-          "{}\nWithout the cluster, name the TARGET; for restic add --passphrase-file, and for "
-          "s3:// "
-          "--s3-endpoint and --s3-credentials-file",
+          "{}\nWithout the cluster, expected the TARGET with its secrets: --passphrase-file and a "
+          "credentials file for restic, or --s3-endpoint and --s3-credentials-file for s3://",
           found.error().message);
     cluster = std::move(*found);
   }

@@ -229,7 +229,7 @@ class Diagnosis {
     }
     if (!missing.empty())
       add(true, "cluster", "the last backup lacks " + missing,
-          "once the volumes are available: " + remedy);
+          "once the volumes are available, or restored by `tripod volume restore`: " + remedy);
     if (!unsupported.empty())
       add(false, "cluster",
           "backups have no files of " + unsupported +

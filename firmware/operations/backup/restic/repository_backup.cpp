@@ -48,7 +48,8 @@ Result<Claim> RepositoryBackup::find(std::string_view wanted) const {
     if (claim.error.empty() && !claim.is_excluded) saved.push_back(claim.claim);
     if (claim.claim != wanted && claim.volume != wanted) continue;
     if (claim.error.empty()) return claim;
-    return refuse("the backup lacks {}: {}", claim.claim, claim.error);
+    return refuse("the backup lacks {}: {}. --backup takes another of `tripod backup list`",
+                  claim.claim, claim.error);
   }
   return refuse("the backup has no files of {}; it has {}", wanted,
                 saved.empty() ? "none" : join(saved, ", "));

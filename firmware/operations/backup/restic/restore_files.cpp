@@ -52,8 +52,8 @@ Task<Result<Claim>> find_restorable_claim(Context* context, const Cluster* clust
     co_return refuse("{} is neither of the class local-path nor replicated", claim.claim);
   }
   co_return refuse(
-      "there is no bound claim {}; expected NAMESPACE/CLAIM. A new claim is bound once a pod has "
-      "used it",
+      "there is no bound claim {}; expected NAMESPACE/CLAIM. Make a deleted claim again first; it "
+      "is bound once a pod has used it",
       wanted);
 }
 
@@ -125,9 +125,10 @@ Command restore_one_claim(Context* context, const Cluster* cluster,
       CO_TRY(source->access_for(is_local ? *own : *cluster->ready_board()));
   if (access.target != source->access.target)
     context->progress("the board will read " + access.target);
-  CO_TRY(co_await context->confirm(
-      std::format("This replaces all files of {} by those that {} had at {}.", claim.claim,
-                  saved.claim, parse_backup_name(source->backup.name).value().time)));
+  CO_TRY(co_await context->confirm(std::format(
+      "This replaces all files of {} by those that {} had at {}: {}.", claim.claim, saved.claim,
+      parse_backup_name(source->backup.name).value().time,
+      saved.used_bytes == 0 ? "none, because it was empty" : human_size(saved.used_bytes))));
   CO_TRY(co_await renew_lock(context));
   std::string board = claim.node;
   if (is_local) {

@@ -27,6 +27,7 @@ struct RepositoryJob {
   Restic restic;
   StoredBackup backup = {};
   RepositoryIndex index = {};
+  std::vector<std::string> warnings = {};
 };
 
 class MemorySink final : public Sink {
@@ -43,13 +44,17 @@ std::string first_and_count(const std::vector<std::string>& items) {
 }
 
 /// Makes the repository if there is none. Takes over from its last backup what was verified.
-Task<Result<>> open_repository(RepositoryJob* job, bool may_create) {
+Task<Result<>> open_repository(RepositoryJob* job, MissingRepository missing) {
   const auto snapshots = co_await list_snapshots(&job->restic, nullptr);
-  if (!snapshots && snapshots.error() == ErrorCode::not_found && !may_create)
+  if (!snapshots && snapshots.error() == ErrorCode::not_found &&
+      missing == MissingRepository::refuse)
     co_return refuse(
         "the repository is gone. If its disk is mounted, `tripod backup --now` makes a new one");
-  if (!snapshots && snapshots.error() == ErrorCode::not_found)
+  if (!snapshots && snapshots.error() == ErrorCode::not_found) {
+    if (missing == MissingRepository::replace)
+      job->warnings.emplace_back("the repository was gone, and the new one has no earlier backups");
     co_return co_await job->restic.run("making the repository", {"init"});
+  }
   const std::vector<StoredBackup> backups = backups_in(CO_TRY(snapshots));
   if (backups.empty()) co_return Result<>{};
   const auto own = std::ranges::find(backups, job->backup.prefix, &StoredBackup::prefix);
@@ -123,8 +128,8 @@ Task<Result<management::BackupRecord>> save_claims(RepositoryJob* job) {
   }
   made.unsupported = first_and_count(unsupported);
   if (!listing.misspelt.empty())
-    made.warning = std::format("the annotation {} of {} is neither \"true\" nor \"false\"",
-                               backup_annotation, first_and_count(listing.misspelt));
+    job->warnings.push_back(std::format("the annotation {} of {} is neither \"true\" nor \"false\"",
+                                        backup_annotation, first_and_count(listing.misspelt)));
   co_return made;
 }
 
@@ -208,7 +213,8 @@ Task<Result<std::string>> apply_retention(RepositoryJob* job,
 
 Task<Result<management::BackupRecord>> save_to_repository(Context* context, const Cluster* cluster,
                                                           const node::Config* config,
-                                                          BackupLease* lease, bool may_create) {
+                                                          BackupLease* lease,
+                                                          MissingRepository missing) {
   const node::BackupSection& settings = config->backup;
   const RepositoryAccess access =
       CO_TRY(repository_access_of(settings, [&](const std::string& path) {
@@ -217,7 +223,7 @@ Task<Result<management::BackupRecord>> save_to_repository(Context* context, cons
   RepositoryJob job{context, cluster, settings, access,
                     CO_TRY(co_await Restic::open_on_board(context, access, config))};
   job.backup.prefix = CO_TRY(co_await backup_prefix(context, cluster));
-  CO_TRY(co_await open_repository(&job, may_create));
+  CO_TRY(co_await open_repository(&job, missing));
   Backup state = CO_TRY(co_await gather_contents(context, cluster, false, "")).cluster;
   job.backup = parse_backup_name(job.backup.prefix + https::compact_time(state.time)).value();
   management::BackupRecord made = CO_TRY(co_await save_claims(&job));
@@ -237,9 +243,8 @@ Task<Result<management::BackupRecord>> save_to_repository(Context* context, cons
   }
   CO_TRY(co_await save_state(&job, std::move(state)));
   if (unremoved.empty()) unremoved = CO_TRY(co_await apply_retention(&job, &snapshots));
-  if (!unremoved.empty())
-    made.warning +=
-        std::format("{}old ones were not removed: {}", made.warning.empty() ? "" : "; ", unremoved);
+  if (!unremoved.empty()) job.warnings.push_back("old ones were not removed: " + unremoved);
+  made.warning = join(job.warnings, "; ");
   co_return made;
 }
 
