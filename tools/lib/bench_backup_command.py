@@ -7,6 +7,7 @@ import contextlib
 import os
 import random
 import re
+import shlex
 import statistics
 import subprocess
 import sys
@@ -76,11 +77,15 @@ def board_with_server(folder: Path) -> Iterator[Machines]:
         lab.wait_discovered(1)
         lab.tripod("adopt", "--dir", lab.home, "--no-pods", "--yes")
         lab.cut_power(1)
-        for point, source in ((board.data / "volumes", folder / "volumes"), (board.data / "restic-cache", folder / "cache"),
-                              (board.root / "sys/fs/cgroup", Path("/sys/fs/cgroup"))):
-            for each in (point, source):
+        mounts = ((folder / "volumes", board.data / "volumes"), (folder / "cache", board.data / "restic-cache"),
+                  (Path("/sys/fs/cgroup"), board.root / "sys/fs/cgroup"))
+        for source, point in mounts:
+            for each in (source, point):
                 each.mkdir(parents=True, exist_ok=True)
-            run(["mount", "--rbind", "--make-rslave", source, point])
+        run(["mount", "--bind", *mounts[0]])
+        # In the board's own mount namespace, so that deleting the folder cannot reach this machine's control groups.
+        script = "".join(shlex.join(["mount", "--rbind", str(source), str(point)]) + " && " for source, point in mounts[1:])
+        board.command = ["unshare", "--mount", "sh", "-c", script + 'exec "$@"', "sh", *board.command]
         lab.power_on(1)
         lab.wait_healthy()
         (folder / "served").mkdir()
