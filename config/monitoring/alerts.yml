@@ -187,6 +187,15 @@ groups:
             The new version was not healthy on it, and the board went back by itself. `tripod update status` says why. Send another
             one, or the same again once the reason is gone.
 
+      - alert: TransmitterStalled
+        expr: time() - tripod_network_last_stall_timestamp_seconds < 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} could not send for a while"
+          description: >-
+            The board has reset its Ethernet link, or has rebooted. If this recurs, try another cable or switch, or an update.
+
       # Every board reports every volume. The median ignores one board that is cut off from the others.
       - alert: VolumeDegraded
         expr: floor(quantile by (cluster, namespace, persistentvolumeclaim, volume) (0.5, tripod_volume_current_copies)) == 1

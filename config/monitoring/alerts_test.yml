@@ -69,6 +69,8 @@ tests:
         values: 1+60x30
       - series: tripod_update_undone{instance="board-1", cluster="home"}
         values: 0x30
+      - series: tripod_network_last_stall_timestamp_seconds{instance="board-1", cluster="home"}
+        values: -90000x30
     promql_expr_test:
       - expr: count(ALERTS)
         eval_time: 25m
@@ -118,6 +120,8 @@ tests:
         values: 86400x30
       - series: tripod_backup_failed{instance="board-1", cluster="home"}
         values: 1x30
+      - series: tripod_network_last_stall_timestamp_seconds{instance="board-1", cluster="home"}
+        values: 60x30
       - series: tripod_hardware_problem{instance="board-1", cluster="home"}
         values: 1x30
     promql_expr_test:
@@ -140,6 +144,7 @@ tests:
           - {labels: '{alertname="BackupFailed", instance="board-1"}', value: 1}
           - {labels: '{alertname="BackupOld", instance="board-1"}', value: 1}
           - {labels: '{alertname="UpdateUndone", instance="board-1"}', value: 1}
+          - {labels: '{alertname="TransmitterStalled", instance="board-1"}', value: 1}
 
   # Volume a is healthy, though board-3 is cut off. b stays degraded, c resyncs in time, and d has no copy.
   - name: volumes lose their copies

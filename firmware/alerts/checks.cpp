@@ -47,6 +47,13 @@ std::string diagnose_update(const BoardFacts& facts, WallTime) {
   return facts.update_rollback.empty() ? "" : "it went back from " + facts.update_rollback;
 }
 
+constexpr std::chrono::seconds stall_alert_time = std::chrono::hours(24);
+
+std::string diagnose_stall(const BoardFacts& facts, WallTime now) {
+  if (!facts.last_stall || now - *facts.last_stall >= stall_alert_time) return "";
+  return "its Ethernet transmitter stalled at " + to_rfc3339(*facts.last_stall);
+}
+
 /// Every board reports every volume. The median ignores one board that is cut off from the others.
 std::string copies_expression(int copies) {
   return std::format(
@@ -107,6 +114,14 @@ constexpr Check check_table[] = {
     {Kind::update_undone, "UpdateUndone", "warning", "runs what it ran before its last update",
      "Send another update, or the same again once the reason is gone.", diagnose_update,
      "tripod update FILE", [] { return std::string("tripod_update_undone == 1"); }},
+    {Kind::transmitter_stalled, "TransmitterStalled", "warning", "could not send for a while",
+     "The board has reset its Ethernet link, or has rebooted. If this recurs, try another cable or "
+     "switch, or an update.",
+     diagnose_stall, "tripod logs BOARD --kernel",
+     [] {
+       return std::format("time() - tripod_network_last_stall_timestamp_seconds < {}",
+                          stall_alert_time.count());
+     }},
     {Kind::volume_degraded, "VolumeDegraded", "warning", "has only one current copy",
      "It would not outlive the loss of that board. See: tripod status.", nullptr, "",
      [] { return copies_expression(1); }},

@@ -28,6 +28,7 @@ enum class Kind : std::uint8_t {
   backup_failed,
   update_undone,
   backup_old,
+  transmitter_stalled,
 };
 
 inline constexpr std::uint64_t disk_free_bytes_min = 256 << 20;
@@ -56,6 +57,7 @@ struct BoardFacts {
   std::string update_rollback = {};             // why it went back from its last update
   std::optional<WallTime> last_backup = {};     // that it knows of, by any board
   std::chrono::seconds backup_interval = {};
+  std::optional<WallTime> last_stall = {};  // of its Ethernet transmitter
 };
 
 struct Check {

@@ -7,9 +7,12 @@
 #include "firmware/appliance/boot/managed_card.h"
 #include "firmware/appliance/boot/pods.h"
 #include "firmware/appliance/server.h"
+#include "firmware/appliance/slots/reset_tests.h"
+#include "firmware/appliance/slots/slot_settings.h"
 #include "firmware/appliance/slots/slot_trial.h"
 #include "firmware/appliance/start_report.h"
 #include "firmware/appliance/status_screen.h"
+#include "firmware/appliance/upkeep.h"
 #include "firmware/management/agent.h"
 #include "firmware/operations/backup/job.h"
 #include "platform/boards/drivers/drivers.h"
@@ -22,6 +25,8 @@
 #include "platform/boards/system/signals_of_life.h"
 #include "platform/boards/time/clock_setting.h"
 #include "platform/boards/time/time_keeper.h"
+#include "platform/boards/update/slot_device.h"
+#include "platform/boards/update/systemd_boot.h"
 #include "platform/linux/machine.h"
 
 namespace tripod::appliance {
@@ -59,6 +64,8 @@ class Appliance final : public management::Host {
   void run(Result<> mounted);
 
   management::HostFacts host_facts() const override;
+  Result<> check_settings(const node::Config& next) const override;
+  void describe_card(management::SelftestReport& report) const override;
   bool needs_reboot(const node::Config& next) const override {
     return differs_for_boot(booted_, next);
   }
@@ -94,6 +101,10 @@ class Appliance final : public management::Host {
   void heard(const boards::Heartbeat& heartbeat);
   void end(boards::Ending ending, std::string_view why);
   Task<void> shut_down(boards::Ending ending);
+  void unmount_disks();
+  Task<void> wait_for_watchdog();
+  void apply_sysctls();
+  std::vector<std::string> unapplied_settings() const;
 
   linux_os::Machine& machine_;
   std::string version_;
@@ -119,6 +130,8 @@ class Appliance final : public management::Host {
   std::unique_ptr<os::Operation> reminder_;
   std::unique_ptr<os::Operation> reporting_;
   std::unique_ptr<os::Operation> udev_restart_;
+  std::vector<std::string> sysctl_problems_;
+  bool tests_watchdog_ = false;
   bool was_ready_ = false;
   bool ready_ = false;
   bool network_was_ready_ = false;
@@ -129,6 +142,14 @@ class Appliance final : public management::Host {
 
 void Appliance::run(Result<> mounted) {
   booted_ = boot(machine_.world(), std::move(mounted), log_);
+  if (booted_.tries_other_slot) {
+    log_.warn("rebooting", LogField("why", "the other slot is to be tried"));
+    unmount_disks();
+    boards::end_machine(boards::Ending::try_other_slot);
+  }
+  std::ignore = boards::apply_sysctls(boards::default_sysctls());
+  std::ignore =
+      boards::apply_sysctls(booted_.settings.sysctls);  // again once the interfaces are there
   std::ignore = boards::set_hostname(booted_.settings.hostname.empty() ? "tripod"
                                                                        : booted_.settings.hostname);
   write_names();
@@ -151,6 +172,8 @@ void Appliance::run(Result<> mounted) {
       machine_, *this, log_store_);
   agent_->start();
   start_network();
+  if (booted_.data == DataState::writable && booted_.settings.trim_interval > Duration::zero())
+    scope_.spawn(trim_periodically(&machine_, booted_.settings.trim_interval, log_));
   if (!booted_.problem.empty()) wait_for_person();
   show();  // also where no network ever comes
   reporting_ = loop_.call_at(loop_.now() + (booted_.problem.empty() ? report_delay : link_delay),
@@ -184,6 +207,56 @@ void Appliance::start_network() {
   if (auto started = network_->start(); !started) {
     booted_.problem += std::format("network: {}", started.error().message);
   }
+  scope_.spawn(
+      heal_stalled_links(machine_.world(), network_.get(), log_,
+                         [this](std::string_view why) { end(boards::Ending::reboot, why); }));
+}
+
+void Appliance::apply_sysctls() {
+  sysctl_problems_.clear();
+  for (const boards::Sysctl& each : booted_.settings.sysctls) {
+    const Result<> applied = boards::apply_sysctls({&each, 1});
+    if (!applied)
+      log_.error(sysctl_problems_.emplace_back("[board] sysctls: " + applied.error().message));
+  }
+}
+
+std::vector<std::string> Appliance::unapplied_settings() const {
+  std::vector<std::string> problems = sysctl_problems_;
+  if (!booted_.unapplied_boot_settings.empty()) problems.push_back(booted_.unapplied_boot_settings);
+  if (!network_was_ready_) return problems;
+  for (const std::string& vlan : network_->missing_vlans())
+    problems.push_back(std::format("[board] vlans: {} could not be made", vlan));
+  return problems;
+}
+
+Result<> Appliance::check_settings(const node::Config& next) const {
+  const node::BoardSettings settings = TRY(node::read_board_settings(next));
+  os::Storage& storage = machine_.world().storage;
+  for (const boards::Sysctl& each : settings.sysctls) {
+    // Those of an interface or of a module may appear with the change.
+    if (!each.path().starts_with("/proc/sys/net/") && !storage.exists(each.path()))
+      return fail(ErrorCode::invalid,
+                  std::format("[board] sysctls: this kernel has no {}", each.name));
+  }
+  for (const boards::Vlan& vlan : settings.network.vlans) {
+    if (!storage.exists("/sys/class/net/" + vlan.parent))
+      return fail(ErrorCode::invalid,
+                  std::format("[board] vlans: this board has no interface {}", vlan.parent));
+  }
+  return check_boot_settings(settings.boot, booted_.board);
+}
+
+void Appliance::describe_card(management::SelftestReport& report) const {
+  const boards::BootFacts boot = boards::boot_facts(boot_folder);
+  report.clock = facts().clock;
+  if (watchdog_)
+    report.watchdog = std::format("{}, {} s", watchdog_->name(), watchdog_->timeout().count());
+  report.slot = boards::slot_name(boot.partition);
+  const Result<> counted = boards::check_boot_counting(boot_folder);
+  if (!counted) report.slot_problem = counted.error().message;
+  if (boot.partition == 0) report.slot_problem = boards::explain_unknown_slot(boot);
+  report.reset_test = read_reset_test(machine_.world().storage);
 }
 
 void Appliance::network_changed() {
@@ -200,6 +273,7 @@ void Appliance::network_changed() {
   if (booted_.problem.empty()) show_light(boards::Light::slow);
   network_was_ready_ = true;
   say_phase("network");
+  apply_sysctls();
   start_clock();
   if (!server_held_) resume_server();
 }
@@ -261,7 +335,8 @@ void Appliance::start_clock() {
                                         return boards::choose_time_servers(
                                             booted_.settings.ntp_servers, network_->ntp_servers());
                                       },
-                                  .changed = [this] { show(); }},
+                                  .changed = [this] { show(); },
+                                  .peers = booted_.settings.peers},
       machine_.world(), loop_, log_);
   scope_.spawn(time_->run());
   scope_.spawn(keep_saving_time());
@@ -272,18 +347,21 @@ void Appliance::start_clock() {
 Task<void> Appliance::keep_saving_time() {
   if (booted_.data != DataState::writable) co_return;
   os::World world = machine_.world();
-  while (true) {
-    if (time_->synchronized()) {
-      auto saved = co_await async::run_on(world.storage_lane,
-                                          [storage = &world.storage, now = loop_.wall_now()] {
-                                            return save_time(*storage, saved_time_file, now);
-                                          });
-      if (!saved) log_.warn("time not saved", LogField("error", saved.error().to_string()));
-    }
-    const Duration pause =
-        time_->synchronized() ? save_interval : Duration(std::chrono::seconds(10));
-    if (auto slept = co_await async::sleep_for(loop_, pause); !slept) co_return;
-  }
+  std::optional<MonotonicTime> saved_at;
+  bool was_synchronized = false;
+  do {
+    // A ready server shows that the certificates are valid at this time.
+    const bool is_plausible = time_->synchronized() || ready_;
+    const bool is_better = time_->synchronized() && !std::exchange(was_synchronized, true);
+    if (!is_plausible || (!is_better && saved_at && loop_.now() - *saved_at < save_interval))
+      continue;
+    saved_at = loop_.now();
+    auto saved = co_await async::run_on(world.storage_lane,
+                                        [storage = &world.storage, now = loop_.wall_now()] {
+                                          return save_time(*storage, saved_time_file, now);
+                                        });
+    if (!saved) log_.warn("time not saved", LogField("error", saved.error().to_string()));
+  } while (co_await async::sleep_for(loop_, std::chrono::seconds(10)));
 }
 
 void Appliance::show() {
@@ -400,7 +478,9 @@ management::HostFacts Appliance::host_facts() const {
       .problem = booted_.blank ? "" : shown.problem,
       .update_on_trial = trial_->on_trial(),
       .update_rollback = boards::rollback_reason(trial_->last_update()),
-      .dhcp_time_servers = network_ ? network_->ntp_servers() : std::vector<std::string>()};
+      .dhcp_time_servers = network_ ? network_->ntp_servers() : std::vector<std::string>(),
+      .unapplied_settings = unapplied_settings(),
+      .eeprom_date = booted_.eeprom_date};
 }
 
 Task<void> Appliance::stop_server() {
@@ -424,6 +504,14 @@ void Appliance::advance_clock(WallTime time) {
 Result<> Appliance::power(management::PowerAction action) {
   using enum management::PowerAction;
   if (action == reset) TRY(request_erase(machine_.world().storage));
+  if (action == test_watchdog && !watchdog_)
+    return fail(ErrorCode::unsupported, "the board has no watchdog");
+  if (action == test_watchdog || action == test_fallback) {
+    TRY(write_reset_test(machine_.world().storage,
+                         action == test_watchdog ? management::ResetTest::watchdog_waiting
+                                                 : management::ResetTest::fallback_requested));
+  }
+  tests_watchdog_ = action == test_watchdog;
   ending_on_request_ = true;
   end(action == shutdown ? boards::Ending::power_off : boards::Ending::reboot,
       "requested by an administrator");
@@ -434,7 +522,10 @@ void Appliance::heard(const boards::Heartbeat& heartbeat) {
   const bool ready = heartbeat.health == boards::Health::ready;
   if (heartbeat != heartbeat_) show();
   heartbeat_ = heartbeat;
-  trial_->health(ready, heartbeat.text);
+  // The other boards may be waiting for the same settings.
+  const bool may_wait = trial_->tries_settings() && !(booted_.trial && booted_.trial->needs_ready);
+  trial_->health(ready || (may_wait && heartbeat.health == boards::Health::waiting),
+                 heartbeat.text);
   if (ready == ready_) return;
   ready_ = ready;
   if (ready) say_phase("ready");
@@ -542,6 +633,25 @@ void Appliance::end(boards::Ending ending, std::string_view why) {
   scope_.spawn(shut_down(ending));
 }
 
+void Appliance::unmount_disks() {
+  for (const char* point : {data_folder, boot_folder}) {
+    auto unmounted = boards::unmount(point);
+    if (unmounted) continue;
+    log_.warn("still mounted", LogField("error", unmounted.error().message));
+    std::ignore = boards::make_read_only(point);
+  }
+}
+
+/// Returns only if the watchdog does not reset the board.
+Task<void> Appliance::wait_for_watchdog() {
+  if (!boards::unmount(data_folder)) std::ignore = boards::make_read_only(data_folder);
+  log_.warn("the self-test stops feeding the watchdog");
+  watchdog_->extend(watchdog_->timeout());
+  // Some act only when their time has passed twice.
+  std::ignore = co_await async::sleep_for(loop_, 3 * watchdog_->timeout());
+  std::ignore = write_reset_test(machine_.world().storage, management::ResetTest::watchdog_failed);
+}
+
 Task<void> Appliance::shut_down(boards::Ending ending) {
   Duration timeout = patience_to_stop;
   if (booted_.runs_pods) timeout += booted_.config->kubelet.options.shutdown_timeout();
@@ -553,12 +663,8 @@ Task<void> Appliance::shut_down(boards::Ending ending) {
       booted_.data == DataState::writable) {
     std::ignore = save_time(machine_.world().storage, saved_time_file, loop_.wall_now());
   }
-  for (const char* point : {data_folder, boot_folder}) {
-    auto unmounted = boards::unmount(point);
-    if (unmounted) continue;
-    log_.warn("still mounted", LogField("error", unmounted.error().message));
-    std::ignore = boards::make_read_only(point);
-  }
+  if (tests_watchdog_) co_await wait_for_watchdog();
+  unmount_disks();
   log_.info("bye");
   if (watchdog_ && ending == boards::Ending::power_off) watchdog_->disarm();
   boards::end_machine(ending);

@@ -93,6 +93,18 @@ class Service final : public management::Host {
             .last_exit = server_.last_exit(),
             .shared_machine = options_.shared_machine};
   }
+  Result<> check_settings(const node::Config& next) const override {
+    const node::BoardSection& board = next.board;
+    if (board.kernel_arguments.empty() && board.firmware_config.empty() && board.sysctls.empty() &&
+        board.vlans.empty() && !board.energy_efficient_ethernet &&
+        board.trim_interval == node::BoardSection().trim_interval)
+      return {};
+    return fail(ErrorCode::invalid,
+                "[board] kernel-arguments, firmware-config, sysctls, vlans, "
+                "energy-efficient-ethernet and trim-interval act only on cards; "
+                "set them in "
+                "this machine's own system");
+  }
   bool needs_reboot(const node::Config&) const override { return false; }
   Task<void> stop_server() override { return server_.stop(service_stop_timeout, false); }
   void resume_server() override {
@@ -106,6 +118,8 @@ class Service final : public management::Host {
       scope_.spawn(reset());
       return {};
     }
+    if (action != PowerAction::reboot && action != PowerAction::shutdown)
+      return fail(ErrorCode::unsupported, "only a card can test that");
     if (options_.shared_machine)
       return fail(ErrorCode::denied, "this board shares its machine (--shared-machine)");
     const auto outcome = boards::run_to_completion(

@@ -127,6 +127,8 @@ Topic troubleshooting() {
      managed({{"follow", "", 'f'}, {"kernel"}, {"previous"}, {"changes"}, {"tail", "N"}})},
     {"disk usage", op::disk_usage, "what fills the data directory", "BOARD [PATH]", 1, 2, managed()},
     {"disk remove", op::disk_remove, "delete a file or folder there", "BOARD PATH", 2, 2, managed({flag::yes})},
+    {"selftest", op::selftest, "try a board's hardware, and write a report; exit code 1 if it is unfit", "BOARD [FILE]", 1, 2,
+     managed({{"no-reboot"}, flag::no_drain, flag::force, flag::yes, flag::timeout})},
     {"support", op::support, "save an archive for a bug report", "[FILE]", 0, 1, managed({flag::yes})}}};
 }
 

@@ -5,6 +5,7 @@
 
 #include "firmware/management/disk.h"
 #include "firmware/management/protocol.h"
+#include "firmware/management/selftest.h"
 #include "firmware/management/status.h"
 #include "platform/base/encoding/utf8.h"
 #include "platform/base/text.h"
@@ -188,7 +189,7 @@ Agent::Answer Agent::route(http::Exchange* exchange) {
       {"POST /v1/power", &Agent::post_power},   {"POST /v1/backup", &Agent::post_backup},
       {"POST /v1/claim", &Agent::post_claim},   {"POST /v1/rollback", &Agent::post_rollback},
       {"POST /v1/lock", &Agent::post_lock},     {"POST /v1/job", &Agent::post_job},
-      {"GET /v1/job", &Agent::get_job}};
+      {"GET /v1/job", &Agent::get_job},         {"POST /v1/selftest", &Agent::post_selftest}};
   const http::RequestHead& head = exchange->request();
   Request request{.exchange = exchange};
   request.user = CO_TRY(authenticate(*exchange));
@@ -285,12 +286,27 @@ Agent::Answer Agent::post_lock(Request* request) {
 Agent::Answer Agent::post_power(Request* request) {
   using enum PowerAction;
   const std::string_view name = json::get_string(request->body, "action");
-  if (name != "reboot" && name != "shutdown" && name != "reset")
-    co_return fail(ErrorCode::invalid, "action: expected reboot, shutdown or reset");
+  const auto names = names_of(reboot);
+  const auto known = std::ranges::find(names, name);
+  if (known == names.end())
+    co_return fail(ErrorCode::invalid, "action: expected one of " + join(names, ", "));
+  const auto action = static_cast<PowerAction>(known - names.begin());
   co_await log_.audit(options_.layout, std::format("{}: {} requested", request->user, name));
-  if (name == "reset") CO_TRY(changes_.check_idle());
-  CO_TRY(host_.power(name == "reboot" ? reboot : name == "reset" ? reset : shutdown));
+  if (action != reboot && action != shutdown) CO_TRY(changes_.check_idle());
+  CO_TRY(host_.power(action));
   co_return json::Object();
+}
+
+Agent::Answer Agent::post_selftest(Request* request) {
+  const bool writes = json::get_bool(request->body, "disk");
+  SelftestReport report = co_await async::run_on(disk_lane_, [&] {
+    SelftestReport measured;
+    if (writes) measure_disk(options_.layout, measured);
+    describe_machine(measured);
+    return measured;
+  });
+  host_.describe_card(report);
+  co_return json::write_fields(report);
 }
 
 Agent::Answer Agent::post_backup(Request* request) {

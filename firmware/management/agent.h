@@ -57,6 +57,7 @@ class Agent final : public http::Handler {
   Answer post_rollback(Request* request);
   Answer post_lock(Request* request);
   Answer post_power(Request* request);
+  Answer post_selftest(Request* request);
   Answer post_backup(Request* request);
   Answer post_job(Request* request);
   Answer get_job(Request* request);

@@ -3,6 +3,7 @@
 
 #include <functional>
 
+#include "firmware/management/selftest_report.h"
 #include "firmware/management/status_report.h"
 #include "firmware/node/config/config.h"
 #include "platform/async/task.h"
@@ -37,14 +38,23 @@ struct HostFacts {
   bool shared_machine = false;       // it refuses to reboot and to shut down
   std::string update_rollback = {};  // why it went back from its last update
   std::vector<std::string> dhcp_time_servers = {};
+  std::vector<std::string> unapplied_settings = {};  // what of [board] is not in force, and why
+  std::string eeprom_date = {};
 };
 
-enum class PowerAction : std::uint8_t { reboot, shutdown, reset };
+enum class PowerAction : std::uint8_t { reboot, shutdown, reset, test_watchdog, test_fallback };
+constexpr std::array<std::string_view, 5> names_of(PowerAction) {
+  return {"reboot", "shutdown", "reset", "testWatchdog", "testFallback"};
+}
 
 class Host {
  public:
   virtual ~Host() = default;
   virtual HostFacts host_facts() const = 0;
+  /// Fails for settings of [board] that this machine cannot honour. Any thread.
+  virtual Result<> check_settings(const node::Config& next) const = 0;
+  /// Fills in what only process 1 knows.
+  virtual void describe_card(SelftestReport&) const {}
   /// Whether a restart of the server is too little for these settings.
   virtual bool needs_reboot(const node::Config& next) const = 0;
   /// Its pods keep running.

@@ -60,6 +60,7 @@ void add_machine(Status& status, os::Storage& storage, const Layout& layout, int
   status.memory = {memory.total_bytes, memory.available_bytes, memory.child_bytes,
                    memory.own_bytes};
   status.disk = {disk.total_bytes, disk.free_bytes, boards::unflushed_usb_disk_of(layout.data_dir)};
+  status.stalls = node::StallRecord::read(storage, layout.data_dir);
   status.celsius = readings.celsius;
   if (const auto found = sensors::diagnose(readings); found && found->problem)
     status.hardware_problem = found->message;
@@ -152,7 +153,9 @@ Task<Status> read_status(os::World world, Layout layout, HostFacts facts) {
                 .restarts = facts.restarts,
                 .last_end = to_utf8(facts.last_end),
                 .last_exit = facts.last_exit,
-                .update_rollback = to_utf8(facts.update_rollback)};
+                .update_rollback = to_utf8(facts.update_rollback),
+                .eeprom_date = facts.eeprom_date,
+                .unapplied_settings = to_utf8(join(facts.unapplied_settings, "; "))};
   const auto server = co_await async::run_on(world.storage_lane, [&] {
     add_machine(status, world.storage, layout, facts.server_pid);
     return add_settings(status, world.storage, layout);

@@ -5,6 +5,7 @@
 #include <array>
 
 #include "firmware/node/member_report.h"
+#include "firmware/node/stall_record.h"
 
 namespace tripod::management {
 
@@ -155,6 +156,9 @@ struct Status {
   DiskStatus disk = {};
   std::optional<double> celsius = {};
   std::string hardware_problem = {};
+  std::string eeprom_date = {};
+  std::string unapplied_settings = {};
+  node::StallRecord stalls = {};
 
   static void fields(auto& self, auto visit) {
     visit("name", self.name);
@@ -197,6 +201,9 @@ struct Status {
     visit("disk", self.disk);
     visit("celsius", self.celsius, json::Empty::omitted);
     visit("hardwareProblem", self.hardware_problem, json::Empty::omitted);
+    visit("eepromDate", self.eeprom_date, json::Empty::omitted);
+    visit("unappliedSettings", self.unapplied_settings, json::Empty::omitted);
+    visit("transmitStalls", self.stalls);
   }
 };
 

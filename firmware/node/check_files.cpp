@@ -8,8 +8,10 @@
 #include "firmware/kubelet/static/manifest.h"
 #include "firmware/network/pods/cni.h"
 #include "firmware/node/credentials.h"
+#include "firmware/node/pod_role.h"
 #include "firmware/node/provisioning/authorities.h"
 #include "firmware/node/settings.h"
+#include "platform/boards/containers/host_paths.h"
 #include "platform/ini/problems.h"
 #include "platform/os/text_file.h"
 #include "platform/pki/web_signature.h"
@@ -139,7 +141,8 @@ class FileCheck {
                       [](const std::string& text) { return kubelet::PullSecrets().add(text); }));
     if (!config_.has(Role::apiserver)) note(kubelet_connection(config_, world_, false));
     const std::string& cni_directory = config_.network.cni_conf_dir;
-    note(&cni_directory, network::read_cni_network(world_.storage, cni_directory));
+    note(&cni_directory, network::read_cni_network(
+                             world_.storage, cni_folder(config_, boards::is_root_in_memory())));
     const std::string& directory = config_.kubelet.options.pod_manifest_path;
     if (directory.empty()) return;
     // The directory may be made later.

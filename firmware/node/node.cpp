@@ -502,8 +502,10 @@ void Node::start_watching() {
     p.readings = readings;
     set_sensor_metrics(p.metrics, readings);
   }));
-  if (p.slots != nullptr)
+  if (p.slots != nullptr) {
     p.components.spawn(show_update(p.slots, p.world, &p.metrics, &p.board_facts));
+    p.components.spawn(watch_stalls(p.config.data_dir, p.world, &p.metrics, &p.board_facts));
+  }
   if (!p.config.backup.target.empty())
     p.components.spawn(watch_backups(p.config.data_dir, p.config.backup.interval, p.world,
                                      &p.metrics, &p.board_facts));

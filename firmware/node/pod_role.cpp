@@ -61,8 +61,9 @@ Result<std::shared_ptr<const tls::Context>> door_context(const kubelet::Options&
                             world.entropy);
 }
 
-network::Options network_options(const Config& config, const kubelet::Options& node) {
+network::Options network_options(const Config& config, const kubelet::Options& node, bool is_card) {
   network::Options options = config.network;
+  options.cni_conf_dir = cni_folder(config, is_card);
   options.node_name = node.node_name;
   options.node_ips = node.node_ips;
   options.folder = node.folder + "/cni";
@@ -116,6 +117,11 @@ std::string pod_run_folder(const Config& config) {
   return std::format("/run/tripod/{}-{:08x}", config.name, fnv1a(config.data_dir) & 0xffffffff);
 }
 
+std::string cni_folder(const Config& config, bool is_card) {
+  const std::string& folder = config.network.cni_conf_dir;
+  return is_card && !config.sources.is_set(&config, &folder) ? "" : folder;
+}
+
 std::string pod_network_tag(const Config& config) {
   return std::format("{:08x}", fnv1a(pod_run_folder(config)) & 0xffffffff);
 }
@@ -160,9 +166,10 @@ Result<std::unique_ptr<PodRole>> PodRole::create(const Config& config, PodMachin
   role->images_ = std::make_unique<kubelet::Images>(
       world, machine.trees, recorded(machine.image_lane, role->image_lane_),
       TRY(image_options(config, machine.ground.machine().memory_bytes, prefer_chacha20)));
-  role->network_ =
-      std::make_unique<network::NodeNetwork>(*api.network, *api.kubelet, world, machine.network,
-                                             network_options(config, options), api.texts, metrics);
+  role->network_ = std::make_unique<network::NodeNetwork>(
+      *api.network, *api.kubelet, world, machine.network,
+      network_options(config, options, machine.ground.machine().root_in_memory), api.texts,
+      metrics);
   role->kubelet_ = std::make_unique<kubelet::Kubelet>(
       *api.kubelet, world,
       kubelet::PodMachine{machine.containers, machine.ground, machine.volume_helper,

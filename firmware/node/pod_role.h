@@ -32,6 +32,9 @@ struct PodMachine {
 
 /// Where this board keeps what containers need while it runs.
 std::string pod_run_folder(const Config& config);
+/// Empty on a card, unless the settings name one. A card has no plugins, and a configuration that a
+/// chart has left there would only cut its pods off.
+std::string cni_folder(const Config& config, bool is_card);
 /// Part of the names of its interfaces and tables: several nodes may be on one machine.
 std::string pod_network_tag(const Config& config);
 kubelet::Options kubelet_options(const Config& config);

@@ -4,6 +4,7 @@
 #include <format>
 
 #include "firmware/etcd/api/operations.h"
+#include "firmware/node/stall_record.h"
 #include "platform/async/sync.h"
 #include "platform/json/items.h"
 
@@ -91,6 +92,22 @@ Task<void> watch_backups(std::string data_dir, std::chrono::seconds interval, os
     });
     failed.set(facts->backup_failure.empty() ? 0 : 1);
   } while (co_await async::sleep_for(world.clock, std::chrono::seconds(10)));
+}
+
+Task<void> watch_stalls(std::string data_dir, os::World world, metrics::Registry* registry,
+                        alerts::BoardFacts* facts) {
+  auto& stalls = registry->counter("tripod_network_stalls_total",
+                                   "Times that the Ethernet transmitter has stalled.");
+  do {
+    const StallRecord record = co_await async::run_on(
+        world.storage_lane, [&] { return StallRecord::read(world.storage, data_dir); });
+    stalls.add(std::max(0.0, static_cast<double>(record.count) - stalls.value()));
+    if (const auto time = parse_rfc3339(record.last_time)) {
+      facts->last_stall = *time;
+      registry->gauge("tripod_network_last_stall_timestamp_seconds", "When it has stalled last.")
+          .set(std::chrono::duration<double>(time->time_since_epoch()).count());
+    }
+  } while (co_await async::sleep_for(world.clock, std::chrono::seconds(30)));
 }
 
 void set_sensor_metrics(metrics::Registry& registry, const sensors::Readings& readings) {

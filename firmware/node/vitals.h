@@ -26,6 +26,10 @@ Task<void> show_update(update::Slots* slots, os::World world, metrics::Registry*
 Task<void> watch_backups(std::string data_dir, std::chrono::seconds interval, os::World world,
                          metrics::Registry* registry, alerts::BoardFacts* facts);
 
+/// The same for stalls of a card's Ethernet transmitter.
+Task<void> watch_stalls(std::string data_dir, os::World world, metrics::Registry* registry,
+                        alerts::BoardFacts* facts);
+
 /// A series exists once the machine has given a reading for it.
 void set_sensor_metrics(metrics::Registry& registry, const sensors::Readings& readings);
 

@@ -20,7 +20,8 @@ tripod_library(operations COLD
     cluster/address.cpp cluster/certs.cpp cluster/config.cpp cluster/image_send.cpp cluster/membership.cpp
     cluster/config_checks.cpp cluster/power.cpp cluster/tokens.cpp
     setup/adopt.cpp setup/init.cpp setup/pki.cpp
-    status/dashboard/dashboard.cpp status/diagnostics.cpp status/status.cpp
+    status/dashboard/dashboard.cpp status/diagnostics.cpp status/selftest.cpp status/selftest_findings.cpp
+    status/status.cpp
     updates/release.cpp updates/update.cpp updates/update_file.cpp
     volumes/commands.cpp volumes/repair.cpp volumes/transfer.cpp volumes/volume.cpp volumes/volume_api.cpp
   DEPS

@@ -25,6 +25,9 @@ Command disk_usage(Context* context);
 Command disk_remove(Context* context);
 Command support(Context* context);
 
+// selftest.cpp
+Command selftest(Context* context);
+
 // config.cpp
 Command config_get(Context* context);
 Command config_set(Context* context);
@@ -38,6 +41,8 @@ Task<Result<>> drain(Context* context, const Cluster* cluster, Board board);
 Task<Result<>> uncordon(Context* context, Board board);
 /// Fails, and undoes drain(), if the board is left with the only current copy of a volume.
 Task<Result<>> check_copies_after_drain(Context* context, Board board);
+/// Drains it, and returns it once it is back.
+Task<Result<Board>> restart_board(Context* context, Board board, management::PowerAction action);
 Command reboot(Context* context);
 Command shutdown(Context* context);
 Command board_reset(Context* context);

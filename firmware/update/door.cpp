@@ -100,9 +100,7 @@ Result<> judge(Slots& slots, const boards::UpdateHead& head) {
   auto facts = TRY(slots.facts());
   TRY(boards::check_update_fits(head.manifest, facts.board, facts.version));
   if (facts.boot.partition == 0) {
-    return fail(ErrorCode::unsupported,
-                "this board's firmware does not say which slot it has booted, so that none can be "
-                "updated");
+    return fail(ErrorCode::unsupported, boards::explain_unknown_slot(facts.boot));
   }
   if (facts.on_trial()) {
     return fail(

@@ -153,7 +153,7 @@ def test_file_systems_are_sound(t):
             labels.append(part.read_bytes()[71:82].rstrip(b"\0").decode().strip() if number < 3 else
                           part.read_bytes()[1024 + 120:1024 + 136].rstrip(b"\0").decode())
     run(["/sbin/e2fsck", "-fn", t.folder / "part-3"])
-    if labels != ["TRIPOD-BOOT", "TRIPOD-SLOT", "", "tripod-data"]:
+    if labels != ["TRIPOD-BOOT", "TRIPOD-SLOT", "TRIPOD-SLOT", "tripod-data"]:
         raise Failure(f"labels {labels}")
 
 

@@ -24,7 +24,7 @@ import run as functional  # noqa: E402 - the runner of tests/functional, whose h
 import emulated_boards  # noqa: E402
 from stopwatch import Stopwatch, machine_cpu_seconds  # noqa: E402
 
-NOT_STORIES = {"run", "segment", "cluster_checks", "update_steps", "pod_steps", "web_steps", "single_board", "device_tree", "browser",
+NOT_STORIES = {"run", "segment", "cluster_checks", "update_steps", "pod_steps", "web_steps", "single_board", "browser",
                "managed_cards", "postgres", "volume_lab"}
 TEST_SECONDS_MAX = 420  # software emulation on a busy machine
 BOOT_SECONDS = 240

@@ -1,8 +1,10 @@
 """What tests of one emulated board do alike."""
 
 import contextlib
+from unittest import mock
 
 import board_firmware
+import board_rows
 import debian_archive
 import project
 import raspberry_pi
@@ -27,6 +29,18 @@ def pi_emulator():
 
 def options(row, overrides=None, **more):
     return Options(boards=(row,), overrides=ALONE | (overrides or {}), **more)
+
+
+def changed_row(name, changes):
+    """A context in which that board's file has other values: (section, key) -> text, with {} for the old one."""
+    read = board_rows.board
+
+    def board(wanted):
+        row = read(wanted)
+        for (section, key), text in changes.items() if wanted == name else ():
+            row.sections[section][key] = text.format(row.sections[section][key])
+        return row
+    return mock.patch.object(board_rows, "board", board)
 
 
 def new_board(t, row, **more):

@@ -12,7 +12,8 @@ BOARDS = ROOT / "platform/boards"
 KEYS = {
     "board": {"name": True, "description": True, "arch": True, "preset": True, "status-led": False},
     "kernel": {"suite": True, "package": True, "file": True, "compress": True, "command-line": True, "modules": True,
-               "own-modules": False, "device-trees": False, "overlays": False, "firmware-overlays": False},
+               "own-modules": False, "device-trees": False, "overlays": False, "firmware-overlays": False,
+               "late-modules": False, "firmware-packages": False},
     "uefi": {"suite": True, "package": True, "machine": True},
     "firmware": {"suite": True, "component": True, "package": True, "folder": True, "files": True},
     "image": {"boot-partition-mib": False, "slot-partition-mib": True, "data-partition-mib": True},

@@ -6,6 +6,7 @@ the plugs is one of QEMU's user network, which would answer for boards that are 
 and the frame, as QEMU writes them.
 
 On SIGUSR1 it reads blocked.json beside the sockets: pairs of the plugs' indexes, from and to, whose frames it drops from then on.
+On SIGUSR2 it reads stalled.json: the indexes of plugs that it does not read from then on, so that their boards' transmit queues stall.
 """
 
 import argparse
@@ -68,7 +69,7 @@ class Plug:
 class Switch:
     def __init__(self, plugs):
         self.plugs, self.behind = plugs, {}  # Ethernet address -> plug
-        self.blocked = set()
+        self.blocked, self.stalled = set(), set()
         self.selector = selectors.DefaultSelector()
         for plug in plugs:
             self.selector.register(plug.listener, selectors.EVENT_READ, plug)
@@ -76,6 +77,9 @@ class Switch:
     def read_blocked(self) -> None:
         pairs = json.loads(self.plugs[0].path.with_name("blocked.json").read_text())
         self.blocked = {(self.plugs[source], self.plugs[target]) for source, target in pairs}
+
+    def read_stalled(self) -> None:
+        self.stalled = {self.plugs[index] for index in json.loads(self.plugs[0].path.with_name("stalled.json").read_text())}
 
     def forward(self, source, frame):
         if len(frame) < 14:
@@ -101,6 +105,8 @@ class Switch:
             self.selector.unregister(plug.listener)
             self.selector.register(plug.connection, selectors.EVENT_READ, plug)
             say(f"{plug.path.name}: plugged in")
+        elif plug in self.stalled:
+            time.sleep(0.01)
         elif events & selectors.EVENT_READ:
             for frame in plug.frames():
                 self.forward(plug, frame)
@@ -134,6 +140,7 @@ def main():
     switch = Switch([Plug(path) for path in parser.parse_args().sockets])
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
     signal.signal(signal.SIGUSR1, lambda *_: switch.read_blocked())
+    signal.signal(signal.SIGUSR2, lambda *_: switch.read_stalled())
     while True:
         switch.turn()
 

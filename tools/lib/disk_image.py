@@ -17,6 +17,7 @@ SLOT_MIB_MIN = 36
 FAT_TYPE, LINUX_TYPE = 0x0C, 0x83
 JOURNAL_MIB = 16
 GROWS_TO = "64G"  # what the group descriptors have room for; beyond that the kernel finds other places
+SPARE_SLOT_TEXT = b"Updates are written to this partition. The files that you may edit are on TRIPOD-BOOT.\r\n"
 
 
 class ImageError(Exception):
@@ -125,17 +126,17 @@ def assemble(output, boot_files, slot_files, slot_mib, data_mib, epoch, scratch,
     boot, slot, data = scratch / "boot", scratch / "slot", scratch / "data"
     make_fat(boot, parts[0][1], BOOT_LABEL, identity[:4].hex(), boot_files, epoch, scratch)
     make_slot(slot, slot_files, slot_mib, epoch, scratch)
+    spare = scratch / "spare"  # Windows offers to format a partition without a file system
+    make_slot(spare, {"README.txt": SPARE_SLOT_TEXT}, slot_mib, epoch, scratch)
     make_ext4(data, parts[3][1], DATA_LABEL, identity, epoch)
     with open(output, "wb") as image:
         image.truncate(total)
         image.write(partition_table(identity, parts, bootable))
-        for path, number in ((boot, 0), (slot, 1), (data, 3)):
+        for path, number in ((boot, 0), (slot, 1), (spare, 2), (data, 3)):
             copy_sparse(path, image, parts[number][0])
-    free = [(parts[n][0] + first, parts[n][0] + end) for n, path in enumerate((boot, slot))
+    free = [(parts[n][0] + first, parts[n][0] + end) for n, path in enumerate((boot, slot, spare))
             for first, end in free_ranges_of_fat(path)]
-    # Behind the first slot's file system, and of the second all but its beginning, which must not look like a file system
-    # that the card had before.
-    free += [(parts[1][0] + slot.stat().st_size, parts[2][0]), (parts[2][0] + MIB, parts[3][0])]
+    free += [(parts[n][0] + path.stat().st_size, parts[n + 1][0]) for n, path in ((1, slot), (2, spare))]  # behind the slots' file systems
     return mapped_blocks(free, total)
 
 

@@ -15,6 +15,7 @@ import board_config  # noqa: E402
 import board_rows  # noqa: E402
 import debian_archive  # noqa: E402
 import disk_image  # noqa: E402
+import driver_check  # noqa: E402
 import initramfs  # noqa: E402
 import kernel_modules  # noqa: E402
 import pod_parts  # noqa: E402
@@ -149,7 +150,8 @@ def add_initramfs(parts, row, packages, init, epoch, for_pods):
     tree = kernel_modules.Modules(packages)
     early = tree.load_order([*row.words("kernel", "modules"), *system_image.MOUNT_MODULES])
     settings = [file for file in for_pods if file.path.startswith("etc/")]
-    add_system(parts, [*(file for file in for_pods if file not in settings), *system_image.drivers(tree, early),
+    add_system(parts, [*(file for file in for_pods if file not in settings), *system_image.drivers(tree, early, row.words("kernel", "late-modules")),
+                       *system_image.device_firmware(tree, row),
                        *system_image.programs(system_image.fetch(row.text("board", "arch")))])
     modules = [(name, tree.uncompressed(name)) for name in early]
     modules += [(name, raspberry_pi.module(name, tree, row.text("kernel", "suite"))) for name in row.words("kernel", "own-modules")]
@@ -271,9 +273,11 @@ def collect(board, binary=None, renew=False, pods=False, kernel_of=None):
     parts.built = binary is None
     init = init_of(row, binary)
     kernel, firmware = packages_of(row, renew)
-    system = system_image.fetch(row.text("board", "arch"), renew)
+    system = [*system_image.fetch(row.text("board", "arch"), renew), *system_image.fetch_device_firmware(row, renew)]
     add_kernel(parts, row, kernel, init, epoch, pod_parts.files(row.text("board", "arch"), renew) if pods else ())
     add_firmware(parts, row, firmware)
+    if row.config_txt is not None and row.text("kernel", "suite").endswith("-backports"):  # its kernel changes from month to month
+        driver_check.check_pi(driver_check.Image(row, kernel, parts.slot, [path for path, _, _ in parts.inner]))
     parts.add_to_slot("cmdline.txt", f"{row.command_line}\n".encode(), "tripod")
     if "uefi" in row.sections:
         add_systemd_boot(parts, row, firmware)

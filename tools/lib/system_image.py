@@ -53,13 +53,31 @@ def check_drbd(modules: Modules) -> None:
         raise debian_archive.ArchiveError(f"Linux {modules.release} has DRBD {version}; expected 8.4")
 
 
-def drivers(modules: Modules, early: list[str]) -> list[File]:
+def drivers(modules: Modules, early: list[str], late: list[str]) -> list[File]:
     """The index covers the whole kernel, so that a board can name a driver that its image lacks."""
     check_drbd(modules)
-    names = modules.load_order([*early, *modules.matching(pod_parts.row(TABLE).words("kernel", "modules"))])
+    names = modules.load_order([*early, *late, *modules.matching(pod_parts.row(TABLE).words("kernel", "modules"))])
     sources = {modules.paths[name]: modules.folder for name in names} | {file.name: modules.index for file in modules.index.iterdir()}
     origin = f"{modules.package.name} {modules.package.version}"
     return [File(f"usr/lib/modules/{modules.release}/{path}", (folder / path).read_bytes(), 0o644, origin) for path, folder in sources.items()]
+
+
+def fetch_device_firmware(row: board_rows.Row, renew: bool = False) -> list[debian_archive.Package]:
+    names = row.words("kernel", "firmware-packages")
+    return list(debian_archive.fetch_all(row.text("board", "arch"), row.text("kernel", "suite"), "non-free-firmware", names, renew)) if names else []
+
+
+def device_firmware(modules: Modules, row: board_rows.Row) -> list[File]:
+    """The files that the row's late modules name, as far as Debian has them."""
+    packages, files = fetch_device_firmware(row), []
+    for module in row.words("kernel", "late-modules"):
+        paths = [f"usr/lib/firmware/{name.decode()}" for name in re.findall(rb"(?<=\0)firmware=([^\0]+)", modules.uncompressed(module))]
+        found = [File(path, (each.folder / path).read_bytes(), 0o644, f"{each.name} {each.version}")
+                 for path in paths for each in packages if (each.folder / path).exists()]
+        if paths and not found:
+            raise debian_archive.ArchiveError(f"{row.file}: none of the firmware-packages has a file of {module}")
+        files += found
+    return files
 
 
 def by_path(files: list[File]) -> dict[str, File]:

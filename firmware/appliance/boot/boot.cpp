@@ -9,6 +9,8 @@
 #include "firmware/appliance/boot/pods.h"
 #include "firmware/appliance/disks/boot_disk.h"
 #include "firmware/appliance/disks/data.h"
+#include "firmware/appliance/slots/reset_tests.h"
+#include "firmware/appliance/slots/slot_settings.h"
 #include "platform/base/check.h"
 #include "platform/base/text.h"
 #include "platform/boards/drivers/drivers.h"
@@ -92,13 +94,21 @@ Result<> mount_disks(Booted& booted, os::Storage& storage, const Logger& log) {
   if (!boot_partition) return wrap("boot partition", boot_partition.error());
   if (auto started = start_drivers(booted, log); !started) return wrap("drivers", started.error());
   say_phase("modules");
+  booted.tries_other_slot = continue_fallback_test(storage, log);
+  if (booted.tries_other_slot) return {};
   TRY(erase_settings(storage));
   const std::string earlier_problems = booted.problem;
   read_configuration(booted, storage);
   Result<> mounted = mount_data(booted, *boot_partition, storage, log);
   management::Journal journal(storage, layout_of(booted));
   if (!journal.is_open()) return mounted;
-  booted.trial = TRY(journal.recover());
+  const auto failure = [&](const management::Profile& old) {
+    const auto before = old.config().and_then(
+        [](const node::Config& config) { return node::read_board_settings(config); });
+    if (!booted.config || (before && before->boot == booted.settings.boot)) return std::string();
+    return find_failed_settings(storage, booted.settings.boot);
+  };
+  booted.trial = TRY(journal.recover(failure));
   const std::string data_disk = booted.settings.data_disk;
   booted.problem = earlier_problems;
   booted.config.reset();
@@ -107,6 +117,21 @@ Result<> mount_disks(Booted& booted, os::Storage& storage, const Logger& log) {
   booted.data = DataState::absent;
   TRY(boards::unmount(data_folder));
   return mount_data(booted, *boot_partition, storage, log);
+}
+
+void apply_boot_settings(Booted& booted, os::Storage& storage, const Logger& log) {
+  if (!booted.config) return;
+  const Result<bool> prepared = prepare_settings_trial(storage, booted, log);
+  if (!prepared) {
+    booted.unapplied_boot_settings = prepared.error().message;
+    log.error(booted.unapplied_boot_settings);
+  }
+  booted.tries_other_slot = prepared.value_or(false);
+  if (!booted.tries_other_slot || !booted.trial) return;
+  // The trial of the change goes on in the other slot.
+  booted.trial->skip_once = true;
+  std::ignore = management::Journal(storage, layout_of(booted))
+                    .write(*std::exchange(booted.trial, std::nullopt));
 }
 
 /// What the kernel said when it died last, where the board keeps that in memory over a reset.
@@ -194,9 +219,12 @@ Booted boot(os::World world, Result<> mounted, const Logger& log) {
   boards::reboot_on_panic();
   if (!mounted) add_problem(booted, mounted.error().message);
   booted.board = boards::kernel_argument("tripod.board");
+  booted.eeprom_date = boards::boot_facts(boot_folder).eeprom_date;
   load_early_modules(booted, log);
   if (auto disks = mount_disks(booted, storage, log); !disks)
     add_problem(booted, disks.error().message);
+  apply_boot_settings(booted, storage, log);
+  if (booted.tries_other_slot) return booted;
   say_phase("data");
   prepare_data(booted, storage, log);
   set_clock(booted, storage, log);

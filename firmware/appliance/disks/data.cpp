@@ -25,6 +25,7 @@ constexpr std::chrono::seconds data_disk_timeout{60};
 constexpr std::chrono::seconds usual_start_uptime{6};
 constexpr std::chrono::seconds first_start_delay{15};
 constexpr const char* reset_file = "/boot/factory-reset";
+constexpr const char* reset_text_file = "/boot/factory-reset.txt";   // Windows hides that ending
 constexpr const char* uuid_file = "/var/lib/tripod/data-disk-uuid";  // on the card
 // Left by a change that gave this card a new member and named a data disk.
 constexpr const char* handover_file = "/var/lib/tripod/board/new-member";
@@ -56,7 +57,9 @@ class DataMounter {
 
   Result<> run() {
     // Without a configuration it is unknown which disks a reset is about.
-    reset_ = (booted_.config && storage_.exists(reset_file)) || storage_.exists(erase_request_file);
+    reset_ =
+        (booted_.config && (storage_.exists(reset_file) || storage_.exists(reset_text_file))) ||
+        storage_.exists(erase_request_file);
     // It counts for this start only, so that it never meets a disk that it was not meant for.
     for (const char* file : {"/boot/format-data-disk", "/boot/format-data-disk.txt"}) {
       if (!booted_.config || !storage_.exists(file)) continue;
@@ -66,7 +69,7 @@ class DataMounter {
     if (auto card = mount_card(); !card) return wrap("data partition", card.error());
     if (auto disk = mount_disk(); !disk) return wrap("data disk", disk.error());
     // Last, so that after a power cut the reset is done again.
-    for (const char* file : {reset_file, erase_request_file}) {
+    for (const char* file : {reset_file, reset_text_file, erase_request_file}) {
       if (reset_ && storage_.exists(file)) TRY(remove_request(file));
     }
     booted_.data = DataState::writable;

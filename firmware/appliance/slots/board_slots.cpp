@@ -2,9 +2,8 @@
 
 #include "firmware/appliance/boot/boot.h"
 #include "firmware/appliance/boot/clock_floor.h"
-#include "firmware/appliance/disks/boot_disk.h"
+#include "firmware/appliance/slots/slot_settings.h"
 #include "platform/boards/supervise/child.h"
-#include "platform/boards/system/mounts.h"
 #include "platform/boards/update/slot_device.h"
 #include "platform/boards/update/systemd_boot.h"
 #include "platform/os/text_file.h"
@@ -25,18 +24,6 @@ class DeviceWriting final : public update::SlotWriting {
  private:
   boards::SlotWriter writer_;
 };
-
-/// A Raspberry Pi is asked by the reboot itself.
-Result<> ask_systemd_boot_to_try(int partition) {
-  constexpr const char* point = "/boot-b";
-  TRY(mount_slot(partition, point));
-  Result<> asked = change_boot_partition([partition]() -> Result<> {
-    TRY(boards::copy_boot_files(point, boot_folder, partition));
-    return boards::add_trial_entry(boot_folder, partition);
-  });
-  std::ignore = boards::unmount(point);
-  return asked;
-}
 
 }  // namespace
 
@@ -77,7 +64,7 @@ Result<std::string> BoardSlots::public_key() {
 Result<std::unique_ptr<update::SlotWriting>> BoardSlots::begin(
     const boards::UpdateManifest& manifest) {
   const boards::BootFacts boot = boards::boot_facts(boot_folder);
-  if (boot.partition == 0) return fail(ErrorCode::unsupported, "the running slot is unknown");
+  if (boot.partition == 0) return fail(ErrorCode::unsupported, boards::explain_unknown_slot(boot));
   TRY(boards::check_boot_counting(boot_folder));
   auto device = TRY(boards::slot_device(boot_label, boards::other_slot(boot.partition)));
   auto writer = TRY(boards::SlotWriter::open(device, manifest.image_bytes));
@@ -86,13 +73,15 @@ Result<std::unique_ptr<update::SlotWriting>> BoardSlots::begin(
 
 Result<> BoardSlots::try_once(const boards::UpdateManifest& manifest) {
   const boards::BootFacts boot = boards::boot_facts(boot_folder);
-  if (boot.partition == 0) return fail(ErrorCode::unsupported, "the running slot is unknown");
+  if (boot.partition == 0) return fail(ErrorCode::unsupported, boards::explain_unknown_slot(boot));
   boards::UpdateRecord record{.phase = boards::UpdatePhase::trying,
                               .partition = boards::other_slot(boot.partition),
                               .version = manifest.version,
                               .build = manifest.build,
                               .reason = ""};
-  if (boards::default_entry_slot(boot_folder) != 0) TRY(ask_systemd_boot_to_try(record.partition));
+  if (const auto settings = TRY(running_settings(storage_)); settings != boards::BootSettings())
+    TRY(write_slot_settings(storage_, record.partition, settings));
+  TRY(request_trial_boot(record.partition));
   TRY(write_update_record(storage_, record));
   boards::signal_child(process_1, signal_user_1);
   return {};

@@ -5,6 +5,7 @@
 #include "firmware/appliance/boot/boot.h"
 #include "firmware/appliance/disks/boot_disk.h"
 #include "firmware/appliance/slots/board_slots.h"
+#include "firmware/appliance/slots/slot_settings.h"
 #include "platform/boards/update/slot_device.h"
 
 namespace tripod::appliance {
@@ -20,13 +21,17 @@ SlotTrial::SlotTrial(Options options, os::Storage& storage, os::Clock& clock, co
 void SlotTrial::begin() {
   facts_ = boards::boot_facts(boot_folder);
   record_ = read_update_record(storage_);
-  boards::Awakening awake = boards::wake_up(record_, facts_);
+  tries_settings_ = is_settings_trial(storage_);
+  // This slot is a copy of the default one then, and not the update that may have been there.
+  boards::BootFacts release = facts_;
+  if (tries_settings_) release.partition = facts_.rule;
+  boards::Awakening awake = boards::wake_up(record_, release);
   if (awake.record != record_) record(awake.record);
   if (record_.phase == boards::UpdatePhase::failed) {
     log_.error("the last update failed", LogField("version", record_.version),
                LogField("reason", record_.reason));
   }
-  if (!awake.trial) return;
+  if (!awake.trial && !tries_settings_) return;
   log_.warn("this slot is on trial", LogField("slot", boards::slot_name(facts_.partition)),
             LogField("version", record_.version));
   trial_.emplace(options_.limits, clock_.now());
@@ -74,10 +79,13 @@ void SlotTrial::keep() {
   }
   trial_.reset();
   on_trial_ = false;
+  if (std::exchange(tries_settings_, false)) std::ignore = forget_tried_settings(storage_);
   looking_.reset();
-  record_.phase = boards::UpdatePhase::kept;
-  record_.reason.clear();
-  record(record_);
+  if (record_.phase == boards::UpdatePhase::trying) {
+    record_.phase = boards::UpdatePhase::kept;
+    record_.reason.clear();
+    record(record_);
+  }
   log_.info("the new slot is kept", LogField("slot", boards::slot_name(facts_.partition)),
             LogField("version", record_.version));
   options_.changed();
@@ -104,7 +112,8 @@ void SlotTrial::record(const boards::UpdateRecord& record) {
 
 std::string SlotTrial::text() const {
   if (trial_) {
-    return std::format("tries {} in slot {}", record_.version, boards::slot_name(facts_.partition));
+    return std::format("tries {} in slot {}", tries_settings_ ? "new settings" : record_.version,
+                       boards::slot_name(facts_.partition));
   }
   if (record_.phase == boards::UpdatePhase::failed) {
     return std::format("{} failed: {}", record_.version, record_.reason);

@@ -35,6 +35,8 @@ class SlotTrial {
   void ends(std::string_view why);
   /// The slot that was just written is to be tried: what the board ends for.
   bool asked_to_try() const;
+  /// New kernel arguments or firmware settings are on trial, and no new release.
+  bool tries_settings() const { return tries_settings_; }
   /// For the status screen; empty when there is nothing to say.
   std::string text() const;
 
@@ -51,6 +53,7 @@ class SlotTrial {
   boards::UpdateRecord record_;
   boards::BootFacts facts_;
   std::optional<boards::Trial> trial_;
+  bool tries_settings_ = false;
   bool on_trial_ = false;
   std::unique_ptr<os::Operation> looking_;
 };

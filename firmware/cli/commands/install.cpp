@@ -93,6 +93,17 @@ Result<std::string> install_files(os::Storage& storage, const InstallPaths& path
   return remark;
 }
 
+/// A line for the owner, or nothing. Raspberry Pi OS starts with cgroup_disable=memory.
+std::string memory_cgroup_advice(os::Storage& storage, const std::string& root) {
+  const auto offered = boards::read_text(root + "/sys/fs/cgroup/cgroup.controllers");
+  if (!offered || std::ranges::contains(split(trim(*offered), ' '), "memory")) return "";
+  const std::string file = "/boot/firmware/cmdline.txt";
+  return std::format(
+      "  pods need the memory cgroup, which is off: add cgroup_enable=memory to {}, and reboot\n",
+      storage.exists(root + file) ? "the end of the one line in " + file
+                                  : "the kernel's command line");
+}
+
 Result<std::string> install_unclaimed(os::World world, const std::string& root) {
   const management::Layout layout{root + "/etc/tripod/tripod.ini", root + appliance::data_folder};
   for (const std::string& path : {layout.settings_file, layout.data_dir})
@@ -101,9 +112,9 @@ Result<std::string> install_unclaimed(os::World world, const std::string& root) 
   TRY(world.storage.replace_file(layout.settings_file, "", 0600));
   return std::format(
       "unclaimed, with the fingerprint {}\n"
-      "  once it runs, the first `tripod adopt` on the network gets root on this machine\n"
+      "  once it runs, the first `tripod adopt` on the network gets root on this machine\n{}"
       "  start it: systemctl enable tripod && systemctl restart tripod\n",
-      fingerprint);
+      fingerprint, memory_cgroup_advice(world.storage, root));
 }
 
 }  // namespace
@@ -136,6 +147,7 @@ Result<std::string> install_command(linux_os::Machine& machine, const Flags& fla
   }
   if (config.has(node::Role::kubelet) && !storage.exists(root + "/usr/bin/crun"))
     out += "  pods need crun: apt install crun\n";
+  if (config.has(node::Role::kubelet)) out += memory_cgroup_advice(storage, root);
   return out + "  start it: systemctl enable tripod && systemctl restart tripod\n";
 }
 

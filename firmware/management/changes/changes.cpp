@@ -128,6 +128,10 @@ Result<Changes::Plan> Changes::prepare(const json::Value& request, JournalEntry 
     return content && *content == file.second;
   });
   node::Config config = TRY(validate(world_, layout_, next, {data == "keep", entry.trial_s > 0}));
+  // A restore must not fail for settings that were made for other hardware.
+  if (const auto before = old.config();
+      data == "keep" && (!before || before->board != config.board))
+    TRY(host_.check_settings(config));
   TRY(check_space(storage, layout_));
   entry.profile = entry.trial_s > 0 ? old : next;
   if (data != "keep") entry.etcd_dir = config.etcd.options.data_dir;
@@ -146,7 +150,8 @@ Task<Result<json::Value>> Changes::begin(json::Value request, std::string user) 
   const JournalEntry entry{
       .id = std::format("{:08x}", world_.entropy.next() >> 32),
       .trial_s = json::get_int(request, "trialSeconds").value_or(0),
-      .needs_ready = host_.host_facts().heartbeat.health == boards::Health::ready};
+      .needs_ready = host_.host_facts().heartbeat.health == boards::Health::ready,
+      .unapplied_before = host_.host_facts().unapplied_settings};
   busy_ = true;
   auto plan = co_await async::run_on(world_.storage_lane, [&] { return prepare(request, entry); });
   busy_ = plan && !json::get_bool(request, "dryRun");
@@ -232,7 +237,10 @@ std::string Changes::unhealthy(const JournalEntry& entry) const {
   using enum boards::Health;
   const HostFacts facts = host_.host_facts();
   const boards::Health health = facts.heartbeat.health;
-  if (health == ready || (health == waiting && !entry.needs_ready)) return "";
+  for (const std::string& problem : facts.unapplied_settings)
+    if (!std::ranges::contains(entry.unapplied_before, problem)) return problem;
+  if (health == ready || (health == waiting && !entry.needs_ready))
+    return facts.update_on_trial ? "the boot slot with the new settings is still on trial" : "";
   if (!facts.problem.empty()) return facts.problem;
   if (health != starting) return "the server is not ready: " + facts.heartbeat.text;
   return "the server has not started" + (facts.last_end.empty() ? "" : ": " + facts.last_end);

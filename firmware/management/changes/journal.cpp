@@ -3,17 +3,21 @@
 #include <format>
 
 #include "platform/base/hash/sha256.h"
+#include "platform/json/fields.h"
+#include "platform/json/items.h"
 
 namespace tripod::management {
 
 Result<> Journal::write(const JournalEntry& entry) {
-  return write_private(storage_, layout_.state("change.json"),
-                       json::serialize(json::Object{{"id", entry.id},
-                                                    {"profile", entry.profile.to_json()},
-                                                    {"etcdDir", entry.etcd_dir},
-                                                    {"trialSeconds", entry.trial_s},
-                                                    {"needsReady", entry.needs_ready},
-                                                    {"skipOnce", entry.skip_once}}));
+  return write_private(
+      storage_, layout_.state("change.json"),
+      json::serialize(json::Object{{"id", entry.id},
+                                   {"profile", entry.profile.to_json()},
+                                   {"etcdDir", entry.etcd_dir},
+                                   {"trialSeconds", entry.trial_s},
+                                   {"needsReady", entry.needs_ready},
+                                   {"unappliedBefore", json::write_fields(entry.unapplied_before)},
+                                   {"skipOnce", entry.skip_once}}));
 }
 
 Result<> Journal::install(const Profile& profile) {
@@ -69,7 +73,8 @@ Result<> Journal::close(const std::string& id, std::string_view failure) {
   return {};
 }
 
-Result<std::optional<JournalEntry>> Journal::recover() {
+Result<std::optional<JournalEntry>> Journal::recover(
+    const std::function<std::string(const Profile&)>& find_failure) {
   if (!is_open()) return std::nullopt;
   const json::Value record = read_record(storage_, layout_.state("change.json"));
   const json::Value* profile = json::find(record, "profile");
@@ -82,8 +87,12 @@ Result<std::optional<JournalEntry>> Journal::recover() {
                      .trial_s = json::get_int(record, "trialSeconds").value_or(0),
                      .needs_ready = json::get_bool(record, "needsReady")};
   entry.profile = TRY(Profile::from_json(*profile));
-  if (json::get_bool(record, "skipOnce") && write(entry)) return entry;
-  TRY(replay(entry, "the board restarted before the change was confirmed"));
+  for (const json::Value& each : json::items_of(record, "unappliedBefore"))
+    entry.unapplied_before.emplace_back(json::as_string(each));
+  const std::string failure = find_failure ? find_failure(entry.profile) : "";
+  if (failure.empty() && json::get_bool(record, "skipOnce") && write(entry)) return entry;
+  TRY(replay(entry,
+             failure.empty() ? "the board restarted before the change was confirmed" : failure));
   return std::nullopt;
 }
 

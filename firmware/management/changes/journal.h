@@ -11,7 +11,8 @@ struct JournalEntry {
   std::string etcd_dir;      // to be replaced by staged_dir(); empty: it stays
   std::int64_t trial_s = 0;  // above 0: `profile` is the one to roll back to
   bool needs_ready = false;  // the board was ready before the trial
-  bool skip_once = false;    // the next start belongs to the trial
+  std::vector<std::string> unapplied_before = {};  // HostFacts::unapplied_settings
+  bool skip_once = false;                          // the next start belongs to the trial
 };
 
 class Journal {
@@ -29,7 +30,9 @@ class Journal {
   Result<> close(const std::string& id, std::string_view failure);
 
   /// Before the settings are read at a start. Returns the trial that goes on, if there is one.
-  Result<std::optional<JournalEntry>> recover();
+  /// None does if `find_failure` returns a reason; it gets the profile from before the change.
+  Result<std::optional<JournalEntry>> recover(
+      const std::function<std::string(const Profile&)>& find_failure = {});
   bool is_open() { return storage_.exists(layout_.state("change.json")); }
 
   static std::string staged_dir(const std::string& etcd_dir) { return etcd_dir + "-staged"; }

@@ -4,6 +4,7 @@
 #include <format>
 
 #include "platform/base/text.h"
+#include "platform/https/url.h"
 #include "platform/ini/problems.h"
 
 namespace tripod::node {
@@ -32,6 +33,9 @@ class BoardReader {
     }
     settings_.hostname.resize(std::min(settings_.hostname.size(), hostname_max));
     read_network();
+    read_vlans();
+    read_kernel();
+    read_peers();
     read_servers();
     read_hosts();
     read_data_disk();
@@ -54,6 +58,41 @@ class BoardReader {
       const void* gateway = &board_.gateway;
       wrong(good ? gateway : &interface, network.error().message);
     }
+  }
+
+  void read_vlans() {
+    settings_.network.energy_efficient = board_.energy_efficient_ethernet;
+    for (const std::string& item : board_.vlans)
+      take(&board_.vlans, boards::parse_vlan(item), settings_.network.vlans.emplace_back());
+    for (const boards::InterfacePlan& each : settings_.network.interfaces) {
+      if (boards::parse_vlan(each.interface) &&
+          !std::ranges::contains(board_.vlans, each.interface) && !board_.vlans.empty())
+        wrong(&board_.vlans,
+              std::format("expected {}, too, since an address is on it", each.interface));
+    }
+  }
+
+  void read_kernel() {
+    take(&board_.kernel_arguments, boards::parse_kernel_arguments(board_.kernel_arguments),
+         settings_.boot.kernel_arguments);
+    take(&board_.firmware_config, boards::parse_firmware_lines(board_.firmware_config),
+         settings_.boot.firmware_lines);
+    for (const std::string& item : board_.sysctls)
+      take(&board_.sysctls, boards::parse_sysctl(item), settings_.sysctls.emplace_back());
+  }
+
+  void read_peers() {
+    for (const std::string& member : ini::split_list(config_.etcd.options.initial_cluster)) {
+      const auto url = https::parse_web_url(member.substr(member.find('=') + 1));
+      if (url && !member.starts_with(config_.etcd.options.name + "="))
+        settings_.peers.push_back(url->host);
+    }
+  }
+
+  template <typename T>
+  void take(const void* field, Result<T> parsed, T& into) {
+    if (!parsed) return wrong(field, parsed.error().message);
+    into = std::move(*parsed);
   }
 
   void wrong(const void* field, std::string_view what) {
@@ -114,6 +153,7 @@ class BoardReader {
       wrong(&board_.watchdog_timeout, "expected 0 (no watchdog) or at least 5s");
     }
     settings_.update_patience = duration_cast<seconds>(board_.update_patience);
+    settings_.trim_interval = board_.trim_interval;
     if (board_.memory_max.empty()) return;
     auto bytes = parse_memory(board_.memory_max);
     if (!bytes) {

@@ -7,6 +7,8 @@
 
 #include "firmware/node/config/config.h"
 #include "platform/boards/net/network_plan.h"
+#include "platform/boards/system/sysctl.h"
+#include "platform/boards/update/boot_settings.h"
 
 namespace tripod::node {
 
@@ -20,6 +22,10 @@ struct BoardSettings {
   std::uint64_t memory_bytes_max = 0;         // of the server; 0: no limit
   std::chrono::seconds watchdog_timeout{0};   // 0: none
   std::chrono::seconds update_patience{300};  // for a new boot slot to be healthy
+  boards::BootSettings boot;
+  std::vector<boards::Sysctl> sysctls;
+  Duration trim_interval{0};
+  std::vector<std::string> peers;  // the other members that [etcd] initial-cluster names
 };
 
 /// Fails with one line per problem, each naming where the value stands and what would be accepted.

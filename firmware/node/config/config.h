@@ -111,6 +111,12 @@ struct BoardSection {
   std::string memory_max;
   std::chrono::milliseconds watchdog_timeout{15'000};
   std::chrono::milliseconds update_patience{300'000};
+  std::string kernel_arguments;
+  std::string firmware_config;
+  std::vector<std::string> sysctls;
+  std::vector<std::string> vlans;
+  bool energy_efficient_ethernet = false;
+  std::chrono::milliseconds trim_interval{604'800'000};
 
   friend bool operator==(const BoardSection&, const BoardSection&) = default;
 };

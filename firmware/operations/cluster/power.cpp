@@ -142,17 +142,23 @@ Task<Result<>> check_copies_after_drain(Context* context, Board board) {
   co_return checked;
 }
 
+Task<Result<Board>> restart_board(Context* context, Board board, management::PowerAction action) {
+  CO_TRY(co_await drain_and_request(context, board,
+                                    std::string(json::as_string(json::write_fields(action)))));
+  const Board back = CO_TRY(co_await wait_until(context, board, "is back", [&](const Board& now) {
+    return now.answers() && now.status.run != board.status.run &&
+           (now.is_ready() || !board.is_ready());
+  }));
+  if (back.is_ready()) CO_TRY(co_await uncordon(context, back));
+  co_return back;
+}
+
 Command reboot(Context* context) {
   const Cluster cluster = CO_TRY(co_await lock_cluster(context));
   const auto boards = CO_TRY(chosen_boards(*context, cluster));
   std::vector<std::string> names;
   for (const Board& board : boards) {
-    CO_TRY(co_await drain_and_request(context, board, "reboot"));
-    const Board back = CO_TRY(co_await wait_until(context, board, "is back", [&](const Board& now) {
-      return now.answers() && now.status.run != board.status.run &&
-             (now.is_ready() || !board.is_ready());
-    }));
-    if (back.is_ready()) CO_TRY(co_await uncordon(context, back));
+    CO_TRY(co_await restart_board(context, board, management::PowerAction::reboot));
     names.push_back(board.label());
   }
   co_return Output{"rebooted " + join(names, ", ") + "\n"};

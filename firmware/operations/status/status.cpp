@@ -49,6 +49,7 @@ alerts::BoardFacts facts_of(const Board& board) {
                            .hardware_problem = status.hardware_problem,
                            .backup_failure = status.backup_failure,
                            .update_rollback = status.update_rollback};
+  if (const auto time = parse_rfc3339(status.stalls.last_time)) facts.last_stall = *time;
   if (status.disk.total_bytes > 0) facts.disk_free_bytes = status.disk.free_bytes;
   for (const management::CertificateStatus& each : status.certificates) {
     const auto end = parse_rfc3339(each.not_after);
@@ -181,8 +182,14 @@ class Diagnosis {
       add(false, name,
           "its USB disk reports no write cache and gets no flushes; if it has one, a power cut can "
           "lose synced writes",
-          std::format("add usb-storage.quirks={}:y to the kernel's command line", usb));
+          std::vformat(board.is_card()
+                           ? "add usb-storage.quirks={0}:uy to [board] kernel-arguments: tripod "
+                             "config edit {1}"
+                           : "add usb-storage.quirks={0}:y to the kernel's command line",
+                       std::make_format_args(usb, name)));
     }
+    if (const std::string& why = board.status.unapplied_settings; !why.empty())
+      add(false, name, why, "tripod config edit " + name);
   }
 
   void check_volumes() {
@@ -259,6 +266,7 @@ std::vector<std::string> status_row(const Board& board, WallTime now) {
                          std::format("{:+} s", board.clock_offset_s),
                          status.celsius ? std::format("{:.1f} C", *status.celsius) : "",
                          days ? std::format("{} days", *days) : "", status.version, status.commit});
+  if (!status.eeprom_date.empty()) row.push_back(status.eeprom_date);
   return row;
 }
 
@@ -365,6 +373,8 @@ Command status(Context* context) {
       {"BOARD", "ADDRESS", "STATE", "DISK FREE", "CLOCK", "TEMP", "CERTS", "VERSION", "COMMIT"}};
   for (const Board& board : cluster.boards)
     boards.push_back(status_row(board, context->world.clock.wall_now()));
+  if (std::ranges::any_of(boards, [&](const auto& row) { return row.size() > boards[0].size(); }))
+    boards[0].emplace_back("EEPROM");
   const std::string holder = text_at(report, "holder");
   output.text =
       format_table({{"API", context->admin.server + (holder.empty() ? "" : ", on " + holder)},

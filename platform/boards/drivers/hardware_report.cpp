@@ -67,21 +67,21 @@ std::string describe_links() {
   return text.empty() ? "none\n" : text;
 }
 
-std::string kernel_log() {
+std::string kernel_log(int bytes_max) {
   constexpr int read_all = 3;  // syslog(2): the newest lines that fit
-  constexpr int bytes_max = 16 * 1024;
-  std::string text(bytes_max, '\0');
+  std::string text(static_cast<std::size_t>(bytes_max), '\0');
   text.resize(static_cast<std::size_t>(std::max(0, ::klogctl(read_all, text.data(), bytes_max))));
   return text;
 }
 
 }  // namespace
 
-std::string describe_hardware() {
+std::string describe_hardware(int kernel_log_bytes_max) {
   return std::format(
       "## Model\n{}\n## Disks\n{}\n## Network interfaces\n{}\n"
       "## Drivers that are not loaded\n{}\n## Kernel log\n{}",
-      describe_model(), describe_disks(), describe_links(), describe_drivers(), kernel_log());
+      describe_model(), describe_disks(), describe_links(), describe_drivers(),
+      kernel_log(kernel_log_bytes_max));
 }
 
 }  // namespace tripod::boards

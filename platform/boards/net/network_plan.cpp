@@ -88,6 +88,18 @@ Result<> check_gateway(const Ip& gateway, const NetworkPlan& plan) {
 
 }  // namespace
 
+Result<Vlan> parse_vlan(std::string_view name) {
+  constexpr std::uint16_t id_max = 4094;
+  const std::size_t dot = name.find('.');
+  const Vlan vlan{std::string(name.substr(0, dot)),
+                  to_number<std::uint16_t>(name.substr(dot + 1)).value_or(0)};
+  if (is_interface_name(name) && dot != 0 && vlan.name() == name && vlan.id >= 1 &&
+      vlan.id <= id_max)
+    return vlan;
+  return no_good(std::string(name),
+                 "expected INTERFACE.ID with an id from 1 to 4094, for example eth0.20");
+}
+
 bool NetworkPlan::has_dhcp() const {
   return std::ranges::any_of(interfaces, &InterfacePlan::dhcp);
 }
@@ -129,7 +141,7 @@ int choose_link(const NetworkPlan& plan, std::size_t which, const std::vector<Li
     }
     bool named = std::ranges::any_of(
         plan.interfaces, [&](const InterfacePlan& other) { return other.interface == link.name; });
-    if (link.loopback || !link.ethernet || named) continue;
+    if (link.loopback || link.is_virtual || !link.ethernet || named) continue;
     if (first == 0 || link.index < first) first = link.index;
   }
   return first;

@@ -17,9 +17,20 @@ struct InterfacePlan {
   std::vector<IpPrefix> addresses;
 };
 
+struct Vlan {
+  std::string parent;
+  std::uint16_t id = 0;
+
+  std::string name() const { return parent + "." + std::to_string(id); }
+};
+/// "eth0.20"
+Result<Vlan> parse_vlan(std::string_view name);
+
 struct NetworkPlan {
   std::vector<InterfacePlan> interfaces;
   std::vector<Ip> gateways;  // at most one a family
+  std::vector<Vlan> vlans = {};
+  bool energy_efficient = false;  // IEEE 802.3az is left as the driver has it
 
   bool has_dhcp() const;
 };

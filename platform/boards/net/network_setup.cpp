@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "platform/base/check.h"
+#include "platform/boards/net/link/ethtool.h"
+#include "platform/boards/system/sysctl.h"
 
 namespace tripod::boards {
 
@@ -97,7 +99,10 @@ std::vector<std::string> NetworkSetup::ntp_servers() const {
 }
 
 void NetworkSetup::on_link(const LinkEvent& event) {
-  if (event.link.is_virtual) return;  // of pods: never a place for the board's own address
+  // Other virtual ones are of pods: never a place for the board's own address.
+  if (event.link.is_virtual &&
+      !std::ranges::contains(options_.plan.vlans, event.link.name, &Vlan::name))
+    return;
   auto known = std::ranges::find(links_, event.link.index, &Link::index);
   if (event.removed) {
     if (known == links_.end()) return;
@@ -117,6 +122,7 @@ void NetworkSetup::on_link(const LinkEvent& event) {
   if (known == links_.end()) {
     links_.push_back(event.link);
     if (event.link.loopback) std::ignore = kernel_->set_up(event.link.index);
+    add_vlans(event.link);
   } else {
     if (*known == event.link) return;
     *known = event.link;
@@ -126,9 +132,15 @@ void NetworkSetup::on_link(const LinkEvent& event) {
   }
   if (had_carrier == event.link.carrier || event.link.loopback) return;
   log_.info(event.link.carrier ? "cable in" : "cable out", LogField("interface", event.link.name));
+  // Some drivers know of it only once they have a link.
+  if (event.link.carrier && !event.link.is_virtual && !options_.plan.energy_efficient &&
+      eee_checked_.insert(event.link.index).second &&
+      disable_energy_efficient_ethernet(event.link.name))
+    log_.info("energy-efficient Ethernet is off", LogField("interface", event.link.name));
   for (Managed& each : managed_) {
     if (each.link != event.link.index) continue;
     if (event.link.carrier) {
+      add_lease_routes(each);  // bounce() has flushed them
       route();
       for (auto& guard : each.guards) guard->cable_in();
     }
@@ -147,10 +159,53 @@ void NetworkSetup::adopt(std::size_t which) {
   Managed& managed = managed_[which];
   managed.link = choose_link(options_.plan, which, links_);
   if (managed.link == 0) return;
-  if (auto up = kernel_->set_up(managed.link); !up) {
-    log_.error("interface stays off", LogField("error", up.error().to_string()));
-  }
+  switch_on(*std::ranges::find(links_, managed.link, &Link::index));
   configure(managed);
+}
+
+void NetworkSetup::switch_on(const Link& link) {
+  if (link.up && !link.is_virtual) return;
+  const std::string ipv6 = std::format("net/ipv6/conf/{}/", link.name);
+  // A Thread border router announces its network as a route. bounce() must keep the addresses.
+  const Sysctl settings[] = {{ipv6 + "accept_ra_rt_info_max_plen", "64"},
+                             {ipv6 + "keep_addr_on_down", "1"}};
+  std::ignore = apply_sysctls(settings);
+  if (auto up = kernel_->set_up(link.index); !up)
+    log_.error("interface stays off", LogField("error", up.error().to_string()));
+  if (!link.is_virtual && !options_.plan.energy_efficient &&
+      disable_energy_efficient_ethernet(link.name))
+    log_.info("energy-efficient Ethernet is off", LogField("interface", link.name));
+}
+
+void NetworkSetup::add_vlans(const Link& parent) {
+  for (const Vlan& vlan : options_.plan.vlans) {
+    if (vlan.name() == parent.name) switch_on(parent);
+    if (vlan.parent != parent.name) continue;
+    switch_on(parent);
+    const Result<> added =
+        kernel_->ask(add_vlan_message(kernel_->next(), vlan.name(), parent.index, vlan.id),
+                     "adding " + vlan.name());
+    if (!added) log_.error(added.error().message);
+  }
+}
+
+std::vector<Link> NetworkSetup::hardware_links() const {
+  std::vector<Link> found = links_;
+  std::erase_if(found,
+                [](const Link& each) { return each.loopback || each.is_virtual || !each.up; });
+  return found;
+}
+
+std::vector<std::string> NetworkSetup::missing_vlans() const {
+  std::vector<std::string> names;
+  for (const Vlan& vlan : options_.plan.vlans)
+    if (!std::ranges::contains(links_, vlan.name(), &Link::name)) names.push_back(vlan.name());
+  return names;
+}
+
+Result<> NetworkSetup::bounce(int link) {
+  TRY(kernel_->ask(link_up_message(kernel_->next(), link, false), "switching the interface off"));
+  return kernel_->set_up(link);
 }
 
 bool NetworkSetup::add(Managed& managed, const IpPrefix& address) {
@@ -249,6 +304,13 @@ void NetworkSetup::take_lease(std::size_t which) {
   if (now && std::ranges::find(managed.addresses, now->address) == managed.addresses.end()) {
     add(managed, now->address);
   }
+  add_lease_routes(managed);
+  route();
+  options_.changed();
+}
+
+void NetworkSetup::add_lease_routes(const Managed& managed) {
+  const std::optional<DhcpLease>& now = managed.lease;
   for (const DhcpRoute& each : now.value_or(DhcpLease()).routes) {
     // It would replace the kernel's own route to the neighbours.
     if (each.destination.bits == now->address.bits && holds(now->address, each.destination.ip))
@@ -258,8 +320,6 @@ void NetworkSetup::take_lease(std::size_t which) {
     log_.info(added ? "route from DHCP" : added.error().message,
               LogField("to", each.destination.to_string()));
   }
-  route();
-  options_.changed();
 }
 
 void NetworkSetup::route() {

@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <vector>
 
 #include "platform/base/log.h"
@@ -43,6 +44,12 @@ class NetworkSetup {
   };
   /// For people: those the plan speaks of, in its order.
   std::vector<Interface> interfaces() const;
+  /// The hardware interfaces that it has switched on.
+  std::vector<Link> hardware_links() const;
+  /// The VLANs of the plan that are not there.
+  std::vector<std::string> missing_vlans() const;
+  /// Switches it off and on, which makes its driver set the controller up anew.
+  Result<> bounce(int link);
   /// What DHCP servers said, the first interface's first.
   std::vector<std::string> nameservers() const;
   std::vector<std::string> ntp_servers() const;
@@ -52,6 +59,8 @@ class NetworkSetup {
 
   void on_link(const LinkEvent& event);
   void adopt(std::size_t which);
+  void switch_on(const Link& link);
+  void add_vlans(const Link& parent);
   void configure(Managed& managed);
   void ask_for_lease(std::size_t which, const Link& link);
   void take_lease(std::size_t which);
@@ -62,6 +71,7 @@ class NetworkSetup {
   /// has one of them has the whole card.
   void settle(std::size_t which);
   /// Asks for the default routes that there should be now. (The kernel forgets them with a cable.)
+  void add_lease_routes(const Managed& managed);
   void route();
 
   Options options_;
@@ -69,7 +79,8 @@ class NetworkSetup {
   Logger log_;
   std::unique_ptr<RouteSocket> kernel_;
   std::vector<Link> links_;
-  std::vector<Managed> managed_;           // one a plan
+  std::set<int> eee_checked_;     // links; only once, since a change takes the carrier away
+  std::vector<Managed> managed_;  // one a plan
   std::map<Ip, std::string> told_routes_;  // gateway -> interface or trouble, as last logged
 };
 

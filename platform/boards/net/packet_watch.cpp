@@ -13,7 +13,9 @@ void PacketWatch::watch() {
 
 void PacketWatch::receive() {
   for (int i = 0; i < packets_max; ++i) {
-    if (!read_()) return;
+    if (read_()) continue;
+    if (i > 0) return;
+    break;  // an error, as when the interface is switched off: the loop watches no more after it
   }
   rested_ = loop_.call_at(loop_.now() + rest, [this] { watch(); });
   readable_.reset();

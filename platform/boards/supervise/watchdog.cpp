@@ -33,18 +33,25 @@ std::optional<std::string> reason_to_reboot(const ServerState& state, const Watc
   return std::nullopt;
 }
 
+std::chrono::seconds watchdog_timeout_for(std::string_view driver, std::chrono::seconds wanted) {
+  // bcm2835_wdt gives the hardware the seconds modulo 16. For a timeout above 15 s, the kernel
+  // feeds it every 8 s, so the hardware must get 15.
+  if (!driver.contains("BCM2835") || wanted.count() < 16) return wanted;
+  return std::chrono::seconds(wanted.count() / 16 * 16 + 15);
+}
+
 Result<Watchdog> Watchdog::open(const std::string& device, std::chrono::seconds timeout) {
   auto file = TRY(open_file(device, O_WRONLY));
-  int wanted = static_cast<int>(timeout.count());
-  if (::ioctl(file.get(), WDIOC_SETTIMEOUT, &wanted) != 0) {
-    // Some know one period only: take that.
-    if (::ioctl(file.get(), WDIOC_GETTIMEOUT, &wanted) != 0) wanted = 15;
-  }
   watchdog_info info{};
   std::string name = device;
   if (::ioctl(file.get(), WDIOC_GETSUPPORT, &info) == 0) {
     info.identity[sizeof(info.identity) - 1] = 0;
     name = reinterpret_cast<const char*>(info.identity);
+  }
+  int wanted = static_cast<int>(watchdog_timeout_for(name, timeout).count());
+  if (::ioctl(file.get(), WDIOC_SETTIMEOUT, &wanted) != 0) {
+    // Some know one period only: take that.
+    if (::ioctl(file.get(), WDIOC_GETTIMEOUT, &wanted) != 0) wanted = 15;
   }
   return Watchdog(std::move(file), std::chrono::seconds(wanted), std::move(name));
 }
@@ -54,7 +61,7 @@ void Watchdog::feed() {
 }
 
 void Watchdog::extend(std::chrono::seconds timeout) {
-  int wanted = static_cast<int>(timeout.count());
+  int wanted = static_cast<int>(watchdog_timeout_for(name_, timeout).count());
   std::ignore = ::ioctl(device_.get(), WDIOC_SETTIMEOUT, &wanted);
   feed();
 }

@@ -32,6 +32,9 @@ struct WatchdogLimits {
 std::optional<std::string> reason_to_reboot(const ServerState& state, const WatchdogLimits& limits,
                                             MonotonicTime now);
 
+/// What to ask the driver of that name for, so that at least `wanted` passes before a reset.
+std::chrono::seconds watchdog_timeout_for(std::string_view driver, std::chrono::seconds wanted);
+
 inline constexpr const char* watchdog_device = "/dev/watchdog0";
 
 class Watchdog {

@@ -12,6 +12,7 @@
 
 #include "platform/base/text.h"
 #include "platform/boards/system/files.h"
+#include "platform/boards/update/boot_settings.h"
 #include "platform/linux/files/tree_folder.h"
 
 namespace tripod::boards {
@@ -185,14 +186,18 @@ Result<> remove_contents(const std::string& folder) {
 
 std::vector<std::string> load_modules(const std::string& folder) {
   std::vector<std::string> problems;
+  const Bytes command_line = read_text("/proc/cmdline").value_or("");
   for (const std::string& name : names_in(folder)) {
     if (!name.ends_with(".ko")) continue;
+    const std::size_t begin = name.find('-') + 1;
+    const std::string parameters =
+        module_parameters_in(command_line, name.substr(begin, name.rfind('.') - begin));
     auto file = open_file(std::format("{}/{}", folder, name), O_RDONLY);
     if (!file) {
       problems.push_back(file.error().message);
       continue;
     }
-    if (::syscall(SYS_finit_module, file->get(), "", 0) != 0 && errno != EEXIST &&
+    if (::syscall(SYS_finit_module, file->get(), parameters.c_str(), 0) != 0 && errno != EEXIST &&
         errno != ENODEV) {
       problems.push_back(std::format("module {}: {}", name, strerror(errno)));
     }

@@ -55,7 +55,7 @@ Result<> remove_contents(const std::string& folder);
 
 /// Loads /modules/NNN-name.ko, sorted by name, which is the order they need one another in. One
 /// that is loaded or built in already, or finds no hardware, is no error; what fails is named in
-/// the answer, and the others are loaded.
+/// the answer, and the others are loaded. They get their parameters from the kernel's command line.
 std::vector<std::string> load_modules(const std::string& folder);
 
 }  // namespace tripod::boards

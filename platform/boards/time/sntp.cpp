@@ -18,6 +18,8 @@ constexpr Duration error_max = std::chrono::seconds(4);
 constexpr Duration error_min = std::chrono::milliseconds(1);
 constexpr Duration step_from = std::chrono::milliseconds(500);
 constexpr Duration ignore_below = std::chrono::milliseconds(2);
+constexpr Duration single_peer_lead_max = std::chrono::days(7);
+constexpr Duration peers_agree_within = std::chrono::seconds(2);
 
 std::uint64_t read_64(BytesView packet, std::size_t offset) {
   std::uint64_t value = 0;
@@ -78,6 +80,7 @@ Result<TimeSample> decode_sntp_answer(BytesView packet, std::uint64_t cookie, Wa
     return fail(ErrorCode::corrupt, "the answer's times contradict one another");
   }
   TimeSample sample;
+  sample.stratum = stratum;
   sample.offset = ((t2 - t1) + (t3 - t4)) / 2;
   sample.error =
       std::max(error_min, there_and_back / 2 + read_short(packet, 4) / 2 + read_short(packet, 8));
@@ -113,6 +116,45 @@ Result<TimeSample> choose_time(std::span<const TimeSample> samples) {
     if (agrees && (chosen == nullptr || each.error < chosen->error)) chosen = &each;
   }
   return *chosen;
+}
+
+Bytes encode_peer_answer(BytesView request, WallTime now, ClockSource source) {
+  if (request.size() != sntp_bytes || static_cast<std::uint8_t>(request[0]) != version_and_client)
+    return {};
+  const auto seconds = std::chrono::floor<std::chrono::seconds>(now);
+  const auto fraction = static_cast<std::uint64_t>(Duration(now - seconds).count());
+  const std::uint64_t timestamp =
+      static_cast<std::uint64_t>(seconds.time_since_epoch().count() + seconds_1900_to_1970) << 32 |
+      (fraction << 32) / 1'000'000'000;
+  Bytes packet(24, '\0');
+  packet[0] = 4 << 3 | mode_server;
+  packet[1] = static_cast<char>(source);
+  packet[10] = 0x20;  // a dispersion of 1/8 s, so that the answers of boards with a server overlap
+  packet += request.substr(40, 8);
+  for (int shift = 56; shift >= 0; shift -= 8) packet += static_cast<char>(timestamp >> shift);
+  return packet + packet.substr(32, 8);
+}
+
+std::optional<TimeSample> choose_peer_time(std::span<const TimeSample> samples, ClockSource own) {
+  int stratum = static_cast<int>(own);
+  for (const TimeSample& each : samples) stratum = std::min(stratum, each.stratum);
+  std::vector<TimeSample> best(samples.begin(), samples.end());
+  std::erase_if(best, [&](const TimeSample& each) { return each.stratum != stratum; });
+  if (stratum < static_cast<int>(own)) {
+    const auto agreed = choose_time(best);
+    return agreed ? std::optional(*agreed) : std::nullopt;
+  }
+  std::ranges::sort(best, std::greater(), &TimeSample::offset);
+  for (const TimeSample& each : best) {
+    const auto agreeing = std::ranges::count_if(best, [&](const TimeSample& other) {
+      return std::chrono::abs(other.offset - each.offset) <= peers_agree_within;
+    });
+    // Beyond what the delay of the answer could explain, or the boards would push each other ahead.
+    if (each.offset >= step_from + each.error &&
+        (each.offset <= single_peer_lead_max || agreeing > 1))
+      return each;
+  }
+  return std::nullopt;
 }
 
 std::vector<std::string> choose_time_servers(std::vector<std::string> configured,

@@ -24,6 +24,7 @@ struct TimeSample {
   std::string server;
   Duration offset{0};  // to add to our clock
   Duration error{0};   // the offset is at most this wrong, as far as the server is right
+  int stratum = 0;
 };
 
 /// Fails with `corrupt` on what is no answer to `cookie`, with `unavailable` when the server says
@@ -37,6 +38,19 @@ Result<TimeSample> decode_sntp_answer(BytesView packet, std::uint64_t cookie, Wa
 /// (Marzullo's algorithm, as RFC 5905 section 11.2.1), and the one with the smallest error speaks
 /// for them. Fails when there is no majority.
 Result<TimeSample> choose_time(std::span<const TimeSample> samples);
+
+/// Boards tell each other their time on this UDP port, so that port 123 stays free for pods.
+inline constexpr std::uint16_t peer_time_port = 6445;
+/// How good a board's clock is. The number is the stratum of its answers.
+enum class ClockSource : std::uint8_t { server = 4, earlier_server = 8, none = 12 };
+/// The answer of a board to a request of another; empty for what is none.
+Bytes encode_peer_answer(BytesView request, WallTime now, ClockSource source);
+/// The answer to follow for a board without a time server; nothing if it keeps its own time.
+///
+/// The better source goes first. Among equals the latest time wins, because a clock without a battery
+/// begins behind. A single such board that is ahead by more than a week is not believed: with its
+/// time, certificates could expire on all.
+std::optional<TimeSample> choose_peer_time(std::span<const TimeSample> samples, ClockSource own);
 
 /// Those of the configuration, else those of DHCP, else a public one. "none" stands for no server.
 std::vector<std::string> choose_time_servers(std::vector<std::string> configured,

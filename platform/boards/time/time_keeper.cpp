@@ -20,7 +20,7 @@ constexpr Duration interval_bad_max = std::chrono::seconds(64);
 constexpr std::uint16_t ntp_port = 123;
 constexpr std::size_t servers_max = 8;
 
-Result<Descriptor> connect_to(const Ip& server) {
+Result<Descriptor> connect_to(const Ip& server, std::uint16_t port) {
   Descriptor socket(
       ::socket(server.v6 ? AF_INET6 : AF_INET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   if (!socket) return os_failure("opening a socket");
@@ -29,13 +29,13 @@ Result<Descriptor> connect_to(const Ip& server) {
   if (server.v6) {
     sockaddr_in6 v6{};
     v6.sin6_family = AF_INET6;
-    v6.sin6_port = htons(ntp_port);
+    v6.sin6_port = htons(port);
     std::memcpy(&v6.sin6_addr, server.octets.data(), sizeof(v6.sin6_addr));
     std::memcpy(&address, &v6, size = sizeof(v6));
   } else {
     sockaddr_in v4{};
     v4.sin_family = AF_INET;
-    v4.sin_port = htons(ntp_port);
+    v4.sin_port = htons(port);
     std::memcpy(&v4.sin_addr, server.octets.data(), sizeof(v4.sin_addr));
     std::memcpy(&address, &v4, size = sizeof(v4));
   }
@@ -65,9 +65,14 @@ TimeKeeper::TimeKeeper(Options options, os::World world, linux_os::Loop& loop, c
 Task<void> TimeKeeper::run() {
   Duration pause = interval_good;
   std::string problem;
+  serve_peers();
   while (true) {
-    auto sample = co_await ask_all(options_.servers());
-    auto applied = sample ? apply(*sample) : std::unexpected(sample.error());
+    const auto samples = co_await ask_all(options_.servers(), ntp_port);
+    const Result<> applied =
+        samples.and_then([](const auto& all) { return choose_time(all); })
+            .and_then([this](const TimeSample& chosen) { return apply(chosen); });
+    if (applied || source_ == ClockSource::server)
+      source_ = applied ? ClockSource::server : ClockSource::earlier_server;
     if (applied) {
       pause = interval_good;
       problem.clear();
@@ -77,6 +82,10 @@ Task<void> TimeKeeper::run() {
         problem = applied.error().message;
         log_.warn("clock not compared", LogField("reason", problem));
         status_ = std::format("{}synchronized: {}", synchronized_ ? "was " : "not ", problem);
+        options_.changed();
+      }
+      if (const std::string peer = co_await follow_peers(); !peer.empty()) {
+        status_ = std::format("taken from the board {}, because {}", peer, problem);
         options_.changed();
       }
       pause = pause == interval_good ? interval_bad_first : std::min(2 * pause, interval_bad_max);
@@ -101,7 +110,47 @@ Task<std::vector<std::string>> TimeKeeper::addresses_of(std::vector<std::string>
   co_return out;
 }
 
-Task<Result<TimeSample>> TimeKeeper::ask_all(std::vector<std::string> servers) {
+void TimeKeeper::serve_peers() {
+  peer_socket_ = Descriptor(::socket(AF_INET6, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+  sockaddr_in6 everywhere{};
+  everywhere.sin6_family = AF_INET6;  // IPv4 too
+  everywhere.sin6_port = htons(peer_time_port);
+  if (::bind(peer_socket_.get(), reinterpret_cast<sockaddr*>(&everywhere), sizeof(everywhere)) != 0)
+    return log_.warn(os_failure("telling other boards the time").error().message);
+  peer_watch_.emplace(loop_, peer_socket_.get(), [this] { return answer_peer(); });
+}
+
+bool TimeKeeper::answer_peer() {
+  Bytes request(sntp_bytes + 1, '\0');
+  sockaddr_in6 sender{};
+  socklen_t sender_size = sizeof(sender);
+  auto* const address = reinterpret_cast<sockaddr*>(&sender);
+  const ssize_t size =
+      ::recvfrom(peer_socket_.get(), request.data(), request.size(), 0, address, &sender_size);
+  if (size < 0) return false;
+  request.resize(static_cast<std::size_t>(size));
+  if (const Bytes answer = encode_peer_answer(request, read_clock(), source_); !answer.empty())
+    std::ignore =
+        ::sendto(peer_socket_.get(), answer.data(), answer.size(), 0, address, sender_size);
+  return true;
+}
+
+Task<std::string> TimeKeeper::follow_peers() {
+  const auto samples = co_await ask_all(options_.peers, peer_time_port);
+  const std::optional<TimeSample> chosen =
+      samples ? choose_peer_time(*samples, source_) : std::nullopt;
+  if (!chosen || decide_change(chosen->offset, false) != ClockChange::step) co_return "";
+  const WallTime right =
+      read_clock() + std::chrono::duration_cast<std::chrono::microseconds>(chosen->offset);
+  if (right < options_.floor || !step_clock(right)) co_return "";
+  log_.info(
+      "clock set by another board", LogField("board", chosen->server),
+      LogField("offset_ms", std::chrono::duration_cast<Milliseconds>(chosen->offset).count()));
+  co_return chosen->server;
+}
+
+Task<Result<std::vector<TimeSample>>> TimeKeeper::ask_all(std::vector<std::string> servers,
+                                                          std::uint16_t port) {
   if (servers.empty()) {
     co_return fail(ErrorCode::unavailable, "[board] ntp-servers is none");
   }
@@ -110,9 +159,9 @@ Task<Result<TimeSample>> TimeKeeper::ask_all(std::vector<std::string> servers) {
     co_return fail(ErrorCode::unavailable, "cannot resolve " + servers.front());
   std::vector<std::unique_ptr<Exchange>> exchanges;
   for (const std::string& address : addresses) {
-    if (!backoff_.admit(address, loop_.now())) continue;
+    if (port == ntp_port && !backoff_.admit(address, loop_.now())) continue;
     auto ip = parse_ip(address);
-    auto socket = ip ? connect_to(*ip) : fail(ErrorCode::invalid, "no address");
+    auto socket = ip ? connect_to(*ip, port) : fail(ErrorCode::invalid, "no address");
     if (!socket) continue;
     auto exchange = std::make_unique<Exchange>();
     exchange->server = address;
@@ -151,7 +200,7 @@ Task<Result<TimeSample>> TimeKeeper::ask_all(std::vector<std::string> servers) {
     samples.push_back(**each->answer);
     samples.back().server = each->server;
   }
-  co_return choose_time(samples);
+  co_return samples;
 }
 
 Result<> TimeKeeper::apply(const TimeSample& sample) {

@@ -1,6 +1,6 @@
 #pragma once
 // Keeps the board's clock by asking time servers: soon after the network is there, then now and
-// then. A clock may only be set to a time after `floor`, the latest moment that is known to have
+// then. Without a server it asks the other boards. A clock may only be set to a time after `floor`, the latest moment that is known to have
 // passed. Loop thread only.
 
 #include <functional>
@@ -9,6 +9,7 @@
 
 #include "platform/async/task.h"
 #include "platform/base/log.h"
+#include "platform/boards/net/packet_watch.h"
 #include "platform/boards/system/files.h"
 #include "platform/boards/time/server_backoff.h"
 #include "platform/boards/time/sntp.h"
@@ -23,6 +24,7 @@ class TimeKeeper {
     WallTime floor;
     std::function<std::vector<std::string>()> servers;  // names or addresses, asked for each round
     std::function<void()> changed;                      // the clock was set, or lost its servers
+    std::vector<std::string> peers = {};  // other boards, asked while no server answers
   };
 
   TimeKeeper(Options options, os::World world, linux_os::Loop& loop, const Logger& log);
@@ -36,7 +38,12 @@ class TimeKeeper {
 
  private:
   struct Exchange;
-  Task<Result<TimeSample>> ask_all(std::vector<std::string> servers);
+  Task<Result<std::vector<TimeSample>>> ask_all(std::vector<std::string> servers,
+                                                std::uint16_t port);
+  /// Returns the board whose time it has taken; empty if it has kept its own.
+  Task<std::string> follow_peers();
+  void serve_peers();
+  bool answer_peer();
   Task<std::vector<std::string>> addresses_of(std::vector<std::string> servers);
   Result<> apply(const TimeSample& sample);
 
@@ -45,6 +52,9 @@ class TimeKeeper {
   linux_os::Loop& loop_;
   Logger log_;
   ServerBackoff backoff_;
+  Descriptor peer_socket_;
+  std::optional<PacketWatch> peer_watch_;
+  ClockSource source_ = ClockSource::none;
   bool synchronized_ = false;
   std::string status_ = "not synchronized";
 };

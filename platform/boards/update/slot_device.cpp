@@ -6,6 +6,8 @@
 #include <unistd.h>
 
 #include "platform/base/text.h"
+#include "platform/base/time.h"
+#include "platform/boards/disk/little_endian.h"
 #include "platform/boards/system/machine_state.h"
 #include "platform/boards/update/systemd_boot.h"
 
@@ -45,6 +47,8 @@ BootFacts boot_facts(const std::string& boot_folder) {
     facts.partition = 0;
   }
   if (auto choice = read_boot_choice(boot_folder)) facts.rule = choice->rule;
+  if (const auto built = static_cast<unsigned>(firmware_property("build-timestamp")); built != 0)
+    facts.eeprom_date = to_rfc3339(WallTime(std::chrono::seconds(built))).substr(0, 10);
   return facts;
 }
 
@@ -129,6 +133,25 @@ Result<std::string> SlotWriter::read_back() {
     at += size;
   }
   return to_hex(hash.finish());
+}
+
+Result<> copy_slot(const BlockDevice& from, const BlockDevice& to) {
+  const auto source = TRY(open_file(from.node(), O_RDONLY));
+  constexpr std::size_t total_sectors_at = 32;  // in the boot sector of FAT32
+  const std::uint64_t bytes = 512 * std::uint64_t{read_le<std::uint32_t>(
+                                        TRY(read_at(source.get(), 0, 512)), total_sectors_at)};
+  if (bytes == 0) return fail(ErrorCode::corrupt, from.name + " has no FAT32");
+  SlotWriter writer = TRY(SlotWriter::open(to, bytes));
+  Sha256 hash;
+  while (writer.written() < bytes) {
+    const auto size =
+        static_cast<std::size_t>(std::min<std::uint64_t>(4 * read_bytes, bytes - writer.written()));
+    const Bytes piece = TRY(read_at(source.get(), writer.written(), size));
+    hash.update(piece);
+    TRY(writer.append(piece));
+  }
+  if (TRY(writer.read_back()) == to_hex(hash.finish())) return {};
+  return fail(ErrorCode::corrupt, to.name + " does not hold what was written to it");
 }
 
 }  // namespace tripod::boards

@@ -50,4 +50,7 @@ class SlotWriter {
   std::uint64_t written_ = 0;
 };
 
+/// Copies the file system of a slot to the other one, and reads it back.
+Result<> copy_slot(const BlockDevice& from, const BlockDevice& to);
+
 }  // namespace tripod::boards

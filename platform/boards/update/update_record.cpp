@@ -86,6 +86,15 @@ std::optional<UpdateRecord> decode_update_record(BytesView text) {
   return record;
 }
 
+std::string explain_unknown_slot(const BootFacts& facts) {
+  const std::string text = "this board's firmware does not say which slot it has booted";
+  if (facts.eeprom_date.empty()) return text;
+  return std::format(
+      "{}. Its EEPROM is of {}, and a Pi 5 needs one of 2024-05-13 or later: Raspberry Pi "
+      "Imager writes a card that updates it",
+      text, facts.eeprom_date);
+}
+
 Awakening wake_up(const UpdateRecord& record, const BootFacts& facts) {
   Awakening out{.trial = facts.tried && facts.partition != facts.rule, .record = record};
   if (record.phase != UpdatePhase::trying || facts.partition == 0) return out;

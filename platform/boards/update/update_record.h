@@ -40,10 +40,13 @@ inline constexpr std::size_t update_record_bytes_max = 4096;
 
 /// Where a board woke up.
 struct BootFacts {
-  int partition = 0;   // 0: the firmware does not say
-  bool tried = false;  // for this start only, says the firmware
-  int rule = 0;        // what autoboot.txt boots as a rule; 0: unknown
+  int partition = 0;             // 0: the firmware does not say
+  bool tried = false;            // for this start only, says the firmware
+  int rule = 0;                  // what autoboot.txt boots as a rule; 0: unknown
+  std::string eeprom_date = {};  // of a Raspberry Pi's boot loader, as "2024-05-13"
 };
+/// For people: why `partition` is 0.
+std::string explain_unknown_slot(const BootFacts& facts);
 
 /// Whether the slot that runs has to prove itself, and what the record says from now on. A record
 /// of `trying` in the slot that was written is a trial; in the other slot it is one that failed,

@@ -214,10 +214,10 @@ Bytes list_links_message(std::uint32_t sequence) {
   return message(RTM_GETLINK, NLM_F_DUMP, sequence, ifinfomsg{}, {});
 }
 
-Bytes link_up_message(std::uint32_t sequence, int link) {
+Bytes link_up_message(std::uint32_t sequence, int link, bool up) {
   ifinfomsg body{};
   body.ifi_index = link;
-  body.ifi_flags = IFF_UP;
+  body.ifi_flags = up ? IFF_UP : 0;
   body.ifi_change = IFF_UP;
   return message(RTM_NEWLINK, NLM_F_ACK, sequence, body, {});
 }
@@ -275,6 +275,16 @@ Bytes remove_link_message(std::uint32_t sequence, const std::string& name) {
   Bytes attributes;
   append_attribute(attributes, IFLA_IFNAME, terminated(name));
   return message(RTM_DELLINK, NLM_F_ACK, sequence, ifinfomsg{}, attributes);
+}
+
+Bytes add_vlan_message(std::uint32_t sequence, const std::string& name, int parent,
+                       std::uint16_t id) {
+  Bytes data;
+  append_attribute(data, IFLA_VLAN_ID, bytes_of(id));
+  Bytes attributes;
+  append_attribute(attributes, IFLA_LINK, bytes_of(parent));
+  append_kind(attributes, "vlan", data);
+  return new_link_message(sequence, name, std::move(attributes));
 }
 
 Bytes add_tunnel_message(std::uint32_t sequence, const Tunnel& tunnel) {

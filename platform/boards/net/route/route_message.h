@@ -54,7 +54,7 @@ struct RouteDatagram {
 RouteDatagram decode_route_datagram(BytesView datagram);
 
 Bytes list_links_message(std::uint32_t sequence);
-Bytes link_up_message(std::uint32_t sequence, int link);
+Bytes link_up_message(std::uint32_t sequence, int link, bool up = true);
 /// Adds (or updates) an address; IPv6 ones are usable at once, without waiting for duplicates to
 /// answer. With a lifetime the kernel removes it by itself after so long, counted from now, and
 /// does not choose it for connections that begin here.
@@ -76,6 +76,9 @@ Bytes add_bridge_message(std::uint32_t sequence, const std::string& name);
 /// namespace that the descriptor stands for.
 Bytes add_wire_message(std::uint32_t sequence, const std::string& name, const std::string& other,
                        int other_namespace, unsigned mtu);
+/// A new interface for the frames of `parent` with that 802.1Q tag.
+Bytes add_vlan_message(std::uint32_t sequence, const std::string& name, int parent,
+                       std::uint16_t id);
 Bytes remove_link_message(std::uint32_t sequence, const std::string& name);
 
 /// One end of a VXLAN (RFC 7348). It learns nothing: it knows the other ends that it is told.

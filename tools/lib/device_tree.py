@@ -3,6 +3,7 @@
 import io
 import re
 import struct
+from collections.abc import Iterable, Iterator
 from pathlib import PurePosixPath
 
 BEGIN_NODE, END_NODE, PROPERTY, END = 1, 2, 3, 9
@@ -15,10 +16,11 @@ REFERENCES = {
 }
 
 
-def parse(blob):
+def parse(blob: bytes) -> dict[PurePosixPath, dict[str, bytes]]:
     """path -> property -> bytes"""
     structure, strings = struct.unpack_from(">II", blob, 8)
-    stream, path, nodes = io.BytesIO(blob[structure:]), PurePosixPath("/"), {}
+    stream, path = io.BytesIO(blob[structure:]), PurePosixPath("/")
+    nodes: dict[PurePosixPath, dict[str, bytes]] = {}
     while (token := int.from_bytes(stream.read(4))) != END:
         if token == BEGIN_NODE:
             name = stream.read(4)
@@ -35,33 +37,34 @@ def parse(blob):
 
 
 class DeviceTree:
-    def __init__(self, blob):
+    def __init__(self, blob: bytes) -> None:
         self.nodes = parse(blob)
         self.by_phandle = {properties["phandle"]: path for path, properties in self.nodes.items() if "phandle" in properties}
 
-    def compatible(self, path):
+    def compatible(self, path: PurePosixPath) -> list[str]:
         return self.nodes[path].get("compatible", b"").decode().split("\0")[:-1] if path.name else []
 
-    def is_enabled(self, path):
+    def is_enabled(self, path: PurePosixPath) -> bool:
         return all(self.nodes[each].get("status", b"ok").startswith(b"ok") for each in (path, *path.parents))
 
-    def find(self, pattern):
+    def find(self, pattern: str) -> list[PurePosixPath]:
         """The enabled nodes whose name or compatible matches."""
         return [path for path in self.nodes
                 if self.is_enabled(path) and any(re.fullmatch(pattern, name) for name in (path.name, *self.compatible(path)))]
 
-    def suppliers(self, path):
+    def suppliers(self, path: PurePosixPath) -> Iterator[PurePosixPath]:
         for name, value in self.nodes[path].items():
             for cells in (cells for pattern, cells in REFERENCES.items() if re.fullmatch(pattern, name)):
                 stream = io.BytesIO(value)
                 while phandle := stream.read(4):
                     if supplier := self.by_phandle.get(phandle):
                         yield supplier
-                        stream.read(4 * int.from_bytes(self.nodes[supplier].get(cells, b"")))
+                        stream.read(4 * int.from_bytes(self.nodes[supplier].get(cells or "", b"")))
 
-    def closure(self, paths):
+    def closure(self, paths: Iterable[PurePosixPath]) -> list[PurePosixPath]:
         """The devices among these nodes, their parts, their parents and their suppliers, and so on."""
-        needed, pending = set(), list(paths)
+        needed: set[PurePosixPath] = set()
+        pending = list(paths)
         while pending:
             path = pending.pop()
             if path.name and path not in needed and self.is_enabled(path):

@@ -1,0 +1,12 @@
+#pragma once
+// The measurements of `tripod selftest` on the board. Calls block.
+
+#include "firmware/management/host.h"
+
+namespace tripod::management {
+
+/// Writes and syncs in the data directory for ten seconds at most, and reads back.
+void measure_disk(const Layout& layout, SelftestReport& report);
+void describe_machine(SelftestReport& report);
+
+}  // namespace tripod::management

@@ -1,0 +1,156 @@
+// `tripod selftest`: whether a board's hardware is fit, and a report for those who have none like it.
+
+#include <algorithm>
+
+#include "firmware/operations/operations.h"
+#include "firmware/operations/status/selftest_findings.h"
+
+namespace tripod::operations {
+namespace {
+
+using management::PowerAction;
+using management::ResetTest;
+using management::SelftestReport;
+using Verdict = Finding::Verdict;
+
+struct Selftest {
+  Context* context;
+  Board board;
+  SelftestReport report;
+  std::string file;
+  std::vector<Finding> findings = {};
+};
+
+Task<Result<SelftestReport>> fetch_measurements(Context* context, Board board, bool with_disk) {
+  const auto reply =
+      co_await call(context, board, "POST /v1/selftest", json::Object{{"disk", with_disk}});
+  if (!reply && reply.error() == ErrorCode::not_found)
+    co_return refuse("{} has an older release; update it first", board.label());
+  SelftestReport report;
+  json::read_fields(CO_TRY(reply), report);
+  co_return report;
+}
+
+std::string describe_findings(const std::vector<Finding>& findings) {
+  Table table;
+  for (const Finding& each : findings)
+    table.push_back(
+        {each.test, std::string(json::as_string(json::write_fields(each.verdict))), each.message});
+  return format_table(table);
+}
+
+/// It has no keys or objects of the cluster. Another system's kernel may know secrets, so only a card's is quoted.
+Result<> write_report(const Selftest& test) {
+  const management::Status& status = test.board.status;
+  return test.context->world.storage.replace_file(
+      test.file,
+      printable(std::format(
+          "# tripod selftest\n\ntripod {} ({}) on {}, {}\nEEPROM: {}\nmemory: {} "
+          "MiB\nwatchdog: {}\n\n{}\n{}",
+          status.version, status.commit, status.model.empty() ? "another system" : status.model,
+          status.time, status.eeprom_date.empty() ? "none" : status.eeprom_date,
+          status.memory.total_bytes >> 20,
+          test.report.watchdog.empty() ? "none" : test.report.watchdog,
+          describe_findings(test.findings), test.board.is_card() ? test.report.hardware : "")),
+      0644);
+}
+
+Finding judge_reset(PowerAction action, const SelftestReport& before, const SelftestReport& after) {
+  if (action == PowerAction::test_watchdog) {
+    if (after.reset_test == ResetTest::watchdog_waiting)
+      return {"watchdog", Verdict::ok, "it has reset the board when nobody fed it"};
+    return {"watchdog", Verdict::unfit,
+            "it did not reset the board, so a board that hangs needs its plug pulled"};
+  }
+  if (after.reset_test != ResetTest::fallback_started)
+    return {
+        "fallback", Verdict::unfit,
+        "the other slot did not start, so updates will fail; see `tripod logs BOARD --previous`"};
+  if (after.slot != before.slot)
+    return {"fallback", Verdict::unfit, "the board has stayed in the slot that panicked"};
+  return {
+      "fallback", Verdict::ok,
+      "the other slot started, its kernel panicked, and the board came back in slot " + after.slot};
+}
+
+/// False if no further restart is to be tried.
+Task<bool> test_reset(Selftest* test, std::string name, PowerAction action) {
+  Context* context = test->context;
+  context->progress(std::format("{}: testing the {}", test->board.label(), name));
+  const auto back = co_await restart_board(context, test->board, action);
+  if (!back) {
+    const bool is_gone = !(co_await inspect(context, test->board.host)).answers();
+    test->findings.push_back(
+        {name, is_gone ? Verdict::unfit : Verdict::not_tried,
+         is_gone ? "the board has not come back; switch it off and on" : back.error().message});
+    co_return false;
+  }
+  test->board = *back;
+  const auto after = co_await fetch_measurements(context, test->board, false);
+  test->findings.push_back(after ? judge_reset(action, test->report, *after)
+                                 : Finding{name, Verdict::not_tried, after.error().message});
+  co_return after.has_value();
+}
+
+Task<Result<>> prepare_restarts(Selftest* test) {
+  Context* context = test->context;
+  if (!test->board.is_card()) co_return refuse("its own operating system is in charge of that");
+  if (context->flags.on("no-reboot")) co_return refuse("--no-reboot was given");
+  if (!co_await context->confirm(std::format("{}\nThe tests of watchdog and fallback drain {} and "
+                                             "reset it twice. If one fails, you may have to "
+                                             "switch the board off and on.",
+                                             describe_findings(test->findings),
+                                             test->board.label())))
+    co_return refuse("they reset the board; answer yes, or add --yes");
+  const Cluster cluster = CO_TRY(co_await lock_cluster(context));
+  test->board = CO_TRY(cluster.find(context->flags.plain()[0]));
+  co_return Result<>{};
+}
+
+Task<void> test_resets(Selftest* test) {
+  const SelftestReport& report = test->report;
+  Result<> may_restart = co_await prepare_restarts(test);
+  for (const auto& [name, action] : {std::pair("watchdog", PowerAction::test_watchdog),
+                                     std::pair("fallback", PowerAction::test_fallback)}) {
+    if (test->board.is_card() && action == PowerAction::test_watchdog && report.watchdog.empty()) {
+      test->findings.push_back(
+          {name, Verdict::warning,
+           "the board has none, or it is off; a board that hangs needs its plug pulled"});
+    } else if (action == PowerAction::test_fallback && !report.slot_problem.empty()) {
+      test->findings.push_back(
+          {name, Verdict::unfit, "it takes no updates: " + report.slot_problem});
+    } else if (!may_restart) {
+      test->findings.push_back({name, Verdict::not_tried, may_restart.error().message});
+    } else if (!co_await test_reset(test, name, action)) {
+      may_restart = refuse("the test before it has not ended");
+    }
+  }
+}
+
+}  // namespace
+
+Command selftest(Context* context) {
+  const auto& plain = context->flags.plain();
+  const Cluster cluster = CO_TRY(co_await find_cluster(context));
+  const Board board = CO_TRY(cluster.find(plain[0]));
+  const std::string file =
+      plain.size() > 1 ? plain[1] : std::format("tripod-selftest-{}.txt", board.label());
+  if (plain.size() > 1 && context->world.storage.exists(file))
+    CO_TRY(co_await context->confirm("This overwrites " + file + "."));
+  context->progress(board.label() + ": measuring");
+  Selftest test{context, board, CO_TRY(co_await fetch_measurements(context, board, true)), file};
+  test.findings = judge_measurements(board, test.report);
+  CO_TRY(write_report(test));  // before a restart, too
+  co_await test_resets(&test);
+  CO_TRY(write_report(test));
+  const bool is_unfit = std::ranges::contains(test.findings, Verdict::unfit, &Finding::verdict);
+  co_return Output{
+      std::format("{}\nThe report is {}. It may have addresses and serial numbers, but has no keys "
+                  "or passwords.\n",
+                  describe_findings(test.findings), file),
+      json::Object{
+          {"board", board.name}, {"report", file}, {"findings", json::write_fields(test.findings)}},
+      is_unfit ? 1 : 0};
+}
+
+}  // namespace tripod::operations

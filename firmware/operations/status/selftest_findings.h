@@ -1,0 +1,30 @@
+#pragma once
+// What the measurements of `tripod selftest` mean. Pure.
+
+#include "firmware/management/selftest_report.h"
+#include "firmware/operations/client/board.h"
+
+namespace tripod::operations {
+
+struct Finding {
+  enum class Verdict : std::uint8_t { ok, not_tried, warning, unfit };
+
+  std::string test;
+  Verdict verdict = Verdict::ok;
+  std::string message;
+
+  static void fields(auto& self, auto visit) {
+    visit("test", self.test);
+    visit("verdict", self.verdict);
+    visit("message", self.message);
+  }
+};
+constexpr std::array<std::string_view, 4> names_of(Finding::Verdict) {
+  return {"ok", "not tried", "warning", "UNFIT"};
+}
+
+/// Of disk, network, clock and sensors.
+std::vector<Finding> judge_measurements(const Board& board,
+                                        const management::SelftestReport& report);
+
+}  // namespace tripod::operations
