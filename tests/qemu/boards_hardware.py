@@ -91,14 +91,14 @@ def test_what_the_board_cannot_honour_is_refused(t):
     lab, boots = t.cluster.lab, t.cluster.board(1).boots()
     for setting, reason in (("kernel-arguments=init=/bin/sh", "its own value"), ("firmware-config=arm_boost=1", "only a Raspberry Pi"),
                             ("sysctls=vm.swapiness=1", "has no vm.swapiness"), ("vlans=eth7.20", "no interface eth7"), ("vlans=20", "INTERFACE.ID")):
-        lab.refused(reason, "config", "set", f"board.{setting}", "--yes")
+        lab.refused(reason, "config", "set", f"board.{setting}")
     assert t.cluster.board(1).boots() == boots
 
 
 def test_settings_take_effect_and_survive_an_update(t):
     lab = t.cluster.lab
     lab.tripod("config", "set", "board.kernel-arguments=usb-storage.quirks=1234:5678:u quiet_lab=1", "board.sysctls=vm.max_map_count=262145",
-               f"board.vlans=eth0.{VLAN}", "--yes")
+               f"board.vlans=eth0.{VLAN}")
     script = "grep -o 'quiet_lab=.' /proc/cmdline; cat /sys/module/usb_storage/parameters/quirks /proc/sys/vm/max_map_count"
     assert on_host(lab, script).split() == ["quiet_lab=1", "1234:5678:u", "262145"] and "in slot b" in lab.tripod("update", "status").out
     check_vlan(lab)
@@ -108,7 +108,7 @@ def test_settings_take_effect_and_survive_an_update(t):
 
 def test_an_argument_that_panics_the_kernel_is_undone(t):
     lab, board = t.cluster.lab, t.cluster.board(1)
-    lab.refused("went back", "config", "set", "board.kernel-arguments=initcall_blacklist=populate_rootfs", "--yes")
+    lab.refused("went back", "config", "set", "board.kernel-arguments=initcall_blacklist=populate_rootfs")
     assert board.console_text().count("Kernel panic - not syncing") == 1
     lab.wait_healthy()
     assert "quiet_lab=1" in lab.tripod("config", "get", "board.kernel-arguments").out and "quiet_lab=1" in on_host(lab, "cat /proc/cmdline")
@@ -169,5 +169,5 @@ def test_selftest_finds_slow_syncs(t):
     board.disk_options = ["--syncs", "8"]
     board.start()
     lab.wait_healthy()
-    done = lab.tripod("selftest", "board-1", t.folder / "report.txt", "-o=json", check=False)
+    done = lab.tripod("selftest", "board-1", t.folder / "slow.txt", "-o=json", check=False)
     assert done.code == 1 and verdicts(done)["disk"] == "UNFIT" and verdicts(done)["watchdog"] == "not tried", done
