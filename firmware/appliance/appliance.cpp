@@ -131,6 +131,7 @@ class Appliance final : public management::Host {
   std::unique_ptr<os::Operation> reporting_;
   std::unique_ptr<os::Operation> udev_restart_;
   std::vector<std::string> sysctl_problems_;
+  std::vector<boards::Sysctl> applied_sysctls_;  // as they were read back
   bool tests_watchdog_ = false;
   bool was_ready_ = false;
   bool ready_ = false;
@@ -214,8 +215,10 @@ void Appliance::start_network() {
 
 void Appliance::apply_sysctls() {
   sysctl_problems_.clear();
+  applied_sysctls_.clear();
   for (const boards::Sysctl& each : booted_.settings.sysctls) {
     const Result<> applied = boards::apply_sysctls({&each, 1});
+    if (applied) applied_sysctls_.push_back({each.name, each.read()});
     if (!applied)
       log_.error(sysctl_problems_.emplace_back("[board] sysctls: " + applied.error().message));
   }
@@ -223,6 +226,11 @@ void Appliance::apply_sysctls() {
 
 std::vector<std::string> Appliance::unapplied_settings() const {
   std::vector<std::string> problems = sysctl_problems_;
+  for (const boards::Sysctl& each : applied_sysctls_) {
+    if (const std::string now = each.read(); now != each.value)
+      problems.push_back(
+          std::format("[board] sysctls: tripod or a pod has changed {} to {}", each.name, now));
+  }
   if (!booted_.unapplied_boot_settings.empty()) problems.push_back(booted_.unapplied_boot_settings);
   if (!network_was_ready_) return problems;
   for (const std::string& vlan : network_->missing_vlans())
@@ -240,9 +248,15 @@ Result<> Appliance::check_settings(const node::Config& next) const {
                   std::format("[board] sysctls: this kernel has no {}", each.name));
   }
   for (const boards::Vlan& vlan : settings.network.vlans) {
-    if (!storage.exists("/sys/class/net/" + vlan.parent))
+    if (!storage.exists("/sys/class/net/" + vlan.parent + "/device"))
       return fail(ErrorCode::invalid,
                   std::format("[board] vlans: this board has no interface {}", vlan.parent));
+  }
+  for (const boards::InterfacePlan& each : settings.network.interfaces) {
+    if (boards::parse_vlan(each.interface) && settings.network.vlans.empty())
+      return fail(
+          ErrorCode::invalid,
+          std::format("[board] vlans: expected {}, since an address is on it", each.interface));
   }
   return check_boot_settings(settings.boot, booted_.board);
 }

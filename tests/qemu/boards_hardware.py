@@ -93,6 +93,7 @@ def test_what_the_board_cannot_honour_is_refused(t):
                             ("sysctls=vm.swapiness=1", "has no vm.swapiness"), ("vlans=eth7.20", "no interface eth7"), ("vlans=20", "INTERFACE.ID")):
         lab.refused(reason, "config", "set", f"board.{setting}")
     assert t.cluster.board(1).boots() == boots
+    lab.refused("rolled back: [board] sysctls: vm.swappiness=999", "config", "set", "board.sysctls=vm.swappiness=999")
 
 
 def test_settings_take_effect_and_survive_an_update(t):
@@ -102,6 +103,8 @@ def test_settings_take_effect_and_survive_an_update(t):
     script = "grep -o 'quiet_lab=.' /proc/cmdline; cat /sys/module/usb_storage/parameters/quirks /proc/sys/vm/max_map_count"
     assert on_host(lab, script).split() == ["quiet_lab=1", "1234:5678:u", "262145"] and "in slot b" in lab.tripod("update", "status").out
     check_vlan(lab)
+    on_host(lab, "echo 70000 > /proc/sys/vm/max_map_count")
+    assert any("changed vm.max_map_count to 70000" in each["message"] for each in lab.status()["problems"])
     lab.tripod("update", packed(t, "next.update", epoch=int(time.time()), pods=True))
     assert on_host(lab, script).split() == ["quiet_lab=1", "1234:5678:u", "262145"] and "in slot a" in lab.tripod("update", "status").out
 

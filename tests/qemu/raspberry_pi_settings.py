@@ -23,6 +23,7 @@ def test_they_are_tried_in_the_other_slot_and_survive_an_update(t):
         board = single_board.new_board(t, "raspberry-pi-3", overrides=SETTINGS, firmware=True)
         board.row.sections["qemu"]["program"] = str(single_board.pi_emulator())
         single_board.switch_on(t)
+        single_board.wait_for(t, "the copy is tried", lambda: "tripod.tried=1" in board.console_text())
         check_running(t, 3, "b")
         assert b"quiet_lab" not in board_firmware.read_file(board.disk_file, 2, "cmdline.txt")
         update(packed(t, "next.update"), [board])

@@ -39,6 +39,12 @@ Task<Result<>> store_body(os::World world, Layout layout, http::Exchange* exchan
   }
 }
 
+std::string new_settings_problem(const HostFacts& facts, const JournalEntry& entry) {
+  for (const std::string& problem : facts.unapplied_settings)
+    if (!std::ranges::contains(entry.unapplied_before, problem)) return problem;
+  return "";
+}
+
 }  // namespace
 
 struct Changes::Plan {
@@ -237,8 +243,7 @@ std::string Changes::unhealthy(const JournalEntry& entry) const {
   using enum boards::Health;
   const HostFacts facts = host_.host_facts();
   const boards::Health health = facts.heartbeat.health;
-  for (const std::string& problem : facts.unapplied_settings)
-    if (!std::ranges::contains(entry.unapplied_before, problem)) return problem;
+  if (std::string problem = new_settings_problem(facts, entry); !problem.empty()) return problem;
   if (health == ready || (health == waiting && !entry.needs_ready))
     return facts.update_on_trial ? "the boot slot with the new settings is still on trial" : "";
   if (!facts.problem.empty()) return facts.problem;
@@ -249,8 +254,14 @@ std::string Changes::unhealthy(const JournalEntry& entry) const {
 Task<Result<>> Changes::confirm(std::string id, std::string user) {
   if (busy_ || !trial_ || trial_->id != id)
     co_return fail(ErrorCode::conflict, "that change is not on trial");
-  if (const std::string why = unhealthy(*trial_); !why.empty())
+  if (const std::string why = unhealthy(*trial_); !why.empty()) {
+    const HostFacts facts = host_.host_facts();
+    // Waiting would not change that.
+    if (facts.heartbeat.health == boards::Health::ready &&
+        why == new_settings_problem(facts, *trial_))
+      std::ignore = end_trial(why);
     co_return fail(ErrorCode::unavailable, why);
+  }
   deadline_.reset();
   JournalEntry entry = *std::exchange(trial_, std::nullopt);
   busy_ = true;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <format>
+#include <set>
 
 #include "platform/base/text.h"
 #include "platform/https/url.h"
@@ -64,6 +65,7 @@ class BoardReader {
     settings_.network.energy_efficient = board_.energy_efficient_ethernet;
     for (const std::string& item : board_.vlans)
       take(&board_.vlans, boards::parse_vlan(item), settings_.network.vlans.emplace_back());
+    refuse_repeats(&board_.vlans, settings_.network.vlans, &boards::Vlan::name);
     for (const boards::InterfacePlan& each : settings_.network.interfaces) {
       if (boards::parse_vlan(each.interface) &&
           !std::ranges::contains(board_.vlans, each.interface) && !board_.vlans.empty())
@@ -79,6 +81,7 @@ class BoardReader {
          settings_.boot.firmware_lines);
     for (const std::string& item : board_.sysctls)
       take(&board_.sysctls, boards::parse_sysctl(item), settings_.sysctls.emplace_back());
+    refuse_repeats(&board_.sysctls, settings_.sysctls, &boards::Sysctl::path);
   }
 
   void read_peers() {
@@ -87,6 +90,15 @@ class BoardReader {
       if (url && !member.starts_with(config_.etcd.options.name + "="))
         settings_.peers.push_back(url->host);
     }
+  }
+
+  template <typename T>
+  void refuse_repeats(const std::vector<std::string>* field, const std::vector<T>& items,
+                      std::string (T::*key)() const) {
+    std::set<std::string> seen;
+    for (std::size_t i = 0; i < items.size(); ++i)
+      if (!seen.insert((items[i].*key)()).second)
+        return wrong(field, std::format("\"{}\": expected each only once", (*field)[i]));
   }
 
   template <typename T>

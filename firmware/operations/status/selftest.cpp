@@ -135,6 +135,9 @@ Command selftest(Context* context) {
   const Board board = CO_TRY(cluster.find(plain[0]));
   const std::string file =
       plain.size() > 1 ? plain[1] : std::format("tripod-selftest-{}.txt", board.label());
+  if (context->world.storage.list(file))
+    co_return refuse("{} is a folder; expected the name of a file", file);
+  CO_TRY(context->world.storage.list(management::folder_of(file)));
   if (plain.size() > 1 && context->world.storage.exists(file))
     CO_TRY(co_await context->confirm("This overwrites " + file + "."));
   context->progress(board.label() + ": measuring");

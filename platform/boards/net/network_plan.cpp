@@ -97,7 +97,8 @@ Result<Vlan> parse_vlan(std::string_view name) {
       vlan.id <= id_max)
     return vlan;
   return no_good(std::string(name),
-                 "expected INTERFACE.ID with an id from 1 to 4094, for example eth0.20");
+                 "expected INTERFACE.ID of at most 15 characters, with an id from 1 to 4094, and "
+                 "commas between several, for example eth0.20");
 }
 
 bool NetworkPlan::has_dhcp() const {

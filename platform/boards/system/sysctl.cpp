@@ -7,11 +7,20 @@
 #include "platform/boards/system/files.h"
 
 namespace tripod::boards {
+namespace {
+
+constexpr std::string_view sysctl_folder = "/proc/sys/";
+
+}  // namespace
 
 std::string Sysctl::path() const {
   std::string relative = name;
   if (!name.contains('/')) std::ranges::replace(relative, '.', '/');
-  return "/proc/sys/" + relative;
+  return std::string(sysctl_folder) + relative;
+}
+
+std::string Sysctl::read() const {
+  return std::string(trim(read_text(path()).value_or("")));
 }
 
 Result<Sysctl> parse_sysctl(std::string_view text) {
@@ -26,6 +35,13 @@ Result<Sysctl> parse_sysctl(std::string_view text) {
                 std::format("\"{}\": expected NAME=VALUE, for example vm.max_map_count=262144, "
                             "with commas between several",
                             text));
+  constexpr std::string_view reserved[] = {"kernel/panic", "kernel/panic_on_oops",
+                                           "net/ipv4/icmp_echo_ignore_all",
+                                           "net/ipv6/icmp/echo_ignore_all"};
+  if (std::ranges::contains(reserved, path.substr(sysctl_folder.size())))
+    return fail(
+        ErrorCode::invalid,
+        std::format("{}: the board needs its own value to recover from faults", setting.name));
   return setting;
 }
 

@@ -14,6 +14,8 @@ struct Sysctl {
   std::string value;
 
   std::string path() const;
+  /// What the kernel has now, in its own spelling.
+  std::string read() const;
 };
 
 /// "vm.max_map_count=262144". Pure.

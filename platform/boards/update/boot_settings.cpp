@@ -43,10 +43,28 @@ std::unexpected<Error> refuse_word(std::string_view word, std::string_view why) 
 
 Result<> check_word(std::string_view word) {
   if (std::ranges::any_of(word, [](char c) { return c < '!' || c > '~' || c == '"' || c == '\''; }))
-    return refuse_word(word, "expected ASCII without quotes");
+    return refuse_word(
+        word, "expected ASCII without quotes; pasted text may have an invisible character");
   if (word.ends_with(',') || word.starts_with('=') || word.starts_with(','))
     return refuse_word(word,
                        "expected items such as NAME=VALUE, with blanks and no commas between them");
+  return {};
+}
+
+Result<> check_usb_quirks(std::string_view word) {
+  const std::string_view list = word.substr(word.find('=') + 1);
+  if (list.size() > usb_quirks_bytes_max)
+    return refuse_word("usb-storage.quirks",
+                       "expected at most 127 characters; name only your own disk");
+  if (list.empty()) return {};
+  const auto is_id = [](std::string_view id) {
+    return !id.empty() && id.find_first_not_of("0123456789abcdefABCDEFx") == id.npos;
+  };
+  for (const std::string_view quirk : split(list, ',')) {
+    const auto parts = split(quirk, ':');
+    if (parts.size() != 3 || !is_id(parts[0]) || !is_id(parts[1]))
+      return refuse_word(quirk, "expected the ids of the disk and flags, as in 152d:0578:u");
+  }
   return {};
 }
 
@@ -65,8 +83,16 @@ Result<std::vector<std::string>> parse_kernel_arguments(std::string_view text) {
     const std::string name = name_in_word(word);
     if (name.starts_with("tripod.") || std::ranges::contains(reserved_kernel_arguments, name))
       return refuse_word(word, "the image needs its own value to start and to fall back");
-    if (name == "usb_storage.quirks" && word.size() > name.size() + 1 + usb_quirks_bytes_max)
-      return refuse_word(name, "expected at most 127 characters; name only your own disk");
+    if (name.starts_with("root"))
+      return refuse_word(word,
+                         "a card has no root file system; expected only the arguments to add");
+    if (name.starts_with("sysctl.")) return refuse_word(word, "expected it in sysctls");
+    if (name == "dtoverlay" || name == "dtparam")
+      return refuse_word(word, "expected it in firmware-config");
+    if (name != "usb_storage.quirks") continue;
+    if (std::ranges::count(words, name, name_in_word) > 1)
+      return refuse_word(name, "expected it once, with commas between the disks");
+    TRY(check_usb_quirks(word));
   }
   if (join(words, " ").size() > kernel_arguments_bytes_max)
     return fail(ErrorCode::invalid,
@@ -78,8 +104,8 @@ Result<std::vector<std::string>> parse_firmware_lines(std::string_view text) {
   std::vector<std::string> words = blank_separated(text);
   for (const std::string& word : words) {
     TRY(check_word(word));
-    const std::string name = name_in_word(word);
-    if (word == "[tryboot]")
+    const std::string name = lower(name_in_word(word));
+    if (name == "[tryboot]")
       return refuse_word(word, "the trial must boot with what is kept afterwards");
     if (word.starts_with('[') && word.ends_with(']')) continue;
     if (!word.contains('=') || word.size() > firmware_line_bytes_max)
@@ -87,6 +113,9 @@ Result<std::vector<std::string>> parse_firmware_lines(std::string_view text) {
                          "expected KEY=VALUE of at most 98 characters, or a filter such as [pi4]");
     if (std::ranges::contains(reserved_firmware_keys, name))
       return refuse_word(word, "the image needs its own value to start and to fall back");
+    if (word.find('=', word.find(',')) != word.npos && name != "dtoverlay" && name != "dtparam" &&
+        name != "gpio")
+      return refuse_word(word, "expected blanks between the lines, and no commas");
     if (name == "dtparam") return refuse_word(word, "Debian's device trees have no parameters");
   }
   return words;

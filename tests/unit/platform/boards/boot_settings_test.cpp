@@ -25,12 +25,15 @@ TEST(BootSettings, ReplaceEarlierOnesAndLeaveTheImagesOwnText) {
 }
 
 TEST(BootSettings, RefuseWhatWouldDefeatTheFallback) {
-  for (const char* text : {"panic=0", "a init=/bin/sh", "rdinit=x", "tripod.slot=2", "-- a",
-                           "a=\"b c\"", "a=1, b=2", "\xc3\xa4"})
-    EXPECT_FALSE(parse_kernel_arguments(text)) << text;
-  EXPECT_FALSE(parse_kernel_arguments(std::string(257, 'a')));
   for (const char* text :
-       {"kernel=other.img", "[tryboot]", "arm_boost", "arm_boost = 1", "dtparam=pciex1"})
+       {"panic=0", "sysctl.kernel.panic=0", "root=/dev/sda2", "dtoverlay=x",
+        "usb-storage.quirks=VENDOR:PRODUCT:u", "usb-storage.quirks=1:2:u usb_storage.quirks=3:4:u",
+        "a init=/bin/sh", "rdinit=x", "tripod.slot=2", "-- a", "a=\"b c\"", "a=1, b=2", "\xc3\xa4"})
+    EXPECT_FALSE(parse_kernel_arguments(text)) << text;
+  EXPECT_TRUE(parse_kernel_arguments("usb-storage.quirks=152d:0578:u,174c:829:uy"));
+  EXPECT_FALSE(parse_kernel_arguments(std::string(257, 'a')));
+  for (const char* text : {"kernel=other.img", "KERNEL=x", "arm_boost=1,gpu_mem=16", "[tryboot]",
+                           "arm_boost", "arm_boost = 1", "dtparam=pciex1"})
     EXPECT_FALSE(parse_firmware_lines(text)) << text;
   EXPECT_EQ(parse_kernel_arguments(" a=1,2\tb ").value(), (std::vector<std::string>{"a=1,2", "b"}));
 }
@@ -45,8 +48,8 @@ TEST(BoardSettings, SysctlsStayBelowProcSys) {
   EXPECT_EQ(parse_sysctl("net.ipv4.tcp_rmem = 1 2 3").value().value, "1 2 3");
   EXPECT_EQ(parse_sysctl("net/ipv4/conf/eth0.20/forwarding=1").value().path(),
             "/proc/sys/net/ipv4/conf/eth0.20/forwarding");
-  for (const char* text :
-       {"", "vm.swappiness", "swappiness=1", "vm.a=", "vm/../../x=1", "/etc/x=1", "vm.a=1 vm.b=2"})
+  for (const char* text : {"", "vm.swappiness", "swappiness=1", "kernel.panic=0",
+                           "vm.a=", "vm/../../x=1", "/etc/x=1", "vm.a=1 vm.b=2"})
     EXPECT_FALSE(parse_sysctl(text)) << text;
 }
 
