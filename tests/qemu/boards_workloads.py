@@ -97,10 +97,10 @@ def test_nfs_is_written_and_read_back(t):
     start(t, "nfs", serve, {"/export": {"emptyDir": {}}}, {"terminationGracePeriodSeconds": 30}, securityContext=PRIVILEGED)
     wait_log(t, "nfs", "(?m)^up")
     share = {"/v": {"nfs": {"server": get(t, "pod", "nfs")["status"]["podIP"], "path": "/"}}}
-    start(t, "writer", "head -c 1000000 /dev/urandom | tee /v/data | md5sum", share)
+    start(t, "writer", "head -c 1000000 /dev/urandom | tee /v/file | md5sum", share)
     digest = wait_log(t, "writer", r"\w{32}")[:32]
     kubectl(t, "delete", "pod", "writer")  # the page cache goes with the mount
-    start(t, "reader", "grep ' /v ' /proc/mounts; md5sum /v/data", share)
+    start(t, "reader", "grep ' /v ' /proc/mounts; md5sum /v/file", share)
     log = wait_log(t, "reader", r"\w{32}")
     assert digest in log and "vers=4.2" in log, log
     tripod = [tripod_cluster.program("tripod"), "config", "set", "--kubeconfig", t.cluster.board(1).kubeconfig]

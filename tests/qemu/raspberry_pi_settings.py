@@ -12,8 +12,8 @@ SETTINGS = {("board", "kernel-arguments"): "quiet_lab=1", ("board", "firmware-co
 
 def check_running(t, partition, slot):
     board = t.cluster.board(1)
-    single_board.wait_for(t, f"slot {slot} is kept", lambda: board.ready() and f"in slot {slot}, ready" in status(t)[1] and
-                          board_firmware.chosen_partition(single_board.card_file(board, "autoboot.txt"), False) == partition)
+    single_board.wait_console(t, f"the new slot is kept slot={slot}")
+    single_board.wait_for(t, "it is ready", lambda: f"in slot {slot}, ready" in status(t)[1])
     assert "quiet_lab=1" in board.console_text().partition("Kernel command line:")[2].partition("\n")[0]
     assert board_firmware.read_file(board.disk_file, partition, "config.txt").endswith(b"[all]\narm_boost=1\ngpu_mem=16\n")
 
