@@ -97,7 +97,8 @@ def test_a_backup_that_hangs_does_not_hold_a_volume(t):
             lab.shell("moved", "rm /doomed/upload")
             lab.delete_pod("moved")
             lab.request("DELETE", f"{volume_lab.CLAIMS}/doomed")
-            lab.until("only the snapshot is left", lambda: lab.host_shell(primary, f"cat /sys/block/*/dm/name | grep {name}") == f"{name}-snapshot", 120)
+            lab.until("only the snapshot is left",
+                      lambda: lab.host_shell(primary, f"cat /sys/block/*/dm/name | grep {name}") == f"{name}-snapshot", 120)
         finally:
             STORE.modes = set()
         backup.result()

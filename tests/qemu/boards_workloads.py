@@ -107,7 +107,8 @@ def test_nfs_is_written_and_read_back(t):
     run([*tripod, f"backup.target=nfs://{share['/v']['nfs']['server']}/"], timeout=600)
     start(t, "backups", "until tar -tf /v/tripod-*.backup; do sleep 5; done", share)
     wait_log(t, "backups", "state.db.gz")
-    run([*tripod, f"backup.target=restic:nfs://{share['/v']['nfs']['server']}/", f"backup.passphrase-file=@{t.write('passphrase', 'a b')}"], timeout=600)
+    run([*tripod, f"backup.target=restic:nfs://{share['/v']['nfs']['server']}/",
+         f"backup.passphrase-file=@{t.write('passphrase', 'a b')}"], timeout=600)
     run([tripod[0], "backup", "--now", "--timeout=15m", *tripod[3:]], timeout=1800)
     start(t, "snapshots", "ls /v/snapshots", share)
     wait_log(t, "snapshots", r"\w{64}")

@@ -81,7 +81,8 @@ class Image:
         """Each as the firmware hands it on: with each of its overlays, and with a fan."""
         overlays = [data for path, data in self.slot.items() if path.endswith(".dtbo")]
         blobs = [data for path, data in self.slot.items() if path.endswith(".dtb")]
-        return [DeviceTree(raspberry_pi.with_overlays(blob, chosen)) for blob in blobs for chosen in ([], *([each] for each in overlays))]
+        choices: list[list[bytes]] = [[], *([each] for each in overlays)]
+        return [DeviceTree(raspberry_pi.with_overlays(blob, chosen)) for blob in blobs for chosen in choices]
 
     def pi_gaps(self, without: str = "") -> Gaps:
         found: Gaps = {}
