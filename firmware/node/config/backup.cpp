@@ -72,7 +72,8 @@ Result<S3Key> parse_s3_key(std::string_view text) {
 Result<RestLogin> parse_rest_login(std::string_view text) {
   const std::string_view line = trim(text);
   const std::size_t colon = line.find(':');
-  if (colon == 0 || colon == line.npos || colon + 1 == line.size() || line.contains('\n'))
+  if (colon == 0 || colon == std::string_view::npos || colon + 1 == line.size() ||
+      line.contains('\n'))
     return fail(ErrorCode::invalid, "expected one line USER:PASSWORD");
   return RestLogin{std::string(line.substr(0, colon)), std::string(line.substr(colon + 1))};
 }

@@ -58,7 +58,7 @@ Result<> check_usb_quirks(std::string_view word) {
                        "expected at most 127 characters; name only your own disk");
   if (list.empty()) return {};
   const auto is_id = [](std::string_view id) {
-    return !id.empty() && id.find_first_not_of("0123456789abcdefABCDEFx") == id.npos;
+    return !id.empty() && id.find_first_not_of("0123456789abcdefABCDEFx") == std::string_view::npos;
   };
   for (const std::string_view quirk : split(list, ',')) {
     const auto parts = split(quirk, ':');
@@ -113,8 +113,8 @@ Result<std::vector<std::string>> parse_firmware_lines(std::string_view text) {
                          "expected KEY=VALUE of at most 98 characters, or a filter such as [pi4]");
     if (std::ranges::contains(reserved_firmware_keys, name))
       return refuse_word(word, "the image needs its own value to start and to fall back");
-    if (word.find('=', word.find(',')) != word.npos && name != "dtoverlay" && name != "dtparam" &&
-        name != "gpio")
+    if (word.find('=', word.find(',')) != std::string_view::npos && name != "dtoverlay" &&
+        name != "dtparam" && name != "gpio")
       return refuse_word(word, "expected blanks between the lines, and no commas");
     if (name == "dtparam") return refuse_word(word, "Debian's device trees have no parameters");
   }
