@@ -1,6 +1,7 @@
 #pragma once
-// Brings [board] kernel-arguments and firmware-config into the boot slots. The running slot is never
-// changed: it is copied to the other one, which gets them and is tried like an update. Calls block.
+// Brings [board] kernel-arguments and firmware-config into the boot slots. The running slot is
+// never changed: it is copied to the other one, which gets them and is tried like an update. Calls
+// block.
 
 #include "firmware/appliance/boot/boot.h"
 

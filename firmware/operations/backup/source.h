@@ -27,9 +27,9 @@ struct BackupSource {
   std::unique_ptr<RepositorySource> repository = {};  // has the claims then, and the file has none
 };
 
-/// `argument`: a file, a folder, or a value of [backup] target. Of a target it takes the backup that
-/// --backup names, else the newest. `cluster` may be null; else its settings stand in for an empty
-/// `argument` and for the flags about the target, and its own backups go first.
+/// `argument`: a file, a folder, or a value of [backup] target. Of a target it takes the backup
+/// that --backup names, else the newest. `cluster` may be null; else its settings stand in for an
+/// empty `argument` and for the flags about the target, and its own backups go first.
 Task<Result<BackupSource>> open_source(Context* context, std::string argument,
                                        const Cluster* cluster);
 

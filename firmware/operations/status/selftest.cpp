@@ -1,4 +1,5 @@
-// `tripod selftest`: whether a board's hardware is fit, and a report for those who have none like it.
+// `tripod selftest`: whether a board's hardware is fit, and a report for those who have none like
+// it.
 
 #include <algorithm>
 
@@ -39,7 +40,8 @@ std::string describe_findings(const std::vector<Finding>& findings) {
   return format_table(table);
 }
 
-/// It has no keys or objects of the cluster. Another system's kernel may know secrets, so only a card's is quoted.
+/// It has no keys or objects of the cluster. Another system's kernel may know secrets, so only a
+/// card's is quoted.
 Result<> write_report(const Selftest& test) {
   const management::Status& status = test.board.status;
   return test.context->world.storage.replace_file(

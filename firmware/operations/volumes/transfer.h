@@ -16,7 +16,8 @@ struct Transfer {
   MonotonicTime reported;
 
   std::string path_at(std::int64_t offset) const { return std::format("{}/{}", path, offset); }
-  /// A request without an effect, which keeps it open. Of a snapshot, it fails if that is unreadable.
+  /// A request without an effect, which keeps it open. Of a snapshot, it fails if that is
+  /// unreadable.
   Task<Result<>> touch(bool is_import) const;
   /// Removes the snapshot, or an import that was not committed.
   Task<void> discard() const;

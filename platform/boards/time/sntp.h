@@ -47,9 +47,9 @@ enum class ClockSource : std::uint8_t { server = 4, earlier_server = 8, none = 1
 Bytes encode_peer_answer(BytesView request, WallTime now, ClockSource source);
 /// The answer to follow for a board without a time server; nothing if it keeps its own time.
 ///
-/// The better source goes first. Among equals the latest time wins, because a clock without a battery
-/// begins behind. A single such board that is ahead by more than a week is not believed: with its
-/// time, certificates could expire on all.
+/// The better source goes first. Among equals the latest time wins, because a clock without a
+/// battery begins behind. A single such board that is ahead by more than a week is not believed:
+/// with its time, certificates could expire on all.
 std::optional<TimeSample> choose_peer_time(std::span<const TimeSample> samples, ClockSource own);
 
 /// Those of the configuration, else those of DHCP, else a public one. "none" stands for no server.

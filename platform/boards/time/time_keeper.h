@@ -1,7 +1,7 @@
 #pragma once
 // Keeps the board's clock by asking time servers: soon after the network is there, then now and
-// then. Without a server it asks the other boards. A clock may only be set to a time after `floor`, the latest moment that is known to have
-// passed. Loop thread only.
+// then. Without a server it asks the other boards. A clock may only be set to a time after `floor`,
+// the latest moment that is known to have passed. Loop thread only.
 
 #include <functional>
 #include <memory>

@@ -21,7 +21,8 @@ class ResticErrors {
   const std::string& last_retry() const { return last_retry_; }
   /// What it has complained of. It may end with success all the same.
   std::string complaints() const;
-  /// `corrupt`: a check has found damage. `conflict`: the repository is locked. The other codes are those of restic.h.
+  /// `corrupt`: a check has found damage. `conflict`: the repository is locked. The other codes are
+  /// those of restic.h.
   Result<> result(int exit_code) const;
 
  private:

@@ -7,8 +7,8 @@
 namespace tripod::operations {
 
 /// Reads each pack that `index` does not have as verified, the repository's index and trees, and
-/// the next of `parts` parts of all data, unless that is 0. Then `index` says so. Fails with `corrupt`
-/// if it finds damage.
+/// the next of `parts` parts of all data, unless that is 0. Then `index` says so. Fails with
+/// `corrupt` if it finds damage.
 Task<Result<>> verify_repository(Context* context, const Restic* restic, std::int64_t parts,
                                  RepositoryIndex* index);
 

@@ -1,5 +1,6 @@
 tripod_test(platform_boards_test LABEL unit
-  SOURCES address_claim_test.cpp boot_settings_test.cpp hardware_test.cpp containers/crun_test.cpp containers/log_lines_test.cpp
+  SOURCES address_claim_test.cpp boot_settings_test.cpp hardware_test.cpp containers/crun_test.cpp
+          containers/log_lines_test.cpp
           containers/pod_ground_test.cpp dhcp_test.cpp disk_files_test.cpp disk_test.cpp drbd_test.cpp
           mdns_test.cpp network_test.cpp packet_watch_test.cpp sntp_test.cpp supervise_test.cpp update_test.cpp
   DEPS tripod_boards tripod_boards_replication)
