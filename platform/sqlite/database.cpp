@@ -199,7 +199,8 @@ Result<> Database::configure(const Options& options) {
       "PRAGMA trusted_schema=OFF; PRAGMA cell_size_check=ON; PRAGMA secure_delete=OFF;",
       options.exclusive ? "EXCLUSIVE" : "NORMAL", options.page_size_bytes, options.cache_kib);
   if (options.transaction_kib > 0) {
-    pragmas += std::format("PRAGMA cache_spill={};",
+    // SQLite also reads the number's lowest byte as on or off.
+    pragmas += std::format("PRAGMA cache_spill={}; PRAGMA cache_spill=ON;",
                            std::int64_t{options.transaction_kib} * 1024 / options.page_size_bytes);
   }
   if (!options.read_only && !options.immutable) {
@@ -282,6 +283,13 @@ std::int64_t Database::changes() const {
 
 bool Database::in_transaction() const {
   return sqlite3_get_autocommit(handle_) == 0;
+}
+
+std::size_t Database::cache_bytes() const {
+  int bytes = 0;
+  int peak = 0;
+  CHECK(sqlite3_db_status(handle_, SQLITE_DBSTATUS_CACHE_USED, &bytes, &peak, 0) == SQLITE_OK);
+  return static_cast<std::size_t>(bytes);
 }
 
 Result<CheckpointCounts> Database::checkpoint(Checkpoint mode) {

@@ -125,6 +125,8 @@ class Database {
   /// Rows changed by the last statement.
   std::int64_t changes() const;
   bool in_transaction() const;
+  /// The memory of the page cache.
+  std::size_t cache_bytes() const;
 
   /// Moves the WAL into the database file and syncs it: what was committed before is durable
   /// afterwards, under Synchronous::normal too. Fewer pages than there are means that a reader

@@ -57,7 +57,7 @@ TEST_F(DatabaseTest, values_survive_reopening) {
 }
 
 TEST_F(DatabaseTest, a_large_transaction_writes_each_page_once_where_it_may_hold_them) {
-  for (const int transaction_kib : {0, 2048}) {
+  for (const int transaction_kib : {0, 512, 2048}) {
     const std::string file = std::format("{}/{}.db", folder_, transaction_kib);
     auto database = Database::open(
         file, {.page_size_bytes = 1024, .cache_kib = 64, .transaction_kib = transaction_kib});
@@ -70,7 +70,7 @@ TEST_F(DatabaseTest, a_large_transaction_writes_each_page_once_where_it_may_hold
       ASSERT_TRUE(database->execute("INSERT INTO t(b) VALUES(zeroblob(1000))"));
     }
     const bool early = std::filesystem::file_size(file + "-wal") > before;
-    EXPECT_EQ(early, transaction_kib == 0);
+    EXPECT_EQ(early, transaction_kib < 1000);
     ASSERT_TRUE(transaction->commit());
     EXPECT_EQ(*database->query_int64("SELECT count(*) FROM t"), 1000);
   }
