@@ -7,6 +7,7 @@
 #include "firmware/management/protocol.h"
 #include "firmware/management/selftest.h"
 #include "firmware/management/status.h"
+#include "firmware/management/writes/write_sample.h"
 #include "platform/base/encoding/utf8.h"
 #include "platform/base/text.h"
 #include "platform/pki/authority.h"
@@ -114,6 +115,7 @@ Task<void> Agent::poll() {
     if (claim_job_.report().is_running &&
         loop_.now() - claim_job_asked_at_ > claim_job_client_timeout)
       claim_job_.kill("nobody has asked for the outcome any more");
+    co_await sample_disk_writes();
     world_.board.release_memory();
     std::ignore = co_await async::with_timeout(loop_, agent_poll_interval, poll_now_.wait());
   }
@@ -135,6 +137,14 @@ Task<void> Agent::refresh_identity() {
     Logger(log_, "management")
         .info("unclaimed; waiting for `tripod adopt`", LogField("fingerprint", fingerprint()));
   }
+}
+
+Task<void> Agent::sample_disk_writes() {
+  const int server_pid = host_.host_facts().server_pid;
+  const auto sample = co_await async::run_on(world_.storage_lane, [&] {
+    return sample_writes(world_.storage, options_.layout, server_pid);
+  });
+  disk_writes_.add(sample, loop_.now());
 }
 
 void Agent::listen() {
@@ -210,8 +220,10 @@ Agent::Answer Agent::get_status(Request*) {
   // Taken first: whoever sees no change under way must see the outcome of the last one.
   const ChangePhase phase = changes_.phase();
   const std::string generation = lock_.generation();
+  co_await sample_disk_writes();
   Status status = co_await read_status(world_, options_.layout, host_.host_facts());
   status.run = run_id_;
+  status.disk_writes = disk_writes_.report();
   status.lock_generation = generation;
   status.claimed = identity_.claimed();
   status.change = phase;

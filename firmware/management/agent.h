@@ -5,6 +5,7 @@
 #include "firmware/management/changes/changes.h"
 #include "firmware/management/command_lock.h"
 #include "firmware/management/identity.h"
+#include "firmware/management/writes/write_history.h"
 #include "platform/boards/net/mdns/service_discovery.h"
 #include "platform/http/server.h"
 #include "platform/linux/machine.h"
@@ -42,6 +43,7 @@ class Agent final : public http::Handler {
 
   Task<void> poll();
   Task<void> refresh_identity();
+  Task<void> sample_disk_writes();
   void listen();
   Result<std::string> authenticate(const http::Exchange& exchange) const;
   Answer route(http::Exchange* exchange);
@@ -76,6 +78,7 @@ class Agent final : public http::Handler {
   JobProcess claim_job_;  // saves or restores the files of one claim
   MonotonicTime claim_job_asked_at_;
   async::Signal job_ended_;
+  WriteHistory disk_writes_;
   quota::Ledger ledger_;
   quota::Door handshakes_;
   std::unique_ptr<http::Server> server_;

@@ -75,6 +75,32 @@ struct DiskStatus {
   }
 };
 
+struct DiskWriter {
+  std::string name = {};  // "tripod", "pod NAMESPACE/NAME", "logs of NAMESPACE/NAME" or "other"
+  std::uint64_t bytes_per_day = 0;
+
+  static void fields(auto& self, auto visit) {
+    visit("name", self.name);
+    visit("bytesPerDay", self.bytes_per_day);
+  }
+};
+
+struct DiskWrites {
+  std::string disk = {};
+  std::uint64_t written_bytes = 0;  // in `measured_s`
+  std::int64_t measured_s = 0;
+  std::uint64_t bytes_per_day = 0;
+  std::vector<DiskWriter> writers = {};  // the largest first
+
+  static void fields(auto& self, auto visit) {
+    visit("disk", self.disk);
+    visit("writtenBytes", self.written_bytes);
+    visit("measuredSeconds", self.measured_s);
+    visit("bytesPerDay", self.bytes_per_day);
+    visit("writers", self.writers);
+  }
+};
+
 struct CertificateStatus {
   std::string name = {};
   bool authority = false;
@@ -154,6 +180,7 @@ struct Status {
   CpuStatus cpu = {};
   MemoryStatus memory = {};
   DiskStatus disk = {};
+  std::vector<DiskWrites> disk_writes = {};
   std::optional<double> celsius = {};
   std::string hardware_problem = {};
   std::string eeprom_date = {};
@@ -199,6 +226,7 @@ struct Status {
     visit("cpu", self.cpu);
     visit("memory", self.memory);
     visit("disk", self.disk);
+    visit("diskWrites", self.disk_writes);
     visit("celsius", self.celsius, json::Empty::omitted);
     visit("hardwareProblem", self.hardware_problem, json::Empty::omitted);
     visit("eepromDate", self.eeprom_date, json::Empty::omitted);

@@ -7,6 +7,7 @@
 #include "firmware/operations/human_size.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/volumes/volume.h"
+#include "platform/base/text.h"
 #include "platform/json/items.h"
 #include "platform/pki/authority.h"
 
@@ -270,6 +271,30 @@ std::vector<std::string> status_row(const Board& board, WallTime now) {
   return row;
 }
 
+Table disk_writes_table(const Cluster& cluster) {
+  constexpr std::size_t writers_max = 3;
+  Table table = {{"DISK", "ON BOARD", "WRITES A DAY", "MEASURED FOR", "WRITTEN BY"}};
+  for (const Board& board : cluster.boards) {
+    for (const management::DiskWrites& disk : board.status.disk_writes) {
+      std::vector<std::string> writers;
+      for (const management::DiskWriter& writer : disk.writers) {
+        const double percent = 100 * static_cast<double>(writer.bytes_per_day) /
+                               static_cast<double>(std::max<std::uint64_t>(disk.bytes_per_day, 1));
+        if (percent >= 1 && writers.size() < writers_max)
+          writers.push_back(std::format("{} {:.0f} %", writer.name, percent));
+      }
+      const std::int64_t seconds = disk.measured_s;
+      table.push_back({disk.disk, board.label(),
+                       human_size(static_cast<std::int64_t>(disk.bytes_per_day)),
+                       seconds < 120    ? std::format("{} s", seconds)
+                       : seconds < 7200 ? std::format("{} min", seconds / 60)
+                                        : std::format("{} h", seconds / 3600),
+                       join(writers, ", ")});
+    }
+  }
+  return table;
+}
+
 /// Nodes that are cordoned or not ready; also those that are no boards.
 Task<json::Array> node_problems(Session session) {
   json::Array problems;
@@ -381,6 +406,8 @@ Command status(Context* context) {
                     {"etcd leader", text_at(report, "leader")},
                     {"last backup", text_at(report, "lastBackup")}}) +
       "\n" + format_table(boards);
+  if (const Table writes = disk_writes_table(cluster); writes.size() > 1)
+    output.text += "\n" + format_table(writes);
   if (const Volumes volumes = parse_volumes(report); !volumes.empty())
     output.text += "\n" + format_table(volume_table(volumes));
   for (const json::Value& problem : json::items_of(report, "problems")) {

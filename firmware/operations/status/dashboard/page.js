@@ -95,6 +95,7 @@ async function showStatus() {
   byId("facts").textContent = `${status.server} · last backup: ${status.lastBackup || "none"}`;
   drawBoards(status);
   drawVolumes(status.volumes);
+  drawWrites(status.boards);
   byId("plots").replaceChildren(...PLOTS.map((plot) => drawPlot(plot, names)));
   const problems = status.problems.map((each) =>
     element("li", {class: each.severity}, `${each.subject}: ${each.message}`, element("code", {}, each.fix)));
@@ -126,6 +127,17 @@ function drawVolumes(volumes) {
   })).sort((a, b) => a.claim.localeCompare(b.claim));
   byId("volumes").closest("section").hidden = !items.length;
   drawTable("volumes", {items}, ["claim", "size", "used", "state", "mounted", "primary", "replica", "message"], ({state}) => VOLUME_STYLES[state] ?? "");
+}
+
+function drawWrites(boards) {
+  const span = (seconds) => seconds < 120 ? `${seconds} s` : seconds < 7200 ? `${Math.floor(seconds / 60)} min` : `${Math.floor(seconds / 3600)} h`;
+  const items = boards.flatMap(({name, diskWrites = []}) => diskWrites.map(({disk, bytesPerDay, measuredSeconds, writers}) => ({
+    board: name, disk, "writes a day": `${(bytesPerDay / 1e9).toFixed(2)} GB`, "measured for": span(measuredSeconds),
+    "written by": writers.filter((writer) => writer.bytesPerDay >= bytesPerDay / 100)
+      .map((writer) => `${writer.name} ${Math.round(100 * writer.bytesPerDay / bytesPerDay)} %`).join(", "),
+  })));
+  byId("writes").closest("section").hidden = !items.length;
+  drawTable("writes", {items}, ["board", "disk", "writes a day", "measured for", "written by"], () => "");
 }
 
 async function showPods() {
