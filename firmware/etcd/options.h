@@ -71,10 +71,15 @@ struct Options {
   Duration snapshot_interval{};
   std::size_t snapshot_retention = 5;
   std::string snapshot_dir;
-  /// state.db commits at the latest this long after a change, or after so many bytes. The log holds
-  /// what is lost.
+  /// state.db commits when so many bytes change within this time. The log holds what is lost.
   Duration state_commit_interval = std::chrono::seconds(30);
   std::size_t state_commit_bytes = 1024 * 1024;
+  /// Slower changes stay in memory, where compaction removes most of them. They are flushed after
+  /// this time at the latest, or when their pages take so much memory, or when a restart would have
+  /// so many bytes to apply again.
+  Duration state_flush_interval = std::chrono::minutes(35);
+  std::size_t state_dirty_bytes_max = 4 * 1024 * 1024;
+  std::size_t state_replay_bytes_max = 16 * 1024 * 1024;
   /// What a compaction, or an entry that deletes much, does at most before others have their turn:
   /// entries of the index, rows, or keys.
   std::size_t compaction_slice_work_max = 10'000;

@@ -50,6 +50,9 @@ class Storage {
                                                           unsigned mode) = 0;
   /// Gives a synced file another name, in place of what had it; survives a power cut on return.
   virtual Result<> rename_file(const std::string& from, const std::string& to) = 0;
+  /// Allocates blocks for the first `bytes` of an existing file, where the file system can and has
+  /// room. It writes none of them, and the file keeps its size.
+  virtual void preallocate(const std::string& /*path*/, std::uint64_t /*bytes*/) {}
   virtual Result<> make_directories(const std::string& path, unsigned mode) = 0;
   virtual Result<> remove_file(const std::string& path) = 0;
   virtual bool exists(const std::string& path) = 0;

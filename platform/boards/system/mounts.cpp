@@ -97,7 +97,8 @@ Result<> mount_for_containers() {
 
 Result<> mount(const Mount& mount) {
   TRY(make_folders(mount.point, 0755));
-  unsigned long flags = guarded | MS_NOATIME | (mount.read_only ? MS_RDONLY : 0UL);
+  // Without lazytime, the new mtime of a file that is overwritten costs a commit of the journal.
+  unsigned long flags = guarded | MS_NOATIME | MS_LAZYTIME | (mount.read_only ? MS_RDONLY : 0UL);
   if (::mount(mount.device.c_str(), mount.point.c_str(), mount.type.c_str(), flags,
               mount.options.c_str()) != 0) {
     return os_failure(std::format("mounting {} on {}", mount.device, mount.point));

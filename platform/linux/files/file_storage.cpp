@@ -48,7 +48,16 @@ class Writer final : public os::FileWriter {
  public:
   Writer(int descriptor, std::string path) : file_(descriptor), path_(std::move(path)) {}
   bool open() const { return static_cast<bool>(file_); }
-  Result<> append(BytesView content) override { return write_all(file_.get(), content, path_); }
+  Result<> append(BytesView content) override {
+    TRY(write_all(file_.get(), content, path_));
+    // The disk works while more arrives, and sync() has little left. That one reports any error.
+    constexpr std::size_t writeback_bytes = 4 * 1024 * 1024;
+    dirty_bytes_ += content.size();
+    if (dirty_bytes_ < writeback_bytes) return {};
+    dirty_bytes_ = 0;
+    std::ignore = ::sync_file_range(file_.get(), 0, 0, SYNC_FILE_RANGE_WRITE);
+    return {};
+  }
   Result<> sync() override {
     if (::fsync(file_.get()) != 0) return failed("syncing", path_);
     return {};
@@ -57,6 +66,7 @@ class Writer final : public os::FileWriter {
  private:
   Descriptor file_;
   std::string path_;
+  std::size_t dirty_bytes_ = 0;
 };
 
 }  // namespace
@@ -102,6 +112,13 @@ Result<std::unique_ptr<os::FileWriter>> FileStorage::create_file(const std::stri
 Result<> FileStorage::rename_file(const std::string& from, const std::string& to) {
   if (::rename(from.c_str(), to.c_str()) != 0) return failed("renaming", from);
   return sync_folder_of(to);
+}
+
+void FileStorage::preallocate(const std::string& path, std::uint64_t bytes) {
+  if (free_bytes(path).value_or(0) < 4 * bytes) return;
+  const Descriptor file(::open(path.c_str(), O_WRONLY | O_CLOEXEC));
+  if (file)
+    std::ignore = ::fallocate(file.get(), FALLOC_FL_KEEP_SIZE, 0, static_cast<off_t>(bytes));
 }
 
 Result<> FileStorage::make_directories(const std::string& path, unsigned mode) {

@@ -13,6 +13,7 @@ class FileStorage final : public os::Storage {
   Result<std::unique_ptr<os::FileWriter>> create_file(const std::string& path,
                                                       unsigned mode) override;
   Result<> rename_file(const std::string& from, const std::string& to) override;
+  void preallocate(const std::string& path, std::uint64_t bytes) override;
   Result<> make_directories(const std::string& path, unsigned mode) override;
   Result<> remove_file(const std::string& path) override;
   bool exists(const std::string& path) override;

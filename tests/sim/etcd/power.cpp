@@ -24,6 +24,7 @@ const Bytes everything(1, '\0');
 /// Small numbers, so that checkpoints and cuts of the log happen within the load.
 void make_busy(Options& options) {
   options.state_commit_interval = milliseconds(150);
+  options.state_flush_interval = milliseconds(450);
   options.state_commit_bytes = 8 * 1024;
   options.wal_bytes_max = 96 * 1024;
   options.log_entries_kept = 8;

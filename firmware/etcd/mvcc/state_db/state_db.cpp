@@ -77,6 +77,7 @@ Result<StateDb> StateDb::open(const std::string& path, const std::string& vfs) {
   }
   options.synchronous = sqlite::Synchronous::normal;
   options.cache_kib = 2048;
+  options.transaction_kib = 5 * 1024;  // above Options::state_dirty_bytes_max
   options.wal_kept_bytes = wal_kept_bytes;
   options.checkpoint_wal_pages = 0;  // the storage lane does it
   options.exclusive = in_memory;

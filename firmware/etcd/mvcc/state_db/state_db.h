@@ -90,6 +90,8 @@ class StateDb {
   void commit();
   /// Frees the cached pages that nothing uses now. The kernel has them, too.
   void release_memory();
+  /// After release_memory(), these are the pages that the open transaction has changed.
+  std::size_t cache_bytes() const { return database_->cache_bytes(); }
   /// What was committed survives a power cut afterwards, and the WAL is empty. `unavailable` while
   /// another connection reads.
   Result<> make_durable();

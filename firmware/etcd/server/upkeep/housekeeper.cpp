@@ -57,6 +57,7 @@ Housekeeper::Housekeeper(const os::World& world, const Options& options, Store& 
 
 void Housekeeper::start() {
   look_at_disk();
+  preallocate_wal();
   compact();
   add_sums();
 }
@@ -66,7 +67,7 @@ void Housekeeper::add_sums() {
   if (stopped_ || paused_ || !store_.db().lacks_sums()) return;
   if (!resting_) {
     store_.db().add_sums(sums_per_slice);
-    if (store_.db().uncommitted_bytes() >= options_.state_commit_bytes) commit();
+    commit_if_busy();
     if (!store_.db().lacks_sums()) log_.info("every row of the state has its checksum now");
   }
   sums_timer_ = world_.clock.call_at(world_.clock.now() + sums_pause, [this] { add_sums(); });
@@ -75,17 +76,59 @@ void Housekeeper::add_sums() {
 void Housekeeper::after_apply() {
   commit_for_waiters();
   if (std::exchange(rest_wanted_, false)) rest();
-  if (store_.db().uncommitted_bytes() >= options_.state_commit_bytes) {
-    commit();
-  } else if (!commit_timer_ && store_.db().in_transaction()) {
-    commit_timer_ =
-        world_.clock.call_at(world_.clock.now() + options_.state_commit_interval, [this] {
-          commit_timer_.reset();
-          commit();
-          if (!stopped_ && !paused_) store_.db().release_memory();
-        });
-  }
+  commit_if_busy();
   if (store_.space().compacting() && !compact_timer_) compact();
+}
+
+void Housekeeper::commit_if_busy() {
+  const std::size_t bytes = store_.db().uncommitted_bytes();
+  bytes_before_interval_ = std::min(bytes_before_interval_, bytes);
+  if (bytes - bytes_before_interval_ >= options_.state_commit_bytes) commit();
+  if (commit_timer_ || stopped_ || paused_ || !store_.db().in_transaction()) return;
+  commit_timer_ = world_.clock.call_at(world_.clock.now() + options_.state_commit_interval,
+                                       [this] { end_interval(); });
+}
+
+void Housekeeper::end_interval() {
+  commit_timer_.reset();
+  StateDb& db = store_.db();
+  db.release_memory();
+  if (!db.in_transaction()) return;
+  bytes_before_interval_ = db.uncommitted_bytes();
+  if (world_.clock.now() - checkpointed_at_ >= options_.state_flush_interval ||
+      db.cache_bytes() >= options_.state_dirty_bytes_max ||
+      db.uncommitted_bytes() >= options_.state_replay_bytes_max)
+    flush();
+  commit_if_busy();
+}
+
+/// SQLite would write the pages that compaction has freed, unless they are cut off first.
+void Housekeeper::flush() {
+  if (vacuum_timer_ || flushing_) return;
+  const bool is_disk_full = no_space_ && disk_free_bytes_ < 3 * options_.state_dirty_bytes_max;
+  if (is_disk_full && store_.db().cache_bytes() < options_.state_dirty_bytes_max) return;
+  flushing_ = true;
+  checkpointed_at_ = world_.clock.now();  // one that fails is not repeated at once
+  vacuum_bytes_left_ = std::min(store_.db().free_bytes(), free_bytes_kept);
+  vacuum_waiters_.emplace_back([this] { discard_wal(); });
+  vacuum_soon({});
+}
+
+/// The kernel has not written the WAL yet, and never does if it is truncated now.
+void Housekeeper::discard_wal() {
+  const bool is_moved = !stopped_ && !paused_ && !checkpointing_ && wal_is_moved_;
+  if (!is_moved || no_space_ || store_.db().in_transaction()) return;
+  if (auto done = store_.db().make_durable(); !done && !may_be_tried_again(done.error()))
+    fatal(std::format("etcd state: truncating the WAL: {}", done.error().to_string()));
+  preallocate_wal();
+}
+
+/// So that the open transaction can be committed even if something else fills the disk.
+void Housekeeper::preallocate_wal() {
+  const std::size_t bytes = options_.state_dirty_bytes_max + options_.state_commit_bytes;
+  run_on_lane([&storage = world_.storage, path = checkpointer_->path() + "-scratch",
+               bytes] { storage.preallocate(path, bytes); },
+              [] {});
 }
 
 void Housekeeper::commit() {
@@ -94,6 +137,8 @@ void Housekeeper::commit() {
   const MonotonicTime started = world_.clock.now();
   bytes_since_checkpoint_ += store_.db().uncommitted_bytes() + 8192;
   store_.commit();
+  bytes_before_interval_ = 0;
+  wal_is_moved_ = false;
   committed_index_ = store_.applied_index();
   commit_seconds_.observe(std::chrono::duration<double>(world_.clock.now() - started).count());
   if (bytes_since_checkpoint_ >= options_.wal_bytes_max / 2) checkpoint();
@@ -133,7 +178,7 @@ void Housekeeper::compact() {
     return;
   }
   if (!resting_) compact_slice();
-  if (store_.db().uncommitted_bytes() >= options_.state_commit_bytes) commit();
+  commit_if_busy();
   compact_timer_ =
       world_.clock.call_at(world_.clock.now() + compaction_pause, [this] { compact(); });
 }
@@ -151,7 +196,12 @@ void Housekeeper::compact_slice() {
 void Housekeeper::compacted() {
   for (auto& done : std::exchange(compaction_waiters_, {})) done();
   const std::int64_t free = store_.db().free_bytes();
-  if (free <= free_bytes_kept || free <= store_.db().size_bytes() / 4) return;
+  if (free <= free_bytes_kept || free <= store_.db().size_bytes() / 4) {
+    // Now there is the least history to write.
+    if (world_.clock.now() - checkpointed_at_ >= options_.state_flush_interval * 3 / 4) flush();
+    return;
+  }
+  flushing_ = false;
   vacuum_bytes_left_ = std::max(vacuum_bytes_left_, free / 2);
   if (!vacuum_timer_) vacuum_soon(vacuum_pause);
 }
@@ -171,6 +221,7 @@ void Housekeeper::vacuum_soon(Duration pause) {
 
 void Housekeeper::defragment(std::function<void()> done) {
   vacuum_waiters_.push_back(std::move(done));
+  flushing_ = false;  // this may be too much for one transaction
   vacuum_bytes_left_ = std::max(vacuum_bytes_left_, store_.db().free_bytes());
   if (!vacuum_timer_) vacuum_soon({});
 }
@@ -183,12 +234,16 @@ void Housekeeper::vacuum() {
       const std::int64_t pages = vacuum_bytes_left_ / store_.db().page_bytes() + 1;
       store_.db().vacuum(static_cast<int>(std::min<std::int64_t>(pages, vacuum_pages_per_slice)));
       vacuum_bytes_left_ -= vacuum_pages_per_slice * store_.db().page_bytes();
-      if (store_.db().uncommitted_bytes() >= options_.state_commit_bytes) commit();
+      if (!flushing_) commit_if_busy();
     }
     vacuum_soon(vacuum_pause);
     return;
   }
   vacuum_bytes_left_ = 0;
+  if (std::exchange(flushing_, false)) {
+    commit();
+    checkpoint();  // beside the applies, so that rest() has next to nothing left
+  }
   std::ranges::move(std::exchange(vacuum_waiters_, {}), std::back_inserter(rest_waiters_));
   rest();
 }
@@ -259,7 +314,9 @@ void Housekeeper::rested(std::uint64_t applied, Result<sqlite::CheckpointCounts>
   resting_ = false;
   replica_.release_applies();
   watch_failures(counts);
-  if (counts && counts->checkpointed_pages == counts->wal_pages) truncate_log(applied);
+  const bool is_whole = counts && counts->checkpointed_pages == counts->wal_pages;
+  wal_is_moved_ = is_whole && bytes_since_checkpoint_ == 0;
+  if (is_whole) truncate_log(applied);
   for (auto& done : std::exchange(rest_waiters_, {})) done();
 }
 
@@ -288,6 +345,7 @@ std::uint64_t Housekeeper::replicated() const {
 }
 
 void Housekeeper::truncate_log(std::uint64_t durable) {
+  checkpointed_at_ = world_.clock.now();
   if (paused_) return;
   const raft::Status status = replica_.raft().status();
   // Any member may lead next, so all keep something. Who lags further gets the state.
@@ -359,6 +417,7 @@ Result<> Housekeeper::resume(const std::string& path) {
   bytes_since_checkpoint_ = 0;
   committed_index_ = store_.applied_index();
   lane_idle_ = {};
+  preallocate_wal();
   compact();
   add_sums();
   if (!vacuum_waiters_.empty()) vacuum_soon({});

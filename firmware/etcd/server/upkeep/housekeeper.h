@@ -7,6 +7,9 @@
 // So once it is large, the entries to apply wait for one more checkpoint, of what came meanwhile;
 // the next write begins it anew.
 //
+// A member with few writes does not commit at all for half an hour. Its rows stay in SQLite's page
+// cache, and most are compacted there. Then a flush writes what is left.
+//
 // Lives on the loop thread.
 
 #include <deque>
@@ -77,6 +80,13 @@ class Housekeeper {
   /// Commits, and rests if that is wanted, when the state is no longer ahead of the log.
   void wait_for_log();
   void commit_for_waiters();
+  /// Commits if much has changed in this interval.
+  void commit_if_busy();
+  void end_interval();
+  /// Makes the open transaction durable, with as few writes as possible.
+  void flush();
+  void discard_wal();
+  void preallocate_wal();
   void compact();
   void compact_slice();
   void compacted();
@@ -119,6 +129,8 @@ class Housekeeper {
   std::deque<std::uint64_t> log_marks_;
   std::size_t bytes_since_mark_ = 0;
   std::size_t bytes_since_checkpoint_ = 0;
+  std::size_t bytes_before_interval_ = 0;  // of the open transaction
+  MonotonicTime checkpointed_at_ = world_.clock.now();
   std::uint64_t committed_index_ = 0;  // applied index in the last commit
   std::size_t lane_jobs_ = 0;
   async::Oneshot<void> lane_idle_;
@@ -128,6 +140,8 @@ class Housekeeper {
   bool waits_for_log_ = false;
   bool checkpointing_ = false;
   bool checkpoints_fail_ = false;
+  bool flushing_ = false;      // the vacuum under way is that of flush()
+  bool wal_is_moved_ = false;  // the file has every commit
   bool resting_ = false;
   bool rest_wanted_ = false;  // once an entry is applied to its end, and is in the log
   bool no_space_ = false;
