@@ -78,6 +78,13 @@ Result<Hello> read_hello(BytesView payload) {
   return hello;
 }
 
+/// Tries a sample of a large message, such as a piece of a snapshot.
+bool looks_compressible(BytesView message) {
+  constexpr std::size_t sample_bytes = 16 * 1024;
+  return message.size() < 8 * sample_bytes ||
+         snappy_pack(message.substr(message.size() / 2, sample_bytes)).has_value();
+}
+
 }  // namespace
 
 /// The connection that this member dials to one other.
@@ -95,6 +102,7 @@ struct Transport::Outgoing {
   bool reports = false;                // its last hello had a history report
   bool refused = false;                // it answered the last hello so
   bool leaving = false;
+  async::Signal dialed_in;       // it has connected to this member, so it is up
   std::unique_ptr<Scope> scope;  // dials in it
   metrics::Counter* sent_bytes = nullptr;
   metrics::Counter* failures = nullptr;
@@ -263,7 +271,7 @@ bool Transport::send(MemberId to, Bytes message, bool urgent, bool is_packed) {
   if (found == outgoing_.end()) return false;
   Outgoing& peer = *found->second;
   const bool packs = !is_packed && peer.link != nullptr && peer.unpacks >= Unpacks::messages;
-  auto packed = packs ? snappy_pack(message) : std::nullopt;
+  auto packed = packs && looks_compressible(message) ? snappy_pack(message) : std::nullopt;
   if (peer.link == nullptr || !peer.link->send(packed ? FrameType::packed : FrameType::message,
                                                std::move(packed ? *packed : message), urgent)) {
     peer.failures->add();
@@ -342,6 +350,7 @@ Result<MemberId> Transport::check_hello(BytesView payload) const {
 
 Task<void> Transport::dial(Outgoing* peer) {
   Duration backoff = backoff_min;
+  bool may_hurry = true;
   for (std::size_t attempt = 0; !stopping_ && !peer->scope->cancelled(); ++attempt) {
     const os::Address address = peer->peer.addresses[attempt % peer->peer.addresses.size()];
     auto link = co_await async::with_timeout(world_.clock, greeting_limit, open(address, peer));
@@ -352,6 +361,8 @@ Task<void> Transport::dial(Outgoing* peer) {
       backoff = backoff_min;
       peer->last_trouble.clear();
       auto ended = co_await converse(*link, peer);
+      peer->dialed_in = {};
+      may_hurry = true;
       if (!stopping_) {
         log_.warn("lost a peer", LogField("peer", hex(peer->peer.id)),
                   LogField("reason", ended.error().to_string()));
@@ -365,7 +376,14 @@ Task<void> Transport::dial(Outgoing* peer) {
     receiver_.on_unreachable(peer->peer.id);
     const auto jitter =
         Duration(world_.entropy.next() % static_cast<std::uint64_t>(backoff.count() / 4));
-    if (!co_await async::sleep_for(world_.clock, backoff + jitter)) break;
+    if (!co_await async::sleep_for(world_.clock, backoff_min)) break;
+    // Two members that refuse each other must not hurry each other on, so once is enough.
+    const Duration rest = backoff - backoff_min + jitter;
+    if (!may_hurry) {
+      std::ignore = co_await async::sleep_for(world_.clock, rest);
+    } else if (co_await async::with_timeout(world_.clock, rest, peer->dialed_in.wait())) {
+      may_hurry = false;
+    }
     backoff = std::min(backoff * 2, backoff_max);
   }
 }
@@ -643,6 +661,8 @@ void Transport::greet(const std::shared_ptr<Link>& link, Incoming& state, FrameT
                                            {{"From", hex(state.from)}});
   std::erase_if(greeted_, [](const auto& entry) { return entry.second.expired(); });
   greeted_.emplace(state.from, link);
+  if (const auto found = outgoing_.find(state.from); found != outgoing_.end())
+    found->second->dialed_in.notify();
   link->send(FrameType::hello, hello(state.from), true);
 }
 

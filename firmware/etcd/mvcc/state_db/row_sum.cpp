@@ -1,6 +1,7 @@
 #include "firmware/etcd/mvcc/state_db/row_sum.h"
 
 #include <array>
+#include <bit>
 #include <format>
 
 #include "platform/base/hash/crc32c.h"
@@ -9,13 +10,9 @@ namespace tripod::etcd {
 namespace {
 
 std::uint32_t sum_of_head(RowId id, const Row& row) {
-  std::array<char, 32> numbers{};
-  std::size_t at = 0;
-  for (const std::int64_t number : {id, row.created, row.version, row.lease}) {
-    for (unsigned shift = 0; shift < 64; shift += 8) {
-      numbers[at++] = static_cast<char>(static_cast<std::uint64_t>(number) >> shift);
-    }
-  }
+  static_assert(std::endian::native == std::endian::little);
+  const auto numbers = std::bit_cast<std::array<char, 32>>(
+      std::array<std::int64_t, 4>{id, row.created, row.version, row.lease});
   Crc32c sum;
   sum.add({numbers.data(), numbers.size()});
   sum.add(row.key);
@@ -48,7 +45,8 @@ Result<Row> checked_row(const sqlite::Statement& statement, RowPart part, const 
   row.version = statement.column_int64(3);
   row.lease = statement.column_int64(4);
   if (part == RowPart::whole) row.value = statement.column_blob(6);
-  if (statement.column_is_null(5) || matches(statement.column_int64(5), id, row, part)) return row;
+  const std::int64_t sum = statement.column_int64(5);  // 0 for NULL
+  if ((sum == 0 && statement.column_is_null(5)) || matches(sum, id, row, part)) return row;
   return std::unexpected(damaged(
       path, std::format("a change of revision {} does not match its checksum", main_of(id))));
 }

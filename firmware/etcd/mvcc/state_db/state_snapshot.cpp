@@ -102,6 +102,8 @@ Result<Bytes> SnapshotReader::read(std::size_t bytes_max) {
     return hash_.finish();
   }
   Bytes piece;
+  piece.reserve(
+      static_cast<std::size_t>(std::min<std::uint64_t>(bytes_max, content - read_bytes_)));
   std::size_t page = 0;
   while (read_bytes_ < content && piece.size() + page <= bytes_max) {
     auto row = TRY(pages_.step());

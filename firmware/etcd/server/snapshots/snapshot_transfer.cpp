@@ -100,9 +100,10 @@ Task<Result<>> SnapshotSender::transfer(raft::NodeId to, Transfer* state) {
     if (!piece) co_return std::unexpected(piece.error());
     CHECK(!piece->empty());
     const std::uint64_t end = offset + piece->size();
-    CO_TRY(co_await deliver(
+    auto delivery = deliver(
         to, state,
-        {.meta = meta, .offset = offset, .data = share(std::move(*piece)), .done = end == size}));
+        {.meta = meta, .offset = offset, .data = share(std::move(*piece)), .done = end == size});
+    CO_TRY(co_await stream->read_ahead_during(piece_bytes, std::move(delivery)));
     offset = end;
   }
   co_return Result<>{};
@@ -182,7 +183,11 @@ void SnapshotReceiver::on_piece(raft::NodeId from, const raft::InstallSnapshot& 
 
 Task<void> SnapshotReceiver::take(raft::NodeId from, raft::InstallSnapshot piece) {
   const std::uint64_t end = piece.offset + piece.data->size();
-  auto taken = co_await (piece.done ? finish(piece) : store(piece));
+  Result<> taken;
+  if (const auto previous = std::exchange(storing_, std::nullopt))
+    taken = co_await previous->uncancellable();
+  if (piece.offset == 0) taken = {};  // that was of another snapshot
+  if (taken && piece.done) taken = co_await finish(piece);
   busy_ = false;
   if (taken) {
     next_ = end;
@@ -191,7 +196,12 @@ Task<void> SnapshotReceiver::take(raft::NodeId from, raft::InstallSnapshot piece
     writer_.reset();
   }
   answer(from, !taken);
-  if (!taken || piece.done) from_ = {};
+  if (!taken || piece.done) {
+    from_ = {};
+    co_return;
+  }
+  async::Oneshot<void> stored = storing_.emplace();
+  stored.set(co_await store(std::move(piece)));
 }
 
 Task<Result<>> SnapshotReceiver::store(raft::InstallSnapshot piece) {

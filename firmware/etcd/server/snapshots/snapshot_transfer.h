@@ -1,8 +1,9 @@
 #pragma once
 // Snapshots on their way between members, for one that lags behind the start of the leader's log:
 // the leader sends its state.db piece by piece, each when the last one was acknowledged; the other
-// writes it beside its own and, when all of it came and matches its digest, takes it in. Both hold
-// one piece in memory. What breaks off begins anew; nothing is taken in by halves.
+// writes it beside its own and, when all of it came and matches its digest, takes it in. A piece
+// travels while the next one is read and the one before is written, so only the answer to the last
+// one says that anything is stored. What breaks off begins anew; nothing is taken in by halves.
 //
 // Lives on the loop thread.
 
@@ -94,7 +95,8 @@ class SnapshotReceiver {
   raft::NodeId from_;  // nobody: nothing is being received
   raft::LogPosition last_;
   std::uint64_t next_ = 0;
-  std::shared_ptr<SnapshotWriter> writer_;  // used on the storage lane
+  std::shared_ptr<SnapshotWriter> writer_;       // used on the storage lane
+  std::optional<async::Oneshot<void>> storing_;  // the piece that was acknowledged last
   bool busy_ = false;
   Scope scope_;
 };

@@ -9,12 +9,22 @@ SnapshotStream::SnapshotStream(os::World world, SnapshotReader reader)
   reader_ = std::make_shared<std::optional<SnapshotReader>>(std::move(reader));
 }
 
+async::Oneshot<void> SnapshotStream::begin_read(std::size_t bytes_max) {
+  CHECK(!next_, "one piece at a time");
+  async::Oneshot<void> done;
+  world_.storage_lane.run(
+      [this, bytes_max] {
+        next_ = *reader_ ? (*reader_)->read(bytes_max)
+                         : fail(ErrorCode::closed, "the state is being replaced");
+      },
+      [done]() mutable { done.set(); });
+  world_.storage_lane.begin_now();
+  return done;
+}
+
 Task<Result<Bytes>> SnapshotStream::read(std::size_t bytes_max) {
-  auto piece =
-      co_await async::run_on(world_.storage_lane, [reader = reader_, bytes_max]() -> Result<Bytes> {
-        if (!*reader) return fail(ErrorCode::closed, "the state is being replaced");
-        return (*reader)->read(bytes_max);
-      });
+  if (!next_) co_await begin_read(bytes_max).uncancellable();
+  Result<Bytes> piece = *std::exchange(next_, std::nullopt);
   if (!piece && piece.error() == ErrorCode::corrupt) fatal("etcd state: " + piece.error().message);
   co_return piece;
 }

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "firmware/etcd/mvcc/state_db/state_snapshot.h"
-#include "platform/async/task.h"
+#include "platform/async/oneshot.h"
 #include "platform/os/board.h"
 
 namespace tripod::etcd {
@@ -24,12 +24,23 @@ class SnapshotStream {
   const SnapshotFacts& facts() const { return facts_; }
   /// As SnapshotReader::read(); one at a time. `closed` when the state is being replaced.
   Task<Result<Bytes>> read(std::size_t bytes_max);
+  /// Runs `work` while the lane reads the piece that the next read() returns.
+  template <typename T>
+  Task<T> read_ahead_during(std::size_t bytes_max, Task<T> work) {
+    const async::Oneshot<void> read = begin_read(bytes_max);
+    T result = co_await std::move(work);
+    co_await read.uncancellable();
+    co_return result;
+  }
   /// On the storage lane: lets go of the file.
   void close() { reader_->reset(); }
 
  private:
+  async::Oneshot<void> begin_read(std::size_t bytes_max);
+
   os::World world_;
   std::shared_ptr<std::optional<SnapshotReader>> reader_;
+  std::optional<Result<Bytes>> next_;  // the lane's until begin_read() is done
   SnapshotFacts facts_;
   std::uint64_t size_bytes_;
 };
