@@ -10,6 +10,7 @@ namespace tripod::load {
 namespace {
 
 constexpr std::chrono::seconds preparation_max{120};
+constexpr Milliseconds operation_time_max{1};  // on average, of a run that is counted in operations
 
 Task<void> run_load(Bench* bench) {
   if (auto connected = co_await bench->fleet.connect(); !connected) {
@@ -37,7 +38,8 @@ Result<bool> run(linux_os::Machine& machine, const Options& options) {
               }};
   Scope running(machine.loop());
   Scope closing(machine.loop());
-  const Duration limit = 3 * std::chrono::seconds(options.seconds) + preparation_max;
+  const Duration limit = 3 * std::chrono::seconds(options.seconds) + preparation_max +
+                         options.operations * operation_time_max;
   auto guard = world.clock.call_at(world.clock.now() + limit, [&] {
     report.failed("the run", "no end in sight");
     running.cancel();

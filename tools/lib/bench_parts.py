@@ -6,7 +6,7 @@ import subprocess
 import time
 
 import tripod_cluster
-from bench_members import SIDES, Members
+from bench_members import SIDES, Members, run_generator
 from bench_table import COLUMNS, Table, in_turn, note
 from measure import written_bytes
 
@@ -99,10 +99,9 @@ def catch_up(members, entries, value_bytes):
     behind.stop()
     others = ",".join(s.client_url.removeprefix("https://") for s in members.stores if s is not behind)
     pki = members.cluster.pki
-    subprocess.run([str(tripod_cluster.program("etcd-load")), "put", f"--value-bytes={value_bytes}", "--clients=1000",
-                    "--connections=100", "--keys=1000000", f"--operations={entries}", f"--endpoints={others}",
-                    f"--cacert={pki}/etcd-ca.crt", f"--cert={pki}/etcd-client.crt", f"--key={pki}/etcd-client.key"],
-                   check=True, stdout=subprocess.DEVNULL)
+    run_generator(f"writing {entries:,} revisions while {behind.name} is away", [
+        tripod_cluster.program("etcd-load"), "put", f"--value-bytes={value_bytes}", *MANY, "--keys=1000000", f"--operations={entries}",
+        f"--endpoints={others}", f"--cacert={pki}/etcd-ca.crt", f"--cert={pki}/etcd-client.crt", f"--key={pki}/etcd-client.key"], lambda: None)
     wanted = max(int(s["header"]["revision"]) for s in members.statuses().values())
     resident_max = 0
 
