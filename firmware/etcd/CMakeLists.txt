@@ -12,7 +12,8 @@ tripod_library(etcd
          server/upkeep/
   SOURCES join.cpp local_client.cpp member.cpp member_parts.cpp member_start.cpp
           server/authentication.cpp server/leases.cpp server/membership.cpp server/passwords.cpp
-          server/consensus/consensus.cpp server/consensus/gathering.cpp server/consensus/member_changes.cpp
+          server/consensus/consensus.cpp server/consensus/deferred_batch.cpp
+          server/consensus/gathering.cpp server/consensus/member_changes.cpp
           server/consensus/observers.cpp server/consensus/proposals.cpp server/consensus/reads.cpp
           server/consensus/replica.cpp server/history/epoch.cpp server/history/history_guard.cpp
           server/history/report.cpp server/origin/bootstrap.cpp server/origin/force_new_cluster.cpp

@@ -60,6 +60,8 @@ class Client {
   /// The member behind this client follows a leader whose last heartbeat came in time, or leads a
   /// majority that answered it. Asks nobody. False where that is not known.
   virtual bool hears_leader() const { return false; }
+  /// TxnRequest::delay_max has an effect now: the cluster is fast, and has had no recent election.
+  virtual bool defers_writes() const { return false; }
   /// `observer` outlives the watch.
   [[nodiscard]] virtual std::unique_ptr<Watch> watch(WatchCreateRequest request,
                                                      WatchObserver& observer) = 0;

@@ -23,6 +23,7 @@ class LocalClient final : public Client {
   Task<Reply<StatusResponse>> status() override;
   Task<Reply<Revision>> read_revision() override;
   bool hears_leader() const override { return member_.hears_leader(); }
+  bool defers_writes() const override { return member_.defers_writes(); }
   std::unique_ptr<Watch> watch(WatchCreateRequest request, WatchObserver& observer) override;
 
  private:

@@ -37,7 +37,8 @@ Task<void> Member::stop() {
 
 // --- KV ---
 
-Task<grpc::Reply<RangeResponse>> Member::range(RangeRequest request, Credentials who) {
+Task<grpc::Reply<RangeResponse>> Member::range(RangeRequest request, Credentials who,
+                                               Bytes* encoded_kvs) {
   if (auto refused = check(request)) co_return reject(*refused);
   if (!request.serializable && !who.is_board() && is_learner()) {
     co_return reject(outcome::not_for_learners);
@@ -49,7 +50,7 @@ Task<grpc::Reply<RangeResponse>> Member::range(RangeRequest request, Credentials
   if (!who.is_board() && store.auth().enabled()) {
     CO_TRY(co_await admit_to_keys(request.key, request.range_end, std::move(who)));
   }
-  auto reply = store.space().range(request);
+  auto reply = store.space().range(request, encoded_kvs);
   if (reply) fill(reply->header);
   co_return reply;
 }
@@ -357,6 +358,9 @@ bool Member::hears_leader() const {
   const MonotonicTime due = world().clock.now() - raft.quiet_interval() * 3 / 2;
   if (raft.role() == raft::Role::leader) return raft.heard_quorum_after(due);
   return leader() != 0 && raft.leader_contact() > due;
+}
+bool Member::defers_writes() const {
+  return hears_leader() && implementation_->consensus.replica().is_stable();
 }
 bool Member::has_quorum() const {
   return implementation_->consensus.replica().raft().has_quorum(world().clock.now());

@@ -54,7 +54,8 @@ class Member {
   // `who` must be allowed to ask, as far as authentication is on (auth/access.h). Those without it
   // are let in by admit() first.
 
-  Task<grpc::Reply<RangeResponse>> range(RangeRequest request, Credentials who);
+  Task<grpc::Reply<RangeResponse>> range(RangeRequest request, Credentials who,
+                                         Bytes* encoded_kvs = nullptr);  // as of KeySpace::range
   Task<grpc::Reply<PutResponse>> put(PutRequest request, Credentials who);
   Task<grpc::Reply<DeleteRangeResponse>> delete_range(DeleteRangeRequest request, Credentials who);
   Task<grpc::Reply<TxnResponse>> txn(TxnRequest request, Credentials who);
@@ -129,6 +130,8 @@ class Member {
   bool is_leader() const;
   /// It follows a leader whose last heartbeat came in time, or leads a majority that answered it.
   bool hears_leader() const;
+  /// As Client::defers_writes().
+  bool defers_writes() const;
   /// It leads, or has heard its leader within the last election timeout.
   bool has_quorum() const;
   /// Of a leader: that voter answers, and its disk is fast enough to win an election in time.

@@ -3,6 +3,7 @@
 // (etcd 3.6). Plain values; their wire tables and the codec are in codec.h. Sizes are bounded by
 // the gRPC layer before decoding.
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -122,6 +123,8 @@ struct TxnRequest {
   std::vector<RequestOp> success;
   std::vector<RequestOp> failure;
   AlarmExemption exemption = AlarmExemption::none;
+  /// How long it may wait to share a sync (server/consensus/deferred_batch.h). Not on the wire.
+  std::chrono::milliseconds delay_max{};
 };
 
 struct TxnResponse {

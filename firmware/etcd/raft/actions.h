@@ -52,6 +52,7 @@ struct Propose {
   SharedBytes data;
   EntryType type = EntryType::normal;  // or packed
   std::uint64_t commands = 0;          // in packed data, for the host of the leader
+  std::uint64_t delay_ms_max = 0;      // how long that host may defer it
 };
 struct ProposeConfChange {
   std::uint64_t token = 0;

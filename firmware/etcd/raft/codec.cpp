@@ -20,9 +20,9 @@ enum Field : std::uint32_t {
   log_term = 6,
   commit = 7,
   flag = 8,
-  number = 9,  // round or token
-  small = 10,  // entry type or reason
-  hint_index = 11,
+  number = 9,       // round or token
+  small = 10,       // entry type or reason
+  hint_index = 11,  // or delay
   hint_term = 12,
   offset = 13,  // or commands
   data = 14,
@@ -116,6 +116,7 @@ struct Encoder {
   void operator()(const Forward& body) {
     put(out, Field::number, body.token);
     put(out, Field::small, static_cast<std::uint64_t>(body.type));
+    put(out, Field::hint_index, body.delay_ms_max);
     put(out, Field::offset, body.commands);
     put_data(out, body.data);
   }
@@ -229,7 +230,7 @@ Result<MessageBody> make_body(std::uint64_t kind, Slots& slots) {
     case 10:
       if (small > entry_type_max) return corrupt("unknown entry type");
       return Forward{number, static_cast<EntryType>(small), std::move(slots.data),
-                     slots[Field::offset]};
+                     slots[Field::offset], slots[Field::hint_index]};
     case 11:
       if (small < 1 || small > 8) return corrupt("unknown reason");
       return ForwardRefused{number, static_cast<Refused>(small)};

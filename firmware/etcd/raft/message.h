@@ -64,7 +64,8 @@ struct Forward {
   std::uint64_t token = 0;
   EntryType type = EntryType::normal;
   SharedBytes data;
-  std::uint64_t commands = 0;  // as of Propose
+  std::uint64_t commands = 0;      // as of Propose
+  std::uint64_t delay_ms_max = 0;  // as of Propose
 };
 struct ForwardRefused {
   std::uint64_t token = 0;

@@ -32,7 +32,7 @@ ConfState changed(ConfState state, const ConfChange& change) {
 
 void Raft::on(Propose event) {
   CHECK(event.type != EntryType::conf_change);
-  propose({event.token, event.type, std::move(event.data), event.commands});
+  propose({event.token, event.type, std::move(event.data), event.commands, event.delay_ms_max});
 }
 
 void Raft::on(ProposeConfChange event) {

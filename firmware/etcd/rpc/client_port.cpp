@@ -17,7 +17,7 @@ namespace tripod::etcd::rpc {
 namespace {
 
 constexpr std::size_t message_overhead_bytes = 512 * 1024;
-constexpr std::size_t snapshot_piece_bytes = 64 * 1024;
+constexpr std::size_t snapshot_piece_bytes = 192 * 1024;
 
 bool requires_leader(const grpc::CallContext& context) {
   return context.metadata().get("hasleader") == "true";
@@ -45,6 +45,16 @@ Task<grpc::Reply<Bytes>> call(Member* member, Method<Request, Response> method, 
   co_return encode(reply);
 }
 
+Task<grpc::Reply<Bytes>> range(Member* member, bool require_leader, Credentials who, Bytes bytes) {
+  if (require_leader && member->leader() == 0) co_return reject(outcome::no_leader);
+  auto request = decode<RangeRequest>(bytes);
+  if (!request) co_return std::unexpected(undecodable());
+  Bytes answer;
+  auto rest = CO_TRY(co_await member->range(std::move(*request), std::move(who), &answer));
+  append_encoded(answer, rest);  // protobuf's fields may come in any order
+  co_return answer;
+}
+
 Task<grpc::Reply<Bytes>> leases(Member* member, bool require_leader, Credentials who, Bytes bytes) {
   if (require_leader && member->leader() == 0) co_return reject(outcome::no_leader);
   if (!decode<LeaseLeasesRequest>(bytes)) co_return std::unexpected(undecodable());
@@ -70,7 +80,9 @@ Task<grpc::Status> snapshot(Member* member, grpc::ServerCall call) {
     remaining -= std::min<std::uint64_t>(remaining, piece->size());
     response.remaining_bytes = remaining;
     response.blob = std::move(*piece);
-    if (auto written = co_await call.write(encode(response)); !written) co_return written.error();
+    auto written =
+        co_await (*stream)->read_ahead_during(snapshot_piece_bytes, call.write(encode(response)));
+    if (!written) co_return written.error();
   }
 }
 
@@ -114,7 +126,9 @@ struct ClientPort::Implementation {
                                  "The total number of bytes received from grpc clients."),
         member.metrics().counter("etcd_network_client_grpc_sent_bytes_total",
                                  "The total number of bytes sent to grpc clients."));
-    unary(member, Rpc::range, &Member::range);
+    server.add_unary(path(Rpc::range), [&member](grpc::CallContext context, Bytes bytes) {
+      return range(&member, requires_leader(context), credentials_of(context), std::move(bytes));
+    });
     server.add_stream(path(Rpc::range_stream), grpc::MethodType::server_stream,
                       [&member](grpc::ServerCall call) { return range_stream(&member, call); });
     unary(member, Rpc::put, &Member::put);

@@ -6,7 +6,7 @@ target_precompile_headers(etcd_sim_cluster REUSE_FROM tripod_pch)
 
 tripod_test(etcd_member_test LABEL sim
   SOURCES alarm_exemption_test.cpp auth_test.cpp member_test.cpp membership_test.cpp
-          range_stream_test.cpp upkeep_test.cpp
+          idle_writes_test.cpp range_stream_test.cpp upkeep_test.cpp
   DEPS etcd_sim_cluster tripod_etcd_rpc)
 # A power cut drops coroutines where they stand; what they held is lost as a machine's memory would be.
 set_property(TEST etcd_member_test APPEND PROPERTY ENVIRONMENT ASAN_OPTIONS=detect_leaks=0)

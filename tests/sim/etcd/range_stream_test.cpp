@@ -116,5 +116,35 @@ TEST_F(RangeStreamTest, refusals_are_those_of_range) {
   EXPECT_TRUE(outcome::empty_key.is(empty.error()));
 }
 
+TEST_F(RangeStreamTest, a_large_range_is_the_same_whether_or_not_it_is_encoded_in_chunks) {
+  // The keys of "a" lie nearly in their order, those of "b" are scattered.
+  for (int number = 0; number < 6000;) {
+    TxnRequest txn;
+    for (; txn.success.size() < 100; ++number) {
+      Bytes key = number < 3000 ? std::format("a{:04}", number ^ 5)
+                                : std::format("b{:04}", number * 1021 % 3000);
+      txn.success.push_back({PutRequest{.key = std::move(key), .value = std::to_string(number)}});
+    }
+    ASSERT_TRUE(cluster_.wait(cluster_.member(0).txn(std::move(txn), Credentials::board())));
+  }
+  const std::pair<RangeRequest, bool> cases[] = {
+      {{.key = "a", .range_end = "b"}, true},
+      {{.key = "a", .range_end = "b", .limit = 1537}, true},
+      {{.key = "a", .range_end = "b", .revision = 25}, true},
+      {{.key = "a", .range_end = "b", .sort_order = SortOrder::descend}, false},
+      {{.key = "a", .range_end = "b", .keys_only = true}, false},
+      {{.key = "a", .range_end = "b", .limit = 1500, .min_mod_revision = 7}, false},
+      {{.key = "b", .range_end = "c"}, false}};
+  for (const auto& [request, is_chunked] : cases) {
+    Bytes chunks;
+    ASSERT_TRUE(cluster_.wait(cluster_.member(0).range(request, Credentials::board(), &chunks)));
+    EXPECT_EQ(!chunks.empty(), is_chunked);
+    const auto expected = cluster_.wait(cluster_.member(0).range(request, Credentials::board()));
+    const auto sent = cluster_.wait(channel_->unary("/etcdserverpb.KV/Range", encode(request)));
+    ASSERT_TRUE(expected && sent);
+    EXPECT_TRUE(encode(decode<RangeResponse>(*sent, response_limits).value()) == encode(*expected));
+  }
+}
+
 }  // namespace
 }  // namespace tripod::etcd

@@ -2,6 +2,9 @@
 
 #include <limits>
 
+#include "firmware/etcd/api/codec.h"
+#include "firmware/etcd/api/wire.h"
+
 namespace tripod::etcd {
 namespace {
 
@@ -102,7 +105,7 @@ KeyValue KeySpace::read(const IndexEntry& entry, RowId id, bool value) {
 }
 
 /// In the order of the file, not of the keys: each page of it is read once.
-void KeySpace::load_rows(std::vector<RowPlace>& rows, std::vector<KeyValue>& kvs) {
+void KeySpace::load_rows(std::span<RowPlace> rows, std::vector<KeyValue>& kvs) {
   std::ranges::sort(rows, {}, &RowPlace::id);
   auto next = rows.begin();
   db_.read_rising([&] { return next == rows.end() ? std::nullopt : std::optional(next->id); },
@@ -110,6 +113,42 @@ void KeySpace::load_rows(std::vector<RowPlace>& rows, std::vector<KeyValue>& kvs
                     kvs[next->place] = key_value(next->id, row);
                     ++next;
                   });
+}
+
+/// A few rows at a time, so that the answer is in memory only once. False, and nothing done, if
+/// they are few, or so scattered over the file that its pages would be read many times.
+bool KeySpace::encode_rows(std::span<RowPlace> rows, Bytes& out) {
+  static constexpr std::size_t chunk_rows = 512;
+  constexpr std::size_t reserved_bytes_max = std::size_t{8} * 1024 * 1024;
+  constexpr std::uint32_t kvs_field = 2;
+  if (rows.size() <= 2 * chunk_rows) return false;
+  const auto chunk_at = [rows](std::size_t at) {
+    return rows.subspan(at, std::min(chunk_rows, rows.size() - at));
+  };
+  const auto revisions_of = [](std::span<const RowPlace> some) {
+    const auto [first, last] = std::ranges::minmax(some, {}, &RowPlace::id);
+    return main_of(last.id) - main_of(first.id);
+  };
+  Revision visited = 0;
+  for (std::size_t at = 0; at < rows.size(); at += chunk_rows)
+    visited += revisions_of(chunk_at(at));
+  if (visited > 4 * revisions_of(rows)) return false;
+
+  std::vector<KeyValue> kvs;
+  for (std::size_t at = 0; at < rows.size(); at += chunk_rows) {
+    const std::span<RowPlace> chunk = chunk_at(at);
+    for (RowPlace& row : chunk) row.place -= at;
+    kvs.resize(chunk.size());
+    load_rows(chunk, kvs);
+    for (const KeyValue& kv : kvs) {
+      wire::append_varint(out, kvs_field << 3U | std::to_underlying(wire::Type::bytes));
+      wire::append_varint(out, encoded_size(kv));
+      append_encoded(out, kv);
+    }
+    const std::size_t chunks = rows.size() / chunk_rows + 2;
+    if (at == 0) out.reserve(std::min(out.size(), reserved_bytes_max / chunks) * chunks);
+  }
+  return true;
 }
 
 KeyValue KeySpace::load_head(const IndexEntry& entry, RowId id) {
@@ -137,7 +176,8 @@ std::size_t KeySpace::count(const KeyRange& range, Revision revision) const {
   return total;
 }
 
-grpc::Reply<RangeResponse> KeySpace::range_at(const RangeRequest& request, Revision current) {
+grpc::Reply<RangeResponse> KeySpace::range_at(const RangeRequest& request, Revision current,
+                                              Bytes* encoded_kvs) {
   if (request.revision > current) return reject(outcome::future_revision);
   const Revision revision = request.revision <= 0 ? current : request.revision;
   if (revision < compact_revision_) return reject(outcome::compacted);
@@ -167,19 +207,22 @@ grpc::Reply<RangeResponse> KeySpace::range_at(const RangeRequest& request, Revis
     const std::optional<RowId> id = entry.at(revision);
     if (!id) return true;
     ++count;
-    if (response.kvs.size() >= wanted) return true;
+    if (response.kvs.size() + rows.size() >= wanted) return true;
     if (filters && !passes(request, load_head(entry, *id))) return true;
     if (values) {
-      rows.push_back({*id, response.kvs.size()});
-      response.kvs.emplace_back();
+      rows.push_back({*id, rows.size()});
     } else {
       response.kvs.push_back(load_head(entry, *id));
     }
     return true;
   });
-  load_rows(rows, response.kvs);
   response.count = static_cast<std::int64_t>(count);
   response.more = wanted == limit && count > limit;
+  if (encoded_kvs != nullptr && in_key_order(request) && !filters &&
+      encode_rows(rows, *encoded_kvs))
+    return response;
+  if (values) response.kvs.resize(rows.size());
+  load_rows(rows, response.kvs);
   sort(response.kvs, request);
   if (limit > 0 && response.kvs.size() > limit) {
     response.kvs.erase(response.kvs.begin() + static_cast<std::ptrdiff_t>(limit),

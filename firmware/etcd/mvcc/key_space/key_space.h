@@ -49,8 +49,10 @@ class KeySpace {
   };
   const Counts& counts() const { return counts_; }
 
-  grpc::Reply<RangeResponse> range(const RangeRequest& request) {
-    return range_at(request, revision_);
+  /// With `encoded_kvs`, a large answer may come without its kvs. They are there instead, as the
+  /// protobuf of a RangeResponse that has nothing else.
+  grpc::Reply<RangeResponse> range(const RangeRequest& request, Bytes* encoded_kvs = nullptr) {
+    return range_at(request, revision_, encoded_kvs);
   }
 
   /// The writing requests append what they changed to `events`. A refused one changes nothing.
@@ -113,9 +115,11 @@ class KeySpace {
     std::priority_queue<RowId, std::deque<RowId>, std::greater<>> behind;
   };
 
-  grpc::Reply<RangeResponse> range_at(const RangeRequest& request, Revision current);
+  grpc::Reply<RangeResponse> range_at(const RangeRequest& request, Revision current,
+                                      Bytes* encoded_kvs = nullptr);
   KeyValue read(const IndexEntry& entry, RowId id, bool value);
-  void load_rows(std::vector<RowPlace>& rows, std::vector<KeyValue>& kvs);
+  void load_rows(std::span<RowPlace> rows, std::vector<KeyValue>& kvs);
+  bool encode_rows(std::span<RowPlace> rows, Bytes& out);
   KeyValue load_head(const IndexEntry& entry, RowId id);
   std::optional<KeyValue> current(BytesView key);
   std::size_t count(const KeyRange& range, Revision revision) const;

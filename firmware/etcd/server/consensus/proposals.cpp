@@ -43,7 +43,10 @@ Task<CommandReply> Proposals::propose(CommandRequest request, OnBehalfOf caller,
     append_command(command, {self_, life_, next++}, each);
   if (command.size() > limits_.request_bytes_max) co_return reject(outcome::request_too_large);
   next_sequence_ = next;
-  if (collected_.data.size() + command.size() > limits_.batch_bytes_max) close_batch();
+  const auto* txn = std::get_if<TxnRequest>(&request);
+  // An envelope restores the alarms as they are now, which must not happen seconds later.
+  const bool may_wait = txn != nullptr && txn->delay_max.count() > 0 && envelope.before.empty();
+  if (may_wait || collected_.data.size() + command.size() > limits_.batch_bytes_max) close_batch();
 
   async::Oneshot<CommandReply> done;
   pending_.emplace(sequence, Waiter{done, 0, command.size(), clock_.now()});
@@ -55,13 +58,14 @@ Task<CommandReply> Proposals::propose(CommandRequest request, OnBehalfOf caller,
     collected_.data += command;
   }
   collected_.sequences.push_back(sequence);
+  if (may_wait) close_batch(txn->delay_max);
   wake_();
   auto result = co_await done;
   if (!result) co_return std::unexpected(grpc::Status::from_error(result.error()));
   co_return std::move(*result);
 }
 
-void Proposals::close_batch() {
+void Proposals::close_batch(Milliseconds delay_max) {
   if (collected_.sequences.empty()) return;
   Batch batch = std::exchange(collected_, {});
   const std::uint64_t number = next_batch_++;
@@ -75,6 +79,7 @@ void Proposals::close_batch() {
   if (open == 0) return;
   raft::Propose proposal = raft::pack(Ticket{RequestKind::command, number}.token(),
                                       std::move(batch.data), batch.sequences.size());
+  proposal.delay_ms_max = static_cast<std::uint64_t>(delay_max.count());
   sent_.emplace(number, Sent{std::move(proposal), std::move(batch.sequences), open});
   closed_.push_back(number);
 }
@@ -86,6 +91,7 @@ void Proposals::take(const std::function<void(raft::Event)>& propose) {
       const auto found = sent_.find(number);
       if (found == sent_.end()) continue;  // nobody waits any more
       propose(found->second.proposal);
+      found->second.proposal.delay_ms_max = 0;  // a repetition has waited already
     }
   };
   if (!retry_timer_) give(refused_);

@@ -78,7 +78,7 @@ class Proposals {
     MonotonicTime started;
   };
 
-  void close_batch();
+  void close_batch(Milliseconds delay_max = {});
   void finish(std::uint64_t sequence, CommandReply reply);
   void fail_batch(std::uint64_t batch, const Outcome& outcome);
 

@@ -63,7 +63,9 @@ Replica::Replica(const os::World& world, raft::Raft raft, raft::LogStore store, 
       applied_(raft_.status().applied),
       fsync_seconds_(metrics.histogram("etcd_disk_wal_fsync_duration_seconds",
                                        "The latency distributions of fsync called by WAL.",
-                                       doubling(0.001, 14))) {}
+                                       doubling(0.001, 14))),
+      deferred_total_(metrics.counter("tripod_etcd_deferred_proposals_total",
+                                      "Proposals that waited at this leader to share a sync.")) {}
 
 Replica::~Replica() {
   CHECK(halted_ && lane_jobs_ == 0, "halt() first");
@@ -85,10 +87,17 @@ void Replica::step(raft::Event event) {
 
 void Replica::take_in(raft::Event event) {
   // Behind it they would be refused, and one that stops could not propose them again.
-  if (std::holds_alternative<raft::TransferLeadership>(event) && gathering_.due())
-    propose_gathered();
+  if (std::holds_alternative<raft::TransferLeadership>(event)) {
+    if (gathering_.due()) propose_gathered();
+    propose_deferred();
+  }
   const auto amount = raft_.role() == raft::Role::leader ? proposed_by(event) : std::nullopt;
   if (!amount) return raft_.step(moment(), std::move(event));
+  if (is_stable() && deferred_.try_add(event, raft_.term(), world_.clock.now())) {
+    deferred_total_.add();
+    deferred_timer_.reset();
+    return;
+  }
   gathering_.add(std::move(event), amount->commands, amount->bytes, world_.clock.now());
 }
 
@@ -107,7 +116,33 @@ void Replica::gather() {
 
 void Replica::propose_gathered() {
   for (raft::Event& event : gathering_.take()) raft_.step(moment(), std::move(event));
+  // Last, so that no other write fails its comparison because of one that its caller could not see.
+  propose_deferred();
   gathering_.sent(raft_.status().last.index, world_.clock.now());
+}
+
+void Replica::poll_deferred() {
+  const auto due = deferred_.due();
+  if (!due) return;
+  if (*due <= world_.clock.now() || raft_.role() != raft::Role::leader || !is_stable())
+    return propose_deferred();
+  if (!deferred_timer_) {
+    deferred_timer_ = world_.clock.call_at(*due, [this] {
+      deferred_timer_.reset();
+      want_turn();
+    });
+  }
+}
+
+void Replica::propose_deferred() {
+  if (!deferred_.due()) return;
+  deferred_timer_.reset();
+  const DeferredBatch batch = std::exchange(deferred_, {});
+  const raft::LogIndex before = raft_.last().index;
+  if (raft_.role() == raft::Role::leader) raft_.step(moment(), batch.merged());
+  if (raft_.last().index > before) return;
+  // One by one, so that each caller hears of its refusal.
+  for (const raft::Event& event : batch.events()) raft_.step(moment(), event);
 }
 
 void Replica::want_turn() {
@@ -122,15 +157,20 @@ void Replica::turn() {
   if (halted_) return;
   requests_.take([this](raft::Event event) { take_in(std::move(event)); });
   gather();
+  poll_deferred();
   const raft::Moment now = moment();
   const bool log_hangs = persisting_since_ && now.now - *persisting_since_ > log_patience;
   raft_.step(now, raft::ApplyAhead{log_waiters_.empty() && !log_hangs});
   raft::Actions actions = raft_.take_actions(now);
   for (const raft::Message& message : actions.messages) send(message);
   if (actions.persist) persist(std::move(*actions.persist));
-  if (actions.leadership) host_.on_leadership(*actions.leadership);
+  if (actions.leadership) {
+    monitor_.on_leadership(now.now);
+    host_.on_leadership(*actions.leadership);
+  }
   std::ranges::move(actions.apply, std::back_inserter(waiting_));
   const bool applied = apply_waiting();
+  monitor_.on_progress(raft_.last().index, applied_, now.now);
   for (const raft::ReadState& read : actions.reads) requests_.on_read(read);
   for (const raft::Refusal& refusal : actions.refused) requests_.refused(refusal);
   if (actions.read_entries) read_entries(*actions.read_entries);
@@ -263,6 +303,7 @@ Task<void> Replica::halt() {
   halted_ = true;
   timer_.reset();
   gathering_timer_.reset();
+  deferred_timer_.reset();
   alive_.reset();
   if (lane_jobs_ > 0) co_await lane_idle_.uncancellable();
 }

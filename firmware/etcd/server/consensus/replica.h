@@ -13,6 +13,8 @@
 #include "firmware/etcd/peer/transport.h"
 #include "firmware/etcd/raft/log_store/log_store.h"
 #include "firmware/etcd/raft/raft.h"
+#include "firmware/etcd/server/consensus/commit_monitor.h"
+#include "firmware/etcd/server/consensus/deferred_batch.h"
 #include "firmware/etcd/server/consensus/gathering.h"
 #include "firmware/etcd/server/consensus/requests.h"
 #include "platform/base/metrics.h"
@@ -57,6 +59,7 @@ class Replica {
   void want_turn();
   const raft::Raft& raft() const { return raft_; }
   raft::LogIndex applied() const { return applied_; }
+  bool is_stable() const { return monitor_.is_stable(world_.clock.now()); }
   /// Committed entries wait until release_applies(): whoever holds them does so for a moment, and
   /// they are let through when too many come.
   void hold_applies() { holding_ = true; }
@@ -84,6 +87,8 @@ class Replica {
   void take_in(raft::Event event);
   void gather();
   void propose_gathered();
+  void poll_deferred();
+  void propose_deferred();
   void turn();
   bool apply_waiting();
   void tell_logged();
@@ -101,6 +106,9 @@ class Replica {
   ReplicaHost& host_;
   Gathering gathering_;
   std::unique_ptr<os::Operation> gathering_timer_;
+  CommitMonitor monitor_{world_.clock.now()};
+  DeferredBatch deferred_;
+  std::unique_ptr<os::Operation> deferred_timer_;
   peer::Transport* transport_ = nullptr;
   std::array<std::uint64_t, 64> chances_{};  // drawn together: a put is a dozen moments
   std::size_t chances_left_ = 0;
@@ -115,6 +123,7 @@ class Replica {
   async::Oneshot<void> lane_idle_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
   metrics::Histogram& fsync_seconds_;
+  metrics::Counter& deferred_total_;
   bool holding_ = false;
   bool turn_wanted_ = false;
   bool halted_ = false;

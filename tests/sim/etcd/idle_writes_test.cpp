@@ -1,0 +1,193 @@
+// Whole members with few writes: deferred proposals share a sync, and state.db is seldom written.
+#include <gtest/gtest.h>
+
+#include <format>
+
+#include "firmware/etcd/api/operations.h"
+#include "tests/sim/etcd/cluster.h"
+#include "tests/unit/platform/support/noise.h"
+
+namespace tripod::etcd {
+namespace {
+
+using std::chrono::minutes;
+using std::chrono::seconds;
+
+class IdleWritesTest : public testing::Test {
+ protected:
+  struct Answer {
+    bool came = false;
+    bool succeeded = false;
+  };
+
+  static void use_default_intervals(Options& options) {
+    const Options defaults;
+    options.state_commit_interval = defaults.state_commit_interval;
+    options.state_commit_bytes = defaults.state_commit_bytes;
+    options.state_flush_interval = defaults.state_flush_interval;
+  }
+  static Task<void> send(Member* member, TxnRequest txn, Answer* answer) {
+    const auto reply = co_await member->txn(std::move(txn), Credentials::board());
+    *answer = {true, reply && reply->succeeded};
+  }
+
+  void SetUp() override {
+    leader_ = cluster_.leader();
+    follower_ = (leader_ + 1) % 3;
+    cluster_.run_for(seconds(35));
+    ASSERT_TRUE(cluster_.member(follower_).defers_writes());
+  }
+  /// Creates the key, unless it exists.
+  const Answer& create(std::size_t node, const Bytes& key, Milliseconds delay,
+                       std::size_t bytes = 500) {
+    TxnRequest txn{.delay_max = delay};
+    txn.compare.push_back(at_mod_revision(key, 0));
+    txn.success.push_back(put_op(key, noise(bytes, 1)));
+    cluster_.scope().spawn(send(&cluster_.member(node), std::move(txn), &answers_.emplace_back()));
+    return answers_.back();
+  }
+  bool all_succeed_within(Duration time) {
+    return cluster_.run_until([&] { return std::ranges::all_of(answers_, &Answer::succeeded); },
+                              time);
+  }
+  /// Overwrites ten keys every 10 s for five minutes.
+  void churn(std::size_t bytes) {
+    for (std::uint32_t round = 0; round < 30; ++round) {
+      TxnRequest txn;
+      for (int key = 0; key < 10; ++key)
+        txn.success.push_back(put_op(std::format("lease-{}", key), noise(bytes, round)));
+      ASSERT_TRUE(cluster_.wait(cluster_.member(leader_).txn(txn, Credentials::board())));
+      cluster_.run_for(seconds(10));
+    }
+  }
+  void churn_and_compact() {
+    const Revision before = cluster_.member(leader_).revision();
+    churn(1000);
+    ASSERT_TRUE(cluster_.wait(
+        cluster_.member(leader_).compact({.revision = before}, Credentials::board())));
+    cluster_.run_for(seconds(5));
+  }
+  Bytes file(const std::string& name) {
+    const auto found = cluster_.board(follower_).disk().find("/data/" + name);
+    return found ? Bytes(found->content()) : Bytes();
+  }
+  void expect_all_kept_after_a_power_cut() {
+    const auto before = cluster_.member(leader_).hash(0);
+    ASSERT_TRUE(before);
+    for (std::size_t node = 0; node < 3; ++node) cluster_.crash(node);
+    for (std::size_t node = 0; node < 3; ++node) cluster_.start(node);
+    cluster_.leader();
+    for (std::size_t node = 0; node < 3; ++node) {
+      EXPECT_EQ(cluster_.wait(cluster_.member(node).read_revision()).value_or(0), before->revision);
+      EXPECT_EQ(cluster_.member(node).hash(0).value_or(KeySpaceHash()).hash, before->hash);
+    }
+  }
+
+  std::deque<Answer> answers_;
+  SimCluster cluster_{7, {.change = use_default_intervals}};
+  std::size_t leader_ = 0;
+  std::size_t follower_ = 0;
+};
+
+TEST_F(IdleWritesTest, deferred_writes_of_all_members_are_one_durable_entry) {
+  const std::uint64_t syncs = cluster_.board(follower_).disk().syncs();
+  const std::uint64_t index = cluster_.member(leader_).applied_index();
+  for (std::size_t number = 0; number < 9; ++number) {
+    create(number % 3, std::to_string(number), seconds(2));
+    cluster_.run_for(Milliseconds(200));
+  }
+  EXPECT_TRUE(std::ranges::none_of(answers_, &Answer::came));
+  EXPECT_EQ(cluster_.member(leader_).revision(), 1) << "nobody sees them while they wait";
+  ASSERT_TRUE(all_succeed_within(Milliseconds(400)));
+  cluster_.run_for(Milliseconds(100));
+  EXPECT_EQ(cluster_.board(follower_).disk().syncs(), syncs + 1);
+  EXPECT_EQ(cluster_.member(leader_).applied_index(), index + 1);
+  expect_all_kept_after_a_power_cut();
+}
+
+TEST_F(IdleWritesTest, the_shortest_delay_counts_and_none_exceeds_two_seconds) {
+  create(follower_, "a", minutes(1));
+  EXPECT_TRUE(all_succeed_within(Milliseconds(2200)));
+  create(follower_, "b", seconds(2));
+  cluster_.run_for(Milliseconds(100));
+  create(leader_, "c", Milliseconds(300));
+  EXPECT_TRUE(all_succeed_within(Milliseconds(500)));
+}
+
+TEST_F(IdleWritesTest, another_write_goes_first_and_takes_the_deferred_ones_along) {
+  const Answer& overtaken = create(follower_, "a", seconds(2));
+  const Answer& taken_along = create(leader_, "b", seconds(2));
+  cluster_.run_for(Milliseconds(300));
+  const Answer& urgent = create(follower_, "a", {});
+  cluster_.run_for(Milliseconds(200));
+  EXPECT_TRUE(urgent.succeeded);
+  EXPECT_TRUE(taken_along.succeeded);
+  EXPECT_TRUE(overtaken.came && !overtaken.succeeded);
+}
+
+TEST_F(IdleWritesTest, a_full_batch_leaves_at_once) {
+  create(follower_, "a", seconds(2), 40'000);
+  create(follower_, "b", seconds(2), 40'000);
+  EXPECT_TRUE(all_succeed_within(Milliseconds(300)));
+}
+
+TEST_F(IdleWritesTest, a_write_that_died_with_the_leader_is_repeated_and_the_next_does_not_wait) {
+  create(follower_, "a", seconds(2));
+  cluster_.run_for(Milliseconds(1900));
+  cluster_.crash(leader_);
+  cluster_.leader();
+  EXPECT_TRUE(all_succeed_within(Milliseconds(300)));
+  EXPECT_FALSE(cluster_.member(follower_).defers_writes());
+  create(follower_, "b", seconds(2));
+  EXPECT_TRUE(all_succeed_within(Milliseconds(300)));
+}
+
+TEST_F(IdleWritesTest, a_leader_that_stops_writes_what_waits) {
+  create(follower_, "a", seconds(2));
+  create(leader_, "b", seconds(2));
+  cluster_.run_for(Milliseconds(100));
+  cluster_.stop(leader_);
+  cluster_.run_for(Milliseconds(500));
+  EXPECT_EQ(cluster_.member(follower_).revision(), 3);
+}
+
+TEST_F(IdleWritesTest, nothing_waits_after_a_slow_commit) {
+  for (std::size_t node = 0; node < 3; ++node)
+    cluster_.board(node).set_disk_latency(Milliseconds(500), Milliseconds(501));
+  create(follower_, "a", {});
+  ASSERT_TRUE(all_succeed_within(seconds(2)));
+  EXPECT_FALSE(cluster_.member(follower_).defers_writes());
+  create(follower_, "b", seconds(2));
+  EXPECT_TRUE(all_succeed_within(Milliseconds(1500)));
+}
+
+TEST_F(IdleWritesTest, history_stays_in_memory_and_the_log_brings_it_back) {
+  const Bytes state = file("state.db");
+  const Bytes wal = file("state.db-scratch");
+  for (int round = 0; round < 4; ++round) churn_and_compact();
+  EXPECT_TRUE(file("state.db") == state);
+  EXPECT_TRUE(file("state.db-scratch") == wal);
+  expect_all_kept_after_a_power_cut();
+}
+
+TEST_F(IdleWritesTest, a_flush_writes_only_what_compaction_has_left) {
+  for (int round = 0; round < 6; ++round) churn_and_compact();
+  EXPECT_GT(file("state.db").size(), 300'000U) << "the last five minutes";
+  EXPECT_LT(file("state.db").size(), 500'000U) << "and no free pages";
+  EXPECT_EQ(file("state.db-scratch").size(), 0U);
+  expect_all_kept_after_a_power_cut();
+}
+
+TEST_F(IdleWritesTest, data_that_grow_slowly_do_not_pile_up_in_memory) {
+  churn(20'000);
+  EXPECT_GT(file("state.db").size(), 4'000'000U);
+}
+
+TEST_F(IdleWritesTest, a_last_write_is_flushed_without_a_compaction) {
+  create(follower_, "the last key", {});
+  cluster_.run_for(minutes(36));
+  EXPECT_TRUE(file("state.db").contains("the last key"));
+}
+
+}  // namespace
+}  // namespace tripod::etcd
