@@ -73,10 +73,10 @@ tripod_library(apiserver
     catalog/resource.cpp registry/alarm_exemption.cpp registry/store.cpp
     answer/packed_runs.cpp answer/reply.cpp request/request_info.cpp request/turns.cpp
     request/websockets.cpp request_metrics.cpp
-    resources/apply.cpp resources/bodies.cpp resources/components.cpp
+    resources/apply.cpp resources/bodies.cpp resources/call.cpp resources/components.cpp
     resources/converted_selection.cpp resources/decide.cpp resources/dispatch.cpp resources/encryption_routes.cpp
     resources/eviction.cpp resources/lists.cpp resources/messages.cpp resources/ownership.cpp resources/rewrite.cpp
-    resources/router.cpp resources/storage_budget.cpp
+    resources/renewal.cpp resources/renewal_policy.cpp resources/router.cpp resources/storage_budget.cpp
     resources/subresources.cpp resources/watches.cpp resources/writes.cpp
     usage/meter.cpp usage/reading.cpp usage/usage.cpp
     server.cpp version.cpp ${CMAKE_CURRENT_BINARY_DIR}/commit.cpp

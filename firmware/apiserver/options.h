@@ -28,6 +28,8 @@ struct Options {
       1800};  // of watches without timeoutSeconds: this to twice this
   std::chrono::seconds event_ttl{3600};
   std::chrono::milliseconds etcd_compaction_interval{300'000};
+  bool batch_lease_renewals = true;
+  std::chrono::milliseconds lease_renewal_delay_max{2000};
   std::size_t watch_cache_events_max = 4000;  // of all kinds, for watches that resume
   std::size_t max_request_body_bytes = 3 * 1024 * 1024;
   // Of all objects, as JSON, in this board's memory; from then on only administrators make more.

@@ -31,7 +31,7 @@
 #include "firmware/apiserver/resources/dispatch.h"
 #include "firmware/apiserver/resources/encryption_routes.h"
 #include "firmware/apiserver/resources/messages.h"
-#include "firmware/apiserver/resources/ownership.h"
+#include "firmware/apiserver/resources/renewal.h"
 #include "firmware/apiserver/resources/router.h"
 #include "firmware/apiserver/resources/watches.h"
 #include "firmware/apiserver/resources/writes.h"
@@ -93,6 +93,9 @@ class Server::Impl {
   void begin_shutdown() { shutting_down_ = true; }
   const CatalogRef& catalog() const { return catalog_; }
   const Caches& caches() const { return caches_; }
+  Duration lease_renewal_delay() const {
+    return backend_ ? renewal_delay_max(*backend_) : Duration();
+  }
   void publish(CatalogRef catalog) {
     catalog_ = std::move(catalog);
     caches_.adopt(*catalog_);
@@ -147,8 +150,6 @@ class Server::Impl {
                                                            const Identity* identity,
                                                            audit::Witness* witness);
   Task<kube::Outcome<bool>> answer_watch(http::Exchange* exchange, Call* call);
-  kube::Outcome<Call> make_call(const http::Exchange& exchange, const RequestInfo& info,
-                                const Resource& row, const Identity& identity);
 
   Options options_;
   etcd::Client& etcd_;
@@ -303,9 +304,11 @@ Task<Result<>> Server::Impl::start() {
       hook_client_, conversions_, world_, metrics_,
       begin_cache("mutatingwebhookconfigurations", registration),
       begin_cache("validatingwebhookconfigurations", registration));
+  auto renewals = std::make_unique<RenewalPolicy>(
+      options_.batch_lease_renewals ? options_.lease_renewal_delay_max : Milliseconds());
   backend_ = std::make_unique<Backend>(Backend{*store_, etcd_, world_, caches_, catalog_, *access_,
                                                plugins_, *hooks_, conversions_,
-                                               options_.objects_bytes_max});
+                                               options_.objects_bytes_max, std::move(renewals)});
   definitions_ = std::make_unique<custom::Definitions>(
       *backend_, begin_cache("customresourcedefinitions", "apiextensions.k8s.io"),
       [this](std::vector<RowRef> custom) {
@@ -432,37 +435,6 @@ Task<kube::Outcome<Reply>> Server::Impl::answer_path(http::Exchange* exchange,
   co_return refuse_path(*catalog_, info->path);
 }
 
-kube::Outcome<Call> Server::Impl::make_call(const http::Exchange& exchange, const RequestInfo& info,
-                                            const Resource& row, const Identity& identity) {
-  Call call;
-  call.info = info;
-  call.identity = identity;
-  call.in_process = exchange.peer().in_process;
-  call.catalog = catalog_;
-  call.row = &row;
-  call.closing = definitions_->is_closing(row);
-  if (info.verb == "create") TRY(check_open(call));
-  if (!row.posts_to.empty()) {
-    const std::size_t slash = row.posts_to.find('/');
-    call.info.subresource = row.posts_to.substr(slash + 1);
-    call.row = &catalog_->must_find(info.group, info.version, row.posts_to.substr(0, slash));
-  }
-  if (row.is_scope) call.info.name_space.clear();
-  const Offer offer = info.is_watch()    ? Offer::watch
-                      : call.row->answer ? Offer::answers
-                                         : Offer::objects;
-  auto accepted = TRY(negotiate(exchange.request().headers.get("accept"), offer));
-  auto include = TRY(parse_include_object(info.query.get("includeObject")));
-  if (call.row->type().structure && accepted.form == Form::object &&
-      accepted.media == Media::protobuf)
-    accepted.media = Media::json;  // nobody has numbered their fields
-  call.render = {.accepted = accepted, .include = include, .now = world_.clock.wall_now()};
-  call.content_type = exchange.request().headers.get("content-type");
-  call.manager =
-      manager_of(info.query.get("fieldManager"), exchange.request().headers.get("user-agent"));
-  return call;
-}
-
 Task<std::optional<kube::StatusError>> Server::Impl::open_body(Call* call, quota::Owner owner,
                                                                HeavyWrites::Turn* turn) {
   std::size_t stored = 0;
@@ -569,10 +541,12 @@ Task<std::optional<Reply>> Server::Impl::answer(Request* request, const ParsedRe
   std::optional<Call> call;
   admission::Consultation consultation;
   if (row) {
-    auto made = make_call(*exchange, *info, *row, *identity);
+    auto made =
+        make_call(*backend_, *exchange, *info, *row, *identity, definitions_->is_closing(*row));
     if (!made) co_return error_reply(made.error());
     call = std::move(*made);
     call->turn = turn;
+    call->received = request->begun;
     call->consultation = &consultation;
   }
   if (call && writes) {
@@ -591,6 +565,7 @@ Task<std::optional<Reply>> Server::Impl::answer(Request* request, const ParsedRe
         kube::errors::too_many_requests("Too many requests, please try again later.", 1));
   }
   fairness::Seat seat(*fairness_);
+  if (call && writes) call->release_seat = [&seat] { seat.give_back(); };
   const int width = call ? fairness::width_of(*info, caches_.find(*call->row)) : 1;
   const auto refused = co_await seat.take(identity, info, width, turn);
   if (refused) requests_.drop();
@@ -765,6 +740,10 @@ bool Server::ready() const {
 const CatalogRef& Server::catalog() const {
   return impl_->catalog();
 }
+Duration Server::lease_renewal_delay() const {
+  return impl_->lease_renewal_delay();
+}
+
 SharedBytes Server::text_of(std::string_view group, std::string_view version,
                             std::string_view plural, const json::Value& object) const {
   const Resource* row = catalog()->find(group, version, plural);

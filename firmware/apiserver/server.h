@@ -79,6 +79,8 @@ class Server : public http::Handler {
   /// those who keep many objects in this process.
   SharedBytes text_of(std::string_view group, std::string_view version, std::string_view plural,
                       const json::Value& object) const;
+  /// The longest that the renewal of a Lease would wait now to share a sync.
+  Duration lease_renewal_delay() const;
 
   Task<void> handle(std::unique_ptr<http::Exchange> exchange) override;
 

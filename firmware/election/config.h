@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <string>
 
 #include "platform/base/result.h"
@@ -25,6 +26,13 @@ struct Config {
   /// Others wait by the duration in the record. Both zero: the lease is exactly as configured.
   std::chrono::seconds extension_min{0};
   std::chrono::seconds extension_max{0};
+  /// How long the API server would delay a renewal now, so that it shares a sync. At most a fifth
+  /// of renew_deadline. Null: never. It outlives the election.
+  const std::function<std::chrono::nanoseconds()>* server_delay = nullptr;
+
+  std::chrono::nanoseconds renewal_delay() const {
+    return server_delay != nullptr ? (*server_delay)() : std::chrono::nanoseconds();
+  }
 
   /// How long a holder leaves its lease alone. client-go renews every retry_period; each renewal is
   /// a durable write on every board, so while all goes well half of the deadline has to do. After a

@@ -178,7 +178,7 @@ Task<void> Elector::keep_renewing() {
                    LogField("by", leader()));
       break;
     }
-    next = began + (renewed ? config_.renew_period() : config_.retry_period);
+    next = renewed ? next_renewal(began) : began + config_.retry_period;
     // The lease is extended as soon as writes turn out to be slow.
     if (renewed && extension() > deadline_ - renewed_at_ - config_.renew_deadline) next = began;
     if (!renewed && !scope.cancelled()) {
@@ -187,6 +187,14 @@ Task<void> Elector::keep_renewing() {
     }
   }
   if (!scope.cancelled()) tell("stopped leading");
+}
+
+/// A renewal that will be delayed is sent earlier. With the default times that is when client-go
+/// sends it, so the two fall into step.
+MonotonicTime Elector::next_renewal(MonotonicTime last_began) const {
+  const MonotonicTime latest = last_began + config_.renew_period();
+  return std::clamp<MonotonicTime>(clock_.now() + config_.retry_period,
+                                   latest - config_.renewal_delay() / 2, latest);
 }
 
 MonotonicTime Elector::deadline_of(const Observed& write) const {
@@ -237,8 +245,11 @@ Task<Result<bool>> Elector::attempt() {
   const Observed wanted{action.desired, began};
   deadline_ = std::min(deadline_, deadline_of(wanted));  // it may be stored without an answer
   if (!unanswered_) unanswered_ = wanted;
+  const Duration delay = action.step == Step::renew ? config_.renewal_delay() : Duration();
   auto written = co_await write(std::move(action));
-  write_time_ = std::max(clock_.now() - began, write_time_ * 9 / 10);
+  // A server that has stopped delaying has seen a slow write, perhaps this one.
+  write_time_ = std::max(clock_.now() - began - std::min(delay, config_.renewal_delay()),
+                         write_time_ * 9 / 10);
   if (written && *written) {
     renewed_at_ = began;
     deadline_ = deadline_of(wanted);
@@ -306,9 +317,17 @@ Task<void> Elector::release() {
 
 Task<void> Elector::release_now() {
   if (!object_ || !observed_ || observed_->record.holder_identity != config_.identity) co_return;
-  json::Value object = *object_;
-  set_record(object, released(observed_->record, clock_.wall_now()));
-  auto answer = co_await client_.update(resource(), std::move(object));
+  const auto write_release = [this](json::Value object) {
+    set_record(object, released(record_of(object), clock_.wall_now()));
+    return client_.update(resource(), std::move(object));
+  };
+  auto answer = co_await write_release(*object_);
+  if (!answer && answer.error().code == 409) {
+    // The renewal that was cancelled may have been stored all the same.
+    answer = co_await client_.get(resource(), config_.resource_namespace, config_.resource_name);
+    if (answer && record_of(*answer).holder_identity == config_.identity)
+      answer = co_await write_release(*answer);
+  }
   if (!answer) {
     logger_.warn("lease not released", LogField("lease", config_.resource_name),
                  LogField("error", answer.error().to_string()));

@@ -72,6 +72,7 @@ class Elector {
   Task<void> keep_renewing();
   MonotonicTime deadline_of(const Observed& write) const;
   std::chrono::seconds extension() const;
+  MonotonicTime next_renewal(MonotonicTime last_began) const;
   bool defers_to_standbys() const;
   Task<Result<bool>> attempt();
   Task<Result<bool>> write(Action action);

@@ -141,6 +141,7 @@ struct Node::Parts {
   std::unique_ptr<http::Server> api_http;
   std::list<http::InProcessTransport> transports;
   kube::SharedTexts texts;  // of `api`
+  std::function<Duration()> renewal_delay;
   std::unique_ptr<RequestSigner> request_signer;
   std::unique_ptr<controllers::ControllerManager> controller_manager;
   std::unique_ptr<scheduler::Scheduler> scheduler;
@@ -454,11 +455,13 @@ Task<Result<>> Node::start_components() {
   p.texts = [&api = *p.api](const kube::Resource& resource, const json::Value& object) {
     return api.text_of(resource.group, resource.version, resource.plural, object);
   };
+  p.renewal_delay = [&api = *p.api] { return api.lease_renewal_delay(); };
   if (p.config.has(Role::controller_manager)) {
     controllers::Config options = controller_options(
         p.config, p.world.entropy, p.credentials.apiserver->now->options().authority_pem);
     options.texts = &p.texts;
     options.quarantine = p.quarantine();
+    options.leader_election.server_delay = &p.renewal_delay;
     options.default_toleration_seconds =
         p.config.apiserver.options.admission.tolerations.unreachable_seconds;
     if (const pki::Authority* authority = p.authorities.get(Signer::kubernetes)) {
@@ -473,6 +476,7 @@ Task<Result<>> Node::start_components() {
     scheduler::Config options = CO_TRY(scheduler_options(p.config, p.world));
     options.texts = &p.texts;
     options.quarantine = p.quarantine();
+    options.leader_election.server_delay = &p.renewal_delay;
     p.scheduler = std::make_unique<scheduler::Scheduler>(transport_of("system:kube-scheduler"),
                                                          p.world, std::move(options), &p.metrics);
     p.spawn_role(p.scheduler->run());

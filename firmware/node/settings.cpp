@@ -72,6 +72,12 @@ Result<apiserver::Options> apiserver_options(const Config& config, os::World wor
   apiserver::Options options = section.options;
   options.root_ca_pem = std::move(root_ca_pem);
   options.flags = section_values(config, "apiserver");
+  // No Lease states these times, so the server cannot see that the owner has shortened them.
+  options.lease_renewal_delay_max = std::min<Milliseconds>(
+      {options.lease_renewal_delay_max,
+       config.controller_manager.leader_election.renew_deadline / 5,
+       config.scheduler.leader_election.renew_deadline / 5,
+       Milliseconds(config.controller_manager.node_monitor_grace_period) / 20});
   ini::Problems problems;
   const auto report = [&](const void* field, const Error& error) {
     problems.add(std::format("{}: {}", config.where(field), error.message));

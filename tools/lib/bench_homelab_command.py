@@ -1,5 +1,6 @@
 """A home lab on tripod and on the whole of Kubernetes: three nodes, 100 large CRDs, 60 pods, 30 informers and 10 leader elections.
-The two start one after the other, and are then measured idle side by side. Needs root, micromamba and 12 GiB of memory. Takes 47 minutes."""
+The two start one after the other, and are then measured idle side by side. Needs root, micromamba and 12 GiB of memory. Takes 47 minutes.
+Meanwhile, this machine has the kernel's default write-back times."""
 
 import argparse
 import collections
@@ -30,6 +31,7 @@ from netlab import Lab, inside, ip  # noqa: E402
 
 SIDES = {"tripod": install_tripod, "original": install_original}
 TIMEOUT, RESTARTS_MAX, MEMORY_SAMPLES = 900, 30, 10
+DEFAULT_WRITEBACK_CENTISECS = {"dirty_expire_centisecs": 3000, "dirty_writeback_centisecs": 500}
 
 
 class Homelab(contextlib.ExitStack):
@@ -185,8 +187,19 @@ def measure(labs: list[Homelab], options: argparse.Namespace) -> list[dict[str, 
     return [measurement.figures() | start for measurement, start in zip(measurements, starts)]
 
 
+def use_default_writeback(stack: contextlib.ExitStack) -> None:
+    """A machine that keeps dirty pages for longer hides writes. No namespace has times of its own."""
+    for name, default in DEFAULT_WRITEBACK_CENTISECS.items():
+        setting = Path("/proc/sys/vm", name)
+        if (before := int(setting.read_text())) != default:
+            note(f"vm.{name} is {default} until the end of the run, and then {before} again")
+            setting.write_text(str(default))
+            stack.callback(setting.write_text, str(before))
+
+
 def run_sides(sides: list[str], options: argparse.Namespace) -> list[dict[str, float]]:
     with contextlib.ExitStack() as stack:
+        use_default_writeback(stack)
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="tripod-bench-")))
         network = stack.enter_context(Lab(3 * len(sides)))
         labs = [stack.enter_context(Homelab(side, folder)) for side in sides]
@@ -208,7 +221,7 @@ def main() -> None:
     choice.add_argument("--write", action="store_true", help=bench_page.HELP)
     parser.add_argument("--settle-seconds", type=int, default=940,
                         help="from the later start to the idle measurement; by default, the history of the start is compacted and vacuumed")
-    parser.add_argument("--idle-seconds", type=int, default=1800, help="a much shorter time can miss the checkpoints of state.db")
+    parser.add_argument("--idle-seconds", type=int, default=1800, help="a shorter time can miss the flush of state.db")
     options = parser.parse_args()
     if options.idle_seconds < 1 or options.settle_seconds < 0:
         parser.error("expected --idle-seconds of at least 1, and --settle-seconds of at least 0")
@@ -218,7 +231,7 @@ def main() -> None:
     sides = [options.only] if options.only else list(SIDES)
     for name in ("busybox", "crun", "kubernetes-api", "operator-load", *((*ORIGINAL_PEERS, "cni-plugins", "nft") if "original" in sides else ())):
         peer(name)
-    table = Table(sides, "Three nodes together", "figure", [("measured", "value", "{:,.1f}")])
+    table = Table(sides, "Three nodes together", "figure", [("measured", "value", "{:,.2f}")])
     for side, figures in zip(sides, run_sides(sides, options)):
         for row, value in figures.items():
             table.add(row, side, {"value": value})

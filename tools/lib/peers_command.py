@@ -345,6 +345,7 @@ PEERS = {peer.name: peer for peer in [
     GoProgram("go-kubernetes", "tests/functional/kubernetes_clients/go"),
     GoProgram("device-plugin", "tests/qemu/device_plugin"),
     GoProgram("oracle", "tests/oracle/answers"),
+    GoProgram("election-load", "tools/election-load"),
     GoProgram("operator-load", "tools/operator-load"),
     *[CondaProgram(f"kube-{name}", "kubernetes-server", "1.34.3") for name in ("apiserver", "controller-manager", "scheduler")],
     HostPackage("dig", "bind9-dnsutils", "/usr/bin/dig"),
@@ -364,7 +365,7 @@ PEERS = {peer.name: peer for peer in [
 ]}
 ONLY_BY_NAME = {"cni-plugins", "containerd", "coredns", "dnsperf", "haproxy", "iperf3", "kube-apiserver", "kube-proxy", "kubelet", "runc",
                 "containerd-2", "device-plugin", "oracle", "traefik", "kube-controller-manager", "kube-scheduler", "operator-load",
-                "rclone", "weed"}
+                "rclone", "weed", "election-load"}
 
 
 def for_tests():

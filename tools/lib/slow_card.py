@@ -2,7 +2,8 @@
 
 Every fsync and fdatasync of the process waits its turn, one at a time and so many a second, and is then done for real.
 The kernel asks this file's second process (seccomp_unotify(2)), so it holds alike for static binaries, Go and SQLite,
-needs no device and no preloaded library, and costs neither side any CPU of its own. The command keeps this pid."""
+needs no device and no preloaded library, and costs neither side any CPU of its own. The command keeps this pid.
+SYNCS_PER_SECOND may be a file with that number, which is read before each sync."""
 
 import array
 import ctypes
@@ -13,6 +14,7 @@ import socket
 import struct
 import sys
 import time
+from pathlib import Path
 
 SYSCALL_SECCOMP = {"x86_64": 317, "aarch64": 277}
 SYNCS = {"x86_64": (74, 75), "aarch64": (82, 83)}  # fsync, fdatasync
@@ -65,7 +67,8 @@ def serve(listener, syncs_per_second):
         asked = bytearray(NOTIFICATION_BYTES)
         try:
             fcntl.ioctl(listener, IOCTL_RECEIVE, asked)
-            free_at = max(time.monotonic(), free_at) + 1 / syncs_per_second
+            rate = syncs_per_second if syncs_per_second.isdigit() else Path(syncs_per_second).read_text()
+            free_at = max(time.monotonic(), free_at) + 1 / float(rate)
             time.sleep(max(0.0, free_at - time.monotonic()))
             fcntl.ioctl(listener, IOCTL_SEND, struct.pack("Qqii", struct.unpack_from("Q", asked)[0], 0, 0,
                                                           RESPONSE_CONTINUE))
@@ -74,7 +77,7 @@ def serve(listener, syncs_per_second):
 
 
 def main():
-    syncs_per_second, command = int(sys.argv[1]), sys.argv[2:]
+    syncs_per_second, command = sys.argv[1], sys.argv[2:]
     here, there = socket.socketpair()
     if os.fork() == 0:
         here.close()

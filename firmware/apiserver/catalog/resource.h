@@ -179,6 +179,7 @@ struct Resource {
   bool graceful = false;             // deletion waits for gracePeriodSeconds
   bool allocates = false;            // ClusterView::allocate has a part in its writes
   bool expires = false;              // written under a lease of event-ttl
+  bool has_renewals = false;         // updates may wait for each other (RenewalPolicy)
   bool orphans = false;              // dependents stay when a deletion does not say what to do
   bool returns_deleted = false;      // a deletion answers with the object, not with a Status
 

@@ -304,6 +304,7 @@ Task<kube::Outcome<std::optional<Changed>>> Store::try_change(const Resource* re
   // A deletion may change other objects, such as a quota.
   txn.exemption =
       removes ? etcd::AlarmExemption::no_space : alarm_exemption(*resource, decision.object);
+  txn.delay_max = decision.delay_max;
   etcd::LeaseId lease = 0;
   Bytes value;
   if (!removes) {

@@ -31,7 +31,8 @@ struct Stored {
 struct Decision {
   enum class Action : std::uint8_t { keep, write, remove };
   Action action = Action::keep;
-  json::Value object;  // of write: what to store; of remove: what to answer with
+  json::Value object;        // of write: what to store; of remove: what to answer with
+  Milliseconds delay_max{};  // as of etcd::TxnRequest
 };
 
 struct Changed {

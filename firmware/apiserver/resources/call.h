@@ -14,6 +14,7 @@
 #include "firmware/apiserver/registry/lifecycle.h"
 #include "firmware/apiserver/registry/store.h"
 #include "firmware/apiserver/request/request_info.h"
+#include "firmware/apiserver/resources/renewal_policy.h"
 #include "firmware/apiserver/resources/storage_budget.h"
 #include "firmware/kube/decode/decode.h"
 
@@ -36,6 +37,8 @@ struct Call {
   bool admitted = false;  // webhooks have been asked about all that it does
   admission::Consultation* consultation = nullptr;
   Turns::Turn* turn = nullptr;
+  MonotonicTime received{};
+  std::function<void()> release_seat;  // of a write: others may run while it only waits
 
   /// Turn::aside()
   template <typename T>
@@ -64,9 +67,15 @@ struct Backend {
   admission::Hooks& hooks;
   webhooks::Conversions& conversions;
   std::size_t objects_bytes_max;  // Options::objects_bytes_max
+  std::unique_ptr<RenewalPolicy> renewals;
   std::unique_ptr<PackedRuns> packed = std::make_unique<PackedRuns>();
   std::unique_ptr<StorageBudget> budget = std::make_unique<StorageBudget>();
 };
+
+/// From the head of a request; the body is not read yet.
+kube::Outcome<Call> make_call(const Backend& backend, const http::Exchange& exchange,
+                              const RequestInfo& info, const Resource& row,
+                              const Identity& identity, bool closing);
 
 /// The object in the form the client asked for.
 Reply object_reply(const Call& call, json::Value object, int status = 200);

@@ -4,6 +4,7 @@
 
 #include "firmware/apiserver/resources/lists.h"
 #include "firmware/apiserver/resources/ownership.h"
+#include "firmware/apiserver/resources/renewal.h"
 #include "firmware/etcd/api/operations.h"
 #include "firmware/kube/object.h"
 #include "firmware/kube/patch/patch.h"
@@ -232,8 +233,11 @@ Task<kube::Outcome<Changed>> transform(const Backend* backend, const Call* call,
   const Store::Decide decide = [&writing](const json::Value* current, Claims* claims) {
     return apiserver::decide(&writing, current, claims);
   };
-  auto changed = co_await backend->store.change(call->row, call->info.name_space, call->info.name,
-                                                decide, dry_run, form);
+  auto change = call->row->has_renewals && !dry_run
+                    ? change_renewed(&writing, form)
+                    : backend->store.change(call->row, call->info.name_space, call->info.name,
+                                            decide, dry_run, form);
+  auto changed = co_await std::move(change);
   append(warnings, writing.warnings);
   co_return changed;
 }

@@ -184,6 +184,8 @@ constexpr ini::Setting keys[] = {
     {"apiserver", "etcd-prefix", AT(apiserver.etcd_prefix), Kind::text, "/registry"},
     {"apiserver", "etcd-compaction-interval", AT(apiserver.options.etcd_compaction_interval),
      Kind::duration, "5m", 1'000, 24 * hour_ms},
+    {"apiserver", "batch-lease-renewals", AT(apiserver.options.batch_lease_renewals), Kind::boolean,
+     "true"},
 
     {"controller-manager", "leader-elect", AT(controller_manager.leader_election.leader_elect),
      Kind::boolean, "true"},

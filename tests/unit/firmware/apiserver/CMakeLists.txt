@@ -10,7 +10,7 @@ tripod_test(apiserver_test LABEL unit
           objects_test.cpp outside_test.cpp
           paths_test.cpp tokens_test.cpp
           pods_test.cpp packed_runs_test.cpp policies_test.cpp
-          request_info_test.cpp router_test.cpp
+          renewal_policy_test.cpp request_info_test.cpp router_test.cpp
           semantics_test.cpp
           services_test.cpp
           turns_test.cpp

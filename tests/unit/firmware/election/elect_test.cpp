@@ -121,11 +121,13 @@ struct Board {
         elector(client, world.entropy, Logger(world.log, "election"),
                 {.resource_name = "kube-scheduler",
                  .identity = name + "_1",
-                 .extension_max = extension_max}),
+                 .extension_max = extension_max,
+                 .server_delay = &server_delay}),
         worker(loop),
         scope(loop) {
     scope.spawn(elector.run(worker, nullptr));
   }
+  std::function<Duration()> server_delay = [] { return Duration(); };
   test::TestWorld world;
   kube::Client client;
   Elector elector;
@@ -169,6 +171,31 @@ TEST_F(ElectorTest, clean_stop_hands_over_at_once) {
   EXPECT_FALSE(first.worker.working);
   EXPECT_TRUE(second.worker.working);
   EXPECT_EQ(from_lease(*api.find("leases", "kube-system/kube-scheduler")).transitions, 1);
+}
+
+TEST_F(ElectorTest, clean_stop_releases_after_a_renewal_that_it_has_not_heard_of) {
+  loop.run_for(6s);
+  Board& second = follower();
+  api.modify("leases", "kube-system/kube-scheduler", [](json::Value& lease) {
+    json::set(lease, {"spec", "renewTime"}, json::Value(to_rfc3339_micro(wall + 1h)));
+  });
+  leader().scope.cancel();
+  loop.run_for(1ms);
+  EXPECT_TRUE(second.worker.working);
+}
+
+TEST_F(ElectorTest, renews_earlier_while_the_server_delays_renewals) {
+  loop.run_for(500ms);
+  int renewals = 0;
+  api.intercept = [&](const http::RequestHead& head) {
+    renewals += head.method == "PUT" ? 1 : 0;
+    return 0;
+  };
+  loop.run_for(101s);
+  EXPECT_EQ(std::exchange(renewals, 0), 20);
+  leader().server_delay = [] { return 2s; };
+  loop.run_for(100s);
+  EXPECT_EQ(renewals, 25);
 }
 
 TEST_F(ElectorTest, without_a_watch_hands_over_within_one_retry) {
