@@ -91,6 +91,7 @@ struct DiskWrites {
   std::int64_t measured_s = 0;
   std::uint64_t bytes_per_day = 0;
   std::vector<DiskWriter> writers = {};  // the largest first
+  bool includes_start = false;           // then a usual day has far fewer writes
 
   static void fields(auto& self, auto visit) {
     visit("disk", self.disk);
@@ -98,6 +99,7 @@ struct DiskWrites {
     visit("measuredSeconds", self.measured_s);
     visit("bytesPerDay", self.bytes_per_day);
     visit("writers", self.writers);
+    visit("includesStart", self.includes_start);
   }
 };
 

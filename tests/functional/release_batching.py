@@ -1,7 +1,8 @@
 """Boards of release 347de256 beside boards of this one, which defer renewals and write their state seldom.
 
-On request, because it builds that release from the history first."""
+On request, because it builds that release from the history first. TRIPOD_OLD_BINARY names a binary instead."""
 
+import os
 import shutil
 
 from lease_batching import DEFERRED, metric, start_holders
@@ -15,7 +16,7 @@ SECONDS_MAX = 3600
 
 
 def old_binary():
-    return str(older_release.program("release", "347de256"))
+    return os.environ.get("TRIPOD_OLD_BINARY") or str(older_release.program("release", "347de256"))
 
 
 def test_an_old_follower_applies_batches_and_an_old_leader_writes_at_once(t):

@@ -101,17 +101,22 @@ class Driver final : public SnapshotHost {
     std::uint64_t offset;
     Bytes data;
     bool done;
+    std::pair<raft::NodeId, raft::LogPosition> transfer;
   };
 
   void deliver(raft::InstallSnapshot piece, Bytes data) {
     const bool idle = !work_ && !data.empty();
-    Work work{piece.offset, data, piece.done};
+    Work work{piece.offset, data, piece.done, {from_, piece.meta.last}};
     if (!data.empty()) piece.data = share(std::move(data));
-    answered_at_once_ = false;
-    delivering_ = true;
+    if (!work_ && work.data.empty() && piece.offset == 0) transfer_ = {};  // it begins anew
+    // It may acknowledge the next piece, or a new beginning, before on_piece() returns.
+    const bool known = work.transfer == transfer_;
+    const bool is_wanted = piece.offset == 0 ? !known || work.data.size() != taken_.size()
+                                             : known && piece.offset == taken_.size();
+    delivering_ = !idle || !is_wanted;
+    if (!delivering_) work_ = std::move(work);
     receiver_.on_piece(from_, piece);
     delivering_ = false;
-    if (idle && !answered_at_once_) work_ = std::move(work);
   }
 
   raft::SnapshotMeta meta() const {
@@ -130,12 +135,11 @@ class Driver final : public SnapshotHost {
     const auto& answer = std::get<raft::InstallSnapshotResponse>(body);
     CHECK(!answer.refused || answer.offset_next == 0);
     at_ = answer.offset_next;
-    if (delivering_) {
-      answered_at_once_ = true;
-      return;
-    }
+    if (delivering_) return;
     CHECK(work_.has_value(), "an answer to nothing");
     const Work work = *std::exchange(work_, std::nullopt);
+    transfer_ = work.transfer;
+    if (answer.refused || work.done) transfer_ = {};
     if (answer.refused) return;
     CHECK(at_ == work.offset + work.data.size());
     if (work.done) {
@@ -171,8 +175,8 @@ class Driver final : public SnapshotHost {
   std::uint64_t at_ = 0;  // where the receiver wants to go on
   Bytes taken_;           // what it has, as its answers say
   std::optional<Work> work_;
+  std::pair<raft::NodeId, raft::LogPosition> transfer_;  // that it has taken a piece of
   bool delivering_ = false;
-  bool answered_at_once_ = false;
   bool installed_ = false;
   SnapshotReceiver receiver_{board_.world(), "received.db", cluster, self, *this, metrics_};
 };

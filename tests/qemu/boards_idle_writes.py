@@ -9,7 +9,7 @@ import time
 import pod_lab
 from browser import open_page
 from emulated_boards import Options
-from harness import Background, peer
+from harness import ROOT, Background, peer
 from managed_cards import IMAGE, Cards
 
 CLUSTER, ON_REQUEST = False, True
@@ -61,4 +61,4 @@ def test_a_pod_and_a_log_that_write_much_are_named(t):
         url = re.search(r"http://\S+", dashboard.wait_for_line("its address", lambda line: "http://" in line, 60))[0]
         with open_page(url) as page:
             lab.until("the dashboard names the pod", lambda: "pod default/busy-1" in page.text("writes"))
-            page.screenshot(t.folder / "dashboard.png")
+            page.screenshot(ROOT / "build/disk-writes.png")

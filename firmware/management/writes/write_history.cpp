@@ -80,6 +80,7 @@ std::vector<DiskWrites> WriteHistory::report() const {
     const double per_day = static_cast<double>(total) * (history_span / span);
     DiskWrites& shown = report.emplace_back(disk, total, static_cast<std::int64_t>(span.count()),
                                             static_cast<std::uint64_t>(per_day));
+    shown.includes_start = buckets_.front().begin == started_at_;
     // Writers may have counted bytes that are still in the page cache.
     const auto whole = static_cast<double>(std::max(total, attributed));
     for (const auto& [writer, bytes] : largest(writers, total > 0 ? writers_shown_max : 0)) {

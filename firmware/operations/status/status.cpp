@@ -271,9 +271,11 @@ std::vector<std::string> status_row(const Board& board, WallTime now) {
   return row;
 }
 
-Table disk_writes_table(const Cluster& cluster) {
+/// Empty if no board reports any.
+std::string disk_writes_text(const Cluster& cluster) {
   constexpr std::size_t writers_max = 3;
   Table table = {{"DISK", "ON BOARD", "WRITES A DAY", "MEASURED FOR", "WRITTEN BY"}};
+  std::string note;
   for (const Board& board : cluster.boards) {
     for (const management::DiskWrites& disk : board.status.disk_writes) {
       std::vector<std::string> writers;
@@ -284,15 +286,18 @@ Table disk_writes_table(const Cluster& cluster) {
           writers.push_back(std::format("{} {:.0f} %", writer.name, percent));
       }
       const std::int64_t seconds = disk.measured_s;
+      if (disk.includes_start)
+        note = "* Scaled up from the board's start, so far too high. Look again in ten minutes.\n";
       table.push_back({disk.disk, board.label(),
-                       human_size(static_cast<std::int64_t>(disk.bytes_per_day)),
+                       human_size(static_cast<std::int64_t>(disk.bytes_per_day)) +
+                           (disk.includes_start ? " *" : ""),
                        seconds < 120    ? std::format("{} s", seconds)
                        : seconds < 7200 ? std::format("{} min", seconds / 60)
                                         : std::format("{} h", seconds / 3600),
                        join(writers, ", ")});
     }
   }
-  return table;
+  return table.size() > 1 ? "\n" + format_table(table) + note : "";
 }
 
 /// Nodes that are cordoned or not ready; also those that are no boards.
@@ -406,8 +411,7 @@ Command status(Context* context) {
                     {"etcd leader", text_at(report, "leader")},
                     {"last backup", text_at(report, "lastBackup")}}) +
       "\n" + format_table(boards);
-  if (const Table writes = disk_writes_table(cluster); writes.size() > 1)
-    output.text += "\n" + format_table(writes);
+  output.text += disk_writes_text(cluster);
   if (const Volumes volumes = parse_volumes(report); !volumes.empty())
     output.text += "\n" + format_table(volume_table(volumes));
   for (const json::Value& problem : json::items_of(report, "problems")) {

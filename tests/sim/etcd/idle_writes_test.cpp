@@ -60,9 +60,9 @@ class IdleWritesTest : public testing::Test {
       cluster_.run_for(seconds(10));
     }
   }
-  void churn_and_compact() {
+  void churn_and_compact(std::size_t bytes = 1000) {
     const Revision before = cluster_.member(leader_).revision();
-    churn(1000);
+    churn(bytes);
     ASSERT_TRUE(cluster_.wait(
         cluster_.member(leader_).compact({.revision = before}, Credentials::board())));
     cluster_.run_for(seconds(5));
@@ -176,6 +176,31 @@ TEST_F(IdleWritesTest, a_flush_writes_only_what_compaction_has_left) {
   EXPECT_LT(file("state.db").size(), 500'000U) << "and no free pages";
   EXPECT_EQ(file("state.db-scratch").size(), 0U);
   expect_all_kept_after_a_power_cut();
+}
+
+TEST_F(IdleWritesTest, only_the_first_flush_pays_for_free_pages_from_before) {
+  for (const char* prefix : {"gone", "kept"}) {
+    for (int number = 0; number < 15; ++number) {
+      create(leader_, std::format("{}-{}", prefix, number), {}, 175'000);
+      ASSERT_TRUE(all_succeed_within(seconds(5)));
+    }
+  }
+  ASSERT_TRUE(cluster_.wait(
+      cluster_.member(leader_).delete_range({.key = "g", .range_end = "h"}, Credentials::board())));
+  const auto bytes_changed_in_half_an_hour = [this] {
+    constexpr std::size_t page = 4096;
+    Bytes before = file("state.db");
+    for (int round = 0; round < 6; ++round) churn_and_compact(1900);  // 0.6 MB each
+    const Bytes after = file("state.db");
+    before.resize(after.size());
+    std::size_t bytes = 0;
+    for (std::size_t at = 0; at < after.size(); at += page)
+      bytes += before.compare(at, page, after, at, page) != 0 ? page : 0;
+    return bytes;
+  };
+  EXPECT_GT(bytes_changed_in_half_an_hour(), 2'000'000U);
+  for (int flush = 0; flush < 2; ++flush)
+    EXPECT_NEAR(static_cast<double>(bytes_changed_in_half_an_hour()), 650'000, 100'000);
 }
 
 TEST_F(IdleWritesTest, data_that_grow_slowly_do_not_pile_up_in_memory) {

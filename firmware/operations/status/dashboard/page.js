@@ -131,8 +131,9 @@ function drawVolumes(volumes) {
 
 function drawWrites(boards) {
   const span = (seconds) => seconds < 120 ? `${seconds} s` : seconds < 7200 ? `${Math.floor(seconds / 60)} min` : `${Math.floor(seconds / 3600)} h`;
-  const items = boards.flatMap(({name, diskWrites = []}) => diskWrites.map(({disk, bytesPerDay, measuredSeconds, writers}) => ({
-    board: name, disk, "writes a day": `${(bytesPerDay / 1e9).toFixed(2)} GB`, "measured for": span(measuredSeconds),
+  const items = boards.flatMap(({name, diskWrites = []}) => diskWrites.map(({disk, bytesPerDay, measuredSeconds, writers, includesStart}) => ({
+    board: name, disk, "writes a day": `${(bytesPerDay / 1e9).toFixed(2)} GB${includesStart ? " (too high so soon after a start)" : ""}`,
+    "measured for": span(measuredSeconds),
     "written by": writers.filter((writer) => writer.bytesPerDay >= bytesPerDay / 100)
       .map((writer) => `${writer.name} ${Math.round(100 * writer.bytesPerDay / bytesPerDay)} %`).join(", "),
   })));

@@ -60,6 +60,7 @@ TEST(WriteHistory, forgets_the_start_and_what_is_older_than_a_day) {
   for (int minute = 0; minute <= 26 * 60 + 5; ++minute) {
     bytes += minute == 1 || minute == 30 ? 1'000'000 : 1;
     history.add({{"sd", "", "", bytes}}, MonotonicTime(minute * 1min));
+    if (minute > 0) ASSERT_EQ(history.report().at(0).includes_start, minute < 10);
     if (minute == 10) EXPECT_EQ(summary_of(history), "sd 5 in 300 s, 1440 a day, other 1440;");
     if (minute == 24 * 60) EXPECT_GT(history.report().at(0).written_bytes, 1'000'000U);
   }
