@@ -76,8 +76,8 @@ tripod_library(apiserver
     resources/apply.cpp resources/bodies.cpp resources/call.cpp resources/components.cpp
     resources/converted_selection.cpp resources/decide.cpp resources/dispatch.cpp resources/encryption_routes.cpp
     resources/eviction.cpp resources/lists.cpp resources/messages.cpp resources/ownership.cpp resources/rewrite.cpp
-    resources/renewal.cpp resources/renewal_policy.cpp resources/router.cpp resources/storage_budget.cpp
-    resources/subresources.cpp resources/watches.cpp resources/writes.cpp
+    resources/leases/renewal.cpp resources/leases/renewal_policy.cpp resources/router.cpp
+    resources/storage_budget.cpp resources/subresources.cpp resources/watches.cpp resources/writes.cpp
     usage/meter.cpp usage/reading.cpp usage/usage.cpp
     server.cpp version.cpp ${CMAKE_CURRENT_BINARY_DIR}/commit.cpp
     watch_cache/cache.cpp watch_cache/caches.cpp watch_cache/direct_watch.cpp watch_cache/documents.cpp

@@ -31,7 +31,7 @@
 #include "firmware/apiserver/resources/dispatch.h"
 #include "firmware/apiserver/resources/encryption_routes.h"
 #include "firmware/apiserver/resources/messages.h"
-#include "firmware/apiserver/resources/renewal.h"
+#include "firmware/apiserver/resources/leases/renewal.h"
 #include "firmware/apiserver/resources/router.h"
 #include "firmware/apiserver/resources/watches.h"
 #include "firmware/apiserver/resources/writes.h"

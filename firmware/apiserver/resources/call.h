@@ -14,7 +14,7 @@
 #include "firmware/apiserver/registry/lifecycle.h"
 #include "firmware/apiserver/registry/store.h"
 #include "firmware/apiserver/request/request_info.h"
-#include "firmware/apiserver/resources/renewal_policy.h"
+#include "firmware/apiserver/resources/leases/renewal_policy.h"
 #include "firmware/apiserver/resources/storage_budget.h"
 #include "firmware/kube/decode/decode.h"
 

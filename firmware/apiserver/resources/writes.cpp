@@ -4,7 +4,7 @@
 
 #include "firmware/apiserver/resources/lists.h"
 #include "firmware/apiserver/resources/ownership.h"
-#include "firmware/apiserver/resources/renewal.h"
+#include "firmware/apiserver/resources/leases/renewal.h"
 #include "firmware/etcd/api/operations.h"
 #include "firmware/kube/object.h"
 #include "firmware/kube/patch/patch.h"

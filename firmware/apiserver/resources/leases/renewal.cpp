@@ -1,4 +1,4 @@
-#include "firmware/apiserver/resources/renewal.h"
+#include "firmware/apiserver/resources/leases/renewal.h"
 
 #include "firmware/kube/cel/value.h"
 
