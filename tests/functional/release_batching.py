@@ -3,10 +3,9 @@
 On request, because it builds that release from the history first. TRIPOD_OLD_BINARY names a binary instead."""
 
 import os
-import shutil
 
 from lease_batching import DEFERRED, metric, start_holders
-from release_update import lead, no_conflict, restart, write_and_compare
+from release_update import lead, no_conflict, restart, start_old_cluster, write_and_compare
 
 import older_release
 
@@ -20,16 +19,7 @@ def old_binary():
 
 
 def test_an_old_follower_applies_batches_and_an_old_leader_writes_at_once(t):
-    new, t.cluster.binary = t.cluster.binary, old_binary()
-    shutil.rmtree(t.cluster.pki)
-    t.cluster.prepare()
-    t.cluster.leave_out_unknown_keys()
-    t.cluster.binary = new
-    for board in t.cluster.boards:
-        board.command[0] = old_binary()
-    t.cluster.start()
-    t.cluster.wait_ready(30)
-    write_and_compare(t)
+    new = start_old_cluster(t, old_binary())
     restart(t, t.cluster.board(1), new)
     restart(t, t.cluster.board(2), new, clean=False)
     lead(t, 1)

@@ -55,17 +55,23 @@ def no_conflict(t):
         assert "different histories" not in board.log_file.read_text(), board.log_tail()
 
 
-def test_a_rolling_update_with_each_board_leading(t):
-    new, t.cluster.binary = t.cluster.binary, old_binary()
+def start_old_cluster(t, old):
+    """Returns the binary of this release."""
+    new, t.cluster.binary = t.cluster.binary, old
     shutil.rmtree(t.cluster.pki)
     t.cluster.prepare()
     t.cluster.leave_out_unknown_keys()
     t.cluster.binary = new
     for board in t.cluster.boards:
-        board.command[0] = old_binary()
+        board.command[0] = old
     t.cluster.start()
     t.cluster.wait_ready(30)
     write_and_compare(t)
+    return new
+
+
+def test_a_rolling_update_with_each_board_leading(t):
+    new = start_old_cluster(t, old_binary())
     t.etcdctl("snapshot", "save", t.folder / "old.db", boards=[1])
     for board in t.cluster.boards:
         restart(t, board, new, clean=board.number != 2)
