@@ -1,7 +1,7 @@
 """Ten elections of client-go under faults, with batch-lease-renewals on and off, for TRIPOD_ELECTION_MINUTES=30.
 
-Four clusters run side by side and get the same faults. In two of them half of the Leases are short. Those are written at once and take
-the others along, so the other two clusters have long Leases only, which wait as long as they can."""
+Four clusters run side by side and get the same faults. In two of them half of the Leases are short, and are written at once. The other two
+have long Leases only, and get slower syncs."""
 
 import concurrent.futures
 import contextlib

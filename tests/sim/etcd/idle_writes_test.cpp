@@ -114,21 +114,25 @@ TEST_F(IdleWritesTest, the_shortest_delay_counts_and_none_exceeds_two_seconds) {
   EXPECT_TRUE(all_succeed_within(Milliseconds(500)));
 }
 
-TEST_F(IdleWritesTest, another_write_goes_first_and_takes_the_deferred_ones_along) {
+TEST_F(IdleWritesTest, another_write_overtakes_the_deferred_ones_and_is_applied_alone) {
   const Answer& overtaken = create(follower_, "a", seconds(2));
-  const Answer& taken_along = create(leader_, "b", seconds(2));
+  const Answer& unrelated = create(leader_, "b", seconds(2));
   cluster_.run_for(Milliseconds(300));
   const Answer& urgent = create(follower_, "a", {});
   cluster_.run_for(Milliseconds(200));
   EXPECT_TRUE(urgent.succeeded);
-  EXPECT_TRUE(taken_along.succeeded);
+  EXPECT_EQ(cluster_.member(leader_).revision(), 2);
+  cluster_.run_for(Milliseconds(1700));
+  EXPECT_TRUE(unrelated.succeeded);
   EXPECT_TRUE(overtaken.came && !overtaken.succeeded);
 }
 
-TEST_F(IdleWritesTest, a_full_batch_leaves_at_once) {
+TEST_F(IdleWritesTest, a_write_that_does_not_fit_into_the_batch_does_not_wait) {
   create(follower_, "a", seconds(2), 40'000);
-  create(follower_, "b", seconds(2), 40'000);
-  EXPECT_TRUE(all_succeed_within(Milliseconds(300)));
+  const Answer& second = create(follower_, "b", seconds(2), 40'000);
+  cluster_.run_for(Milliseconds(300));
+  EXPECT_TRUE(second.succeeded);
+  EXPECT_TRUE(all_succeed_within(seconds(2)));
 }
 
 TEST_F(IdleWritesTest, a_write_that_died_with_the_leader_is_repeated_and_the_next_does_not_wait) {

@@ -1,8 +1,8 @@
 #pragma once
 // Proposals that are in no hurry wait at the leader, before they enter the log. They leave together
-// when the first of them is due, or behind any other proposal, and become one entry: one sync for
-// each member, and one compression over commands that are much alike. To Raft that is a network
-// which delivers late. Pure.
+// when the first of them is due, and become one entry: one sync for each member, and one
+// compression over commands that are much alike. Other proposals overtake them, because applying
+// the batch would delay their answers. To Raft that is a network which delivers late. Pure.
 
 #include <optional>
 #include <vector>

@@ -116,8 +116,6 @@ void Replica::gather() {
 
 void Replica::propose_gathered() {
   for (raft::Event& event : gathering_.take()) raft_.step(moment(), std::move(event));
-  // Last, so that no other write fails its comparison because of one that its caller could not see.
-  propose_deferred();
   gathering_.sent(raft_.status().last.index, world_.clock.now());
 }
 

@@ -1,4 +1,4 @@
-#include "firmware/apiserver/resources/renewal_policy.h"
+#include "firmware/apiserver/resources/leases/renewal_policy.h"
 
 #include <gtest/gtest.h>
 
