@@ -32,9 +32,13 @@ constexpr const char* handover_file = "/var/lib/tripod/board/new-member";
 constexpr const char* candidate_folder = "/data-disk";
 constexpr const char* owner_file = "/data-disk/data-disk-owner";
 
+/// Despite lazytime, Linux 6.12 journals each new mtime of etcd's log, because the inode's version
+/// changes with it. A longer commit interval merges those writes. A sync still commits at once.
 Result<> mount_ext4(const boards::BlockDevice& device, const char* point) {
-  return boards::mount(
-      {.device = device.node(), .point = point, .type = "ext4", .options = "errors=remount-ro"});
+  return boards::mount({.device = device.node(),
+                        .point = point,
+                        .type = "ext4",
+                        .options = "errors=remount-ro,commit=30"});
 }
 
 Result<> check_labels_unique() {
