@@ -2,9 +2,9 @@
 
 #include <format>
 
+#include "firmware/apiserver/resources/leases/renewal.h"
 #include "firmware/apiserver/resources/lists.h"
 #include "firmware/apiserver/resources/ownership.h"
-#include "firmware/apiserver/resources/leases/renewal.h"
 #include "firmware/etcd/api/operations.h"
 #include "firmware/kube/object.h"
 #include "firmware/kube/patch/patch.h"
