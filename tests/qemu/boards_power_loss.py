@@ -1,5 +1,6 @@
 """Boards that lose their power again and again under writes, one, two and all three at a time, in random order; then cards that
-tear every unflushed write, and a card that tears what it had flushed. TRIPOD_POWER_CUTS=30 is how often each board is cut."""
+tear every unflushed write, and a card that tears what it had flushed. TRIPOD_POWER_CUTS=30 is how often each board is cut, and
+TRIPOD_BOARD_KIND=qemu-virt what the boards are."""
 
 import os
 import random
@@ -12,7 +13,8 @@ from harness import Failure, tripod_cluster
 from workload import Writer, nothing_lost, present
 
 ON_REQUEST = True
-OPTIONS = Options(syncs=40)  # a flush takes its time, so that the power goes while writes are on their way
+# A flush takes its time, so that the power goes while writes are on their way.
+OPTIONS = Options(boards=(os.environ.get("TRIPOD_BOARD_KIND", "qemu-virt"),) * 3, syncs=40)
 TEST_SECONDS_MAX = 7200
 SEED = 20261129
 CUTS = int(os.environ.get("TRIPOD_POWER_CUTS", "30"))
