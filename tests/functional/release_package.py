@@ -1,6 +1,8 @@
 """What tools/release makes for this machine, and `tripod install`. The package is all that three empty root folders get."""
 
+import hashlib
 import json
+import lzma
 import os
 import re
 import shlex
@@ -9,6 +11,7 @@ import shutil
 from harness import ROOT, Skip, peer, run, tripod_cluster
 from netlab import Lab, why_not
 
+import imager_list
 import project
 
 CLUSTER = False
@@ -40,6 +43,24 @@ def test_every_file_has_a_checksum(t):
     checked = run(["env", "-C", release(t), "LC_ALL=C", "sha256sum", "--check", "SHA256SUMS"]).out
     assert {*re.findall(r"(?m)^(.*): OK$", checked), "SHA256SUMS"} == set(os.listdir(release(t)))
     assert "expected a new or empty folder" in run([ROOT / "tools/release", "-o", release(t)], check=False).err
+
+
+def test_the_list_for_imager_describes_the_images_of_raspberry_pis(t):
+    folder, image = t.folder / "images", os.urandom(1000) + bytes(3 << 20)
+    folder.mkdir()
+    imager_list.write(folder, ["uefi-amd64"], "https://example.org", 0)
+    assert not list(folder.iterdir())
+    packed = folder / imager_list.image_name("raspberry-pi-4")
+    packed.write_bytes(lzma.compress(image))
+    imager_list.write(folder, ["uefi-amd64", "raspberry-pi-4"], "https://example.org/tripod/", 86400)
+    listed = json.loads(next(folder.glob("*.rpi-imager-manifest")).read_text())
+    (entry,), (device,) = listed["os_list"], listed["imager"]["devices"]
+    assert (entry["extract_size"], entry["extract_sha256"]) == (len(image), hashlib.sha256(image).hexdigest())
+    assert (entry["url"], entry["image_download_size"]) == (f"https://example.org/tripod/{packed.name}", packed.stat().st_size)
+    assert entry["devices"] == device["tags"] == ["pi4-64bit"] and entry["release_date"] == "1970-01-02"
+    assert (folder / entry["icon"].rpartition("/")[2]).exists()
+    for words, message in ((("--url", "example.org"), "expected the URL"), (("--no-images", "--url", "https://example.org"), "none is built")):
+        assert message in run([ROOT / "tools/release", "-o", t.folder / "none", *words], check=False).err
 
 
 def test_the_binary_is_hardened(t):

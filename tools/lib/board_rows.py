@@ -10,7 +10,7 @@ from tripod_cluster import ROOT
 BOARDS = ROOT / "platform/boards"
 # section -> key -> must it be there
 KEYS = {
-    "board": {"name": True, "description": True, "arch": True, "preset": True, "status-led": False},
+    "board": {"name": True, "description": True, "arch": True, "preset": True, "status-led": False, "imager-tag": False},
     "kernel": {"suite": True, "package": True, "file": True, "compress": True, "command-line": True, "modules": True,
                "own-modules": False, "device-trees": False, "overlays": False, "firmware-overlays": False,
                "late-modules": False, "firmware-packages": False},

@@ -1,5 +1,5 @@
 """Builds a release: for each architecture a static binary, its symbol file, notices, an SBOM and a Debian package; for each board a
-generic image; and SHA256SUMS."""
+generic image; a list for Raspberry Pi Imager; and SHA256SUMS."""
 
 import argparse
 import hashlib
@@ -8,12 +8,14 @@ import subprocess
 import sys
 import tempfile
 from pathlib import Path
+from urllib.parse import urlsplit
 
 import board_rows
 import debian_archive
 import debian_package
 import disk_image
 import image_command
+import imager_list
 import project
 import third_party
 
@@ -56,6 +58,7 @@ def parse_arguments() -> argparse.Namespace:
     images = parser.add_mutually_exclusive_group()
     images.add_argument("--board", action="append", choices=board_rows.names(), help="only this board and its architecture; may be repeated")
     images.add_argument("--no-images", action="store_true")
+    parser.add_argument("--url", help="where the files will be published, for Raspberry Pi Imager; by default the folder itself")
     options = parser.parse_args()
     options.output = options.output.resolve()
     if options.output.exists() and (not options.output.is_dir() or any(options.output.iterdir())):
@@ -63,6 +66,12 @@ def parse_arguments() -> argparse.Namespace:
     options.arch = sorted({*(options.arch or ()), *map(arch_of, options.board or ())} or project.CROSS_PRESETS)
     if not options.board:
         options.board = [] if options.no_images else [board for board in board_rows.names() if arch_of(board) in options.arch]
+    if options.url is not None:
+        url = urlsplit(options.url)
+        if not ((url.scheme in ("http", "https") and url.netloc) or (url.scheme == "file" and url.path)) or url.query or url.fragment:
+            parser.error(f"--url {options.url}: expected the URL of a folder, for example https://example.org/tripod")
+        if not any(map(imager_list.device_tag, options.board)):
+            parser.error("--url is for the images of Raspberry Pis, and none is built")
     return options
 
 
@@ -84,6 +93,7 @@ def main() -> None:
             for board in options.board:
                 print(f"image for {board}", file=sys.stderr)
                 add_image(board, folder)
+            imager_list.write(folder, options.board, options.url or options.output.as_uri(), epoch)
             add_checksums(folder)
             options.output.mkdir(exist_ok=True)
             for path in sorted(folder.iterdir()):
