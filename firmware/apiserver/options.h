@@ -28,6 +28,7 @@ struct Options {
       1800};  // of watches without timeoutSeconds: this to twice this
   std::chrono::seconds event_ttl{3600};
   std::chrono::milliseconds etcd_compaction_interval{300'000};
+  bool is_published = true;  // among the endpoints of the Service `kubernetes`
   bool batch_lease_renewals = true;
   std::chrono::milliseconds lease_renewal_delay_max{2000};
   std::size_t watch_cache_events_max = 4000;  // of all kinds, for watches that resume

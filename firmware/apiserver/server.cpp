@@ -30,8 +30,8 @@
 #include "firmware/apiserver/resources/bodies.h"
 #include "firmware/apiserver/resources/dispatch.h"
 #include "firmware/apiserver/resources/encryption_routes.h"
-#include "firmware/apiserver/resources/messages.h"
 #include "firmware/apiserver/resources/leases/renewal.h"
+#include "firmware/apiserver/resources/messages.h"
 #include "firmware/apiserver/resources/router.h"
 #include "firmware/apiserver/resources/watches.h"
 #include "firmware/apiserver/resources/writes.h"
@@ -260,7 +260,7 @@ void Server::Impl::serve_all() {
 
 void Server::Impl::open_bootstrap(const AddressRange& range) {
   Bootstrap::Options options{
-      .advertise_address = options_.advertise_address,
+      .advertise_address = options_.is_published ? options_.advertise_address : "",
       .port = options_.secure_port,
       .service_address = addresses_->first_address(),
       .cluster = {.version = std::string(git_version.substr(0, git_version.find('+'))),

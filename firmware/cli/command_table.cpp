@@ -41,6 +41,7 @@ constexpr Flag no_drain{"no-drain"};
 constexpr Flag no_volumes{"no-volumes"};
 constexpr Flag output{"output", "json", 'o'};
 constexpr Flag passphrase_file{"passphrase-file", "FILE"};
+constexpr Flag role{"role", "member|witness|worker"};
 constexpr Flag service_cidr{"service-cidr", "10.96.0.0/16"};
 constexpr Flag timeout{"timeout", "5m"};
 constexpr Flag with{"with", "BOARD,..."};
@@ -105,14 +106,16 @@ Result<std::string> on_files(linux_os::Machine& machine, const Flags& flags) {
 Topic installing() {
   return {"Installing", {
     {"discover", op::discover, "list the boards on the local network", "", 0, 0, managed()},
-    {"adopt", op::adopt, "make the blank boards a new cluster", "[SECTION.KEY=VALUE...]", 0, any_count,
+    {"adopt", op::adopt, "make the blank boards a new cluster; --witness: that one only votes; --workers: so many only run pods",
+     "[SECTION.KEY=VALUE...]", 0, any_count,
      founding(network({flag::required(flag::dir), flag::with, flag::address, flag::names, flag::service_cidr,
-                       flag::encrypt_secrets, {"no-pods"}})), Extra::assignments},
+                       flag::encrypt_secrets, {"no-pods"}, {"witness", "BOARD"}, {"workers", "N"}})), Extra::assignments},
     {"init", on_files<op::init_cluster>,
-     "write keys and settings for a new cluster; --signers: only N boards get the CA keys; --pods: the boards run pods themselves",
+     "write keys and settings for a new cluster; --signers: only N boards get the CA keys; --pods: the boards run pods themselves; "
+     "--witness: the last board only votes",
      "", 0, 0,
      network({flag::required(flag::dir), flag::required({"address", "IP/PREFIX,..."}), {"boards", "N"}, flag::names,
-              flag::service_cidr, {"token", "tripod"}, {"signers", "N"}, flag::encrypt_secrets, {"pods"}})},
+              flag::service_cidr, {"token", "tripod"}, {"signers", "N"}, flag::encrypt_secrets, {"pods"}, {"witness"}})},
     {"install", install_command,
      "make this machine the board whose FOLDER `tripod init` made, such as home/board-1; --unclaimed: let `tripod adopt` "
      "claim it instead; --root: a mounted system, instead of /",
@@ -154,12 +157,15 @@ Topic boards_and_updates() {
      managed({flag::all, flag::no_drain, flag::force, flag::timeout})},
     {"shutdown", op::shutdown, "drain and power off", "BOARD", 0, 1,
      managed({flag::all, flag::no_drain, flag::force, flag::yes, flag::timeout})},
+    {"board add", op::board_add, "add a blank board; by default as a worker, if three boards vote", "[SECTION.KEY=VALUE...]", 0, any_count,
+     managed({flag::role, {"name", "NAME"}, {"with", "BOARD"}, {"address", "IP"}, flag::dir, flag::force, flag::yes, flag::timeout}),
+     Extra::assignments},
     {"board remove", op::board_remove, "remove its member and Node, without a drain", "NAME", 1, 1,
      managed({flag::force, flag::yes, flag::timeout})},
     {"board reset", op::board_reset, "remove a board from the cluster and erase it", "BOARD", 1, 1,
      managed({flag::no_drain, flag::force, flag::yes, flag::timeout})},
     {"board replace", op::board_replace, "let a blank board take the place of NAME", "NAME [SECTION.KEY=VALUE...]", 1, any_count,
-     managed({{"with", "BOARD"}, {"address", "IP"}, flag::dir, flag::no_drain, flag::force, flag::yes, flag::timeout}),
+     managed({flag::role, {"with", "BOARD"}, {"address", "IP"}, flag::dir, flag::no_drain, flag::force, flag::yes, flag::timeout}),
      Extra::assignments},
     {"token create", op::token_create,
      "a token by which boards join, as lines for tripod.ini; --board: as that board's whole file, with the flags that follow "

@@ -26,7 +26,8 @@ struct ScheduleState {
 std::optional<ScheduleState> read_schedule(os::Storage& storage, const Layout& layout,
                                            WallTime now) {
   const auto file = node::read_config_file(storage, layout.settings_file, {});
-  if (!file || file->config.backup.target.empty()) return std::nullopt;
+  // A witness may lack the memory for restic.
+  if (!file || file->config.backup.target.empty() || file->config.witness) return std::nullopt;
   const node::BackupSection& backup = file->config.backup;
   Sha256 secrets;
   if (backup.target.starts_with(node::restic_scheme)) {

@@ -46,9 +46,10 @@ std::optional<Identity> identity_in(const Profile& profile) {
   const auto config = profile.config();
   if (!config) return std::nullopt;
   const node::ApiserverSection& api = config->apiserver;
-  Identity identity{.authority_pem = profile.text_of(api.files.authority),
-                    .certificate_pem = profile.text_of(api.files.certificate),
-                    .key_pem = profile.text_of(api.files.key)};
+  const node::TlsFiles& own = config->identity_files();
+  Identity identity{.authority_pem = profile.text_of(own.authority),
+                    .certificate_pem = profile.text_of(own.certificate),
+                    .key_pem = profile.text_of(own.key)};
   if (!identity.claimed() || identity.certificate_pem.empty()) return std::nullopt;
   for (const node::TlsFiles* files : {&api.kubelet_files, &api.proxy_files}) {
     if (const auto facts = pki::describe(profile.text_of(files->certificate)))

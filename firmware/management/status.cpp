@@ -68,7 +68,7 @@ void add_machine(Status& status, os::Storage& storage, const Layout& layout, int
 
 std::vector<CertificateStatus> certificate_status(const Profile& profile,
                                                   const node::Config& config) {
-  std::map<std::string, std::string> paths = {{"ca", config.apiserver.files.authority},
+  std::map<std::string, std::string> paths = {{"ca", config.identity_files().authority},
                                               {"etcd-ca", config.etcd.peer_files.authority}};
   for (const node::CertificateFiles& files : node::certificate_files(config))
     paths.emplace(files.use->name, files.certificate);
@@ -98,21 +98,23 @@ std::optional<os::Address> add_settings(Status& status, os::Storage& storage,
   }
   if (!config) return std::nullopt;
   status.name = config->name;
-  status.address = config->apiserver.options.advertise_address;
+  status.role = config->board_role();
+  status.address = config->address();
   status.api_port = config->apiserver.options.secure_port;
   status.initial_cluster = config->etcd.options.initial_cluster;
   status.forced = config->etcd.options.force_new_cluster;
   status.recovering = status.forced && profile.is_recovering();
   status.joins = config->joins();
   status.certificates = certificate_status(profile, *config);
-  if (!config->backup.target.empty()) status.backup_interval_s = config->backup.interval.count();
+  if (!config->backup.target.empty() && !config->witness)
+    status.backup_interval_s = config->backup.interval.count();
   return config->metrics.listen;
 }
 
 /// The board keeps the id for the times when its server does not run, until it is blank again.
 std::string sync_cluster_id(const Status& status, os::Storage& storage, const Layout& layout) {
   const std::string file = layout.state("cluster-id");
-  if (status.etcd) {
+  if (status.etcd && !status.etcd->cluster_id.empty()) {
     std::ignore = write_private(storage, file, status.etcd->cluster_id);  // the disk may be full
     return status.etcd->cluster_id;
   }
@@ -142,7 +144,8 @@ ServerState state_of(const HostFacts& facts) {
 }  // namespace
 
 Task<Status> read_status(os::World world, Layout layout, HostFacts facts) {
-  Status status{.hostname = world.board.hostname(),
+  Status status{.role = node::BoardRole::member,
+                .hostname = world.board.hostname(),
                 .version = facts.version,
                 .commit = std::string(source_commit()),
                 .model = facts.model,
@@ -165,6 +168,7 @@ Task<Status> read_status(os::World world, Layout layout, HostFacts facts) {
     json::read_fields(co_await ask_server(world, *server), status.etcd);
   status.cluster_id = co_await async::run_on(
       world.storage_lane, [&] { return sync_cluster_id(status, world.storage, layout); });
+  if (status.role == node::BoardRole::worker) status.etcd.reset();
   status.time = to_rfc3339_micro(world.clock.wall_now());
   co_return status;
 }

@@ -144,7 +144,8 @@ struct BackupRecord {
 };
 
 struct Status {
-  std::string name = {};  // empty without settings
+  std::string name = {};                     // empty without settings
+  std::optional<node::BoardRole> role = {};  // none from release 0.2.0
   std::string hostname = {};
   std::string address = {};
   std::uint16_t api_port = 0;
@@ -191,6 +192,7 @@ struct Status {
 
   static void fields(auto& self, auto visit) {
     visit("name", self.name);
+    visit("role", self.role, json::Empty::omitted);
     visit("hostname", self.hostname);
     visit("address", self.address, json::Empty::omitted);
     visit("apiPort", self.api_port);

@@ -139,7 +139,8 @@ class FileCheck {
     if (const std::string& file = config_.registries.auth_file; !file.empty())
       note(&file, read(file).and_then(
                       [](const std::string& text) { return kubelet::PullSecrets().add(text); }));
-    if (!config_.has(Role::apiserver)) note(kubelet_connection(config_, world_, false));
+    if (!config_.has(Role::apiserver) && !config_.is_worker())
+      note(kubelet_connection(config_, world_, false));
     const std::string& cni_directory = config_.network.cni_conf_dir;
     note(&cni_directory, network::read_cni_network(
                              world_.storage, cni_folder(config_, boards::is_root_in_memory())));

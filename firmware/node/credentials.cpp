@@ -100,6 +100,14 @@ Result<> add_health_check(Credentials& credentials, os::World world) {
   return {};
 }
 
+Result<> add_worker_contexts(Credentials& credentials, Loader& loader, const TlsFiles& files) {
+  using enum tls::Context::Side;
+  using enum tls::PeerCertificates;
+  credentials.worker_client = TRY(loader.open(client, files, required, {"h2", "http/1.1"}));
+  credentials.worker_server = TRY(loader.open(server, files, required, {"h2", "http/1.1"}));
+  return {};
+}
+
 }  // namespace
 
 void Credentials::take(const Credentials& fresh) {
@@ -107,7 +115,9 @@ void Credentials::take(const Credentials& fresh) {
        {std::pair(etcd_server, fresh.etcd_server), std::pair(peer_server, fresh.peer_server),
         std::pair(peer_client, fresh.peer_client), std::pair(etcd_client, fresh.etcd_client),
         std::pair(apiserver, fresh.apiserver), std::pair(kubelet, fresh.kubelet),
-        std::pair(proxy_client, fresh.proxy_client), std::pair(health_check, fresh.health_check)}) {
+        std::pair(proxy_client, fresh.proxy_client), std::pair(health_check, fresh.health_check),
+        std::pair(worker_client, fresh.worker_client),
+        std::pair(worker_server, fresh.worker_server)}) {
     if (own && other) own->now = other->now;
   }
 }
@@ -179,6 +189,7 @@ Result<Credentials> load_credentials(const Config& config, os::World world, bool
   }
   if (problems.any()) return problems.error();
   TRY(add_health_check(credentials, world));
+  if (config.is_worker()) TRY(add_worker_contexts(credentials, loader, config.kubelet.files));
   return credentials;
 }
 

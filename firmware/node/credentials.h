@@ -20,14 +20,16 @@ struct Credentials {
   /// From now on the ones of `fresh`, which was loaded from the same configuration.
   void take(const Credentials& fresh);
 
-  Context etcd_server;   // for etcd's clients; null when the URLs are plain
-  Context peer_server;   // for other members; null when plain
-  Context peer_client;   //
-  Context etcd_client;   // for an external etcd; null when it is plain or there is none
-  Context apiserver;     // for users; client certificates are optional
-  Context kubelet;       // for kubelets, as the API server's own client
-  Context proxy_client;  // for aggregated servers; null: they are shown what kubelets are
-  Context health_check;  // of the balancer; without files for that, the API server's as a client
+  Context etcd_server;    // for etcd's clients; null when the URLs are plain
+  Context peer_server;    // for other members; null when plain
+  Context peer_client;    //
+  Context etcd_client;    // for an external etcd; null when it is plain or there is none
+  Context apiserver;      // for users; client certificates are optional
+  Context kubelet;        // for kubelets, as the API server's own client
+  Context proxy_client;   // for aggregated servers; null: they are shown what kubelets are
+  Context health_check;   // of the balancer; without files for that, the API server's as a client
+  Context worker_client;  // for the API server; null unless this board is a worker
+  Context worker_server;  // for updates; likewise
 };
 
 /// Reads every file that a role of this board needs. Fails with a line for each that

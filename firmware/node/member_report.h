@@ -2,6 +2,7 @@
 // The answer to GET /member on the local port: this board's etcd member as its supervisor passes
 // it on to commands. The names on the wire are released.
 
+#include "firmware/node/config/board_role.h"
 #include "platform/json/fields.h"
 
 namespace tripod::node {
@@ -21,6 +22,20 @@ struct PeerReport {
     visit("learner", self.learner);
     visit("started", self.started);
     visit("connected", self.connected);
+  }
+};
+
+/// What the cluster's state has about a witness or a worker.
+struct BoardRecord {
+  std::string name = {};
+  BoardRole role = {};
+  std::string address = {};  // of a worker
+
+  friend bool operator==(const BoardRecord&, const BoardRecord&) = default;
+  static void fields(auto& self, auto visit) {
+    visit("name", self.name);
+    visit("role", self.role);
+    visit("address", self.address, json::Empty::omitted);
   }
 };
 
@@ -55,6 +70,7 @@ struct MemberReport {
   std::string virtual_ip = {};
   std::string cluster_id = {};  // empty from release 0.2.0
   json::Value volumes = {};     // a list; "unknown" if they cannot be read; or null
+  std::vector<BoardRecord> records = {};
 
   static void fields(auto& self, auto visit) {
     visit("members", self.members);
@@ -69,6 +85,7 @@ struct MemberReport {
     visit("virtualIP", self.virtual_ip);
     visit("clusterID", self.cluster_id, json::Empty::omitted);
     visit("volumes", self.volumes, json::Empty::omitted);
+    visit("records", self.records);
   }
 };
 

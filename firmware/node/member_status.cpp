@@ -5,6 +5,7 @@
 
 #include "firmware/etcd/server/upkeep/space_recovery.h"
 #include "firmware/node/member_report.h"
+#include "firmware/node/provisioning/board_records.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
 
@@ -28,6 +29,7 @@ Task<json::Value> member_status(etcd::Member* member, const Config* config, json
   if (member == nullptr) co_return nullptr;
   const auto listed = co_await member->member_list({}, etcd::Credentials::board());
   if (!listed) co_return nullptr;
+  auto records = co_await read_board_records(member, RecordRead::serializable);
   const std::vector<etcd::Member::Neighbour> peers = member->neighbours();
   const metrics::Histogram& syncs =
       member->metrics().histogram("etcd_disk_wal_fsync_duration_seconds", "", {});
@@ -42,7 +44,8 @@ Task<json::Value> member_status(etcd::Member* member, const Config* config, json
                       .size_bytes = status ? status->db_size : 0,
                       .virtual_ip = join(config->balancer.virtual_ip, ", "),
                       .cluster_id = std::format("{:016x}", listed->header.cluster_id),
-                      .volumes = std::move(volumes)};
+                      .volumes = std::move(volumes),
+                      .records = std::move(records).value_or(std::vector<BoardRecord>())};
   for (const etcd::MemberInfo& each : listed->members) {
     const auto peer = std::ranges::find(peers, each.id, &etcd::Member::Neighbour::id);
     report.members.push_back({.id = std::format("{:x}", each.id),
@@ -53,6 +56,10 @@ Task<json::Value> member_status(etcd::Member* member, const Config* config, json
                               .connected = peer == peers.end() || peer->connected});
   }
   co_return json::write_fields(report);
+}
+
+Task<json::Value> worker_status(std::string cluster_id) {
+  co_return json::write_fields(MemberReport{.cluster_id = std::move(cluster_id)});
 }
 
 Task<void> record_new_address(etcd::Member* member) {

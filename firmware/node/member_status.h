@@ -10,6 +10,8 @@ namespace tripod::node {
 
 /// Needs no quorum. Null without a member.
 Task<json::Value> member_status(etcd::Member* member, const Config* config, json::Value volumes);
+/// The same for a worker, which knows only the id of its cluster.
+Task<json::Value> worker_status(std::string cluster_id);
 
 /// If the member listens at its advertised peer URLs and at none of its recorded ones, the board
 /// has another address now: this records it, as `etcdctl member update` would.

@@ -20,6 +20,7 @@
 #include "firmware/node/local_http.h"
 #include "firmware/node/member_status.h"
 #include "firmware/node/pod_role.h"
+#include "firmware/node/provisioning/board_records.h"
 #include "firmware/node/provisioning/renewal.h"
 #include "firmware/node/provisioning/request_signer.h"
 #include "firmware/node/provisioning/service.h"
@@ -27,6 +28,7 @@
 #include "firmware/node/settings.h"
 #include "firmware/node/shares.h"
 #include "firmware/node/vitals.h"
+#include "firmware/node/worker_link.h"
 #include "firmware/scheduler/scheduler.h"
 #include "firmware/update/door.h"
 #include "platform/async/sync.h"
@@ -136,8 +138,10 @@ struct Node::Parts {
   SharedNotes alert_notes{member};
   std::unique_ptr<alerts::Notifier> notifier;  // null: nobody wants to be told
   std::unique_ptr<apiserver::Server> api;
+  std::unique_ptr<WorkerLink> worker;  // null unless this board is one
+  NoApiHandler no_api;
   update::Slots* slots = nullptr;
-  std::unique_ptr<update::Door> update_door;  // in front of it
+  std::unique_ptr<update::Door> update_door;  // in front of `api` or `no_api`
   std::unique_ptr<http::Server> api_http;
   std::list<http::InProcessTransport> transports;
   kube::SharedTexts texts;  // of `api`
@@ -190,9 +194,12 @@ struct Node::Parts {
     api->extend(volume_service ? *volume_service : *first);
   }
 
+  /// Null if this board has an API server.
+  http::Transport* remote_api() const { return worker ? worker.get() : pods->remote_api(); }
+
   void start_failover() {
     http::Transport& transport =
-        !api ? *pods->remote_api()
+        !api ? *remote_api()
              : transports.emplace_back(
                    world.executor, *api, "system:tripod",
                    std::vector<std::string>{"system:masters", "system:authenticated"});
@@ -276,6 +283,7 @@ void Node::observe_turn(Duration worked) {
 Task<Result<>> Node::start() {
   CO_TRY(start_local_http());
   make_notifier();
+  if (parts_->config.is_worker()) CO_TRY(co_await start_worker());
   using Start = Task<Result<>> (Node::*)();
   const std::pair<Role, Start> steps[] = {{Role::etcd, &Node::start_etcd},
                                           {Role::apiserver, &Node::start_apiserver},
@@ -315,6 +323,7 @@ Task<Result<>> Node::start_etcd() {
   if (p.config.etcd.experimental_initial_corrupt_check) {
     CO_TRY(co_await p.member->check_against_others());
   }
+  p.components.spawn(record_own_role(p.member.get(), &p.config));
   p.local_etcd = std::make_unique<etcd::LocalClient>(*p.member);
   p.client_port = std::make_unique<etcd::rpc::ClientPort>(*p.member);
   http::TlsAccept accept;
@@ -427,19 +436,39 @@ Task<Result<>> Node::start_apiserver() {
     return apiserver::aggregation::Papers{own.certificate_pem, own.key_pem};
   });
   CO_TRY(co_await p.api->start());
+  co_return serve_updates(*p.api);
+}
+
+Result<> Node::serve_updates(http::Handler& next) {
+  Parts& p = *parts_;
   update::Door::Options door{
       .name = p.config.name,
       .ready = [this] { return parts_->started && ready().has_value(); },
       .leads = [this] { return parts_->member && parts_->member->is_leader(); },
       .slots = p.slots};
-  p.update_door = std::make_unique<update::Door>(std::move(door), *p.api, p.world);
-  p.api_http = p.serve(*p.update_door, "apiserver",
-                       accept_with(p.world, p.credentials.apiserver, &p.door), api_caller);
-  const apiserver::Options& own_options = p.config.apiserver.options;
-  auto bound =
-      p.api_http->listen(p.world.network, {own_options.advertise_address, own_options.secure_port});
-  if (!bound) co_return wrap(p.config.where(&own_options.secure_port), bound.error());
-  co_return Result<>{};
+  p.update_door = std::make_unique<update::Door>(std::move(door), next, p.world);
+  const Credentials::Context& context =
+      p.worker ? p.credentials.worker_server : p.credentials.apiserver;
+  p.api_http =
+      p.serve(*p.update_door, "apiserver", accept_with(p.world, context, &p.door), api_caller);
+  const std::uint16_t& port = p.config.apiserver.options.secure_port;
+  auto bound = p.api_http->listen(p.world.network, {p.config.address(), port});
+  if (!bound) return wrap(p.config.where(&port), bound.error());
+  return {};
+}
+
+/// A worker that was removed must not register its Node again. One that gets no answer starts.
+Task<Result<>> Node::start_worker() {
+  Parts& p = *parts_;
+  p.worker = std::make_unique<WorkerLink>(p.config, p.credentials.worker_client, p.world);
+  p.waits_for = "asks " + p.config.kubelet.api_server + " whether it is a worker there";
+  CO_TRY(co_await p.worker->check());
+  p.waits_for.clear();
+  p.components.spawn(return_memory(p.world));
+  p.components.spawn(p.worker->run([this](Error why) {
+    if (on_end_) on_end_(std::move(why));
+  }));
+  co_return serve_updates(p.no_api);
 }
 
 Task<Result<>> Node::start_components() {
@@ -555,6 +584,7 @@ Task<Result<>> Node::start_kubelet() {
   Parts& p = *parts_;
   CHECK(p.pod_machine.has_value());
   PodRole::Api api{.texts = p.texts, .quarantine = p.quarantine()};
+  api.kubelet = api.network = p.worker.get();
   if (p.api) {
     api.kubelet = &p.transports.emplace_back(
         p.world.executor, *p.api, "system:node:" + p.config.name,
@@ -573,7 +603,7 @@ Task<Result<>> Node::start_kubelet() {
     auto bound = p.pods_http->listen(p.world.network, {ip, options.port});
     if (!bound) co_return wrap(p.config.where(&p.config.kubelet.options.port), bound.error());
   }
-  if (http::Transport* remote = p.pods->remote_api()) p.start_containment(*remote);
+  if (http::Transport* remote = p.remote_api()) p.start_containment(*remote);
   p.start_failover();
   p.spawn_role(p.pods->run());
   co_return Result<>{};
@@ -584,6 +614,7 @@ Result<> Node::start_local_http() {
   p.local = std::make_unique<LocalHttp>(
       p.metrics, [this] { return ready(); },
       [&p] {
+        if (p.worker) return worker_status(p.worker->cluster_id());
         return member_status(p.components.cancelled() ? nullptr : p.member.get(), &p.config,
                              p.volumes());
       });
@@ -605,6 +636,7 @@ void Node::end_for_removal() {
 
 Result<> Node::ready() const {
   const Parts& p = *parts_;
+  if (p.worker) return p.worker->state();
   if (p.member && p.member->removed()) {
     return fail(ErrorCode::unavailable, "the etcd member was removed from the cluster");
   }
@@ -658,6 +690,7 @@ Task<void> Node::stop() {
   if (p.balancing) co_await p.balancing->stop();
   co_await p.drain(p.pods_http.get(), local_drain_timeout);
   if (p.pods) co_await p.pods->stop();
+  if (p.worker) co_await p.worker->stop();
   for (http::InProcessTransport& transport : p.transports) co_await transport.drain();
   if (p.api) co_await p.api->leave();
   co_await p.drain(p.api_http.get(), drain_timeout);  // requests under way need caches and webhooks

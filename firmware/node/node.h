@@ -21,6 +21,10 @@ namespace tripod::etcd {
 class Client;
 }
 
+namespace tripod::http {
+class Handler;
+}
+
 namespace tripod::os {
 class Addresses;
 class CrashRecord;
@@ -79,6 +83,9 @@ class Node {
   /// What the API server keeps its objects in.
   etcd::Client& store();
   Task<Result<>> start_apiserver();
+  /// On the port of the API server; `next` gets all other requests.
+  Result<> serve_updates(http::Handler& next);
+  Task<Result<>> start_worker();
   Task<Result<>> start_components();
   Result<> start_balancer();
   /// All boards share these addresses from now on.

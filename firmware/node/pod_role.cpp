@@ -155,7 +155,7 @@ Result<std::unique_ptr<PodRole>> PodRole::create(const Config& config, PodMachin
   std::string authority;
   if (api.kubelet != nullptr) {
     authority =
-        TRY(os::read_text_file(world.storage, config.apiserver.files.authority, file_bytes_max));
+        TRY(os::read_text_file(world.storage, config.identity_files().authority, file_bytes_max));
   } else {
     Elsewhere elsewhere = reach(TRY(kubelet_connection(config, world, prefer_chacha20)), world);
     role->transport_ = std::move(elsewhere.transport);

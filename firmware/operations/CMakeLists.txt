@@ -18,8 +18,8 @@ tripod_library(operations COLD
     client/identity.cpp client/jobs.cpp
     client/inventory.cpp client/lock.cpp client/profiles.cpp client/session.cpp client/steps.cpp client/trial_checks.cpp
     cluster/address.cpp cluster/certs.cpp cluster/config.cpp cluster/image_send.cpp cluster/membership.cpp
-    cluster/config_checks.cpp cluster/power.cpp cluster/tokens.cpp
-    setup/adopt.cpp setup/init.cpp setup/pki.cpp
+    cluster/config_checks.cpp cluster/power.cpp cluster/tokens.cpp cluster/workers.cpp
+    setup/adopt.cpp setup/adoption_plan.cpp setup/init.cpp setup/pki.cpp
     status/dashboard/dashboard.cpp status/diagnostics.cpp status/selftest.cpp status/selftest_findings.cpp
     status/status.cpp
     updates/release.cpp updates/update.cpp updates/update_file.cpp

@@ -52,6 +52,7 @@ Command discover(Context* context);
 Command adopt(Context* context);
 
 // membership.cpp
+Command board_add(Context* context);
 Command board_remove(Context* context);
 Command board_replace(Context* context);
 Command recover(Context* context);

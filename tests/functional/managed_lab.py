@@ -133,6 +133,7 @@ class Machines(Operator):
     def __init__(self, folder, network):
         super().__init__(folder, network.subnet, 21)
         self.network, self.boards, self.stores, self.pki = network, [], [], self.home / "pki"
+        self.on_destroy = []
         self.nodes = tripod_cluster.Process("none", folder, [], folder)
 
     def prepare(self):
@@ -169,6 +170,8 @@ class Machines(Operator):
         return all([board.stop() for board in self.boards])
 
     def destroy(self):
+        for cleanup in self.on_destroy:
+            cleanup()
         for board in self.boards:
             board.kill()
             run(["umount", "--lazy", board.root])

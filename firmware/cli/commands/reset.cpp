@@ -119,8 +119,7 @@ Result<std::string> reset_command(linux_os::Machine& machine, const Flags& flags
     return fail(ErrorCode::conflict, std::format("{} runs: {} answers; stop it first", config.name,
                                                  metrics.to_string()));
   }
-  if (run_task(machine, look_for_server(
-                            world, {config.apiserver.options.advertise_address, management::port})))
+  if (run_task(machine, look_for_server(world, {config.address(), management::port})))
     return fail(ErrorCode::conflict, "the service runs; first: systemctl stop tripod");
   const std::vector<std::string> folders = folders_of(world, config, flags.on("keep-pki"));
   if (folders.empty()) return std::format("{}: has no data; nothing to do\n", config.name);

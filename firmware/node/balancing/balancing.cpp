@@ -135,8 +135,8 @@ Task<void> Balancing::follow_address(Sharing sharing) {
 }
 
 void Balancing::keep(const Sharing& sharing, std::vector<std::string> addresses) {
-  if (auto begun = begin(); !begun) return;  // only at an address of this board's own, at its start
-  record_ = std::make_unique<EtcdRecord>(sharing.store, holder_key);
+  // It fails only at an address of this board's own, at its start.
+  if (!config_.witness && !begin()) return;
   balancer::Times times;
   if (sharing.member != nullptr)
     times = balancer::Times::for_election_timeout(sharing.member->options().election_timeout);
@@ -144,6 +144,8 @@ void Balancing::keep(const Sharing& sharing, std::vector<std::string> addresses)
     lifetime_support_.emplace(sharing.store, *sharing.member, *api_, own_server().ip);
     following_.spawn(lifetime_support_->run(!config_.on_trial));
   }
+  if (config_.witness) return;  // it has registered above, because the others wait for all members
+  record_ = std::make_unique<EtcdRecord>(sharing.store, holder_key);
   keeper_ = std::make_unique<balancer::Keeper>(
       balancer::Keeper::Options{
           .addresses = std::move(addresses),

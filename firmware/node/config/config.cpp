@@ -20,6 +20,8 @@ Role role_of(std::string_view name) {
 
 /// Fills in what follows from other settings.
 void complete(Config& config) {
+  if (config.witness) config.roles = {Role::etcd, Role::apiserver};
+  config.apiserver.options.is_published = !config.witness;
   etcd::Options& options = config.etcd.options;
   if (options.data_dir.empty()) options.data_dir = config.data_dir + "/etcd";
   if (options.snapshot_dir.empty()) options.snapshot_dir = config.data_dir + "/snapshots";
@@ -100,6 +102,15 @@ bool any_tls(std::span<const std::string> urls) {
 
 bool Config::has(Role role) const {
   return std::ranges::contains(roles, role);
+}
+
+BoardRole Config::board_role() const {
+  if (is_worker()) return BoardRole::worker;
+  return witness ? BoardRole::witness : BoardRole::member;
+}
+
+const std::string& Config::address() const {
+  return is_worker() ? kubelet.options.node_ips.front() : apiserver.options.advertise_address;
 }
 
 std::vector<std::pair<std::string, std::string>> section_values(const Config& config,

@@ -17,6 +17,7 @@
 #include "firmware/kubelet/options.h"
 #include "firmware/network/options.h"
 #include "firmware/node/config/backup.h"
+#include "firmware/node/config/board_role.h"
 #include "firmware/scheduler/config.h"
 #include "platform/base/log.h"
 #include "platform/ini/schema.h"
@@ -85,6 +86,8 @@ struct BalancerSection {
 struct KubeletSection {
   kubelet::Options options;
   std::string kubeconfig;  // of the API server, where this board has none
+  std::string api_server;  // of a worker, in place of that
+  TlsFiles files;          // of a worker: as a client of the API, and as a server for commands
   bool fencing = false;
 };
 
@@ -126,6 +129,7 @@ struct Config {
   std::string name;
   std::string data_dir;
   std::vector<std::string> role_names;
+  bool witness = false;
   std::string join;  // an API server of the cluster that this board joins; empty: it does not
   std::string join_token;
   std::string join_ca_hash;
@@ -151,7 +155,7 @@ struct Config {
   BoardSection board;
 
   // Not from the file:
-  std::vector<Role> roles;  // role_names
+  std::vector<Role> roles;  // role_names; of a witness, only etcd and apiserver
   ini::Sources sources;
   /// As [etcd] initial-cluster, from the cluster that this board joins; empty: its files know.
   std::string joined_cluster;
@@ -159,6 +163,12 @@ struct Config {
   bool on_trial = false;
 
   bool has(Role role) const;
+  bool is_worker() const { return !kubelet.api_server.empty(); }
+  BoardRole board_role() const;
+  /// Where commands reach this board.
+  const std::string& address() const;
+  /// What this board shows to commands, and the authority of its administrators.
+  const TlsFiles& identity_files() const { return is_worker() ? kubelet.files : apiserver.files; }
   /// Gets its certificates and its place from a cluster that runs.
   bool joins() const { return !join.empty(); }
   /// The API server's store is a cluster elsewhere, not the member of this board.

@@ -38,6 +38,7 @@ class Checker {
     check_node();
     check_join();
     check_signing();
+    check_board_role();
     check_sections();
     if (config_.has(Role::etcd)) check_etcd();
     if (config_.has(Role::apiserver)) check_apiserver();
@@ -87,6 +88,34 @@ class Checker {
       wrong(roles,
             "apiserver needs the role etcd on the same board, or [apiserver] etcd-servers, for "
             "example https://192.168.1.21:2379");
+    }
+  }
+
+  void check_board_role() {
+    if (config_.witness && !(config_.has(Role::etcd) && config_.has(Role::apiserver)))
+      wrong(&config_.witness, "is for boards with the roles etcd and apiserver");
+    const KubeletSection& kubelet = config_.kubelet;
+    if (!config_.is_worker()) {
+      for (const std::string* file :
+           {&kubelet.files.authority, &kubelet.files.certificate, &kubelet.files.key}) {
+        if (!file->empty()) wrong(file, "is for [kubelet] api-server, and there is none");
+      }
+      return;
+    }
+    if (config_.roles != std::vector{Role::kubelet})
+      return wrong(&kubelet.api_server, "is for workers, which have only the role kubelet");
+    if (const auto server = parse_endpoint(kubelet.api_server); !server || !server->tls)
+      wrong(&kubelet.api_server, "expected a URL, for example https://192.168.1.10:6443");
+    if (!kubelet.kubeconfig.empty())
+      wrong(&kubelet.kubeconfig, "contradicts api-server; expected one of them");
+    need({&kubelet.files.authority, &kubelet.files.certificate, &kubelet.files.key},
+         "expected a file, because this board is a worker");
+    for (const ini::Setting& setting : config_keys()) {
+      const std::string name = std::format("{}.{}", setting.section, setting.key);
+      const void* field = reinterpret_cast<const char*>(&config_) + setting.field.offset;
+      if (config_.sources.is_set(&config_, field) && !is_shared_with_workers(name) &&
+          name != "node.name" && name != "node.data-dir" && name != "node.roles")
+        wrong(field, "is for members, and this board is a worker");
     }
   }
 
@@ -448,7 +477,8 @@ class Checker {
     if (config_.has(Role::apiserver)) {
       if (!kubeconfig.empty()) wrong(&kubeconfig, "is for boards without the role apiserver");
     } else {
-      need({&kubeconfig}, "expected a file, for no API server is on this board");
+      if (!config_.is_worker())
+        need({&kubeconfig}, "expected a file, for no API server is on this board");
       need({&ips}, "expected the address at which the API server finds this board");
     }
     for (const std::vector<std::string>* list : {&ips, &config_.kubelet.options.cluster_dns}) {

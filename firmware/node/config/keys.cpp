@@ -20,6 +20,7 @@ constexpr ini::Setting keys[] = {
     {"node", "data-dir", AT(data_dir), Kind::path, "/var/lib/tripod"},
     {"node", "roles", AT(role_names), Kind::list, "etcd, apiserver, controller-manager, scheduler",
      0, 0, role_names},
+    {"node", "witness", AT(witness), Kind::boolean, "false"},
     {"node", "join", AT(join), Kind::text, ""},
     {"node", "join-token", AT(join_token), Kind::text, ""},
     {"node", "join-ca-hash", AT(join_ca_hash), Kind::text, ""},
@@ -252,6 +253,10 @@ constexpr ini::Setting keys[] = {
      60'000},
 
     {"kubelet", "kubeconfig", AT(kubelet.kubeconfig), Kind::path, ""},
+    {"kubelet", "api-server", AT(kubelet.api_server), Kind::text, ""},
+    {"kubelet", "worker-ca-file", AT(kubelet.files.authority), Kind::path, ""},
+    {"kubelet", "worker-cert-file", AT(kubelet.files.certificate), Kind::path, ""},
+    {"kubelet", "worker-key-file", AT(kubelet.files.key), Kind::path, ""},
     {"kubelet", "node-ip", AT(kubelet.options.node_ips), Kind::list, ""},
     {"kubelet", "port", AT(kubelet.options.port), Kind::integer, "10250", 1, 65'535},
     {"kubelet", "cluster-dns", AT(kubelet.options.cluster_dns), Kind::list, ""},

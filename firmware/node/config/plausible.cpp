@@ -104,6 +104,7 @@ class PlausibilityCheck {
       const std::string& address = config_.apiserver.options.advertise_address;
       check_own(&address, address);
     }
+    if (config_.is_worker()) check_own(&config_.kubelet.options.node_ips, config_.address());
     if (config_.has(Role::balancer)) {
       const os::Address& listen = config_.balancer.options.listen;
       check_own(&listen, listen.ip);

@@ -22,6 +22,9 @@ constexpr CertificateUse uses[] = {
     {"etcd-peer", Signer::etcd, [](const Config& c) -> Files { return c.etcd.peer_files; }},
 };
 
+constexpr CertificateUse of_worker = {"worker", Signer::kubernetes,
+                                      [](const Config& c) -> Files { return c.kubelet.files; }};
+
 void add_unique(std::vector<std::string>& items, const std::string& item) {
   if (!item.empty() && std::ranges::find(items, item) == items.end()) items.push_back(item);
 }
@@ -30,6 +33,10 @@ void add_unique(std::vector<std::string>& items, const std::string& item) {
 
 std::span<const CertificateUse> certificate_uses() {
   return uses;
+}
+
+const CertificateUse& worker_use() {
+  return of_worker;
 }
 
 const CertificateUse* find_use(std::string_view name) {
@@ -47,6 +54,13 @@ pki::CertificateRequest certificate_request(const CertificateUse& use, const std
             .organization = "system:masters",
             .client = true};
   }
+  if (use.name == of_worker.name) {
+    return {.common_name = std::string(node_user_prefix) + board,
+            .organization = std::string(nodes_group),
+            .names = std::move(names),
+            .server = true,
+            .client = true};
+  }
   if (use.name == "balancer") {
     return {.common_name = board, .organization = "system:monitoring", .client = true};
   }
@@ -62,6 +76,8 @@ pki::CertificateRequest certificate_request(const CertificateUse& use, const std
 }
 
 std::vector<CertificateFiles> certificate_files(const Config& config) {
+  if (config.is_worker())
+    return {{&of_worker, config.kubelet.files.certificate, config.kubelet.files.key}};
   std::vector<CertificateFiles> files;
   for (const CertificateUse& use : uses) {
     const TlsFiles& named = use.files(config);
@@ -74,7 +90,7 @@ std::vector<CertificateFiles> certificate_files(const Config& config) {
 std::vector<std::string> authority_files(const Config& config, Signer signer) {
   std::vector<std::string> files;
   if (signer == Signer::kubernetes) {
-    add_unique(files, config.apiserver.files.authority);
+    add_unique(files, config.identity_files().authority);
     add_unique(files, config.balancer.health_check_files.authority);
   } else {
     add_unique(files, config.etcd.files.authority);
@@ -93,6 +109,7 @@ std::vector<std::string> shared_names(const Config& config) {
 }
 
 std::vector<std::string> board_names(const Config& config) {
+  if (config.is_worker()) return {config.address()};
   std::vector<std::string> names = {config.name, "localhost", "127.0.0.1"};
   const auto add = [&](const std::string& ip) {
     if (ip != "0.0.0.0" && ip != "::") add_unique(names, ip);

@@ -21,7 +21,12 @@ struct CertificateUse {
   const TlsFiles& (*files)(const Config&) = nullptr;
 };
 
+/// Those of a member.
 std::span<const CertificateUse> certificate_uses();
+/// The only certificate of a worker: that of a node, which also names its address as a server.
+const CertificateUse& worker_use();
+inline constexpr std::string_view nodes_group = "system:nodes";
+inline constexpr std::string_view node_user_prefix = "system:node:";
 /// Null: there is none of that name.
 const CertificateUse* find_use(std::string_view name);
 

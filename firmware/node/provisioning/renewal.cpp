@@ -185,7 +185,7 @@ Result<Caller> Renewal::own_caller() {
   std::string authority_pem;
   auto authority = TRY(authority_facts(config_, world_, Signer::kubernetes, authority_pem));
   for (const CertificateFiles& files : certificate_files(config_)) {
-    if (files.use->name != "board") continue;
+    if (files.use->name != "board" && files.use != &worker_use()) continue;
     auto certificate =
         TRY(os::read_text_file(world_.storage, files.certificate, pem_file_bytes_max));
     auto key = TRY(os::read_text_file(world_.storage, files.key, pem_file_bytes_max));
@@ -202,7 +202,8 @@ Result<Caller> Renewal::own_caller() {
 Task<std::vector<EtcdServer>> Renewal::others() {
   std::vector<EtcdServer> servers;
   if (api_ != nullptr) servers = co_await living_api_servers(api_);
-  if (auto joined = parse_api_url(config_.join)) {
+  if (auto joined =
+          parse_api_url(config_.is_worker() ? config_.kubelet.api_server : config_.join)) {
     servers.push_back(std::move(*joined));
   }
   co_return servers;

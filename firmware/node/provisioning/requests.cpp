@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/node/provisioning/certificates.h"
+#include "firmware/node/provisioning/worker_services.h"
 #include "platform/async/sync.h"
 #include "platform/http/network_transport.h"
 #include "platform/tls/stream.h"
@@ -163,9 +165,11 @@ Task<Result<SignedCertificates>> ask_for_certificates(Caller caller,
   json::Object body;
   body["names"] = std::move(wanted_names);
   body["requests"] = std::move(wanted);
-  auto answer =
-      CO_TRY(co_await ask_boards(std::move(caller), std::move(servers), kube::board_services::sign,
-                                 std::move(board), json::Value(std::move(body))));
+  const kube::BoardService service = requests.contains(std::string(worker_use().name))
+                                         ? worker_services::sign
+                                         : kube::board_services::sign;
+  auto answer = CO_TRY(co_await ask_boards(std::move(caller), std::move(servers), service,
+                                           std::move(board), json::Value(std::move(body))));
   SignedCertificates out{
       .certificates = {},
       .authority_pem = std::string(json::get_string(answer, "authorities", "ca")),

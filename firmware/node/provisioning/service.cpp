@@ -6,7 +6,9 @@
 #include "firmware/apiserver/auth/authorizer.h"
 #include "firmware/kube/bootstrap/board_services.h"
 #include "firmware/kube/bootstrap/token.h"
+#include "firmware/node/provisioning/board_records.h"
 #include "firmware/node/provisioning/requests.h"
+#include "firmware/node/provisioning/worker_services.h"
 #include "platform/async/sync.h"
 #include "platform/os/text_file.h"
 
@@ -19,7 +21,6 @@ constexpr std::size_t names_max = 64;
 constexpr std::size_t name_characters_max = 253;
 constexpr std::size_t encryption_file_bytes_max = 256 * 1024;
 constexpr std::size_t pem_file_bytes_max = 64 * 1024;
-constexpr std::size_t request_characters_max = 8192;
 
 std::unexpected<kube::StatusError> refuse(int code, std::string_view reason,
                                           std::string_view message) {
@@ -133,17 +134,23 @@ kube::Outcome<ProvisioningService::Asked> ProvisioningService::read(const Reques
   asked.user = request.user;
   std::string_view rest = request.path;
   rest.remove_prefix(apiserver::provisioning_prefix.size());
-  constexpr std::string_view boards = "boards/";
-  if (!rest.starts_with(boards)) return std::unexpected(kube::errors::unknown_path());
-  rest.remove_prefix(boards.size());
+  asked.by_administrator = in(request.groups, "system:masters");
+  if (request.path == worker_services::list.path) return asked;
+  const bool is_about_worker = rest.starts_with("workers/");
+  if (!is_about_worker && !rest.starts_with("boards/"))
+    return std::unexpected(kube::errors::unknown_path());
+  rest.remove_prefix(rest.find('/') + 1);
   asked.board = rest.substr(0, rest.find('/'));
   if (!good_name(asked.board) || asked.board.contains(':')) {
     return bad("expected the name of a board: letters, digits, '-' and '.'");
   }
-  asked.by_itself = in(request.groups, kube::boards_group) &&
-                    request.user == std::string(kube::board_user_prefix) + asked.board;
-  asked.by_token = in(request.groups, kube::boards_bootstrap_group);
-  if (!asked.by_itself && !asked.by_token && !in(request.groups, "system:masters")) {
+  const std::string user_prefix(is_about_worker ? node_user_prefix : kube::board_user_prefix);
+  asked.by_itself = in(request.groups, is_about_worker ? nodes_group : kube::boards_group) &&
+                    request.user == user_prefix + asked.board;
+  asked.by_token = !is_about_worker && in(request.groups, kube::boards_bootstrap_group);
+  if (!asked.by_itself && !asked.by_administrator && is_about_worker)
+    return refuse(403, "Forbidden", "expected an administrator, or that worker's own certificate");
+  if (!asked.by_itself && !asked.by_token && !asked.by_administrator) {
     return refuse(403, "Forbidden",
                   std::format("user \"{}\" may not ask for certificates or a place of board "
                               "\"{}\": expected a token of the group {}, as `tripod token create` "
@@ -164,7 +171,12 @@ Task<ProvisioningService::Document> ProvisioningService::dispatch(Asked asked, s
   static constexpr std::pair<kube::BoardService, Serve> services[] = {
       {kube::board_services::sign, &ProvisioningService::sign},
       {kube::board_services::add_member, &ProvisioningService::add},
-      {kube::board_services::remove, &ProvisioningService::remove}};
+      {kube::board_services::remove, &ProvisioningService::remove},
+      {worker_services::add, &ProvisioningService::add_worker},
+      {worker_services::check, &ProvisioningService::check_worker},
+      {worker_services::sign, &ProvisioningService::sign_worker}};
+  if (method == worker_services::list.method && path == worker_services::list.path)
+    co_return co_await list_workers(std::move(asked));
   for (const auto& [service, serve] : services) {
     if (service.method != method || service.path_for(asked.board) != path) continue;
     if (asked.by_token && !service.by_token) {
@@ -310,6 +322,10 @@ Task<ProvisioningService::Document> ProvisioningService::add(Asked asked) {
   if (asked.by_itself) {
     CO_TRY(require_member(*listed, asked.board));
   }
+  if (std::ranges::contains(CO_TRY(co_await workers()), asked.board, &BoardRecord::name)) {
+    co_return refuse(409, "AlreadyExists",
+                     std::format("\"{}\" is a worker: expected another name", asked.board));
+  }
   auto urls = CO_TRY(texts(asked.body, "peerURLs"));
   const auto taken = [&](const etcd::MemberInfo& member, std::string_view why) {
     return refuse(409, "AlreadyExists",
@@ -355,6 +371,8 @@ Task<ProvisioningService::Document> ProvisioningService::remove(Asked asked) {
     if (name == asked.board) found = &member;
   }
   if (found == nullptr) {
+    if (std::ranges::contains(CO_TRY(co_await workers()), asked.board, &BoardRecord::name))
+      co_return co_await remove_worker(std::move(asked));
     co_return refuse(404, "NotFound",
                      std::format("no board \"{}\"; the members are {}", asked.board, names));
   }
@@ -363,6 +381,13 @@ Task<ProvisioningService::Document> ProvisioningService::remove(Asked asked) {
   if (!removed) co_return std::unexpected(from_etcd(removed.error()));
   log_.info("removed a member", LogField("board", asked.board), LogField("member", hex(id)),
             LogField("user", asked.user));
+  // A member that has removed itself cannot write. A record that stays only names the role of the
+  // next board with this name.
+  if (id != member_->id()) {
+    const auto records = co_await read_board_records(member_, RecordRead::serializable);
+    if (records && std::ranges::contains(*records, asked.board, &BoardRecord::name))
+      std::ignore = co_await erase_board_record(member_, asked.board);
+  }
   json::Array left;
   for (const etcd::MemberInfo& member : removed->members)
     left.emplace_back(json::String(member.name));

@@ -5,7 +5,9 @@
 //     -> {"certificates": {"etcd-peer": PEM, ...}, "authorities": {"ca": PEM, "etcd-ca": PEM}}
 //   add_member  {"peerURLs": [...]} -> {"id": "8e9e05c52164694d", "initialCluster": ...,
 //                "encryption": what encryption-provider-config names, if it names one}
-//   remove      -> {"id": ..., "members": [NAME, ...]}
+//   remove      -> {"id": ..., "members": [NAME, ...]}; for a worker, {"worker": true}
+//
+// It also serves worker_services.h, in service_workers.cpp.
 //
 // Each may be repeated. Errors are metav1.Status; one of reason NoAuthority names in
 // details.servers who else may be asked. README.md says who may.
@@ -16,6 +18,7 @@
 #include "firmware/etcd/member.h"
 #include "firmware/kube/client/client.h"
 #include "firmware/kube/status.h"
+#include "firmware/node/member_report.h"
 #include "firmware/node/provisioning/authorities.h"
 #include "firmware/node/provisioning/names.h"
 #include "platform/async/one_by_one.h"
@@ -38,6 +41,7 @@ class ProvisioningService final : public apiserver::Extension {
     json::Value body;
     bool by_itself = false;
     bool by_token = false;
+    bool by_administrator = false;
   };
   /// A certificate to sign, with all that the lane needs.
   struct Order {
@@ -47,6 +51,7 @@ class ProvisioningService final : public apiserver::Extension {
     pki::CertificateRequest request;
   };
   using Document = kube::Outcome<json::Value>;
+  static constexpr std::size_t request_characters_max = 8192;
 
   kube::Outcome<Asked> read(const Request& request) const;
   Task<Document> dispatch(Asked asked, std::string method, std::string path);
@@ -62,6 +67,16 @@ class ProvisioningService final : public apiserver::Extension {
   Task<kube::Outcome<std::vector<etcd::MemberInfo>>> members() const;
   Task<Document> elsewhere();
   std::vector<std::string> own_api_names() const;
+
+  Task<Document> list_workers(Asked asked);
+  Task<Document> add_worker(Asked asked);
+  Task<Document> check_worker(Asked asked);
+  Task<Document> sign_worker(Asked asked);
+  Task<Document> remove_worker(Asked asked);
+  /// As a majority knows them now; none with an external etcd.
+  Task<kube::Outcome<std::vector<BoardRecord>>> workers() const;
+  /// 404 unless that worker is registered.
+  Task<kube::Outcome<BoardRecord>> find_worker(std::string name) const;
 
   const Config& config_;
   const Authorities& authorities_;

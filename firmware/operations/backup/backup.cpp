@@ -47,8 +47,8 @@ Task<Result<Bytes>> fetch_snapshot(os::World world, const Profile* profile,
 
 Task<Result<Backup>> capture_cluster(Context* context, const Cluster* cluster) {
   const auto source = std::ranges::max_element(cluster->boards, {}, [](const Board& board) {
-    return std::tuple(board.status.settings_problem.empty(), board.leads(), board.is_ready(),
-                      board.member().applied_index);
+    return std::tuple(!board.is_worker(), board.status.settings_problem.empty(), board.leads(),
+                      board.is_ready(), board.member().applied_index);
   });
   if (source == cluster->boards.end() || !source->status.etcd)
     co_return refuse("no board has an etcd member that runs; see `tripod status`");

@@ -9,6 +9,7 @@
 #include "firmware/operations/backup/restore_volumes.h"
 #include "firmware/operations/client/steps.h"
 #include "firmware/operations/cluster/tokens.h"
+#include "firmware/operations/cluster/workers.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/setup/pki.h"
 #include "firmware/operations/volumes/volume.h"
@@ -118,6 +119,19 @@ std::string warn_of_old_secrets(const BackupSource& source) {
       settings);
 }
 
+/// A backup has no settings of workers. One that runs finds its cluster again by itself.
+std::string warn_of_missing_workers(const Cluster& restored) {
+  std::string text;
+  for (const Board& board : restored.boards) {
+    if (!board.is_worker() || board.is_ready()) continue;
+    text += std::format(
+        "warning: the worker {0} has not come to this cluster; to add it or a blank board: tripod "
+        "board replace {0}\n",
+        board.name);
+  }
+  return text;
+}
+
 /// Where the cluster was when the backup was made.
 struct Origin {
   std::vector<std::string> addresses;
@@ -127,7 +141,7 @@ struct Origin {
 Result<Origin> origin_of(const Site& site) {
   Origin origin{.virtual_ip = site.virtual_ip};
   for (const Profile& profile : site.profiles)
-    origin.addresses.push_back(TRY(profile.config()).apiserver.options.advertise_address);
+    origin.addresses.push_back(TRY(profile.config()).address());
   return origin;
 }
 
@@ -165,14 +179,14 @@ Task<Result<Cluster>> find_targets(Context* context, std::vector<std::string> ad
 /// A board of the original cluster that runs, and that the restore leaves alone.
 Task<std::optional<Board>> find_original(Context* context, const Cluster* found, Origin origin) {
   for (const Board& board : found->copies) {
-    if (board.answers() && may_mean_copy(*context)) co_return board;
+    if (board.answers() && !board.is_worker() && may_mean_copy(*context)) co_return board;
   }
   std::set<std::string> addresses(origin.addresses.begin(), origin.addresses.end());
   for (const auto& [name, address] : recorded_boards(*context)) addresses.insert(address);
   for (const std::string& address : addresses) {
     if (std::ranges::contains(found->boards, address, &Board::address)) continue;
     const Board board = co_await inspect(context, address);
-    if (!board.name.empty()) co_return board;
+    if (!board.name.empty() && !board.is_worker()) co_return board;
   }
   co_return std::nullopt;
 }
@@ -258,7 +272,7 @@ Result<std::vector<Member>> leave_out_boards(const Context& context, const Clust
       server && std::ranges::contains(left_out, server->host, &Member::address)) {
     const auto balancer = std::ranges::find_if(profiles, balances);
     const Profile& entry = balancer == profiles.end() ? profiles.front() : *balancer;
-    server->host = TRY(entry.config()).apiserver.options.advertise_address;
+    server->host = TRY(entry.config()).address();
     site.server = node::url_of(*server);
   }
   for (Profile& profile : profiles) TRY(set_members(profile, kept, "new"));
@@ -281,12 +295,13 @@ Task<Result<RestorePlan>> agree_on_targets(Context* context, Backup* backup,
     CO_TRY(assign_arguments(*context, profile));
     const node::Config config = CO_TRY(profile.config());
     CO_TRY(node::check_plausible(config));
-    addresses.push_back(config.apiserver.options.advertise_address);
-    wanted.push_back({.name = config.name, .address = addresses.back()});
+    addresses.push_back(config.address());
+    wanted.push_back(
+        {.name = config.name, .address = addresses.back(), .role = config.board_role()});
   }
   const Cluster found = CO_TRY(co_await find_targets(context, addresses));
   for (const Board& board : found.boards) {
-    if (board.answers() && !board.is_removed &&
+    if (board.answers() && !board.is_removed && !board.is_worker() &&
         !std::ranges::contains(wanted, board.name, &Member::name))
       co_return refuse("{} is not in the backup; switch it off or reset it first", board.label());
   }
@@ -306,7 +321,9 @@ Task<Result<RestorePlan>> agree_on_targets(Context* context, Backup* backup,
           wanted[i].address,
           found.spares.empty() ? "" : ", or a new --dir for a copy on the blank boards");
     CO_TRY(co_await check_address_free(context, wanted[i].address, boards));
-    plan += std::format("\n  {} at {}: {}", wanted[i].name, wanted[i].address, describe(boards[i]));
+    plan += std::format("\n  {} at {}{}: {}", wanted[i].name, wanted[i].address,
+                        wanted[i].role == BoardRole::witness ? ", the witness" : "",
+                        describe(boards[i]));
   }
   for (const Member& member : left_out)
     plan += std::format("\n  {} is left out. The cluster forgets it, and its copies of volumes",
@@ -387,18 +404,20 @@ Command restore(Context* context) {
   // If this is interrupted, some boards have the old id and some the new one.
   context->expected_ids.insert(CO_TRY(planned_id(changes.front().next)));
   CO_TRY(record_cluster(*context, context->expected_ids));
-  const Cluster restored = CO_TRY(co_await start_together(context, std::move(changes)));
+  Cluster restored = CO_TRY(co_await start_together(context, std::move(changes)));
   CO_TRY(co_await announce(context, &restored, &site));
+  restored = co_await wait_for_workers(context, std::move(restored));
   Output output{std::format("The cluster is restored at {}.\n  export KUBECONFIG={}/admin.conf\n",
                             site.server, home),
                 result()};
-  output.text += warn_of_old_secrets(source);
+  output.text += warn_of_old_secrets(source) + warn_of_missing_workers(restored);
   for (const Member& member : left_out) {
     const Session session = CO_TRY(restored.api(*context));
     CO_TRY(co_await remove_node(session, member.name));
     output.text += std::format(
-        "To add {0} again, start a blank board and run: tripod board replace {0} --address {1}\n",
-        member.name, member.address);
+        "To add {0} again, start a blank board and run: tripod board replace {0} --address "
+        "{1}{2}\n",
+        member.name, member.address, member.role == BoardRole::witness ? " --role witness" : "");
   }
   co_return co_await restore_volumes(
       {context, &restored, &source, &reader, saved, left_out, std::move(output)});

@@ -103,8 +103,10 @@ Task<Result<>> restore_replicated_volumes(VolumeRestore* restore) {
 /// The claims of a board that is left out stay together, because one pod may mount several.
 Result<Board> board_for_local_claim(const VolumeRestore& restore, const Claim& claim) {
   const auto gone = std::ranges::find(restore.left_out, claim.node, &Member::name);
-  const std::vector<Board>& boards = restore.cluster->boards;
   if (gone == restore.left_out.end()) return restore.cluster->find(claim.node);
+  std::vector<Board> boards = restore.cluster->boards;
+  std::erase_if(boards, [](const Board& board) { return board.role != BoardRole::member; });
+  if (boards.empty()) return refuse("no member runs pods");
   return boards[static_cast<std::size_t>(gone - restore.left_out.begin()) % boards.size()];
 }
 

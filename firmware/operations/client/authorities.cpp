@@ -109,7 +109,7 @@ Task<Result<Authorities>> find_authorities(Context* context, const Cluster* clus
       context->flags.has("dir") && !folder)
     co_return wrap("--dir", folder.error());
   for (const Board& board : cluster->boards) {
-    if (!board.answers()) continue;
+    if (!board.answers() || board.is_worker()) continue;
     const Profile profile = CO_TRY(co_await fetch_profile(context, board));
     if (auto found = Authorities::of(context->world, profile)) co_return found;
   }
@@ -132,7 +132,8 @@ Result<> reissue(os::World world, Profile& profile, const Authorities& authoriti
     if (trusted.empty() || (facts && !pki::is_signed_by(old, profile.text_of(trusted[0]))))
       continue;
     std::vector<std::string> names = node::board_names(config);
-    if (facts) names.insert(names.end(), facts->names.begin(), facts->names.end());
+    if (facts && !config.is_worker())
+      names.insert(names.end(), facts->names.begin(), facts->names.end());
     if (files.use->name == "apiserver")
       names.insert(names.end(), api_names.begin(), api_names.end());
     std::ranges::sort(names);

@@ -4,6 +4,7 @@
 
 #include "firmware/management/identity.h"
 #include "firmware/management/protocol.h"
+#include "firmware/node/provisioning/certificates.h"
 #include "platform/http/gzip.h"
 #include "platform/pki/authority.h"
 #include "platform/tls/stream.h"
@@ -13,10 +14,15 @@ namespace {
 
 using Stream = std::unique_ptr<os::Stream>;
 
-Board::Owner owner_by(const Bytes& certificate, const std::string& authority) {
-  const auto facts = pki::describe(certificate).value_or(pki::CertificateFacts());
-  // Nodes can get server certificates, too.
-  if (facts.server && !std::ranges::contains(facts.organizations, std::string("system:nodes")) &&
+bool is_of_node(const pki::CertificateFacts& facts) {
+  return std::ranges::contains(facts.organizations, node::nodes_group);
+}
+
+Board::Owner owner_by(const Bytes& certificate, const pki::CertificateFacts& facts,
+                      const std::string& authority) {
+  // Other nodes can get server certificates, too, but none that also serves a client.
+  const bool is_of_worker = facts.client && facts.common_name.starts_with(node::node_user_prefix);
+  if (facts.server && (!is_of_node(facts) || is_of_worker) &&
       pki::is_signed_by(certificate, authority)) {
     return Board::Owner::this_cluster;
   }
@@ -29,15 +35,22 @@ Task<Result<Stream>> handshake(Context* context, Board* board, Stream lower) {
   Stream session =
       CO_TRY(co_await tls::connect(context->world, context->tls, std::move(lower), "tripod"));
   const Bytes certificate = tls::peer_certificate(*session);
-  const Board::Owner owner = owner_by(certificate, context->admin.certificate_authority_data);
+  const auto facts = pki::describe(certificate).value_or(pki::CertificateFacts());
+  const Board::Owner owner =
+      owner_by(certificate, facts, context->admin.certificate_authority_data);
+  const bool is_node = owner == Board::Owner::this_cluster && is_of_node(facts);
   const std::string fingerprint = management::fingerprint_of(certificate);
   if (board->owner == Board::Owner::unknown) {
     board->owner = owner;
     board->fingerprint = fingerprint;
+    board->has_node_certificate = is_node;
+    if (is_node) board->name = facts.common_name.substr(node::node_user_prefix.size());
+    if (is_node && !facts.names.empty()) board->address = facts.names.front();
   }
   if (owner == Board::Owner::other_cluster)
     co_return fail(ErrorCode::denied, "the board belongs to another cluster");
-  if (owner != board->owner || (owner == Board::Owner::nobody && fingerprint != board->fingerprint))
+  if (owner != board->owner || (is_node && !board->has_node_certificate) ||
+      (owner == Board::Owner::nobody && fingerprint != board->fingerprint))
     co_return fail(ErrorCode::denied, "another board answers there now");
   co_return session;
 }
@@ -48,6 +61,16 @@ Task<Result<json::Value>> round_trip(Context* context, Board* board, std::string
   const auto response = co_await connection->send(request_head(request), std::move(body), timeout);
   co_await connection->close();
   co_return response.and_then(document_of);
+}
+
+void forget_control_plane(management::Status& status) {
+  status.role = BoardRole::worker;
+  status.etcd.reset();
+  status.initial_cluster.clear();
+  status.forced = status.recovering = status.joins = false;
+  status.last_backup.reset();
+  status.backup_interval_s.reset();
+  status.backup_running_s = 0;
 }
 
 }  // namespace
@@ -73,12 +96,19 @@ Task<Board> inspect(Context* context, std::string host) {
   const auto status = co_await round_trip(context, &board, "GET /v1/status", {}, status_timeout);
   if (!status) {
     board.error = status.error().message;
+    board.name = board.address = "";
     co_return board;
   }
   board.status = management::parse_status(*status);
   if (board.owner != Board::Owner::this_cluster) co_return board;
-  board.name = board.status.name;
-  board.address = board.status.address;
+  const bool is_blank = board.status.name.empty() && board.status.settings_problem.empty();
+  if (board.has_node_certificate && !is_blank) {
+    forget_control_plane(board.status);
+  } else {
+    board.name = board.status.name;
+    board.address = board.status.address;
+  }
+  board.role = board.status.role.value_or(BoardRole::member);
   const WallTime now = context->world.clock.wall_now();
   const auto offset = parse_rfc3339(board.status.time).value_or(now) - now;
   board.clock_offset_s = std::chrono::round<std::chrono::seconds>(offset).count();
@@ -113,8 +143,10 @@ Task<Result<>> upload_snapshot(Context* context, Board board, Bytes gzipped) {
 }
 
 Result<Session> api_of(const Context& context, const Board& board) {
-  return context.session(board.host.contains('%') ? board.address : board.host,
-                         board.status.api_port);
+  Session session = TRY(context.session(board.host.contains('%') ? board.address : board.host,
+                                        board.status.api_port));
+  if (board.is_worker()) session.caller.token.clear();
+  return session;
 }
 
 Task<Result<Board>> wait_until(Context* context, Board board, std::string what,

@@ -4,6 +4,9 @@
 // A board proves its owner by an API server's certificate of the cluster's authority. Its dates and
 // addresses do not count: expired and moved boards are the ones to rescue. A restored copy has the
 // same authority; identity.h tells the two apart.
+//
+// A worker shows the certificate of a node. It is trusted less: its name, address and role are
+// taken from that certificate, and what it says about the cluster is dropped.
 
 #include "firmware/management/profile.h"
 #include "firmware/management/status_report.h"
@@ -14,6 +17,7 @@ namespace tripod::operations {
 
 using management::ChangePhase;
 using management::Profile;
+using node::BoardRole;
 
 struct Board {
   enum class Owner : std::uint8_t { unknown, nobody, this_cluster, other_cluster };
@@ -27,9 +31,12 @@ struct Board {
   std::string error;          // why not
   std::int64_t clock_offset_s = 0;
   bool is_removed = false;  // it still runs, but the cluster no longer has it as a member
+  BoardRole role = BoardRole::member;
+  bool has_node_certificate = false;
 
   bool answers() const { return status.state != management::ServerState::unknown; }
   bool is_ready() const { return status.state == management::ServerState::ready; }
+  bool is_worker() const { return role == BoardRole::worker; }
   bool is_card() const { return !status.model.empty(); }
   /// All defaults while its etcd member does not run.
   node::MemberReport member() const { return status.etcd.value_or(node::MemberReport()); }

@@ -52,6 +52,27 @@ Result<> check_quota(const Change& change) {
       change.board.label(), quota, needed, human_size(needed));
 }
 
+/// A worker must get no keys but its own, whatever settings it has shown.
+Result<> check_same_role(const Change& change) {
+  const Board& board = change.board;
+  const auto before = change.base.config();
+  const auto after = change.next.config();
+  if (!after) return {};  // the board refuses it, and names the line
+  if (board.is_worker() != after->is_worker()) {
+    return refuse(
+        "{0} is a {1}, and these are the settings of a {2}; to change that, run `tripod board "
+        "reset {0}` and `tripod board add --role {2}`",
+        board.label(), name_of_role(board.role), name_of_role(after->board_role()));
+  }
+  if (!board.is_worker() || (after->name == board.name && (!before || board.address.empty() ||
+                                                           before->address() == board.address)))
+    return {};
+  return refuse(
+      "{0}: a worker keeps the name and the address of its certificate, {1}; to change them, run "
+      "`tripod board reset {0}` and `tripod board add`",
+      board.label(), board.address);
+}
+
 /// Confirms the trial, or ends it if the board has lost an ability. True: it is kept.
 Task<bool> judge_trial(Context* context, Board board, StartedChange* started) {
   const Result<> able = co_await check_abilities(context, board, started->before);
@@ -79,7 +100,7 @@ Task<bool> judge_trial(Context* context, Board board, StartedChange* started) {
 Task<Result<Board>> await_change(Context* context, StartedChange started) {
   const Board& before = started.change.board;
   const auto config = started.change.next.config();
-  const std::string address = config ? config->apiserver.options.advertise_address : before.address;
+  const std::string address = config ? config->address() : before.address;
   const std::string host = address == before.address ? before.host : address;
   const MonotonicTime deadline = context->world.clock.now() + context->timeout +
                                  (started.change.on_trial ? reboot_allowance : Duration());
@@ -115,6 +136,7 @@ Task<Result<Change>> draft_change(Context* context, Board board) {
 }
 
 Task<Result<bool>> check_change(Context* context, Change change) {
+  CO_TRY(check_same_role(change));
   CO_TRY(check_quota(change));
   const json::Value reply = CO_TRY(co_await call(context, change.board, "POST /v1/change",
                                                  change_request(*context, change, true)));
@@ -123,6 +145,7 @@ Task<Result<bool>> check_change(Context* context, Change change) {
 }
 
 Task<Result<std::vector<Board>>> apply_changes(Context* context, std::vector<Change> changes) {
+  for (const Change& change : changes) CO_TRY(check_same_role(change));
   if (!changes.empty()) CO_TRY(co_await renew_lock(context));
   std::vector<StartedChange> started;
   for (Change& change : changes) {

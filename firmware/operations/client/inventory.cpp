@@ -34,6 +34,21 @@ std::string host_of_url(std::string_view url) {
   return node::parse_endpoint(url).value_or(node::EtcdServer()).host;
 }
 
+BoardRole recorded_role(const Cluster& cluster, const std::string& name) {
+  const auto record = std::ranges::find(cluster.records, name, &node::BoardRecord::name);
+  return record == cluster.records.end() ? BoardRole::member : record->role;
+}
+
+/// The settings in NAME/tripod.ini of the context's home.
+std::optional<node::Config> recorded_config(const Context& context, const std::string& name) {
+  const std::string file = std::format("{}/{}/tripod.ini", context.home(), name);
+  const auto text = context.world.storage.read_file(file, ini::file_bytes_max);
+  if (!text) return std::nullopt;
+  auto config = node::load_config(*text, file, {});
+  if (!config || config->name != name) return std::nullopt;
+  return std::move(*config);
+}
+
 /// As the board with the newest state knows them.
 void add_members(Cluster& cluster) {
   const auto best = std::ranges::max_element(cluster.boards, {}, [](const Board& board) {
@@ -49,7 +64,14 @@ void add_members(Cluster& cluster) {
                                peer.started});
   }
   if (cluster.members.empty()) cluster.members = parse_members(best->status.initial_cluster);
+  cluster.records = report.records;
+  for (Member& member : cluster.members) member.role = recorded_role(cluster, member.name);
   for (Board& board : cluster.boards) {
+    if (board.is_worker()) {
+      board.is_removed = report.has_leader && !board.is_ready() &&
+                         recorded_role(cluster, board.name) != BoardRole::worker;
+      continue;
+    }
     // One that is about to join is no member yet, either.
     const bool was_member =
         board.status.joins ? !board.status.last_end.empty() : !board.status.initial_cluster.empty();
@@ -96,6 +118,30 @@ std::string why_absent(const Cluster& cluster, const Seen& seen, const std::stri
              : "a blank board is at its address";
 }
 
+/// The members and workers that have not answered.
+void add_absent_boards(Cluster& cluster, const Seen& seen) {
+  std::vector<node::BoardRecord> expected;
+  expected.reserve(cluster.members.size() + cluster.records.size());
+  for (const Member& member : cluster.members)
+    expected.push_back({member.name, member.role, member.address});
+  for (const node::BoardRecord& record : cluster.records) {
+    if (record.role == BoardRole::worker) expected.push_back(record);
+  }
+  for (const node::BoardRecord& each : expected) {
+    // A member that has not started has no name yet.
+    const auto is_it = [&](const Board& board) {
+      return board.name == each.name || (each.role != BoardRole::worker && !board.is_worker() &&
+                                         board.address == each.address);
+    };
+    if (std::ranges::any_of(cluster.boards, is_it)) continue;
+    cluster.boards.push_back({.host = each.address,
+                              .name = each.name,
+                              .address = each.address,
+                              .error = why_absent(cluster, seen, each.address),
+                              .role = each.role});
+  }
+}
+
 Cluster assemble(const Context& context, const Seen& seen, const std::vector<std::string>& named) {
   std::vector<Board> found;
   for (const auto& [host, board] : seen) found.push_back(board);
@@ -121,16 +167,7 @@ Cluster assemble(const Context& context, const Seen& seen, const std::vector<std
         std::format("\n  {}: it has the same CAs, but belongs to another cluster", board.host);
   }
   add_members(cluster);
-  for (const Member& member : cluster.members) {
-    if (std::ranges::contains(cluster.boards, member.name, &Board::name) ||
-        std::ranges::contains(cluster.boards, member.address, &Board::address)) {
-      continue;
-    }
-    cluster.boards.push_back({.host = member.address,
-                              .name = member.name,
-                              .address = member.address,
-                              .error = why_absent(cluster, seen, member.address)});
-  }
+  add_absent_boards(cluster, seen);
   std::ranges::stable_sort(cluster.boards, {}, [](const Board& board) {
     return std::pair(board.name, !board.is_ready());
   });
@@ -260,6 +297,8 @@ Result<std::vector<Board>> Cluster::all() const {
   std::erase_if(ordered, [](const Board& board) { return board.is_removed; });
   for (const Board& board : ordered) TRY(find(board.label()));
   if (ordered.empty()) return refuse("no board of this cluster has settings");
+  if (std::ranges::all_of(ordered, &Board::is_worker))
+    return fail(ErrorCode::unavailable, "only workers answer, and no member" + unreachable);
   // Those that are down first: restarting them costs no vote.
   std::ranges::stable_sort(ordered, {},
                            [](const Board& each) { return each.is_ready() + each.leads(); });
@@ -267,20 +306,25 @@ Result<std::vector<Board>> Cluster::all() const {
 }
 
 const Board* Cluster::ready_board(std::string_view except) const {
+  const auto rank = [](const Board& board) {
+    return std::pair(board.role == BoardRole::member, board.leads());
+  };
   const Board* best = nullptr;
   for (const Board& board : boards) {
-    if (board.is_ready() && board.name != except && (best == nullptr || board.leads()))
-      best = &board;
+    if (!board.is_ready() || board.is_worker() || board.name == except) continue;
+    if (best == nullptr || rank(board) > rank(*best)) best = &board;
   }
   return best;
 }
 
 bool Cluster::has_quorum() const {
-  return std::ranges::any_of(
-      boards, [](const Board& board) { return board.is_ready() || board.has_leader(); });
+  return std::ranges::any_of(boards, [](const Board& board) {
+    return (board.is_ready() && !board.is_worker()) || board.has_leader();
+  });
 }
 
 Result<> Cluster::check_spare_vote(const Context& context, std::string_view name) const {
+  if (const auto board = find(name); board && board->is_worker()) return {};
   const auto voters = std::ranges::count(members, false, &Member::learner);
   const auto others = std::ranges::count_if(members, [&](const Member& member) {
     const auto board = find(member.name);
@@ -305,13 +349,20 @@ std::map<std::string, std::string> recorded_boards(const Context& context) {
   if (context.admin.server_file.empty()) return boards;
   for (const std::string& name :
        storage.list(context.home()).value_or(std::vector<std::string>())) {
-    const std::string file = std::format("{}/{}/tripod.ini", context.home(), name);
-    const auto text = storage.read_file(file, ini::file_bytes_max);
-    if (!text) continue;
-    if (const auto config = node::load_config(*text, file, {}); config && config->name == name)
-      boards[name] = config->apiserver.options.advertise_address;
+    if (const auto config = recorded_config(context, name)) boards[name] = config->address();
   }
   return boards;
+}
+
+BoardRole role_of(const Context& context, const Cluster& cluster, const std::string& name) {
+  const auto board = std::ranges::find(cluster.boards, name, &Board::name);
+  if (board != cluster.boards.end() && board->answers()) return board->role;
+  const BoardRole role = recorded_role(cluster, name);
+  const auto member = std::ranges::find(cluster.members, name, &Member::name);
+  if (role != BoardRole::member || (member != cluster.members.end() && member->started))
+    return role;
+  const auto config = recorded_config(context, name);
+  return config ? config->board_role() : BoardRole::member;
 }
 
 Task<Cluster> survey(Context* context, Browse browse, std::vector<std::string> known) {

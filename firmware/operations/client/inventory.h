@@ -13,17 +13,19 @@ struct Member {
   bool learner = false;
   bool connected = false;  // to the board that was asked
   bool started = false;
+  BoardRole role = BoardRole::member;
 };
 /// Parses the value of [etcd] initial-cluster.
 std::vector<Member> parse_members(std::string_view initial_cluster);
 
 struct Cluster {
-  std::vector<Board> boards;  // by name; with the members that do not answer
+  std::vector<Board> boards;  // by name; with the members and workers that do not answer
   std::vector<Member> members;
-  std::vector<Board> spares;   // blank ones: unclaimed, or claimed for this cluster
-  std::vector<Board> foreign;  // of other clusters
-  std::vector<Board> copies;   // of a restored copy of this cluster, or of its original
-  std::string id;              // empty if the boards do not report one and the same
+  std::vector<node::BoardRecord> records;  // of witnesses and workers
+  std::vector<Board> spares;               // blank ones: unclaimed, or claimed for this cluster
+  std::vector<Board> foreign;              // of other clusters
+  std::vector<Board> copies;               // of a restored copy of this cluster, or of its original
+  std::string id;                          // empty if the boards do not report one and the same
   Doubt doubt = Doubt::none;
   std::string virtual_ip;   // "192.168.1.10/24"
   std::string unreachable;  // a line for each address that gave no status
@@ -32,7 +34,7 @@ struct Cluster {
   Result<Board> find(std::string_view name) const;
   /// All boards but those that were removed, the leader last. Fails unless each answers.
   Result<std::vector<Board>> all() const;
-  /// The leader if it is ready, else any that is. Null without one.
+  /// A board whose API server is ready: by preference no witness, and the leader. Null without one.
   const Board* ready_board(std::string_view except = "") const;
   bool has_quorum() const;
   /// Fails if the cluster has a quorum that it would lose without that board.
@@ -58,5 +60,8 @@ Task<Result<std::vector<os::Address>>> published_servers(Session session);
 
 /// name -> address, by board-*/tripod.ini in the context's home.
 std::map<std::string, std::string> recorded_boards(const Context& context);
+/// What the board of that name is or was: as it says itself, as the cluster says, or as the
+/// context's home says. A name that none of them knows is that of a member.
+BoardRole role_of(const Context& context, const Cluster& cluster, const std::string& name);
 
 }  // namespace tripod::operations

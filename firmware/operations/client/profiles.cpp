@@ -33,6 +33,10 @@ bool names_own_address(std::string_view key) {
          key == "balancer.listen" || key == "kubelet.node-ip" || key == "metrics.listen";
 }
 
+bool names_own_hardware(std::string_view key) {
+  return key == "board.data-disk" || key == "board.interface";
+}
+
 /// `paths`: absolute ones. Settings that name them relatively get absolute ones.
 Result<> rename_files(Profile& profile, const Renames& paths) {
   const node::Config config = TRY(profile.config());
@@ -60,7 +64,7 @@ Result<> add_balancer(Profile& profile, const node::Config& other, const os::Add
 Result<> check_not_left_behind(const Context& context, const Site& site, const node::Config& old,
                                const PlannedBoard& first) {
   const auto network = boards::parse_prefix(std::format("{}/{}", first.ip, first.prefix_length));
-  const auto before = boards::parse_ip(old.apiserver.options.advertise_address);
+  const auto before = boards::parse_ip(old.address());
   if (boards::holds(*network, *before)) return {};
   for (const auto& [flag, value] :
        {std::pair("virtual-ip", site.virtual_ip),
@@ -78,16 +82,16 @@ Result<Renames> plan_addresses(const Context& context, Site& site) {
     if (flags.has("virtual-ip")) return refuse("--virtual-ip: expected together with --address");
     return Renames();
   }
-  const auto planned = plan_boards(flags.get("address"), site.profiles.size());
+  const auto planned = plan_boards(flags.get("address"), site.profiles.size(), boards_max);
   if (!planned) return wrap("--address", planned.error());
   Renames renames;
   for (std::size_t i = 0; i < planned->size(); ++i) {
     const node::Config old = TRY(site.profiles[i].config());
     const PlannedBoard& board = (*planned)[i];
     TRY(check_not_left_behind(context, site, old, board));
-    renames[old.apiserver.options.advertise_address] = board.ip;
+    renames[old.address()] = board.ip;
     for (const std::string& prefix : old.board.address) {
-      if (ip_of(prefix) == old.apiserver.options.advertise_address)
+      if (ip_of(prefix) == old.address())
         renames[prefix.substr(0, prefix.find('@'))] =
             std::format("{}/{}", board.ip, board.prefix_length);
     }
@@ -121,7 +125,7 @@ Result<> move_profile(const Context& context, const Site& site, Profile& profile
 
 /// A Debian machine's settings do not have its prefix length: a home network's is assumed.
 std::optional<boards::IpPrefix> network_of(const node::Config& config) {
-  const std::string& own = config.apiserver.options.advertise_address;
+  const std::string& own = config.address();
   for (const std::string& prefix : config.board.address)
     if (ip_of(prefix) == own) return boards::parse_prefix(prefix.substr(0, prefix.find('@')));
   return boards::parse_prefix(own + "/24");
@@ -185,20 +189,79 @@ Result<Profile> derive_profile(const Context& context, Profile other, const Memb
   TRY(edit_values(profile, [&](const std::string& name, const std::string& value) {
     if (name == "node.name" || name == "etcd.name" || name == "board.hostname") return member.name;
     if (!names_own_address(name)) return value;
-    return rename_in(value, {{old.apiserver.options.advertise_address, member.address}});
+    return rename_in(value, {{old.address(), member.address}});
   }));
   if (profile.settings.starts_with("# tripod, " + old.name))
     profile.settings.replace(0, profile.settings.find('\n'), "# tripod, " + member.name);
   for (const char* name : {"board.data-disk", "board.interface", "balancer.virtual-ip-preferred"})
     TRY(profile.set(name, std::nullopt));
   if (const os::Address server{context.admin.host, context.admin.port};
-      !old.has(node::Role::balancer) &&
+      !std::ranges::contains(old.role_names, "balancer") &&
       server == os::Address{member.address, old.balancer.options.listen.port}) {
     TRY(add_balancer(profile, old, server, folder));
   }
+  TRY(profile.set("node.witness", std::nullopt));
+  if (member.role == BoardRole::witness) TRY(profile.set("node.witness", "true"));
   TRY(set_members(profile, {member}, "existing"));
   TRY(reissue(context.world, profile, authorities, api_names));
   return profile;
+}
+
+Result<Profile> derive_worker_profile(const Profile& model, const Member& worker,
+                                      const std::string& server) {
+  const node::Config old = TRY(model.config());
+  const std::string keys = model.data_dir + "/pki/";
+  Profile profile{.settings_file = model.settings_file,
+                  .data_dir = model.data_dir,
+                  .settings = std::format("# tripod, {}: a worker.\n", worker.name)};
+  std::vector<std::pair<std::string, std::string>> values = {
+      {"node.name", worker.name},
+      {"node.data-dir", model.data_dir},
+      {"node.roles", "kubelet"},
+      {"kubelet.api-server", server},
+      {"kubelet.worker-ca-file", keys + "ca.crt"},
+      {"kubelet.worker-cert-file", keys + worker.name + "/worker.crt"},
+      {"kubelet.worker-key-file", keys + worker.name + "/worker.key"}};
+  for (const ini::Entry& entry : TRY(ini::parse(model.settings, model.settings_file))) {
+    const std::string name = entry.section + "." + entry.key;
+    if (node::is_shared_with_workers(name) && !names_own_hardware(name))
+      values.emplace_back(name, entry.value);
+  }
+  values.emplace_back("board.hostname", worker.name);
+  values.emplace_back("kubelet.node-ip", worker.address);
+  for (const std::string& prefix : old.board.address) {
+    if (ip_of(prefix) != old.address()) continue;
+    values.emplace_back("board.address", rename_in(prefix.substr(0, prefix.find('@')),
+                                                   {{old.address(), worker.address}}));
+  }
+  for (const auto& [name, value] : values) TRY(profile.set(name, value));
+  std::vector<std::string> shared = management::input_files(TRY(profile.config()));
+  shared.push_back(keys + "update.pub");
+  for (const std::string& path : shared) {
+    if (const auto found = model.files.find(path); found != model.files.end())
+      profile.files.insert(*found);
+  }
+  profile.files[keys + "ca.crt"] = model.text_of(old.apiserver.files.authority);
+  return profile;
+}
+
+bool is_for_workers(std::string_view assignment) {
+  std::string name = lower(assignment.substr(0, assignment.find('=')));
+  if (!assignment.contains('=') && name.ends_with('-')) name.pop_back();
+  return node::is_shared_with_workers(name);
+}
+
+std::string server_for_workers(std::string_view virtual_ip, std::span<const node::Config> boards) {
+  const auto best = std::ranges::max_element(boards, {}, [](const node::Config& board) {
+    return std::tuple(board.has(node::Role::balancer), board.board_role() == BoardRole::member,
+                      board.has(node::Role::apiserver));
+  });
+  CHECK(best != boards.end() && !best->is_worker());
+  const std::uint16_t port = best->balancer.options.listen.port;
+  if (!virtual_ip.empty()) return node::url_of({true, ip_of(virtual_ip), port});
+  return node::url_of(
+      {true, best->address(),
+       best->has(node::Role::balancer) ? port : best->apiserver.options.secure_port});
 }
 
 Result<> set_members(Profile& profile, const std::vector<Member>& members, std::string_view state) {
@@ -285,16 +348,19 @@ Result<> relocate(const Context& context, Site& site, const Authorities& authori
   std::vector<std::string> addresses;
   std::optional<os::Address> endpoint;
   std::vector<node::Config> old;
+  std::vector<node::Config> moved;
   for (Profile& profile : site.profiles) {
     old.push_back(TRY(profile.config()));
     TRY(move_profile(context, site, profile, renames));
     const node::Config config = TRY(profile.config());
     TRY(node::check_plausible(config));
+    moved.push_back(config);
+    if (config.is_worker()) continue;
     if (!config.has(node::Role::etcd))
       return refuse("{} has no etcd member of its own", config.name);
     members.push_back(
         {config.etcd.options.name, config.etcd.options.initial_advertise_peer_urls[0]});
-    addresses.push_back(config.apiserver.options.advertise_address);
+    addresses.push_back(config.address());
     if (!endpoint && (config.has(node::Role::balancer) || !site.virtual_ip.empty()))
       endpoint = {addresses.back(), config.balancer.options.listen.port};
   }
@@ -306,7 +372,9 @@ Result<> relocate(const Context& context, Site& site, const Authorities& authori
   std::set<std::string> stale;
   for (std::size_t i = 0; i < site.profiles.size(); ++i) {
     Profile& profile = site.profiles[i];
-    TRY(set_members(profile, members, state));
+    TRY(moved[i].is_worker()
+            ? profile.set("kubelet.api-server", server_for_workers(site.virtual_ip, moved))
+            : set_members(profile, members, state));
     TRY(reissue(context.world, profile, authorities, addresses));
     TRY(find_stale_settings(old[i], profile, stale));
   }

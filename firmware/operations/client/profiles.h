@@ -15,6 +15,12 @@ std::string rename_in(std::string_view text, const Renames& renames);
 /// the other's hardware.
 Result<Profile> derive_profile(const Context& context, Profile other, const Member& member,
                                const Authorities& authorities);
+/// The settings of a worker that reaches the API at the URL `server`, with the files that it shares
+/// with `model`. reissue() adds its certificate.
+Result<Profile> derive_worker_profile(const Profile& model, const Member& worker,
+                                      const std::string& server);
+/// Whether a worker has the setting of this SECTION.KEY, SECTION.KEY=VALUE or SECTION.KEY-.
+bool is_for_workers(std::string_view assignment);
 /// Lists these members in [etcd] initial-cluster, in place of a way to join.
 Result<> set_members(Profile& profile, const std::vector<Member>& members, std::string_view state);
 /// Moves its files to where the machine of `target` keeps them.
@@ -33,6 +39,8 @@ struct Site {
   std::string virtual_ip;
   std::string server;  // of kubeconfigs
 };
+/// The URL of the virtual IP, else of a balancer, else of an API server. `boards` include a member.
+std::string server_for_workers(std::string_view virtual_ip, std::span<const node::Config> boards);
 /// Applies --address, --virtual-ip and the like, lists the members anew, and issues certificates.
 Result<> relocate(const Context& context, Site& site, const Authorities& authorities,
                   std::string_view state);

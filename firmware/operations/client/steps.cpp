@@ -12,9 +12,11 @@ namespace tripod::operations {
 
 std::string describe(const Board& board) {
   if (!board.name.empty()) return std::format("{} at {}", board.name, board.host);
-  return std::format(
-      "the blank {} at {} ({})", board.is_card() ? board.status.model : "machine", board.host,
-      board.owner == Board::Owner::nobody ? "fingerprint " + board.fingerprint : "claimed");
+  return std::format("the blank {} at {} ({})", board.is_card() ? board.status.model : "machine",
+                     board.host,
+                     board.owner == Board::Owner::nobody ? "fingerprint " + board.fingerprint
+                     : board.has_node_certificate        ? "claimed as a worker"
+                                                         : "claimed");
 }
 
 Result<std::vector<Board>> chosen_spares(const Context& context, const Cluster& cluster) {
@@ -113,8 +115,11 @@ Task<Result<>> check_virtual_ip_free(Context* context, std::string addresses,
 }
 
 Result<> assign_arguments(const Context& context, Profile& profile) {
+  const auto config = profile.config();
+  const bool is_worker = config && config->is_worker();
   for (const std::string& argument : context.flags.plain()) {
-    if (argument.contains('=')) TRY(assign(context, profile, argument));
+    if (argument.contains('=') && (!is_worker || is_for_workers(argument)))
+      TRY(assign(context, profile, argument));
   }
   return {};
 }
@@ -130,7 +135,9 @@ Task<Result<Change>> prepare_board(Context* context, Board board, Profile profil
     json::set(claim, {"time"}, json::Value(to_rfc3339_micro(context->world.clock.wall_now())));
     CO_TRY(co_await call(context, board, "POST /v1/claim", std::move(claim)));
     context->progress(std::format("{}: claimed {}", config.name, board.host));
+    board.has_node_certificate = config.is_worker();
   }
+  if (board.name.empty()) board.role = config.board_role();
   board.name = config.name;
   Change change = CO_TRY(co_await draft_change(context, std::move(board)));
   CO_TRY(fit_to(profile, change.next));
@@ -174,6 +181,7 @@ Task<Result<Cluster>> start_together(Context* context, std::vector<Change> chang
   std::vector<std::string> hosts;
   std::set<std::string> ids;
   for (const Board& board : boards) {
+    if (board.is_worker()) continue;
     const Board ready = CO_TRY(co_await wait_ready(context, board));
     hosts.push_back(ready.host);
     if (!ready.status.cluster_id.empty()) ids.insert(ready.status.cluster_id);

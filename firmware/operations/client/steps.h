@@ -19,7 +19,7 @@ Task<Result<>> check_address_free(Context* context, std::string address, std::ve
 Task<Result<>> check_virtual_ip_free(Context* context, std::string addresses,
                                      std::vector<Board> boards);
 
-/// Applies the SECTION.KEY=VALUE among the operation's arguments.
+/// Applies the SECTION.KEY=VALUE among the operation's arguments; to a worker, only its own.
 Result<> assign_arguments(const Context& context, Profile& profile);
 /// Claims the board if it is unclaimed, and has it validate the change to `profile`.
 /// It calls assign_arguments().
@@ -28,7 +28,7 @@ Task<Result<Change>> prepare_board(Context* context, Board board, Profile profil
 
 /// Validates all, then applies one after another. Returns the names of those that changed.
 Task<Result<std::vector<std::string>>> roll_out(Context* context, std::vector<Change> changes);
-/// Applies all at once, and waits until the boards are ready.
+/// Applies all at once, and waits until the members are ready. Workers need announce() first.
 Task<Result<Cluster>> start_together(Context* context, std::vector<Change> changes);
 /// Makes the shared address, cluster-info and the user's kubeconfig agree with `site`.
 Task<Result<>> announce(Context* context, const Cluster* cluster, const Site* site);

@@ -7,6 +7,7 @@
 #include "firmware/kube/bootstrap/board_services.h"
 #include "firmware/kube/client/config/cluster_info.h"
 #include "firmware/operations/client/session.h"
+#include "firmware/operations/cluster/workers.h"
 #include "firmware/operations/operations.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
@@ -155,7 +156,7 @@ Task<Result<std::string>> tell_everybody(Session session, bool shared) {
   CO_TRY(co_await publish_server(session, url, shared));
   co_return std::format(
       "{0} and cluster-info now name {1}.\n"
-      "On each existing worker node, run:\n"
+      "On each node that has joined by kubeadm, run:\n"
       "  sed -i 's|server: .*|server: {1}|' /etc/kubernetes/kubelet.conf\n"
       "  systemctl restart kubelet\n",
       session.file, url);
@@ -245,13 +246,19 @@ Command address_set(Context* context) {
   if (addresses.empty()) co_return refuse("expected an address, for example 192.168.1.10");
   const Session session = CO_TRY(co_await open_server(context));
   CO_TRY(need_authority(session));
-  co_return as_output(co_await share(session, addresses));
+  const Cluster cluster = CO_TRY(co_await lock_for_workers(context, session));
+  const std::string told = CO_TRY(co_await share(session, addresses));
+  const std::string redirected = CO_TRY(co_await redirect_workers(context, cluster));
+  co_return Output{redirected + told};
 }
 
 Command address_remove(Context* context) {
   const Session session = CO_TRY(co_await open_server(context));
   CO_TRY(need_authority(session));
-  co_return as_output(co_await give_up(session));
+  const Cluster cluster = CO_TRY(co_await lock_for_workers(context, session));
+  const std::string told = CO_TRY(co_await give_up(session));
+  const std::string redirected = CO_TRY(co_await redirect_workers(context, cluster));
+  co_return Output{redirected + told};
 }
 
 }  // namespace tripod::operations

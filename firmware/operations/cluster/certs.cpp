@@ -67,7 +67,7 @@ Result<> rotate_profile(os::World world, Profile& profile, const Authorities& ne
     if (step != Rotation::trust_both && !key_file.empty())
       profile.files[key_file] = authority->pair().key_pem;
   }
-  const bool reissued = pki::is_signed_by(profile.text_of(config.apiserver.files.certificate),
+  const bool reissued = pki::is_signed_by(profile.text_of(config.identity_files().certificate),
                                           next.kubernetes.pair().certificate_pem);
   return step == Rotation::sign_with_new && !reissued ? reissue(world, profile, next) : Result<>();
 }
@@ -151,7 +151,7 @@ Task<Result<>> check_rotation(Context* context, const Cluster* cluster) {
   for (const Board& board : boards) {
     CO_TRY(cluster->check_spare_vote(*context, board.name));
     const Change change = CO_TRY(co_await draft_change(context, board));
-    if (!CO_TRY(change.base.config()).has(node::Role::etcd))
+    if (!CO_TRY(change.base.config()).has(node::Role::etcd) && !board.is_worker())
       co_return refuse("{} has no etcd member of its own", board.name);
     CO_TRY(co_await check_change(context, change));
   }
@@ -211,7 +211,7 @@ Command certs_rotate(Context* context) {
   const bool finish = context->flags.on("finish");
   CO_TRY(co_await context->confirm(
       finish ? "All certificates of the old CAs stop working, those of other kubeconfigs and "
-               "of worker nodes too. Each board restarts its server twice."
+               "of nodes that joined by kubeadm too. Each board restarts its server twice."
              : "Each board restarts its server, and then also trusts two new CAs."));
   const Authorities next = CO_TRY(next_authorities(*context));
   const std::string& certificate = next.kubernetes.pair().certificate_pem;

@@ -87,6 +87,9 @@ Command config_get(Context* context) {
   auto boards =
       CO_TRY(co_await draft_changes(context, board_flag(*context), observe_cluster(context)));
   std::ranges::sort(boards, {}, [](const Change& each) { return each.board.name; });
+  if (!context->flags.has("board") && !context->flags.plain().empty() &&
+      !is_for_workers(context->flags.plain()[0]))
+    std::erase_if(boards, [](const Change& each) { return each.board.is_worker(); });
   const bool whole_file = context->flags.plain().empty() || context->flags.on("content");
   Output output{.json = json::Object()};
   for (const Change& each : boards) {
@@ -106,6 +109,8 @@ Command config_set(Context* context) {
   for (const std::string& assignment : context->flags.plain()) {
     bool changed = false;
     for (Change& change : changes) {
+      if (change.board.is_worker() && !context->flags.has("board") && !is_for_workers(assignment))
+        continue;
       const Bytes before = change.next.settings;
       CO_TRY(assign(*context, change.next, assignment));
       changed = changed || before != change.next.settings;

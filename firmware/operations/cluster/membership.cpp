@@ -1,10 +1,12 @@
-// `tripod board remove`, `board replace`, `recover` and `move`: who the members are, and where.
+// `tripod board add`, `remove` and `replace`, `recover` and `move`: who the boards are, and where.
 
 #include <algorithm>
 
+#include "firmware/kube/values/syntax.h"
 #include "firmware/management/protocol.h"
 #include "firmware/operations/client/steps.h"
 #include "firmware/operations/cluster/tokens.h"
+#include "firmware/operations/cluster/workers.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/volumes/volume_api.h"
 #include "platform/base/text.h"
@@ -83,6 +85,123 @@ Result<Member> member_to_replace(const Context& context, const Cluster& cluster)
   return refuse("no board \"{}\" is known; --address IP adds a new one of that name", member.name);
 }
 
+Result<BoardRole> chosen_role(const Context& context, BoardRole fallback) {
+  if (!context.flags.has("role")) return fallback;
+  const auto names = names_of(fallback);
+  const auto found = std::ranges::find(names, context.flags.get("role"));
+  if (found == names.end()) return refuse("--role: expected one of {}", join(names, ", "));
+  return static_cast<BoardRole>(found - names.begin());
+}
+
+/// Without flags: a worker once three boards vote, at the blank board's address, with the first
+/// free name.
+Result<Member> board_to_add(const Context& context, const Cluster& cluster) {
+  const auto spares = TRY(chosen_spares(context, cluster));
+  if (spares.empty())
+    return refuse("no blank board found; a new card needs a minute for its first start{}",
+                  cluster.unreachable);
+  if (spares.size() > 1)
+    return refuse("{} blank boards found; choose one by --with", spares.size());
+  Member added{.name = context.flags.get("name"),
+               .address = context.flags.get("address", spares[0].host)};
+  if (!boards::parse_ip(added.address))
+    return refuse("--address: expected an IP address without a prefix");
+  added.role =
+      TRY(chosen_role(context, cluster.members.size() < 3 ? BoardRole::member : BoardRole::worker));
+  for (int number = 1; !context.flags.has("name"); ++number) {
+    added.name = std::format("board-{}", number);
+    if (!std::ranges::contains(cluster.boards, added.name, &Board::name)) break;
+  }
+  if (!kube::is_dns1123_label(added.name))
+    return refuse("--name: expected lower-case letters, digits and '-'");
+  for (const Board& board : cluster.boards) {
+    if (board.name != added.name && board.address != added.address) continue;
+    return refuse(
+        "the cluster has {0} at {1}; to put another board in its place: tripod board replace {0}",
+        board.name, board.address);
+  }
+  if (!context.flags.has("address") && spares[0].is_card())
+    context.progress(
+        "warning: the board keeps its DHCP address for good; reserve it in the router");
+  return added;
+}
+
+/// All that can be refused about a board's role before anything is asked.
+Result<> check_role(const Context& context, const Cluster& cluster, const Member& member,
+                    const Board& target) {
+  const bool is_worker = member.role == BoardRole::worker;
+  const auto known = std::ranges::find(cluster.boards, member.name, &Board::name);
+  if (known != cluster.boards.end() &&
+      (known->answers() ? known->role != member.role : known->is_worker() != is_worker)) {
+    return refuse("{0} is a {1}; to make it a {2}, first run: tripod board {3} {0}", member.name,
+                  name_of_role(known->role), name_of_role(member.role),
+                  known->answers() ? "reset" : "remove");
+  }
+  if (member.role != BoardRole::member) TRY(check_knows_workers(target));
+  if (!is_worker) return {};
+  if (!kube::is_dns1123_label(member.name))
+    return refuse("the name of a worker has only lower-case letters, digits and '-'");
+  for (const Board& board : cluster.boards) {
+    TRY(check_knows_workers(board));
+    if (board.address == member.address && board.name != member.name)
+      return refuse("{} belongs to {}; expected a free address", member.address, board.name);
+  }
+  for (const std::string& argument : context.flags.plain()) {
+    if (argument.contains('=') && !is_for_workers(argument))
+      return refuse("{}: a worker has no such setting", argument.substr(0, argument.find('=')));
+  }
+  return {};
+}
+
+/// A restore at other addresses leaves a worker behind with the old cluster's id.
+Result<Board> choose_target(const Context& context, const Cluster& cluster, const Member& member) {
+  for (const Board& board : cluster.copies) {
+    if (member.role == BoardRole::worker && board.is_worker() && board.name == member.name &&
+        board.address == member.address && !board.is_ready() && !context.flags.has("with"))
+      return board;
+  }
+  return TRY(assign_boards(context, cluster, {member})).front();
+}
+
+std::string describe_joining(const Member& member, const Board& target, bool is_new) {
+  if (!target.name.empty() && member.role == BoardRole::worker)
+    return std::format("{} gets a new certificate, and works for this cluster. Its volumes stay.",
+                       member.name);
+  if (!target.name.empty())
+    return std::format("{} sets its etcd data aside and gets a new copy. Its volumes stay.",
+                       member.name);
+  return std::format(
+      "{} at {} will be {}. It is a {}.{}", member.name, member.address, describe(target),
+      name_of_role(member.role),
+      is_new
+          ? ""
+          : "\nLocal volumes of an old board do not move, and its card must not be started again.");
+}
+
+/// Checks, asks, and lets a board take that name and role.
+Command join_board(Context* context, const Cluster* cluster, Member member, bool is_new) {
+  if (cluster->ready_board(member.name) == nullptr)
+    co_return refuse("no other board is ready; without a quorum, use `tripod recover`");
+  if (member.role != BoardRole::worker) CO_TRY(cluster->check_spare_vote(*context, member.name));
+  const Board target = CO_TRY(choose_target(*context, *cluster, member));
+  CO_TRY(check_role(*context, *cluster, member, target));
+  CO_TRY(co_await check_address_free(context, member.address, {target}));
+  // A board that only lacks etcd data keeps its copies, and needs this command to serve them again.
+  if (target.name.empty() || target.is_ready())
+    CO_TRY(co_await check_spare_copies(context, *cluster, member.name));
+  CO_TRY(co_await context->confirm(describe_joining(member, target, is_new)));
+  auto joining = member.role == BoardRole::worker
+                     ? add_workers(context, cluster, {{member, target}})
+                     : rejoin(context, cluster, member, target);
+  CO_TRY(co_await std::move(joining));
+  const std::string_view role = name_of_role(member.role);
+  const std::string message = std::format("{} is a {} and ready", member.name, role);
+  co_return Output{message + "\n", json::Object{{"message", message},
+                                                {"name", member.name},
+                                                {"address", member.address},
+                                                {"role", role}}};
+}
+
 bool is_recovering(const Board& board) {
   return board.status.recovering;
 }
@@ -148,7 +267,9 @@ Task<Result<>> bring_back(Context* context, std::vector<Member> members) {
           context, *board, "has joined or given up",
           [](const Board& now) { return now.is_ready() || !now.status.last_end.empty(); }));
     }
-    if (!board || !board->is_ready()) missing.push_back(member);
+    if (board && board->is_ready()) continue;
+    missing.push_back(member);
+    missing.back().role = role_of(*context, cluster, member.name);
   }
   if (missing.empty()) co_return Result<>{};
   const auto boards = assign_boards(*context, cluster, missing);
@@ -178,7 +299,7 @@ Task<Result<>> bring_back(Context* context, std::vector<Member> members) {
 }
 
 /// The kubeconfig's server needs no management API, and takes tokens.
-Task<Result<Session>> session_for_removal(Context* context, std::string name) {
+Task<Result<Session>> session_for_removal(Context* context, std::string name, Board* running) {
   if (context->flags.has("boards")) {
     CO_TRY(context->log_in_to_api());
   } else {
@@ -186,9 +307,9 @@ Task<Result<Session>> session_for_removal(Context* context, std::string name) {
   }
   auto locking = context->flags.has("boards") ? lock_cluster(context) : lock_if_managed(context);
   const Cluster cluster = CO_TRY(co_await std::move(locking));
+  *running = cluster.find(name).value_or(Board());
   // Scripts that were written for released versions call it without --yes.
-  if (const auto board = cluster.find(name);
-      board && board->is_ready() && context->console.is_interactive()) {
+  if (running->is_ready() && context->console.is_interactive()) {
     CO_TRY(co_await context->confirm(
         std::format("{} is running. This removes it from the cluster without a drain; `tripod "
                     "board reset` drains it first.",
@@ -211,6 +332,7 @@ std::unexpected<Error> with_remedy(Error error) {
 }
 
 std::string describe_removal(const std::string& name, const json::Value& removed) {
+  if (json::get_bool(removed, "worker")) return name + ": no longer a worker\n";
   std::vector<std::string_view> members;
   for (const json::Value& member : json::items_of(removed, "members"))
     members.push_back(json::as_string(member));
@@ -222,50 +344,47 @@ std::string describe_removal(const std::string& name, const json::Value& removed
 
 Command board_remove(Context* context) {
   const std::string name = context->flags.plain()[0];
-  const Session session = CO_TRY(co_await session_for_removal(context, name));
+  Board running;
+  const Session session = CO_TRY(co_await session_for_removal(context, name, &running));
   if (!context->flags.on("force")) CO_TRY(co_await check_spare_copies(session, name));
   const auto member = co_await remove_member(session, name);
   if (!member && member.error() != ErrorCode::not_found) co_return with_remedy(member.error());
+  const bool was_worker = member && json::get_bool(*member, "worker");
+  if (was_worker) CO_TRY(co_await wait_until_worker_stops(context, running));
   const auto node = co_await remove_node(session, name);
   const bool node_deleted = node.value_or(false);
   if (!member && !node_deleted) co_return std::unexpected(member.error());
   std::string text = member ? describe_removal(name, *member) : "";
   if (node_deleted) text += name + ": Node deleted\n";
   if (!node) text += node.error().message + "\n";
-  if (member) {
+  if (was_worker) text += "Its server stops. To add it again, run `tripod board replace`.\n";
+  if (member && !was_worker) {
     text +=
         "Its server stops and does not start again with its data. To add the board again, run\n"
-        "`tripod board replace`, or reset it and let it join by a new token.\n"
+        "`tripod board replace`, or reset it and let it join by a new token.\n";
+  }
+  if (member)
+    text +=
         "Its certificates stay valid until they expire: after a theft, run `tripod certs "
         "rotate`.\n";
-  }
   co_return Output{text, json::Object{{"name", name},
-                                      {"memberRemoved", member.has_value()},
+                                      {"memberRemoved", member && !was_worker},
+                                      {"workerRemoved", was_worker},
                                       {"nodeDeleted", node_deleted},
                                       {"message", trim(text)}}};
 }
 
+Command board_add(Context* context) {
+  const Cluster cluster = CO_TRY(co_await lock_cluster(context, Browse::always));
+  const Member added = CO_TRY(board_to_add(*context, cluster));
+  co_return co_await join_board(context, &cluster, added, true);
+}
+
 Command board_replace(Context* context) {
   const Cluster cluster = CO_TRY(co_await lock_cluster(context, Browse::always));
-  const Member member = CO_TRY(member_to_replace(*context, cluster));
-  if (cluster.ready_board(member.name) == nullptr)
-    co_return refuse("no other board is ready; without a quorum, use `tripod recover`");
-  CO_TRY(cluster.check_spare_vote(*context, member.name));
-  const auto boards = CO_TRY(assign_boards(*context, cluster, {member}));
-  CO_TRY(co_await check_address_free(context, member.address, boards));
-  // A board that only lacks etcd data keeps its copies, and needs this command to serve them again.
-  if (boards[0].name.empty() || boards[0].is_ready())
-    CO_TRY(co_await check_spare_copies(context, cluster, member.name));
-  CO_TRY(co_await context->confirm(
-      boards[0].name.empty()
-          ? std::format(
-                "{} at {} will be {}.\nLocal volumes of an old board do not move, and its card "
-                "must not be started again.",
-                member.name, member.address, describe(boards[0]))
-          : std::format("{} sets its etcd data aside and gets a new copy. Its volumes stay.",
-                        member.name)));
-  CO_TRY(co_await rejoin(context, &cluster, member, boards[0]));
-  co_return Output{member.name + " is a member and ready\n"};
+  Member member = CO_TRY(member_to_replace(*context, cluster));
+  member.role = CO_TRY(chosen_role(*context, role_of(*context, cluster, member.name)));
+  co_return co_await join_board(context, &cluster, member, false);
 }
 
 Command recover(Context* context) {
@@ -308,21 +427,24 @@ Command move_cluster(Context* context) {
   }
   CO_TRY(relocate(*context, site, authorities, "existing"));
   std::string plan = "All boards restart at once, with their data. The API moves to " + site.server;
+  std::vector<NewWorker> workers;
   for (std::size_t i = 0; i < changes.size(); ++i) {
     const Board& board = changes[i].board;
     changes[i].next = site.profiles[i];
-    const std::string address = site.profiles[i].config()->apiserver.options.advertise_address;
+    const std::string address = site.profiles[i].config()->address();
     if (!board.is_card() && board.prefix_of(address).empty())
       co_return refuse("{} does not have {}; change the machine's own network settings first",
                        board.name, address);
     CO_TRY(co_await check_address_free(context, address, {board}));
     CO_TRY(co_await check_change(context, changes[i]));
+    if (board.is_worker()) workers.push_back({{.name = board.name, .address = address}, board});
     plan += std::format("\n  {}: {} -> {}", board.name, board.address, address);
   }
   CO_TRY(co_await check_virtual_ip_free(context, context->flags.get("virtual-ip"), cluster.boards));
   CO_TRY(co_await context->confirm(plan));
   const Cluster moved = CO_TRY(co_await start_together(context, std::move(changes)));
   CO_TRY(co_await announce(context, &moved, &site));
+  CO_TRY(co_await register_workers(context, &moved, std::move(workers)));
   co_return Output{std::format("The cluster is ready at {}, and {} names it.\n", site.server,
                                context->admin.server_file),
                    json::Object{{"server", site.server}}};

@@ -4,6 +4,7 @@
 
 #include "firmware/operations/client/steps.h"
 #include "firmware/operations/cluster/tokens.h"
+#include "firmware/operations/cluster/workers.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/volumes/volume_api.h"
 #include "platform/base/text.h"
@@ -128,7 +129,9 @@ Task<Result<>> drain(Context* context, const Cluster* cluster, Board board) {
 
 Task<Result<>> uncordon(Context* context, Board board) {
   if (context->flags.on("no-drain")) co_return Result<>{};
-  const Session session = CO_TRY(Cluster{.boards = {board}}.api(*context));
+  Cluster cluster{.boards = {board}};
+  if (board.is_worker()) cluster = co_await survey(context, Browse::if_missing);
+  const Session session = CO_TRY(cluster.api(*context));
   const auto done = co_await retry(context, context->timeout,
                                    [&] { return set_cordon(session, board.name, false); });
   if (done || done.error() == ErrorCode::not_found) co_return Result<>{};
@@ -186,6 +189,8 @@ Command board_reset(Context* context) {
   const Cluster cluster = CO_TRY(co_await lock_cluster(context));
   const Board board = CO_TRY(cluster.find(context->flags.plain()[0]));
   const auto others = cluster.api(*context, board.name);
+  if (!others && board.is_worker() && !context->flags.on("force"))
+    co_return refuse("no member is ready to remove {}; --force erases it anyway", board.name);
   if (!others && !board.name.empty() && !context->flags.on("force")) {
     co_return refuse(
         "no other board is ready, so {} may have the last copy of the cluster's data; "
@@ -207,6 +212,7 @@ Command board_reset(Context* context) {
                                         [&] { return remove_member(*others, board.name); });
     if (!removed && removed.error() != ErrorCode::not_found && !context->flags.on("force"))
       co_return std::unexpected(removed.error());
+    if (removed) CO_TRY(co_await wait_until_worker_stops(context, board));
     if (const auto gone = co_await remove_node(*others, board.name); !gone)
       context->progress(gone.error().message);
   }

@@ -4,7 +4,9 @@
 
 #include "firmware/node/config/plausible.h"
 #include "firmware/operations/client/steps.h"
+#include "firmware/operations/cluster/workers.h"
 #include "firmware/operations/operations.h"
+#include "firmware/operations/setup/adoption_plan.h"
 #include "firmware/operations/setup/init.h"
 #include "platform/base/text.h"
 
@@ -23,8 +25,9 @@ std::string from_lease(const Board& board, std::string_view flag) {
   return flag == "ntp-servers" ? network.ntp_servers : "";
 }
 
-/// The flags of `tripod init`. What no flag says is taken from the boards' DHCP leases.
-Result<Flags> init_flags(const Context& context, const std::vector<Board>& blank) {
+/// A name and an address for each blank board.
+Result<std::vector<PlannedBoard>> plan_addresses_of(const Context& context,
+                                                    const std::vector<Board>& blank) {
   const Flags& flags = context.flags;
   std::vector<std::string> current;
   for (const Board& board : blank) {
@@ -32,9 +35,22 @@ Result<Flags> init_flags(const Context& context, const std::vector<Board>& blank
     if (current.back().empty() && !flags.has("address"))
       return refuse("{} has no address that it could keep; expected --address", describe(board));
   }
+  auto planned = plan_boards(flags.get("address", join(current, ",")), blank.size(), boards_max);
+  if (!planned) return wrap("--address", planned.error());
+  return planned;
+}
+
+/// The flags of `tripod init`. What no flag says is taken from the boards' DHCP leases.
+Result<Flags> init_flags(const Context& context, const std::vector<Board>& blank,
+                         std::span<const PlannedBoard> members) {
+  const Flags& flags = context.flags;
+  std::vector<std::string> addresses;
+  for (const PlannedBoard& each : members)
+    addresses.push_back(std::format("{}/{}", each.ip, each.prefix_length));
   Flags init{{"dir", flags.get("dir")},
-             {"boards", std::to_string(blank.size())},
-             {"address", flags.get("address", join(current, ","))}};
+             {"boards", std::to_string(members.size())},
+             {"address", join(addresses, ",")}};
+  if (flags.has("witness")) init.set("witness", "true");
   for (const std::string_view flag : network_flags) {
     const std::string value = flags.get(flag, from_lease(blank[0], flag));
     if (printable(value) != value || value.contains('\n'))
@@ -58,15 +74,41 @@ Result<> check_assignments(const Context& context, const ClusterPlan& plan) {
   return {};
 }
 
+/// Their settings, so that the folder has them if the adoption is interrupted.
+Result<std::vector<Profile>> plan_workers(const Context& context, const ClusterPlan& plan,
+                                          std::span<const Member> workers) {
+  Profile model{.settings_file = "tripod.ini", .data_dir = management::data_folder};
+  model.settings = board_ini(plan, 0);
+  TRY(assign_arguments(context, model));
+  const node::Config member = TRY(model.config());
+  const std::string server = server_for_workers(plan.virtual_ip, std::span(&member, 1));
+  std::vector<Profile> profiles;
+  for (const Member& worker : workers) {
+    TRY(check_worker_address(member, worker.address));
+    profiles.push_back(TRY(derive_worker_profile(model, worker, server)));
+    TRY(profiles.back().config().and_then(node::check_plausible));
+  }
+  return profiles;
+}
+
 /// Shows who becomes what, and asks.
 Task<Result<std::vector<Board>>> agree_on_boards(Context* context, const Cluster* found,
                                                  std::vector<Member> wanted) {
   auto boards = CO_TRY(assign_boards(*context, *found, wanted));
+  CO_TRY(assign_witness(context->flags, wanted, boards));
   std::string plan = "These boards get the keys of the cluster:";
+  std::string workers;
   for (std::size_t i = 0; i < wanted.size(); ++i) {
     CO_TRY(co_await check_address_free(context, wanted[i].address, boards));
-    plan += std::format("\n  {} at {}: {}", wanted[i].name, wanted[i].address, describe(boards[i]));
+    const BoardRole role = wanted[i].role;
+    if (role != BoardRole::member || wanted.back().role == BoardRole::worker)
+      CO_TRY(check_knows_workers(boards[i]));
+    (role == BoardRole::worker ? workers : plan) +=
+        std::format("\n  {} at {}{}: {}", wanted[i].name, wanted[i].address,
+                    role == BoardRole::witness ? ", the witness" : "", describe(boards[i]));
   }
+  if (!workers.empty())
+    plan += "\nThese become workers, which only run pods; --workers chooses how many:" + workers;
   CO_TRY(co_await context->confirm(plan));
   co_return boards;
 }
@@ -78,34 +120,50 @@ Result<> log_in_at_home(Context& context) {
   return expect_recorded_cluster(context);
 }
 
-using Adoption = std::map<std::string, Board>;  // by the name that each gets
+struct Adoption {
+  std::map<std::string, Board> members;  // by the name that each gets
+  std::vector<NewWorker> workers;
+};
 
 Adoption by_name(const std::vector<Member>& wanted, const std::vector<Board>& boards) {
   Adoption adoption;
-  for (std::size_t i = 0; i < wanted.size(); ++i) adoption[wanted[i].name] = boards[i];
+  for (std::size_t i = 0; i < wanted.size(); ++i) {
+    if (wanted[i].role == BoardRole::worker) {
+      adoption.workers.push_back({wanted[i], boards[i]});
+    } else {
+      adoption.members[wanted[i].name] = boards[i];
+    }
+  }
   return adoption;
 }
 
 Task<Result<Adoption>> plan_new_cluster(Context* context) {
   const Cluster found = co_await survey(context, Browse::always);
-  const auto blank = CO_TRY(chosen_spares(*context, found));
+  auto blank = CO_TRY(chosen_spares(*context, found));
   if (blank.empty()) {
     co_return refuse(
         "no unclaimed board found. A new card needs a minute for its first start; "
         "--boards names addresses where mDNS does not pass{}",
         found.unreachable);
   }
-  const Flags init = CO_TRY(init_flags(*context, blank));
+  const std::size_t members = blank.size() - CO_TRY(count_workers(*context, blank.size()));
+  CO_TRY(order_for_witness(context->flags, blank, members));
+  const auto planned = CO_TRY(plan_addresses_of(*context, blank));
+  const Flags init = CO_TRY(init_flags(*context, blank, std::span(planned).first(members)));
   const ClusterPlan plan = CO_TRY(plan_cluster(init));
   CO_TRY(check_assignments(*context, plan));
   std::vector<Member> wanted;
-  wanted.reserve(plan.boards.size());
-  for (const PlannedBoard& board : plan.boards)
-    wanted.push_back({.name = board.name, .address = board.ip});
+  wanted.reserve(planned.size());
+  for (const PlannedBoard& board : planned) {
+    const BoardRole role = wanted.size() < members ? BoardRole::member : BoardRole::worker;
+    wanted.push_back({.name = board.name, .address = board.ip, .role = role});
+  }
+  if (plan.has_witness) wanted[members - 1].role = BoardRole::witness;
+  const auto workers = CO_TRY(plan_workers(*context, plan, std::span(wanted).subspan(members)));
   CO_TRY(co_await check_virtual_ip_free(context, context->flags.get("virtual-ip"), {}));
-  if (blank.size() < 3)
+  if (members < 3)
     context->progress("warning: with fewer than three boards, the loss of one stops the cluster");
-  if (!context->flags.has("virtual-ip") && blank.size() > 1)
+  if (!context->flags.has("virtual-ip") && members > 1)
     context->progress("warning: without --virtual-ip, kubectl depends on board-1");
   if (!context->flags.has("address") && blank[0].is_card())
     context->progress(
@@ -113,6 +171,7 @@ Task<Result<Adoption>> plan_new_cluster(Context* context) {
   const auto boards = CO_TRY(co_await agree_on_boards(context, &found, wanted));
   CO_TRY(init_cluster(context->world, init));
   CO_TRY(log_in_at_home(*context));
+  for (const Profile& worker : workers) CO_TRY(record_board(*context, worker));
   co_return by_name(wanted, boards);
 }
 
@@ -125,6 +184,13 @@ Task<Result<Adoption>> plan_from_folder(Context* context) {
   std::vector<Member> wanted;
   for (const auto& [name, address] : recorded_boards(*context)) {
     if (found.find(name)) continue;
+    const BoardRole role = role_of(*context, found, name);
+    if (role == BoardRole::worker) {
+      // Without a blank board, it is starting or it has been removed.
+      if (!found.spares.empty()) wanted.push_back({.name = name, .address = address, .role = role});
+      if (found.spares.empty()) context->progress("warning: " + name + " does not answer");
+      continue;
+    }
     const auto member = std::ranges::find(found.members, name, &Member::name);
     if (member != found.members.end() && member->started && found.spares.empty()) {
       // It is a member, and no blank board could be meant in its place: it may be starting.
@@ -135,7 +201,7 @@ Task<Result<Adoption>> plan_from_folder(Context* context) {
     if (member == found.members.end() ? !found.members.empty() : member->started)
       co_return refuse(
           "{0} has been a member before; use `tripod board replace {0}` or `tripod recover`", name);
-    wanted.push_back({.name = name, .address = address});
+    wanted.push_back({.name = name, .address = address, .role = role});
   }
   if (wanted.empty()) {
     context->progress("all its boards are adopted, and stay as they are; see `tripod config set`");
@@ -181,17 +247,18 @@ Command adopt(Context* context) {
                                                                       : plan_new_cluster(context);
   const Adoption adoption = CO_TRY(co_await std::move(planning));
   std::vector<Change> changes;
-  for (const auto& [name, board] : adoption) {
+  for (const auto& [name, board] : adoption.members) {
     Profile profile{.settings_file = std::format("{}/{}/tripod.ini", home, name),
                     .data_dir = management::data_folder};
     CO_TRY(load_folder(*context, home + "/" + name, profile));
     Change change = CO_TRY(co_await prepare_board(context, board, std::move(profile), "keep"));
     changes.push_back(std::move(change));
   }
-  CO_TRY(co_await start_together(context, std::move(changes)));
+  const Cluster cluster = CO_TRY(co_await start_together(context, std::move(changes)));
   const Session entry = CO_TRY(context->session(context->admin.host, context->admin.port));
   CO_TRY(
       co_await retry(context, context->timeout, [&] { return ask(entry, "GET", "/version", {}); }));
+  CO_TRY(co_await add_workers(context, &cluster, adoption.workers));
   co_return Output{
       std::format("The cluster is ready at {0}. Keep {1}: it has the keys.\n"
                   "  export KUBECONFIG={1}/admin.conf\n",

@@ -18,7 +18,6 @@
 namespace tripod::operations {
 namespace {
 
-constexpr std::size_t boards_max = 7;  // etcd's advice: more members only cost
 constexpr std::size_t pem_file_bytes_max = 64 * 1024;
 constexpr unsigned public_mode = 0644;
 constexpr unsigned private_mode = 0600;
@@ -220,9 +219,9 @@ Result<ClusterPlan> plan_of(const Flags& flags) {
   std::size_t count = 0;
   if (flags.has("boards")) {
     auto number = to_number<unsigned>(flags.get("boards"));
-    if (!number || *number == 0 || *number > boards_max) {
+    if (!number || *number == 0 || *number > members_max) {
       return fail(ErrorCode::invalid, std::format("--boards \"{}\": expected 1 to {}",
-                                                  flags.get("boards"), boards_max));
+                                                  flags.get("boards"), members_max));
     }
     count = *number;
   }
@@ -234,6 +233,8 @@ Result<ClusterPlan> plan_of(const Flags& flags) {
                 std::format("--signers \"{}\": expected 0 to {}, how many boards hold the CA keys",
                             flags.get("signers"), boards->size()));
   }
+  if (flags.on("witness") && boards->size() < 3)
+    return fail(ErrorCode::invalid, "--witness: expected two members beside it");
   auto virtual_ip = plan_virtual_ip(flags.get("virtual-ip"), boards->front());
   return ClusterPlan{.boards = std::move(*boards),
                      .virtual_ip = std::move(virtual_ip),
@@ -246,6 +247,7 @@ Result<ClusterPlan> plan_of(const Flags& flags) {
                      .signers = *signers,
                      .encrypts = flags.on("encrypt-secrets"),
                      .runs_pods = flags.on("pods"),
+                     .has_witness = flags.on("witness"),
                      .join = {}};
 }
 
@@ -279,7 +281,8 @@ std::string plan_virtual_ip(std::string_view addresses, const PlannedBoard& boar
   return join(all, ", ");
 }
 
-Result<std::vector<PlannedBoard>> plan_boards(std::string_view addresses, std::size_t count) {
+Result<std::vector<PlannedBoard>> plan_boards(std::string_view addresses, std::size_t count,
+                                              std::size_t count_max) {
   std::vector<PlannedBoard> boards;
   for (const std::string& item : ini::split_list(addresses)) {
     auto board = TRY(parse_cidr(item));
@@ -297,11 +300,11 @@ Result<std::vector<PlannedBoard>> plan_boards(std::string_view addresses, std::s
       boards.push_back({.name = "", .ip = ip, .prefix_length = boards[0].prefix_length});
     }
   }
-  if ((count != 0 && boards.size() != count) || boards.size() > boards_max) {
+  if ((count != 0 && boards.size() != count) || boards.size() > count_max) {
     return fail(ErrorCode::invalid,
                 std::format("{} addresses for {} boards; expected one for each, or the "
                             "first alone",
-                            boards.size(), count == 0 ? boards_max : count));
+                            boards.size(), count == 0 ? count_max : count));
   }
   for (std::size_t i = 0; i < boards.size(); ++i) {
     const std::string text = std::format("{}/{}", boards[i].ip, boards[i].prefix_length);
@@ -329,7 +332,9 @@ std::string board_ini(const ClusterPlan& plan, std::size_t index) {
       "client-cert-file = /var/lib/tripod/pki/{}/board.crt\n"
       "client-key-file = /var/lib/tripod/pki/{}/board.key\n{}\n",
       board.name, balances ? ", balancer" : "", plan.runs_pods ? ", kubelet" : "", board.name,
-      board.name, section_node_end(plan, index));
+      board.name,
+      (plan.has_witness && index + 1 == plan.boards.size() ? "witness = true\n" : "") +
+          section_node_end(plan, index));
   text += section_etcd(plan, board);
   text += std::format(
       "\n[apiserver]\nbind-address = {0}\n"

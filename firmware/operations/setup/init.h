@@ -15,6 +15,9 @@
 
 namespace tripod::operations {
 
+inline constexpr std::size_t members_max = 7;  // etcd's advice: more only cost
+inline constexpr std::size_t boards_max = 64;  // with the workers
+
 /// A board of a plan, "board-1" at 192.168.1.11/24.
 struct PlannedBoard {
   std::string name;
@@ -46,13 +49,15 @@ struct ClusterPlan {
   std::size_t signers = 0;        // the first so many hold the authorities' keys
   bool encrypts = false;          // etcd keeps Secrets encrypted
   bool runs_pods = false;         // boards have the role kubelet
+  bool has_witness = false;       // the last board is one
   std::optional<JoinLines> join;  // instead of being there from the beginning
 };
 
 /// "192.168.1.11/24" and 3 -> that one and the two after it; or a list of as many as there are
 /// boards
 /// ("192.168.1.11/24, 10.0.0.7/16, ..."; 0 boards: as many as the list has).
-Result<std::vector<PlannedBoard>> plan_boards(std::string_view addresses, std::size_t count);
+Result<std::vector<PlannedBoard>> plan_boards(std::string_view addresses, std::size_t count,
+                                              std::size_t count_max = members_max);
 
 /// The same in ClusterPlan's form: without a length an address has the one of that board's network.
 std::string plan_virtual_ip(std::string_view addresses, const PlannedBoard& board);

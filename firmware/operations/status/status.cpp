@@ -139,7 +139,8 @@ class Diagnosis {
       add(true, name, status.problem, "tripod logs " + name);
     } else if (board.is_removed) {
       add(true, name,
-          "it is no member of the cluster" + (ended.empty() ? "" : "; the server ended: " + ended),
+          std::format("it is no {} of the cluster", board.is_worker() ? "worker" : "member") +
+              (ended.empty() ? "" : "; the server ended: " + ended),
           std::format("tripod board replace {0}, or to erase it: tripod board reset {0}", name));
     } else if (!board.is_ready() && (cluster_.has_quorum() || !ended.empty())) {
       const bool lost = status.last_exit == management::ExitReason::data_lost;
@@ -271,6 +272,20 @@ std::vector<std::string> status_row(const Board& board, WallTime now) {
   return row;
 }
 
+Table board_table(const Cluster& cluster, WallTime now) {
+  Table table = {
+      {"BOARD", "ADDRESS", "STATE", "DISK FREE", "CLOCK", "TEMP", "CERTS", "VERSION", "COMMIT"}};
+  for (const Board& board : cluster.boards) table.push_back(status_row(board, now));
+  if (std::ranges::any_of(table, [&](const auto& row) { return row.size() > table[0].size(); }))
+    table[0].emplace_back("EEPROM");
+  const auto is_member = [](const Board& board) { return board.role == BoardRole::member; };
+  if (std::ranges::all_of(cluster.boards, is_member)) return table;
+  for (std::size_t row = 0; row < table.size(); ++row)
+    table[row].emplace(table[row].begin() + 1,
+                       row == 0 ? "ROLE" : name_of_role(cluster.boards[row - 1].role));
+  return table;
+}
+
 /// Empty if no board reports any.
 std::string disk_writes_text(const Cluster& cluster) {
   constexpr std::size_t writers_max = 3;
@@ -326,7 +341,7 @@ Task<json::Array> unreadable_objects(const Context* context, const Cluster* clus
   for (const Board& board : cluster->boards) {
     const auto session = api_of(*context, board);
     // A missing key may be why it is not ready.
-    if ((!board.is_ready() && !board.has_leader()) || !session) continue;
+    if ((!board.is_ready() && !board.has_leader()) || board.is_worker() || !session) continue;
     const json::Value found =
         (co_await ask(*session, "GET", "/encryption/v1/unreadable", {})).value_or(json::Value());
     const std::int64_t count = json::get_int(found, "objects").value_or(0);
@@ -360,8 +375,10 @@ json::Value status_report(const Context& context, const Cluster& cluster) {
         board.answers() ? json::write_fields(board.status) : json::Object{{"state", "unreachable"}};
     json::merge_over(shown, json::Object{{"name", board.label()},
                                          {"address", board.address},
+                                         {"role", name_of_role(board.role)},
                                          {"clockOffsetSeconds", board.clock_offset_s}});
     json::erase(shown, {"etcd", "volumes"});
+    json::erase(shown, {"etcd", "records"});
     boards.push_back(std::move(shown));
     if (board.leads()) report["leader"] = board.name;
     if (!board.prefix_of(shared).empty()) report["holder"] = board.name;
@@ -399,18 +416,12 @@ Command status(Context* context) {
     std::ranges::copy(more, std::back_inserter(json::ensure_array(output.json, {"problems"})));
   }
   const json::Value& report = output.json;
-  Table boards = {
-      {"BOARD", "ADDRESS", "STATE", "DISK FREE", "CLOCK", "TEMP", "CERTS", "VERSION", "COMMIT"}};
-  for (const Board& board : cluster.boards)
-    boards.push_back(status_row(board, context->world.clock.wall_now()));
-  if (std::ranges::any_of(boards, [&](const auto& row) { return row.size() > boards[0].size(); }))
-    boards[0].emplace_back("EEPROM");
   const std::string holder = text_at(report, "holder");
   output.text =
       format_table({{"API", context->admin.server + (holder.empty() ? "" : ", on " + holder)},
                     {"etcd leader", text_at(report, "leader")},
                     {"last backup", text_at(report, "lastBackup")}}) +
-      "\n" + format_table(boards);
+      "\n" + format_table(board_table(cluster, context->world.clock.wall_now()));
   output.text += disk_writes_text(cluster);
   if (const Volumes volumes = parse_volumes(report); !volumes.empty())
     output.text += "\n" + format_table(volume_table(volumes));

@@ -25,15 +25,34 @@ Result<os::Address> parse_board(const std::string& text) {
       text);
 }
 
-/// Not by the management API, which the boards of the first releases lack.
-Task<Result<std::vector<os::Address>>> choose_servers(Context* context) {
+/// The cluster does not publish witnesses and workers.
+void add_unpublished(const Context& context, const Cluster& cluster,
+                     std::vector<os::Address>& servers) {
+  for (const Board& board : cluster.boards) {
+    if (board.role == BoardRole::member || board.is_removed ||
+        std::ranges::contains(servers, board.address, &os::Address::ip))
+      continue;
+    if (board.answers() && !board.is_card()) {
+      context.progress(board.name + " is no card, and is left out; its own system updates it");
+    } else {
+      servers.push_back(
+          {board.address, board.answers() ? board.status.api_port : default_api_port});
+    }
+  }
+}
+
+/// Members are not found by the management API, which the boards of the first releases lack.
+Task<Result<std::vector<os::Address>>> choose_servers(Context* context, const Cluster* cluster) {
   std::vector<os::Address> servers;
   for (const std::string& text : ini::split_list(context->flags.get("boards")))
     servers.push_back(CO_TRY(parse_board(text)));
   if (!servers.empty()) co_return servers;
   const Session session = CO_TRY(context->server());
   auto published = co_await published_servers(session);
-  if (published && !published->empty()) co_return published;
+  if (published && !published->empty()) {
+    add_unpublished(*context, *cluster, *published);
+    co_return published;
+  }
   co_return refuse("asking {} which boards there are: {}; name them by --boards",
                    context->admin.server, published ? "it names none" : published.error().message);
 }
@@ -46,6 +65,10 @@ class Targets {
     sessions.reserve(servers.size());
     for (const os::Address& server : servers)
       sessions.push_back(TRY(context.session(server.ip, server.port)));
+    // Updates need a certificate in any case, and a worker must not learn a token.
+    for (Session& session : sessions) {
+      if (!context.admin.client_certificate_data.empty()) session.caller.token.clear();
+    }
     for (std::size_t i = 0; i < servers.size(); ++i) {
       connections_.emplace_back(sessions[i], slow_connect_timeout);
       boards_.push_back({servers[i].to_string(), &connections_.back()});
@@ -140,7 +163,10 @@ Result<> check_spare_votes(const Context& context, const Cluster& cluster,
 Command update_status(Context* context) {
   if (context->flags.has("force")) co_return refuse("--force: only for an update with a FILE");
   CO_TRY(context->log_in_to_api());
-  const auto servers = CO_TRY(co_await choose_servers(context));
+  Cluster cluster;
+  if (!context->flags.has("boards") && !context->admin.client_certificate_data.empty())
+    cluster = co_await survey(context, Browse::never);
+  const auto servers = CO_TRY(co_await choose_servers(context, &cluster));
   Targets targets;
   CO_TRY(targets.open(*context, servers));
   const auto statuses = co_await statuses_of(context, &targets);
@@ -176,7 +202,7 @@ Command update_boards(Context* context) {
     CO_TRY(co_await open_server(context));
   }
   const Cluster cluster = CO_TRY(co_await lock_if_managed(context));
-  const auto servers = CO_TRY(co_await choose_servers(context));
+  const auto servers = CO_TRY(co_await choose_servers(context, &cluster));
   for (const Board& copy : cluster.copies) {
     if (std::ranges::contains(servers, copy.host, &os::Address::ip))
       co_return refuse("{} has the same CAs, but belongs to another cluster", copy.host);

@@ -438,6 +438,9 @@ constexpr std::string_view of_tripod = R"(
 role tripod:boards
 *; url; /tripod/v1/*
 bind tripod:boards tripod:boards group:system:boards group:system:bootstrappers
+role tripod:workers
+get post; url; /tripod/v1/workers/*
+bind tripod:workers tripod:workers group:system:nodes
 role tripod:controllers
 read patch update delete deletecollection; *; *
 create; core; configmaps endpoints endpoints/restricted events persistentvolumeclaims persistentvolumes pods pods/binding pods/eviction secrets serviceaccounts serviceaccounts/token services

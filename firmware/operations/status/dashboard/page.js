@@ -32,7 +32,7 @@ function drawBoards(status) {
       element("path", {d: `M${x - 62} 61h124`, "stroke-width": 5, "stroke-dasharray": "4 4", class: "grid"}),
       label(x, 88, board.name, `name series-${index % 7}`),
       label(x, 108, board.address),
-      label(x, 132, board.state, health),
+      label(x, 132, board.role === "member" ? board.state : `${board.role}, ${board.state}`, health),
       label(x, 154, board.name === status.leader ? "★ etcd leader" : ""),
       ...holds ? [element("rect", {x: x - 75, y: 4, width: 150, height: 26, rx: 13, class: "outline good"}),
                   label(x, 21, `API ${status.virtualIP}`)] : [],

@@ -161,7 +161,7 @@ TEST_F(Files, certificates_keys_and_tokens_may_have_a_byte_order_mark) {
 TEST_F(Files, check_config_reads_every_file_that_a_setting_names) {
   constexpr std::string_view written_or_optional[] = {"data-dir", "snapshot-dir", "audit-log-path",
                                                       "pod-logs-dir", "resolv-conf"};
-  // Every path is wrong at once, on a board with all roles and on two that use other boards.
+  // Every path is wrong at once, on a board with all roles and on three that use other boards.
   std::string problems;
   for (const std::string_view roles :
        {"etcd, apiserver, scheduler, balancer, kubelet", "apiserver", "kubelet"}) {
@@ -185,7 +185,7 @@ TEST_F(Files, check_config_reads_every_file_that_a_setting_names) {
                                    .contains(setting.section);
       if (setting.kind != ini::Kind::path || !has_section ||
           std::ranges::contains(written_or_optional, setting.key) ||
-          (setting.key == "kubeconfig" && member)) {
+          (setting.key == "kubeconfig" && member) || setting.key.starts_with("worker-")) {
         continue;
       }
       const bool directory = setting.key == "pod-manifest-path" || setting.key == "cni-conf-dir";
@@ -197,6 +197,14 @@ TEST_F(Files, check_config_reads_every_file_that_a_setting_names) {
     ASSERT_EQ(error_of(config), "");
     problems += error_of(node::check_files(*config, world())) + "\n";
   }
+  const auto worker = node::load_config(
+      std::format("[node]\nname = a\nroles = kubelet\n[kubelet]\nnode-ip = 127.0.0.1\n"
+                  "api-server = https://127.0.0.1:1\nworker-ca-file = {0}\n"
+                  "worker-cert-file = {0}\nworker-key-file = {0}\n",
+                  path("missing")),
+      "t.ini", {});
+  ASSERT_EQ(error_of(worker), "");
+  problems += error_of(node::check_files(*worker, world()));
   for (const ini::Setting& setting : node::config_keys()) {
     if (setting.kind != ini::Kind::path) continue;
     EXPECT_EQ(problems.contains(std::format("[{}] {} = ", setting.section, setting.key)),

@@ -1,0 +1,85 @@
+#include "firmware/node/worker_link.h"
+
+#include <format>
+
+#include "firmware/node/provisioning/worker_services.h"
+#include "platform/tls/stream.h"
+
+namespace tripod::node {
+namespace {
+
+constexpr Duration worker_check_interval = std::chrono::seconds(5);
+constexpr Duration worker_check_retry_delay = std::chrono::seconds(1);
+constexpr std::chrono::seconds worker_check_timeout{10};
+constexpr Duration worker_ping_timeout = std::chrono::seconds(5);
+
+}  // namespace
+
+WorkerLink::WorkerLink(const Config& config, Credentials::Context context, os::World world)
+    : config_(config),
+      context_(std::move(context)),
+      world_(world),
+      api_(*this, world.clock, {.user_agent = "tripod/worker", .timeout = worker_check_timeout}) {
+  add_transport();
+}
+
+void WorkerLink::add_transport() {
+  const auto server = parse_endpoint(config_.kubelet.api_server);
+  CHECK(server.has_value());
+  context_in_use_ = context_->now;
+  const auto secure = [world = world_, context = context_in_use_,
+                       host = server->host](std::unique_ptr<os::Stream> lower) {
+    return tls::connect(world, context, std::move(lower), host);
+  };
+  if (transports_.size() > 1) transports_.pop_front();
+  transports_.emplace_back(
+      world_.executor, world_.clock, world_.network,
+      http::NetworkOptions{.host = server->host, .port = server->port, .tls = secure});
+}
+
+Task<Result<std::unique_ptr<http::Call>>> WorkerLink::open(http::RequestHead head,
+                                                           std::optional<Bytes> body) {
+  return transports_.back().open(std::move(head), std::move(body));
+}
+
+Task<Result<>> WorkerLink::check() {
+  // The API server checks the dates of a connection's certificate at each request.
+  if (context_in_use_ != context_->now) {
+    add_transport();
+    co_await transports_.front().drain();
+  }
+  const auto answer = co_await api_.get_raw(worker_services::check.path_for(config_.name));
+  if (answer) {
+    state_ = {};
+    cluster_id_ = json::get_string(*answer, "clusterID");
+    co_return Result<>{};
+  }
+  const kube::ApiError& error = answer.error();
+  if (error.no_answer()) transports_.back().probe(worker_ping_timeout);
+  if (error.reason == worker_services::not_registered_reason) {
+    state_ = fail(ErrorCode::denied, error.message);
+    co_return state_;
+  }
+  state_ = fail(ErrorCode::unavailable,
+                std::format("the API at {}: {}", config_.kubelet.api_server, error.message));
+  co_return Result<>{};
+}
+
+Task<void> WorkerLink::run(std::function<void(Error)> on_removal) {
+  while (co_await async::sleep_for(world_.clock,
+                                   state_ ? worker_check_interval : worker_check_retry_delay)) {
+    if (const Result<> kept = co_await check(); !kept) co_return on_removal(kept.error());
+  }
+}
+
+Task<void> WorkerLink::stop() {
+  for (http::NetworkTransport& transport : transports_) co_await transport.drain();
+}
+
+Task<void> NoApiHandler::handle(std::unique_ptr<http::Exchange> exchange) {
+  co_await http::send(
+      *exchange, {404, {{"content-type", "application/json"}}},
+      share(Bytes(R"({"message":"this board is a worker, and has no API server"})")));
+}
+
+}  // namespace tripod::node

@@ -1,0 +1,192 @@
+#include "firmware/operations/cluster/workers.h"
+
+#include <algorithm>
+
+#include "firmware/controllers/addresses/address_pool.h"
+#include "firmware/kube/object.h"
+#include "firmware/node/provisioning/worker_services.h"
+#include "firmware/operations/operations.h"
+#include "platform/base/text.h"
+#include "platform/json/items.h"
+
+namespace tripod::operations {
+namespace {
+
+constexpr Duration worker_return_timeout = std::chrono::seconds(30);
+
+Task<Result<std::string>> find_server_for_workers(Context* context, const Cluster* cluster) {
+  std::vector<node::Config> members;
+  for (const Board& board : cluster->boards) {
+    if (!board.answers() || board.is_worker() || board.is_removed) continue;
+    const Profile profile = CO_TRY(co_await fetch_profile(context, board));
+    if (auto config = profile.config()) members.push_back(std::move(*config));
+  }
+  if (members.empty()) co_return refuse("no member answers; see `tripod status`");
+  co_return server_for_workers(cluster->virtual_ip, members);
+}
+
+Task<Result<Profile>> profile_of_worker(Context* context, NewWorker worker, const Profile* model,
+                                        std::string server) {
+  if (!worker.board.name.empty()) {
+    Profile own = CO_TRY(co_await fetch_profile(context, worker.board));
+    if (own.config()) {
+      CO_TRY(own.set("kubelet.api-server", server));
+      co_return own;
+    }
+  }
+  co_return derive_worker_profile(*model, worker.planned, server);
+}
+
+Task<Result<>> record_worker(Context* context, Session session, Member worker) {
+  const kube::BoardService& add = node::worker_services::add;
+  const MonotonicTime deadline = context->world.clock.now() + context->timeout;
+  while (true) {
+    const auto done = co_await ask(session, std::string(add.method), add.path_for(worker.name),
+                                   json::Object{{"address", worker.address}});
+    if (done) co_return Result<>{};
+    if (done.error() != ErrorCode::unavailable || context->world.clock.now() > deadline)
+      co_return wrap("registering " + worker.name, done.error());
+    CO_TRY(co_await context->pause());
+  }
+}
+
+Task<Result<json::Value>> check_node_ready(Session session, std::string name) {
+  const auto node = co_await ask(std::move(session), "GET", "/api/v1/nodes/" + name, {});
+  if (node && kube::condition_status(*node, "Ready") == "True") co_return nullptr;
+  co_return refuse(
+      "the Node {0} is not ready; see `kubectl describe node {0}` and `tripod logs {0}`", name);
+}
+
+Task<Result<>> wait_for_worker(Context* context, Session session, Board board) {
+  const Board ready = CO_TRY(co_await wait_ready(context, std::move(board)));
+  CO_TRY(co_await retry(context, context->timeout,
+                        [&] { return check_node_ready(session, ready.name); }));
+  co_return Result<>{};
+}
+
+std::vector<std::string> hosts_of_members(const Cluster& cluster) {
+  std::vector<std::string> hosts;
+  for (const Board& board : cluster.boards) {
+    if (!board.is_worker()) hosts.push_back(board.host);
+  }
+  return hosts;
+}
+
+}  // namespace
+
+Result<> check_knows_workers(const Board& board) {
+  if (!board.answers() || board.status.role) return {};
+  return refuse("{} runs tripod {}, which knows no workers and no witnesses; {}", describe(board),
+                board.status.version,
+                board.name.empty() ? "give it this release" : "run `tripod update` first");
+}
+
+Result<> check_worker_address(const node::Config& member, const std::string& address) {
+  const auto ip = kube::parse_ip(address);
+  const auto pool = controllers::AddressPool::parse(member.controller_manager.load_balancer_pool);
+  if (ip && pool && pool->contains(*ip))
+    return refuse("{} is in services.load-balancer-pool; expected a free address", address);
+  for (const auto& [taken, whose] : {std::pair(&member.balancer.virtual_ip, "the virtual IP"),
+                                     std::pair(&member.board.gateway, "the gateway")}) {
+    for (const std::string& each : *taken) {
+      if (each.substr(0, each.find('/')) == address)
+        return refuse("{} is {}; expected a free address", address, whose);
+    }
+  }
+  return {};
+}
+
+Task<Result<>> add_workers(Context* context, const Cluster* cluster,
+                           std::vector<NewWorker> workers) {
+  if (workers.empty()) co_return Result<>{};
+  const Session session = CO_TRY(cluster->api(*context));
+  const Profile model = CO_TRY(co_await fetch_profile(context, *cluster->ready_board()));
+  const Authorities authorities = CO_TRY(co_await find_authorities(context, cluster));
+  const std::string server = CO_TRY(co_await find_server_for_workers(context, cluster));
+  const node::Config member = CO_TRY(model.config());
+  for (const NewWorker& worker : workers)
+    CO_TRY(check_worker_address(member, worker.planned.address));
+  if (cluster->virtual_ip.empty() && cluster->members.size() > 1)
+    context->progress("warning: without a virtual IP, workers depend on the board at " + server);
+  std::vector<Change> changes;
+  for (const NewWorker& worker : workers) {
+    Profile profile = CO_TRY(co_await profile_of_worker(context, worker, &model, server));
+    CO_TRY(reissue(context->world, profile, authorities));
+    Change change =
+        CO_TRY(co_await prepare_board(context, worker.board, std::move(profile), "keep"));
+    changes.push_back(std::move(change));
+  }
+  for (std::size_t i = 0; i < workers.size(); ++i) {
+    CO_TRY(co_await record_worker(context, session, workers[i].planned));
+    CO_TRY(record_board(*context, changes[i].next));
+  }
+  const std::vector<Board> started = CO_TRY(co_await apply_changes(context, std::move(changes)));
+  for (const Board& board : started) {
+    CO_TRY(co_await wait_for_worker(context, session, board));
+    CO_TRY(co_await uncordon(context, board));
+  }
+  co_return Result<>{};
+}
+
+Task<Result<>> register_workers(Context* context, const Cluster* cluster,
+                                std::vector<NewWorker> workers) {
+  for (const NewWorker& worker : workers) {
+    const Session session = CO_TRY(cluster->api(*context));
+    CO_TRY(co_await record_worker(context, session, worker.planned));
+    CO_TRY(co_await wait_for_worker(context, session,
+                                    {.host = worker.planned.address, .name = worker.planned.name}));
+  }
+  co_return Result<>{};
+}
+
+Task<Result<>> wait_until_worker_stops(Context* context, Board board) {
+  if (!board.is_worker() || !board.is_ready()) co_return Result<>{};
+  CO_TRY(co_await wait_until(context, std::move(board), "stops", std::not_fn(&Board::is_ready)));
+  co_return Result<>{};
+}
+
+Task<Result<Cluster>> lock_for_workers(Context* context, Session session) {
+  const kube::BoardService& list = node::worker_services::list;
+  const auto listed =
+      co_await ask(std::move(session), std::string(list.method), std::string(list.path), {});
+  if (!listed && listed.error() == ErrorCode::not_found) co_return Cluster();  // an older release
+  if (!listed) co_return std::unexpected(listed.error());
+  if (json::items_of(*listed, "workers").empty()) co_return Cluster();
+  Cluster cluster = CO_TRY(co_await lock_cluster(context));
+  for (const Board& board : cluster.boards) {
+    if (!board.is_worker() || board.answers()) continue;
+    co_return refuse(
+        "the worker {0} does not answer, and would lose the API; start it, or run `tripod board "
+        "remove {0}`",
+        board.name);
+  }
+  co_return cluster;
+}
+
+Task<Result<std::string>> redirect_workers(Context* context, Cluster cluster) {
+  if (cluster.boards.empty()) co_return "";
+  const Cluster now = co_await survey(context, Browse::never, hosts_of_members(cluster));
+  const std::string server = CO_TRY(co_await find_server_for_workers(context, &now));
+  std::vector<Change> changes;
+  for (const Board& board : cluster.boards) {
+    if (!board.is_worker() || board.is_removed) continue;
+    Change change = CO_TRY(co_await draft_change(context, board));
+    CO_TRY(change.next.set("kubelet.api-server", server));
+    if (CO_TRY(co_await check_change(context, change))) changes.push_back(std::move(change));
+  }
+  const std::vector<Board> changed = CO_TRY(co_await apply_changes(context, std::move(changes)));
+  for (const Board& board : changed) CO_TRY(co_await wait_ready(context, board));
+  co_return std::format("The boards that are workers use {}.\n", server);
+}
+
+Task<Cluster> wait_for_workers(Context* context, Cluster cluster) {
+  const auto is_missing = [](const Board& board) { return board.is_worker() && !board.is_ready(); };
+  const MonotonicTime deadline = context->world.clock.now() + worker_return_timeout;
+  const std::vector<std::string> hosts = hosts_of_members(cluster);
+  while (std::ranges::any_of(cluster.boards, is_missing) && context->world.clock.now() < deadline &&
+         co_await context->pause())
+    cluster = co_await survey(context, Browse::never, hosts);
+  co_return cluster;
+}
+
+}  // namespace tripod::operations

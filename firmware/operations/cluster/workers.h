@@ -1,0 +1,37 @@
+#pragma once
+// The steps that commands take for workers.
+
+#include "firmware/operations/client/steps.h"
+
+namespace tripod::operations {
+
+struct NewWorker {
+  Member planned;  // its name and address
+  Board board;     // a blank one, or the worker itself
+};
+
+/// Fails if the board's release knows no workers.
+Result<> check_knows_workers(const Board& board);
+/// Fails if the settings of that member give the address to something else.
+Result<> check_worker_address(const node::Config& member, const std::string& address);
+
+/// Registers them, gives them settings and a certificate, and waits until their Nodes are ready.
+/// One that has settings keeps them, except for the address of the API.
+Task<Result<>> add_workers(Context* context, const Cluster* cluster,
+                           std::vector<NewWorker> workers);
+/// Records the addresses that these workers have now, and waits until they are ready.
+Task<Result<>> register_workers(Context* context, const Cluster* cluster,
+                                std::vector<NewWorker> workers);
+/// A worker that was removed would register its Node again until it has stopped.
+Task<Result<>> wait_until_worker_stops(Context* context, Board board);
+
+/// For a change of the API's address: locks the boards, and fails unless all answer. If the cluster
+/// has no workers, it does nothing and returns no boards.
+Task<Result<Cluster>> lock_for_workers(Context* context, Session session);
+/// Gives the workers of `cluster` the address that the API has now. Returns a line about that.
+Task<Result<std::string>> redirect_workers(Context* context, Cluster cluster);
+
+/// Surveys again until the workers are ready, for half a minute at most.
+Task<Cluster> wait_for_workers(Context* context, Cluster cluster);
+
+}  // namespace tripod::operations
