@@ -29,12 +29,12 @@ def image():
 
 def start(lab):
     """Returns a Client that is at work."""
-    for board in lab.cluster.boards:
+    for board in lab.holders:
         lab.start_pod(f"pull-{board.name}", lab.pod_spec("exec sleep 1d", [], "postgres", board))
     lab.claim("data", "192Mi")
     ports = {"ports": [{"containerPort": POSTGRES_PORT, "hostPort": POSTGRES_PORT}]}
     first = lab.start_set("pg", lab.pod_spec(START, ["data"], "postgres", container=ports, securityContext={"runAsUser": 65534}))
-    for board in lab.cluster.boards:
+    for board in lab.holders:
         lab.wait_running(f"pull-{board.name}")
         lab.delete_pod(f"pull-{board.name}")
     with lab.until("PostgreSQL listens", lambda: Connection(first)) as connection:

@@ -52,12 +52,12 @@ def debian_image(packages, programs, folders=(), more=()):
     return image_files.Image(layers, {"Env": ["PATH=/usr/sbin:/usr/bin"]}, "amd64")
 
 
-def lab_of(t, **images):
-    """`images`: functions that make them."""
+def lab_of(t, kind=None, **images):
+    """`kind`: a subclass of Lab. `images`: functions that make them."""
     if not hasattr(t.cluster, "lab"):
         if reason := why_not():
             raise Skip(reason)
-        t.cluster.lab = Lab(t.cluster, {name: make() for name, make in images.items()})
+        t.cluster.lab = (kind or Lab)(t.cluster, {name: make() for name, make in images.items()})
         t.cluster.lab.wait_boards()
     return t.cluster.lab
 
@@ -67,16 +67,24 @@ class Lab:
         self.cluster, self.boards = cluster, {board.name: board for board in cluster.boards}
         self.away = set()  # boards that are not asked
         self.kubectl, busybox = peer("kubectl-1.32"), pod_lab.busybox_image()
-        cluster.prepare()
+        self.holders = cluster.boards  # those that run pods with replicated volumes
+        self.prepare_cards()
         for board in cluster.boards:
             os.truncate(board.disk_file, DISK_BYTES)
         cluster.cleanups.enter_context(pod_lab.inside())
         ip("link", "set", "lo", "up")
         cluster.cleanups.enter_context(pod_lab.Registry(busybox, images))
-        self.apis = {board: Api(cluster.tls(), board.address, tripod_cluster.API_PORT, 20) for board in cluster.boards}
         cluster.start()
         plug_in_laptop(cluster)
         ip("address", "add", f"{SEGMENT}1/24", "dev", "lan")
+        self.apis = {board: Api(cluster.tls(), board.address, tripod_cluster.API_PORT, 20) for board in self.form_cluster()}
+
+    def prepare_cards(self):
+        self.cluster.prepare()
+
+    def form_cluster(self):
+        """Returns the boards whose API servers are asked."""
+        return self.cluster.boards
 
     def until(self, what, condition, timeout=TIMEOUT):
         return tripod_cluster.wait_for(what, condition, timeout, 1)
@@ -99,8 +107,8 @@ class Lab:
         def is_back(node):
             return (pod_steps.is_ready(node) and not node["spec"].get("taints") and "tripod.dev/replicated-volumes" in node["metadata"]["labels"]
                     and node["metadata"].get("annotations", {}).get("tripod.dev/fencing") == "active")
-        self.until("all boards have booted", lambda: all("ready" in board.phases() for board in self.cluster.boards))
-        self.until("all nodes take pods", lambda: sum(map(is_back, self.request("GET", "/api/v1/nodes")["items"])) == 3)
+        self.until("all boards have booted", lambda: all("ready" in board.phases() for board in self.holders))
+        self.until("all nodes take pods", lambda: sum(map(is_back, self.request("GET", "/api/v1/nodes")["items"])) == len(self.holders))
         self.until("pods have a service account", lambda: self.request("GET", "/api/v1/namespaces/default/serviceaccounts/default"))
         self.away.clear()
 

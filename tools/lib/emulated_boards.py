@@ -47,6 +47,7 @@ class Options:
     syncs: float = None  # flushes a second of each card
     seed: int = 1
     memory_mib: int = None
+    own_memory_mib: dict = None  # board's number -> the same for it alone
     pods: bool = False  # the boards have the role kubelet
     overrides: dict = None  # (section, key) -> value of every tripod.ini, above PATIENT; None leaves a key out
     own_overrides: dict = None  # board's number -> the same of its file alone
@@ -157,7 +158,7 @@ class EmulatedBoard(Member):
                  f"socket,id=tty,path={self.console_socket},server=on,wait=off,mux=on,logfile={self.console}",
                  "-serial", "chardev:tty", "-qmp", f"unix:{self.monitor},server=on,wait=off",
                  *debugger, *options.devices, *self.devices]
-        if (size := options.memory_mib) is None:
+        if (size := (options.own_memory_mib or {}).get(self.number, options.memory_mib)) is None:
             size = POD_MEMORY_MIB if options.pods else self.row.number("qemu", "memory-mib")
         if "uefi" in self.row.sections:  # real firmware: it is given nothing but the disk
             self.console.unlink(missing_ok=True)
