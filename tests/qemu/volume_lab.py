@@ -44,6 +44,7 @@ def debian_image(packages, programs, folders=(), more=()):
     if not root.exists():
         with debian_archive.apt_of("amd64", "trixie") as apt:
             apt.unpack_with_dependencies([*packages, "busybox-static"], apt.folder / "root")
+            root.parent.mkdir(parents=True, exist_ok=True)
             (apt.folder / "root").rename(root)
     tree = [debian_archive.Package(root.name, "", "amd64", root)]
     files = [pod_parts.File(str(path.relative_to(root)), path.read_bytes(), 0o644, "")
