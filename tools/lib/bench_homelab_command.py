@@ -1,5 +1,5 @@
 """A home lab on tripod and on the whole of Kubernetes: three nodes, 100 large CRDs, 60 pods, 30 informers and 10 leader elections.
-The two start one after the other, and are then measured idle side by side. Needs root, micromamba and 12 GiB of memory. Takes 73 minutes.
+The two start one after the other, and are then measured idle side by side. Needs root, micromamba and 12 GiB of memory. Takes 47 minutes.
 Meanwhile, this machine has the kernel's default write-back times."""
 
 import argparse
@@ -219,9 +219,8 @@ def main() -> None:
     choice = parser.add_mutually_exclusive_group()
     choice.add_argument("--only", choices=SIDES, help="one side")
     choice.add_argument("--write", action="store_true", help=bench_page.HELP)
-    parser.add_argument("--settle-seconds", type=int, default=2400,
-                        help="from the later start to the idle measurement; by default, the history of the start is compacted and vacuumed, "
-                             "which tripod finishes at its first flush of state.db")
+    parser.add_argument("--settle-seconds", type=int, default=940,
+                        help="from the later start to the idle measurement; by default, the history of the start is compacted and vacuumed")
     parser.add_argument("--idle-seconds", type=int, default=1800, help="a shorter time can miss the flush of state.db")
     options = parser.parse_args()
     if options.idle_seconds < 1 or options.settle_seconds < 0:
