@@ -426,6 +426,7 @@ StatusFacts Appliance::facts() const {
     }
   }
   if (booted_.config) out.roles = booted_.config->role_names;
+  if (booted_.config && booted_.config->witness) out.roles = {"witness"};
   out.health = "the server does not run";
   if (server_ && server_->state().running) {
     const std::string text = heartbeat_.text.empty() ? "starting" : heartbeat_.text;

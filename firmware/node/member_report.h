@@ -70,7 +70,7 @@ struct MemberReport {
   std::string virtual_ip = {};
   std::string cluster_id = {};  // empty from release 0.2.0
   json::Value volumes = {};     // a list; "unknown" if they cannot be read; or null
-  std::vector<BoardRecord> records = {};
+  std::optional<std::vector<BoardRecord>> records = {};  // none if they are not known
 
   static void fields(auto& self, auto visit) {
     visit("members", self.members);
@@ -85,7 +85,7 @@ struct MemberReport {
     visit("virtualIP", self.virtual_ip);
     visit("clusterID", self.cluster_id, json::Empty::omitted);
     visit("volumes", self.volumes, json::Empty::omitted);
-    visit("records", self.records);
+    visit("records", self.records, json::Empty::omitted);
   }
 };
 

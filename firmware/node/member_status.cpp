@@ -44,8 +44,8 @@ Task<json::Value> member_status(etcd::Member* member, const Config* config, json
                       .size_bytes = status ? status->db_size : 0,
                       .virtual_ip = join(config->balancer.virtual_ip, ", "),
                       .cluster_id = std::format("{:016x}", listed->header.cluster_id),
-                      .volumes = std::move(volumes),
-                      .records = std::move(records).value_or(std::vector<BoardRecord>())};
+                      .volumes = std::move(volumes)};
+  if (records) report.records = std::move(*records);
   for (const etcd::MemberInfo& each : listed->members) {
     const auto peer = std::ranges::find(peers, each.id, &etcd::Member::Neighbour::id);
     report.members.push_back({.id = std::format("{:x}", each.id),

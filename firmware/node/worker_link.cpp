@@ -50,9 +50,15 @@ Task<Result<>> WorkerLink::check() {
   }
   const auto answer = co_await api_.get_raw(worker_services::check.path_for(config_.name));
   if (answer) {
-    state_ = {};
     cluster_id_ = json::get_string(*answer, "clusterID");
-    co_return Result<>{};
+    const std::string_view address = json::get_string(*answer, "address");
+    state_ = {};
+    // Otherwise a board and its successor would share one Node.
+    if (address != config_.address()) {
+      state_ = fail(ErrorCode::denied, std::format("the cluster has the worker {} at {}, not at {}",
+                                                   config_.name, address, config_.address()));
+    }
+    co_return state_;
   }
   const kube::ApiError& error = answer.error();
   if (error.no_answer()) transports_.back().probe(worker_ping_timeout);

@@ -19,7 +19,7 @@ class WorkerLink final : public http::Transport {
   Task<Result<std::unique_ptr<http::Call>>> open(http::RequestHead head,
                                                  std::optional<Bytes> body) override;
 
-  /// Asks once. Fails only with `denied`, if the cluster does not have this worker.
+  /// Asks once. Fails only with `denied`, if the cluster does not have this worker at its address.
   Task<Result<>> check();
   /// Checks until its scope is cancelled, or until it has called `on_removal`.
   Task<void> run(std::function<void(Error)> on_removal);

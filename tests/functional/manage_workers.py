@@ -70,6 +70,7 @@ def test_adopt_proposes_workers_and_takes_a_witness(t):
     assert not lab.home.exists()
     with lab.background(*adopt, "--witness", lab.address(3), "--yes") as command:
         command.wait_for_line("the members start", lambda line: "waiting until it is ready" in line, lab.timeout)
+    lab.refused("has other roles", *adopt, "--workers", "0", "--yes")
     lab.tripod(*adopt, "--yes")
     assert roles(lab) == ROLES and "ROLE" in lab.tripod("status").out
     assert nodes(lab) == ["board-1", "board-2", "board-4"]
@@ -95,6 +96,7 @@ def test_a_worker_has_no_key_but_its_own(t):
     facts = run(["openssl", "x509", "-noout", "-subject", "-ext", "subjectAltName"], stdin=signed["certificates"]["worker"]).out
     assert "system:node:board-4" in facts and lab.address(4) in facts and "masters" not in facts and "kubernetes" not in facts, facts
     lab.refused("is a worker, and these are the settings of a member", "config", "apply", "board-4", lab.home / "board-1")
+    lab.refused("a worker keeps the name and the address", "config", "set", "--board", "board-4", f"kubelet.node-ip={lab.address(9)}")
 
 
 def test_a_worker_that_poses_as_a_member_gets_no_keys(t):
@@ -104,6 +106,8 @@ def test_a_worker_that_poses_as_a_member_gets_no_keys(t):
     worker.settings.write_text(lab.boards[0].settings.read_text())
     lab.refused("is a worker, and these are the settings of a member", "certs", "rotate", "--yes")
     assert roles(lab) == ROLES and not list(worker.data.rglob("ca.key"))
+    worker.settings.write_text(settings.replace(f"node-ip = {lab.address(4)}", f"node-ip = {lab.subnet}.10"))
+    lab.refused("a worker keeps the name and the address", "board", "replace", "board-4", "--yes")
 
 
 def test_settings_reach_the_boards_that_have_them(t):
@@ -112,6 +116,7 @@ def test_settings_reach_the_boards_that_have_them(t):
     assert sorted(lab.tripod("config", "set", "scheduler.leader-elect-retry-period=1s", "--dry-run", "-o=json").json()["changed"]) == [
         "board-1", "board-2", "board-3"]
     assert len(lab.tripod("config", "set", "kubelet.max-pods=50", "--dry-run", "-o=json").json()["changed"]) == 4
+    lab.refused("run `tripod board reset board-2`", "config", "set", "--board", "board-2", "node.witness=true")
     lab.refused("this board is a worker", "config", "set", "--board", "board-4", "scheduler.leader-elect-retry-period=1s")
     lab.refused("rolled back", "config", "set", "--board", "board-4", f"kubelet.api-server=https://{lab.address(1)}:1", "--timeout", "5s")
     lab.wait_healthy()
@@ -136,8 +141,22 @@ def test_a_worker_is_added_removed_and_replaced(t):
     assert as_worker(t, 5).request("POST", "/tripod/v1/workers/board-5/certificates", {})[0] == 404
     lab.tripod("board", "replace", "board-5", "--yes")
     lab.tripod("board", "reset", "board-5", "--yes")
+    lab.until("it is blank", lambda: lab.refused("name it by --with", "board", "add", "--role", "member", "--yes"))
     lab.cut_power(5)
     assert roles(lab) == ROLES and "board-5" not in nodes(lab)
+
+
+def test_a_worker_that_was_replaced_at_another_address_stops(t):
+    lab, old = t.cluster, t.cluster.boards[3]
+    lab.cut_power(4)
+    lab.insert_blank(5)
+    lab.wait_discovered(1)
+    lab.tripod("board", "replace", "board-4", "--address", lab.address(5), "--yes")
+    lab.power_on(4)
+    lab.until("the old one stops", lambda: f"has the worker board-4 at {lab.address(5)}" in old.log_tail())
+    lab.cut_power(5)
+    lab.tripod("board", "replace", "board-4", "--yes")
+    assert lab.status()["boards"][3]["address"] == lab.address(4)
 
 
 def test_blank_boards_take_the_roles_of_dead_ones_without_the_folder(t):
@@ -191,11 +210,19 @@ def test_the_witness_alone_brings_back_both_members(t):
 def test_a_worker_finds_its_restored_cluster(t):
     lab, file = t.cluster, t.folder / "lab.backup"
     lab.tripod("backup", file)
+    lab.insert_blank(5)
+    lab.wait_discovered(1)
+    lab.tripod("board", "add", "--yes")
     lab.cut_power(1, 2, 3)
     lab.refused("only workers answer", "config", "set", "node.log-level=debug")
     lab.insert_blank(1, 2, 3)
     lab.wait_discovered(3)
-    assert "warning" not in lab.tripod("restore", file, "--dir", lab.home, "--yes").out
+    restored = lab.tripod("restore", file, "--dir", lab.home, "--yes").out
+    assert "board-4" not in restored and "tripod board replace board-5" in restored, restored
+    lab.wait_problem("tripod board replace board-5")
+    lab.tripod("board", "replace", "board-5", "--yes")
+    lab.tripod("board", "reset", "board-5", "--yes")
+    lab.cut_power(5)
     lab.check_data(MEMBERS)
     assert roles(lab) == ROLES
 
@@ -208,3 +235,11 @@ def test_all_move_to_another_network(t):
     lab.check_data(MEMBERS)
     listed = json.loads(lab.kubectl("get", "--raw=/tripod/v1/workers").out)
     assert listed["workers"] == [{"name": "board-4", "role": "worker", "address": lab.address(4)}], listed
+
+
+def test_the_last_member_is_not_removed(t):
+    lab = t.cluster
+    lab.tripod("board", "reset", "board-2", "--yes")
+    for command in ("reset", "remove"):
+        lab.refused("only a witness would be left", "board", command, "board-1", "--yes")
+    lab.check_data((1, 3))

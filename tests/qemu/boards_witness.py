@@ -45,7 +45,7 @@ class AdoptedLab(volume_lab.Lab):
     def form_cluster(self):
         cluster = self.cluster
         first, second, witness = map(self.fingerprint, cluster.boards[:3])
-        self.command("adopt", "--dir", cluster.cards, "--with", f"{witness},{first},{second}", "--witness", witness, "--address", f"{SEGMENT}11/24",
+        self.command("adopt", "--dir", cluster.cards, "--with", f"{first},{second},{witness}", "--witness", witness, "--address", f"{SEGMENT}11/24",
                      "--virtual-ip", SHARED_IP, "--names", ",".join(board.address for board in cluster.boards), "--yes",
                      *(f"{section}.{key}={value}" for (section, key), value in (LOCAL_NAMES | OPTIONS.overrides).items()))
         cluster.write_client_files()

@@ -371,8 +371,11 @@ Task<ProvisioningService::Document> ProvisioningService::remove(Asked asked) {
     if (name == asked.board) found = &member;
   }
   if (found == nullptr) {
-    if (std::ranges::contains(CO_TRY(co_await workers()), asked.board, &BoardRecord::name))
+    const auto registered = CO_TRY(co_await workers());
+    if (std::ranges::contains(registered, asked.board, &BoardRecord::name))
       co_return co_await remove_worker(std::move(asked));
+    for (const BoardRecord& worker : registered)
+      names += (&worker == &registered.front() ? "; the workers are " : ", ") + worker.name;
     co_return refuse(404, "NotFound",
                      std::format("no board \"{}\"; the members are {}", asked.board, names));
   }

@@ -94,8 +94,9 @@ Task<ProvisioningService::Document> ProvisioningService::add_worker(Asked asked)
 }
 
 Task<ProvisioningService::Document> ProvisioningService::check_worker(Asked asked) {
-  CO_TRY(co_await find_worker(asked.board));
-  co_return json::Value(json::Object{{"clusterID", std::format("{:016x}", member_->cluster_id())}});
+  const BoardRecord worker = CO_TRY(co_await find_worker(asked.board));
+  co_return json::Value(json::Object{{"clusterID", std::format("{:016x}", member_->cluster_id())},
+                                     {"address", worker.address}});
 }
 
 /// The certificate names the registered address, whatever the worker asks for.

@@ -10,7 +10,7 @@ namespace tripod::node::worker_services {
 inline constexpr kube::BoardService list{"GET", "/tripod/v1/workers"};
 /// {"address": IP} -> {}
 inline constexpr kube::BoardService add{"PUT", "/tripod/v1/workers/*"};
-/// -> {"clusterID": ...}, or 404 with the reason below
+/// -> {"clusterID": ..., "address": IP}, or 404 with the reason below
 inline constexpr kube::BoardService check{"GET", "/tripod/v1/workers/*"};
 /// As board_services::sign, for the use "worker".
 inline constexpr kube::BoardService sign{"POST", "/tripod/v1/workers/*/certificates"};

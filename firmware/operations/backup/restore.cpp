@@ -120,15 +120,32 @@ std::string warn_of_old_secrets(const BackupSource& source) {
 }
 
 /// A backup has no settings of workers. One that runs finds its cluster again by itself.
-std::string warn_of_missing_workers(const Cluster& restored) {
-  std::string text;
+std::string warn_about_workers(const Context& context, const Cluster& restored) {
+  std::set<std::string> missing;
   for (const Board& board : restored.boards) {
-    if (!board.is_worker() || board.is_ready()) continue;
+    if (board.is_worker() && !board.is_ready()) missing.insert(board.name);
+  }
+  std::string text;
+  for (const Board& board : restored.copies) {
+    if (board.is_worker() && !board.is_ready()) missing.insert(board.name);
+    if (!board.is_worker() || !board.is_ready() || missing.erase(board.name) == 0) continue;
+    text += std::format(
+        "The worker {0} stays with the original cluster. In this one, run: tripod board remove "
+        "{0}\n",
+        board.name);
+  }
+  for (const std::string& name : missing) {
     text += std::format(
         "warning: the worker {0} has not come to this cluster; to add it or a blank board: tripod "
         "board replace {0}\n",
-        board.name);
+        name);
   }
+  const auto is_for_them = [](const std::string& argument) {
+    return argument.contains('=') && is_for_workers(argument);
+  };
+  if (std::ranges::any_of(restored.boards, &Board::is_worker) &&
+      std::ranges::any_of(context.flags.plain(), is_for_them))
+    text += "warning: workers keep their settings; change them with `tripod config set`\n";
   return text;
 }
 
@@ -261,6 +278,10 @@ Result<std::vector<Member>> leave_out_boards(const Context& context, const Clust
   }
   if (left_out.empty()) return left_out;
   if (kept.empty()) return refuse("--with: expected at least one blank board");
+  if (!std::ranges::contains(kept, BoardRole::member, &Member::role))
+    return refuse(
+        "only the witness would be restored, which serves no API; expected a board for {}",
+        left_out[0].name);
   const auto balances = [](const Profile& profile) {
     return profile.config()->has(node::Role::balancer);
   };
@@ -410,7 +431,7 @@ Command restore(Context* context) {
   Output output{std::format("The cluster is restored at {}.\n  export KUBECONFIG={}/admin.conf\n",
                             site.server, home),
                 result()};
-  output.text += warn_of_old_secrets(source) + warn_of_missing_workers(restored);
+  output.text += warn_of_old_secrets(source) + warn_about_workers(*context, restored);
   for (const Member& member : left_out) {
     const Session session = CO_TRY(restored.api(*context));
     CO_TRY(co_await remove_node(session, member.name));

@@ -55,17 +55,20 @@ Result<> check_quota(const Change& change) {
 /// A worker must get no keys but its own, whatever settings it has shown.
 Result<> check_same_role(const Change& change) {
   const Board& board = change.board;
-  const auto before = change.base.config();
   const auto after = change.next.config();
+  if (!after && board.is_worker()) return wrap(board.label(), after.error());
   if (!after) return {};  // the board refuses it, and names the line
-  if (board.is_worker() != after->is_worker()) {
+  // A member that became a witness would leave its pods, its Node and its volumes behind.
+  const auto before = change.base.config();
+  if (board.is_worker() != after->is_worker() ||
+      (before && before->witness != after->witness && change.data == "keep")) {
     return refuse(
         "{0} is a {1}, and these are the settings of a {2}; to change that, run `tripod board "
         "reset {0}` and `tripod board add --role {2}`",
         board.label(), name_of_role(board.role), name_of_role(after->board_role()));
   }
-  if (!board.is_worker() || (after->name == board.name && (!before || board.address.empty() ||
-                                                           before->address() == board.address)))
+  const bool keeps_address = board.address.empty() || after->address() == board.address;
+  if (!board.is_worker() || (after->name == board.name && (keeps_address || change.is_move)))
     return {};
   return refuse(
       "{0}: a worker keeps the name and the address of its certificate, {1}; to change them, run "

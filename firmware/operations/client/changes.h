@@ -11,6 +11,7 @@ struct Change {
   Profile next;
   std::string data = "keep";  // or wipe, restore
   bool on_trial = false;
+  bool is_move = false;  // the command has chosen the board's new address
 };
 
 /// One that changes nothing yet.

@@ -64,12 +64,13 @@ void add_members(Cluster& cluster) {
                                peer.started});
   }
   if (cluster.members.empty()) cluster.members = parse_members(best->status.initial_cluster);
-  cluster.records = report.records;
+  cluster.records = report.records.value_or(std::vector<node::BoardRecord>());
   for (Member& member : cluster.members) member.role = recorded_role(cluster, member.name);
   for (Board& board : cluster.boards) {
     if (board.is_worker()) {
-      board.is_removed = report.has_leader && !board.is_ready() &&
-                         recorded_role(cluster, board.name) != BoardRole::worker;
+      const node::BoardRecord own{board.name, board.role, board.address};
+      board.is_removed = report.has_leader && report.records.has_value() &&
+                         !std::ranges::contains(cluster.records, own);
       continue;
     }
     // One that is about to join is no member yet, either.
@@ -113,8 +114,10 @@ void set_copies_apart(const Context& context, const Seen& seen,
 std::string why_absent(const Cluster& cluster, const Seen& seen, const std::string& address) {
   const auto tried = seen.find(address);
   if (tried != seen.end() && !tried->second.answers()) return tried->second.error;
-  return std::ranges::contains(cluster.copies, address, &Board::host)
-             ? "a board of another cluster is at its address"
+  if (std::ranges::contains(cluster.copies, address, &Board::host))
+    return "a board of another cluster is at its address";
+  return std::ranges::contains(cluster.boards, address, &Board::address)
+             ? "another board is at its address"
              : "a blank board is at its address";
 }
 
@@ -334,6 +337,25 @@ Result<> Cluster::check_spare_vote(const Context& context, std::string_view name
   return refuse(
       "without {}, {} of {} members would be up, which is no quorum; --force does it anyway", name,
       others, voters);
+}
+
+Result<> Cluster::check_member_remains(const Context& context, std::string_view name) const {
+  const auto is_other_member = [&](const Member& member) {
+    return member.role == BoardRole::member && member.name != name;
+  };
+  if (context.flags.on("force") || std::ranges::any_of(members, is_other_member) ||
+      members.size() < 2 || !std::ranges::contains(members, name, &Member::name))
+    return {};
+  return refuse(
+      "without {}, only a witness would be left, which serves no API; --force does it anyway",
+      name);
+}
+
+const Board* Cluster::stranded_worker(std::string_view name) const {
+  const auto found = std::ranges::find_if(copies, [&](const Board& board) {
+    return board.is_worker() && board.name == name && !board.is_ready();
+  });
+  return found == copies.end() ? nullptr : &*found;
 }
 
 Result<Session> Cluster::api(const Context& context, std::string_view except) const {

@@ -39,6 +39,11 @@ struct Cluster {
   bool has_quorum() const;
   /// Fails if the cluster has a quorum that it would lose without that board.
   Result<> check_spare_vote(const Context& context, std::string_view name) const;
+  /// Fails if that board is the last one that votes and is no witness.
+  Result<> check_member_remains(const Context& context, std::string_view name) const;
+  /// A worker that a restore has left behind: it has the old cluster's id, and reaches no cluster
+  /// that has it. Null if there is none of that name.
+  const Board* stranded_worker(std::string_view name) const;
   /// The Kubernetes API of ready_board().
   Result<Session> api(const Context& context, std::string_view except = "") const;
 };

@@ -61,7 +61,8 @@ Task<Result<>> try_lock(Context* context, const Cluster* cluster) {
   context->lock =
       std::make_shared<ClusterLock>(std::format("{:016x}", context->world.entropy.next()));
   for (const Board& board : cluster->boards) {
-    if (!board.answers()) continue;
+    // A worker could otherwise hold up its own removal.
+    if (!board.answers() || board.is_worker()) continue;
     if (const Result<> taken = co_await add_hold(context, board); !taken) {
       co_await release_lock(context);
       co_return taken;

@@ -66,7 +66,8 @@ Result<std::vector<Board>> assign_boards(const Context& context, const Cluster& 
   }
   if (!context.flags.has("with")) std::erase_if(spares, std::not_fn(&Board::is_card));
   const auto missing = std::ranges::count(boards, false, &Board::answers);
-  if (missing > std::ssize(spares) || !std::ranges::all_of(spares, &Board::is_card)) {
+  if (missing > std::ssize(spares) ||
+      (missing > 0 && !std::ranges::all_of(spares, &Board::is_card))) {
     return refuse(
         "{} blank card(s) needed, {} found; see `tripod discover`. A machine with the "
         "package counts only if its own network settings give it the board's address{}{}",
@@ -82,6 +83,14 @@ Result<std::vector<Board>> assign_boards(const Context& context, const Cluster& 
   auto next = spares.begin();
   for (Board& board : boards) {
     if (!board.answers()) board = *next++;
+  }
+  // A worker may only pretend to be blank.
+  for (std::size_t i = 0; i < wanted.size() && !context.flags.has("with"); ++i) {
+    if (boards[i].has_node_certificate && boards[i].name.empty() &&
+        wanted[i].role != BoardRole::worker) {
+      return refuse("{} would get the cluster's keys as {}; if you mean that, name it by --with",
+                    describe(boards[i]), wanted[i].name);
+    }
   }
   return boards;
 }

@@ -72,9 +72,12 @@ Task<Result<>> rejoin(Context* context, const Cluster* cluster, Member member, B
 Result<Member> member_to_replace(const Context& context, const Cluster& cluster) {
   Member member{.name = context.flags.plain()[0]};
   member.address = recorded_boards(context)[member.name];
-  for (const Board& board : cluster.boards) {
-    if (board.name == member.name) member.address = board.address;
-  }
+  if (const auto board = std::ranges::find(cluster.boards, member.name, &Board::name);
+      board != cluster.boards.end())
+    member.address = board->address;
+  if (const Board* stranded = cluster.stranded_worker(member.name);
+      stranded != nullptr && !cluster.find(member.name))
+    member.address = stranded->address;
   if (context.flags.has("address") && cluster.find(member.name) &&
       context.flags.get("address") != member.address)
     return refuse("{} is running; switch it off before another board takes its name", member.name);
@@ -97,6 +100,8 @@ Result<BoardRole> chosen_role(const Context& context, BoardRole fallback) {
 /// free name.
 Result<Member> board_to_add(const Context& context, const Cluster& cluster) {
   const auto spares = TRY(chosen_spares(context, cluster));
+  if (spares.empty() && context.flags.has("with"))
+    return refuse("--with {}: that board is in the cluster already", context.flags.get("with"));
   if (spares.empty())
     return refuse("no blank board found; a new card needs a minute for its first start{}",
                   cluster.unreachable);
@@ -120,6 +125,10 @@ Result<Member> board_to_add(const Context& context, const Cluster& cluster) {
         "the cluster has {0} at {1}; to put another board in its place: tripod board replace {0}",
         board.name, board.address);
   }
+  if (added.role != BoardRole::worker && cluster.members.size() % 2 == 1) {
+    context.progress(std::format("warning: {} boards that vote survive no more failures than {}",
+                                 cluster.members.size() + 1, cluster.members.size()));
+  }
   if (!context.flags.has("address") && spares[0].is_card())
     context.progress(
         "warning: the board keeps its DHCP address for good; reserve it in the router");
@@ -137,12 +146,13 @@ Result<> check_role(const Context& context, const Cluster& cluster, const Member
                   name_of_role(known->role), name_of_role(member.role),
                   known->answers() ? "reset" : "remove");
   }
-  if (member.role != BoardRole::member) TRY(check_knows_workers(target));
+  if (member.role == BoardRole::member) return {};
+  TRY(check_knows_workers(target));
+  for (const Board& board : cluster.boards) TRY(check_knows_workers(board));
   if (!is_worker) return {};
   if (!kube::is_dns1123_label(member.name))
     return refuse("the name of a worker has only lower-case letters, digits and '-'");
   for (const Board& board : cluster.boards) {
-    TRY(check_knows_workers(board));
     if (board.address == member.address && board.name != member.name)
       return refuse("{} belongs to {}; expected a free address", member.address, board.name);
   }
@@ -153,13 +163,11 @@ Result<> check_role(const Context& context, const Cluster& cluster, const Member
   return {};
 }
 
-/// A restore at other addresses leaves a worker behind with the old cluster's id.
 Result<Board> choose_target(const Context& context, const Cluster& cluster, const Member& member) {
-  for (const Board& board : cluster.copies) {
-    if (member.role == BoardRole::worker && board.is_worker() && board.name == member.name &&
-        board.address == member.address && !board.is_ready() && !context.flags.has("with"))
-      return board;
-  }
+  const Board* stranded = cluster.stranded_worker(member.name);
+  if (stranded != nullptr && stranded->address == member.address && !context.flags.has("with") &&
+      member.role == BoardRole::worker)
+    return *stranded;
   return TRY(assign_boards(context, cluster, {member})).front();
 }
 
@@ -307,6 +315,7 @@ Task<Result<Session>> session_for_removal(Context* context, std::string name, Bo
   }
   auto locking = context->flags.has("boards") ? lock_cluster(context) : lock_if_managed(context);
   const Cluster cluster = CO_TRY(co_await std::move(locking));
+  CO_TRY(cluster.check_member_remains(*context, name));
   *running = cluster.find(name).value_or(Board());
   // Scripts that were written for released versions call it without --yes.
   if (running->is_ready() && context->console.is_interactive()) {
@@ -357,7 +366,8 @@ Command board_remove(Context* context) {
   std::string text = member ? describe_removal(name, *member) : "";
   if (node_deleted) text += name + ": Node deleted\n";
   if (!node) text += node.error().message + "\n";
-  if (was_worker) text += "Its server stops. To add it again, run `tripod board replace`.\n";
+  if (was_worker && running.answers())
+    text += "Its server stops. To add it again, run `tripod board replace`.\n";
   if (member && !was_worker) {
     text +=
         "Its server stops and does not start again with its data. To add the board again, run\n"
@@ -431,6 +441,7 @@ Command move_cluster(Context* context) {
   for (std::size_t i = 0; i < changes.size(); ++i) {
     const Board& board = changes[i].board;
     changes[i].next = site.profiles[i];
+    changes[i].is_move = true;
     const std::string address = site.profiles[i].config()->address();
     if (!board.is_card() && board.prefix_of(address).empty())
       co_return refuse("{} does not have {}; change the machine's own network settings first",

@@ -91,7 +91,8 @@ Task<Result<>> check_dispensable(Context* context, std::string name) {
   Cluster cluster = CO_TRY(co_await find_cluster(context));
   CO_TRY(cluster.check_spare_vote(*context, name));
   // A single board never has a second copy.
-  if (cluster.boards.size() == 1 || parse_volumes(reported_volumes(cluster)).empty())
+  if (std::ranges::count(cluster.boards, BoardRole::member, &Board::role) == 1 ||
+      parse_volumes(reported_volumes(cluster)).empty())
     co_return Result<>{};
   CO_TRY(co_await check_spare_copies(context, std::move(cluster), name));
   // That may have taken minutes.
@@ -197,6 +198,7 @@ Command board_reset(Context* context) {
         "--force erases it anyway",
         board.name);
   }
+  CO_TRY(cluster.check_member_remains(*context, board.name));
   // Of two members, the one that stays is a quorum once the other is removed.
   if (cluster.members.size() != 2) CO_TRY(cluster.check_spare_vote(*context, board.name));
   // A card that was replaced has the name of its successor.

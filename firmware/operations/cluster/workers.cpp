@@ -182,10 +182,17 @@ Task<Result<std::string>> redirect_workers(Context* context, Cluster cluster) {
 Task<Cluster> wait_for_workers(Context* context, Cluster cluster) {
   const auto is_missing = [](const Board& board) { return board.is_worker() && !board.is_ready(); };
   const MonotonicTime deadline = context->world.clock.now() + worker_return_timeout;
-  const std::vector<std::string> hosts = hosts_of_members(cluster);
-  while (std::ranges::any_of(cluster.boards, is_missing) && context->world.clock.now() < deadline &&
-         co_await context->pause())
+  std::vector<std::string> hosts = hosts_of_members(cluster);
+  const std::size_t members = hosts.size();
+  for (const auto& [name, address] : recorded_boards(*context)) {
+    if (role_of(*context, cluster, name) == BoardRole::worker) hosts.push_back(address);
+  }
+  bool is_due = hosts.size() > members || std::ranges::any_of(cluster.boards, is_missing);
+  while (is_due && co_await context->pause()) {
     cluster = co_await survey(context, Browse::never, hosts);
+    is_due =
+        std::ranges::any_of(cluster.boards, is_missing) && context->world.clock.now() < deadline;
+  }
   co_return cluster;
 }
 

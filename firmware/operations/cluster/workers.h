@@ -31,7 +31,8 @@ Task<Result<Cluster>> lock_for_workers(Context* context, Session session);
 /// Gives the workers of `cluster` the address that the API has now. Returns a line about that.
 Task<Result<std::string>> redirect_workers(Context* context, Cluster cluster);
 
-/// Surveys again until the workers are ready, for half a minute at most.
+/// Surveys again until the workers are ready, for half a minute at most. It also finds those
+/// that only the context's home knows.
 Task<Cluster> wait_for_workers(Context* context, Cluster cluster);
 
 }  // namespace tripod::operations

@@ -98,11 +98,12 @@ Task<Result<std::vector<Board>>> agree_on_boards(Context* context, const Cluster
   CO_TRY(assign_witness(context->flags, wanted, boards));
   std::string plan = "These boards get the keys of the cluster:";
   std::string workers;
+  const bool has_only_members =
+      std::ranges::count(wanted, BoardRole::member, &Member::role) == std::ssize(wanted);
   for (std::size_t i = 0; i < wanted.size(); ++i) {
     CO_TRY(co_await check_address_free(context, wanted[i].address, boards));
     const BoardRole role = wanted[i].role;
-    if (role != BoardRole::member || wanted.back().role == BoardRole::worker)
-      CO_TRY(check_knows_workers(boards[i]));
+    if (!has_only_members) CO_TRY(check_knows_workers(boards[i]));
     (role == BoardRole::worker ? workers : plan) +=
         std::format("\n  {} at {}{}: {}", wanted[i].name, wanted[i].address,
                     role == BoardRole::witness ? ", the witness" : "", describe(boards[i]));
@@ -146,7 +147,7 @@ Task<Result<Adoption>> plan_new_cluster(Context* context) {
         "--boards names addresses where mDNS does not pass{}",
         found.unreachable);
   }
-  const std::size_t members = blank.size() - CO_TRY(count_workers(*context, blank.size()));
+  const std::size_t members = blank.size() - CO_TRY(count_workers(*context, blank));
   CO_TRY(order_for_witness(context->flags, blank, members));
   const auto planned = CO_TRY(plan_addresses_of(*context, blank));
   const Flags init = CO_TRY(init_flags(*context, blank, std::span(planned).first(members)));
@@ -162,7 +163,8 @@ Task<Result<Adoption>> plan_new_cluster(Context* context) {
   const auto workers = CO_TRY(plan_workers(*context, plan, std::span(wanted).subspan(members)));
   CO_TRY(co_await check_virtual_ip_free(context, context->flags.get("virtual-ip"), {}));
   if (members < 3)
-    context->progress("warning: with fewer than three boards, the loss of one stops the cluster");
+    context->progress(
+        "warning: with fewer than three boards that vote, the loss of one stops the cluster");
   if (!context->flags.has("virtual-ip") && members > 1)
     context->progress("warning: without --virtual-ip, kubectl depends on board-1");
   if (!context->flags.has("address") && blank[0].is_card())
@@ -173,6 +175,34 @@ Task<Result<Adoption>> plan_new_cluster(Context* context) {
   CO_TRY(log_in_at_home(*context));
   for (const Profile& worker : workers) CO_TRY(record_board(*context, worker));
   co_return by_name(wanted, boards);
+}
+
+/// A command that is run again may repeat --workers and --witness, but cannot change the roles.
+Result<> check_recorded_roles(const Context& context, const Cluster& found,
+                              const std::vector<Member>& wanted) {
+  std::map<BoardRole, std::size_t> counts;
+  for (const auto& [name, address] : recorded_boards(context))
+    ++counts[role_of(context, found, name)];
+  const Flags& flags = context.flags;
+  const std::string witness = lower(flags.get("witness"));
+  const auto is_named = [&](const Board& board) {
+    return board.host == witness || board.fingerprint == witness;
+  };
+  const auto is_named_in_vain = [&](const Board& board) {
+    return is_named(board) && board.role != BoardRole::witness;
+  };
+  const bool witness_differs = counts[BoardRole::witness] == 0 ||
+                               std::ranges::any_of(found.boards, is_named_in_vain) ||
+                               (std::ranges::any_of(found.spares, is_named) &&
+                                !std::ranges::contains(wanted, BoardRole::witness, &Member::role));
+  if ((flags.has("witness") && witness_differs) ||
+      (flags.has("workers") && flags.get("workers") != std::to_string(counts[BoardRole::worker]))) {
+    return refuse(
+        "{} has other roles than --witness or --workers; `tripod board add` adds a board to its "
+        "cluster",
+        context.home());
+  }
+  return {};
 }
 
 /// The folder is of `tripod init`, or of an adoption that was interrupted.
@@ -203,7 +233,9 @@ Task<Result<Adoption>> plan_from_folder(Context* context) {
           "{0} has been a member before; use `tripod board replace {0}` or `tripod recover`", name);
     wanted.push_back({.name = name, .address = address, .role = role});
   }
+  CO_TRY(check_recorded_roles(*context, found, wanted));
   if (wanted.empty()) {
+    if (!found.spares.empty()) context->progress("a blank board is left; see `tripod board add`");
     context->progress("all its boards are adopted, and stay as they are; see `tripod config set`");
     co_return Adoption();
   }

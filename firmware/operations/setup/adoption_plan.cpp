@@ -22,9 +22,16 @@ Result<std::size_t> find_witness(const Flags& flags, const std::vector<Board>& b
       name);
 }
 
+void move_board(std::vector<Board>& boards, std::size_t from, std::size_t to) {
+  Board moved = std::move(boards.at(from));
+  boards.erase(boards.begin() + static_cast<std::ptrdiff_t>(from));
+  boards.insert(boards.begin() + static_cast<std::ptrdiff_t>(to), std::move(moved));
+}
+
 }  // namespace
 
-Result<std::size_t> count_workers(const Context& context, std::size_t boards) {
+Result<std::size_t> count_workers(const Context& context, const std::vector<Board>& blank) {
+  const std::size_t boards = blank.size();
   CHECK(boards > 0);
   if (context.flags.has("workers")) {
     const auto workers = to_number<std::size_t>(context.flags.get("workers"));
@@ -33,10 +40,11 @@ Result<std::size_t> count_workers(const Context& context, std::size_t boards) {
     return refuse("--workers: expected {} to {} of the {} blank boards", least, boards - 1, boards);
   }
   const std::size_t proposed = boards - std::min(boards, proposed_members);
-  const bool runs_pods = !context.flags.on("no-pods");
+  const auto knows_workers = [](const Board& board) { return board.status.role.has_value(); };
+  const bool suits = !context.flags.on("no-pods") && std::ranges::all_of(blank, knows_workers);
   if (boards > members_max || context.flags.has("witness")) return proposed;
-  if (!context.flags.on("yes") && runs_pods) return proposed;
-  if (proposed > 0 && runs_pods) {
+  if (!context.flags.on("yes") && suits) return proposed;
+  if (proposed > 0 && suits) {
     context.progress(std::format(
         "note: all {} boards vote. Three are enough; --workers {} would make the others workers",
         boards, proposed));
@@ -47,10 +55,7 @@ Result<std::size_t> count_workers(const Context& context, std::size_t boards) {
 Result<> order_for_witness(const Flags& flags, std::vector<Board>& blank, std::size_t members) {
   if (!flags.has("witness")) return {};
   CHECK(members > 0 && members <= blank.size());
-  const auto at = static_cast<std::ptrdiff_t>(TRY(find_witness(flags, blank)));
-  Board witness = *(blank.begin() + at);
-  blank.erase(blank.begin() + at);
-  blank.insert(blank.begin() + static_cast<std::ptrdiff_t>(members - 1), std::move(witness));
+  move_board(blank, TRY(find_witness(flags, blank)), members - 1);
   return {};
 }
 
@@ -67,14 +72,16 @@ Result<> assign_witness(const Flags& flags, const std::vector<Member>& wanted,
   }
   const std::size_t named = TRY(find_witness(flags, boards));
   if (named == place) return {};
-  if (has_its_address || !boards[named].prefix_of(wanted[named].address).empty()) {
+  // The others keep their order, so those between the two places move by one.
+  const std::size_t first = std::min(named, place);
+  const std::size_t last = std::max(named, place);
+  for (std::size_t i = first; i <= last; ++i) {
+    if (boards[i].prefix_of(wanted[i].address).empty()) continue;
     return refuse(
-        "the witness would get {}, but another board has that address or the witness has "
-        "another's; "
-        "expected an --address outside the range of DHCP",
-        witness->address);
+        "{} has the address that is planned for {}; expected an --address that no blank board has",
+        describe(boards[i]), wanted[i].name);
   }
-  std::swap(boards[named], boards[place]);
+  move_board(boards, named, place);
   return {};
 }
 

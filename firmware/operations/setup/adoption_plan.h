@@ -7,7 +7,7 @@ namespace tripod::operations {
 
 /// By --workers. Without it, all boards after the third, unless --yes stands for an owner who has
 /// not seen that proposal: scripts for earlier releases expect members.
-Result<std::size_t> count_workers(const Context& context, std::size_t boards);
+Result<std::size_t> count_workers(const Context& context, const std::vector<Board>& blank);
 /// Moves the board that --witness names to the place of the last member.
 Result<> order_for_witness(const Flags& flags, std::vector<Board>& blank, std::size_t members);
 /// `boards` has one for each of `wanted`. Gives the witness the board that --witness names.

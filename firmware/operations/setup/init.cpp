@@ -234,7 +234,7 @@ Result<ClusterPlan> plan_of(const Flags& flags) {
                             flags.get("signers"), boards->size()));
   }
   if (flags.on("witness") && boards->size() < 3)
-    return fail(ErrorCode::invalid, "--witness: expected two members beside it");
+    return fail(ErrorCode::invalid, "--witness: expected two members beside it, so three boards");
   auto virtual_ip = plan_virtual_ip(flags.get("virtual-ip"), boards->front());
   return ClusterPlan{.boards = std::move(*boards),
                      .virtual_ip = std::move(virtual_ip),

@@ -92,7 +92,17 @@ class Diagnosis {
     }
     if (cluster_.members.size() == 2) {
       add(false, "cluster", "with two members, the loss of either costs the quorum",
-          "start a blank board, then: tripod board replace NAME");
+          "start a blank board, then: tripod board add");
+    }
+    if (!cluster_.members.empty() &&
+        !std::ranges::contains(cluster_.members, BoardRole::member, &Member::role)) {
+      add(true, "cluster", "only a witness is left, which serves no API",
+          "start a blank board, then: tripod board add --role member");
+    }
+    for (const Board& board : cluster_.copies) {
+      if (cluster_.stranded_worker(board.name) == &board)
+        add(true, board.name, "this worker has not come to the cluster since a restore",
+            "tripod board replace " + board.name);
     }
     std::set<std::string> versions;
     for (const Board& board : cluster_.boards) {
@@ -128,7 +138,12 @@ class Diagnosis {
     const std::string& name = board.label();
     const management::Status& status = board.status;
     const std::string& ended = status.last_end;
-    if (!board.answers()) {
+    if (!board.answers() && cluster_.stranded_worker(name) != nullptr) return;
+    if (!board.answers() && board.is_worker() &&
+        std::ranges::contains(cluster_.copies, name, &Board::name)) {
+      add(true, name, "it is a worker of the original, and this cluster is a copy",
+          "tripod board remove " + name);
+    } else if (!board.answers()) {
       const bool is_blank = std::ranges::contains(cluster_.spares, board.address, &Board::host);
       add(true, name, "does not answer: " + board.error,
           (is_blank ? "its settings are gone" : "check power and cable") +

@@ -32,11 +32,12 @@ void add_unpublished(const Context& context, const Cluster& cluster,
     if (board.role == BoardRole::member || board.is_removed ||
         std::ranges::contains(servers, board.address, &os::Address::ip))
       continue;
-    if (board.answers() && !board.is_card()) {
+    if (board.is_card()) {
+      servers.push_back({board.address, board.status.api_port});
+    } else if (board.answers()) {
       context.progress(board.name + " is no card, and is left out; its own system updates it");
     } else {
-      servers.push_back(
-          {board.address, board.answers() ? board.status.api_port : default_api_port});
+      context.progress(std::format("warning: {} does not answer, and is left out", board.name));
     }
   }
 }

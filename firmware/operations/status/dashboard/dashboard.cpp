@@ -80,7 +80,8 @@ class Dashboard final : public http::Handler {
         now.boards.push_back({.host = old.host,
                               .name = old.name,
                               .address = old.address,
-                              .error = "nor does any other"});
+                              .error = "nor does any other",
+                              .role = old.role});
     }
     if (context_.world.clock.now() >= next_key_check_) {
       next_key_check_ = context_.world.clock.now() + key_check_interval;
