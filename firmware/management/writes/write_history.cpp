@@ -9,6 +9,8 @@ namespace {
 
 constexpr Duration history_span = std::chrono::hours(24);
 constexpr Duration bucket_span = std::chrono::hours(1);
+/// A counter that could not be read for a moment must not count from zero again.
+constexpr Duration missing_counter_kept_for = std::chrono::minutes(10);
 /// Of a disk in a finished bucket. Each run of a CronJob is a writer of its own.
 constexpr std::size_t writers_kept_max = 16;
 
@@ -30,14 +32,20 @@ void WriteHistory::add(const std::vector<WriteCounter>& sample, MonotonicTime no
   }
   const auto before = std::exchange(counters_, {});
   for (const WriteCounter& counter : sample) {
-    counters_[counter.disk][counter.source] = counter.bytes;
+    counters_[counter.disk][counter.source] = {counter.bytes, now};
     const auto disk = before.find(counter.disk);
     if (disk == before.end()) continue;  // nothing says when those bytes were written
     // A new counter has begun at zero since the last sample. One that has fallen adds nothing.
     const auto known = disk->second.find(counter.source);
-    const std::uint64_t last = known != disk->second.end() ? known->second : 0;
+    const std::uint64_t last = known != disk->second.end() ? known->second.bytes : 0;
     const std::uint64_t bytes = counter.bytes - std::min(last, counter.bytes);
     if (bytes > 0) buckets_.back().disks[counter.disk][counter.writer] += bytes;
+  }
+  for (const auto& [disk, sources] : before) {
+    if (!counters_.contains(disk)) continue;
+    for (const auto& source : sources) {
+      if (now - source.second.time < missing_counter_kept_for) counters_[disk].insert(source);
+    }
   }
   sampled_at_ = now;
   rotate(now);

@@ -30,6 +30,10 @@ class WriteHistory {
 
  private:
   using BytesByWriter = std::map<std::string, std::uint64_t>;
+  struct Reading {
+    std::uint64_t bytes = 0;
+    MonotonicTime time;
+  };
   struct Bucket {
     MonotonicTime begin;
     std::map<std::string, BytesByWriter> disks = {};
@@ -38,7 +42,7 @@ class WriteHistory {
   void rotate(MonotonicTime now);
 
   std::deque<Bucket> buckets_;
-  std::map<std::string, std::map<std::string, std::uint64_t>> counters_;  // by disk and source
+  std::map<std::string, std::map<std::string, Reading>> counters_;  // by disk and source
   MonotonicTime started_at_;
   MonotonicTime sampled_at_;
 };

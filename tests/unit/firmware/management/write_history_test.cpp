@@ -47,6 +47,14 @@ TEST(WriteHistory, counts_on_after_a_restart_or_a_rotation_and_keeps_a_deleted_p
   EXPECT_EQ(summary_of(history), "sd 4 in 60 s, 5760 a day, logs 4320, tripod 1440;");
 }
 
+TEST(WriteHistory, a_counter_that_misses_a_sample_counts_once) {
+  WriteHistory history;
+  history.add({{"sd", "", "", 1000}, {"sd", "pod a/b", "b", 500}}, {});
+  history.add({{"sd", "", "", 1002}}, MonotonicTime(30s));
+  history.add({{"sd", "", "", 1004}, {"sd", "pod a/b", "b", 503}}, MonotonicTime(60s));
+  EXPECT_EQ(summary_of(history), "sd 4 in 60 s, 5760 a day, pod a/b 4320, other 1440;");
+}
+
 TEST(WriteHistory, no_writer_exceeds_the_disk) {
   WriteHistory history;
   history.add({{"sd", "", "", 1}}, {});
