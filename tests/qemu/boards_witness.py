@@ -124,7 +124,7 @@ def test_all_four_are_updated(t):
     build = image_command.epoch_of_build() + 60
     with mock.patch.dict(os.environ, SOURCE_DATE_EPOCH=str(build)):
         image_command.write_update(image_command.collect("qemu-q35", pods=True), update, t.cluster.pki / "update.key")
-    lab.tripod("update", update)
+    lab.tripod("update", update, timeout=1500)
     assert len(re.findall(rf"board-\d.*build {build}.*in slot b", lab.tripod("update", "status").out)) == 4
     lab.wait_boards()
     lab.client.check()

@@ -113,8 +113,8 @@ class Lab:
         self.until("pods have a service account", lambda: self.request("GET", "/api/v1/namespaces/default/serviceaccounts/default"))
         self.away.clear()
 
-    def tripod(self, *arguments, **how):
-        return run([tripod_cluster.program("tripod"), *arguments, "--kubeconfig", self.cluster.cards / "admin.conf"], timeout=900, **how)
+    def tripod(self, *arguments, timeout=900, **how):
+        return run([tripod_cluster.program("tripod"), *arguments, "--kubeconfig", self.cluster.cards / "admin.conf"], timeout=timeout, **how)
 
     def block(self, *pairs):
         """The switch drops the frames from the first board of each pair to the second, and no others."""
