@@ -157,9 +157,13 @@ class ConfigMapHistory(PodHistory):
 def present(t, namespace, board=None, selector=""):
     """The names of the ConfigMaps of a namespace."""
     names, token = set(), ""
-    api = t.api(board, timeout=20)
+    api, retries = t.api(board, timeout=20), 10
     while True:
         status, listing = api.get(f"/api/v1/namespaces/{namespace}/configmaps?limit=500&continue={quote(token)}{selector}")
+        if status == 429 and retries:  # the watch cache is being filled; client-go, too, asks ten more times
+            retries -= 1
+            time.sleep(listing["details"]["retryAfterSeconds"])
+            continue
         if status != 200:
             raise Failure(f"list: {status} {listing}")
         names |= {item["metadata"]["name"] for item in listing["items"]}
