@@ -110,7 +110,7 @@ Task<void> Agent::poll() {
     on_network_change();
     if (host_.host_facts().heartbeat.health == boards::Health::ready &&
         changes_.phase() == ChangePhase::none)
-      co_await backups_.poll();
+      co_await backups_.poll(lock_.is_held());
     claim_job_.poll();
     if (claim_job_.report().is_running &&
         loop_.now() - claim_job_asked_at_ > claim_job_client_timeout)
@@ -292,6 +292,7 @@ Agent::Answer Agent::post_lock(Request* request) {
   co_await lock_.hold(
       request->exchange, id,
       std::format("`tripod {}` of {}", json::get_string(request->body, "command"), request->user));
+  if (!lock_.is_held()) reload();
   co_return nullptr;
 }
 
@@ -333,7 +334,10 @@ Agent::Answer Agent::post_backup(Request* request) {
       TRY(write_private(world_.storage, layout.state("last-scheduled-backup.json"), record));
     return write_private(world_.storage, layout.state("last-backup.json"), record);
   }));
-  if (json::get_bool(request->body, "scheduled")) backups_.retry_now();
+  if (json::get_bool(request->body, "scheduled")) {
+    backups_.retry_now();
+    reload();
+  }
   co_await log_.audit(layout, std::format("{}: backup to {}", request->user, target));
   co_return json::Object();
 }

@@ -14,6 +14,7 @@ constexpr std::chrono::seconds retry_interval = std::chrono::minutes(10);
 constexpr std::chrono::seconds retry_interval_after_damage = std::chrono::hours(6);
 constexpr Duration job_silence_max = std::chrono::minutes(30);
 constexpr Duration pause_after_restore = std::chrono::minutes(15);
+constexpr Duration lock_wait_max = std::chrono::minutes(30);
 constexpr std::string_view restore_time_file = "restored-at";
 
 struct ScheduleState {
@@ -61,7 +62,9 @@ Task<Result<>> BackupSchedule::note_restore() {
   });
 }
 
-Task<void> BackupSchedule::poll() {
+Task<void> BackupSchedule::poll(bool is_locked) {
+  const MonotonicTime now = world_.clock.now();
+  locked_since_ = is_locked ? std::optional(locked_since_.value_or(now)) : std::nullopt;
   co_await run_when_due();
   // The server alerts by this file.
   std::ignore = co_await async::run_on(world_.storage_lane, [this, failure = failure_] {
@@ -79,6 +82,7 @@ Task<void> BackupSchedule::run_when_due() {
         return read_schedule(world_.storage, layout_, time);
       });
   if (job_.report().is_running) co_return;
+  if (state && locked_since_ && world_.clock.now() - *locked_since_ < lock_wait_max) co_return;
   // New secrets are tried at once, while their owner still has the old ones.
   const bool has_new_secrets =
       state && !secrets_digest_.empty() && secrets_digest_ != state->secrets_digest;

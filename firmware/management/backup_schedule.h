@@ -11,8 +11,9 @@ class BackupSchedule {
   BackupSchedule(os::World world, Layout layout, std::string program, std::string command,
                  Logger log);
 
-  /// To be called now and then, while the server is ready.
-  Task<void> poll();
+  /// To be called now and then, while the server is ready. A command that holds the lock restarts
+  /// boards, which would spoil a backup, so one that is due waits for it for a limited time.
+  Task<void> poll(bool is_locked);
   /// Fails with `conflict` while a job runs.
   Result<> start_now() { return start({"--force"}); }
   /// True if that was the job.
@@ -39,6 +40,7 @@ class BackupSchedule {
   JobProcess job_;
   MonotonicTime started_;
   std::optional<MonotonicTime> last_attempt_;  // a job has started, or has failed
+  std::optional<MonotonicTime> locked_since_;
   std::string failure_;
   Bytes secrets_digest_;  // at the last poll
 };

@@ -18,6 +18,7 @@ class CommandLock {
   Result<> check_free(std::string_view id) const;
   /// After check_free(): answers the request, and returns when the client has gone.
   Task<void> hold(http::Exchange* exchange, std::string id, std::string description);
+  bool is_held() const { return open_requests_ > 0; }
   /// The same value as before means that no command has finished since.
   std::string generation() const { return run_id_ + "-" + std::to_string(releases_); }
 

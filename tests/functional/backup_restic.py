@@ -67,6 +67,7 @@ def test_a_backup_has_the_files_of_all_claims(t):
                f"backup.rest-credentials-file=@{lab.login}", "backup.retention=1")
     lab.until("the schedule makes a backup", lambda: lab.status()["lastBackup"])
     assert 2_000_000 < STORE.received < 3_000_000
+    assert len(problems(lab)) == 1, problems(lab)
     (message, severity), = problems(lab).items()
     assert severity == "warning" and "no files of default/films" in message, message
     lab.kubectl("annotate", "pvc", "films", "tripod.dev/backup=false")
@@ -85,6 +86,24 @@ def test_only_changes_are_sent_and_only_own_old_backups_go(t):
     second, = backups(lab)
     assert second["complete"] and second["time"] > first["time"] and STORE.received < 500_000 and not problems(lab)
     assert len(restic(lab, "snapshots", "--json").json()) == 4
+
+
+def test_a_backup_that_is_due_waits_for_a_command(t):
+    """The command restarts boards, whose claims the backup would then lack."""
+    lab = serve(t)
+    shown, board = lab.status()["lastBackup"], lab.boards[0]
+    with lab.background("shutdown", "--all", stdin=" ") as command:
+        command.wait_for_line("its question", lambda line: "This powers off" in line, lab.timeout)
+        for each in lab.boards:
+            for record in each.data.glob("board/last-*backup.json"):
+                record.unlink()
+        # The supervisor writes this file again at the beginning of each poll.
+        marker = board.data / "board/last-good.ini"
+        for _ in range(2):
+            marker.unlink()
+            lab.until("the supervisor has polled", marker.exists)
+        assert not lab.status()["lastBackup"] and backups(lab)[0]["time"] <= shown
+    lab.until("the backup follows", lambda: lab.status()["lastBackup"] > shown and not problems(lab))
 
 
 def test_a_wrong_new_passphrase_and_a_vanished_repository_show_in_status(t):

@@ -39,8 +39,8 @@ class Operator:
         assert done.code in (1, 2) and message in done.err, done
         return done
 
-    def background(self, *words):
-        return Background([self.binary, *words], env=self.environment())
+    def background(self, *words, stdin=""):
+        return Background([self.binary, *words], env=self.environment(), stdin=stdin)
 
     def kubectl(self, *words, **how):
         return run([peer("kubectl-1.32"), "--request-timeout=30s", *words], env=self.environment(), timeout=self.timeout, **how)
