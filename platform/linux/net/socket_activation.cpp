@@ -1,0 +1,42 @@
+#include "platform/linux/net/socket_activation.h"
+
+#include <sys/socket.h>
+
+#include <cerrno>
+
+#include "platform/linux/net/tcp_stream.h"
+
+namespace tripod::linux_os {
+
+Result<Descriptor> open_listening_socket(const os::Address& address) {
+  constexpr int waiting_max = 32;
+  const sockaddr_storage target = TRY(to_sockaddr(address));
+  Descriptor socket(::socket(target.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+  const int on = 1;
+  const int off = 0;
+  ::setsockopt(socket.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+  ::setsockopt(socket.get(), IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off));
+  if (::bind(socket.get(), reinterpret_cast<const sockaddr*>(&target), sizeof(target)) == 0 &&
+      ::listen(socket.get(), waiting_max) == 0)
+    return socket;
+  const int error = errno;
+  return std::unexpected(uv_error(-error, "listening on " + address.to_string()));
+}
+
+Result<std::unique_ptr<os::Operation>> accept_from_input(
+    Loop& loop, std::function<void(std::unique_ptr<os::Stream>)> accept) {
+  int listens = 0;
+  socklen_t size = sizeof(listens);
+  if (::getsockopt(STDIN_FILENO, SOL_SOCKET, SO_ACCEPTCONN, &listens, &size) != 0 || listens == 0)
+    return fail(ErrorCode::invalid, "expected a listening socket as standard input");
+  return loop.on_readable(STDIN_FILENO, [&loop, on_stream = std::move(accept)] {
+    Descriptor client(::accept4(STDIN_FILENO, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
+    auto stream = std::make_unique<TcpStream>(loop);
+    if (!client || uv_tcp_open(stream->uv(), client.get()) != 0) return;
+    client.release();
+    stream->connected();
+    on_stream(std::move(stream));
+  });
+}
+
+}  // namespace tripod::linux_os

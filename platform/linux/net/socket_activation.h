@@ -1,0 +1,16 @@
+#pragma once
+// A listening socket that one process opens and another one serves, as with inetd.
+
+#include "platform/linux/descriptor.h"
+#include "platform/linux/loop.h"
+#include "platform/os/network.h"
+
+namespace tripod::linux_os {
+
+/// Connections wait in its backlog, and make it readable.
+Result<Descriptor> open_listening_socket(const os::Address& address);
+/// Accepts on standard input until the operation is destroyed. Fails unless that is such a socket.
+Result<std::unique_ptr<os::Operation>> accept_from_input(
+    Loop& loop, std::function<void(std::unique_ptr<os::Stream>)> accept);
+
+}  // namespace tripod::linux_os
