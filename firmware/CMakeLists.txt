@@ -1,3 +1,14 @@
+# tripod_embed(FOLDER FILE...): makes assets.h from FOLDER/assets.h.in, where @page_js@ stands for the text of page.js.
+function(tripod_embed folder)
+  foreach(name ${ARGN})
+    string(MAKE_C_IDENTIFIER ${name} variable)
+    file(READ ${folder}/${name} ${variable})
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${folder}/${name})
+  endforeach()
+  file(RELATIVE_PATH here ${CMAKE_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
+  configure_file(${folder}/assets.h.in ${CMAKE_BINARY_DIR}/generated/${here}/${folder}/assets.h @ONLY)
+endfunction()
+
 add_subdirectory(kube)
 add_subdirectory(apiserver)
 add_subdirectory(etcd)
@@ -20,6 +31,7 @@ add_subdirectory(node)
 add_subdirectory(management)
 add_subdirectory(operations)
 add_subdirectory(appliance)
+add_subdirectory(console)
 add_subdirectory(cli)
 
 tripod_program(tripod

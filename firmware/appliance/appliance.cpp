@@ -87,9 +87,9 @@ class Appliance final : public management::Host {
   void wait_for_person();
   void start_trial();
   void start_clock();
-  void announce_name();
+  void announce_name(const std::string& name);
   /// False when `other` is an address of this board.
-  bool name_taken(const boards::Ip& other);
+  bool name_taken(const std::string& name, const boards::Ip& other);
   Task<void> keep_saving_time();
   void write_names();
   /// Shows the board's state soon, unless it shows already.
@@ -119,7 +119,8 @@ class Appliance final : public management::Host {
   std::unique_ptr<management::Agent> agent_;
   std::unique_ptr<SlotTrial> trial_;
   std::optional<boards::Watchdog> watchdog_;
-  std::map<int, std::unique_ptr<boards::MdnsResponder>> responders_;  // by interface
+  /// By name and interface.
+  std::map<std::pair<std::string, int>, std::unique_ptr<boards::MdnsResponder>> responders_;
   std::string name_taken_by_;
   std::unique_ptr<boards::TimeKeeper> time_;
   std::unique_ptr<boards::PowerButton> power_button_;
@@ -275,7 +276,9 @@ void Appliance::describe_card(management::SelftestReport& report) const {
 
 void Appliance::network_changed() {
   write_names();  // DHCP may have named servers
-  announce_name();
+  announce_name(booted_.settings.hostname);
+  // All blank cards try to get this name for their set-up page, and one succeeds.
+  if (booted_.blank) announce_name("tripod");
   agent_->on_network_change();
   show();
   if (network_was_ready_) return;
@@ -292,17 +295,15 @@ void Appliance::network_changed() {
   if (!server_held_) resume_server();
 }
 
-/// "<hostname>.local" on each interface that has an address.
-void Appliance::announce_name() {
+/// "<name>.local" on each interface that has an address.
+void Appliance::announce_name(const std::string& name) {
   for (const boards::NetworkSetup::Interface& each : network_->interfaces()) {
     if (each.link == 0 || each.addresses.empty()) continue;
-    auto& responder = responders_[each.link];
+    auto& responder = responders_[{name, each.link}];
     if (!responder) {
-      boards::MdnsResponder::Options options{.link = each.link,
-                                             .interface = each.name,
-                                             .hostname = booted_.settings.hostname,
-                                             .conflict = {}};
-      options.conflict = [this](const boards::Ip& other) { return name_taken(other); };
+      boards::MdnsResponder::Options options{
+          .link = each.link, .interface = each.name, .hostname = name, .conflict = {}};
+      options.conflict = [this, name](const boards::Ip& other) { return name_taken(name, other); };
       options.draw = [this] { return static_cast<std::uint32_t>(machine_.world().entropy.next()); };
       auto opened = boards::MdnsResponder::open(std::move(options), loop_);
       if (!opened) {
@@ -318,13 +319,14 @@ void Appliance::announce_name() {
   }
 }
 
-bool Appliance::name_taken(const boards::Ip& other) {
+bool Appliance::name_taken(const std::string& name, const boards::Ip& other) {
   // Our own address on another interface is no stranger.
   for (const boards::NetworkSetup::Interface& each : network_->interfaces()) {
     for (const boards::IpPrefix& address : each.addresses) {
       if (address.ip == other) return false;
     }
   }
+  if (name != booted_.settings.hostname) return true;
   if (!name_taken_by_.empty()) return true;  // its other addresses are no news
   name_taken_by_ = other.to_string();
   log_.error("another board has this board's name; give one of them another [board] hostname",

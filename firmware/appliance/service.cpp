@@ -40,7 +40,7 @@ std::string data_dir_of(os::Storage& storage, const std::string& file) {
 /// The owner and the volumes stay. The settings go last, so that it can be repeated.
 Result<> erase_board(os::Storage& storage, const management::Layout& layout) {
   std::vector<std::string> folders;
-  for (const char* name : {"etcd", "pki", "snapshots", "kubelet", "images"})
+  for (const char* name : {"etcd", "pki", "snapshots", "kubelet", "images", "board/console"})
     folders.push_back(std::format("{}/{}", layout.data_dir, name));
   for (const std::string& name : boards::names_in(layout.data_dir)) {
     if (name.starts_with("etcd-replaced-") || name == "etcd-staged")
@@ -172,6 +172,7 @@ class Service final : public management::Host {
     const Result<> erased = co_await async::run_on(
         world_.storage_lane, [this] { return erase_board(world_.storage, layout_); });
     co_await log_.audit(layout_, erased ? "reset" : "reset failed: " + erased.error().message);
+    agent_.reload();
   }
 
   Task<void> end(bool ends_pods) {

@@ -56,6 +56,7 @@ std::string render_status(const StatusFacts& facts, std::size_t columns) {
   }
   if (!facts.update.empty()) screen.row("update", facts.update);
   if (!facts.fingerprint.empty()) screen.row("unclaimed", "fingerprint " + facts.fingerprint);
+  if (!facts.fingerprint.empty()) screen.row("browser", "open http://tripod.local");
   std::string_view rest = facts.problem;
   std::string_view label = facts.fingerprint.empty() ? "PROBLEM" : "setup";
   while (!rest.empty()) {

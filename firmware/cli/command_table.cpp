@@ -6,6 +6,8 @@
 #include "firmware/cli/commands/reset.h"
 #include "firmware/cli/commands/snapshot.h"
 #include "firmware/cli/dispatch.h"
+#include "firmware/console/programs.h"
+#include "firmware/management/console/console_state.h"
 #include "firmware/operations/backup/job.h"
 #include "firmware/operations/setup/init.h"
 #include "firmware/operations/setup/pki.h"
@@ -126,6 +128,11 @@ Topic troubleshooting() {
   return {"Status and troubleshooting", {
     {"status", op::status, "boards and problems; exit code 1 on errors", "", 0, 0, managed()},
     {"dashboard", op::dashboard, "show the cluster in the browser", "", 0, 0, managed({{"port", "N"}, {"no-browser"}})},
+    {"console enable", op::console_enable, "let the boards serve the web console, or give it a new password; prints one unless FILE has it",
+     "", 0, 0, managed({{"password-file", "FILE"}, flag::dir, flag::force})},
+    {"console disable", op::console_disable, "turn the web console off", "", 0, 0, managed({flag::dir, flag::force})},
+    {management::console_server_command, console::run_server, "", "SETTINGS DATA-DIR RUN", 3, 3, {{"plain"}}},
+    {console::job_command, console::run_job, "", "SETTINGS DATA-DIR RUN", 3, 3},
     {"logs", op::logs, "a board's log; --previous: before its reboot", "BOARD", 1, 1,
      managed({{"follow", "", 'f'}, {"kernel"}, {"previous"}, {"changes"}, {"tail", "N"}})},
     {"disk usage", op::disk_usage, "what fills the data directory", "BOARD [PATH]", 1, 2, managed()},

@@ -60,7 +60,9 @@ Agent::Agent(Options options, linux_os::Machine& machine, Host& host, LogStore& 
       claim_job_(world_, options_.program, claim_job_silence_max),
       ledger_(quota::Limits(quota_memory_bytes)),
       handshakes_(loop_, ledger_),
-      run_id_(std::format("{:016x}", world_.entropy.next())) {
+      run_id_(std::format("{:016x}", world_.entropy.next())),
+      console_({options_.layout, options_.program, options_.listen_ip, run_id_}, loop_, host, log,
+               scope_) {
   const auto caller_of = [this](const os::PeerCertificate& peer) {
     return identity_.is_administrator(peer) ? quota::Caller::component : quota::Caller::stranger;
   };
@@ -81,12 +83,14 @@ void Agent::start() {
 
 Task<void> Agent::stop() {
   scope_.cancel();
+  console_.stop();
   co_await server_->drain(loop_.now() + std::chrono::seconds(1));
   co_await scope_.join();
   for (JobProcess* job : {&backups_.job(), &claim_job_}) job->kill("the board stops");
 }
 
 void Agent::on_child_end(const boards::ChildEnd& end) {
+  console_.on_child_end(end);
   if (backups_.on_child_end(end)) {
     reload();
   } else if (!claim_job_.on_child_end(end)) {
@@ -108,6 +112,7 @@ Task<void> Agent::poll() {
     co_await refresh_identity();
     if (context_ && !listening_ && !scope_.cancelled()) listen();
     on_network_change();
+    co_await console_.refresh();
     if (host_.host_facts().heartbeat.health == boards::Health::ready &&
         changes_.phase() == ChangePhase::none)
       co_await backups_.poll(lock_.is_held());
@@ -162,6 +167,9 @@ Result<std::string> Agent::authenticate(const http::Exchange& exchange) const {
   const http::Peer& peer = exchange.peer();
   std::string_view ip = peer.address.ip;
   if (ip.starts_with("::ffff:")) ip.remove_prefix(7);
+  // A browser that trusts the console's certificate would let any web page send a claim here.
+  if (exchange.request().headers.has("origin"))
+    return fail(ErrorCode::denied, "the management API takes no requests from web pages");
   if (!identity_.claimed()) {
     const std::string& path = exchange.request().path;
     if (path == "/v1/status" || path == "/v1/claim") return std::format("anonymous at {}", ip);
@@ -192,14 +200,15 @@ Task<void> Agent::handle(std::unique_ptr<http::Exchange> exchange) {
 
 Agent::Answer Agent::route(http::Exchange* exchange) {
   static constexpr std::pair<std::string_view, Answer (Agent::*)(Request*)> routes[] = {
-      {"GET /v1/status", &Agent::get_status},   {"GET /v1/logs", &Agent::get_logs},
-      {"GET /v1/profile", &Agent::get_profile}, {"GET /v1/disk", &Agent::get_disk},
-      {"DELETE /v1/disk", &Agent::delete_disk}, {"PUT /v1/snapshot", &Agent::put_snapshot},
-      {"POST /v1/change", &Agent::post_change}, {"POST /v1/confirm", &Agent::post_confirm},
-      {"POST /v1/power", &Agent::post_power},   {"POST /v1/backup", &Agent::post_backup},
-      {"POST /v1/claim", &Agent::post_claim},   {"POST /v1/rollback", &Agent::post_rollback},
-      {"POST /v1/lock", &Agent::post_lock},     {"POST /v1/job", &Agent::post_job},
-      {"GET /v1/job", &Agent::get_job},         {"POST /v1/selftest", &Agent::post_selftest}};
+      {"GET /v1/status", &Agent::get_status},    {"GET /v1/logs", &Agent::get_logs},
+      {"GET /v1/profile", &Agent::get_profile},  {"GET /v1/disk", &Agent::get_disk},
+      {"DELETE /v1/disk", &Agent::delete_disk},  {"PUT /v1/snapshot", &Agent::put_snapshot},
+      {"POST /v1/change", &Agent::post_change},  {"POST /v1/confirm", &Agent::post_confirm},
+      {"POST /v1/power", &Agent::post_power},    {"POST /v1/backup", &Agent::post_backup},
+      {"POST /v1/claim", &Agent::post_claim},    {"POST /v1/rollback", &Agent::post_rollback},
+      {"POST /v1/lock", &Agent::post_lock},      {"POST /v1/job", &Agent::post_job},
+      {"GET /v1/job", &Agent::get_job},          {"POST /v1/selftest", &Agent::post_selftest},
+      {"POST /v1/console", &Agent::post_console}};
   const http::RequestHead& head = exchange->request();
   Request request{.exchange = exchange};
   request.user = CO_TRY(authenticate(*exchange));
@@ -222,6 +231,7 @@ Agent::Answer Agent::get_status(Request*) {
   const std::string generation = lock_.generation();
   co_await sample_disk_writes();
   Status status = co_await read_status(world_, options_.layout, host_.host_facts());
+  status.console = co_await console_.status();
   status.run = run_id_;
   status.disk_writes = disk_writes_.report();
   status.lock_generation = generation;
@@ -394,7 +404,23 @@ Agent::Answer Agent::post_claim(Request* request) {
   if (const auto time = parse_rfc3339(json::get_string(request->body, "time")))
     host_.advance_clock(*time);
   co_await log_.audit(options_.layout, request->user + ": claimed this board");
+  co_await console_.refresh();
   co_return json::Object();
+}
+
+Agent::Answer Agent::post_console(Request* request) {
+  const json::Value* credentials = json::find(request->body, "credentials");
+  if (credentials == nullptr) co_return fail(ErrorCode::invalid, "expected credentials, or null");
+  if (credentials->is_null()) console_.stop();
+  const Result<> written = co_await async::run_on(world_.storage_lane, [&] {
+    return write_console_credentials(world_.storage, options_.layout, *credentials);
+  });
+  co_await console_.refresh();
+  CO_TRY(written);
+  co_await log_.audit(options_.layout,
+                      request->user + (credentials->is_null() ? ": disabled the console"
+                                                              : ": set the console's password"));
+  co_return json::write_fields(co_await console_.status());
 }
 
 }  // namespace tripod::management

@@ -4,6 +4,7 @@
 #include "firmware/management/backup_schedule.h"
 #include "firmware/management/changes/changes.h"
 #include "firmware/management/command_lock.h"
+#include "firmware/management/console/console_launcher.h"
 #include "firmware/management/identity.h"
 #include "firmware/management/writes/write_history.h"
 #include "platform/boards/net/mdns/service_discovery.h"
@@ -64,6 +65,7 @@ class Agent final : public http::Handler {
   Answer post_job(Request* request);
   Answer get_job(Request* request);
   Answer post_claim(Request* request);
+  Answer post_console(Request* request);
 
   Options options_;
   linux_os::Loop& loop_;
@@ -85,6 +87,7 @@ class Agent final : public http::Handler {
   std::optional<boards::ServiceResponder> discovery_;
   std::string run_id_;  // tells clients that the supervisor has restarted
   CommandLock lock_{run_id_};
+  ConsoleLauncher console_;
   Identity identity_;
   std::shared_ptr<const tls::Context> context_;
   async::Signal poll_now_;

@@ -143,6 +143,22 @@ struct BackupRecord {
   }
 };
 
+struct ConsoleStatus {
+  std::string password_id = {};  // empty while the console is off
+  std::string problem = {};      // why its port is not open
+  std::string job_id = {};       // of the last operation that it began on this board
+  bool job_is_running = false;
+  bool has_unsaved_file = false;
+
+  static void fields(auto& self, auto visit) {
+    visit("passwordID", self.password_id);
+    visit("problem", self.problem, json::Empty::omitted);
+    visit("jobID", self.job_id, json::Empty::omitted);
+    visit("jobRunning", self.job_is_running);
+    visit("unsavedFile", self.has_unsaved_file);
+  }
+};
+
 struct Status {
   std::string name = {};                     // empty without settings
   std::optional<node::BoardRole> role = {};  // none from release 0.2.0
@@ -189,6 +205,7 @@ struct Status {
   std::string eeprom_date = {};
   std::string unapplied_settings = {};
   node::StallRecord stalls = {};
+  std::optional<ConsoleStatus> console = {};  // none from release 0.2.0
 
   static void fields(auto& self, auto visit) {
     visit("name", self.name);
@@ -236,6 +253,7 @@ struct Status {
     visit("eepromDate", self.eeprom_date, json::Empty::omitted);
     visit("unappliedSettings", self.unapplied_settings, json::Empty::omitted);
     visit("transmitStalls", self.stalls);
+    visit("console", self.console, json::Empty::omitted);
   }
 };
 

@@ -1,13 +1,8 @@
-foreach(kind html css js)
-  file(READ status/dashboard/page.${kind} page_${kind})
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS status/dashboard/page.${kind})
-endforeach()
-configure_file(status/dashboard/assets.h.in ${CMAKE_BINARY_DIR}/generated/firmware/operations/status/dashboard/assets.h
-  @ONLY)
+tripod_embed(status/dashboard page.html page.css page.js dashboard.js)
 
 tripod_library(operations COLD
   SOURCES
-    context.cpp operations.cpp
+    checkpoint.cpp context.cpp operations.cpp
     backup/backup.cpp backup/backup_file.cpp backup/job.cpp backup/lease.cpp backup/restore.cpp backup/s3_client.cpp
     backup/s3_store.cpp backup/sink.cpp backup/source.cpp backup/targets.cpp
     backup/restore_volumes.cpp backup/stored_backup.cpp backup/target_access.cpp
@@ -18,10 +13,10 @@ tripod_library(operations COLD
     client/identity.cpp client/jobs.cpp
     client/inventory.cpp client/lock.cpp client/profiles.cpp client/session.cpp client/steps.cpp client/trial_checks.cpp
     cluster/address.cpp cluster/certs.cpp cluster/config.cpp cluster/image_send.cpp cluster/membership.cpp
-    cluster/config_checks.cpp cluster/power.cpp cluster/tokens.cpp cluster/workers.cpp
+    cluster/config_checks.cpp cluster/console_access.cpp cluster/power.cpp cluster/tokens.cpp cluster/workers.cpp
     setup/adopt.cpp setup/adoption_plan.cpp setup/init.cpp setup/pki.cpp
     status/dashboard/dashboard.cpp status/diagnostics.cpp status/selftest.cpp status/selftest_findings.cpp
-    status/status.cpp
+    status/dashboard/dashboard_data.cpp status/status.cpp
     updates/release.cpp updates/update.cpp updates/update_file.cpp
     volumes/commands.cpp volumes/repair.cpp volumes/transfer.cpp volumes/volume.cpp volumes/volume_api.cpp
   DEPS

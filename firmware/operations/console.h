@@ -20,6 +20,10 @@ class Console {
   virtual bool is_interactive() const = 0;
   /// Waits for the answer to what progress() has just shown. True: yes.
   virtual Task<bool> ask() = 0;
+  /// The board that runs the operation is about to get another address. The cluster is at `host`.
+  virtual Task<void> announce_move(std::string /*host*/, std::string /*authority_pem*/) {
+    co_return;
+  }
 };
 
 }  // namespace tripod::operations

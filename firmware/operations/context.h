@@ -4,6 +4,7 @@
 #include <set>
 
 #include "firmware/kube/client/config/kubeconfig.h"
+#include "firmware/operations/checkpoint.h"
 #include "firmware/operations/client/session.h"
 #include "firmware/operations/console.h"
 #include "firmware/operations/flags.h"
@@ -28,6 +29,8 @@ struct Context {
   std::vector<std::string> board_addresses = {};
   std::string confirmed_id = {};  // for the folder, once the operation has succeeded
   std::shared_ptr<ClusterLock> lock = {};
+  Checkpoint checkpoint = {};
+  std::chrono::seconds connect_timeout{5};  // to a management API, with the TLS handshake
 
   Result<> use_credentials(kube::Kubeconfig config);
   /// With the kubeconfig that read_admin() finds. Fails if --dir is the folder of another cluster.

@@ -34,6 +34,10 @@ Command config_set(Context* context);
 Command config_edit(Context* context);
 Command config_apply(Context* context);
 
+// console_access.cpp
+Command console_enable(Context* context);
+Command console_disable(Context* context);
+
 // power.cpp
 /// Does nothing for a board that is not ready, or is no node.
 Task<Result<>> drain(Context* context, const Cluster* cluster, Board board);

@@ -187,6 +187,7 @@ Task<std::vector<Result<BoardStatus>>> Rollout::statuses() {
 Task<Result<>> Rollout::run() {
   for (const auto& [kind, file] : options_.files_by_kind) head_ = CO_TRY(check_update_file(file));
   if (options_.files_by_kind.empty()) head_ = CO_TRY(check_update_file(options_.file));
+  if (!options_.resumed_board.empty()) CO_TRY(co_await resume());
   CO_TRY(co_await ask_all());
   for (const Known& known : known_) {
     if (!known.status.ready) {
@@ -207,7 +208,7 @@ Task<Result<>> Rollout::run() {
       co_return fail(fine.error().code,
                      std::format("{}: {}", known.status.name, fine.error().message));
   }
-  std::size_t sent = 0;
+  std::size_t sent = options_.resumed_board.empty() ? 0 : 1;
   for (;; ++sent) {
     if (options_.waits_for_resyncs &&
         !std::ranges::all_of(known_, [this](const Known& each) { return runs_it(each.status); })) {
@@ -235,8 +236,21 @@ Task<Result<>> Rollout::run() {
   co_return Result<>{};
 }
 
+Task<Result<>> Rollout::resume() {
+  CO_TRY(co_await wait_until_all_ready());
+  for (Known& known : known_) {
+    if (known.status.name != options_.resumed_board ||
+        known.status.update_build != head_.manifest.build)
+      continue;
+    CO_TRY(co_await wait_until_kept(&known));
+    options_.say(std::format("{}: healthy, keeps it", known.status.name));
+  }
+  co_return co_await wait_until_all_ready();
+}
+
 Task<Result<>> Rollout::update(Known* known) {
   const std::string name = known->status.name;
+  if (options_.before_sending) CO_TRY(options_.before_sending(name));
   options_.say(std::format("{}: sending tripod {}", name, head_.manifest.version));
   if (auto sent = co_await send(known); !sent) {
     co_return fail(sent.error().code, std::format("{}: {}", name, sent.error().message));

@@ -55,6 +55,10 @@ struct RolloutOptions {
   std::function<Task<Result<>>()> before_each_board = {};
   /// In place of `file`, for boards of several kinds. All have one version and build.
   std::map<std::string, Bytes> files_by_kind = {};
+  /// Called with the board's name. If it fails, the rollout ends.
+  std::function<Result<>(const std::string&)> before_sending = {};
+  /// The board that was sent the file when an earlier rollout was interrupted. Its outcome counts.
+  std::string resumed_board = {};
 };
 
 class Rollout {
@@ -75,6 +79,7 @@ class Rollout {
   Task<Result<BoardStatus>> ask(http::Transport* transport);
   Task<void> ask_into(http::Transport* transport, Result<BoardStatus>* out);
   Task<Result<>> ask_all();
+  Task<Result<>> resume();
   Task<Result<>> update(Known* known);
   const Bytes& file_for(const BoardStatus& status) const;
   Task<Result<>> send(const Known* known);

@@ -130,7 +130,8 @@ def test_help(t):
     for words in (["help", "no-such-command"], ["no-such-command", "--help"]):
         done = tripod(t, *words)
         assert done.code == 2 and 'unknown command "no-such-command"' in done.err and "`tripod help`" in done.err, done
-        assert ("commands: discover, adopt, init, install, status, dashboard, logs, disk, selftest, support, config, check-config, address, reboot, "
+        assert ("commands: discover, adopt, init, install, status, dashboard, console, logs, disk, selftest, support, config, check-config, "
+                "address, reboot, "
                 "shutdown, board, token, reset, update, update-file, backup, restore, recover, move, volume, snapshot, certs, kubeconfig, secrets, pki, "
                 "image, run, supervise, completion, version, help;") in done.err, done
         assert done.err.count("\n") == 2, done

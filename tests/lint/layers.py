@@ -1,6 +1,6 @@
 """The dependency diagram of the house: who may include and link whom.
 
-cli, main -> appliance -> operations -> management -> node -> update, balancer, alerts, fencing, storage, kubelet, network, scheduler,
+cli, main -> appliance, console -> operations -> management -> node -> update, balancer, alerts, fencing, storage, kubelet, network, scheduler,
 controllers -> election, apiserver -> kube, etcd -> platform
 """
 
@@ -63,9 +63,10 @@ FIRMWARE |= {
     "firmware/node": COMPOSED,
     "firmware/management": set(PLATFORM) | {"firmware/node", "firmware/etcd"},
     "firmware/operations": COMPOSED | {"firmware/node", "firmware/management"},
+    "firmware/console": set(PLATFORM) | {"firmware/node", "firmware/management", "firmware/operations"},
     # Process 1; the server is its child.
     "firmware/appliance": set(PLATFORM) | {"firmware/node", "firmware/management", "firmware/operations", "firmware/update"},
-    "firmware/cli": COMPOSED | {"firmware/node", "firmware/management", "firmware/operations", "firmware/appliance"},
+    "firmware/cli": COMPOSED | {"firmware/node", "firmware/management", "firmware/operations", "firmware/appliance", "firmware/console"},
     "firmware": COMPOSED | {"firmware/node", "firmware/appliance", "firmware/cli"},  # main.cpp
 }
 TOOLS = {"tools": set(PLATFORM) | {"firmware/kube", "firmware/kubelet", "tools/load"}, "tools/load": set(PLATFORM),

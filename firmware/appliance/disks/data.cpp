@@ -7,6 +7,7 @@
 #include "firmware/appliance/disks/boot_disk.h"
 #include "firmware/appliance/disks/data_disk_plan.h"
 #include "firmware/appliance/disks/handover.h"
+#include "firmware/management/console/console_state.h"
 #include "platform/boards/disk/formatting.h"
 #include "platform/boards/system/command.h"
 #include "platform/boards/system/machine_state.h"
@@ -155,6 +156,9 @@ class DataMounter {
       if (path.empty()) return check_no_own_disk("");
       if (auto taken = take_disk(path); !taken) return wrap(path, taken.error());
     }
+    // While the disk is missing, the card's copy would let an old password in.
+    if (storage_.exists(management::ConsolePaths{data_folder}.credentials()))
+      std::ignore = management::write_console_credentials(storage_, layout_of(booted_), nullptr);
     if (path.empty() && booted_.config) {
       return fail(ErrorCode::conflict,
                   "this board's data have moved to another disk, and tripod.ini names none. Set "

@@ -22,12 +22,13 @@ Result<> copy_large_file(os::Storage& storage, const std::string& from, const st
 }  // namespace
 
 Result<> hand_over_member(os::Storage& storage, const std::string& card, const std::string& disk) {
+  constexpr int depth_max = 8;  // the console's set-up keeps an owner's folder below /board
   std::string aside = disk + "/etcd-replaced-1";
   for (int n = 2; storage.exists(aside); ++n) aside = std::format("{}/etcd-replaced-{}", disk, n);
   TRY(storage.make_directories(aside, 0700));
   for (const char* folder : {"/etcd", "/pki", "/board"}) {
     if (storage.exists(disk + folder)) TRY(storage.rename_file(disk + folder, aside + folder));
-    for (const std::string& file : management::files_below(storage, card + folder))
+    for (const std::string& file : management::files_below(storage, card + folder, depth_max))
       TRY(copy_large_file(storage, file, disk + file.substr(card.size())));
   }
   return {};

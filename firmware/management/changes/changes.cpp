@@ -153,8 +153,10 @@ Result<Changes::Plan> Changes::prepare(const json::Value& request, JournalEntry 
 
 Task<Result<json::Value>> Changes::begin(json::Value request, std::string user) {
   CO_TRY(check_idle());
+  const auto proposed = to_number<std::uint32_t>(json::get_string(request, "id"), 16);
   const JournalEntry entry{
-      .id = std::format("{:08x}", world_.entropy.next() >> 32),
+      .id = std::format("{:08x}",
+                        proposed.value_or(static_cast<std::uint32_t>(world_.entropy.next()))),
       .trial_s = json::get_int(request, "trialSeconds").value_or(0),
       .needs_ready = host_.host_facts().heartbeat.health == boards::Health::ready,
       .unapplied_before = host_.host_facts().unapplied_settings};

@@ -17,7 +17,8 @@ class Changes {
   void resume(JournalEntry trial);
 
   /// {profile, base: SHA-256 of the settings that it was made from, data: keep|wipe|restore,
-  /// trialSeconds, dryRun} -> {id, changed, reboot}. Returns once the journal is written.
+  /// trialSeconds, dryRun, perhaps id} -> {id, changed, reboot}. Returns once it is in the
+  /// journal.
   Task<Result<json::Value>> begin(json::Value request, std::string user);
   /// `unavailable` while the server is worse off than before the change.
   Task<Result<>> confirm(std::string id, std::string user);

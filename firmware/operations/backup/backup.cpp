@@ -218,8 +218,11 @@ Command backup(Context* context) {
   CO_TRY(reader.read_cluster(context->world));
   CO_TRY(reader.check_volumes());
   CO_TRY(sink.commit(file));
-  co_await record_backup(context, cluster.boards,
-                         {.target = file, .missing = summary.brief_missing()}, false);
+  // A file on a board counts only once it is downloaded.
+  if (!context->checkpoint.is_on_board()) {
+    co_await record_backup(context, cluster.boards,
+                           {.target = file, .missing = summary.brief_missing()}, false);
+  }
   std::string text = std::format(
       "{}: {}, {}. It has the data of {} replicated volume(s), and of no other volumes.\n", file,
       human_size(summary.size_bytes),

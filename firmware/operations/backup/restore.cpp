@@ -8,6 +8,7 @@
 #include "firmware/operations/backup/backup_file.h"
 #include "firmware/operations/backup/restore_volumes.h"
 #include "firmware/operations/client/steps.h"
+#include "firmware/operations/cluster/console_access.h"
 #include "firmware/operations/cluster/tokens.h"
 #include "firmware/operations/cluster/workers.h"
 #include "firmware/operations/operations.h"
@@ -328,6 +329,7 @@ Task<Result<RestorePlan>> agree_on_targets(Context* context, Backup* backup,
   }
   const auto left_out = CO_TRY(leave_out_boards(*context, found, backup->site, wanted));
   auto boards = CO_TRY(assign_boards(*context, found, wanted));
+  CO_TRY(check_own_board_votes(*context, wanted, boards));
   std::string warning;
   if (const auto original = co_await find_original(context, &found, origin)) {
     warning = CO_TRY(check_copy(*context, backup->site, origin, *original));
@@ -353,6 +355,8 @@ Task<Result<RestorePlan>> agree_on_targets(Context* context, Backup* backup,
     CO_TRY(co_await check_virtual_ip_free(context, backup->site.virtual_ip, boards));
   if (found.has_quorum())
     plan += "\nThese boards are a running cluster. It loses all changes since then.";
+  warning += console_notice(
+      *context, node::parse_endpoint(backup->site.server).value_or(node::EtcdServer()).host);
   plan += CO_TRY(plan_for_repository(*context, *source, boards));
   CO_TRY(co_await context->confirm(plan + plan_for_volumes(found, *saved) + warning));
   co_return RestorePlan{std::move(boards), left_out};
@@ -371,6 +375,68 @@ Task<Result<>> keep_hardware(Context* context, Board board, Profile* profile) {
   co_return Result<>{};
 }
 
+/// Gives the boards their settings and the snapshot, and waits until they are ready.
+Task<Result<Cluster>> restore_members(Context* context, Backup* backup, std::vector<Board> boards,
+                                      std::string kubeconfig) {
+  const os::World& world = context->world;
+  const std::string home = context->home();
+  CO_TRY(backup->authorities.write(world, home + "/pki/"));
+  if (!world.storage.exists(home + "/pki/update.pub"))
+    CO_TRY(make_update_key(world, home + "/pki"));
+  const Bytes update_key = CO_TRY(world.storage.read_file(home + "/pki/update.pub", 4096));
+  // With another cluster id, restored boards and those with the old data refuse each other.
+  const std::string token = std::format("restored-{:016x}", world.entropy.next());
+  const std::string credentials =
+      CO_TRY(console_for_new_cluster(*context, backup->site.profiles.front()));
+  std::vector<Change> changes;
+  for (std::size_t i = 0; i < boards.size(); ++i) {
+    Profile& profile = backup->site.profiles[i];
+    profile.files[profile.data_dir + "/pki/update.pub"] = update_key;
+    add_console(profile, credentials);
+    CO_TRY(profile.set("etcd.initial-cluster-token", token));
+    CO_TRY(co_await keep_hardware(context, boards[i], &profile));
+    Change change = CO_TRY(co_await prepare_board(context, boards[i], profile, "restore"));
+    context->progress(change.board.name + ": sending the snapshot");
+    CO_TRY(co_await upload_snapshot(context, change.board, backup->snapshot_gz));
+    changes.push_back(std::move(change));
+  }
+  CO_TRY(write_kubeconfig(*context, kubeconfig));
+  // If this is interrupted, some boards have the old id and some the new one.
+  context->expected_ids.insert(CO_TRY(planned_id(changes.front().next)));
+  CO_TRY(record_cluster(*context, context->expected_ids));
+  co_return co_await start_together(context, std::move(changes));
+}
+
+/// The target may have a newer backup by the time that the restore is resumed.
+Result<> save_plan(Context& context, const RestorePlan& plan, const Site& site,
+                   const BackupSource& source) {
+  json::Array left_out;
+  for (const Member& member : plan.left_out) {
+    left_out.push_back(json::Object{{"name", member.name},
+                                    {"address", member.address},
+                                    {"witness", member.role == BoardRole::witness}});
+  }
+  const bool is_file = source.label == context.flags.plain()[0];
+  return context.checkpoint.save("restore", json::Object{{"server", site.server},
+                                                         {"backup", is_file ? "" : source.label},
+                                                         {"leftOut", std::move(left_out)}});
+}
+
+/// It has no boards unless the board that runs the restore has restarted as a member.
+RestorePlan recall_plan(const Context& context, Site& site) {
+  RestorePlan plan{boards_of_own_change(context), {}};
+  if (plan.boards.empty()) return plan;
+  const json::Value saved = context.checkpoint.recall("restore");
+  site.server = text_at(saved, "server");
+  for (const json::Value& each : json::items_of(saved, "leftOut")) {
+    plan.left_out.push_back(
+        {.name = text_at(each, "name"),
+         .address = text_at(each, "address"),
+         .role = json::get_bool(each, "witness") ? BoardRole::witness : BoardRole::member});
+  }
+  return plan;
+}
+
 }  // namespace
 
 Command restore(Context* context) {
@@ -380,6 +446,9 @@ Command restore(Context* context) {
   const std::string home = context->home();
   const std::string passphrase =
       CO_TRY(read_passphrase(world, context->flags.get("passphrase-file")));
+  if (const std::string chosen = text_at(context->checkpoint.recall("restore"), "backup");
+      !chosen.empty())
+    context->flags.set("backup", chosen);
   const BackupSource source =
       CO_TRY(co_await open_source(context, context->flags.plain()[0], nullptr));
   context->progress("checking " + source.label);
@@ -401,38 +470,23 @@ Command restore(Context* context) {
     const char* verdict = context->flags.on("no-volumes") ? "" : "The backup is whole. ";
     co_return Output{verdict + home + " has its CAs and a new admin.conf.\n", result()};
   }
-  const auto [boards, left_out] =
-      CO_TRY(co_await agree_on_targets(context, &backup, &source, &saved, origin));
-  if (context->admin.server != site.server) kubeconfig = CO_TRY(log_in_with(*context, backup));
-  CO_TRY(backup.authorities.write(world, home + "/pki/"));
-  if (!world.storage.exists(home + "/pki/update.pub"))
-    CO_TRY(make_update_key(world, home + "/pki"));
-  const Bytes update_key = CO_TRY(world.storage.read_file(home + "/pki/update.pub", 4096));
-  // With another cluster id, restored boards and those with the old data refuse each other.
-  const std::string token = std::format("restored-{:016x}", world.entropy.next());
-  std::vector<Change> changes;
-  for (std::size_t i = 0; i < boards.size(); ++i) {
-    Profile& profile = site.profiles[i];
-    profile.files[profile.data_dir + "/pki/update.pub"] = update_key;
-    CO_TRY(profile.set("etcd.initial-cluster-token", token));
-    CO_TRY(co_await keep_hardware(context, boards[i], &profile));
-    Change change = CO_TRY(co_await prepare_board(context, boards[i], profile, "restore"));
-    context->progress(change.board.name + ": sending the snapshot");
-    CO_TRY(co_await upload_snapshot(context, change.board, backup.snapshot_gz));
-    changes.push_back(std::move(change));
+  RestorePlan plan = recall_plan(*context, site);
+  const bool is_resumed = !plan.boards.empty();
+  if (!is_resumed) {
+    plan = CO_TRY(co_await agree_on_targets(context, &backup, &source, &saved, origin));
+    CO_TRY(save_plan(*context, plan, site, source));
   }
-  CO_TRY(write_kubeconfig(*context, kubeconfig));
-  // If this is interrupted, some boards have the old id and some the new one.
-  context->expected_ids.insert(CO_TRY(planned_id(changes.front().next)));
-  CO_TRY(record_cluster(*context, context->expected_ids));
-  Cluster restored = CO_TRY(co_await start_together(context, std::move(changes)));
+  if (context->admin.server != site.server) kubeconfig = CO_TRY(log_in_with(*context, backup));
+  auto starting = is_resumed ? wait_for_members(context, plan.boards)
+                             : restore_members(context, &backup, plan.boards, kubeconfig);
+  Cluster restored = CO_TRY(co_await std::move(starting));
   CO_TRY(co_await announce(context, &restored, &site));
   restored = co_await wait_for_workers(context, std::move(restored));
   Output output{std::format("The cluster is restored at {}.\n  export KUBECONFIG={}/admin.conf\n",
                             site.server, home),
                 result()};
   output.text += warn_of_old_secrets(source) + warn_about_workers(*context, restored);
-  for (const Member& member : left_out) {
+  for (const Member& member : plan.left_out) {
     const Session session = CO_TRY(restored.api(*context));
     CO_TRY(co_await remove_node(session, member.name));
     output.text += std::format(
@@ -441,7 +495,7 @@ Command restore(Context* context) {
         member.name, member.address, member.role == BoardRole::witness ? " --role witness" : "");
   }
   co_return co_await restore_volumes(
-      {context, &restored, &source, &reader, saved, left_out, std::move(output)});
+      {context, &restored, &source, &reader, saved, plan.left_out, std::move(output)});
 }
 
 }  // namespace tripod::operations

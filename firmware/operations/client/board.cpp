@@ -66,6 +66,7 @@ Task<Result<json::Value>> round_trip(Context* context, Board* board, std::string
 void forget_control_plane(management::Status& status) {
   status.role = BoardRole::worker;
   status.etcd.reset();
+  status.console.reset();
   status.initial_cluster.clear();
   status.forced = status.recovering = status.joins = false;
   status.last_backup.reset();
@@ -82,13 +83,15 @@ std::string Board::prefix_of(std::string_view ip) const {
   return "";
 }
 
-std::unique_ptr<Connection> connect_to_board(Context* context, Board* board) {
+std::unique_ptr<Connection> connect_to_board(Context* context, Board* board, std::uint16_t port) {
   const auto tls = [context, board](Stream lower) {
     return handshake(context, board, std::move(lower));
   };
   return std::make_unique<Connection>(
-      context->world,
-      http::NetworkOptions{.host = board->host, .port = management::port, .tls = tls});
+      context->world, http::NetworkOptions{.host = board->host,
+                                           .port = port,
+                                           .tls = tls,
+                                           .connect_timeout = context->connect_timeout});
 }
 
 Task<Board> inspect(Context* context, std::string host) {

@@ -9,6 +9,7 @@
 // taken from that certificate, and what it says about the cluster is dropped.
 
 #include "firmware/management/profile.h"
+#include "firmware/management/protocol.h"
 #include "firmware/management/status_report.h"
 #include "firmware/operations/client/connection.h"
 #include "firmware/operations/context.h"
@@ -49,7 +50,8 @@ struct Board {
 
 /// If `board` has no owner yet, the handshake notes it there. Otherwise the peer must have that
 /// owner. Both arguments outlive the connection.
-std::unique_ptr<Connection> connect_to_board(Context* context, Board* board);
+std::unique_ptr<Connection> connect_to_board(Context* context, Board* board,
+                                             std::uint16_t port = management::port);
 /// The status of the board that answers at that address.
 Task<Board> inspect(Context* context, std::string host);
 /// `request`: "GET /v1/logs?source=server". Errors begin with the board's name.

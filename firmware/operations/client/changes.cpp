@@ -21,6 +21,34 @@ struct StartedChange {
   std::optional<MonotonicTime> objecting_since = {};
 };
 
+/// A change of the board that runs the operation.
+struct OwnChange {
+  std::string id = {};  // empty once it is kept
+  std::string name = {};
+  bool on_trial = false;
+  bool was_ready = false;
+  bool is_alone = false;  // it can pass its trial without reaching another board
+  Abilities before = {};
+  std::vector<std::string> addresses = {};  // of all that were changed at once; its own last
+
+  static void fields(auto& self, auto visit) {
+    visit("id", self.id);
+    visit("name", self.name);
+    visit("onTrial", self.on_trial);
+    visit("wasReady", self.was_ready);
+    visit("alone", self.is_alone);
+    visit("takesWrites", self.before.takes_writes);
+    visit("unreadableObjects", self.before.unreadable_objects);
+    visit("addresses", self.addresses);
+  }
+};
+
+OwnChange recall_own_change(const Context& context) {
+  OwnChange saved;
+  json::read_fields(context.checkpoint.recall("change"), saved);
+  return saved;
+}
+
 json::Value change_request(const Context& context, const Change& change, bool dry_run) {
   // The board may have renewed a file since.
   Profile next = change.next;
@@ -99,11 +127,33 @@ Task<bool> judge_trial(Context* context, Board board, StartedChange* started) {
   co_return false;
 }
 
+std::string address_after(const Change& change) {
+  const auto config = change.next.config();
+  return config ? config->address() : change.board.address;
+}
+
+/// Saves what finish_own_change() needs.
+Task<Result<>> prepare_own_change(Context* context, StartedChange* own,
+                                  const std::vector<StartedChange>* all) {
+  own->id = std::format("{:08x}", context->world.entropy.next() >> 32);
+  OwnChange saved{
+      .id = own->id,
+      .name = own->change.board.name,
+      .on_trial = own->change.on_trial,
+      .was_ready = own->change.board.is_ready(),
+      .is_alone = own->change.board.member().members.size() <= 1 || !own->change.board.is_ready(),
+      .before = own->before};
+  for (const StartedChange& each : *all) saved.addresses.push_back(address_after(each.change));
+  if (own->change.board.address != saved.addresses.back())
+    co_await context->console.announce_move(context->admin.host,
+                                            context->admin.certificate_authority_data);
+  co_return context->checkpoint.save("change", json::write_fields(saved));
+}
+
 /// A trial is confirmed only at the board's new address: that is what proves it reachable.
 Task<Result<Board>> await_change(Context* context, StartedChange started) {
   const Board& before = started.change.board;
-  const auto config = started.change.next.config();
-  const std::string address = config ? config->address() : before.address;
+  const std::string address = address_after(started.change);
   const std::string host = address == before.address ? before.host : address;
   const MonotonicTime deadline = context->world.clock.now() + context->timeout +
                                  (started.change.on_trial ? reboot_allowance : Duration());
@@ -150,18 +200,30 @@ Task<Result<bool>> check_change(Context* context, Change change) {
 Task<Result<std::vector<Board>>> apply_changes(Context* context, std::vector<Change> changes) {
   for (const Change& change : changes) CO_TRY(check_same_role(change));
   if (!changes.empty()) CO_TRY(co_await renew_lock(context));
+  const auto is_own = [&](const Change& change) {
+    return context->checkpoint.is_own_run(change.board.status.run);
+  };
+  if (const auto own = std::ranges::find_if(changes, is_own); own != changes.end())
+    std::rotate(own, own + 1, changes.end());
   std::vector<StartedChange> started;
   for (Change& change : changes) {
     const Abilities before = co_await measure_abilities(context, &change);
     started.push_back({std::move(change), before});
   }
   for (StartedChange& each : started) {
-    const json::Value reply = CO_TRY(co_await call(context, each.change.board, "POST /v1/change",
-                                                   change_request(*context, each.change, false)));
+    json::Value request = change_request(*context, each.change, false);
+    if (is_own(each.change)) {
+      CO_TRY(co_await prepare_own_change(context, &each, &started));
+      json::set(request, {"id"}, json::Value(each.id));
+    }
+    CO_TRY(context->checkpoint.note_restart_of(each.change.board.status.run));
+    const json::Value reply =
+        CO_TRY(co_await call(context, each.change.board, "POST /v1/change", std::move(request)));
     context->progress(
         std::format("{}: {} with the new settings", each.change.board.label(),
                     json::get_bool(reply, "reboot") ? "rebooting" : "starting the server"));
     each.id = text_at(reply, "id");
+    if (!json::get_bool(reply, "reboot")) CO_TRY(context->checkpoint.note_no_restart());
   }
   std::vector<Board> boards;
   for (StartedChange& each : started) {
@@ -169,6 +231,35 @@ Task<Result<std::vector<Board>>> apply_changes(Context* context, std::vector<Cha
     boards.push_back(std::move(board));
   }
   co_return boards;
+}
+
+std::vector<Board> boards_of_own_change(const Context& context) {
+  std::vector<Board> boards;
+  const OwnChange saved = recall_own_change(context);
+  boards.reserve(saved.addresses.size());
+  for (const std::string& address : saved.addresses) boards.push_back({.host = address});
+  return boards;
+}
+
+Task<Result<>> finish_own_change(Context* context, std::string address) {
+  OwnChange saved = recall_own_change(*context);
+  if (saved.id.empty()) co_return Result<>{};
+  Board own{.host = address, .name = saved.name, .address = address};
+  own = CO_TRY(co_await wait_until(context, own, "answers", &Board::answers));
+  if (own.status.change == ChangePhase::trial && saved.is_alone) {
+    // The board always reaches itself, so only the answer shows that its network works.
+    const Result<> kept =
+        co_await context->confirm(own.name + " runs with the new settings. Keep them?");
+    if (!kept) {
+      std::ignore = co_await call(context, own, "POST /v1/rollback",
+                                  json::Object{{"why", "nobody has confirmed it"}});
+    }
+  }
+  CO_TRY(co_await await_change(
+      context, {{.board = own, .on_trial = saved.on_trial}, saved.before, saved.id}));
+  if (saved.was_ready) CO_TRY(co_await wait_ready(context, own));
+  saved.id.clear();
+  co_return context->checkpoint.save("change", json::write_fields(saved));
 }
 
 }  // namespace tripod::operations

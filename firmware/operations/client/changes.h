@@ -22,4 +22,10 @@ Task<Result<bool>> check_change(Context* context, Change change);
 /// if the board can still do what it could before (trial_checks.h).
 Task<Result<std::vector<Board>>> apply_changes(Context* context, std::vector<Change> changes);
 
+/// After a restart of the board that runs the operation, which has `address` now: does for that
+/// board what apply_changes() had left to do.
+Task<Result<>> finish_own_change(Context* context, std::string address);
+/// After such a restart: the boards that were changed together with it. They have only a host.
+std::vector<Board> boards_of_own_change(const Context& context);
+
 }  // namespace tripod::operations

@@ -156,12 +156,20 @@ Task<Result<Change>> prepare_board(Context* context, Board board, Profile profil
   co_return change;
 }
 
+Task<Result<>> recheck_spare_vote(Context* context, Board board) {
+  if (context->flags.on("yes") || !board.is_ready()) co_return Result<>{};
+  const Cluster now = co_await survey(context, Browse::never, {board.host});
+  co_return now.check_spare_vote(*context, board.name);
+}
+
 Task<Result<std::vector<std::string>>> roll_out(Context* context, std::vector<Change> changes) {
   std::vector<Change> needed;
   for (Change& change : changes) {
     if (CO_TRY(co_await check_change(context, change))) needed.push_back(std::move(change));
   }
   std::vector<std::string> names;
+  json::read_fields(context->checkpoint.recall("rolledOut"), names);
+  for (const Change& change : needed) std::erase(names, change.board.label());
   for (const Change& change : needed) {
     if (context->flags.on("dry-run")) {
       names.push_back(change.board.label());
@@ -175,6 +183,9 @@ Task<Result<std::vector<std::string>>> roll_out(Context* context, std::vector<Ch
       cluster = co_await survey(context, Browse::if_missing, {change.board.host});
     }
     CO_TRY(cluster.check_spare_vote(*context, change.board.name));
+    json::Array begun(names.begin(), names.end());
+    begun.emplace_back(change.board.label());
+    CO_TRY(context->checkpoint.save("rolledOut", std::move(begun)));
     const auto applied = co_await apply_changes(context, {change});
     if (!applied && !names.empty()) context->progress("changed before that: " + join(names, ", "));
     const Board board = CO_TRY(applied).front();
@@ -186,7 +197,11 @@ Task<Result<std::vector<std::string>>> roll_out(Context* context, std::vector<Ch
 
 Task<Result<Cluster>> start_together(Context* context, std::vector<Change> changes) {
   for (const Change& change : changes) CO_TRY(record_board(*context, change.next));
-  const std::vector<Board> boards = CO_TRY(co_await apply_changes(context, std::move(changes)));
+  std::vector<Board> boards = CO_TRY(co_await apply_changes(context, std::move(changes)));
+  co_return co_await wait_for_members(context, std::move(boards));
+}
+
+Task<Result<Cluster>> wait_for_members(Context* context, std::vector<Board> boards) {
   std::vector<std::string> hosts;
   std::set<std::string> ids;
   for (const Board& board : boards) {

@@ -26,10 +26,14 @@ Result<> assign_arguments(const Context& context, Profile& profile);
 Task<Result<Change>> prepare_board(Context* context, Board board, Profile profile,
                                    std::string data);
 
+/// After a question, which a person may have left open while another board failed.
+Task<Result<>> recheck_spare_vote(Context* context, Board board);
 /// Validates all, then applies one after another. Returns the names of those that changed.
 Task<Result<std::vector<std::string>>> roll_out(Context* context, std::vector<Change> changes);
 /// Applies all at once, and waits until the members are ready. Workers need announce() first.
 Task<Result<Cluster>> start_together(Context* context, std::vector<Change> changes);
+/// The second half of start_together().
+Task<Result<Cluster>> wait_for_members(Context* context, std::vector<Board> boards);
 /// Makes the shared address, cluster-info and the user's kubeconfig agree with `site`.
 Task<Result<>> announce(Context* context, const Cluster* cluster, const Site* site);
 

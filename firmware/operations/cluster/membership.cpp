@@ -198,6 +198,7 @@ Command join_board(Context* context, const Cluster* cluster, Member member, bool
   if (target.name.empty() || target.is_ready())
     CO_TRY(co_await check_spare_copies(context, *cluster, member.name));
   CO_TRY(co_await context->confirm(describe_joining(member, target, is_new)));
+  if (member.role != BoardRole::worker) CO_TRY(co_await recheck_spare_vote(context, target));
   auto joining = member.role == BoardRole::worker
                      ? add_workers(context, cluster, {{member, target}})
                      : rejoin(context, cluster, member, target);
@@ -253,6 +254,13 @@ Task<Result<Board>> go_on_alone(Context* context, const Cluster* cluster) {
       "{} goes on alone, with the data that it has. Writes that reached only the other boards are "
       "lost.\nMake sure that those are dead or switched off, and not just cut off from it.",
       survivor.name)));
+  // The question may have been open for minutes.
+  const Cluster later = co_await survey(context, Browse::never, {survivor.host});
+  for (const Board& board : later.boards) {
+    const auto before = cluster->find(board.label());
+    if (board.answers() && !board.is_worker() && (!before || board.has_leader()))
+      co_return refuse("nothing was changed, because a board has come back; see `tripod status`");
+  }
   // The setting acts once, and again after a start without it.
   if (survivor.status.forced) {
     survivor = CO_TRY(co_await set_force(context, survivor, members, false));

@@ -61,9 +61,18 @@ Task<Result<json::Value>> evict_pods(Context* context, Session session, std::str
                    node, left);
 }
 
-Task<Result<json::Value>> request_power(Context* context, const Board& board,
-                                        std::string_view action) {
-  return call(context, board, "POST /v1/power", json::Object{{"action", action}});
+Task<Result<json::Value>> request_power(Context* context, Board board, std::string action) {
+  CO_TRY(context->checkpoint.save(
+      "power " + board.label(),
+      json::Object{{"run", board.status.run}, {"ready", board.is_ready()}}));
+  CO_TRY(context->checkpoint.note_restart_of(board.status.run));
+  co_return co_await call(context, board, "POST /v1/power", json::Object{{"action", action}});
+}
+
+/// Whether this operation has restarted the board before it was resumed.
+bool was_restarted(const Context& context, const Board& board) {
+  const json::Value saved = context.checkpoint.recall("power " + board.label());
+  return !saved.is_null() && text_at(saved, "run") != board.status.run;
 }
 
 Result<std::vector<Board>> chosen_boards(const Context& context, const Cluster& cluster) {
@@ -162,7 +171,12 @@ Command reboot(Context* context) {
   const auto boards = CO_TRY(chosen_boards(*context, cluster));
   std::vector<std::string> names;
   for (const Board& board : boards) {
-    CO_TRY(co_await restart_board(context, board, management::PowerAction::reboot));
+    if (!was_restarted(*context, board)) {
+      CO_TRY(co_await restart_board(context, board, management::PowerAction::reboot));
+    } else if (json::get_bool(context->checkpoint.recall("power " + board.label()), "ready")) {
+      const Board back = CO_TRY(co_await wait_ready(context, board));
+      CO_TRY(co_await uncordon(context, back));
+    }
     names.push_back(board.label());
   }
   co_return Output{"rebooted " + join(names, ", ") + "\n"};
@@ -170,7 +184,11 @@ Command reboot(Context* context) {
 
 Command shutdown(Context* context) {
   const Cluster cluster = CO_TRY(co_await lock_cluster(context));
-  const auto boards = CO_TRY(chosen_boards(*context, cluster));
+  auto boards = CO_TRY(chosen_boards(*context, cluster));
+  const auto own = std::ranges::find_if(
+      boards, [&](const Board& board) { return context->checkpoint.is_own_run(board.status.run); });
+
+  if (own != boards.end()) std::rotate(own, own + 1, boards.end());
   const bool all = context->flags.on("all");
   if (!all) CO_TRY(cluster.check_spare_vote(*context, boards[0].name));
   const std::string subject = all ? "all boards" : boards[0].label();
@@ -189,6 +207,8 @@ Command shutdown(Context* context) {
 Command board_reset(Context* context) {
   const Cluster cluster = CO_TRY(co_await lock_cluster(context));
   const Board board = CO_TRY(cluster.find(context->flags.plain()[0]));
+  if (context->checkpoint.is_own_run(board.status.run))
+    co_return refuse("{} cannot erase itself; use the console of another board", board.label());
   const auto others = cluster.api(*context, board.name);
   if (!others && board.is_worker() && !context->flags.on("force"))
     co_return refuse("no member is ready to remove {}; --force erases it anyway", board.name);
@@ -207,6 +227,7 @@ Command board_reset(Context* context) {
   CO_TRY(co_await context->confirm(
       std::format("This removes {} from the cluster, and erases its settings, keys and data{}.",
                   describe(board), board.is_card() ? ", volumes included" : "")));
+  if (cluster.members.size() != 2) CO_TRY(co_await recheck_spare_vote(context, board));
   CO_TRY(co_await drain(context, &cluster, board));
   if (others && is_member) {
     CO_TRY(co_await check_copies_after_drain(context, board));

@@ -14,17 +14,6 @@ namespace {
 
 constexpr Duration worker_return_timeout = std::chrono::seconds(30);
 
-Task<Result<std::string>> find_server_for_workers(Context* context, const Cluster* cluster) {
-  std::vector<node::Config> members;
-  for (const Board& board : cluster->boards) {
-    if (!board.answers() || board.is_worker() || board.is_removed) continue;
-    const Profile profile = CO_TRY(co_await fetch_profile(context, board));
-    if (auto config = profile.config()) members.push_back(std::move(*config));
-  }
-  if (members.empty()) co_return refuse("no member answers; see `tripod status`");
-  co_return server_for_workers(cluster->virtual_ip, members);
-}
-
 Task<Result<Profile>> profile_of_worker(Context* context, NewWorker worker, const Profile* model,
                                         std::string server) {
   if (!worker.board.name.empty()) {
@@ -73,6 +62,17 @@ std::vector<std::string> hosts_of_members(const Cluster& cluster) {
 }
 
 }  // namespace
+
+Task<Result<std::string>> find_server_for_workers(Context* context, const Cluster* cluster) {
+  std::vector<node::Config> members;
+  for (const Board& board : cluster->boards) {
+    if (!board.answers() || board.is_worker() || board.is_removed) continue;
+    const Profile profile = CO_TRY(co_await fetch_profile(context, board));
+    if (auto config = profile.config()) members.push_back(std::move(*config));
+  }
+  if (members.empty()) co_return refuse("no member answers; see `tripod status`");
+  co_return server_for_workers(cluster->virtual_ip, members);
+}
 
 Result<> check_knows_workers(const Board& board) {
   if (!board.answers() || board.status.role) return {};

@@ -15,6 +15,8 @@ Result<> check_knows_workers(const Board& board);
 /// Fails if the settings of that member give the address to something else.
 Result<> check_worker_address(const node::Config& member, const std::string& address);
 
+/// server_for_workers() with the settings of the members that answer.
+Task<Result<std::string>> find_server_for_workers(Context* context, const Cluster* cluster);
 /// Registers them, gives them settings and a certificate, and waits until their Nodes are ready.
 /// One that has settings keeps them, except for the address of the API.
 Task<Result<>> add_workers(Context* context, const Cluster* cluster,

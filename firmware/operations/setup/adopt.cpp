@@ -4,6 +4,7 @@
 
 #include "firmware/node/config/plausible.h"
 #include "firmware/operations/client/steps.h"
+#include "firmware/operations/cluster/console_access.h"
 #include "firmware/operations/cluster/workers.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/setup/adoption_plan.h"
@@ -96,6 +97,7 @@ Task<Result<std::vector<Board>>> agree_on_boards(Context* context, const Cluster
                                                  std::vector<Member> wanted) {
   auto boards = CO_TRY(assign_boards(*context, *found, wanted));
   CO_TRY(assign_witness(context->flags, wanted, boards));
+  CO_TRY(check_own_board_votes(*context, wanted, boards));
   std::string plan = "These boards get the keys of the cluster:";
   std::string workers;
   const bool has_only_members =
@@ -110,6 +112,9 @@ Task<Result<std::vector<Board>>> agree_on_boards(Context* context, const Cluster
   }
   if (!workers.empty())
     plan += "\nThese become workers, which only run pods; --workers chooses how many:" + workers;
+  const std::string& known = context->admin.host;
+  plan += console_notice(
+      *context, known.empty() ? context->flags.get("virtual-ip", wanted[0].address) : known);
   CO_TRY(co_await context->confirm(plan));
   co_return boards;
 }
@@ -243,6 +248,54 @@ Task<Result<Adoption>> plan_from_folder(Context* context) {
   co_return by_name(wanted, boards);
 }
 
+/// Leaves the boards that are to become workers in `workers`.
+Task<Result<Cluster>> start_members(Context* context, std::vector<NewWorker>* workers) {
+  const std::string home = context->home();
+  auto planning = context->world.storage.exists(home + "/admin.conf") ? plan_from_folder(context)
+                                                                      : plan_new_cluster(context);
+  const Adoption adoption = CO_TRY(co_await std::move(planning));
+  const std::string credentials = CO_TRY(console_for_new_cluster(*context, {}));
+  std::vector<Change> changes;
+  for (const auto& [name, board] : adoption.members) {
+    Profile profile{.settings_file = std::format("{}/{}/tripod.ini", home, name),
+                    .data_dir = management::data_folder};
+    CO_TRY(load_folder(*context, home + "/" + name, profile));
+    add_console(profile, credentials);
+    Change change = CO_TRY(co_await prepare_board(context, board, std::move(profile), "keep"));
+    changes.push_back(std::move(change));
+  }
+  *workers = adoption.workers;
+  json::Array saved;
+  for (const auto& [planned, board] : adoption.workers) {
+    saved.push_back(json::Object{{"name", planned.name},
+                                 {"address", planned.address},
+                                 {"host", board.host},
+                                 {"fingerprint", board.fingerprint}});
+  }
+  CO_TRY(context->checkpoint.save("workers", std::move(saved)));
+  co_return co_await start_together(context, std::move(changes));
+}
+
+/// The same, once the board that runs the adoption has restarted as a member.
+Task<Result<Cluster>> resume_adoption(Context* context, std::vector<NewWorker>* workers) {
+  Cluster cluster = CO_TRY(co_await wait_for_members(context, boards_of_own_change(*context)));
+  const json::Value saved = context->checkpoint.recall("workers");
+  for (const json::Value& each : json::items_of(saved)) {
+    const Member planned{.name = text_at(each, "name"),
+                         .address = text_at(each, "address"),
+                         .role = BoardRole::worker};
+    if (cluster.find(planned.name)) continue;
+    const Board board = co_await inspect(context, text_at(each, "host"));
+    if (!board.answers() || board.fingerprint != text_at(each, "fingerprint"))
+      co_return refuse(
+          "the cluster runs, but the blank board for {} is gone from {}; `tripod board add` adds "
+          "the workers",
+          planned.name, board.host);
+    workers->push_back({planned, board});
+  }
+  co_return cluster;
+}
+
 }  // namespace
 
 Command discover(Context* context) {
@@ -275,22 +328,14 @@ Command adopt(Context* context) {
   if (context->flags.get("dir").empty())
     co_return refuse("--dir: expected the folder for the cluster's keys");
   const std::string home = context->home();
-  auto planning = context->world.storage.exists(home + "/admin.conf") ? plan_from_folder(context)
-                                                                      : plan_new_cluster(context);
-  const Adoption adoption = CO_TRY(co_await std::move(planning));
-  std::vector<Change> changes;
-  for (const auto& [name, board] : adoption.members) {
-    Profile profile{.settings_file = std::format("{}/{}/tripod.ini", home, name),
-                    .data_dir = management::data_folder};
-    CO_TRY(load_folder(*context, home + "/" + name, profile));
-    Change change = CO_TRY(co_await prepare_board(context, board, std::move(profile), "keep"));
-    changes.push_back(std::move(change));
-  }
-  const Cluster cluster = CO_TRY(co_await start_together(context, std::move(changes)));
+  std::vector<NewWorker> workers;
+  auto starting = boards_of_own_change(*context).empty() ? start_members(context, &workers)
+                                                         : resume_adoption(context, &workers);
+  const Cluster cluster = CO_TRY(co_await std::move(starting));
   const Session entry = CO_TRY(context->session(context->admin.host, context->admin.port));
   CO_TRY(
       co_await retry(context, context->timeout, [&] { return ask(entry, "GET", "/version", {}); }));
-  CO_TRY(co_await add_workers(context, &cluster, adoption.workers));
+  CO_TRY(co_await add_workers(context, &cluster, workers));
   co_return Output{
       std::format("The cluster is ready at {0}. Keep {1}: it has the keys.\n"
                   "  export KUBECONFIG={1}/admin.conf\n",

@@ -71,6 +71,7 @@ class Diagnosis {
     check_volumes();
     check_certificates();
     check_backups();
+    check_console();
   }
 
   json::Array problems;
@@ -232,6 +233,21 @@ class Diagnosis {
                       days < 0 ? "expired" : "expires", text_at(each, "notAfter")),
           authority ? "tripod certs rotate" : "tripod certs renew");
     }
+  }
+
+  void check_console() {
+    std::set<std::string> passwords;
+    for (const Board& board : cluster_.boards) {
+      const auto& console = board.status.console;
+      if (!console || board.is_removed) continue;
+      passwords.insert(console->password_id);
+      if (!console->problem.empty())
+        add(false, board.label(), "its console does not run: " + console->problem,
+            "stop the program that uses the port");
+    }
+    if (passwords.size() > 1)
+      add(false, "cluster", "the boards do not have the same password for the console",
+          "tripod console enable, or: tripod console disable");
   }
 
   void check_backups() {

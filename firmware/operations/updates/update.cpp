@@ -8,6 +8,7 @@
 #include "firmware/operations/updates/update_file.h"
 #include "firmware/update/rollout.h"
 #include "platform/async/sync.h"
+#include "platform/base/text.h"
 
 namespace tripod::operations {
 namespace {
@@ -45,7 +46,9 @@ void add_unpublished(const Context& context, const Cluster& cluster,
 /// Members are not found by the management API, which the boards of the first releases lack.
 Task<Result<std::vector<os::Address>>> choose_servers(Context* context, const Cluster* cluster) {
   std::vector<os::Address> servers;
-  for (const std::string& text : ini::split_list(context->flags.get("boards")))
+  // A board that has just restarted may not be published yet.
+  const std::string resumed = text_at(context->checkpoint.recall("servers"));
+  for (const std::string& text : ini::split_list(context->flags.get("boards", resumed)))
     servers.push_back(CO_TRY(parse_board(text)));
   if (!servers.empty()) co_return servers;
   const Session session = CO_TRY(context->server());
@@ -96,6 +99,8 @@ Task<std::vector<Result<update::BoardStatus>>> statuses_of(Context* context,
 Task<Result<std::map<std::string, Bytes>>> sign_release(Context* context, const Targets* targets,
                                                         std::vector<ReleaseImage> images) {
   const std::string key_file = context->home() + "/pki/update.key";
+  if (!context->world.storage.exists(key_file) && context->checkpoint.is_on_board())
+    co_return refuse("the console has no key for updates; run `tripod console enable` with --dir");
   if (!context->world.storage.exists(key_file))
     co_return refuse("{} is missing; name the folder of `tripod adopt` or `tripod init` by --dir",
                      key_file);
@@ -127,14 +132,19 @@ Task<Result<std::map<std::string, Bytes>>> sign_release(Context* context, const 
   co_return files;
 }
 
-Task<Result<>> roll_out_update(Context* context, const Targets* targets, Bytes file,
-                               std::vector<ReleaseImage> images) {
+Task<Result<>> roll_out_update(Context* context, const Cluster* cluster, const Targets* targets,
+                               Bytes file, std::vector<ReleaseImage> images) {
   update::RolloutOptions options{
       .boards = targets->boards(),
       .file = std::move(file),
       .say = [context](std::string_view line) { context->console.write(printable(line) + "\n"); },
       .waits_for_resyncs = !context->flags.on("force"),
       .before_each_board = [context] { return renew_lock(context); }};
+  options.resumed_board = text_at(context->checkpoint.recall("update"));
+  options.before_sending = [context, cluster](const std::string& name) -> Result<> {
+    TRY(context->checkpoint.save("update", json::Value(name)));
+    return context->checkpoint.note_restart_of(cluster->find(name).value_or(Board()).status.run);
+  };
   if (!images.empty())
     options.files_by_kind = CO_TRY(co_await sign_release(context, targets, std::move(images)));
   update::Rollout rollout(std::move(options), context->world.clock);
@@ -204,6 +214,9 @@ Command update_boards(Context* context) {
   }
   const Cluster cluster = CO_TRY(co_await lock_if_managed(context));
   const auto servers = CO_TRY(co_await choose_servers(context, &cluster));
+  std::vector<std::string> chosen;
+  std::ranges::transform(servers, std::back_inserter(chosen), &os::Address::to_string);
+  CO_TRY(context->checkpoint.save("servers", json::Value(join(chosen, ","))));
   for (const Board& copy : cluster.copies) {
     if (std::ranges::contains(servers, copy.host, &os::Address::ip))
       co_return refuse("{} has the same CAs, but belongs to another cluster", copy.host);
@@ -212,7 +225,7 @@ Command update_boards(Context* context) {
   Targets targets;
   CO_TRY(targets.open(*context, servers));
   const Result<> done =
-      co_await roll_out_update(context, &targets, std::move(file), std::move(images));
+      co_await roll_out_update(context, &cluster, &targets, std::move(file), std::move(images));
   co_await targets.close();
   CO_TRY(done);
   co_return Output{};

@@ -4,6 +4,7 @@
 
 #include "firmware/operations/operations.h"
 #include "firmware/operations/status/dashboard/assets.h"
+#include "firmware/operations/status/dashboard/dashboard_data.h"
 #include "platform/async/sync.h"
 #include "platform/base/hash/sha256.h"
 #include "platform/base/text.h"
@@ -13,22 +14,14 @@
 namespace tripod::operations {
 namespace {
 
-constexpr Duration key_check_interval = std::chrono::minutes(1);
-constexpr const char* content_policy =
-    "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; "
-    "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for "
-    "'script'";
-
 class Dashboard final : public http::Handler {
  public:
   Dashboard(Context& context, Cluster cluster, std::string token)
-      : context_(context), cluster_(std::move(cluster)), token_(std::move(token)) {}
+      : data_(context, std::move(cluster)), token_(std::move(token)) {}
 
   Task<void> handle(std::unique_ptr<http::Exchange> exchange) override {
     http::Response response = co_await answer(exchange->request());
-    response.head.headers.add("content-security-policy", content_policy);
-    response.head.headers.add("x-content-type-options", "nosniff");
-    response.head.headers.add("cache-control", "no-store");
+    add_page_headers(response.head.headers);
     co_await http::send(*exchange, std::move(response.head), share(std::move(response.body)));
   }
 
@@ -45,59 +38,17 @@ class Dashboard final : public http::Handler {
     if (request.path == "/") co_return reply(200, "text/html", page_html);
     if (request.path == "/page.css") co_return reply(200, "text/css", page_css);
     if (request.path == "/page.js") co_return reply(200, "text/javascript", page_js);
+    if (request.path == "/dashboard.js") co_return reply(200, "text/javascript", dashboard_js);
     if (!equal_in_constant_time(request.headers.get("authorization"), "Bearer " + token_))
       co_return reply(401, "text/plain", "Open the whole URL that `tripod dashboard` printed.");
-    const auto data = co_await async::with_timeout(context_.world.clock, std::chrono::seconds(40),
-                                                   load(request.path));
+    const auto data = co_await data_.load(request.path);
     if (data) co_return reply(200, "application/json", json::serialize(*data));
     co_return reply(data.error() == ErrorCode::not_found ? 404 : 503, "text/plain",
                     data.error().message);
   }
 
-  Task<Result<json::Value>> load(std::string path) {
-    constexpr std::string_view logs_prefix = "/api/logs/";
-    if (path == "/api/status") co_return co_await refresh();
-    if (path.starts_with(logs_prefix)) {
-      const std::string name = CO_TRY(http::percent_decode(path.substr(logs_prefix.size()), false));
-      const Board board = CO_TRY(cluster_.find(name));
-      co_return co_await call(&context_, board,
-                              "GET /v1/logs?source=server&after=1&run=" + board.status.run);
-    }
-    if (path != "/api/pods" && path != "/api/events")
-      co_return fail(ErrorCode::not_found, "not found");
-    const Session session = CO_TRY(cluster_.api(context_));
-    co_return co_await summarize(session, path.substr(path.rfind('/') + 1));
-  }
-
-  Task<Result<json::Value>> refresh() {
-    std::vector<std::string> hosts;
-    std::ranges::transform(cluster_.boards, std::back_inserter(hosts), &Board::host);
-    Cluster now = co_await survey(&context_, Browse::never, hosts);
-    if ((co_await async::current_scope()).cancelled())
-      co_return fail(ErrorCode::cancelled, "cancelled");
-    if (now.boards.empty()) {
-      for (const Board& old : cluster_.boards)
-        now.boards.push_back({.host = old.host,
-                              .name = old.name,
-                              .address = old.address,
-                              .error = "nor does any other",
-                              .role = old.role});
-    }
-    if (context_.world.clock.now() >= next_key_check_) {
-      next_key_check_ = context_.world.clock.now() + key_check_interval;
-      key_problems_ = co_await unreadable_objects(&context_, &now);
-    }
-    cluster_ = std::move(now);
-    json::Value report = status_report(context_, cluster_);
-    std::ranges::copy(key_problems_, std::back_inserter(json::ensure_array(report, {"problems"})));
-    co_return report;
-  }
-
-  Context& context_;
-  Cluster cluster_;
+  DashboardData data_;
   std::string token_;
-  json::Array key_problems_;
-  MonotonicTime next_key_check_ = {};
 };
 
 }  // namespace

@@ -1,0 +1,96 @@
+#include "firmware/console/cluster_login.h"
+
+#include "firmware/operations/cluster/workers.h"
+#include "platform/base/text.h"
+
+namespace tripod::console {
+namespace {
+
+using operations::Authorities;
+
+void add_board_folder(const std::string& name, const management::Profile& profile,
+                      archive::Files& files) {
+  files[name + "/tripod.ini"] = profile.settings;
+  for (const auto& [path, content] : profile.files) {
+    // `tripod config apply` with this folder must not bring an old password back.
+    if (!path.starts_with(profile.data_dir + "/pki/") || path.contains("/.") ||
+        path == management::ConsolePaths{profile.data_dir}.credentials())
+      continue;
+    files[name + path.substr(profile.data_dir.size())] = content;
+  }
+}
+
+}  // namespace
+
+management::Profile own_profile(const LocalBoard& board) {
+  os::Storage& storage = board.world.storage;
+  management::Profile profile = management::read_profile(storage, board.layout);
+  if (!profile.config())
+    profile.settings =
+        storage.read_file(board.layout.state("last-good.ini"), ini::file_bytes_max).value_or("");
+  return profile;
+}
+
+Task<Result<operations::Cluster>> log_in_on_board(Context* context, const LocalBoard* board) {
+  const management::Profile profile = own_profile(*board);
+  const node::Config config = CO_TRY(profile.config());
+  const Authorities authorities = CO_TRY(Authorities::of(board->world, profile));
+  const auto server_with = [&](const std::string& virtual_ip) {
+    return operations::server_for_workers(virtual_ip, std::span(&config, 1));
+  };
+  CO_TRY(operations::log_in_as(*context, authorities, server_with(""), "console"));
+  context->board_addresses = {config.address()};
+  operations::Cluster cluster = co_await operations::survey(context, operations::Browse::never);
+  if (std::ranges::all_of(cluster.boards, &operations::Board::is_worker))
+    co_return fail(ErrorCode::unavailable, "no member answers" + cluster.unreachable);
+  std::string shared = cluster.virtual_ip;
+  if (shared.empty() && !cluster.has_quorum()) shared = join(config.balancer.virtual_ip, ", ");
+  std::string server = server_with(shared);
+  if (shared.empty())
+    server = (co_await operations::find_server_for_workers(context, &cluster)).value_or(server);
+  // The only balancer may be on a board that is down. Its successor gets one by this address.
+  const std::string recorded = board->state().credentials.server;
+  if (const auto url = node::parse_endpoint(recorded);
+      url && shared.empty() && !cluster.find(url->host) &&
+      node::parse_endpoint(server)->port != config.balancer.options.listen.port)
+    server = recorded;
+  CO_TRY(operations::log_in_as(*context, authorities, server, "console"));
+  co_return cluster;
+}
+
+Result<std::string> admin_kubeconfig(Context context, const LocalBoard& board,
+                                     const std::string& user) {
+  const Authorities authorities = TRY(Authorities::of(board.world, own_profile(board)));
+  return operations::log_in_as(context, authorities, std::string(context.admin.server), user);
+}
+
+Task<Result<archive::Files>> owner_files(Context* context, const LocalBoard* board,
+                                         const operations::Cluster* cluster, OwnerFiles purpose) {
+  const management::Profile profile = own_profile(*board);
+  const node::Config config = CO_TRY(profile.config());
+  const Authorities authorities = CO_TRY(Authorities::of(board->world, profile));
+  const management::ConsoleCredentials credentials = board->state().credentials;
+  const bool is_kit = purpose == OwnerFiles::recovery_kit;
+  const std::string kubeconfig =
+      CO_TRY(admin_kubeconfig(*context, *board, is_kit ? "kubernetes-admin" : "console"));
+  archive::Files files = {{"admin.conf", kubeconfig},
+                          {"cluster-id", cluster->id},
+                          {config.name + "/tripod.ini", profile.settings},
+                          {"pki/ca.crt", authorities.kubernetes.pair().certificate_pem},
+                          {"pki/ca.key", authorities.kubernetes.pair().key_pem},
+                          {"pki/etcd-ca.crt", authorities.etcd.pair().certificate_pem},
+                          {"pki/etcd-ca.key", authorities.etcd.pair().key_pem},
+                          {"pki/update.key", credentials.update_key},
+                          {"pki/update.pub", credentials.update_public_key}};
+  std::erase_if(files, [](const auto& file) { return file.second.empty(); });
+  for (const operations::Board& each : cluster->boards) {
+    if (!is_kit || !each.answers() || each.is_removed || each.name.empty()) continue;
+    management::Profile fetched = CO_TRY(co_await operations::fetch_profile(context, each));
+    // A worker is not trusted with the names of files on the owner's machine.
+    if (each.is_worker()) fetched.files.clear();
+    add_board_folder(each.name, fetched, files);
+  }
+  co_return files;
+}
+
+}  // namespace tripod::console

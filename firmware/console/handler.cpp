@@ -1,0 +1,223 @@
+#include "firmware/console/handler.h"
+
+#include "firmware/console/access/request_origin.h"
+#include "firmware/console/cluster_login.h"
+#include "firmware/console/pages.h"
+#include "firmware/management/identity.h"
+#include "firmware/operations/cluster/console_access.h"
+#include "platform/boards/net/route/own_addresses.h"
+#include "platform/pki/authority.h"
+
+namespace tripod::console {
+namespace {
+
+constexpr std::size_t request_bytes_max = 64 << 10;
+constexpr Duration console_idle_timeout = std::chrono::minutes(1);
+constexpr Duration cluster_login_lifetime = std::chrono::minutes(5);
+
+/// `job`: it needs a session, and ?board=NAME passes it on to the board that has the job.
+enum class Access : std::uint8_t { anybody, session, job };
+
+/// The board's IPv4 addresses come first.
+std::vector<std::string> own_hosts(const LocalBoard& board) {
+  std::vector<std::string> hosts;
+  for (const auto& own : boards::own_addresses().value_or(std::vector<boards::OwnAddress>())) {
+    const bool is_preferred = !own.link.loopback && !own.address.ip.v6;
+    hosts.insert(is_preferred ? hosts.begin() : hosts.end(), own.address.ip.to_string());
+  }
+  hosts.push_back(board.world.board.hostname() + ".local");
+  if (board.state().mode != ConsoleMode::cluster) hosts.emplace_back("tripod.local");
+  const json::Value identity =
+      management::read_record(board.world.storage, board.layout.state("identity.json"));
+  if (const auto facts = pki::describe(text_at(identity, "certificate")))
+    hosts.insert(hosts.end(), facts->names.begin(), facts->names.end());
+  return hosts;
+}
+
+http::Response json_response(int status, const json::Value& body) {
+  return make_response(status, "application/json", json::serialize(body));
+}
+
+http::Response error_response(const Error& error) {
+  int status = error == ErrorCode::exhausted ? 429 : 500;
+  for (const auto& [code, number] : management::http_statuses) {
+    if (error == code) status = number;
+  }
+  return json_response(status, json::Object{{"message", operations::printable(error.message)}});
+}
+
+/// Fails only before it has begun to answer.
+Task<Result<>> relay(operations::Connection* connection, http::RequestHead head, Bytes body,
+                     http::Exchange* exchange) {
+  const auto call = CO_TRY(co_await connection->open(std::move(head), std::move(body)));
+  http::ResponseHead answer = CO_TRY(co_await call->head());
+  // The page would take it for the end of its session on this board.
+  if (answer.status == 401)
+    co_return fail(ErrorCode::denied, "it has another password, or another time");
+  exchange->respond(std::move(answer));
+  while (auto piece = co_await call->read()) {
+    if (!*piece) exchange->finish();
+    if (!*piece || !co_await exchange->write(share(std::move(**piece)))) break;
+  }
+  co_return Result<>{};
+}
+
+}  // namespace
+
+struct Handler::Route {
+  std::string_view name;
+  Access access;
+  Answer (Handler::*answer)(Request*);
+};
+
+const Handler::Route* Handler::find_route(const http::RequestHead& head) {
+  static constexpr Route routes[] = {
+      {"GET /api/info", Access::anybody, &Handler::get_info},
+      {"POST /api/claim", Access::anybody, &Handler::post_claim},
+      {"POST /api/login", Access::anybody, &Handler::post_login},
+      {"POST /api/logout", Access::session, &Handler::post_logout},
+      {"POST /api/password", Access::session, &Handler::post_password},
+      {"GET /api/status", Access::session, &Handler::get_dashboard},
+      {"GET /api/pods", Access::session, &Handler::get_dashboard},
+      {"GET /api/events", Access::session, &Handler::get_dashboard},
+      {"GET /api/logs/", Access::session, &Handler::get_dashboard},
+      {"GET /api/blank", Access::session, &Handler::get_blank},
+      {"GET /api/settings", Access::session, &Handler::get_settings},
+      {"POST /api/query", Access::session, &Handler::post_query},
+      {"POST /api/kubeconfig", Access::session, &Handler::post_kubeconfig},
+      {"POST /api/kit", Access::session, &Handler::post_kit},
+      {"POST /api/uploads", Access::session, &Handler::post_upload_plan},
+      {"PUT /api/upload", Access::session, &Handler::put_upload},
+      {"POST /api/job", Access::job, &Handler::post_job},
+      {"GET /api/job", Access::job, &Handler::get_job},
+      {"POST /api/job/answer", Access::job, &Handler::post_answer},
+      {"POST /api/job/retry", Access::job, &Handler::post_retry},
+      {"POST /api/job/cancel", Access::job, &Handler::post_cancel},
+      {"POST /api/job/download", Access::job, &Handler::post_download},
+      {"POST /api/job/received", Access::job, &Handler::post_received},
+      {"POST /api/job/discard", Access::job, &Handler::post_discard},
+  };
+  const std::string asked = head.method + " " + head.path;
+  for (const Route& each : routes) {
+    if (each.name.ends_with('/') ? asked.starts_with(each.name) : asked == each.name) return &each;
+  }
+  return nullptr;
+}
+
+Handler::Handler(const LocalBoard& board, JobRunner& jobs, bool is_plain)
+    : board_(board),
+      jobs_(jobs),
+      is_plain_(is_plain),
+      authenticator_(board),
+      last_request_(board.world.clock.now()) {}
+
+bool Handler::is_idle() {
+  return open_requests_ == 0 && board_.world.clock.now() - last_request_ > console_idle_timeout &&
+         authenticator_.is_idle();
+}
+
+Task<void> Handler::handle(std::unique_ptr<http::Exchange> exchange) {
+  ++open_requests_;
+  const auto answer = co_await route(exchange.get());
+  if (!answer || !answer->is_null())
+    std::ignore = co_await send(
+        exchange.get(), answer ? json_response(200, *answer) : error_response(answer.error()));
+  CHECK(open_requests_ > 0);
+  --open_requests_;
+  last_request_ = board_.world.clock.now();
+}
+
+Handler::Answer Handler::route(http::Exchange* exchange) {
+  const http::RequestHead& head = exchange->request();
+  const std::vector<std::string> hosts = own_hosts(board_);
+  CO_TRY(check_origin(head, is_plain_ ? "http" : "https", hosts));
+  if (board_.state().mode == ConsoleMode::off)
+    co_return fail(ErrorCode::denied, "the console is off");
+  if (head.method == "GET") {
+    // By its address, because tripod.local may pass to another blank card.
+    const std::string host = host_of_authority(head.authority);
+    auto page =
+        is_plain_
+            ? plain_page(head.path,
+                         operations::console_url(boards::parse_ip(host) ? host : hosts.front()))
+            : find_page(head.path);
+    if (page) co_return co_await send(exchange, std::move(*page));
+  }
+  const Route* found = is_plain_ ? nullptr : find_route(head);
+  if (found == nullptr) co_return fail(ErrorCode::not_found, "no such route");
+  Request request{.exchange = exchange,
+                  .client = pki::comparable(exchange->peer().address.ip),
+                  .session = authenticator_.session_of(head).value_or("")};
+  if (found->access != Access::anybody && request.session.empty())
+    co_return co_await send(exchange,
+                            json_response(401, json::Object{{"message", "log in first"}}));
+  if (head.method == "POST") {
+    const Bytes body = CO_TRY(co_await http::read_all(*exchange, request_bytes_max));
+    request.body = CO_TRY(json::parse(body));
+  }
+  const auto query = CO_TRY(http::parse_query(head.query));
+  if (query.empty()) co_return co_await (this->*found->answer)(&request);
+  if (found->access != Access::job || query.size() > 1 || query[0].first != "board")
+    co_return refuse("unexpected query");
+  const node::Config own = CO_TRY(own_profile(board_).config());
+  if (query[0].second == own.name) co_return co_await (this->*found->answer)(&request);
+  co_return co_await forward(&request, query[0].second);
+}
+
+http::RequestHead Handler::head_for(const Request& request, const operations::Board& board) {
+  // A worker must not learn a session's token.
+  CHECK(!board.has_node_certificate && board.owner == operations::Board::Owner::this_cluster);
+  const http::RequestHead& head = request.exchange->request();
+  const std::string authority = os::Address{board.host, management::console_port}.to_string();
+  return {.method = head.method,
+          .path = head.path,
+          .authority = authority,
+          .headers = {{"origin", "https://" + authority},
+                      {"authorization", std::string(head.headers.get("authorization"))}}};
+}
+
+Handler::Answer Handler::forward(Request* request, std::string name) {
+  const auto view = CO_TRY(co_await cluster_view());
+  operations::Board board = CO_TRY(view->data->cluster().find(name));
+  if (board.has_node_certificate) co_return refuse("{} is a worker, and has no console", name);
+  http::RequestHead head = head_for(*request, board);
+  const bool is_post = head.method == "POST";
+  if (is_post) audit(*request, std::format("passed {} on to {}", head.path, name));
+  const auto connection =
+      operations::connect_to_board(&view->context, &board, management::console_port);
+  const Result<> relayed =
+      co_await relay(connection.get(), std::move(head),
+                     is_post ? json::serialize(request->body) : "", request->exchange);
+  co_await connection->close();
+  if (!relayed) co_return wrap(name, relayed.error());
+  co_return nullptr;
+}
+
+Task<Result<std::shared_ptr<Handler::ClusterView>>> Handler::cluster_view() {
+  const management::ConsoleState state = board_.state();
+  if (state.mode != ConsoleMode::cluster)
+    co_return fail(ErrorCode::conflict, "this board has no cluster yet");
+  const MonotonicTime now = board_.world.clock.now();
+  if (view_ && view_->password_id == state.credentials.id() && now < view_->expires)
+    co_return view_;
+  auto view = std::make_shared<ClusterView>(board_.process, state.credentials.id(),
+                                            now + cluster_login_lifetime);
+  view->context.flags = {};
+  operations::Cluster cluster = CO_TRY(co_await log_in_on_board(&view->context, &board_));
+  view->data.emplace(view->context, std::move(cluster));
+  view_ = view;
+  co_return view;
+}
+
+Handler::Answer Handler::send(http::Exchange* exchange, http::Response response) {
+  operations::add_page_headers(response.head.headers);
+  std::ignore =
+      co_await http::send(*exchange, std::move(response.head), share(std::move(response.body)));
+  co_return nullptr;
+}
+
+void Handler::audit(const Request& request, const std::string& text) const {
+  board_.audit(std::format("console at {}: {}", request.client, text));
+}
+
+}  // namespace tripod::console

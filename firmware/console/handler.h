@@ -1,0 +1,78 @@
+#pragma once
+// The console's HTTP handler. handler.cpp has the table of routes and the checks that every request
+// passes; routes.cpp has what the routes do. Loop thread only.
+
+#include "firmware/console/access/authenticator.h"
+#include "firmware/console/jobs/job_runner.h"
+#include "firmware/operations/status/dashboard/dashboard_data.h"
+
+namespace tripod::console {
+
+class Handler final : public http::Handler {
+ public:
+  /// Both outlive it. `is_plain`: it serves port 80, and no route.
+  Handler(const LocalBoard& board, JobRunner& jobs, bool is_plain);
+
+  Task<void> handle(std::unique_ptr<http::Exchange> exchange) override;
+  /// Whether the process may end.
+  bool is_idle();
+
+ private:
+  struct Request {
+    http::Exchange* exchange = nullptr;
+    std::string client = {};  // its IP address
+    std::string session = {};
+    json::Value body = nullptr;
+  };
+  /// Null: the route has answered by itself.
+  using Answer = Task<Result<json::Value>>;
+  struct Route;
+  /// A login to the cluster, which requests share.
+  struct ClusterView {
+    Context context;
+    std::string password_id;
+    MonotonicTime expires;
+    std::optional<operations::DashboardData> data = {};
+  };
+
+  static const Route* find_route(const http::RequestHead& head);
+  Answer route(http::Exchange* exchange);
+  Answer forward(Request* request, std::string name);
+  /// The same request, for the console of `board`.
+  static http::RequestHead head_for(const Request& request, const operations::Board& board);
+  Task<Result<std::shared_ptr<ClusterView>>> cluster_view();
+  static Answer send(http::Exchange* exchange, http::Response response);
+  void audit(const Request& request, const std::string& text) const;
+
+  Answer get_info(Request* request);
+  Answer post_claim(Request* request);
+  Answer post_login(Request* request);
+  Answer post_logout(Request* request);
+  Answer post_password(Request* request);
+  Answer get_dashboard(Request* request);
+  Answer get_blank(Request* request);
+  Answer get_settings(Request* request);
+  Answer post_query(Request* request);
+  Answer post_kubeconfig(Request* request);
+  Answer post_kit(Request* request);
+  Answer post_upload_plan(Request* request);
+  Answer put_upload(Request* request);
+  Answer post_job(Request* request);
+  Answer get_job(Request* request);
+  Answer post_answer(Request* request);
+  Answer post_retry(Request* request);
+  Answer post_cancel(Request* request);
+  Answer post_download(Request* request);
+  Answer post_received(Request* request);
+  Answer post_discard(Request* request);
+
+  const LocalBoard& board_;
+  JobRunner& jobs_;
+  bool is_plain_;
+  Authenticator authenticator_;
+  std::shared_ptr<ClusterView> view_;
+  int open_requests_ = 0;
+  MonotonicTime last_request_;
+};
+
+}  // namespace tripod::console

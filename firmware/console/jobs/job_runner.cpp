@@ -1,0 +1,157 @@
+#include "firmware/console/jobs/job_runner.h"
+
+#include "firmware/console/jobs/command_request.h"
+#include "firmware/console/jobs/uploads.h"
+#include "firmware/console/programs.h"
+#include "platform/boards/containers/pod_ground.h"
+
+namespace tripod::console {
+namespace {
+
+constexpr std::int64_t job_starts_max = 5;
+constexpr std::chrono::hours job_duration_max{48};
+
+}  // namespace
+
+JobRunner::JobRunner(const LocalBoard& board)
+    : board_(board), process_(board.world, "/proc/self/exe", job_duration_max) {}
+
+Result<> JobRunner::check_idle() const {
+  const JobRecord last = JobRecord::read(board_);
+  if (last.is_running || is_running())
+    return fail(ErrorCode::conflict, std::format("`{}` is under way", last.title));
+  if (!last.download.empty() && !last.is_downloaded)
+    return fail(ErrorCode::conflict,
+                std::format("first download or delete {}, under Operations", last.download));
+  return {};
+}
+
+Result<JobRecord> JobRunner::begin(const json::Value& body) {
+  os::Storage& storage = board_.world.storage;
+  const management::ConsolePaths& paths = board_.paths;
+  const CommandRequest request = TRY(parse_command_request(body));
+  const bool has_cluster = board_.state().mode == ConsoleMode::cluster;
+  if (request.kind != (has_cluster ? CommandKind::job : CommandKind::setup_job))
+    return refuse("{} is no operation for a board {} a cluster", request.name,
+                  has_cluster ? "with" : "without");
+  TRY(check_idle());
+  for (const auto& [name, id] : request.files) {
+    if (!storage.exists(paths.uploads() + "/" + id))
+      return refuse("the upload of {} is gone; send it again", name);
+  }
+  TRY(remove_job_files(has_cluster));
+  TRY(boards::PodGround().remove_tree(paths.download()));
+  TRY(storage.make_directories(paths.job("files"), 0700));
+  for (const auto& [name, id] : request.files)
+    TRY(storage.rename_file(paths.uploads() + "/" + id, paths.job("files/" + name)));
+  TRY(management::write_private(storage, paths.job("request.json"), json::serialize(body)));
+  JobRecord record{.id = to_rfc3339_micro(board_.world.clock.wall_now()),
+                   .title = request.title,
+                   .is_running = true,
+                   .download = request.output_file};
+  TRY(start_process(record));
+  return record;
+}
+
+Result<> JobRunner::start_process(JobRecord& record) {
+  CHECK(record.is_running && !is_running());
+  if (++record.starts > job_starts_max) return refuse("it was interrupted too often");
+  record.question_id.clear();
+  TRY(record.write(board_));
+  return process_.start(
+      {std::string(job_command), board_.layout.settings_file, board_.layout.data_dir, board_.run});
+}
+
+void JobRunner::poll() {
+  const bool may_resume = !std::exchange(has_resumed_, true);
+  for (const boards::ChildEnd& end : boards::reap_children()) process_.on_child_end(end);
+  process_.poll();
+  JobRecord record = JobRecord::read(board_);
+  if (is_running()) {
+    // The size of a backup is not known beforehand.
+    if (!record.download.empty() && room_on_disk(board_) == 0 &&
+        board_.world.storage.exists(board_.paths.job("files/" + record.download + ".partial")))
+      process_.kill("this board has no room for the file; use a backup target, or the command");
+    return;
+  }
+  if (!record.is_running) return;
+  if (!may_resume || record.outcome != JobOutcome::none)
+    return finish(std::move(record), process_.report().last_line);
+  if (const Result<> started = start_process(record); !started)
+    finish(std::move(record), started.error().message);
+}
+
+/// It can be repeated after a power cut.
+void JobRunner::finish(JobRecord record, const std::string& failure) {
+  CHECK(!is_running());
+  os::Storage& storage = board_.world.storage;
+  const management::ConsolePaths& paths = board_.paths;
+  // Also after a failure: it may be the only copy of a volume's state before a repair.
+  const std::string output = paths.job("files/" + record.download);
+  if (!record.download.empty() && storage.exists(output) &&
+      !storage.rename_file(output, paths.download()))
+    return;
+  if (!storage.exists(paths.download())) record.download.clear();
+  const bool has_cluster = board_.state().mode == ConsoleMode::cluster;
+  record.may_retry =
+      has_cluster && record.outcome != JobOutcome::succeeded && storage.exists(paths.setup());
+  if (!record.may_retry) std::ignore = remove_job_files(has_cluster);
+  if (record.outcome == JobOutcome::none) {
+    record.outcome = JobOutcome::failed;
+    record.message = "it has ended early: " + failure;
+  }
+  record.is_running = false;
+  record.question_id.clear();
+  if (!record.write(board_)) return;
+  board_.audit(std::format("console: `{}` {}", record.title,
+                           json::as_string(json::write_fields(record.outcome))));
+}
+
+Result<JobRecord> JobRunner::find(std::string_view id) const {
+  JobRecord record = JobRecord::read(board_);
+  if (!id.empty() && record.id == id) return record;
+  return fail(ErrorCode::not_found, "this board no longer has that operation");
+}
+
+Result<> JobRunner::answer(const std::string& question_id, bool yes) {
+  os::Storage& storage = board_.world.storage;
+  const std::string file = board_.paths.job("answer.json");
+  if (question_id.empty() || JobRecord::read(board_).question_id != question_id ||
+      text_at(management::read_record(storage, file), "question") == question_id)
+    return fail(ErrorCode::conflict, "that question is no longer open");
+  return management::write_private(
+      storage, file, json::serialize(json::Object{{"question", question_id}, {"yes", yes}}));
+}
+
+Result<> JobRunner::remove_job_files(bool has_cluster) {
+  if (has_cluster) TRY(boards::PodGround().remove_tree(board_.paths.setup()));
+  return boards::PodGround().remove_tree(board_.paths.job());
+}
+
+Result<> JobRunner::retry(std::string_view id) {
+  const JobRecord last = TRY(find(id));
+  if (!last.may_retry) return fail(ErrorCode::conflict, "that operation cannot be resumed");
+  JobRecord record{.id = to_rfc3339_micro(board_.world.clock.wall_now()),
+                   .title = last.title,
+                   .is_running = true,
+                   .starts = 1,
+                   .lines = last.lines};
+  return start_process(record);
+}
+
+Result<> JobRunner::cancel(std::string_view id) {
+  TRY(find(id));
+  if (!is_running()) return fail(ErrorCode::conflict, "that operation has ended");
+  process_.kill("it was stopped from the console, and can be run again");
+  return {};
+}
+
+Result<> JobRunner::discard_download(std::string_view id) {
+  JobRecord record = TRY(find(id));
+  if (record.is_running) return fail(ErrorCode::conflict, "that operation is under way");
+  TRY(boards::PodGround().remove_tree(board_.paths.download()));
+  record.download.clear();
+  return record.write(board_);
+}
+
+}  // namespace tripod::console

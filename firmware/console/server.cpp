@@ -1,0 +1,98 @@
+// `tripod console-server`, which the supervisor starts when a browser connects.
+
+#include "platform/http/server.h"
+
+#include "firmware/console/handler.h"
+#include "firmware/console/jobs/uploads.h"
+#include "firmware/console/programs.h"
+#include "firmware/management/identity.h"
+#include "platform/linux/net/socket_activation.h"
+#include "platform/pki/authority.h"
+#include "platform/tls/stream.h"
+
+namespace tripod::console {
+namespace {
+
+using management::Identity;
+using StreamPointer = std::unique_ptr<os::Stream>;
+
+/// Chooses the certificate for each connection.
+class TlsAcceptor {
+ public:
+  TlsAcceptor(const LocalBoard& board, quota::Ledger& ledger)
+      : board_(board), handshakes_(board.world.clock, ledger), first_(board_identity()) {}
+
+  Task<Result<StreamPointer>> accept(StreamPointer lower) {
+    Identity identity = identity_for(pki::comparable(lower->local().ip));
+    identity.authority_pem.clear();  // or the browser would be asked for a certificate
+    auto context = contexts_[identity.certificate_pem];
+    if (!context) context = CO_TRY(identity.open(board_.world.entropy));
+    contexts_[identity.certificate_pem] = context;
+    co_return co_await tls::accept(board_.world, std::move(context), std::move(lower),
+                                   &handshakes_);
+  }
+
+ private:
+  Identity board_identity() const {
+    return Identity::from_json(
+        management::read_record(board_.world.storage, board_.layout.state("identity.json")));
+  }
+
+  Identity identity_for(const std::string& local_ip) {
+    const management::ConsoleState state = board_.state();
+    // The browser of a set-up has accepted the blank board's certificate, and no other.
+    if (state.mode != ConsoleMode::cluster) return first_;
+    Identity own = board_identity();
+    const management::ConsoleCredentials& shared = state.credentials;
+    const auto facts = pki::describe(shared.certificate);
+    if (!facts || !std::ranges::contains(facts->names, local_ip) ||
+        facts->not_after < board_.world.clock.wall_now())
+      return own;
+    // The CAs may have been rotated since.
+    if (const std::string pair = shared.certificate + own.authority_pem; pair != verified_pair_) {
+      verified_pair_ = pair;
+      is_shared_valid_ = pki::is_signed_by(shared.certificate, own.authority_pem);
+    }
+    if (!is_shared_valid_) return own;
+    return {.certificate_pem = shared.certificate, .key_pem = shared.certificate_key};
+  }
+
+  const LocalBoard& board_;
+  quota::Door handshakes_;
+  Identity first_;
+  std::map<std::string, std::shared_ptr<const tls::Context>> contexts_;  // by certificate
+  std::string verified_pair_;
+  bool is_shared_valid_ = false;
+};
+
+}  // namespace
+
+operations::Command run_server(Context* context) {
+  const LocalBoard board(*context);
+  const os::World& world = board.world;
+  const bool is_plain = context->flags.on("plain");
+  JobRunner jobs(board);
+  Handler handler(board, jobs, is_plain);
+  quota::Ledger ledger{quota::Limits(128 << 20)};
+  TlsAcceptor acceptor(board, ledger);
+  http::TlsAccept secure;
+  if (!is_plain) secure = [&](StreamPointer lower) { return acceptor.accept(std::move(lower)); };
+  http::Server server(world.executor, world.clock, handler,
+                      {.connections_max = 256, .stream_window_bytes = 512 << 10},
+                      Logger(world.log, "console"), secure,
+                      {.ledger = &ledger, .without_certificate = quota::Caller::user});
+  auto accepting = linux_os::accept_from_input(
+      context->machine.loop(), [&](StreamPointer stream) { server.accept(std::move(stream)); });
+  if (accepting && !is_plain) remove_uploads(board);
+  while (accepting) {
+    if (!is_plain) jobs.poll();
+    if ((!jobs.is_running() && handler.is_idle()) || !co_await context->pause()) break;
+  }
+  if (accepting) accepting->reset();
+  co_await server.drain(world.clock.now());
+  if (!accepting) co_return std::unexpected(accepting.error());
+  if (!is_plain) remove_uploads(board);
+  co_return operations::Output{};
+}
+
+}  // namespace tripod::console

@@ -1,0 +1,42 @@
+#pragma once
+// Socket activation: the supervisor holds a port, and starts a child when a client connects. The
+// child gets the socket as its standard input, and ends when it is idle. Loop thread only.
+
+#include "platform/boards/supervise/child.h"
+#include "platform/linux/net/socket_activation.h"
+
+namespace tripod::management {
+
+class ActivatedService {
+ public:
+  struct Options {
+    os::Address address;  // without an IP: all addresses
+    boards::ChildSpec child;
+    std::function<void(std::string_view)> on_line;  // of the child's output
+  };
+
+  ActivatedService(linux_os::Loop& loop, Options options)
+      : loop_(loop), options_(std::move(options)) {}
+
+  /// Does nothing if the port is open.
+  Result<> open();
+  /// Also kills the child.
+  void close();
+  /// Without waiting for a client. Does nothing if the child runs or the port is closed.
+  void start_child();
+  void on_child_end(const boards::ChildEnd& end);
+
+ private:
+  void wait_for_client(Duration delay);
+  void read_output();
+
+  linux_os::Loop& loop_;
+  Options options_;
+  linux_os::Descriptor socket_;
+  boards::Child child_;
+  std::string partial_line_;
+  std::unique_ptr<os::Operation> delay_;
+  std::unique_ptr<os::Operation> watch_;  // of the child's output, or else of the socket
+};
+
+}  // namespace tripod::management
