@@ -6,6 +6,7 @@ import json
 import os
 import shlex
 import ssl
+import urllib.request
 
 import small_machine
 from harness import Api, Skip, peer, run
@@ -194,6 +195,23 @@ def test_a_worker_renews_its_certificate_and_connects_anew(t):
     lab.until("the old one has expired", lambda: run(["openssl", "x509", "-checkend", "-7"], stdin=brief, check=False).code != 0)
     lab.wait_healthy()
     lab.tripod("config", "set", "--board", "board-4", "node.certificate-lifetime-")
+
+
+def test_the_dashboard_remembers_the_members_while_only_a_worker_answers(t):
+    lab = t.cluster
+    with lab.background("dashboard", "--no-browser") as dashboard:
+        url, token = dashboard.wait_for_line("its URL", lambda line: line.startswith("http://127.0.0.1:"), 60).split("#")
+
+        def status():
+            request = urllib.request.Request(f"{url}api/status", headers={"Authorization": f"Bearer {token}"})
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=60) as answer:
+                return json.load(answer)
+        lab.cut_power(*MEMBERS)
+        shown = {each["name"] for each in status()["boards"]}
+        lab.power_on(*MEMBERS)
+        assert shown == set(ROLES)
+        lab.until("it finds them again", lambda: status()["quorum"])
+    lab.wait_healthy()
 
 
 def test_the_witness_alone_brings_back_both_members(t):

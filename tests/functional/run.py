@@ -29,7 +29,7 @@ from stopwatch import Stopwatch, children_cpu_seconds  # noqa: E402
 
 NOT_STORIES = {"attackers", "csi_driver", "device_drivers", "harness", "image_files", "login_services", "netlab", "pair", "pod_lab",
                "property_objects", "run", "siege", "small_machine", "wall_clock", "web_lab", "webhook_server", "workload", "drills",
-               "managed_lab", "s3_mock", "rest_mock", "claim_folders", "tiers"}
+               "managed_lab", "s3_mock", "rest_mock", "claim_folders", "console_client", "tiers"}
 TEST_SECONDS_MAX = 240
 SKIPS = (Skip, tripod_cluster.Unavailable)
 JOBS = 4  # stories wait more than they compute

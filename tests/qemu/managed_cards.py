@@ -75,10 +75,11 @@ class Cards(Operator):
 
     def machines(self, numbers):
         """Which emulator has become which board depends on the order of their leases."""
-        named = {n: board for n in (1, 2, 3) for board in self.cluster.boards
+        every = range(1, len(self.cluster.boards) + 1)
+        named = {n: board for n in every for board in self.cluster.boards
                  if board.console_text().rpartition("\nname      ")[2].startswith(f"board-{n}")}
         others = [board for board in self.cluster.boards if board not in named.values()]
-        named |= zip([n for n in (1, 2, 3) if n not in named], others)
+        named |= zip([n for n in every if n not in named], others)
         return [named[number] for number in numbers]
 
     def cut_power(self, *numbers):

@@ -25,7 +25,7 @@ import emulated_boards  # noqa: E402
 from stopwatch import Stopwatch, machine_cpu_seconds  # noqa: E402
 
 NOT_STORIES = {"run", "segment", "cluster_checks", "update_steps", "pod_steps", "web_steps", "single_board", "browser",
-               "managed_cards", "postgres", "volume_lab"}
+               "console_page", "managed_cards", "postgres", "volume_lab"}
 TEST_SECONDS_MAX = 420  # software emulation on a busy machine
 BOOT_SECONDS = 240
 

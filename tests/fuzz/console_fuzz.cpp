@@ -1,0 +1,30 @@
+// What a browser sends to the web console: Host, Origin, a token, a password, and a command.
+
+#include "firmware/console/access/request_origin.h"
+#include "firmware/console/access/session_token.h"
+#include "firmware/console/jobs/command_request.h"
+#include "firmware/operations/cluster/console_access.h"
+#include "platform/base/text.h"
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  using namespace tripod;
+  const std::string text(reinterpret_cast<const char*>(data), size);
+  const std::string hosts[] = {"tripod.local"};
+  if (console::check_origin({.method = "GET", .authority = text}, "https", hosts))
+    CHECK(lower(text).starts_with(hosts[0]) &&
+          text.find_first_not_of(".:0123456789", hosts[0].size()) == std::string::npos);
+  const WallTime now(std::chrono::seconds(1'800'000'000));
+  CHECK(!console::verify_token("key", text, now));
+  CHECK(console::has_expired(text, now) || text.size() >= 10);
+  CHECK(!operations::check_password(text) || !text.contains('\n'));
+  if (const auto stored = management::ConsoleCredentials::parse(text))
+    CHECK(management::ConsoleCredentials::parse(stored->serialize())->id() == stored->id());
+  const auto request = json::parse(text).and_then(console::parse_command_request);
+  if (!request) return 0;
+  CHECK(request->operation != nullptr && !request->title.contains('\n'));
+  CHECK(!request->flags.has("dir") && !request->flags.has("yes"));
+  CHECK(!request->flags.get("passphrase-file").contains('/'));
+  for (const auto& [name, id] : request->files)
+    CHECK(!(name + id).contains('/') && name[0] != '.' && id[0] != '.');
+  return 0;
+}

@@ -1,0 +1,3 @@
+tripod_test(console_test LABEL unit
+  SOURCES access_test.cpp blank_boards_test.cpp command_request_test.cpp
+  DEPS tripod_console)
