@@ -18,14 +18,18 @@ function showConsole() {
   let shownAddresses;
   const unreachable = element("section", {class: "wide", hidden: ""});
   main.prepend(unreachable);
-  const get = (path) => call(path).catch((error) => {
-    if (path === "status" && unreachable.hidden && shownAddresses) {
-      unreachable.replaceChildren(...fallback.cloneNode(true).childNodes);
-      unreachable.hidden = false;
-    }
-    throw error;
-  });
+  let silence;
+  const warn = () => {
+    unreachable.replaceChildren(element("strong", {class: "error"}, "This page is not current. "), ...fallback.cloneNode(true).childNodes);
+    unreachable.hidden = false;
+  };
+  const get = (path) => {
+    if (path === "status") silence ??= setTimeout(warn, 16000); // longer than the board waits for a dead one
+    return call(path);
+  };
   startDashboard({get, remedies, onStatus: ({boards}) => {
+    clearTimeout(silence);
+    silence = undefined;
     unreachable.hidden = true;
     setBoards(boards);
     followJobs(boards);
