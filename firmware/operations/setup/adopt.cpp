@@ -248,11 +248,30 @@ Task<Result<Adoption>> plan_from_folder(Context* context) {
   co_return by_name(wanted, boards);
 }
 
+/// The set-up page sends all fields with each attempt, but only those that made the keys count.
+Result<> check_same_setup(const Context& context, bool has_keys) {
+  os::Storage& storage = context.world.storage;
+  const std::string file = context.home() + ".flags.json";
+  std::vector<std::string_view> names = {"address", "encrypt-secrets", "no-pods"};
+  names.insert(names.end(), std::begin(network_flags), std::end(network_flags));
+  json::Value first = management::read_record(storage, file);
+  for (const std::string_view name : names) {
+    if (!has_keys) json::set(first, {name}, json::Value(context.flags.get(name)));
+    if (text_at(first, name) == context.flags.get(name)) continue;
+    return refuse(
+        "an earlier attempt has made the keys with {} = \"{}\"; enter that again, or write the "
+        "cards anew to change it",
+        name, text_at(first, name));
+  }
+  return management::write_private(storage, file, json::serialize(first));
+}
+
 /// Leaves the boards that are to become workers in `workers`.
 Task<Result<Cluster>> start_members(Context* context, std::vector<NewWorker>* workers) {
   const std::string home = context->home();
-  auto planning = context->world.storage.exists(home + "/admin.conf") ? plan_from_folder(context)
-                                                                      : plan_new_cluster(context);
+  const bool has_keys = context->world.storage.exists(home + "/admin.conf");
+  if (context->checkpoint.is_on_board()) CO_TRY(check_same_setup(*context, has_keys));
+  auto planning = has_keys ? plan_from_folder(context) : plan_new_cluster(context);
   const Adoption adoption = CO_TRY(co_await std::move(planning));
   const std::string credentials = CO_TRY(console_for_new_cluster(*context, {}));
   std::vector<Change> changes;
