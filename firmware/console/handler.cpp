@@ -13,6 +13,7 @@ namespace {
 
 constexpr std::size_t request_bytes_max = 64 << 10;
 constexpr Duration console_idle_timeout = std::chrono::minutes(1);
+constexpr Duration forward_timeout = std::chrono::seconds(20);
 constexpr Duration cluster_login_lifetime = std::chrono::minutes(5);
 
 /// `job`: it needs a session, and ?board=NAME passes it on to the board that has the job.
@@ -46,14 +47,18 @@ http::Response error_response(const Error& error) {
   return json_response(status, json::Object{{"message", operations::printable(error.message)}});
 }
 
+/// The page would take another board's 401 for the end of its session on this board.
+Result<> check_session_accepted(const http::ResponseHead& answer) {
+  if (answer.status != 401) return {};
+  return fail(ErrorCode::denied, "it has another password, or another time");
+}
+
 /// Fails only before it has begun to answer.
 Task<Result<>> relay(operations::Connection* connection, http::RequestHead head, Bytes body,
                      http::Exchange* exchange) {
   const auto call = CO_TRY(co_await connection->open(std::move(head), std::move(body)));
   http::ResponseHead answer = CO_TRY(co_await call->head());
-  // The page would take it for the end of its session on this board.
-  if (answer.status == 401)
-    co_return fail(ErrorCode::denied, "it has another password, or another time");
+  CO_TRY(check_session_accepted(answer));
   exchange->respond(std::move(answer));
   while (auto piece = co_await call->read()) {
     if (!*piece) exchange->finish();
@@ -181,13 +186,21 @@ Handler::Answer Handler::forward(Request* request, std::string name) {
   operations::Board board = CO_TRY(view->data->cluster().find(name));
   if (board.has_node_certificate) co_return refuse("{} is a worker, and has no console", name);
   http::RequestHead head = head_for(*request, board);
-  const bool is_post = head.method == "POST";
-  if (is_post) audit(*request, std::format("passed {} on to {}", head.path, name));
+  if (head.method == "GET") {
+    const auto response = co_await pool_.get(&view->context, &board, management::console_port,
+                                             std::move(head), forward_timeout);
+    auto document = response.and_then([](const http::Response& answer) -> Result<json::Value> {
+      TRY(check_session_accepted(answer.head));
+      return operations::document_of(answer);
+    });
+    if (!document) co_return wrap(name, document.error());
+    co_return document;
+  }
+  audit(*request, std::format("passed {} on to {}", head.path, name));
   const auto connection =
       operations::connect_to_board(&view->context, &board, management::console_port);
-  const Result<> relayed =
-      co_await relay(connection.get(), std::move(head),
-                     is_post ? json::serialize(request->body) : "", request->exchange);
+  const Result<> relayed = co_await relay(connection.get(), std::move(head),
+                                          json::serialize(request->body), request->exchange);
   co_await connection->close();
   if (!relayed) co_return wrap(name, relayed.error());
   co_return nullptr;
@@ -204,6 +217,7 @@ Task<Result<std::shared_ptr<Handler::ClusterView>>> Handler::cluster_view() {
                                             now + cluster_login_lifetime);
   view->context.flags = {};
   operations::Cluster cluster = CO_TRY(co_await log_in_on_board(&view->context, &board_));
+  view->context.pool = &pool_;
   view->data.emplace(view->context, std::move(cluster));
   view_ = view;
   co_return view;

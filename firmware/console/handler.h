@@ -4,6 +4,7 @@
 
 #include "firmware/console/access/authenticator.h"
 #include "firmware/console/jobs/job_runner.h"
+#include "firmware/operations/client/connection_pool.h"
 #include "firmware/operations/status/dashboard/dashboard_data.h"
 
 namespace tripod::console {
@@ -16,6 +17,8 @@ class Handler final : public http::Handler {
   Task<void> handle(std::unique_ptr<http::Exchange> exchange) override;
   /// Whether the process may end.
   bool is_idle();
+  /// To be awaited once no request is open any more.
+  Task<void> close() { return pool_.close(); }
 
  private:
   struct Request {
@@ -70,6 +73,7 @@ class Handler final : public http::Handler {
   JobRunner& jobs_;
   bool is_plain_;
   Authenticator authenticator_;
+  operations::ConnectionPool pool_;
   std::shared_ptr<ClusterView> view_;
   int open_requests_ = 0;
   MonotonicTime last_request_;

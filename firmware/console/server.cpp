@@ -90,6 +90,7 @@ operations::Command run_server(Context* context) {
   }
   if (accepting) accepting->reset();
   co_await server.drain(world.clock.now());
+  co_await handler.close();
   if (!accepting) co_return std::unexpected(accepting.error());
   if (!is_plain) remove_uploads(board);
   co_return operations::Output{};

@@ -10,7 +10,7 @@ tripod_library(operations COLD
     backup/restic/repository_backup.cpp backup/restic/restic.cpp backup/restic/restore_files.cpp backup/restic/save.cpp
     backup/restic/verify.cpp
     client/admin.cpp client/authorities.cpp client/board.cpp client/changes.cpp client/connection.cpp
-    client/identity.cpp client/jobs.cpp
+    client/connection_pool.cpp client/identity.cpp client/jobs.cpp
     client/inventory.cpp client/lock.cpp client/profiles.cpp client/session.cpp client/steps.cpp client/trial_checks.cpp
     cluster/address.cpp cluster/certs.cpp cluster/config.cpp cluster/image_send.cpp cluster/membership.cpp
     cluster/config_checks.cpp cluster/console_access.cpp cluster/power.cpp cluster/tokens.cpp cluster/workers.cpp

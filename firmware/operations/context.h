@@ -12,6 +12,7 @@
 
 namespace tripod::operations {
 
+class ConnectionPool;
 struct ClusterLock;
 
 struct Context {
@@ -31,6 +32,7 @@ struct Context {
   std::shared_ptr<ClusterLock> lock = {};
   Checkpoint checkpoint = {};
   std::chrono::seconds connect_timeout{5};  // to a management API, with the TLS handshake
+  ConnectionPool* pool = nullptr;  // for GETs of management APIs; else each has its own connection
 
   Result<> use_credentials(kube::Kubeconfig config);
   /// With the kubeconfig that read_admin() finds. Fails if --dir is the folder of another cluster.

@@ -116,6 +116,28 @@ def test_session_and_certificate_outlive_a_board(t):
     assert not [each for each in lab.status()["problems"] if "console" in each["message"]]
 
 
+def test_an_open_page_keeps_its_connections(t):
+    lab, console = t.cluster, t.cluster.console.at(1).log_in()
+
+    def accepted():
+        names, values = (line.split() for line in Path(f"/proc/{lab.boards[2].pid()}/net/snmp").read_text().splitlines() if line.startswith("Tcp:"))
+        return int(values[names.index("PassiveOpens")])
+
+    def poll():
+        assert console.get("status")["boards"][2]["state"] != "unreachable"
+        assert console.get("logs/board-3")["text"] and console.get("job?board=board-3")["board"] == "board-3"
+    poll()
+    before = accepted()
+    for _ in range(20):
+        poll()
+    assert accepted() - before < 2 * 20  # for each status, the board asks its own server without TLS
+    lab.cut_power(3)
+    assert console.get("status")["boards"][2]["state"] == "unreachable"
+    lab.power_on(3)
+    lab.wait_healthy()
+    poll()
+
+
 def test_guessing_is_slowed(t):
     lab, console = t.cluster, t.cluster.console.at(1)
     assert any(console.request("POST", "/api/login", {"password": "guessed"})[0] == 429 for _ in range(9))

@@ -5,6 +5,7 @@
 #include "firmware/management/identity.h"
 #include "firmware/management/protocol.h"
 #include "firmware/node/provisioning/certificates.h"
+#include "firmware/operations/client/connection_pool.h"
 #include "platform/http/gzip.h"
 #include "platform/pki/authority.h"
 #include "platform/tls/stream.h"
@@ -31,13 +32,13 @@ Board::Owner owner_by(const Bytes& certificate, const pki::CertificateFacts& fac
 }
 
 /// Learns the owner of a board that has none yet; else the peer must be the one that was seen.
-Task<Result<Stream>> handshake(Context* context, Board* board, Stream lower) {
+Task<Result<Stream>> handshake(os::World world, std::shared_ptr<const tls::Context> credentials,
+                               std::string authority, Board* board, Stream lower) {
   Stream session =
-      CO_TRY(co_await tls::connect(context->world, context->tls, std::move(lower), "tripod"));
+      CO_TRY(co_await tls::connect(world, std::move(credentials), std::move(lower), "tripod"));
   const Bytes certificate = tls::peer_certificate(*session);
   const auto facts = pki::describe(certificate).value_or(pki::CertificateFacts());
-  const Board::Owner owner =
-      owner_by(certificate, facts, context->admin.certificate_authority_data);
+  const Board::Owner owner = owner_by(certificate, facts, authority);
   const bool is_node = owner == Board::Owner::this_cluster && is_of_node(facts);
   const std::string fingerprint = management::fingerprint_of(certificate);
   if (board->owner == Board::Owner::unknown) {
@@ -49,14 +50,19 @@ Task<Result<Stream>> handshake(Context* context, Board* board, Stream lower) {
   }
   if (owner == Board::Owner::other_cluster)
     co_return fail(ErrorCode::denied, "the board belongs to another cluster");
-  if (owner != board->owner || (is_node && !board->has_node_certificate) ||
-      (owner == Board::Owner::nobody && fingerprint != board->fingerprint))
+  if (!is_expected_peer(
+          *board, {.owner = owner, .fingerprint = fingerprint, .has_node_certificate = is_node}))
     co_return fail(ErrorCode::denied, "another board answers there now");
   co_return session;
 }
 
 Task<Result<json::Value>> round_trip(Context* context, Board* board, std::string request,
                                      Bytes body, Duration timeout) {
+  if (context->pool != nullptr && request.starts_with("GET ")) {
+    const auto response = co_await context->pool->get(context, board, management::port,
+                                                      request_head(request), timeout);
+    co_return response.and_then(document_of);
+  }
   const auto connection = connect_to_board(context, board);
   const auto response = co_await connection->send(request_head(request), std::move(body), timeout);
   co_await connection->close();
@@ -83,9 +89,16 @@ std::string Board::prefix_of(std::string_view ip) const {
   return "";
 }
 
+bool is_expected_peer(const Board& expected, const Board& peer) {
+  return peer.owner == expected.owner &&
+         (!peer.has_node_certificate || expected.has_node_certificate) &&
+         (peer.owner != Board::Owner::nobody || peer.fingerprint == expected.fingerprint);
+}
+
 std::unique_ptr<Connection> connect_to_board(Context* context, Board* board, std::uint16_t port) {
-  const auto tls = [context, board](Stream lower) {
-    return handshake(context, board, std::move(lower));
+  const auto tls = [world = context->world, credentials = context->tls,
+                    authority = context->admin.certificate_authority_data, board](Stream lower) {
+    return handshake(world, credentials, authority, board, std::move(lower));
   };
   return std::make_unique<Connection>(
       context->world, http::NetworkOptions{.host = board->host,

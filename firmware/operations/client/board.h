@@ -48,8 +48,10 @@ struct Board {
   const std::string& label() const { return name.empty() ? host : name; }
 };
 
+/// Whether a server with the certificate of `peer` may get what is meant for `expected`.
+bool is_expected_peer(const Board& expected, const Board& peer);
 /// If `board` has no owner yet, the handshake notes it there. Otherwise the peer must have that
-/// owner. Both arguments outlive the connection.
+/// owner. `board` outlives the connection.
 std::unique_ptr<Connection> connect_to_board(Context* context, Board* board,
                                              std::uint16_t port = management::port);
 /// The status of the board that answers at that address.

@@ -25,6 +25,7 @@ class Connection final : public http::Transport {
   /// A body without a content type is JSON.
   Task<Result<http::Response>> send(http::RequestHead head, Bytes body, Duration timeout);
   Task<Result<http::Response>> upload(http::RequestHead head, Source source, Duration timeout);
+  bool is_connected() const { return transport_.connections() > 0; }
   Task<void> close() { return transport_.drain(); }
 
  private:
