@@ -50,7 +50,7 @@ def test_a_blank_board_takes_one_owner(t):
         assert api.request("POST", "/v1/claim", {}, headers={"Origin": "https://evil.test"})[0] == 403
     console.refused(400, "at least 10 characters", "claim", password="äöüäöüäöü")
     console.claim()
-    console.refused(409, "has an owner", "claim", password=PASSWORD)
+    console.refused(409, "has an owner", "claim", password=PASSWORD, time=time.strftime("%FT%TZ", time.gmtime()))
     # Nothing has come of it, so a restart frees the board.
     lab.cut_power(1)
     lab.power_on(1)
@@ -74,7 +74,7 @@ def test_every_route_is_guarded(t):
     assert enabled["url"] == f"https://{lab.subnet}.10:{PORT}" and lab.console.request("GET", "/api/status")[0] == 401
     console = lab.console = Console(lab, f"{lab.subnet}.10", authority=(lab.pki / "ca.crt").read_text()).log_in(enabled["password"])
     check_routes(console)
-    console.refused(409, "has an owner", "claim", password=PASSWORD)
+    console.refused(409, "has an owner", "claim", password=PASSWORD, time=time.strftime("%FT%TZ", time.gmtime()))
     console.refused(400, "no operation for a board with a cluster", "job", command="adopt")
     console.refused(400, "no query", "query", command="reboot", arguments=["board-1"])
     assert console.request("POST", "/api/login", "x" * 66_000)[0] == 413
