@@ -48,9 +48,7 @@ namespace {
 constexpr std::size_t extension_body_bytes_max = 256 * 1024;
 constexpr std::size_t watch_cost_bytes = 4096;      // what waits for the next event
 constexpr std::size_t door_cost_bytes = 96 * 1024;  // of a connection to a node, with its TLS
-/// The coroutine frames of a request that waits, beside what its stream is charged.
-constexpr std::size_t request_cost_bytes = 6 * 1024;
-constexpr std::size_t selector_cost = 48;  // bytes of memory for one of a selector's text
+constexpr std::size_t selector_cost = 48;           // bytes of memory for one of a selector's text
 
 Task<Result<kube::Outcome<Reply>>> as_result(Task<kube::Outcome<Reply>> task) {
   co_return co_await std::move(task);
@@ -676,18 +674,12 @@ Task<void> Server::Impl::serve(Request* request) {
     caller->audit_id = known.audit_id;
     // Balancers ask for its health from an address that strangers have, too.
     Result<> came;
-    quota::Holding frames(exchange->peer().owner, quota::Resource::bytes);
-    if (!Health::is_health_path(info->path)) {
-      if (!known.authenticated || frames.take(request_cost_bytes)) {
-        came = co_await request->turn.come(exchange->peer().owner);
-      } else {
-        requests_.drop();
-        came = fail(ErrorCode::exhausted, "the user's memory is used up");
-      }
-    }
+    if (!Health::is_health_path(info->path))
+      came = co_await request->turn.come(exchange->peer().owner);
     if (came) {
       reply = co_await answer(request, &*parsed, &*caller);
     } else if (came.error() == ErrorCode::timeout || came.error() == ErrorCode::exhausted) {
+      requests_.drop();
       reply = error_reply(
           kube::errors::too_many_requests("Too many requests, please try again later.", 1));
     } else {

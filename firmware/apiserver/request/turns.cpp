@@ -15,6 +15,16 @@ Task<Result<>> wait_for(async::Oneshot<void> called) {
 Task<Result<>> Turns::Turn::come(quota::Owner owner) {
   owner_ = std::move(owner);
   if (come_at_once()) co_return Result<>{};
+  const auto is_own = [&](const Waiter& each) {
+    return each.owner == owner_ && !each.called.done();
+  };
+  if (std::ranges::count_if(turns_.waiting_, is_own) >= waiting_max)
+    co_return fail(ErrorCode::exhausted, "too many requests of this user wait");
+  co_return co_await again();
+}
+
+Task<Result<>> Turns::Turn::again() {
+  if (come_at_once()) co_return Result<>{};
   const async::Oneshot<void> called;
   turns_.waiting_.push_back({owner_, called});
   CO_TRY(co_await async::with_timeout(turns_.clock_, turns_.patience_, wait_for(called)));

@@ -18,6 +18,8 @@ namespace tripod::apiserver {
 class Turns {
  public:
   static constexpr std::ptrdiff_t at_once_max = 4;  // of one user
+  /// Of one user. Each holds several KiB of coroutine frames, which no quota counts.
+  static constexpr std::ptrdiff_t waiting_max = 512;
 
   Turns(os::Clock& clock, Duration patience) : clock_(clock), patience_(patience) {}
 
@@ -29,10 +31,10 @@ class Turns {
     Turn& operator=(const Turn&) = delete;
 
     /// Returns when `owner` has less than at_once_max others at work. Fails with `timeout` when
-    /// that takes longer than the patience.
+    /// that takes longer than the patience, and with `exhausted` if waiting_max others wait.
     Task<Result<>> come(quota::Owner owner);
-    /// The same after leave().
-    Task<Result<>> again() { return come(owner_); }
+    /// The same after leave(), however many wait.
+    Task<Result<>> again();
     /// The same if that needs no waiting; else false.
     bool come_at_once();
     void leave();

@@ -93,6 +93,21 @@ TEST_F(TurnsTest, who_gives_up_leaves_no_hole) {
   EXPECT_TRUE(patient.works);
 }
 
+TEST_F(TurnsTest, the_queue_of_one_user_is_bounded) {
+  for (int i = 0; i < Turns::at_once_max + Turns::waiting_max; ++i) ask(anna_);
+  Request& last = *requests_.back();
+  EXPECT_FALSE(last.scope.idle());
+  const Request& refused = ask(anna_);
+  EXPECT_TRUE(refused.scope.idle());
+  EXPECT_FALSE(refused.works);
+  const quota::Owner other = ledger_.owner(quota::Caller::user, "other");
+  for (int i = 0; i < Turns::at_once_max; ++i) ask(other);
+  EXPECT_FALSE(ask(other).scope.idle()) << "another user may still wait";
+  last.scope.cancel();
+  executor_.run();
+  EXPECT_FALSE(ask(anna_).scope.idle()) << "a cancelled request does not count";
+}
+
 TEST_F(TurnsTest, nobody_waits_for_ever) {
   Request& first = ask(anna_);
   for (int i = 1; i < Turns::at_once_max; ++i) ask(anna_);
