@@ -43,9 +43,8 @@ def test_adoption(t):
     # Only the board finds that mistake, after it was claimed.
     console.begin("adopt", "apiserver.token-auth-file=/none", flags=flags)
     assert "no such file" in console.finish("failed")["message"]
-    for name, value in (("virtual-ip", f"{lab.subnet}.9"), ("address", f"{lab.subnet}.21/24"), ("encrypt-secrets", "true")):
-        console.begin("adopt", flags=flags | {name: value})
-        assert f'has made the keys with {name} = "{flags.get(name, "")}"' in console.finish("failed")["message"]
+    console.begin("adopt", flags=flags | {"virtual-ip": f"{lab.subnet}.9", "address": f"{lab.subnet}.21/24", "encrypt-secrets": "true"})
+    assert console.finish("failed")["message"].endswith(f"again:\n  address: not set\n  encrypt-secrets: not set\n  virtual-ip: {lab.subnet}.10")
     job = console.run("adopt", flags=flags | {"with": blank_boards(console, 3)})
     assert job["message"] == f"The cluster is ready at https://{lab.subnet}.10:6443." and job["nextURL"] == f"https://{lab.subnet}.10:6446", job
     assert not list(lab.boards[0].data.glob("board/console/*/*"))

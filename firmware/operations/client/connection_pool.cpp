@@ -21,7 +21,7 @@ ConnectionPool::Entry ConnectionPool::take_idle(const Context& context, const Bo
 Task<Result<http::Response>> ConnectionPool::get(Context* context, Board* board, std::uint16_t port,
                                                  http::RequestHead head, Duration timeout) {
   CHECK(head.method == "GET");
-  co_await remove_disconnected();
+  co_await close_if([](const Entry& each) { return !each.connection->is_connected(); });
   while (true) {
     Entry entry = take_idle(*context, *board, port);
     const bool is_reused = entry.connection != nullptr;
@@ -40,24 +40,26 @@ Task<Result<http::Response>> ConnectionPool::get(Context* context, Board* board,
       co_return response;
     }
     co_await entry.connection->close();
+    // Or each of the others would wait for a dead board, too.
+    if (!response && response.error() == ErrorCode::timeout)
+      co_await close_if([board](const Entry& each) { return each.peer->host == board->host; });
     if (response || !is_reused || response.error() == ErrorCode::timeout ||
         response.error() == ErrorCode::cancelled)
       co_return response;
   }
 }
 
-Task<void> ConnectionPool::remove_disconnected() {
-  std::vector<Entry> disconnected;
+Task<void> ConnectionPool::close_if(std::function<bool(const Entry&)> matches) {
+  std::vector<Entry> closing;
   for (Entry& entry : std::exchange(idle_, {})) {
-    auto& target = entry.connection->is_connected() ? idle_ : disconnected;
+    auto& target = matches(entry) ? closing : idle_;
     target.push_back(std::move(entry));
   }
-  for (const Entry& entry : disconnected) co_await entry.connection->close();
+  for (const Entry& entry : closing) co_await entry.connection->close();
 }
 
 Task<void> ConnectionPool::close() {
-  const std::vector<Entry> entries = std::exchange(idle_, {});
-  for (const Entry& entry : entries) co_await entry.connection->close();
+  return close_if([](const Entry&) { return true; });
 }
 
 }  // namespace tripod::operations

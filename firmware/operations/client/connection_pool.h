@@ -26,7 +26,7 @@ class ConnectionPool {
 
   /// Its connection is null if there is none.
   Entry take_idle(const Context& context, const Board& board, std::uint16_t port);
-  Task<void> remove_disconnected();
+  Task<void> close_if(std::function<bool(const Entry&)> matches);
 
   std::vector<Entry> idle_;
 };

@@ -255,13 +255,18 @@ Result<> check_same_setup(const Context& context, bool has_keys) {
   std::vector<std::string_view> names = {"address", "encrypt-secrets", "no-pods"};
   names.insert(names.end(), std::begin(network_flags), std::end(network_flags));
   json::Value first = management::read_record(storage, file);
+  if (has_keys && first.is_null())
+    return refuse("a restore has begun on this board; run it again, or write the cards anew");
+  std::string differing;
   for (const std::string_view name : names) {
     if (!has_keys) json::set(first, {name}, json::Value(context.flags.get(name)));
-    if (text_at(first, name) == context.flags.get(name)) continue;
+    if (const std::string value = text_at(first, name); value != context.flags.get(name))
+      differing += std::format("\n  {}: {}", name, value.empty() ? "not set" : value);
+  }
+  if (!differing.empty()) {
     return refuse(
-        "an earlier attempt has made the keys with {} = \"{}\"; enter that again, or write the "
-        "cards anew to change it",
-        name, text_at(first, name));
+        "an earlier attempt has made the keys; write the cards anew, or enter its values again:{}",
+        differing);
   }
   return management::write_private(storage, file, json::serialize(first));
 }
