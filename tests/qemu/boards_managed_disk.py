@@ -1,6 +1,9 @@
 """An adopted board whose data are on a second disk. The tests build on each other."""
 
+import shutil
+
 import single_board
+from console_client import PASSWORD, Console
 from harness import run
 from managed_cards import Cards
 
@@ -40,3 +43,22 @@ def test_a_reset_erases_the_disk_too(t):
     lab.tripod("board", "reset", "board-1", "--yes", "--force")
     lab.wait_discovered(1)
     assert run(["/sbin/blkid", "-p", lab.folder / "ssd"], check=False).out == ""
+
+
+def test_a_set_up_in_the_browser_moves_to_the_disk(t):
+    lab, board = t.cluster.lab, t.cluster.board(1)
+    blank = Console(lab, lab.tripod("discover", "-o=json").json()["boards"][0]["address"]).claim()
+    blank.begin("adopt", "board.data-disk=/dev/nvme0n1",
+                flags={"address": f"{lab.address(1)}/24", "ntp-servers": f"{lab.subnet}.1", "no-pods": "true"})
+    blank.post("job/answer", question=blank.wait()["question"], yes=True)
+    console = lab.until("the console is there", blank.at(1).log_in)
+    assert "this board has restarted, and goes on" in console.finish()["lines"]
+    shutil.rmtree(lab.home)
+    lab.home.mkdir()
+    (lab.home / "admin.conf").write_bytes(console.post("kubeconfig"))
+    console.post("password", current=PASSWORD, password="another password")
+    lab.cut_power(1)
+    board.devices = []
+    lab.power_on(1)
+    lab.until("the board answers without its disk", lambda: lab.tripod("logs", lab.address(1)))
+    assert console.is_closed(), "the card still has the first password"
