@@ -358,7 +358,8 @@ void Appliance::start_clock() {
                                             booted_.settings.ntp_servers, network_->ntp_servers());
                                       },
                                   .changed = [this] { show(); },
-                                  .peers = booted_.settings.peers},
+                                  .peers = booted_.settings.peers,
+                                  .no_server = protocol::faults::time_server},
       machine_.world(), loop_, log_);
   scope_.spawn(time_->run());
   scope_.spawn(keep_saving_time());

@@ -44,6 +44,7 @@ enum class CheckId : std::uint8_t {
   // A board's machine
   disk_nearly_full,
   disk_not_flushed,
+  data_without_claim,
   certificate_ends,
   hardware_problem,
   clock_off,
@@ -78,12 +79,15 @@ enum class CheckId : std::uint8_t {
   garbage_not_collected,
   images_not_prefetched,
   issuer_unusable,
+  no_time_server,
   no_watchdog,
   object_quarantined,
   objects_undecodable,
+  plugin_not_registered,
   pod_network_fails,
   pods_cannot_run,
   static_pod_invalid,
+  webhook_skipped,
 };
 
 enum class Severity : std::uint8_t { warning, error };

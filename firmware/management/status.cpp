@@ -64,6 +64,12 @@ void add_machine(protocol::Status& status, os::Storage& storage, const Layout& l
   status.memory = {memory.total_bytes, memory.available_bytes, memory.child_bytes,
                    memory.own_bytes};
   status.disk = {disk.total_bytes, disk.free_bytes, boards::unflushed_usb_disk_of(layout.data_dir)};
+  // The files there are copies of known volumes, which report them.
+  for (const std::string& name :
+       boards::PodGround().names_in(layout.data_dir + "/replicated-orphans")) {
+    if (!name.ends_with(".img"))
+      status.disk.orphaned_copies.push_back("replicated-orphans/" + name);
+  }
   status.stalls = protocol::StallRecord::read(storage, layout.data_dir);
   status.damage = node::read_damage(storage, layout.data_dir);
   status.celsius = readings.celsius;

@@ -16,10 +16,13 @@ inline constexpr FaultId history_conflict{"DifferentHistories"};
 inline constexpr FaultId image_prefetch{"ImagesNotPrefetched"};
 inline constexpr FaultId kubelet{"PodsCannotRun"};
 inline constexpr FaultId oidc_issuer{"IssuerUnusable"};
+inline constexpr FaultId plugin{"PluginNotRegistered"};
 inline constexpr FaultId pod_network{"PodNetworkFails"};
 inline constexpr FaultId quarantine{"ObjectQuarantined"};
 inline constexpr FaultId static_pod{"StaticPodInvalid"};
+inline constexpr FaultId time_server{"NoTimeServer"};
 inline constexpr FaultId undecodable_object{"ObjectsUndecodable"};
 inline constexpr FaultId watchdog{"NoWatchdog"};
+inline constexpr FaultId webhook{"WebhookSkipped"};
 
 }  // namespace tripod::protocol::faults

@@ -71,12 +71,14 @@ struct DiskStatus {
   std::uint64_t free_bytes = 0;
   std::string unflushed_usb_device = {};
   std::optional<std::uint64_t> eviction_bytes = {};  // by [kubelet] eviction-hard, if it is set
+  std::vector<std::string> orphaned_copies = {};  // of replicated volumes; below the data directory
 
   static void fields(auto& self, auto visit) {
     visit("totalBytes", self.total_bytes);
     visit("freeBytes", self.free_bytes);
     visit("unflushedUSBDevice", self.unflushed_usb_device, json::Empty::omitted);
     visit("evictionBytes", self.eviction_bytes, json::Empty::omitted);
+    visit("orphanedCopies", self.orphaned_copies, json::Empty::omitted);
   }
 };
 

@@ -5,6 +5,7 @@ import base64
 import json
 import os
 import shlex
+import stat
 import time
 import urllib.request
 
@@ -187,6 +188,37 @@ def test_an_invalid_static_pod(t):
     file.write_text("kind: [")
     with Problem(t.cluster, "StaticPodInvalid", "board-4"):
         file.unlink()
+
+
+def test_a_webhook_that_is_skipped(t):
+    lab = t.cluster
+    hook = {"name": "policy.example.com", "admissionReviewVersions": ["v1"], "sideEffects": "None", "failurePolicy": "Ignore",
+            "clientConfig": {"url": f"https://{lab.subnet}.1:1/"},
+            "rules": [{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["configmaps"]}]}
+    lab.kubectl("create", "-f-", stdin=json.dumps({"apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingWebhookConfiguration",
+                                                   "metadata": {"name": "policy"}, "webhooks": [hook]}))
+
+    def write():
+        for _ in range(4):
+            lab.kubectl(f"--server=https://{lab.address(1)}:6444", "create", "configmap", "any", "--dry-run=server")
+    write()
+    with Problem(lab, "WebhookSkipped", "board-1"):
+        lab.kubectl("delete", "validatingwebhookconfiguration", "policy")
+        write()
+
+
+def test_a_driver_that_has_left_its_socket(t):
+    path = t.cluster.boards[3].data / "kubelet/plugins_registry/gone.sock"
+    path.parent.mkdir(exist_ok=True)
+    os.mknod(path, stat.S_IFSOCK | 0o600)
+    with Problem(t.cluster, "PluginNotRegistered", "board-4"):
+        path.unlink()
+
+
+def test_a_copy_without_a_volume(t):
+    (t.cluster.boards[1].data / "replicated-orphans/pvc-1").mkdir(parents=True)
+    with Problem(t.cluster, "DataWithoutClaim", "board-2") as problem:
+        problem.run("disk remove", "--yes")
 
 
 def test_a_heartbeat_that_is_refused(t):

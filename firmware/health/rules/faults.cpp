@@ -31,13 +31,18 @@ constexpr FaultRule fault_rules[] = {
     {faults::kubelet, "mend the cause, then", remedy::reboot},
     {faults::oidc_issuer, "start the issuer, or",
      [](const std::string&) { return remedy::choose_setting("apiserver.oidc-issuer-url", "URL"); }},
+    {faults::plugin, "restart that driver's pod, or remove its socket if the driver is gone",
+     nullptr},
     {faults::pod_network, "check the machine's firewall and kernel modules", remedy::show_log},
     {faults::quarantine, "change or delete that object, and report the crash", remedy::show_log},
     {faults::static_pod, "correct or remove that file", nullptr},
+    {faults::time_server, "name one that it can reach, or `none`",
+     [](const std::string&) { return remedy::choose_setting("board.ntp-servers", "SERVER"); }},
     {faults::undecodable_object,
      "add its encryption key again, or delete it; this shows why it fails", remedy::show_log},
     {faults::watchdog, "a hung board stays down; to accept that, set board.watchdog-timeout to 0s",
      remedy::edit_settings},
+    {faults::webhook, "start the webhook's server, or remove its configuration", nullptr},
 };
 
 Problem problem_of(const std::string& board, const protocol::FaultReport& fault) {

@@ -26,6 +26,12 @@ void check_disk(const BoardFacts& board, Problems& found) {
                      {remedy::show_disk(board.name)},
                      error_if(disk.free_bytes < disk_full_bytes)});
   }
+  for (const std::string& path : disk.orphaned_copies) {
+    found.push_back({CheckId::data_without_claim,
+                     {board.name},
+                     path + " belongs to no claim, and is in no backup",
+                     {remedy::remove_from_disk(board.name, path).after("if you do not need it")}});
+  }
   if (disk.unflushed_usb_device.empty()) return;
   const std::string quirk = "add usb-storage.quirks=" + disk.unflushed_usb_device;
   found.push_back(

@@ -72,6 +72,10 @@ Remedy show_disk(const std::string& board) {
   return ready_to_run(protocol::ShowDiskUsage{.board = board});
 }
 
+Remedy remove_from_disk(const std::string& board, const std::string& path) {
+  return ready_to_run(protocol::RemoveFromDisk{.board = board, .path = path});
+}
+
 Remedy test_alerts() {
   return ready_to_run(protocol::TestAlerts{});
 }

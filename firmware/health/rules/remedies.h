@@ -21,6 +21,7 @@ Remedy update();
 Remedy show_log(const std::string& board);
 Remedy show_kernel_log(const std::string& board);
 Remedy show_disk(const std::string& board);
+Remedy remove_from_disk(const std::string& board, const std::string& path);
 Remedy test_alerts();
 
 Remedy edit_settings(const std::string& board);

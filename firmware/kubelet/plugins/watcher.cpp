@@ -4,6 +4,7 @@
 
 #include "firmware/kubelet/plugins/message.h"
 #include "firmware/kubelet/plugins/rpc.h"
+#include "firmware/protocol/faults.h"
 
 namespace tripod::kubelet {
 namespace {
@@ -45,9 +46,11 @@ Task<void> PluginWatcher::poll() {
     }
     return found;
   });
-  for (const auto& [path, socket] : sockets_)
-    if (!stamps.contains(path) && socket.handler != nullptr)
-      co_await socket.handler->remove_plugin(path);
+  for (const auto& [path, socket] : sockets_) {
+    if (stamps.contains(path)) continue;
+    commons_.log.set_fault(protocol::faults::plugin, "", path);
+    if (socket.handler != nullptr) co_await socket.handler->remove_plugin(path);
+  }
   std::erase_if(sockets_, [&](const auto& entry) { return !stamps.contains(entry.first); });
   const async::ScopeCore& scope = co_await async::current_scope();
   for (const auto& [path, stamp] : stamps) {
@@ -59,6 +62,7 @@ Task<void> PluginWatcher::poll() {
     std::ignore = co_await call_plugin(&commons_, path,
                                        "/pluginregistration.Registration/NotifyRegistrationStatus",
                                        to_registration_status(added));
+    commons_.log.set_fault(protocol::faults::plugin, added ? "" : added.error().message, path);
     if (added) continue;
     if (socket.failures < registration_backoff_steps) {
       commons_.log.warn("a plugin is not registered", LogField("socket", path),

@@ -2,6 +2,7 @@
 
 #include "firmware/kube/address_leases.h"
 #include "firmware/network/services/slices.h"
+#include "firmware/protocol/faults.h"
 #include "platform/async/child_scope.h"
 #include "platform/json/items.h"
 
@@ -290,6 +291,7 @@ Task<void> AddressHolder::call_the_roll() {
   do {
     while (places_.empty()) {
       roll_call_.reset();
+      logger_.set_fault(protocol::faults::pod_network, "", "failover of addresses");
       if (!co_await has_places_.wait()) co_return;
     }
     open_roll_call();
@@ -314,6 +316,8 @@ void AddressHolder::open_roll_call() {
   if (roll_call_) return;
   auto opened = RollCall::open(datagrams_, options_.server,
                                [this] { return world_.clock.now() < looked_at_ + blind_max; });
+  logger_.set_fault(protocol::faults::pod_network, opened ? "" : opened.error().message,
+                    "failover of addresses");
   if (opened) roll_call_ = std::move(*opened);
   if (!std::exchange(roll_call_failed_, !opened) && !opened) {
     logger_.warn("this node cannot tell whether others still hold their addresses",

@@ -66,6 +66,7 @@ Task<void> TimeKeeper::run() {
   Duration pause = interval_good;
   std::string problem;
   serve_peers();
+  MonotonicTime compared_at = loop_.now();
   while (true) {
     const auto samples = co_await ask_all(options_.servers(), ntp_port);
     const Result<> applied =
@@ -90,6 +91,9 @@ Task<void> TimeKeeper::run() {
       }
       pause = pause == interval_good ? interval_bad_first : std::min(2 * pause, interval_bad_max);
     }
+    if (applied || options_.servers().empty()) compared_at = loop_.now();
+    const bool lasts = loop_.now() - compared_at > std::chrono::hours(1);
+    log_.set_fault(options_.no_server, lasts ? problem : "");
     if (auto slept = co_await async::sleep_for(loop_, pause); !slept) co_return;
   }
 }

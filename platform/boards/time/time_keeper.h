@@ -25,6 +25,7 @@ class TimeKeeper {
     std::function<std::vector<std::string>()> servers;  // names or addresses, asked for each round
     std::function<void()> changed;                      // the clock was set, or lost its servers
     std::vector<std::string> peers = {};  // other boards, asked while no server answers
+    FaultId no_server = {};               // is open once the servers have failed for an hour
   };
 
   TimeKeeper(Options options, os::World world, linux_os::Loop& loop, const Logger& log);

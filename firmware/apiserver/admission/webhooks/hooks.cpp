@@ -9,6 +9,7 @@
 #include "firmware/apiserver/registry/lifecycle.h"
 #include "firmware/apiserver/request/beside_loop.h"
 #include "firmware/kube/object.h"
+#include "firmware/protocol/faults.h"
 #include "platform/async/child_scope.h"
 
 namespace tripod::apiserver::admission {
@@ -86,6 +87,8 @@ Task<kube::Outcome<Hooked>> Hooks::current(Source* source, Known* known) {
   if (!source->cache->ready()) CO_TRY(co_await known->complete(source->cache));
   if (source->hooks && source->cache->unchanged_since(source->read_at)) co_return source->hooks;
   source->read_at = source->cache->revision();
+  for (const std::string& item : std::exchange(source->skipped, {}))
+    log_.set_fault(protocol::faults::webhook, "", item);
   auto hooks = std::make_shared<std::vector<Hook>>();
   for (const auto& [name, object] : source->cache->objects()) {
     const auto document = json::parse(object->json);
@@ -170,6 +173,18 @@ void Hooks::count(const Asked& asked, const Hook& hook, int code) {
       .add();
 }
 
+void Hooks::report_skipped(const Hook& hook, const std::string& why) {
+  auto& skipped = (hook.kind == Hook::Kind::mutating ? mutating_ : validating_).skipped;
+  if (why.empty() && skipped.empty()) return;
+  const std::string item = std::format("{}/{}", hook.configuration, hook.name);
+  if (why.empty()) {
+    skipped.erase(item);
+  } else if (skipped.insert(item).second) {
+    return;  // One failure is usual while its pod restarts.
+  }
+  log_.set_fault(protocol::faults::webhook, why, item);
+}
+
 kube::Outcome<std::optional<Verdict>> Hooks::without_answer(const Asked& asked,
                                                             const Invocation& invocation,
                                                             const Error& error) {
@@ -183,6 +198,7 @@ kube::Outcome<std::optional<Verdict>> Hooks::without_answer(const Asked& asked,
     log_.warn(hook.ignored ? "failing open" : "failing closed", LogField("why", why));
   }
   if (!hook.ignored) return std::unexpected(kube::errors::internal_error(why));
+  report_skipped(hook, error.message);
   note(asked, std::format("failed-open.{}{}", annotation_of(hook), invocation.place), hook.name);
   return std::nullopt;
 }
@@ -200,6 +216,7 @@ Task<void> Hooks::settle(const Asked* asked, Invocation* invocation) {
     invocation->verdict = without_answer(*asked, *invocation, verdict.error());
     co_return;
   }
+  report_skipped(hook, "");
   if (Consultation* request = asked->question.request) {
     for (std::string& warning : verdict->warnings) request->warn(std::move(warning));
     for (auto& [key, value] : verdict->annotations)

@@ -43,6 +43,7 @@ class Hooks {
     CacheRef cache;
     etcd::Revision read_at = -1;
     Hooked hooks = {};
+    std::set<std::string> skipped = {};  // the webhooks that have failed open at their last call
   };
   using AttributesRef = std::shared_ptr<const VersionedAttributes>;
   /// One question to one webhook.
@@ -71,6 +72,9 @@ class Hooks {
   /// True when the webhook has changed the object.
   Task<kube::Outcome<bool>> consult(const Asked* asked, Invocation* invocation);
   Task<kube::Outcome<bool>> apply(const Asked* asked, const Invocation* invocation);
+
+  /// An empty `why` means that it has answered.
+  void report_skipped(const Hook& hook, const std::string& why);
 
   webhooks::Client& client_;
   webhooks::Conversions& conversions_;

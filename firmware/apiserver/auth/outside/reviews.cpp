@@ -5,6 +5,7 @@
 
 #include "firmware/apiserver/request/texts.h"
 #include "firmware/kube/match/selector.h"
+#include "firmware/protocol/faults.h"
 
 namespace tripod::apiserver {
 
@@ -136,6 +137,9 @@ Task<AccessReviews::Answer> AccessReviews::may(const Caller* caller, const Reque
   if (const Answer* known = known_.find(text, clock_.now())) co_return *known;
   const auto review = co_await webhook_.ask(
       review_of("authorization.k8s.io", options_.version, "SubjectAccessReview", std::move(spec)));
+  if (review || review.error() != ErrorCode::cancelled)
+    log_.set_fault(protocol::faults::webhook, review ? "" : review.error().message,
+                   "authorization");
   if (!review) {
     log_.warn("no answer about a right", LogField("why", review.error().message));
     co_return Answer{.error = review.error().message};

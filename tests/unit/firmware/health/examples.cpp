@@ -57,6 +57,7 @@ void Example::spoil(CheckId id) {
     case keys_missing: status.server->unreadable = {2, "/registry/secrets/a/b"}; break;
     case disk_nearly_full: worker.status.disk.free_bytes = 2ULL << 30; break;
     case disk_not_flushed: status.disk.unflushed_usb_device = "1234:5678"; break;
+    case data_without_claim: status.disk.orphaned_copies = {"replicated-orphans/pvc-1"}; break;
     case certificate_ends: status.certificates.push_back({"board", false, soon}); break;
     case hardware_problem: worker.status.hardware_problem = "85 C"; break;
     case clock_off: worker.clock_offset_s = -6; break;
@@ -83,7 +84,8 @@ void Example::spoil(CheckId id) {
     case different_histories: case etcd_upkeep_fails: case file_system_errors:
     case garbage_not_collected: case images_not_prefetched: case issuer_unusable:
     case no_watchdog: case object_quarantined: case objects_undecodable: case pod_network_fails:
-    case pods_cannot_run: case static_pod_invalid:
+    case pods_cannot_run: case static_pod_invalid: case no_time_server: case webhook_skipped:
+    case plugin_not_registered:
       status.server->faults.push_back({std::string(check_of(id).name), "", "the reason"});
   }
   // clang-format on
