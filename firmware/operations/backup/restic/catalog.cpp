@@ -10,6 +10,7 @@ namespace tripod::operations {
 namespace {
 
 constexpr std::string_view claim_count_tag = "claims=";
+constexpr std::string_view volume_tag = "volume=";
 
 /// `backups`: the newest first.
 void add_kept(const std::vector<StoredBackup>& backups, const RetentionPolicy& policy,
@@ -39,6 +40,13 @@ std::vector<std::string> snapshot_flags(const std::string& backup) {
   // restic compares with the last snapshot of the same host and path, whichever board made it.
   return {"--json", "--host=" + backup.substr(0, backup.rfind('-')), "--tag=tripod",
           "--tag=" + backup};
+}
+
+std::vector<std::string> claim_snapshot_flags(const std::string& backup,
+                                              const std::string& volume) {
+  std::vector<std::string> flags = snapshot_flags(backup);
+  flags.push_back(std::format("--tag={}{}", volume_tag, volume));
+  return flags;
 }
 
 std::vector<std::string> state_snapshot_flags(std::size_t claims, bool is_complete) {

@@ -9,6 +9,8 @@
 namespace tripod::operations {
 
 inline constexpr const char* state_snapshot_path = "/tripod-cluster.backup";
+/// The tag of a claim's snapshot whose files are not of one moment.
+inline constexpr std::string_view inconsistent_tag = "inconsistent";
 
 struct RepositorySnapshot {
   std::string id;
@@ -23,6 +25,7 @@ using RepositorySnapshots = std::vector<RepositorySnapshot>;
 
 /// The flags of `restic backup` for a snapshot of that backup.
 std::vector<std::string> snapshot_flags(const std::string& backup);
+std::vector<std::string> claim_snapshot_flags(const std::string& backup, const std::string& volume);
 /// Those that a state snapshot has besides.
 std::vector<std::string> state_snapshot_flags(std::size_t claims, bool is_complete);
 /// The arguments that list the snapshots for parse_snapshots().

@@ -1,7 +1,7 @@
 #include "firmware/operations/backup/restic/claim_job.h"
 
 #include "firmware/node/pod_role.h"
-#include "firmware/operations/backup/restic/catalog.h"
+#include "firmware/operations/backup/restic/claim_save.h"
 #include "firmware/operations/client/jobs.h"
 #include "firmware/operations/volumes/volume.h"
 #include "platform/base/human_size.h"
@@ -15,23 +15,6 @@
 
 namespace tripod::operations {
 namespace {
-
-struct ClaimJob {
-  Context* context;
-  const node::Config* config;
-  ClaimRequest request;
-
-  bool is_local() const { return request.claim.kind == Claim::Kind::local; }
-  boards::replication::Layout layout() const {
-    return {config->data_dir + "/replicated", node::pod_run_folder(*config) + "/replicated",
-            request.claim.volume};
-  }
-};
-
-/// No namespace has such a name.
-std::string volume_mount_point() {
-  return std::format("{}/.volume", claims_mount_folder);
-}
 
 std::string last_component(const std::string& path) {
   return path.substr(path.rfind('/') + 1);
@@ -52,21 +35,6 @@ Result<> check_claim_request(const ClaimRequest& request) {
        !last_component(claim.path).starts_with("pvc-")))
     return refuse("{} is not the folder of a local volume", claim.path);
   return {};
-}
-
-Task<Result<ClaimResult>> save_claim_files(const ClaimJob* job, const Restic* restic) {
-  const Claim& claim = job->request.claim;
-  std::string folder = claim.path;
-  if (!job->is_local()) {
-    CO_TRY(boards::replication::mount_snapshot(job->layout(), volume_mount_point()));
-    folder = volume_mount_point() + "/data";
-  }
-  CO_TRY(boards::bind_for_reading(folder, claim.snapshot_path()));
-  std::vector<std::string> arguments = snapshot_flags(job->request.backup);
-  arguments.insert(arguments.begin(), {"backup", claim.snapshot_path()});
-  CO_TRY(co_await restic->run(claim.claim, std::move(arguments)));
-  const std::uint64_t used = boards::PodGround().folder_use(claim.snapshot_path()).bytes;
-  co_return ClaimResult{.used_bytes = static_cast<std::int64_t>(used)};
 }
 
 /// Makes a folder in `parent`, and returns its path.
@@ -155,6 +123,15 @@ Task<Result<ClaimResult>> perform_claim_job(Context* context, const node::Config
 }
 
 }  // namespace
+
+boards::replication::Layout ClaimJob::layout() const {
+  return {config->data_dir + "/replicated", node::pod_run_folder(*config) + "/replicated",
+          request.claim.volume};
+}
+
+std::string volume_mount_point() {
+  return std::format("{}/.volume", claims_mount_folder);
+}
 
 Command claim_job(Context* context, const node::Config* config) {
   const Result<ClaimResult> result = co_await perform_claim_job(context, config);

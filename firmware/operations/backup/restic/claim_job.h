@@ -5,6 +5,7 @@
 #include "firmware/operations/backup/restic/claims.h"
 #include "firmware/operations/backup/restic/restic.h"
 #include "firmware/operations/client/board.h"
+#include "platform/boards/replication/layout.h"
 
 namespace tripod::operations {
 
@@ -39,13 +40,29 @@ struct ClaimResult {
   std::int64_t used_bytes = 0;
   bool is_kept = false;
   std::string error = {};
+  std::string inconsistency = {};  // why the snapshot is not of one moment
+  std::int64_t paused_ms = 0;      // the longest time for which its containers were frozen
 
   static void fields(auto& self, auto visit) {
     visit("usedBytes", self.used_bytes);
     visit("kept", self.is_kept);
     visit("error", self.error);
+    visit("inconsistency", self.inconsistency);
+    visit("pausedMilliseconds", self.paused_ms);
   }
 };
+
+struct ClaimJob {
+  Context* context;
+  const node::Config* config;
+  ClaimRequest request;
+
+  bool is_local() const { return request.claim.kind == Claim::Kind::local; }
+  boards::replication::Layout layout() const;
+};
+
+/// Where the job mounts a replicated volume. No namespace has such a name.
+std::string volume_mount_point();
 
 /// Has `board` run the job, and shows its progress.
 Task<Result<ClaimResult>> run_claim_job(Context* context, Board board, ClaimRequest request);

@@ -18,6 +18,7 @@ struct Claim {
   std::string node = {};  // of a local volume, as is `path`
   std::string path = {};
   bool is_excluded = false;
+  std::int64_t pause_ms_max = 5000;  // for which a backup may freeze its containers
   // In a backup:
   std::int64_t used_bytes = 0;  // on the disk
   std::string error = {};       // why its files are not saved
@@ -31,6 +32,7 @@ struct Claim {
     visit("node", self.node);
     visit("path", self.path);
     visit("excluded", self.is_excluded);
+    visit("pauseMillisecondsMax", self.pause_ms_max);
     visit("usedBytes", self.used_bytes);
     visit("error", self.error);
   }

@@ -1,0 +1,11 @@
+#pragma once
+// The part of the claim job that reads a claim's files into the repository.
+
+#include "firmware/operations/backup/restic/claim_job.h"
+
+namespace tripod::operations {
+
+/// On success, the backup has exactly one snapshot of the claim.
+Task<Result<ClaimResult>> save_claim_files(const ClaimJob* job, const Restic* restic);
+
+}  // namespace tripod::operations
