@@ -45,6 +45,16 @@ Task<Result<bool>> persist_host_path(Commons* commons, std::string path, std::st
   co_return where.empty();
 }
 
+Task<Result<>> keep_volume_on_disk(Commons* commons, std::string path, bool is_written) {
+  const bool is_on_disk = CO_TRY(co_await persist_host_path(commons, path, "volume"));
+  if (is_on_disk || !is_written) co_return Result<>{};
+  co_return fail(
+      ErrorCode::invalid,
+      path +
+          " is in this node's memory, so a reboot would empty the persistent volume; expected a "
+          "new or empty folder outside /dev, /run and /tmp, for example below /mnt");
+}
+
 Task<Result<>> apply_fs_group(Commons* commons, kube::ObjectPtr pod, std::string path) {
   const auto group = json::get_int(*pod, "spec", "securityContext", "fsGroup");
   if (!group) co_return Result<>{};

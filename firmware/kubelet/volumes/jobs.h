@@ -15,6 +15,9 @@ Task<Result<std::string>> run_job(Commons* commons, os::VolumeJob job);
 
 /// os::PodGround::persist_host_path(), on a machine that needs it.
 Task<Result<bool>> persist_host_path(Commons* commons, std::string path, std::string kind);
+/// Follows persist_host_path() for a persistent volume. On such a machine, it moves an empty folder
+/// of the root to the disk, and fails if what is written at `path` would still be in memory.
+Task<Result<>> keep_volume_on_disk(Commons* commons, std::string path, bool is_written);
 
 /// Gives a volume's files to the pod's fsGroup, if it has one.
 Task<Result<>> apply_fs_group(Commons* commons, kube::ObjectPtr pod, std::string path);

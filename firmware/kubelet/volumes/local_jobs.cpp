@@ -33,6 +33,7 @@ Task<Result<>> clone_local_volume(Commons* commons, std::string source, std::str
     co_return fail(ErrorCode::invalid, source + " is not the directory of a local volume");
   CO_TRY(co_await persist_host_path(commons, source, ""));
   CO_TRY(co_await persist_host_path(commons, path.substr(0, path.rfind('/')), "directory"));
+  CO_TRY(co_await keep_volume_on_disk(commons, path, true));
   commons->volume_users.emplace(source, uid);  // it is not deleted meanwhile
   auto cloned = co_await run_job(commons, {JobVerb::clone_volume, path, source});
   if (!cloned && cloned.error() == ErrorCode::no_space) {
@@ -58,6 +59,7 @@ Task<Result<std::string_view>> perform_local_job(Commons* commons, kube::ObjectP
   if (deletes && commons->volume_users.contains(path))
     co_return fail(ErrorCode::conflict, "a pod still uses " + path);
   CO_TRY(co_await persist_host_path(commons, path, deletes ? "" : "directory"));
+  if (!deletes) CO_TRY(co_await keep_volume_on_disk(commons, path, true));
   CO_TRY(
       co_await run_job(commons, {deletes ? JobVerb::delete_volume : JobVerb::create_volume, path}));
   co_return deletes ? local_jobs::deleted_reason : local_jobs::created_reason;

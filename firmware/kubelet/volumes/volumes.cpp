@@ -155,6 +155,10 @@ std::string PodVolumes::path_of(std::string_view volume) const {
   return found == paths_.end() ? files_.path_of(volume) : found->second;
 }
 
+bool PodVolumes::is_written(const json::Value& pod, std::string_view volume) const {
+  return !is_read_only(volume) && is_mounted_writable(pod, volume);
+}
+
 Task<Result<>> PodVolumes::prepare(kube::ObjectPtr pod, bool resync_csi) {
   const json::Array* volumes = json::get_array(*pod, "spec", "volumes");
   if (volumes == nullptr) co_return Result<>{};
@@ -189,7 +193,7 @@ Task<Result<>> PodVolumes::prepare_one(kube::ObjectPtr pod, const json::Value* v
   std::string name(json::get_string(*volume, "name"));
   if (json::find(*volume, "emptyDir") != nullptr) co_return co_await make_empty(pod, volume);
   if (const json::Value* source = json::find(*volume, "hostPath"))
-    co_return co_await find_on_host(pod, std::move(name), source);
+    co_return co_await find_on_host(pod, std::move(name), source, false);
   if (json::find(*volume, "image") != nullptr) co_return Result<>{};  // comes with each container
   if (const json::Value* source = json::find(*volume, "nfs"))
     co_return co_await mount_nfs(pod, std::move(name), source, nullptr);
@@ -239,7 +243,7 @@ Task<Result<>> PodVolumes::make_empty(kube::ObjectPtr pod, const json::Value* vo
 }
 
 Task<Result<>> PodVolumes::find_on_host(kube::ObjectPtr pod, std::string name,
-                                        const json::Value* source) {
+                                        const json::Value* source, bool is_claimed) {
   const std::string path = to_node_path(commons_.options, json::get_string(*source, "path"));
   const std::string type(json::get_string(*source, "type"));
   const char* made = type == "FileOrCreate"                        ? "file"
@@ -248,7 +252,9 @@ Task<Result<>> PodVolumes::find_on_host(kube::ObjectPtr pod, std::string name,
   const bool is_persistent = CO_TRY(co_await persist_host_path(&commons_, path, made));
   CO_TRY(co_await check_host_path(&commons_, path, type));
   const bool is_time_zone = path == "/etc/localtime" || path == "/etc/timezone";  // only read
-  if (!is_persistent && !is_time_zone && is_mounted_writable(*pod, name)) {
+  if (is_claimed) {
+    CO_TRY(co_await keep_volume_on_disk(&commons_, path, !is_time_zone && is_written(*pod, name)));
+  } else if (!is_persistent && !is_time_zone && is_mounted_writable(*pod, name)) {
     commons_.note(
         *pod, kube::EventType::warning, "HostPathInMemory",
         std::format("{} is in this node's memory: what is written there is lost at a reboot",
@@ -269,6 +275,7 @@ Task<Result<>> PodVolumes::find_local(kube::ObjectPtr pod, std::string name,
         ErrorCode::unsupported,
         std::format("{}: volumeMode is Block, but {} is no block device", unusable_volumes, path));
   }
+  CO_TRY(co_await keep_volume_on_disk(&commons_, path, is_written(*pod, name)));
   std::string source = path;
   if (kind == "block" && !is_block(name))
     source = CO_TRY(co_await mount_device(&commons_, pod, name, persistent, !is_read_only(name)));
@@ -386,7 +393,7 @@ Task<Result<>> PodVolumes::find_claimed(kube::ObjectPtr pod, std::string name, s
   if (!co_await commons_.on_lane([&] { return has_sandbox(commons_, *pod); }))
     CO_TRY(co_await check_node_affinity(&commons_, &*bound));
   if (const json::Value* source = json::find(*bound, "spec", "hostPath"))
-    co_return co_await find_on_host(pod, std::move(name), source);
+    co_return co_await find_on_host(pod, std::move(name), source, true);
   if (json::get_string(*bound, "spec", "local", "path").empty()) {
     co_return fail(ErrorCode::unsupported,
                    std::format("persistent volume {} is of a kind that is not supported by this "

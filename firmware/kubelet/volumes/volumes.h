@@ -28,9 +28,11 @@ class PodVolumes {
   const std::map<std::string, std::string>& claims() const { return claims_; }
 
  private:
+  bool is_written(const json::Value& pod, std::string_view volume) const;
   Task<Result<>> prepare_one(kube::ObjectPtr pod, const json::Value* volume);
   Task<Result<>> make_empty(kube::ObjectPtr pod, const json::Value* volume);
-  Task<Result<>> find_on_host(kube::ObjectPtr pod, std::string name, const json::Value* source);
+  Task<Result<>> find_on_host(kube::ObjectPtr pod, std::string name, const json::Value* source,
+                              bool is_claimed);
   Task<Result<>> find_local(kube::ObjectPtr pod, std::string name, const json::Value* persistent);
   Task<Result<>> mount_replicated(kube::ObjectPtr pod, std::string name,
                                   const json::Value* persistent);

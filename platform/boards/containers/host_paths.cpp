@@ -6,6 +6,7 @@
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <format>
@@ -13,6 +14,7 @@
 #include "platform/base/text.h"
 #include "platform/boards/containers/pod_ground.h"
 #include "platform/boards/system/files.h"
+#include "platform/boards/system/host.h"
 
 namespace tripod::boards {
 namespace {
@@ -52,13 +54,39 @@ Result<> mount_entry(const std::string& store, const std::string& point, bool is
   return {};
 }
 
+/// For a path that does not exist yet, the nearest folder above it decides.
+bool lies_in_memory(std::string path) {
+  struct statfs system{};
+  while (::statfs(path.empty() ? "/" : path.c_str(), &system) != 0) {
+    if (errno != ENOENT || !path.contains('/')) return false;
+    path.resize(path.rfind('/'));
+  }
+  const auto type = static_cast<std::uint32_t>(system.f_type);
+  return type == TMPFS_MAGIC || type == RAMFS_MAGIC;
+}
+
+/// Returns false if data at `path` would be in memory.
+Result<bool> persist_volume(const std::string& path, const std::string& store, dev_t root) {
+  struct stat status{};
+  const bool exists = ::stat(path.c_str(), &status) == 0;
+  // Devices, sockets and pipes keep no data in their file system.
+  if (exists && !S_ISDIR(status.st_mode) && !S_ISREG(status.st_mode)) return true;
+  // A mount would hide files, and a link would not lead to the entry after a reboot.
+  if (exists && S_ISDIR(status.st_mode) && status.st_dev == root && names_in(path).empty() &&
+      real_path(path) == path) {
+    TRY(mount_entry(store, path, false, root));
+    const Descriptor folder = TRY(open_file(path, O_RDONLY | O_DIRECTORY));
+    if (::fchown(folder.get(), status.st_uid, status.st_gid) != 0 ||
+        ::fchmod(folder.get(), status.st_mode & ALLPERMS) != 0 || ::fsync(folder.get()) != 0)
+      return os_failure("keeping the owner and mode of " + path);
+  }
+  return !lies_in_memory(path);
+}
+
 }  // namespace
 
 bool is_root_in_memory() {
-  struct statfs root{};
-  if (::statfs("/", &root) != 0) return false;
-  const auto type = static_cast<std::uint32_t>(root.f_type);
-  return type == TMPFS_MAGIC || type == RAMFS_MAGIC;
+  return lies_in_memory("/");
 }
 
 void unmount_host_paths(const std::string& store) {
@@ -72,6 +100,7 @@ Result<bool> PodGround::persist_host_path(const std::string& path, const std::st
   if (::stat("/", &root) != 0) return os_failure("looking at /");
   std::vector<std::string_view> parts = split(path, '/');
   std::erase_if(parts, [](std::string_view part) { return part.empty() || part == "."; });
+  if (kind == "volume") return persist_volume("/" + join(parts, "/"), store, root.st_dev);
   std::string point;
   for (std::size_t at = 0; at < parts.size(); ++at) {
     point += std::format("/{}", parts[at]);
