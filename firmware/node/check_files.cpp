@@ -7,6 +7,7 @@
 #include "firmware/kubelet/images/registry/credentials.h"
 #include "firmware/kubelet/static/manifest.h"
 #include "firmware/network/pods/cni.h"
+#include "firmware/node/config/smb.h"
 #include "firmware/node/credentials.h"
 #include "firmware/node/pod_role.h"
 #include "firmware/node/provisioning/authorities.h"
@@ -126,6 +127,8 @@ class FileCheck {
       note(&file, read(file).and_then(parse_s3_key));
     if (const std::string& file = backup.rest_credentials_file; !file.empty())
       note(&file, read(file).and_then(parse_rest_login));
+    if (const std::string& file = backup.smb_credentials_file; !file.empty())
+      note(&file, read(file).and_then(parse_smb_login));
     for (const std::string* file : {&backup.s3_ca_file, &backup.rest_ca_file}) {
       if (file->empty()) continue;
       note(file,

@@ -7,6 +7,7 @@ tripod_library(boards COLD
           disk/block_devices.cpp disk/formatting.cpp disk/loop_mount.cpp disk/partition_table.cpp
           disk/superblock.cpp disk/sync_probe.cpp disk/trim.cpp net/link/ethtool.cpp net/link/stall_detector.cpp
           system/sysctl.cpp update/boot_settings.cpp disk/write_cache.cpp drivers/drivers.cpp
+          backup/smb_mount.cpp
           disk/write_counters.cpp drivers/hardware_report.cpp
           net/address/address_claim.cpp net/address/address_guard.cpp net/address/held_addresses.cpp
           net/dhcp/dhcp_client.cpp net/dhcp/dhcp_message.cpp net/dhcp/dhcp_session.cpp net/ip.cpp

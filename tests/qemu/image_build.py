@@ -132,7 +132,8 @@ def test_the_role_kubelet_brings_crun_and_modules_for_pods(t):
     assert "libseccomp" in run(["qemu-aarch64-static", "-L", root, root / "lib/ld-linux-aarch64.so.1", "--list", root / "usr/bin/crun"]).out
     modules = {file.name.partition(".")[0].replace("-", "_") for file in root.rglob("*.ko.xz")}
     wanted = {"overlay", "nft_masq", "nft_compat", "wireguard", "tun", "macvlan", "cifs", "nfsv4", "cp210x", "ch341", "cdc_acm", "r8152",
-              "ax88179_178a", "i2c_dev", "uvcvideo", "dm_crypt"}
+              "ax88179_178a", "i2c_dev", "uvcvideo", "dm_crypt",
+              "nls_utf8", "cmac", "ccm", "gcm"}  # cifs asks for these when it mounts
     assert wanted <= modules, wanted - modules
     assert not modules & {"rds", "tipc", "dccp", "n_gsm", "algif_aead"}, "any pod could make the kernel load these"
     if files["etc/ssl/certs/ca-certificates.crt"].count(b"BEGIN CERTIFICATE") < 100:

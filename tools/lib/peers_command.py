@@ -344,6 +344,7 @@ PEERS = {peer.name: peer for peer in [
     HostPackage("nft", "nftables", "/usr/sbin/nft"),
     HostPackage("cni-ptp", "containernetworking-plugins", "/usr/lib/cni/ptp"),
     HostPackage("haproxy", "haproxy", "/usr/sbin/haproxy"),
+    HostPackage("smbd", "samba", "/usr/sbin/smbd"),
     GO,
     GoProgram("go-kubernetes", "tests/functional/kubernetes_clients/go"),
     GoProgram("device-plugin", "tests/qemu/device_plugin"),
@@ -368,7 +369,7 @@ PEERS = {peer.name: peer for peer in [
 ]}
 ONLY_BY_NAME = {"cni-plugins", "containerd", "coredns", "dnsperf", "haproxy", "iperf3", "kube-apiserver", "kube-proxy", "kubelet", "runc",
                 "containerd-2", "device-plugin", "oracle", "traefik", "kube-controller-manager", "kube-scheduler", "operator-load",
-                "rclone", "weed", "election-load", "javascript-linters"}
+                "rclone", "weed", "election-load", "javascript-linters", "smbd"}
 
 
 def for_tests():

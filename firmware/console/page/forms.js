@@ -141,7 +141,8 @@ export const showForm = (title, fields, verb, submit) => openDialog(title, (dial
 /** @type {(board: {address: string, model: string, memoryBytes: number}) => string} */
 export const describeBlank = ({address, model, memoryBytes}) => `${model || "machine"} at ${address}, ${Math.round(memoryBytes / 2 ** 20)} MiB`;
 
-export const TARGET_HINT = "For example restic:nfs://192.168.1.5/export/lab, restic:rest:https://nas:8000/lab or restic:s3:https://SERVER/BUCKET/lab";
+export const TARGET_HINT = "For example restic:smb://192.168.1.5/backups/lab, restic:nfs://192.168.1.5/export/lab, " +
+  "restic:rest:https://nas:8000/lab or restic:s3:https://SERVER/BUCKET/lab";
 
 export const targetFields = () => more("The server's login",
   input("user", "User, or S3 access key"), input("secret", "Password, or S3 secret key", {type: "password", autocomplete: "new-password"}),
@@ -154,7 +155,9 @@ export const targetFields = () => more("The server's login",
  */
 export function targetFlags({target, user, secret, ca, endpoint, region}) {
   if (!user !== !secret) throw new Error("expected both the user and the password of the server");
-  const kind = /^(restic:)?s3:/.test(target) ? "s3" : "rest";
-  const login = kind === "s3" ? `[default]\naws_access_key_id = ${user}\naws_secret_access_key = ${secret}\n` : `${user}:${secret}\n`;
+  const kind = /^(?:restic:)?(s3|smb):/.exec(target)?.[1] ?? "rest";
+  if (kind === "smb" && ca) throw new Error("an SMB server has no CA");
+  const login = {s3: `[default]\naws_access_key_id = ${user}\naws_secret_access_key = ${secret}\n`,
+    smb: `username=${user}\npassword=${secret}\n`, rest: `${user}:${secret}\n`}[kind];
   return {[`${kind}-credentials-file`]: user && login, [`${kind}-ca-file`]: ca, "s3-endpoint": endpoint, "s3-region": region};
 }

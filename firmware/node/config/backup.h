@@ -20,6 +20,7 @@ struct BackupSection {
   bool volumes = true;
   std::string rest_credentials_file;
   std::string rest_ca_file;
+  std::string smb_credentials_file;
   std::uint32_t restic_keep_daily = 0;
   std::uint32_t restic_keep_weekly = 0;
   std::uint32_t restic_keep_monthly = 0;
@@ -29,18 +30,20 @@ struct BackupSection {
 };
 
 struct BackupTarget {
-  enum class Kind : std::uint8_t { folder, nfs, s3, rest };
+  enum class Kind : std::uint8_t { folder, nfs, s3, rest, smb };
   Kind kind = Kind::folder;
   std::string host;  // the NFS server, or the bucket
   std::string path;  // begins and ends with '/'
   bool is_restic = false;
-  std::string url = {};  // of a repository on S3 or a REST server, in place of `host` and `path`
+  std::string url = {};  // replaces `host` and `path` for SMB, and for restic on S3 or REST
+
+  bool needs_mount() const { return kind == Kind::nfs || kind == Kind::smb; }
 };
 
 inline constexpr std::string_view restic_scheme = "restic:";
 
-/// "nfs://SERVER/PATH", "s3://BUCKET[/PREFIX]" or "/FOLDER". Or "restic:" and then the first or the
-/// last of these, "s3:URL" or "rest:URL".
+/// "nfs://SERVER/PATH", "smb://SERVER/SHARE[/FOLDER]", "/FOLDER" or "s3://BUCKET[/PREFIX]". Or
+/// "restic:" and then one of the first three, "s3:URL" or "rest:URL".
 Result<BackupTarget> parse_backup_target(std::string_view text);
 
 struct S3Key {
@@ -58,5 +61,9 @@ struct RestLogin {
 Result<RestLogin> parse_rest_login(std::string_view text);
 /// The first line of the text.
 Result<std::string> parse_passphrase(std::string_view text);
+/// Fails for a passphrase of which restic would get only a part.
+Result<> check_new_restic_passphrase(std::string_view passphrase);
+/// Says how restic reads this passphrase file differently from parse_passphrase(), or is empty.
+std::string restic_passphrase_warning(std::string_view text);
 
 }  // namespace tripod::node

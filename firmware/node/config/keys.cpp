@@ -329,6 +329,7 @@ constexpr ini::Setting keys[] = {
     {"backup", "s3-ca-file", AT(backup.s3_ca_file), Kind::path, ""},
     {"backup", "rest-credentials-file", AT(backup.rest_credentials_file), Kind::path, ""},
     {"backup", "rest-ca-file", AT(backup.rest_ca_file), Kind::path, ""},
+    {"backup", "smb-credentials-file", AT(backup.smb_credentials_file), Kind::path, ""},
     {"backup", "restic-keep-daily", AT(backup.restic_keep_daily), Kind::integer, "7", 0, 900},
     {"backup", "restic-keep-weekly", AT(backup.restic_keep_weekly), Kind::integer, "4", 0, 900},
     {"backup", "restic-keep-monthly", AT(backup.restic_keep_monthly), Kind::integer, "6", 0, 900},

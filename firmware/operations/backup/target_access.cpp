@@ -1,5 +1,6 @@
 #include "firmware/operations/backup/target_access.h"
 
+#include "firmware/node/config/smb.h"
 #include "firmware/operations/backup/backup_file.h"
 #include "platform/boards/system/host.h"
 #include "platform/os/text_file.h"
@@ -11,6 +12,27 @@ Result<> read_if_given(const Context& context, const std::optional<std::string>&
                        std::string& text) {
   if (file) text = TRY(os::read_text_file(context.world.storage, *file, 1 << 20));
   return {};
+}
+
+Result<> read_smb_credentials(const Context& context, const protocol::TargetOptions& options,
+                              std::string& text) {
+  if (!options.smb_credentials_file) return {};
+  TRY(read_if_given(context, options.smb_credentials_file, text));
+  if (const auto login = node::parse_smb_login(text); !login)
+    return wrap(*options.smb_credentials_file, login.error());
+  return {};
+}
+
+Result<> apply_smb_options(const Context& context, const protocol::TargetOptions& options,
+                           TargetAccess& access) {
+  TRY(node::parse_smb_url(access.target));
+  if (access.settings) {
+    // The cluster's login is for the cluster's server.
+    const node::BackupSection own = TRY(access.settings->config()).backup;
+    if (own.target == access.target)
+      access.smb_credentials = access.settings->text_of(own.smb_credentials_file);
+  }
+  return read_smb_credentials(context, options, access.smb_credentials);
 }
 
 Result<> apply_s3_options(const Context& context, const protocol::TargetOptions& options,
@@ -41,6 +63,7 @@ Result<> apply_repository_options(const Context& context, const protocol::Target
   TRY(read_if_given(context, options.s3_ca_file, repository.authority_pem));
   TRY(read_if_given(context, options.rest_credentials_file, repository.credentials));
   TRY(read_if_given(context, options.rest_ca_file, repository.authority_pem));
+  TRY(read_smb_credentials(context, options, repository.credentials));
   if (repository.passphrase.empty()) return refuse("{}: expected --passphrase-file", access.target);
   if (place->kind == node::BackupTarget::Kind::s3 && repository.credentials.empty())
     return refuse("{}: expected --s3-credentials-file", access.target);
@@ -100,6 +123,10 @@ Result<> check_target_options(const protocol::TargetOptions& options, const std:
     if (value->has_value() && !target.starts_with("restic:rest:"))
       return refuse("--{}: only for a target that begins with restic:rest:", flag);
   }
+  if (options.smb_credentials_file && !target.starts_with(node::smb_scheme) &&
+      !target.starts_with("restic:smb://"))
+    return refuse(
+        "--smb-credentials-file: only for a target that begins with smb:// or restic:smb://");
   return {};
 }
 
@@ -117,6 +144,8 @@ Task<Result<TargetAccess>> find_target_access(Context* context, std::string argu
     access.target = CO_TRY(normalized_target(context->world.storage, argument));
   CO_TRY(check_target_options(*options, access.target));
   if (access.target.starts_with("s3://")) CO_TRY(apply_s3_options(*context, *options, access));
+  if (access.target.starts_with(node::smb_scheme))
+    CO_TRY(apply_smb_options(*context, *options, access));
   if (access.is_repository()) CO_TRY(apply_repository_options(*context, *options, access));
   co_return access;
 }

@@ -12,6 +12,7 @@ struct TargetAccess {
   RepositoryAccess repository = {};
   std::optional<Profile> settings = {};  // of the first board that has a target
   std::string own_prefix = {};           // of the cluster's backups
+  std::string smb_credentials = {};      // the text of the file, for a target smb://
 
   bool is_repository() const { return target.starts_with(node::restic_scheme); }
 };

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "firmware/kubelet/volumes/nfs.h"
+#include "firmware/node/config/smb.h"
 #include "firmware/operations/backup/s3_store.h"
 #include "platform/async/sync.h"
 #include "platform/base/hash/sha256.h"
@@ -13,6 +14,8 @@
 
 namespace tripod::operations {
 namespace {
+
+constexpr Duration share_connect_timeout = std::chrono::seconds(15);
 
 class FolderStore final : public BackupStore {
  public:
@@ -70,22 +73,67 @@ class FolderStore final : public BackupStore {
   std::unique_ptr<FileSink> file_;
 };
 
-}  // namespace
+/// Returns the first address of the server that answers. The kernel would wait for minutes.
+Task<Result<std::string>> find_file_server(os::World world, std::string host, std::uint16_t port) {
+  const auto addresses = co_await async::resolve(world.network, host);
+  if (!addresses)
+    co_return wrap("expected an IP address, or a name that DNS knows", addresses.error());
+  Error failure{ErrorCode::not_found, "it has no address"};
+  for (const std::string& ip : *addresses) {
+    const auto connected = co_await async::with_timeout(world.clock, share_connect_timeout,
+                                                        async::connect(world.network, {ip, port}));
+    if (connected) co_return ip;
+    failure = connected.error();
+  }
+  co_return wrap(std::format("{} does not answer on port {}", host, port), failure);
+}
 
 Task<Result<>> mount_nfs(os::World world, node::BackupTarget target) {
-  const auto addresses = CO_TRY(co_await async::resolve(world.network, target.host));
   // With a shared cache, one job would read back what another has only sent.
   const kubelet::NfsShare share{target.host, target.path, false, {"soft", "nosharecache"}};
-  CO_TRY(co_await async::with_timeout(
-      world.clock, std::chrono::seconds(15),
-      async::connect(world.network, {addresses.front(), share.port()})));
+  const std::string ip = CO_TRY(co_await find_file_server(world, target.host, share.port()));
   CO_TRY(boards::use_private_mounts());
   Result<> mounted;
-  for (const os::FileSystem& version : kubelet::nfs_mounts(share, addresses.front())) {
-    mounted = boards::PodGround().mount(version, nfs_mount_point);
+  for (const os::FileSystem& version : kubelet::nfs_mounts(share, ip)) {
+    mounted = boards::PodGround().mount(version, share_mount_point);
     if (mounted) break;
   }
   co_return mounted;
+}
+
+std::string_view advice_for_login(const boards::SmbLogin& login) {
+  if (login.user.empty()) return "tripod came as a guest, because it has no smb-credentials-file";
+  const std::string& password = login.password;
+  if (trim(password) != password || password.starts_with('"') || password.starts_with('\''))
+    return "the blanks or quotes around the password in the smb-credentials-file are a part of it";
+  return "check the username and password in the smb-credentials-file, and that user's rights";
+}
+
+Task<Result<>> mount_smb_target(os::World world, node::BackupTarget target,
+                                std::string credentials) {
+  const boards::SmbFolder folder = CO_TRY(node::parse_smb_url(target.url));
+  boards::SmbLogin login;
+  if (!credentials.empty()) login = CO_TRY(node::parse_smb_login(credentials));
+  if (const Result<> usable = boards::check_smb_client(); !usable) {
+    co_return refuse(
+        "{}. Or mount the share another way, as by `rclone mount`, and name {}/FOLDER as the "
+        "target",
+        usable.error().message, target.is_restic ? node::restic_scheme : "");
+  }
+  const std::string ip = CO_TRY(co_await find_file_server(world, folder.server, folder.port));
+  CO_TRY(boards::use_private_mounts());
+  const Result<> mounted = boards::mount_smb(folder, ip, login, share_mount_point);
+  if (mounted || mounted.error() != ErrorCode::denied) co_return mounted;
+  co_return refuse("{}; {}", mounted.error().message, advice_for_login(login));
+}
+
+}  // namespace
+
+Task<Result<>> mount_share(os::World world, node::BackupTarget target,
+                           std::string smb_credentials) {
+  CHECK(target.needs_mount());
+  if (target.kind == node::BackupTarget::Kind::nfs) return mount_nfs(world, std::move(target));
+  return mount_smb_target(world, std::move(target), std::move(smb_credentials));
 }
 
 std::vector<std::string> surplus_backups(std::vector<std::string> names, const std::string& prefix,
@@ -118,15 +166,16 @@ S3Access s3_access_of(const node::BackupSection& settings, const Profile& profil
 }
 
 Task<Result<std::unique_ptr<BackupStore>>> open_store(Context* context, std::string target,
-                                                      S3Access access) {
+                                                      S3Access access,
+                                                      std::string smb_credentials) {
   using enum node::BackupTarget::Kind;
   const os::World& world = context->world;
   const node::BackupTarget place = CO_TRY(node::parse_backup_target(target));
   CHECK(!place.is_restic);
   if (place.kind == s3) co_return open_s3_store(world, context->console, access, place);
-  if (place.kind == nfs) CO_TRY(co_await mount_nfs(world, place));
+  if (place.needs_mount()) CO_TRY(co_await mount_share(world, place, std::move(smb_credentials)));
   co_return std::make_unique<FolderStore>(world.storage,
-                                          place.kind == nfs ? nfs_mount_point : place.path);
+                                          place.needs_mount() ? share_mount_point : place.path);
 }
 
 /// Clusters that share a target must not remove each other's files. The cluster's id tells a copy

@@ -1,5 +1,5 @@
 #pragma once
-// The stores of scheduled backups: a folder, NFS or S3.
+// The stores of scheduled backups: a folder, NFS, SMB or S3.
 
 #include "firmware/operations/backup/s3_client.h"
 #include "firmware/operations/backup/sink.h"
@@ -11,15 +11,17 @@ namespace tripod::operations {
 /// itself cannot tell, because S3 needs it before the first byte.
 inline constexpr const char* missing_note_suffix = ".missing";
 
-inline constexpr const char* nfs_mount_point = "/run/tripod-backup/";
-/// At `nfs_mount_point`, for this thread and its children alone.
-Task<Result<>> mount_nfs(os::World world, node::BackupTarget target);
+inline constexpr const char* share_mount_point = "/run/tripod-backup/";
+/// Mounts a target on NFS or SMB at `share_mount_point`, for this thread and its children alone.
+/// `smb_credentials` is the text of a credentials file, or empty for a guest.
+Task<Result<>> mount_share(os::World world, node::BackupTarget target, std::string smb_credentials);
 
 /// With the files that those settings name, from the profile of their board.
 S3Access s3_access_of(const node::BackupSection& settings, const Profile& profile);
 /// `target`: as [backup] target, but no repository of restic.
 Task<Result<std::unique_ptr<BackupStore>>> open_store(Context* context, std::string target,
-                                                      S3Access access);
+                                                      S3Access access,
+                                                      std::string smb_credentials = {});
 /// Of the names of that cluster's backups.
 Task<Result<std::string>> backup_prefix(Context* context, const Cluster* cluster);
 

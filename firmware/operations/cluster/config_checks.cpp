@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "firmware/management/identity.h"
+#include "firmware/operations/backup/target_access.h"
 #include "firmware/operations/client/inventory.h"
 #include "firmware/operations/client/profiles.h"
 #include "platform/pki/authority.h"
@@ -38,10 +39,30 @@ Result<> check_access(const Context& context, const Change& change) {
       change.board.label());
 }
 
+/// A board may keep the passphrase that it has for its present repository.
+Result<> check_passphrases(const Context& context, const std::vector<Change>& changes,
+                           Overrides overrides) {
+  std::set<std::string> warnings;
+  for (const Change& change : changes) {
+    const auto next = repository_access_of(change.next);
+    if (!next) continue;
+    const RepositoryAccess base = repository_access_of(change.base).value_or(RepositoryAccess());
+    const bool is_new = next->target != base.target || next->passphrase != base.passphrase;
+    const Result<> usable = node::check_new_restic_passphrase(next->passphrase);
+    if (is_new && !usable && !overrides.may_apply_unsafe_settings())
+      return refuse("{}. For a repository that has it already, add --force",
+                    usable.error().message);
+    if (!next->passphrase_warning.empty()) warnings.insert(next->passphrase_warning);
+  }
+  for (const std::string& warning : warnings) context.progress("warning: " + warning);
+  return {};
+}
+
 }  // namespace
 
 Task<Result<>> check_cluster_settings(Context* context, const std::vector<Change>* changes,
                                       Overrides overrides) {
+  CO_TRY(check_passphrases(*context, *changes, overrides));
   if (overrides.may_apply_unsafe_settings()) co_return Result<>{};
   SharedSettings before;
   SharedSettings after;

@@ -69,6 +69,8 @@ void TargetOptions::fields(TargetOptions& self, FieldVisitor visit, unsigned tra
              "Log in to restic's REST server with the user and password in this file.", file);
   visit.flag("rest-ca-file", "FILE", &self.rest_ca_file,
              "Verify restic's REST server with the CA certificate in this file.", file);
+  visit.flag("smb-credentials-file", "FILE", &self.smb_credentials_file,
+             "Log in to the SMB server with the username and password in this file.", file);
 }
 
 void EtcdClientOptions::fields(EtcdClientOptions& self, FieldVisitor visit) {

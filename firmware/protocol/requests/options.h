@@ -76,6 +76,7 @@ struct TargetOptions {
   std::optional<std::string> s3_ca_file = {};
   std::optional<std::string> rest_credentials_file = {};
   std::optional<std::string> rest_ca_file = {};
+  std::optional<std::string> smb_credentials_file = {};
 
   static void fields(TargetOptions& self, FieldVisitor visit, unsigned traits = 0);
 };

@@ -29,7 +29,9 @@ Result<> check_restic_version(std::string_view printed) {
       (numbers[0] != "0" || to_number<int>(numbers[1]) >= restic_minor_version_min))
     return {};
   return fail(ErrorCode::unsupported,
-              std::format("this machine needs restic 0.{} or later in its PATH, and has {:.13}",
+              std::format("this machine needs restic 0.{} or later in its PATH, and has {:.13}. On "
+                          "Debian 13, run `apt install restic`; for older systems, download it "
+                          "from https://github.com/restic/restic/releases into /usr/local/bin",
                           restic_minor_version_min, printed.empty() ? "none" : printed));
 }
 
@@ -93,7 +95,11 @@ Result<RepositoryAccess> repository_access_of(const node::BackupSection& setting
   using enum node::BackupTarget::Kind;
   const auto kind = TRY(node::parse_backup_target(settings.target)).kind;
   RepositoryAccess access{.target = settings.target, .region = settings.s3_region};
-  access.passphrase = TRY(text_of(settings.passphrase_file).and_then(node::parse_passphrase));
+  const std::string passphrase_text = TRY(text_of(settings.passphrase_file));
+  access.passphrase = TRY(node::parse_passphrase(passphrase_text));
+  access.passphrase_warning = node::restic_passphrase_warning(passphrase_text);
+  if (kind == smb && !settings.smb_credentials_file.empty())
+    access.credentials = TRY(text_of(settings.smb_credentials_file));
   if (kind != s3 && kind != rest) return access;
   const std::string& login =
       kind == s3 ? settings.s3_credentials_file : settings.rest_credentials_file;
@@ -110,12 +116,17 @@ Result<> Restic::use_access(const RepositoryAccess& access) {
     if (!value.empty()) environment_.push_back(std::format("{}={}", name, value));
   };
   for (const char* name : inherited_variables) set(name, context_->world.board.environment(name));
-  set("RESTIC_PASSWORD", access.passphrase);
+  // A variable ends at a zero byte. Release 0.3.0 has made repositories with such a part.
+  may_create_ = node::check_new_restic_passphrase(access.passphrase);
+  if (access.passphrase.starts_with('\0')) return may_create_;
+  set("RESTIC_PASSWORD", access.passphrase.substr(0, access.passphrase.find('\0')));
+  // Go's signals interrupt calls into the SMB client of older kernels (restic issue 2659).
+  if (place.kind == smb) set("GODEBUG", "asyncpreemptoff=1");
   set("RESTIC_PROGRESS_FPS", "0.1");
-  set("RESTIC_REPOSITORY", place.kind == s3     ? "s3:" + place.url
-                           : place.kind == rest ? "rest:" + place.url
-                           : place.kind == nfs  ? nfs_mount_point
-                                                : place.path);
+  set("RESTIC_REPOSITORY", place.kind == s3      ? "s3:" + place.url
+                           : place.kind == rest  ? "rest:" + place.url
+                           : place.needs_mount() ? share_mount_point
+                                                 : place.path);
   // restic would make it, also where a disk is not mounted.
   if (place.kind == folder) TRY(context_->world.storage.list(place.path));
   if (place.kind == s3) {
@@ -134,7 +145,7 @@ Result<> Restic::use_access(const RepositoryAccess& access) {
     flags_.push_back("--cacert=" + boards::path_of_open_file(authority_file_));
   }
   // Each connection has a pack of 16 MiB in memory.
-  if (!place.url.empty())
+  if (place.kind == s3 || place.kind == rest)
     flags_.emplace_back(place.kind == s3 ? "--option=s3.connections=2"
                                          : "--option=rest.connections=2");
   return {};
@@ -145,8 +156,7 @@ Task<Result<Restic>> Restic::open(Context* context, RepositoryAccess access) {
   CO_TRY(restic.use_access(access));
   CO_TRY(check_restic_version((co_await restic.read({"version"})).value_or("")));
   const node::BackupTarget place = CO_TRY(node::parse_backup_target(access.target));
-  if (place.kind == node::BackupTarget::Kind::nfs)
-    CO_TRY(co_await mount_nfs(context->world, place));
+  if (place.needs_mount()) CO_TRY(co_await mount_share(context->world, place, access.credentials));
   co_return restic;
 }
 
@@ -169,6 +179,11 @@ Task<Result<Restic>> Restic::open_on_board(Context* context, RepositoryAccess ac
   restic.cache_flag_ = std::format("--cache-dir={}/restic-cache", config->data_dir);
   restic.flags_.emplace_back("--cleanup-cache");
   co_return restic;
+}
+
+Task<Result<>> Restic::create() const {
+  if (!may_create_) co_return may_create_;
+  co_return co_await run("making the repository", {"init"});
 }
 
 Task<Result<Restic::Outcome>> Restic::spawn(std::string label, std::vector<std::string> arguments,

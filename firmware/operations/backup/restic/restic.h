@@ -13,9 +13,10 @@ inline constexpr const char* claims_mount_folder = "/run/tripod-claims";
 struct RepositoryAccess {
   std::string target = {};  // as [backup] target
   std::string passphrase = {};
-  std::string credentials = {};  // the text of the file for S3 or for the REST server
+  std::string credentials = {};  // the text of the file for S3, SMB or the REST server
   std::string region = {};
   std::string authority_pem = {};
+  std::string passphrase_warning = {};  // about the file in the settings; it is not sent
 
   bool is_folder() const { return target.starts_with("restic:/"); }
   static void fields(auto& self, auto visit) {
@@ -34,11 +35,14 @@ Result<RepositoryAccess> repository_access_of(const node::BackupSection& setting
 
 class Restic {
  public:
-  /// Checks the program's version and mounts NFS, but does not ask the repository yet.
+  /// Checks the program's version and mounts a share, but does not ask the repository yet.
   static Task<Result<Restic>> open(Context* context, RepositoryAccess access);
   /// The same for a job on a board. It puts this process under the limits of [backup] first.
   static Task<Result<Restic>> open_on_board(Context* context, RepositoryAccess access,
                                             const node::Config* config);
+
+  /// Makes the repository, unless only a part of the passphrase would protect it.
+  Task<Result<>> create() const;
 
   // These fail with `not_found` without a repository, and with `denied` for a wrong passphrase.
 
@@ -65,6 +69,7 @@ class Restic {
   std::vector<std::string> flags_;
   std::vector<std::string> environment_;  // with the secrets, which `ps` would show in flags
   std::string cache_flag_ = "--no-cache";
+  Result<> may_create_;
   boards::Descriptor authority_file_;
 };
 

@@ -27,7 +27,7 @@ TEST(CommandRequest, offers_only_these_commands_and_fields) {
   const std::string network = " virtual-ip gateway nameservers ntp-servers load-balancer-pool";
   const std::string target =
       " backup passphrase-file* s3-endpoint s3-credentials-file* s3-region s3-ca-file* "
-      "rest-credentials-file* rest-ca-file*";
+      "rest-credentials-file* rest-ca-file* smb-credentials-file*";
   const std::set<std::string> expected = {
       "adopt: SECTION.KEY=VALUE with address names encrypt-secrets no-pods witness workers" +
           network,

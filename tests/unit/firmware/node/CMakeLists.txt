@@ -1,5 +1,5 @@
 tripod_test(firmware_node_config_test LABEL unit
-  SOURCES config/config_test.cpp
+  SOURCES config/backup_test.cpp config/config_test.cpp
   DEPS tripod_node_config tripod_linux)
 
 tripod_test(firmware_node_test LABEL unit
