@@ -62,6 +62,12 @@ enum class CheckId : std::uint8_t {
   backup_incomplete,
   backup_skips_claims,
   backup_warning,
+  // Claims
+  claim_folder_missing,
+  claim_folder_foreign,
+  claim_emptied,
+  claim_not_consistent,
+  claim_annotation_invalid,
   // Replicated volumes
   volume_degraded,
   volume_unavailable,
@@ -101,6 +107,7 @@ enum class Needs : std::uint8_t {
   leader,
   nodes,
   volumes,
+  claims,  // with the folders of the board that it is about
 };
 
 /// How long a problem lasts before its alert fires, as a multiple of [alerts] patience. The names

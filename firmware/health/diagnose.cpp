@@ -20,6 +20,7 @@ Problems diagnose(const ClusterFacts& facts, WallTime now) {
   check_volumes(facts, found);
   check_certificates(facts, now, found);
   if (facts.is_managed) check_backups(facts, now, found);
+  if (facts.is_managed) check_claims(facts, now, found);
   check_settings(facts, found);
   for (const Problem& problem : found) CHECK(!problem.remedies.empty());
   return found;
@@ -37,6 +38,8 @@ bool is_observable(const ClusterFacts& facts, const Check& check, const Subject&
     case Needs::all_boards: return std::ranges::all_of(facts.boards, &BoardFacts::answers);
     case Needs::leader: return has_leader;
     case Needs::nodes: return facts.nodes() != nullptr && !is_server_down(board);
+    case Needs::claims:
+      return facts.claims() != nullptr && (board == nullptr || !board->folders.directories.empty());
     case Needs::volumes: return !reported_volumes(facts).is_null();
   }
   return false;

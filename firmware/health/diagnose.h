@@ -13,4 +13,8 @@ Problems diagnose(const ClusterFacts& facts, WallTime now);
 /// resolved because its board is off.
 bool is_observable(const ClusterFacts& facts, const Check& check, const Subject& subject);
 
+// Two parts of diagnose(), for the commands that choose a target or make a backup.
+Problems diagnose_backup_scope(const protocol::ClaimListing& listing, protocol::BackupScope scope);
+std::optional<Problem> diagnose_claim_backup(const protocol::ClaimBackup& saved);
+
 }  // namespace tripod::health

@@ -25,6 +25,7 @@ struct BoardFacts {
   std::string detour = {};  // where it answers, if it cannot be reached at its address
   std::int64_t clock_offset_s = 0;
   bool is_removed = false;
+  protocol::FolderReport folders = {};
 
   bool answers() const { return status.state != protocol::ServerState::unknown; }
   bool is_down() const {
@@ -69,13 +70,12 @@ struct ClusterFacts {
     }
     return nullptr;
   }
-  protocol::BackupRecord last_backup() const {
-    protocol::BackupRecord last;
-    for (const BoardFacts& board : boards) {
-      if (const auto& made = board.status.last_backup; made && made->time > last.time) last = *made;
-    }
-    return last;
-  }
+  /// Null if no board has listed them.
+  const protocol::ClaimListing* claims() const;
+  /// A record with a date in the future counts only if there is no other.
+  protocol::BackupRecord last_backup(WallTime now) const;
+  /// The same, unless a backup file was made by hand since the last scheduled backup.
+  protocol::BackupRecord last_scheduled_backup(WallTime now) const;
   /// Whether a command or an update is at work, so that boards may be down on purpose.
   bool is_in_maintenance() const {
     return std::ranges::any_of(boards, [](const BoardFacts& board) {

@@ -6,6 +6,9 @@
 
 namespace tripod::health {
 
+/// A backup that is dated further ahead was made by a wrong clock.
+inline constexpr std::chrono::minutes backup_lead_max{10};
+
 inline constexpr std::uint64_t disk_free_bytes_min = 256 << 20;
 /// Renewals begin long before.
 inline constexpr std::chrono::days certificate_left_min{30};

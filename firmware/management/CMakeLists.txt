@@ -8,6 +8,6 @@ tripod_library(management COLD
   SOURCES agent.cpp backup_schedule.cpp changes/changes.cpp changes/journal.cpp changes/validation.cpp
           console/activated_service.cpp console/console_launcher.cpp console/console_state.cpp
           healing/damage_rules.cpp healing/file_healer.cpp healing/second_copies.cpp
-          command_lock.cpp disk.cpp identity.cpp job_process.cpp log_store.cpp profile.cpp selftest.cpp
-          shared_settings.cpp status.cpp writes/write_history.cpp writes/write_sample.cpp ${commit_source}
+          claim_folders.cpp command_lock.cpp disk.cpp identity.cpp job_process.cpp log_store.cpp profile.cpp
+          selftest.cpp shared_settings.cpp status.cpp writes/write_history.cpp writes/write_sample.cpp ${commit_source}
   DEPS tripod_node tripod_etcd_backup tripod_boards tripod_linux)

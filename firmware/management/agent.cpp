@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/management/claim_folders.h"
 #include "firmware/management/disk.h"
 #include "firmware/management/protocol.h"
 #include "firmware/management/selftest.h"
@@ -200,13 +201,13 @@ Result<std::string> Agent::authenticate(const http::Exchange& exchange) const {
   // A browser that trusts the console's certificate would let any web page send a claim here.
   if (exchange.request().headers.has("origin"))
     return fail(ErrorCode::denied, "the management API takes no requests from web pages");
+  const std::string& path = exchange.request().path;
   if (!identity_.claimed()) {
-    const std::string& path = exchange.request().path;
     if (path == "/v1/status" || path == "/v1/claim") return std::format("anonymous at {}", ip);
     return fail(ErrorCode::denied, "this board is unclaimed");
   }
   const bool reads_status =
-      exchange.request().method == "GET" && exchange.request().path == "/v1/status";
+      exchange.request().method == "GET" && (path == "/v1/status" || path == "/v1/claim-folders");
   if (!peer.certificate ||
       !(identity_.is_administrator(*peer.certificate) ||
         (reads_status && is_voting_board(*peer.certificate))) ||
@@ -239,6 +240,8 @@ Agent::Answer Agent::route(http::Exchange* exchange) {
       {"GET /v1/profile", &Agent::get_profile},
       {"GET /v1/disk", &Agent::get_disk},
       {"DELETE /v1/disk", &Agent::delete_disk},
+      {"GET /v1/claim-folders", &Agent::get_claim_folders},
+      {"POST /v1/claim-folders/aside", &Agent::post_claim_folder_aside},
       {"PUT /v1/snapshot", &Agent::put_snapshot},
       {"POST /v1/change", &Agent::post_change},
       {"POST /v1/confirm", &Agent::post_confirm},
@@ -343,6 +346,25 @@ Agent::Answer Agent::get_profile(Request*) {
   co_return co_await async::run_on(world_.storage_lane, [this] {
     return read_profile(world_.storage, options_.layout).to_json();
   });
+}
+
+Agent::Answer Agent::get_claim_folders(Request* request) {
+  const std::string directories = request->query["directories"];
+  const auto report = co_await async::run_on(
+      disk_lane_, [&] { return list_claim_folders(options_.layout, directories); });
+  // Other codes would look like the answer of an older release.
+  if (!report) co_return fail(ErrorCode::io, report.error().message);
+  co_return json::write_fields(*report);
+}
+
+Agent::Answer Agent::post_claim_folder_aside(Request* request) {
+  const std::string path(json::get_string(request->body, "path"));
+  const auto unique = static_cast<std::uint32_t>(world_.entropy.next());
+  const std::string aside = CO_TRY(
+      co_await async::run_on(disk_lane_, [&] { return set_claim_folder_aside(path, unique); }));
+  co_await log_.audit(options_.layout,
+                      std::format("{}: moved {} to {}", request->user, path, aside));
+  co_return json::Object{{"path", aside}};
 }
 
 Agent::Answer Agent::get_disk(Request* request) {

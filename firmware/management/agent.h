@@ -72,6 +72,8 @@ class Agent final : public http::Handler {
   Answer get_status(Request* request);
   Answer get_logs(Request* request);
   Answer get_profile(Request* request);
+  Answer get_claim_folders(Request* request);
+  Answer post_claim_folder_aside(Request* request);
   Answer get_disk(Request* request);
   Answer delete_disk(Request* request);
   Answer put_snapshot(Request* request);

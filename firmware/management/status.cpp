@@ -1,5 +1,6 @@
 #include "firmware/management/status.h"
 
+#include "firmware/management/claim_folders.h"
 #include "firmware/management/commit.h"
 #include "firmware/management/healing/second_copies.h"
 #include "firmware/management/profile.h"
@@ -99,7 +100,10 @@ std::optional<os::Address> add_settings(protocol::Status& status, os::Storage& s
   const json::Value change = read_record(storage, layout.state("last-change.json"));
   if (!change.is_null()) status.last_change.failure = "its outcome was not recorded";
   json::read_fields(change, status.last_change);
-  json::read_fields(read_record(storage, layout.state("last-backup.json")), status.last_backup);
+  const json::Value backup = read_record(storage, layout.state("last-backup.json"));
+  const json::Value scheduled = read_record(storage, layout.state("last-scheduled-backup.json"));
+  json::read_fields(backup, status.last_backup);
+  if (scheduled != backup) json::read_fields(scheduled, status.last_scheduled_backup);
   auto config = profile.config();
   if (!config) {
     const auto last_good = storage.read_file(layout.state("last-good.ini"), ini::file_bytes_max);
@@ -117,8 +121,8 @@ std::optional<os::Address> add_settings(protocol::Status& status, os::Storage& s
   status.recovering = status.forced && profile.is_recovering();
   status.joins = config->joins();
   status.certificates = certificate_status(profile, *config);
-  if (!config->backup.target.empty() && !config->witness)
-    status.backup_interval_s = config->backup.interval.count();
+  status.backup_scope = backup_scope_of(*config);
+  if (status.backup_scope) status.backup_interval_s = config->backup.interval.count();
   if (status.settings_problem.empty() &&
       (config->has(node::Role::apiserver) || config->is_worker()))
     status.shared_settings = shared_settings(profile, *config);

@@ -6,7 +6,9 @@ tripod_library(operations COLD
     backup/backup.cpp backup/backup_file.cpp backup/job.cpp backup/lease.cpp backup/restore.cpp backup/s3_client.cpp
     backup/s3_store.cpp backup/sink.cpp backup/source.cpp backup/targets.cpp
     backup/restore_volumes.cpp backup/stored_backup.cpp backup/target_access.cpp
-    backup/restic/catalog.cpp backup/restic/claim_job.cpp backup/restic/claims.cpp backup/restic/output.cpp
+    backup/inventory.cpp backup/restore_folders.cpp
+    backup/restic/restore_claim.cpp backup/restic/retention.cpp backup/restic/sparse_files.cpp
+    backup/restic/catalog.cpp backup/restic/claim_job.cpp backup/restic/output.cpp
     backup/restic/repository_backup.cpp backup/restic/restic.cpp backup/restic/restore_files.cpp backup/restic/save.cpp
     backup/restic/verify.cpp
     backup/restic/claim_save.cpp

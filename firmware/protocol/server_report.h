@@ -1,6 +1,7 @@
 #pragma once
 // The answer to GET /facts on the local port: what only a running server knows of its health.
 
+#include "firmware/protocol/claims.h"
 #include "platform/base/encoding/utf8.h"
 #include "platform/base/log.h"
 #include "platform/json/fields.h"
@@ -61,6 +62,7 @@ struct ServerReport {
   std::vector<FaultReport> faults = {};
   /// The Nodes that are not ready or are cordoned. Only the leader lists them.
   std::optional<std::vector<NodeReport>> nodes = {};
+  std::optional<ClaimListing> claims = {};           // also only of the leader
   std::optional<UnreadableObjects> unreadable = {};  // none before the first scan
   std::vector<std::string> gaps = {};                // what it has failed to find out, and why
 
@@ -69,6 +71,7 @@ struct ServerReport {
     visit("holdsVirtualIP", self.holds_virtual_ip);
     visit("faults", self.faults);
     visit("nodes", self.nodes, json::Empty::omitted);
+    visit("claims", self.claims, json::Empty::omitted);
     visit("unreadable", self.unreadable, json::Empty::omitted);
     visit("gaps", self.gaps);
   }

@@ -140,6 +140,7 @@ struct BackupRecord {
   std::string missing = {};      // the volumes that it lacks
   std::string warning = {};      // what went wrong, though the backup counts
   std::string unsupported = {};  // the claims of a kind that it cannot save
+  std::vector<ClaimBackup> claims = {};
 
   static void fields(auto& self, auto visit) {
     visit("time", self.time);
@@ -147,6 +148,7 @@ struct BackupRecord {
     visit("missing", self.missing);
     visit("warning", self.warning, json::Empty::omitted);
     visit("unsupported", self.unsupported, json::Empty::omitted);
+    visit("claims", self.claims);
   }
 };
 
@@ -230,7 +232,9 @@ struct Status {
   bool is_update_on_trial = false;
   std::optional<std::vector<SettingDigest>> shared_settings = {};
   std::vector<std::string> load_balancer_pool = {};
-  std::vector<FaultReport> faults = {};  // of the supervisor
+  std::vector<FaultReport> faults = {};                    // of the supervisor
+  std::optional<BackupRecord> last_scheduled_backup = {};  // unless that is `last_backup`
+  std::optional<BackupScope> backup_scope = {};
   std::optional<ServerReport> server = {};
   std::optional<AlertsReport> alerts = {};
 
@@ -287,6 +291,8 @@ struct Status {
     visit("sharedSettings", self.shared_settings, json::Empty::omitted);
     visit("loadBalancerPool", self.load_balancer_pool);
     visit("faults", self.faults);
+    visit("lastScheduledBackup", self.last_scheduled_backup, json::Empty::omitted);
+    visit("backupScope", self.backup_scope, json::Empty::omitted);
     visit("server", self.server, json::Empty::omitted);
     visit("alerts", self.alerts, json::Empty::omitted);
   }

@@ -60,6 +60,12 @@ def test_settings_that_cannot_work_are_refused(t):
 def test_a_backup_has_the_files_of_all_claims(t):
     lab = serve(t)
     claim_folders.fill(lab.photos)
+    with (lab.photos / "a b/image").open("wb") as image:
+        for number in range(100):
+            image.seek(number << 17)
+            image.write(b"between short holes")
+    (lab.photos / "same image").hardlink_to(lab.photos / "a b/image")
+    STORE.add_quick_repository("/lab")
     (lab.wiki / "page").write_text("first")
     (add_claim(lab, "cache", lab.boards[0], "false") / "large").write_bytes(os.urandom(5_000_000))
     add_claim(lab, "films")
@@ -135,6 +141,16 @@ def test_data_that_the_server_has_damaged_do_not_count(t):
         STORE.files = dict(files)
     lab.kubectl("delete", "pvc", "ballast")
     lab.kubectl("delete", "pv", "pvc-ballast")
+    lab.wait_problem("disk remove board-1 volumes/default/ballast/pvc-ballast")
+    lab.tripod("disk", "remove", "board-1", "volumes/default/ballast/pvc-ballast", "--yes")
+
+
+def test_commands_name_the_claims_that_they_would_lose(t):
+    lab = serve(t)
+    named = f"default/wiki: its last good backup is {backups(lab)[0]['name']}"
+    lab.refused(named, "board", "reset", "board-3")
+    lab.refused(named, "disk", "remove", "board-3", "volumes/default")
+    assert "no files of default/photos, default/wiki" in lab.tripod("config", "set", "backup.target=/srv", "--dry-run").err
 
 
 def test_a_snapshot_that_cannot_be_read_is_not_passed_over(t):
@@ -160,6 +176,7 @@ def test_a_claim_is_replaced_whole_or_not_at_all(t):
     STORE.files = files
     lab.tripod("volume", "restore", "default/photos", "--yes")
     assert describe(lab.photos) == saved and list(lab.photos.parent.iterdir()) == [lab.photos]
+    assert (lab.photos / "a b/image").stat().st_blocks * 512 < 1_000_000
 
 
 def test_a_backup_without_a_board_displaces_no_complete_one(t):
@@ -175,9 +192,12 @@ def test_a_backup_without_a_board_displaces_no_complete_one(t):
         command.wait_for_line("its end", lambda line: "the backup lacks default/wiki" in line, 120)
     newest, *older = backups(lab)
     assert not newest["complete"] and complete in older and "error" in problems(lab).values()
-    lab.refused("newest backup is incomplete", "volume", "restore", "default/wiki", "--yes")
+    lab.refused("newest backup is incomplete", "restore", lab.target, *lab.secrets, "--dir", lab.home, "--yes")
     lab.wait_discovered(3, None)
     lab.until("board-3 is ready", lambda: lab.status()["boards"][2]["state"] == "ready")
+    lab.refused(f"in the backups after {complete['name']}, default/wiki is missing", "volume", "restore", "default/wiki")
+    lab.tripod("backup", t.folder / "by-hand.backup")
+    assert any("lacks default/wiki" in each for each in problems(lab))
     lab.tripod("backup", "--now")
     assert [each["complete"] for each in backups(lab)] == [True] and not problems(lab)
 

@@ -23,16 +23,19 @@ void check_backups(const ClusterFacts& facts, WallTime now, Problems& found) {
                       remedy::back_up_now().after("once that target works")}});
   }
   const auto back_up = interval ? remedy::back_up_now : remedy::back_up_to_file;
-  const protocol::BackupRecord last = facts.last_backup();
-  if (!last.missing.empty()) {
+  // A backup file lacks local-path claims, so it does not make up for a scheduled backup.
+  const protocol::BackupRecord last = facts.last_scheduled_backup(now);
+  const std::string missing = last.missing.empty() ? facts.last_backup(now).missing : last.missing;
+  if (!missing.empty()) {
     found.push_back(
         {CheckId::backup_incomplete,
          {},
-         "the last backup lacks " + last.missing,
+         "the last backup lacks " + missing,
          {back_up().after(
              "once the volumes are available, or restored by `tripod volume restore`")}});
   }
-  if (!last.unsupported.empty()) {
+  // Boards of release 0.3.0 list no claims.
+  if (!last.unsupported.empty() && facts.claims() == nullptr) {
     found.push_back(
         {CheckId::backup_skips_claims,
          {},
@@ -48,10 +51,14 @@ void check_backups(const ClusterFacts& facts, WallTime now, Problems& found) {
                      {back_up().after("check that, or the permissions for backup.target; then")}});
   }
   const auto time = parse_rfc3339(last.time);
-  if (time && now - *time <= (interval ? backup_age_max(*interval) : manual_backup_age_max)) return;
+  if (time && std::chrono::abs(now - *time) <=
+                  (interval ? backup_age_max(*interval) : manual_backup_age_max))
+    return;
   found.push_back({time ? CheckId::backup_old : CheckId::no_backup,
                    {},
-                   time ? "the last backup is old" : "no board knows of a backup",
+                   !time         ? "no board knows of a backup"
+                   : *time > now ? "the last backup is dated in the future"
+                                 : "the last backup is old",
                    {back_up()}});
   if (!interval)
     found.back().remedies.push_back(

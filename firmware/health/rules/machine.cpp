@@ -29,7 +29,7 @@ void check_disk(const BoardFacts& board, Problems& found) {
   for (const std::string& path : disk.orphaned_copies) {
     found.push_back({CheckId::data_without_claim,
                      {board.name},
-                     path + " belongs to no claim, and is in no backup",
+                     path + " belongs to no claim, and backups leave it out",
                      {remedy::remove_from_disk(board.name, path).after("if you do not need it")}});
   }
   if (disk.unflushed_usb_device.empty()) return;

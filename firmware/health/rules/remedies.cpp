@@ -18,6 +18,10 @@ Remedy with_placeholder(const Request& request) {
   return incomplete;
 }
 
+std::optional<std::string> unless_empty(const std::string& text) {
+  return text.empty() ? std::nullopt : std::optional(text);
+}
+
 }  // namespace
 
 Remedy advice(std::string text) {
@@ -126,6 +130,15 @@ Remedy list_volumes() {
 
 Remedy restore_volume(const std::string& claim) {
   return with_placeholder(protocol::RestoreVolume{.claim = claim, .source = "FILE"});
+}
+
+Remedy restore_claim(const std::string& claim, const std::string& backup) {
+  return ready_to_run(protocol::RestoreVolume{.claim = claim, .backup = unless_empty(backup)});
+}
+
+Remedy restore_lost_claim(const std::string& claim, const std::string& backup) {
+  return ready_to_run(
+      protocol::RestoreVolume{.claim = claim, .if_lost = true, .backup = unless_empty(backup)});
 }
 
 Remedy promote_volume(const std::string& claim) {

@@ -38,6 +38,9 @@ Remedy back_up_now();
 Remedy back_up_to_file();
 Remedy list_volumes();
 Remedy restore_volume(const std::string& claim);
+/// Without a `backup`, the command chooses one.
+Remedy restore_claim(const std::string& claim, const std::string& backup);
+Remedy restore_lost_claim(const std::string& claim, const std::string& backup);
 Remedy promote_volume(const std::string& claim);
 Remedy repair_volume(const std::string& claim);
 

@@ -1,5 +1,6 @@
 #include "firmware/node/health/server_health.h"
 
+#include "firmware/health/claims/listing.h"
 #include "firmware/health/problem.h"
 #include "firmware/kube/object.h"
 #include "firmware/protocol/faults.h"
@@ -27,6 +28,19 @@ std::vector<protocol::NodeReport> troubled_nodes(const json::Value& list) {
     if ((!each.is_ready || each.is_cordoned) && nodes.size() < nodes_max) nodes.push_back(each);
   }
   return nodes;
+}
+
+Task<Result<protocol::ClaimListing>> list_claims(kube::Client* api, const json::Value* nodes) {
+  constexpr std::size_t claims_max = 1000;  // for the size of a report
+  const auto volumes = co_await api->list(kube::resources::volumes, {}, {.resource_version = "0"});
+  if (!volumes) co_return fail(ErrorCode::unavailable, volumes.error().message);
+  if (json::items_of(*volumes, "items").size() > claims_max)
+    co_return fail(ErrorCode::too_large, std::format("there are more than {}", claims_max));
+  const auto claims = co_await api->list(kube::resources::claims, {}, {.resource_version = "0"});
+  if (!claims) co_return fail(ErrorCode::unavailable, claims.error().message);
+  protocol::ClaimListing listing = health::parse_claims(*claims, *volumes, {});
+  health::note_absent_nodes(listing, *nodes);
+  co_return listing;
 }
 
 }  // namespace
@@ -80,8 +94,14 @@ Task<protocol::ServerReport> ServerHealth::report(Roles roles) {
   if (!nodes_api_ || !roles.is_ready || !roles.lists_nodes) co_return report;
   const auto list =
       co_await nodes_api_->list(kube::resources::nodes, {}, {.resource_version = "0"});
-  if (list) report.nodes = troubled_nodes(*list);
-  if (!list) report.gaps.push_back("the Nodes cannot be listed: " + list.error().message);
+  if (!list) {
+    report.gaps.push_back("the Nodes cannot be listed: " + list.error().message);
+    co_return report;
+  }
+  report.nodes = troubled_nodes(*list);
+  const auto claims = co_await list_claims(&*nodes_api_, &*list);
+  if (claims) report.claims = *claims;
+  if (!claims) report.gaps.push_back("the claims cannot be listed: " + claims.error().message);
   co_return report;
 }
 

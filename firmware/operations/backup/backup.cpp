@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "firmware/etcd/remote/remote_client.h"
+#include "firmware/health/diagnose.h"
 #include "firmware/management/identity.h"
+#include "firmware/operations/backup/inventory.h"
 #include "firmware/operations/client/jobs.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/volumes/transfer.h"
@@ -96,6 +98,23 @@ Task<Result<Volumes>> volumes_to_save(Context* context, const Cluster* cluster) 
   }
 }
 
+/// Names the claims that such a backup leaves out, and the invalid annotations.
+Task<std::string> warn_of_scope(Context* context, const Cluster* cluster,
+                                protocol::BackupScope scope) {
+  const ClaimListing listing = (co_await list_claims(context, cluster)).value_or(ClaimListing());
+  std::vector<std::string> left_out;
+  for (const Claim& claim : listing.claims) {
+    if (health::is_left_out(claim, scope)) left_out.push_back(claim.claim);
+  }
+  std::string text;
+  if (!left_out.empty())
+    text =
+        std::format("warning: it has no files of {}; see `tripod status`\n", join(left_out, ", "));
+  for (const std::string& sentence : listing.invalid_annotations)
+    text += std::format("warning: {}\n", sentence);
+  co_return text;
+}
+
 /// `tripod backup --now`
 Command run_scheduled_backup(Context* context) {
   const Cluster cluster = CO_TRY(co_await find_cluster(context));
@@ -120,12 +139,30 @@ Command run_scheduled_backup(Context* context) {
     co_return refuse("{} has not recorded the backup; see `tripod backup list`", board->name);
   std::string text = std::format("The backup is in {}.\n", made->target);
   if (!made->warning.empty()) text += std::format("warning: {}\n", made->warning);
-  if (!made->unsupported.empty())
-    text += std::format("warning: it has no files of {}; see `tripod status`\n", made->unsupported);
+  for (const protocol::ClaimBackup& saved : made->claims) {
+    if (const auto problem = health::diagnose_claim_backup(saved))
+      text +=
+          std::format("warning: {}: {}\n  -> {}\n", saved.claim, problem->message, problem->fix());
+  }
+  using protocol::BackupScope;
+  const BackupScope usual = made->target.starts_with(node::restic_scheme)
+                                ? BackupScope::local_and_replicated
+                                : BackupScope::replicated;
+  text += co_await warn_of_scope(context, &cluster, board->status.backup_scope.value_or(usual));
   co_return Output{std::move(text), json::write_fields(*made)};
 }
 
 }  // namespace
+
+std::vector<protocol::ClaimBackup> BackupSummary::claims_in(const std::string& name) const {
+  std::vector<protocol::ClaimBackup> claims;
+  for (const SavedVolume& volume : volumes) {
+    if (volume.error.empty())
+      claims.push_back(
+          {volume.claim, volume.name, protocol::ClaimBackup::Outcome::saved, "", printable(name)});
+  }
+  return claims;
+}
 
 Task<Result<BackupContents>> gather_contents(Context* context, const Cluster* cluster,
                                              bool with_volumes, std::string passphrase) {
@@ -146,9 +183,9 @@ Task<Result<BackupSummary>> write_backup(Context* context, const Cluster* cluste
   for (const Volume& volume : contents.volumes)
     CO_TRY(co_await save_volume(context, cluster, volume, &writer));
   CO_TRY(co_await writer.finish());
-  BackupSummary summary{.size_bytes = writer.size_bytes()};
+  BackupSummary summary{.size_bytes = writer.size_bytes(), .volumes = writer.volumes()};
   if (!contents.list_error.empty())
-    summary.missing.push_back("all volumes (" + contents.list_error + ")");
+    summary.missing.push_back(std::format("{} ({})", all_volumes_missing, contents.list_error));
   for (const SavedVolume& volume : writer.volumes()) {
     if (volume.error.empty()) summary.saved.push_back(volume.claim);
     if (!volume.error.empty())
@@ -220,14 +257,18 @@ Command backup(Context* context, protocol::MakeBackup request) {
   CO_TRY(sink.commit(file));
   // A file on a board counts only once it is downloaded.
   if (!context->checkpoint.is_on_board()) {
-    co_await record_backup(context, cluster.boards,
-                           {.target = file, .missing = summary.brief_missing()}, false);
+    co_await record_backup(
+        context, cluster.boards,
+        {.target = file, .missing = summary.brief_missing(), .claims = summary.claims_in(file)},
+        false);
   }
   std::string text = std::format(
       "{}: {}, {}. It has the data of {} replicated volume(s), and of no other volumes.\n", file,
       human_size(summary.size_bytes),
       passphrase.empty() ? "not encrypted: it has all keys and Secrets" : "encrypted",
       summary.saved.size());
+  if (!request.no_volumes)
+    text += co_await warn_of_scope(context, &cluster, protocol::BackupScope::replicated);
   for (const std::string& each : summary.missing) text += "error: it lacks " + each + "\n";
   co_return Output{
       std::move(text),

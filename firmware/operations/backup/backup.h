@@ -6,6 +6,9 @@
 
 namespace tripod::operations {
 
+/// It stands for the claims among the missing ones if the volumes could not be listed.
+inline constexpr const char* all_volumes_missing = "all volumes";
+
 struct BackupContents {
   Backup cluster;
   Volumes volumes;
@@ -17,7 +20,10 @@ struct BackupSummary {
   std::int64_t size_bytes = 0;
   std::vector<std::string> saved;    // claims
   std::vector<std::string> missing;  // claims, each with the reason
+  std::vector<SavedVolume> volumes = {};
 
+  /// For the record of the file with that name.
+  std::vector<protocol::ClaimBackup> claims_in(const std::string& name) const;
   /// On one line of bounded length; empty if nothing is missing.
   std::string brief_missing() const {
     if (missing.empty()) return "";

@@ -79,14 +79,48 @@ Task<Result<std::string>> read_back(const BackupJob* job, BackupStore* store, st
   co_return "only its size was checked, because " + failure.error().message;
 }
 
+/// For each volume that the new backup lacks, the newest one whose note does not name it. `names`
+/// are sorted, the newest first.
+Task<std::set<std::string>> find_last_copies(BackupStore* store, std::vector<std::string> names,
+                                             std::vector<SavedVolume> wanted) {
+  std::erase_if(wanted, [](const SavedVolume& volume) { return volume.error.empty(); });
+  std::set<std::string> kept;
+  for (const std::string& note : names) {
+    if (wanted.empty()) break;
+    if (!note.ends_with(missing_note_suffix)) continue;
+    MemorySink text;
+    const bool is_read = (co_await store->read(note, &text)).has_value();
+    const auto is_held = [&](const SavedVolume& volume) {
+      return !text.content.starts_with(all_volumes_missing) &&
+             !("\n" + text.content).contains("\n" + volume.claim + " ");
+    };
+    if (is_read && std::ranges::none_of(wanted, is_held)) continue;
+    if (is_read) std::erase_if(wanted, is_held);
+    kept.insert({note, note.substr(0, note.rfind('.'))});
+  }
+  co_return kept;
+}
+
 /// Goes on after a file that cannot be removed, and returns the first error.
-Task<Result<>> prune(BackupStore* store, NewBackup backup, std::size_t retention) {
-  std::vector<std::string> names;
+Task<Result<>> prune(BackupStore* store, NewBackup backup, BackupSummary summary,
+                     std::size_t retention) {
+  // Backups that a wrong clock has dated after the new one displace only each other.
+  const std::string own_note = backup.name + missing_note_suffix;
+  std::vector<std::string> past;
+  std::vector<std::string> future;
   auto files = CO_TRY(co_await store->list(backup.prefix));
-  names.reserve(files.size());
-  for (StoredFile& file : files) names.push_back(std::move(file.name));
+  std::ranges::sort(files, std::greater(), &StoredFile::name);
+  for (const StoredFile& file : files) (file.name > own_note ? future : past).push_back(file.name);
+  const std::set<std::string> last_copies = co_await find_last_copies(store, past, summary.volumes);
+  std::vector<std::string> surplus = surplus_backups(past, backup.prefix, backup.name, retention);
+  if (summary.missing.empty())
+    std::ranges::move(surplus_backups(future, backup.prefix, backup.name, retention),
+                      std::back_inserter(surplus));
+  // Without the list of volumes, any backup may have a last copy.
+  if (!summary.missing.empty() && summary.volumes.empty()) surplus.clear();
   Result<> outcome;
-  for (const std::string& name : surplus_backups(names, backup.prefix, backup.name, retention)) {
+  for (const std::string& name : surplus) {
+    if (last_copies.contains(name)) continue;
     // Without its note, a backup that has stayed would count as complete.
     if (!outcome && name.ends_with(missing_note_suffix)) continue;
     Result<> removed = co_await store->remove(name);
@@ -121,9 +155,11 @@ Task<Result<protocol::BackupRecord>> store_backup(const BackupJob* job, BackupSt
       std::ignore = co_await store->put(note, warning.error().message + "\n");
     co_return std::unexpected(warning.error());
   }
-  protocol::BackupRecord made{
-      .target = settings.target, .missing = summary.brief_missing(), .warning = *warning};
-  if (const Result<> pruned = co_await prune(store, backup, settings.retention); !pruned) {
+  protocol::BackupRecord made{.target = settings.target,
+                              .missing = summary.brief_missing(),
+                              .warning = *warning,
+                              .claims = summary.claims_in(backup.name)};
+  if (const Result<> pruned = co_await prune(store, backup, summary, settings.retention); !pruned) {
     made.warning += std::format("{}old ones were not removed: {}", warning->empty() ? "" : "; ",
                                 pruned.error().message);
   }

@@ -6,7 +6,7 @@
 #include "firmware/etcd/server/origin/bootstrap.h"
 #include "firmware/node/config/plausible.h"
 #include "firmware/operations/backup/backup_file.h"
-#include "firmware/operations/backup/restore_volumes.h"
+#include "firmware/operations/backup/restore_folders.h"
 #include "firmware/operations/client/steps.h"
 #include "firmware/operations/cluster/console_access.h"
 #include "firmware/operations/cluster/tokens.h"
@@ -80,9 +80,8 @@ Result<std::string> plan_for_repository(const protocol::Restore& request,
   std::set<std::string> targets;
   for (const Board& board : boards) targets.insert(TRY(repository->access_for(board)).target);
   return std::format(
-      "\nlocal-path claims whose folders are there keep them. For claims whose data are gone, the "
-      "boards must "
-      "reach {}.",
+      "\nNo folder of a local-path claim is deleted. For claims whose data are gone, the boards "
+      "must reach {}.",
       join(targets, " and "));
 }
 
@@ -100,6 +99,29 @@ std::string plan_for_volumes(const Cluster& found, const SavedVolumes& saved) {
   if (unsaved.empty()) return plan;
   return plan + "\nOf these volumes, the cluster forgets those that are newer than the backup: " +
          join(unsaved, ", ");
+}
+
+/// Names the claims of the running cluster that are not replicated, and that the backup lacks.
+Task<std::string> plan_for_unsaved_folders(Context* context, Cluster found,
+                                           const BackupSource* source) {
+  const Inventory inventory = co_await take_inventory_or_folders(context, &found);
+  const std::vector<Claim> saved =
+      source->repository ? source->repository->backup.index.claims : std::vector<Claim>();
+  std::vector<std::string> unsaved;
+  for (const InventoryEntry& entry : inventory.entries) {
+    if (entry.claim.kind != Claim::Kind::replicated &&
+        !std::ranges::contains(saved, entry.claim.volume, &Claim::volume))
+      unsaved.push_back(entry.claim.claim);
+  }
+  for (const health::OrphanedFolder& orphan : inventory.orphans) {
+    if (!found.has_quorum() && !std::ranges::contains(saved, orphan.path, &Claim::path))
+      unsaved.push_back(printable(orphan.path));
+  }
+  if (unsaved.empty()) co_return "";
+  co_return std::format(
+      "\nThe backup has no files of {}. The cluster forgets the claims that are newer than the "
+      "backup, but does not delete their data.",
+      join(unsaved, ", "));
 }
 
 /// The restored boards get the secrets that they had, which may have been changed since.
@@ -219,12 +241,14 @@ Result<std::string> check_copy(const Context& context, const protocol::Restore& 
     return refuse("{}, and {} is its folder; a copy needs a new --dir", runs, context.home());
   if (!site.virtual_ip.empty() && site.virtual_ip == origin.virtual_ip)
     return refuse("{} and has {}; expected another --virtual-ip", runs, site.virtual_ip);
+  Profile profile = site.profiles.front();
+  TRY(assign_all(context, profile, request.settings));
   const node::Config config = TRY(site.profiles.front().config());
   if (!config.controller_manager.load_balancer_pool.empty() && !request.network.load_balancer_pool)
     return refuse("{} and announces its pool; expected another --load-balancer-pool", runs);
   std::string warning = std::format(
       "\nwarning: {}. The copy runs the same pods, with the same shares and credentials.", runs);
-  if (!config.backup.target.empty())
+  if (!TRY(profile.config()).backup.target.empty())
     warning +=
         " It writes backups of its own to backup.target, and removes none of the original's.";
   return warning;
@@ -362,6 +386,7 @@ Task<Result<RestorePlan>> agree_on_targets(Context* context, const protocol::Res
   warning += console_notice(
       *context, node::parse_endpoint(backup->site.server).value_or(node::EtcdServer()).host);
   plan += CO_TRY(plan_for_repository(*request, *source, boards));
+  plan += co_await plan_for_unsaved_folders(context, found, source);
   CO_TRY(co_await context->confirm(plan + plan_for_volumes(found, *saved) + warning));
   co_return RestorePlan{std::move(boards), left_out};
 }
@@ -381,8 +406,8 @@ Task<Result<>> keep_hardware(Context* context, Board board, Profile* profile) {
 
 /// Gives the boards their settings and the snapshot, and waits until they are ready.
 Task<Result<Cluster>> restore_members(Context* context, const protocol::Restore* request,
-                                      Backup* backup, std::vector<Board> boards,
-                                      std::string kubeconfig) {
+                                      Backup* backup, const BackupSource* source,
+                                      std::vector<Board> boards, std::string kubeconfig) {
   const os::World& world = context->world;
   const std::string home = context->home();
   CO_TRY(backup->authorities.write(world, home + "/pki/"));
@@ -394,6 +419,7 @@ Task<Result<Cluster>> restore_members(Context* context, const protocol::Restore*
   const std::string credentials = CO_TRY(console_for_new_cluster(
       *context, request->console_credentials_file, backup->site.profiles.front()));
   std::vector<Change> changes;
+  std::vector<Board> blank;
   for (std::size_t i = 0; i < boards.size(); ++i) {
     Profile& profile = backup->site.profiles[i];
     profile.files[profile.data_dir + "/pki/update.pub"] = update_key;
@@ -404,8 +430,12 @@ Task<Result<Cluster>> restore_members(Context* context, const protocol::Restore*
         CO_TRY(co_await prepare_board(context, boards[i], profile, "restore", request->settings));
     context->progress(change.board.name + ": sending the snapshot");
     CO_TRY(co_await upload_snapshot(context, change.board, backup->snapshot_gz));
+    if (boards[i].name.empty()) blank.push_back(change.board);
     changes.push_back(std::move(change));
   }
+  // A blank board shows its folders only to its owner.
+  if (source->repository && !request->keep_folders && !request->no_volumes)
+    CO_TRY(co_await set_foreign_folders_aside(context, &source->repository->backup, blank));
   CO_TRY(write_kubeconfig(*context, kubeconfig));
   // If this is interrupted, some boards have the old id and some the new one.
   context->expected_ids.insert(CO_TRY(planned_id(changes.front().next)));
@@ -484,8 +514,9 @@ Command restore(Context* context, protocol::Restore request) {
     CO_TRY(save_plan(*context, request, plan, site, source));
   }
   if (context->admin.server != site.server) kubeconfig = CO_TRY(log_in_with(*context, backup));
-  auto starting = is_resumed ? wait_for_members(context, plan.boards)
-                             : restore_members(context, &request, &backup, plan.boards, kubeconfig);
+  auto starting =
+      is_resumed ? wait_for_members(context, plan.boards)
+                 : restore_members(context, &request, &backup, &source, plan.boards, kubeconfig);
   Cluster restored = CO_TRY(co_await std::move(starting));
   CO_TRY(co_await announce(context, &restored, &site));
   restored = co_await wait_for_workers(context, std::move(restored));
@@ -502,7 +533,8 @@ Command restore(Context* context, protocol::Restore request) {
         member.name, member.address, member.role == BoardRole::witness ? " --role witness" : "");
   }
   co_return co_await restore_volumes({context, &restored, &source, &reader, saved, plan.left_out,
-                                      std::move(output), request.no_volumes});
+                                      std::move(output), request.no_volumes, request.keep_folders,
+                                      request.with.has_value()});
 }
 
 }  // namespace tripod::operations

@@ -11,6 +11,15 @@ class Sink {
   virtual Task<Result<>> write(Bytes bytes) = 0;
 };
 
+class MemorySink final : public Sink {
+ public:
+  Task<Result<>> write(Bytes bytes) override {
+    content += bytes;
+    co_return Result<>{};
+  }
+  Bytes content;
+};
+
 /// Writes under a temporary name, and removes that file unless it is committed. Blocks the loop
 /// thread, because only that thread sees a private NFS mount.
 class FileSink final : public Sink {

@@ -44,7 +44,7 @@ Task<Result<OpenTarget>> open_target(Context* context, std::string argument, con
     if (!open.skipped.empty()) context->progress("warning: restic: " + open.skipped);
     open.restic = std::move(*restic);
     open.snapshots = std::move(*snapshots);
-    open.backups = backups_in(open.snapshots);
+    open.backups = backups_in(open.snapshots, context->world.clock.wall_now());
     co_return open;
   }
   auto store = co_await open_store(context, target, open.access.s3);
@@ -56,6 +56,7 @@ Task<Result<OpenTarget>> open_target(Context* context, std::string argument, con
   }
   open.store = std::move(*store);
   open.backups = find_backups(*files);
+  order_backups(open.backups, context->world.clock.wall_now());
   co_return open;
 }
 
@@ -94,12 +95,46 @@ Task<Result<BackupSource>> fetch_from_repository(Context* context, OpenTarget* o
   co_return BackupSource{name, path, nullptr, "", std::move(repository)};
 }
 
+/// Empty if the usual choice is to be made.
+Result<std::string> choose_for_claim(const Context& context, const OpenTarget& open,
+                                     const Claim& claim) {
+  const auto own = backups_of_cluster(open.backups, open.access.own_prefix);
+  const auto best = best_snapshot(open.snapshots, own, claim);
+  if (!best) {
+    const auto other = best_snapshot(open.snapshots, open.backups, claim);
+    if (!other || open.access.own_prefix.empty()) return "";
+    return refuse(
+        "only backups of another cluster, or from before a restore, have {}; choose by --backup, "
+        "for example {}",
+        claim.claim, other->backup);
+  }
+  if (best->backup != own.front().name)
+    context.progress(
+        std::format("warning: in the backups after {}, {} is missing, empty or not consistent",
+                    best->backup, claim.claim));
+  RepositorySnapshots earlier = history_of(open.snapshots, own, best->path);
+  std::erase_if(earlier, [&](const auto& each) {
+    return each.volume.empty() || each.volume == best->volume;
+  });
+  if (const auto last = best_of(earlier); last && last->quality != SnapshotQuality::empty)
+    context.progress("for the files of a deleted claim of that name, add --backup " + last->backup);
+  return best->backup;
+}
+
 /// A restore reads a file twice: it checks all of it before it changes anything.
 Task<Result<BackupSource>> fetch_backup(Context* context, OpenTarget* open,
-                                        std::optional<std::string> backup) {
+                                        std::optional<std::string> backup, const Claim* claim) {
   const os::World& world = context->world;
   const std::string& target = open->access.target;
-  const auto chosen = choose_backup(open->backups, backup.value_or(""), open->access.own_prefix);
+  std::string name = backup.value_or("");
+  if (!backup && claim != nullptr) name = CO_TRY(choose_for_claim(*context, *open, *claim));
+  if (const auto ahead = std::ranges::find_if(open->backups, &StoredBackup::is_from_future);
+      !backup && ahead != open->backups.end())
+    context->progress(
+        std::format("warning: {} is dated in the future, so its date does not count. Is this "
+                    "machine's clock right?",
+                    ahead->name));
+  const auto chosen = choose_backup(open->backups, name, open->access.own_prefix);
   if (!chosen) co_return wrap(target, chosen.error());
   if (!open->skipped.empty() && !backup)
     co_return refuse(
@@ -164,7 +199,7 @@ std::vector<StoredBackup> find_backups(const std::vector<StoredFile>& files) {
 Task<Result<BackupSource>> open_source(Context* context, std::string argument,
                                        const Cluster* cluster,
                                        const protocol::TargetOptions* options,
-                                       std::optional<std::string> backup) {
+                                       std::optional<std::string> backup, const Claim* claim) {
   const bool is_target = (argument.empty() && cluster != nullptr) || argument.contains("://") ||
                          argument.starts_with(node::restic_scheme);
   if (!is_target && !context->world.storage.list(argument)) {
@@ -173,11 +208,20 @@ Task<Result<BackupSource>> open_source(Context* context, std::string argument,
     co_return BackupSource{argument, argument, nullptr};
   }
   OpenTarget open = CO_TRY(co_await open_target(context, argument, cluster, options));
-  auto source = co_await fetch_backup(context, &open, backup);
+  auto source = co_await fetch_backup(context, &open, backup, claim);
   if (open.store) co_await open.store->close();
   // Without the name, a restored cluster would take a backup of its own.
   if (source) source->arguments = std::format("{} --backup {}", open.access.target, source->label);
+  if (source) source->backups = std::move(open.backups);
   co_return source;
+}
+
+Task<Result<std::vector<StoredBackup>>> list_backups(Context* context, std::string argument,
+                                                     const Cluster* cluster,
+                                                     const protocol::TargetOptions* options) {
+  OpenTarget open = CO_TRY(co_await open_target(context, std::move(argument), cluster, options));
+  if (open.store) co_await open.store->close();
+  co_return std::move(open.backups);
 }
 
 Command backup_list(Context* context, protocol::ListBackups request) {
@@ -204,14 +248,18 @@ Command backup_list(Context* context, protocol::ListBackups request) {
   for (const StoredBackup& backup : open.backups) {
     const bool is_others =
         !open.access.own_prefix.empty() && backup.prefix != open.access.own_prefix;
-    std::vector<std::string_view> notes;
+    const std::vector<std::string>& inconsistent = backup.inconsistent_claims;
+    std::vector<std::string> notes;
     if (!backup.is_complete) notes.emplace_back("incomplete");
+    if (!inconsistent.empty()) notes.push_back("not consistent: " + join(inconsistent, ", "));
+    if (backup.is_from_future) notes.emplace_back("dated in the future");
     if (is_others) notes.emplace_back("of another cluster, or from before a restore");
     table.push_back({backup.name, backup.time, human_size(backup.size_bytes), join(notes, "; ")});
     items.push_back(json::Object{{"name", backup.name},
                                  {"time", backup.time},
                                  {"bytes", backup.size_bytes},
-                                 {"complete", backup.is_complete}});
+                                 {"complete", backup.is_complete && inconsistent.empty()},
+                                 {"inconsistent", json::write_fields(inconsistent)}});
   }
   co_return Output{items.empty() ? open.access.target + " has no backups\n" : format_table(table),
                    json::Object{{"target", open.access.target}, {"backups", std::move(items)}}};

@@ -25,15 +25,22 @@ struct BackupSource {
   std::unique_ptr<FileSink> download;  // removes that file, if it is a copy
   std::string arguments = "FILE";      // by which another command takes the same backup
   std::unique_ptr<RepositorySource> repository = {};  // has the claims then, and the file has none
+  std::vector<StoredBackup> backups = {};             // all of its target, the newest first
 };
 
 /// `argument`: a file, a folder, or a value of [backup] target. Of a target it takes the backup
 /// that `backup` names, else the newest. `cluster` may be null; else its settings stand in for an
-/// empty `argument` and for `options`, and its own backups go first.
+/// empty `argument` and for `options`, and its own backups go first. With a `claim`, the default is
+/// the backup of a repository that has its best snapshot.
 Task<Result<BackupSource>> open_source(Context* context, std::string argument,
                                        const Cluster* cluster,
                                        const protocol::TargetOptions* options,
-                                       std::optional<std::string> backup);
+                                       std::optional<std::string> backup,
+                                       const Claim* claim = nullptr);
+/// The backups in a target, the newest first. The arguments are those of open_source().
+Task<Result<std::vector<StoredBackup>>> list_backups(Context* context, std::string argument,
+                                                     const Cluster* cluster,
+                                                     const protocol::TargetOptions* options);
 
 /// The backups among `files`, the newest first. Pure.
 std::vector<StoredBackup> find_backups(const std::vector<StoredFile>& files);

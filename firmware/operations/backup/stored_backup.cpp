@@ -1,7 +1,9 @@
 #include "firmware/operations/backup/stored_backup.h"
 
 #include <algorithm>
+#include <ranges>
 
+#include "firmware/health/thresholds.h"
 #include "firmware/operations/context.h"
 #include "platform/base/text.h"
 
@@ -16,6 +18,26 @@ std::optional<StoredBackup> parse_backup_name(std::string_view name) {
   time.insert(13, ":").insert(11, ":").insert(6, "-").insert(4, "-");
   if (!parse_rfc3339(time)) return std::nullopt;
   return StoredBackup{std::string(name), std::string(name.substr(0, time_at)), std::move(time)};
+}
+
+void order_backups(std::vector<StoredBackup>& backups, WallTime now) {
+  const std::string latest = to_rfc3339(now + health::backup_lead_max);
+  for (StoredBackup& backup : backups) backup.is_from_future = backup.time > latest;
+  std::ranges::stable_sort(backups, std::greater(), [](const StoredBackup& backup) {
+    return std::pair(backup.sequence > 0 || !backup.is_from_future, backup.time);
+  });
+  // The numbered backups of each cluster change places among themselves.
+  std::map<std::string, std::vector<StoredBackup>> numbered;
+  for (const StoredBackup& backup : backups | std::views::reverse) {
+    if (backup.sequence > 0) numbered[backup.prefix].push_back(backup);
+  }
+  for (auto& [prefix, own] : numbered) std::ranges::stable_sort(own, {}, &StoredBackup::sequence);
+  for (StoredBackup& backup : backups) {
+    if (backup.sequence <= 0) continue;
+    std::vector<StoredBackup>& own = numbered[backup.prefix];
+    backup = std::move(own.back());
+    own.pop_back();
+  }
 }
 
 Result<StoredBackup> choose_backup(const std::vector<StoredBackup>& backups, std::string_view name,

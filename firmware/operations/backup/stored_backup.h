@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "platform/base/result.h"
+#include "platform/base/time.h"
 
 namespace tripod::operations {
 
@@ -15,10 +16,16 @@ struct StoredBackup {
   std::string time;    // RFC 3339
   std::int64_t size_bytes = 0;
   bool is_complete = true;
+  std::int64_t sequence = 0;  // counts the backups of a cluster in a repository; 0: it has none
+  bool is_from_future = false;
+  std::vector<std::string> inconsistent_claims = {};
 };
 
 /// From a name such as "tripod-01234567-20261231T070000Z".
 std::optional<StoredBackup> parse_backup_name(std::string_view name);
+/// Puts the newest first. Sequence numbers decide before dates. Without one, a backup that is dated
+/// in the future comes last.
+void order_backups(std::vector<StoredBackup>& backups, WallTime now);
 /// `backups`: the newest first. Without a `name`, takes the newest with `own_prefix`; if that is
 /// empty, all must be of one cluster. Fails where the user has to choose, as between an incomplete
 /// one and an older one.

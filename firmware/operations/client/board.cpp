@@ -79,6 +79,7 @@ void limit_lists(protocol::Status& status) {
   const auto limit = [](auto& list) { list.resize(std::min<std::size_t>(list.size(), 200)); };
   limit(status.certificates);
   limit(status.damage.incidents);
+  limit(status.disk.orphaned_copies);
   limit(status.faults);
   limit(status.network.addresses);
   if (status.shared_settings) limit(*status.shared_settings);
@@ -92,6 +93,7 @@ void forget_control_plane(protocol::Status& status) {
   status.initial_cluster.clear();
   status.forced = status.recovering = status.joins = false;
   status.last_backup.reset();
+  status.last_scheduled_backup.reset();
   status.backup_interval_s.reset();
   status.backup_running_s = 0;
   status.backup_failure.clear();
@@ -100,6 +102,7 @@ void forget_control_plane(protocol::Status& status) {
   if (status.alerts) status.alerts.emplace();
   if (!status.server) return;
   status.server->nodes.reset();
+  status.server->claims.reset();
   status.server->holds_virtual_ip = false;
 }
 

@@ -34,7 +34,8 @@ struct Board {
   bool is_removed = false;  // it still runs, but the cluster no longer has it as a member
   BoardRole role = BoardRole::member;
   bool has_node_certificate = false;
-  bool refuses_caller = false;  // it is of this cluster, and has denied its status
+  bool refuses_caller = false;          // it is of this cluster, and has denied its status
+  protocol::FolderReport folders = {};  // once add_claim_folders() has asked
 
   bool answers() const { return status.state != protocol::ServerState::unknown; }
   bool is_ready() const { return status.state == protocol::ServerState::ready; }

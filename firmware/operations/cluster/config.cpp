@@ -2,7 +2,10 @@
 
 #include <algorithm>
 
+#include "firmware/health/diagnose.h"
 #include "firmware/management/changes/validation.h"
+#include "firmware/management/claim_folders.h"
+#include "firmware/operations/backup/inventory.h"
 #include "firmware/operations/client/steps.h"
 #include "firmware/operations/cluster/config_checks.h"
 #include "firmware/operations/operations.h"
@@ -58,6 +61,24 @@ Task<Result<Cluster>> cluster_to_change(Context* context, protocol::ChangeOption
   return options.dry_run ? find_cluster(context) : lock_cluster(context);
 }
 
+/// Names the claims that a new target will not hold.
+Task<void> warn_of_unsaved_claims(Context* context, const std::vector<Change>* changes) {
+  for (const Change& change : *changes) {
+    const auto before = change.base.config();
+    const auto after = change.next.config();
+    const auto scope = after ? management::backup_scope_of(*after) : std::nullopt;
+    if (!scope || (before && before->backup.target == after->backup.target &&
+                   scope == management::backup_scope_of(*before)))
+      continue;
+    const Cluster cluster{.boards = {change.board}};
+    const auto listing = co_await list_claims(context, &cluster);
+    if (!listing) continue;  // `tripod status` names them, too
+    for (const health::Problem& problem : health::diagnose_backup_scope(*listing, *scope))
+      context->progress(std::format("warning: {}\n  -> {}", problem.message, problem.fix()));
+    co_return;
+  }
+}
+
 Command commit(Context* context, std::vector<Change> changes, protocol::ChangeOptions options) {
   if (options.dry_run) context->confirmed_id.clear();  // the owner's folder stays as it is, too
   for (Change& change : changes) {
@@ -67,6 +88,7 @@ Command commit(Context* context, std::vector<Change> changes, protocol::ChangeOp
     if (!keys.empty()) context->progress(change.board.label() + ": differs in " + join(keys, ", "));
   }
   CO_TRY(co_await check_cluster_settings(context, &changes, options.overrides));
+  co_await warn_of_unsaved_claims(context, &changes);
   const auto names = CO_TRY(co_await roll_out(context, std::move(changes), options));
   const char* verb = options.dry_run ? "valid; would change " : "changed ";
   co_return Output{names.empty() ? "nothing to change\n" : verb + join(names, ", ") + "\n",

@@ -5,6 +5,7 @@
 #include "firmware/etcd/api/errors.h"
 #include "firmware/kube/values/syntax.h"
 #include "firmware/management/protocol.h"
+#include "firmware/operations/backup/inventory.h"
 #include "firmware/operations/client/steps.h"
 #include "firmware/operations/cluster/tokens.h"
 #include "firmware/operations/cluster/workers.h"
@@ -204,7 +205,10 @@ Command join_board(Context* context, const Cluster* cluster, Member member, bool
   // A board that only lacks etcd data keeps its copies, and needs this command to serve them again.
   if (target.name.empty() || target.is_ready())
     CO_TRY(co_await check_spare_copies(context, *cluster, member.name, options.overrides));
-  CO_TRY(co_await context->confirm(describe_joining(member, target, is_new)));
+  std::string plan = describe_joining(member, target, is_new);
+  if (target.name.empty() && !is_new)
+    plan += co_await name_claims_on(context, *cluster, member.name);
+  CO_TRY(co_await context->confirm(plan));
   if (member.role != BoardRole::worker)
     CO_TRY(co_await recheck_spare_vote(context, target, options.overrides));
   auto joining =
@@ -311,8 +315,10 @@ Task<Result<>> bring_back(Context* context, std::vector<Member> members, JoinOpt
     plan += std::format("\n  {}: {}", missing[i].name, describe((*boards)[i]));
     const SoleCopies sole =
         sole_copies(parse_volumes(reported_volumes(cluster)), cluster, missing[i].name);
-    if ((*boards)[i].name.empty() && !sole.claims.empty())
+    if (!(*boards)[i].name.empty()) continue;
+    if (!sole.claims.empty())
       plan += "; the old board has the only current copy of " + join(sole.claims, ", ");
+    plan += co_await name_claims_on(context, cluster, missing[i].name);
   }
   if (!co_await context->confirm(plan)) {
     co_return fail(ErrorCode::cancelled,
@@ -336,6 +342,8 @@ Task<Result<Session>> session_for_removal(Context* context, std::string name, Bo
   const Cluster cluster = CO_TRY(co_await std::move(locking));
   CO_TRY(cluster.check_member_remains(name, overrides));
   *running = cluster.find(name).value_or(Board());
+  if (const std::string claims = co_await name_claims_on(context, cluster, name); !claims.empty())
+    context->progress("warning: " + claims.substr(1));
   // Scripts that were written for released versions call it without --yes.
   if (running->is_ready() && context->console.is_interactive()) {
     CO_TRY(co_await context->confirm(

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "firmware/operations/backup/inventory.h"
 #include "firmware/operations/client/steps.h"
 #include "firmware/operations/cluster/tokens.h"
 #include "firmware/operations/cluster/workers.h"
@@ -233,9 +234,10 @@ Command board_reset(Context* context, protocol::ResetBoard request) {
   const bool is_member = !board.name.empty() && cluster.find(board.name)->host == board.host;
   if (is_member)
     CO_TRY(co_await check_spare_copies(context, cluster, board.name, request.overrides));
+  const std::string claims = co_await name_claims_on(context, cluster, board.name);
   CO_TRY(co_await context->confirm(
-      std::format("This removes {} from the cluster, and erases its settings, keys and data{}.",
-                  describe(board), board.is_card() ? ", volumes included" : "")));
+      std::format("This removes {} from the cluster, and erases its settings, keys and data{}.{}",
+                  describe(board), board.is_card() ? ", volumes included" : "", claims)));
   if (cluster.members.size() != 2)
     CO_TRY(co_await recheck_spare_vote(context, board, request.overrides));
   CO_TRY(co_await drain(context, &cluster, board, request.drain));

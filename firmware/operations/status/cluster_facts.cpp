@@ -34,7 +34,8 @@ health::ClusterFacts facts_of(const Cluster& cluster) {
                             .error = board.error,
                             .detour = is_at_its_address(board) ? "" : board.host,
                             .clock_offset_s = board.clock_offset_s,
-                            .is_removed = board.is_removed});
+                            .is_removed = board.is_removed,
+                            .folders = board.folders});
   }
   // The backup may be older than such a worker.
   for (const Board& board : cluster.copies) {
@@ -68,14 +69,15 @@ StatusReport status_report(const Context& context, const Cluster& cluster,
                            std::string server_error) {
   const std::string shared = cluster.virtual_ip.substr(0, cluster.virtual_ip.find('/'));
   const health::ClusterFacts facts = facts_of(context, cluster, std::move(server_error));
-  health::Problems problems = health::diagnose(facts, context.world.clock.wall_now());
+  const WallTime now = context.world.clock.wall_now();
+  health::Problems problems = health::diagnose(facts, now);
   json::Object report{{"server", context.admin.server},
                       {"clusterID", cluster.id},
                       {"quorum", cluster.has_quorum()},
                       {"leader", ""},
                       {"virtualIP", shared},
                       {"holder", ""},
-                      {"lastBackup", facts.last_backup().time},
+                      {"lastBackup", facts.last_backup(now).time},
                       {"problems", health::to_json(problems)}};
   json::Array boards;
   for (const Board& board : cluster.boards) {
@@ -87,6 +89,8 @@ StatusReport status_report(const Context& context, const Cluster& cluster,
                                          {"clockOffsetSeconds", board.clock_offset_s}});
     json::erase(shown, {"etcd", "volumes"});
     json::erase(shown, {"etcd", "records"});
+    for (const char* part : {"server", "lastBackup", "lastScheduledBackup"})
+      json::erase(shown, {part, "claims"});
     json::erase(shown, {"alerts", "records"});
     shown.as_object().erase("sharedSettings");  // digests of secrets, among others
     boards.push_back(std::move(shown));
@@ -97,7 +101,11 @@ StatusReport status_report(const Context& context, const Cluster& cluster,
   const json::Value list = health::observed_volumes(facts);
   const auto volumes = json::items_of(list, "volumes");
   report["volumes"] = json::Array(volumes.begin(), volumes.end());
-  return {std::move(problems), std::move(report)};
+  const protocol::ClaimListing* claims = facts.claims();
+  health::Inventory inventory =
+      claims != nullptr ? health::inventory_of(facts, *claims, now) : health::Inventory();
+  report["claims"] = claims != nullptr ? json::write_fields(inventory.entries) : json::Value();
+  return {std::move(problems), std::move(report), std::move(inventory)};
 }
 
 }  // namespace tripod::operations

@@ -1,6 +1,7 @@
 #pragma once
 // Turns what the boards have answered into the facts of firmware/health, and into a status report.
 
+#include "firmware/health/claims/inventory.h"
 #include "firmware/health/diagnose.h"
 #include "firmware/operations/client/inventory.h"
 
@@ -16,6 +17,7 @@ Task<std::string> probe_server(const Context* context, const Cluster* cluster);
 struct StatusReport {
   health::Problems problems;
   json::Value json;  // for `tripod status -o json`, the dashboard and the console
+  health::Inventory inventory;
 };
 StatusReport status_report(const Context& context, const Cluster& cluster,
                            std::string server_error);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "firmware/operations/backup/inventory.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/status/cluster_facts.h"
 #include "platform/archive/small_tar.h"
@@ -169,8 +170,9 @@ Command disk_remove(Context* context, protocol::RemoveFromDisk request) {
   const std::string& path = request.path;
   const Cluster cluster = CO_TRY(co_await find_cluster(context));
   const Board board = CO_TRY(cluster.find(request.board));
+  const std::string claims = co_await name_claims_below(context, cluster, board.name, path);
   CO_TRY(co_await context->confirm(
-      std::format("This deletes {} on {} for good.", path, board.label())));
+      std::format("This deletes {} on {} for good.{}", path, board.label(), claims)));
   CO_TRY(co_await call(context, board, "DELETE " + disk_query(path)));
   co_return Output{std::format("{}: removed {}\n", board.label(), path)};
 }
@@ -179,7 +181,8 @@ Command support(Context* context, protocol::SaveSupportArchive request) {
   const WallTime now = context->world.clock.wall_now();
   const std::string file =
       request.file.value_or("tripod-support-" + https::compact_time(now) + ".tar.gz");
-  const Cluster cluster = CO_TRY(co_await observe_cluster(context));
+  Cluster cluster = CO_TRY(co_await observe_cluster(context));
+  co_await add_claim_folders(context, &cluster);
   if (context->world.storage.exists(file))
     CO_TRY(co_await context->confirm("This overwrites " + file + "."));
   const std::string server_error = co_await probe_server(context, &cluster);

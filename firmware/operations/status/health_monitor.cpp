@@ -1,6 +1,7 @@
 #include "firmware/operations/status/health_monitor.h"
 
 #include "firmware/management/status.h"
+#include "firmware/operations/backup/inventory.h"
 #include "firmware/operations/client/connection_pool.h"
 #include "firmware/operations/status/cluster_facts.h"
 #include "platform/os/text_file.h"
@@ -119,8 +120,9 @@ Task<void> monitor_health(management::Agent* agent, linux_os::Machine* machine) 
     if (config && config->has(node::Role::etcd)) {
       co_await use_board_certificate(&context, &*config);
       protocol::Status own = co_await agent->status();
-      const Cluster cluster =
+      Cluster cluster =
           co_await survey_for_monitor(&context, &*config, std::move(own), std::exchange(hosts, {}));
+      co_await add_claim_folders(&context, &cluster);
       if (scope.cancelled()) break;  // The others only seem to be silent.
       std::ranges::transform(cluster.boards, std::back_inserter(hosts), &Board::address);
       co_await publish_problems(agent, context.world, &*config, facts_for_monitor(cluster));

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "firmware/health/thresholds.h"
+#include "firmware/operations/backup/inventory.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/status/cluster_facts.h"
 #include "firmware/operations/volumes/volume.h"
@@ -99,6 +100,19 @@ std::string disk_writes_text(const Cluster& cluster) {
   return table.size() > 1 ? "\n" + format_table(table) : "";
 }
 
+Table claim_table(const health::Inventory& inventory) {
+  Table table = {{"CLAIM", "ON BOARD", "DATA", "LAST GOOD BACKUP"}};
+  for (const health::InventoryEntry& entry : inventory.entries) {
+    const std::string backup = entry.last_good_backup();
+    table.push_back({entry.claim.claim, join(entry.boards, ", "),
+                     std::string(json::as_string(json::write_fields(entry.presence))),
+                     !backup.empty()           ? backup
+                     : entry.claim.is_excluded ? "not wanted"
+                                               : "none known"});
+  }
+  return table;
+}
+
 /// A board notices the loss of the quorum only after one or two election timeouts.
 constexpr std::chrono::seconds quorum_timeout{10};
 
@@ -136,7 +150,8 @@ Command status(Context* context, protocol::ShowStatus) {
   }
   const std::string server_error = co_await probe_server(context, &cluster);
   for (Board& board : cluster.boards) co_await add_report_of_older_server(context, &board);
-  const auto [problems, report] = status_report(*context, cluster, server_error);
+  co_await add_claim_folders(context, &cluster);
+  const auto [problems, report, inventory] = status_report(*context, cluster, server_error);
   Output output{.json = report,
                 .exit_code = std::ranges::any_of(problems, &health::Problem::is_error) ? 1 : 0};
   const std::string holder = text_at(report, "holder");
@@ -148,6 +163,7 @@ Command status(Context* context, protocol::ShowStatus) {
   output.text += disk_writes_text(cluster);
   if (const Volumes volumes = parse_volumes(report); !volumes.empty())
     output.text += "\n" + format_table(volume_table(volumes));
+  if (!inventory.entries.empty()) output.text += "\n" + format_table(claim_table(inventory));
   output.text += health::to_text(problems);
   co_return output;
 }

@@ -2,7 +2,8 @@
 
 #include <algorithm>
 
-#include "firmware/operations/backup/restic/restore_files.h"
+#include "firmware/operations/backup/restic/restore_claim.h"
+#include "firmware/operations/backup/source.h"
 #include "firmware/operations/backup/target_access.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/volumes/transfer.h"
@@ -41,13 +42,13 @@ Command volume_restore(Context* context, protocol::RestoreVolume request) {
   const Cluster cluster = CO_TRY(co_await lock_cluster(context));
   CO_TRY(cluster.api(*context));
   const std::string target = request.source.value_or("");
-  if (CO_TRY(co_await means_repository(context, target, &cluster, &request.target))) {
-    const BackupSource source =
-        CO_TRY(co_await open_source(context, target, &cluster, &request.target, request.backup));
-    co_return co_await restore_one_claim(context, &cluster, source.repository.get(), &request);
-  }
+  if (CO_TRY(co_await means_repository(context, target, &cluster, &request.target)))
+    co_return co_await restore_one_claim(context, cluster, &request);
   const VolumeListing listing = CO_TRY(co_await list_volumes(context, &cluster));
   const Volume volume = CO_TRY(find_volume(listing.volumes, request.claim));
+  if (request.if_lost && !volume.is_offline() && volume.state != "Recovering")
+    co_return report_not_lost(volume.claim, volume.name, volume.primary());
+  if (request.if_lost) CO_TRY(check_lost(volume));
   CO_TRY(check_unmounted(volume));
   const std::string passphrase =
       CO_TRY(read_passphrase(context->world, request.target.passphrase_file.value_or("")));

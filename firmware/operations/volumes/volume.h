@@ -23,6 +23,14 @@ inline Result<> check_unmounted(const Volume& volume) {
   return volume.mounted ? refuse_mounted(volume.claim) : Result<>();
 }
 
+/// For --if-lost.
+inline Result<> check_lost(const Volume& volume) {
+  if (volume.state == "Lost") return {};
+  return refuse(
+      "{} is {}, so a copy may have survived with newer data. To give that up, leave out --if-lost",
+      volume.claim, volume.state);
+}
+
 /// Both are those of firmware/health/volume_view.h.
 json::Value reported_volumes(const Cluster& cluster);
 json::Value observed_volumes(const Cluster& cluster);

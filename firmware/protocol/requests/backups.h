@@ -61,6 +61,7 @@ struct Restore {
   TextList settings = {};
   bool keys_only = {};
   bool no_volumes = {};
+  bool keep_folders = {};
   std::optional<TextList> with = {};
   std::optional<std::string> address = {};
   std::optional<std::string> backup = {};
@@ -83,6 +84,9 @@ struct Restore {
     visit.flag("keys-only", &self.keys_only,
                "Verify the backup and write the folder, but change no board.");
     visit.flag("no-volumes", &self.no_volumes, "Do not restore the data of volumes.",
+               trait::console);
+    visit.flag("keep-folders", &self.keep_folders,
+               "Use the folders of claims that blank boards have, whatever their origin.",
                trait::console);
     visit.flag("with", "BOARD,...", &self.with,
                "Take only the blank boards with these addresses or fingerprints. They may be fewer "
@@ -120,6 +124,7 @@ struct RestoreVolume {
   std::string claim = {};
   std::optional<std::string> source = {};
   std::optional<std::string> from = {};
+  bool if_lost = {};
   std::optional<std::string> backup = {};
   TargetOptions target = {};
   CommonOptions common = {};
@@ -132,6 +137,10 @@ struct RestoreVolume {
                    trait::console | trait::file | trait::backup_target);
     visit.flag("from", "NAMESPACE/CLAIM", &self.from,
                "Take the data that the backup has for this other claim.", trait::console);
+    visit.flag("if-lost", &self.if_lost,
+               "Replace no data that have survived. If the claim's board does not answer, move the "
+               "claim to another.",
+               trait::console);
     visit.flag("backup", "NAME", &self.backup, help::chosen_backup, trait::console);
     TargetOptions::fields(self.target, visit, trait::console);
     CommonOptions::fields(self.common, visit, with::management | with::yes | with::timeout);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <format>
+#include <set>
 
 #include "platform/base/text.h"
 #include "platform/json/items.h"
@@ -11,28 +12,7 @@ namespace {
 
 constexpr std::string_view claim_count_tag = "claims=";
 constexpr std::string_view volume_tag = "volume=";
-
-/// `backups`: the newest first.
-void add_kept(const std::vector<StoredBackup>& backups, const RetentionPolicy& policy,
-              std::set<std::string>& kept) {
-  std::size_t count = 0;
-  std::set<std::string> days;
-  std::set<std::string> weeks;
-  std::set<std::string> months;
-  const auto begins = [](std::set<std::string>& periods, std::size_t periods_max,
-                         std::string period) {
-    return periods.size() < periods_max && periods.insert(std::move(period)).second;
-  };
-  for (const StoredBackup& backup : backups) {
-    const auto day = std::chrono::floor<std::chrono::days>(parse_rfc3339(backup.time).value());
-    const auto monday = day - (std::chrono::weekday(day) - std::chrono::Monday);
-    const bool reasons[] = {
-        ++count <= policy.last, begins(days, policy.daily, backup.time.substr(0, 10)),
-        begins(weeks, policy.weekly, std::to_string(monday.time_since_epoch().count())),
-        begins(months, policy.monthly, backup.time.substr(0, 7))};
-    if (std::ranges::contains(reasons, true)) kept.insert(backup.name);
-  }
-}
+constexpr std::string_view sequence_tag = "sequence=";
 
 }  // namespace
 
@@ -49,10 +29,11 @@ std::vector<std::string> claim_snapshot_flags(const std::string& backup,
   return flags;
 }
 
-std::vector<std::string> state_snapshot_flags(std::size_t claims, bool is_complete) {
+std::vector<std::string> state_snapshot_flags(std::size_t claims, const StoredBackup& backup) {
   std::vector<std::string> flags{"--stdin", std::format("--stdin-filename={}", state_snapshot_path),
-                                 std::format("--tag={}{}", claim_count_tag, claims)};
-  if (!is_complete) flags.emplace_back("--tag=incomplete");
+                                 std::format("--tag={}{}", claim_count_tag, claims),
+                                 std::format("--tag={}{}", sequence_tag, backup.sequence)};
+  if (!backup.is_complete) flags.emplace_back("--tag=incomplete");
   return flags;
 }
 
@@ -77,9 +58,15 @@ Result<RepositorySnapshots> parse_snapshots(std::string_view printed) {
       if (parse_backup_name(tag)) snapshot.backup = tag;
       if (tag == "repaired") snapshot.is_repaired = true;
       if (tag == "incomplete") snapshot.is_incomplete = true;
+      if (tag == inconsistent_tag) snapshot.quality = SnapshotQuality::inconsistent;
+      if (tag.starts_with(volume_tag)) snapshot.volume = tag.substr(volume_tag.size());
+      if (tag.starts_with(sequence_tag))
+        snapshot.sequence = to_number<std::int64_t>(tag.substr(sequence_tag.size())).value_or(0);
       if (tag.starts_with(claim_count_tag))
         snapshot.claims = to_number<std::size_t>(tag.substr(claim_count_tag.size())).value_or(0);
     }
+    if (json::get_int(each, "summary", "total_bytes_processed") == 0)
+      snapshot.quality = SnapshotQuality::empty;
     if (!snapshot.backup.empty()) snapshots.push_back(std::move(snapshot));
   }
   return snapshots;
@@ -96,7 +83,7 @@ const RepositorySnapshot* find_snapshot(const RepositorySnapshots& snapshots,
   return found;
 }
 
-std::vector<StoredBackup> backups_in(const RepositorySnapshots& snapshots) {
+std::vector<StoredBackup> backups_in(const RepositorySnapshots& snapshots, WallTime now) {
   std::vector<StoredBackup> backups;
   for (const RepositorySnapshot& state : snapshots) {
     if (state.path != state_snapshot_path ||
@@ -104,38 +91,60 @@ std::vector<StoredBackup> backups_in(const RepositorySnapshots& snapshots) {
       continue;
     StoredBackup backup = parse_backup_name(state.backup).value();
     backup.is_complete = !state.is_incomplete;
+    backup.sequence = state.sequence;
     std::set<std::string_view> paths;
     for (const RepositorySnapshot& part : snapshots) {
       if (part.backup != state.backup) continue;
       if (paths.insert(part.path).second) backup.size_bytes += part.size_bytes;
+      if (const std::string root = protocol::Claim().snapshot_path();
+          part.quality == SnapshotQuality::inconsistent && part.path.starts_with(root))
+        backup.inconsistent_claims.push_back(part.path.substr(root.size()));
       if (part.is_repaired) backup.is_complete = false;
     }
     if (paths.size() <= state.claims) backup.is_complete = false;
     backups.push_back(std::move(backup));
   }
-  std::ranges::stable_sort(backups, std::greater(), &StoredBackup::time);
+  order_backups(backups, now);
   return backups;
 }
 
-std::vector<std::string> surplus_snapshots(const RepositorySnapshots& snapshots,
-                                           const StoredBackup& newest,
-                                           const RetentionPolicy& policy) {
-  std::vector<StoredBackup> own = backups_in(snapshots);
-  std::erase_if(own, [&](const StoredBackup& each) {
-    return each.prefix != newest.prefix || each.name == newest.name;
-  });
-  own.insert(own.begin(), newest);  // also if a wrong clock has dated others later
-  std::set<std::string> kept;
-  add_kept(own, policy, kept);
-  std::erase_if(own, std::not_fn(&StoredBackup::is_complete));
-  add_kept(own, policy, kept);
-  kept.insert(newest.name);
-  std::vector<std::string> surplus;
-  for (const RepositorySnapshot& each : snapshots) {
-    if (each.backup.starts_with(newest.prefix) && !kept.contains(each.backup))
-      surplus.push_back(each.id);
+std::vector<StoredBackup> backups_of_cluster(std::vector<StoredBackup> backups,
+                                             std::string_view prefix) {
+  std::erase_if(backups, [&](const StoredBackup& each) { return each.prefix != prefix; });
+  return backups;
+}
+
+RepositorySnapshots history_of(const RepositorySnapshots& snapshots,
+                               const std::vector<StoredBackup>& backups, std::string_view path,
+                               std::string_view volume) {
+  RepositorySnapshots candidates;
+  std::ranges::copy_if(snapshots, std::back_inserter(candidates),
+                       [&](const RepositorySnapshot& each) {
+                         return each.path == path &&
+                                (volume.empty() || each.volume.empty() || each.volume == volume);
+                       });
+  RepositorySnapshots history;
+  for (const StoredBackup& backup : backups) {
+    const RepositorySnapshot* found = find_snapshot(candidates, backup.name, path);
+    if (found != nullptr && !found->is_repaired) history.push_back(*found);
   }
-  return surplus;
+  return history;
+}
+
+std::optional<RepositorySnapshot> best_of(const RepositorySnapshots& history) {
+  if (history.empty()) return std::nullopt;
+  return *std::ranges::max_element(history, {}, &RepositorySnapshot::quality);
+}
+
+std::optional<RepositorySnapshot> best_snapshot(const RepositorySnapshots& snapshots,
+                                                const std::vector<StoredBackup>& backups,
+                                                const protocol::Claim& claim) {
+  const RepositorySnapshots own =
+      history_of(snapshots, backups, claim.snapshot_path(), claim.volume);
+  if (claim.may_be_empty && !own.empty() && own.front().quality == SnapshotQuality::empty)
+    return own.front();
+  if (auto best = best_of(own); best && best->quality != SnapshotQuality::empty) return best;
+  return best_of(history_of(snapshots, backups, claim.snapshot_path()));
 }
 
 }  // namespace tripod::operations

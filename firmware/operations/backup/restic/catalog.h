@@ -1,9 +1,8 @@
 #pragma once
-// The backups among the snapshots of a repository (README.md), and which of them stay. Pure.
-
-#include <set>
+// The backups among the snapshots of a repository (README.md), and what they have of a claim. Pure.
 
 #include "firmware/operations/backup/stored_backup.h"
+#include "firmware/protocol/claims.h"
 #include "platform/base/time.h"
 
 namespace tripod::operations {
@@ -11,6 +10,9 @@ namespace tripod::operations {
 inline constexpr const char* state_snapshot_path = "/tripod-cluster.backup";
 /// The tag of a claim's snapshot whose files are not of one moment.
 inline constexpr std::string_view inconsistent_tag = "inconsistent";
+
+/// From the worst to the best. In an `empty` snapshot, no file has a byte.
+enum class SnapshotQuality : std::uint8_t { empty, inconsistent, good };
 
 struct RepositorySnapshot {
   std::string id;
@@ -20,6 +22,10 @@ struct RepositorySnapshot {
   bool is_repaired = false;  // `restic repair snapshots` has cut damaged data out of it
   std::size_t claims = 0;    // of a state snapshot: how many snapshots of claims a whole one has
   bool is_incomplete = false;
+  std::int64_t sequence = 0;
+  // Of a claim's snapshot:
+  std::string volume = {};  // empty from release 0.3.0
+  SnapshotQuality quality = SnapshotQuality::good;
 };
 using RepositorySnapshots = std::vector<RepositorySnapshot>;
 
@@ -27,7 +33,7 @@ using RepositorySnapshots = std::vector<RepositorySnapshot>;
 std::vector<std::string> snapshot_flags(const std::string& backup);
 std::vector<std::string> claim_snapshot_flags(const std::string& backup, const std::string& volume);
 /// Those that a state snapshot has besides.
-std::vector<std::string> state_snapshot_flags(std::size_t claims, bool is_complete);
+std::vector<std::string> state_snapshot_flags(std::size_t claims, const StoredBackup& backup);
 /// The arguments that list the snapshots for parse_snapshots().
 std::vector<std::string> snapshot_list_arguments();
 /// Leaves out the snapshots that tripod has not made.
@@ -37,19 +43,20 @@ Result<RepositorySnapshots> parse_snapshots(std::string_view printed);
 const RepositorySnapshot* find_snapshot(const RepositorySnapshots& snapshots,
                                         std::string_view backup, std::string_view path);
 /// Those with a state snapshot, the newest first.
-std::vector<StoredBackup> backups_in(const RepositorySnapshots& snapshots);
+std::vector<StoredBackup> backups_in(const RepositorySnapshots& snapshots, WallTime now);
+std::vector<StoredBackup> backups_of_cluster(std::vector<StoredBackup> backups,
+                                             std::string_view prefix);
 
-/// As the flags --keep-last, --keep-daily and so on of `restic forget`, in UTC.
-struct RetentionPolicy {
-  std::size_t last = 1;
-  std::size_t daily = 0;
-  std::size_t weekly = 0;
-  std::size_t monthly = 0;
-};
-/// The ids to forget once `newest` is stored. A backup stays if the policy keeps it among all
-/// backups of its cluster, or among the complete ones. What failed attempts have left goes.
-std::vector<std::string> surplus_snapshots(const RepositorySnapshots& snapshots,
-                                           const StoredBackup& newest,
-                                           const RetentionPolicy& policy);
+/// The snapshots of that claim in those backups, in their order, without the repaired ones. An empty
+/// `volume` also means earlier claims of the same name.
+RepositorySnapshots history_of(const RepositorySnapshots& snapshots,
+                               const std::vector<StoredBackup>& backups, std::string_view path,
+                               std::string_view volume = "");
+/// The first one of the highest quality.
+std::optional<RepositorySnapshot> best_of(const RepositorySnapshots& history);
+/// The best snapshot of that volume, or of an earlier claim of that name if the volume never had data.
+std::optional<RepositorySnapshot> best_snapshot(const RepositorySnapshots& snapshots,
+                                                const std::vector<StoredBackup>& backups,
+                                                const protocol::Claim& claim);
 
 }  // namespace tripod::operations

@@ -1,7 +1,9 @@
 #include "firmware/operations/backup/restic/claim_job.h"
 
+#include "firmware/management/claim_folders.h"
 #include "firmware/node/pod_role.h"
 #include "firmware/operations/backup/restic/claim_save.h"
+#include "firmware/operations/backup/restic/sparse_files.h"
 #include "firmware/operations/client/jobs.h"
 #include "firmware/operations/volumes/volume.h"
 #include "platform/base/human_size.h"
@@ -15,6 +17,8 @@
 
 namespace tripod::operations {
 namespace {
+
+static_assert(std::string_view(claims_mount_folder) == protocol::claim_snapshots_folder);
 
 std::string last_component(const std::string& path) {
   return path.substr(path.rfind('/') + 1);
@@ -37,6 +41,24 @@ Result<> check_claim_request(const ClaimRequest& request) {
   return {};
 }
 
+std::string new_folder_id(const ClaimJob& job) {
+  return std::format("{:016x}", job.context->world.entropy.next());
+}
+
+/// The folder counts this backup first, so that no older copy of it can pass for it.
+Task<Result<ClaimResult>> save_with_origin(const ClaimJob* job, const Restic* restic) {
+  if (!job->is_local()) co_return co_await save_claim_files(job, restic);
+  const std::string& path = job->request.claim.path;
+  protocol::FolderOrigin origin = management::read_folder_origin(path);
+  if (origin.version.id.empty()) origin.version.id = new_folder_id(*job);
+  ++origin.version.saves;
+  // A full disk must not stop a backup. A restore then says that the origin is not known.
+  const bool is_recorded = management::write_folder_origin(path, origin).has_value();
+  ClaimResult result = CO_TRY(co_await save_claim_files(job, restic));
+  if (is_recorded) result.folder = origin.version;
+  co_return result;
+}
+
 /// Makes a folder in `parent`, and returns its path.
 Task<Result<std::string>> unpack_claim(const ClaimJob* job, const Restic* restic,
                                        std::string parent) {
@@ -47,6 +69,7 @@ Task<Result<std::string>> unpack_claim(const ClaimJob* job, const Restic* restic
     CO_TRY(boards::PodGround().make_folder(folder, 0777, {}));
     co_return folder;
   }
+  CO_TRY(co_await write_sparse_files(job, restic, folder));
   // From one level above, so that the folder itself gets its owner and mode.
   const std::string source = request.snapshot + ":" + management::folder_of(saved);
   CO_TRY(co_await restic->run(request.claim.claim, {"restore", "--json", "--no-lock", "--sparse",
@@ -80,6 +103,12 @@ Task<Result<>> replace_local_folder(const ClaimJob* job, const Restic* restic,
     co_return refuse("{} more would leave less than 5 % of the disk free", human_size(needed));
   CO_TRY(check_folder_unused(claim));
   const std::string folder = CO_TRY(co_await unpack_claim(job, restic, staging));
+  const ClaimRequest& request = job->request;
+  std::ignore = management::write_folder_origin(folder, {{new_folder_id(*job)},
+                                                         request.backup,
+                                                         request.saved.volume,
+                                                         request.cluster_id,
+                                                         request.saved.folder});
   CO_TRY(check_folder_unused(claim));
   co_return boards::swap_in_folder(folder, claim.path);
 }
@@ -117,7 +146,7 @@ Task<Result<ClaimResult>> perform_claim_job(Context* context, const node::Config
     co_return refuse("its folder is gone");
   CO_TRY(boards::use_private_mounts());
   const Restic restic = CO_TRY(co_await Restic::open_on_board(context, request.repository, config));
-  co_return co_await (saves            ? save_claim_files(&job, &restic)
+  co_return co_await (saves            ? save_with_origin(&job, &restic)
                       : job.is_local() ? restore_local_folder(&job, &restic)
                                        : restore_into_staged_copy(&job, &restic));
 }

@@ -16,10 +16,12 @@ struct ClaimRequest {
   Action action = Action::unknown;
   Claim claim = {};
   RepositoryAccess repository = {};
-  std::string backup = {};  // to save: its name
+  std::string backup = {};  // its name
   // To restore:
   std::string snapshot = {};  // empty: the volume gets no files
   Claim saved = {};
+  std::int64_t saved_size_bytes = 0;  // of its files, with their holes
+  std::string cluster_id = {};
   bool replaces = false;  // a folder that is there; else that is kept
 
   static void fields(auto& self, auto visit) {
@@ -29,6 +31,8 @@ struct ClaimRequest {
     visit("backup", self.backup);
     visit("snapshot", self.snapshot);
     visit("saved", self.saved);
+    visit("savedSizeBytes", self.saved_size_bytes);
+    visit("clusterID", self.cluster_id);
     visit("replaces", self.replaces);
   }
 };
@@ -42,6 +46,7 @@ struct ClaimResult {
   std::string error = {};
   std::string inconsistency = {};  // why the snapshot is not of one moment
   std::int64_t paused_ms = 0;      // the longest time for which its containers were frozen
+  protocol::FolderVersion folder = {};
 
   static void fields(auto& self, auto visit) {
     visit("usedBytes", self.used_bytes);
@@ -49,6 +54,7 @@ struct ClaimResult {
     visit("error", self.error);
     visit("inconsistency", self.inconsistency);
     visit("pausedMilliseconds", self.paused_ms);
+    visit("folder", self.folder);
   }
 };
 

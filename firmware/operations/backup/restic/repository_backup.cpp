@@ -31,6 +31,9 @@ Task<Result<RepositoryBackup>> RepositoryBackup::open(Context* context, const Re
     co_return wrap(backup.name, read.error());
   CO_TRY(reader.check_volumes());
   json::read_fields(reader.repository_index(), backup.index);
+  backup.siblings =
+      backups_of_cluster(backups_in(backup.snapshots, context->world.clock.wall_now()),
+                         parse_backup_name(backup.name).value().prefix);
   for (Claim& claim : backup.index.claims) {
     if (claim.is_excluded || !claim.error.empty()) continue;
     const RepositorySnapshot* files =
@@ -43,16 +46,36 @@ Task<Result<RepositoryBackup>> RepositoryBackup::open(Context* context, const Re
 }
 
 Result<Claim> RepositoryBackup::find(std::string_view wanted) const {
+  const auto hint = [&](const Claim& claim) {
+    const std::string other = best_backup_of(claim);
+    return other.empty() ? "" : std::format(". The backup {} has files of it", other);
+  };
   std::vector<std::string> saved;
   for (const Claim& claim : index.claims) {
     if (claim.error.empty() && !claim.is_excluded) saved.push_back(claim.claim);
     if (claim.claim != wanted && claim.volume != wanted) continue;
     if (claim.error.empty()) return claim;
-    return refuse("the backup lacks {}: {}. --backup takes another of `tripod backup list`",
-                  claim.claim, claim.error);
+    return refuse("the backup lacks {}: {}{}", claim.claim, claim.error, hint(claim));
   }
-  return refuse("the backup has no files of {}; it has {}", wanted,
-                saved.empty() ? "none" : join(saved, ", "));
+  return refuse("the backup has no files of {}; it has {}{}", wanted,
+                saved.empty() ? "none" : join(saved, ", "), hint({std::string(wanted)}));
+}
+
+std::string RepositoryBackup::best_backup_of(const Claim& claim) const {
+  const auto best = best_snapshot(snapshots, siblings, claim);
+  return best ? best->backup : "";
+}
+
+std::string RepositoryBackup::caveat(const Claim& saved) const {
+  const RepositorySnapshot* files = find_snapshot(snapshots, name, saved.snapshot_path());
+  const auto best = best_snapshot(snapshots, siblings, saved);
+  if (files == nullptr || !best) return "";
+  const std::string better =
+      best->quality > files->quality ? "; there is a better one in " + best->backup : "";
+  if (files->quality == SnapshotQuality::inconsistent)
+    return "its snapshot is not consistent, because its files changed while they were read" +
+           better;
+  return better.empty() ? "" : "its snapshot is empty" + better;
 }
 
 std::string RepositoryBackup::snapshot_of(const Claim& saved) const {

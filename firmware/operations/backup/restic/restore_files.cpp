@@ -5,7 +5,6 @@
 #include "firmware/kube/object.h"
 #include "firmware/operations/backup/restic/claim_job.h"
 #include "firmware/operations/client/jobs.h"
-#include "firmware/operations/client/lock.h"
 #include "firmware/operations/client/steps.h"
 #include "firmware/operations/volumes/transfer.h"
 #include "platform/base/human_size.h"
@@ -15,11 +14,16 @@ namespace {
 
 Result<ClaimRequest> restore_request(const RepositorySource& source, const Board& board,
                                      Claim claim, const Claim& saved) {
+  const RepositorySnapshot* files =
+      find_snapshot(source.backup.snapshots, source.backup.name, saved.snapshot_path());
   return ClaimRequest{.action = ClaimRequest::Action::restore,
                       .claim = std::move(claim),
                       .repository = TRY(source.access_for(board)),
+                      .backup = source.backup.name,
                       .snapshot = saved.error.empty() ? source.backup.snapshot_of(saved) : "",
-                      .saved = saved};
+                      .saved = saved,
+                      .saved_size_bytes = files != nullptr ? files->size_bytes : 0,
+                      .cluster_id = board.status.cluster_id};
 }
 
 Task<Result<>> fill_from_repository(Context* context, Transfer* upload,
@@ -43,18 +47,29 @@ Task<Result<json::Value>> force_volume_away(Session session, std::string path) {
   co_return refuse("{} is still there", path);
 }
 
-Task<Result<Claim>> find_restorable_claim(Context* context, const Cluster* cluster,
-                                          std::string wanted) {
-  const ClaimListing listing = CO_TRY(co_await list_claims(context, cluster));
-  for (const Claim& claim : listing.claims) {
-    if (claim.claim != wanted && claim.volume != wanted) continue;
-    if (claim.kind != Claim::Kind::other) co_return claim;
-    co_return refuse("{} is neither of the class local-path nor replicated", claim.claim);
+/// They would wait there for ever.
+Task<Result<>> delete_pods_elsewhere(Session session, json::Value persistent, std::string node) {
+  const std::string name_space = text_at(persistent, "spec", "claimRef", "namespace");
+  if (name_space.empty()) co_return Result<>{};
+  const std::string path = std::format("/api/v1/namespaces/{}/pods", name_space);
+  const json::Value pods = CO_TRY(co_await ask(session, "GET", path, {}));
+  for (const json::Value& pod : json::items_of(pods, "items")) {
+    const std::string_view own_node = json::get_string(pod, "spec", "nodeName");
+    const auto is_claim = [&](const json::Value& volume) {
+      return json::get_string(volume, "persistentVolumeClaim", "claimName") ==
+             json::get_string(persistent, "spec", "claimRef", "name");
+    };
+    if (own_node.empty() || own_node == node || kube::is_pod_finished(pod) ||
+        json::items_of(pod, "metadata", "ownerReferences").empty() ||
+        std::ranges::none_of(json::items_of(pod, "spec", "volumes"), is_claim))
+      continue;
+    const auto deleted =
+        co_await ask(session, "DELETE", std::format("{}/{}", path, kube::name_of(pod)),
+                     json::Object{{"gracePeriodSeconds", 0}});
+    if (!deleted && deleted.error() != ErrorCode::not_found)
+      co_return std::unexpected(deleted.error());
   }
-  co_return refuse(
-      "there is no bound claim {}; expected NAMESPACE/CLAIM. Make a deleted claim again first; it "
-      "is bound once a pod has used it",
-      wanted);
+  co_return Result<>{};
 }
 
 }  // namespace
@@ -98,46 +113,15 @@ Task<Result<>> move_local_volume(Context* context, Session session, std::string 
       co_await retry(context, context->timeout, [&] { return force_volume_away(session, path); }));
   CO_TRY(co_await retry(context, context->timeout,
                         [&] { return ask(session, "POST", volumes, moved); }));
-  co_return Result<>{};
+  co_return co_await delete_pods_elsewhere(session, moved, node);
 }
 
-Command restore_one_claim(Context* context, const Cluster* cluster, const RepositorySource* source,
-                          const protocol::RestoreVolume* request) {
-  const Claim claim = CO_TRY(co_await find_restorable_claim(context, cluster, request->claim));
-  const Claim saved = CO_TRY(source->backup.find(request->from.value_or(claim.claim)));
-  if (saved.is_excluded)
-    co_return refuse("the backup has no files of {}, because of its annotation {}", saved.claim,
-                     backup_annotation);
-  const bool is_local = claim.kind == Claim::Kind::local;
-  const VolumeListing listing = CO_TRY(co_await list_volumes(context, cluster));
-  const Result<Volume> volume = find_volume(listing.volumes, claim.volume);
-  const Result<Board> own = cluster->find(claim.node);
-  if (is_local && !own)
-    co_return refuse("{} is on {}: {}. If that board is gone for good, make the claim anew first",
-                     claim.claim, claim.node, own.error().message);
-  if (!is_local) CO_TRY(volume.and_then(check_unmounted));
-  if (!is_local && saved.used_bytes > volume->size_bytes)
-    co_return refuse(
-        "the saved files take {} bytes, and {} has only {}; raise the claim's storage request",
-        saved.used_bytes, claim.claim, volume->size_bytes);
-  const RepositoryAccess access =
-      CO_TRY(source->access_for(is_local ? *own : *cluster->ready_board()));
-  if (access.target != source->access.target)
-    context->progress("the board will read " + access.target);
-  CO_TRY(co_await context->confirm(std::format(
-      "This replaces all files of {} by those that {} had at {}: {}.", claim.claim, saved.claim,
-      parse_backup_name(source->backup.name).value().time,
-      saved.used_bytes == 0 ? "none, because it was empty" : human_size(saved.used_bytes))));
-  CO_TRY(co_await renew_lock(context));
-  std::string board = claim.node;
-  if (is_local) {
-    CO_TRY(co_await restore_claim_folder(context, *own, claim, source, saved,
-                                         ExistingFolder::replace));
-  } else {
-    board = CO_TRY(co_await import_claim_files(context, &listing, *volume, source, saved));
-  }
-  co_return Output{std::format("{} is restored on {}\n", claim.claim, board),
-                   json::Object{{"claim", claim.claim}, {"name", claim.volume}, {"board", board}}};
+Task<Result<std::string>> set_folder_aside(Context* context, Board board, Claim claim) {
+  const json::Value moved = CO_TRY(co_await call(context, board, "POST /v1/claim-folders/aside",
+                                                 json::Object{{"path", claim.path}}));
+  context->progress(std::format("{}: the folder that {} had is now {}", claim.claim, board.name,
+                                text_at(moved, "path")));
+  co_return text_at(moved, "path");
 }
 
 }  // namespace tripod::operations

@@ -20,12 +20,11 @@ Task<Result<bool>> restore_claim_folder(Context* context, Board board, Claim cla
                                         ExistingFolder existing);
 
 /// Binds a local claim to another node. Its PersistentVolume is made anew, since its node affinity
-/// cannot change.
+/// cannot change. Its pods on other nodes are deleted, if a controller makes them again.
 Task<Result<>> move_local_volume(Context* context, Session session, std::string volume,
                                  std::string node);
 
-/// `tripod volume restore` from a repository.
-Command restore_one_claim(Context* context, const Cluster* cluster, const RepositorySource* source,
-                          const protocol::RestoreVolume* request);
+/// Renames the folder of that claim on `board`, which no pod may be using. Returns its new path.
+Task<Result<std::string>> set_folder_aside(Context* context, Board board, Claim claim);
 
 }  // namespace tripod::operations

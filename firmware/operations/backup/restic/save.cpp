@@ -5,9 +5,11 @@
 #include "firmware/operations/backup/backup.h"
 #include "firmware/operations/backup/restic/claim_job.h"
 #include "firmware/operations/backup/restic/repository_backup.h"
+#include "firmware/operations/backup/restic/retention.h"
 #include "firmware/operations/backup/restic/verify.h"
 #include "firmware/operations/backup/targets.h"
 #include "firmware/operations/client/jobs.h"
+#include "firmware/operations/status/cluster_facts.h"
 #include "firmware/operations/volumes/transfer.h"
 #include "platform/base/text.h"
 #include "platform/json/fields.h"
@@ -26,17 +28,10 @@ struct RepositoryJob {
   RepositoryAccess access;
   Restic restic;
   StoredBackup backup = {};
+  std::string last_name = {};  // of the backup before it
   RepositoryIndex index = {};
   std::vector<std::string> warnings = {};
-};
-
-class MemorySink final : public Sink {
- public:
-  Task<Result<>> write(Bytes bytes) override {
-    content += bytes;
-    co_return Result<>{};
-  }
-  Bytes content;
+  std::map<std::string, ClaimResult> results = {};  // by volume
 };
 
 std::string first_and_count(const std::vector<std::string>& items) {
@@ -55,10 +50,12 @@ Task<Result<>> open_repository(RepositoryJob* job, MissingRepository missing) {
       job->warnings.emplace_back("the repository was gone, and the new one has no earlier backups");
     co_return co_await job->restic.run("making the repository", {"init"});
   }
-  const std::vector<StoredBackup> backups = backups_in(CO_TRY(snapshots));
+  const std::vector<StoredBackup> backups =
+      backups_in(CO_TRY(snapshots), job->context->world.clock.wall_now());
   if (backups.empty()) co_return Result<>{};
   const auto own = std::ranges::find(backups, job->backup.prefix, &StoredBackup::prefix);
   const std::string& name = own != backups.end() ? own->name : backups.front().name;
+  job->last_name = name;
   // If that is damaged, all data are read.
   if (auto last = co_await RepositoryBackup::open(job->context, &job->restic, *snapshots, name))
     job->index = {.verified_packs = std::move(last->index.verified_packs),
@@ -114,8 +111,11 @@ Task<Result<protocol::BackupRecord>> save_claims(RepositoryJob* job) {
     if (!claim.is_excluded) {
       const auto saved = co_await save_claim(job, claim);
       if (saved && !*saved) continue;
-      if (saved) claim.used_bytes = (*saved)->used_bytes;
-      if (!saved) claim.error = saved.error().message;
+      const ClaimResult result = saved ? **saved : ClaimResult{.error = saved.error().message};
+      claim.used_bytes = result.used_bytes;
+      claim.error = result.error;
+      claim.folder = result.folder;
+      job->results[claim.volume] = result;
     }
     job->index.claims.push_back(std::move(claim));
   }
@@ -127,9 +127,6 @@ Task<Result<protocol::BackupRecord>> save_claims(RepositoryJob* job) {
     });
   }
   made.unsupported = first_and_count(unsupported);
-  if (!listing.misspelt.empty())
-    job->warnings.push_back(std::format("the annotation {} of {} is neither \"true\" nor \"false\"",
-                                        backup_annotation, first_and_count(listing.misspelt)));
   co_return made;
 }
 
@@ -146,6 +143,50 @@ std::vector<std::string> note_missing_claims(RepositoryJob& job,
   return missing;
 }
 
+/// Gives the new backup its place after the others, and says what it has of each claim.
+std::vector<protocol::ClaimBackup> assess_claims(RepositoryJob& job,
+                                                 const RepositorySnapshots& snapshots) {
+  using Outcome = protocol::ClaimBackup::Outcome;
+  const WallTime now = job.context->world.clock.wall_now();
+  auto own = backups_of_cluster(backups_in(snapshots, now), job.backup.prefix);
+  job.backup.sequence =
+      own.empty() ? 1 : std::ranges::max(own, {}, &StoredBackup::sequence).sequence + 1;
+  own.insert(own.begin(), job.backup);
+  std::vector<protocol::ClaimBackup> assessed;
+  const Inventory inventory = health::inventory_of(facts_of(*job.cluster), {job.index.claims}, now);
+  for (const InventoryEntry& entry : inventory.entries) {
+    const Claim& claim = entry.claim;
+    if (claim.is_excluded) continue;
+    // After a restore, the last good backup is one of the earlier cluster.
+    std::vector<StoredBackup> backups = own;
+    if (const auto earlier = parse_backup_name(entry.last_good_backup()))
+      backups.push_back(*earlier);
+    const auto best = best_snapshot(snapshots, backups, claim);
+    const ClaimResult& result = job.results[claim.volume];
+    protocol::ClaimBackup saved{.claim = claim.claim,
+                                .volume = claim.volume,
+                                .folder_id = claim.folder.id,
+                                .paused_ms = result.paused_ms};
+    if (!claim.error.empty()) {
+      saved.detail = claim.error.substr(0, 200);
+      if (entry.backup) saved.folder_id = entry.backup->folder_id;
+    } else if (const auto quality =
+                   find_snapshot(snapshots, job.backup.name, claim.snapshot_path())->quality;
+               quality == SnapshotQuality::inconsistent) {
+      saved.outcome = Outcome::inconsistent;
+      saved.detail = result.inconsistency;
+    } else {
+      saved.outcome = best && best->quality > quality ? Outcome::emptied : Outcome::saved;
+    }
+    saved.detail = printable(saved.detail);
+    if (best && best->quality != SnapshotQuality::inconsistent &&
+        (saved.outcome == Outcome::emptied || best->volume.empty() || best->volume == claim.volume))
+      saved.last_good = best->backup;
+    assessed.push_back(std::move(saved));
+  }
+  return assessed;
+}
+
 /// This snapshot makes the others a backup, so it comes last.
 Task<Result<>> save_state(const RepositoryJob* job, Backup state) {
   MemorySink file;
@@ -155,7 +196,7 @@ Task<Result<>> save_state(const RepositoryJob* job, Backup state) {
   const Bytes digest = sha256(file.content);
   const auto claims = std::ranges::count(job->index.claims, false, &Claim::is_excluded);
   std::vector<std::string> arguments =
-      state_snapshot_flags(static_cast<std::size_t>(claims), job->backup.is_complete);
+      state_snapshot_flags(static_cast<std::size_t>(claims), job->backup);
   std::ranges::move(snapshot_flags(job->backup.name), std::back_inserter(arguments));
   arguments.insert(arguments.begin(), "backup");
   CO_TRY(co_await job->restic.run("the cluster's state", std::move(arguments),
@@ -180,7 +221,8 @@ Task<Result<bool>> forget_surplus(const RepositoryJob* job, const RepositorySnap
   std::vector<std::string> ids =
       surplus_snapshots(*snapshots, job->backup,
                         {settings.retention, settings.restic_keep_daily,
-                         settings.restic_keep_weekly, settings.restic_keep_monthly});
+                         settings.restic_keep_weekly, settings.restic_keep_monthly},
+                        job->index.claims);
   if (ids.empty()) co_return false;
   ids.resize(std::min(ids.size(), forgotten_snapshots_max));
   std::vector<std::string> arguments = ids;
@@ -224,12 +266,16 @@ Task<Result<protocol::BackupRecord>> save_to_repository(Context* context, const 
                     CO_TRY(co_await Restic::open_on_board(context, access, config))};
   job.backup.prefix = CO_TRY(co_await backup_prefix(context, cluster));
   CO_TRY(co_await open_repository(&job, missing));
+  // A backup's name has whole seconds, and must not be that of the one before.
+  if (job.last_name.ends_with(https::compact_time(context->world.clock.wall_now())))
+    CO_TRY(co_await context->pause());
   Backup state = CO_TRY(co_await gather_contents(context, cluster, false, "")).cluster;
   job.backup = parse_backup_name(job.backup.prefix + https::compact_time(state.time)).value();
   protocol::BackupRecord made = CO_TRY(co_await save_claims(&job));
   std::string unremoved;  // if a snapshot cannot be read, the retention cannot tell what it needs
   const RepositorySnapshots snapshots = CO_TRY(co_await list_snapshots(&job.restic, &unremoved));
   made.missing = first_and_count(note_missing_claims(job, snapshots));
+  made.claims = assess_claims(job, snapshots);
   const std::int64_t parts = std::clamp<std::int64_t>(
       settings.restic_check_interval / settings.interval, 1, check_parts_max);
   const Result<> verified = co_await verify_repository(context, &job.restic, parts, &job.index);

@@ -1,5 +1,6 @@
 #include "firmware/operations/status/dashboard/dashboard_data.h"
 
+#include "firmware/operations/backup/inventory.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/status/cluster_facts.h"
 #include "platform/async/sync.h"
@@ -46,6 +47,7 @@ Task<Result<json::Value>> DashboardData::refresh() {
   std::vector<std::string> hosts;
   std::ranges::transform(cluster_.boards, std::back_inserter(hosts), &Board::host);
   Cluster now = co_await survey(&context_, Browse::never, hosts);
+  co_await add_claim_folders(&context_, &now);
   if ((co_await async::current_scope()).cancelled())
     co_return fail(ErrorCode::cancelled, "cancelled");
   // Only boards that vote know the others, so without one the last list has to stay.

@@ -47,13 +47,13 @@ TEST(CommandRequest, offers_only_these_commands_and_fields) {
       "logs: BOARD kernel previous changes tail",
       "reboot: BOARD all no-drain force",
       "recover: SURVIVOR with",
-      "restore: FILE|TARGET* no-volumes with address" + target + network,
+      "restore: FILE|TARGET* no-volumes keep-folders with address" + target + network,
       "shutdown: all",
       "support:",
       "update: FILE|FOLDER* force",
       "volume promote: NAMESPACE/CLAIM",
       "volume repair: NAMESPACE/CLAIM passphrase-file*",
-      "volume restore: NAMESPACE/CLAIM FILE|TARGET* from" + target};
+      "volume restore: NAMESPACE/CLAIM FILE|TARGET* from if-lost" + target};
   std::set<std::string> offered;
   for (const operations::CatalogEntry& entry : operations::catalog()) {
     if (entry.console_use == ConsoleUse::none) continue;

@@ -14,6 +14,8 @@ struct Example {
   protocol::ServerReport& leader = *facts.boards[0].status.server;
   protocol::Status& status = facts.boards[1].status;
   BoardFacts& worker = facts.boards[3];
+  protocol::ClaimFolder& folder = worker.folders.directories[0].folders[0];
+  protocol::ClaimBackup& saved = status.last_backup->claims[0];
   std::string now = to_rfc3339(example_time);
   std::string soon = to_rfc3339(example_time + std::chrono::days(29));
 
@@ -72,8 +74,13 @@ void Example::spoil(CheckId id) {
     case backup_old: status.last_backup->time = "2020-01-01T00:00:00Z"; break;
     case backup_failed: status.backup_failure = "403"; break;
     case backup_incomplete: status.last_backup->missing = "shop/db"; break;
-    case backup_skips_claims: status.last_backup->unsupported = "shop/nfs"; break;
+    case backup_skips_claims: leader.claims->claims.push_back({"shop/nfs"}); break;
     case backup_warning: status.last_backup->warning = "old ones stay"; break;
+    case claim_folder_missing: worker.folders.directories[0].folders.clear(); break;
+    case claim_folder_foreign: folder.origin = {.version = {"b"}, .cluster_id = "copy"}; break;
+    case claim_emptied: saved.outcome = protocol::ClaimBackup::Outcome::emptied; break;
+    case claim_not_consistent: saved.outcome = protocol::ClaimBackup::Outcome::inconsistent; break;
+    case claim_annotation_invalid: leader.claims->invalid_annotations = {"it is wrong"}; break;
     case volume_degraded: set_volume(facts, "Degraded"); break;
     case volume_unavailable: set_volume(facts, "Unavailable"); break;
     case volume_lost: set_volume(facts, "Lost"); break;
@@ -116,6 +123,15 @@ ClusterFacts healthy_cluster() {
   facts.boards[0].status.server->nodes.emplace();
   facts.boards[1].status.last_backup = {.time = to_rfc3339(example_time)};
   facts.boards[3].role = protocol::BoardRole::worker;
+  for (BoardFacts& board : facts.boards) board.folders = {"/data", {{"/data/volumes"}}};
+  const std::string path = "/data/volumes/wiki/data/pvc-2";
+  facts.boards[0].status.server->claims.emplace().claims.push_back(
+      {"wiki/data", "pvc-2", protocol::Claim::Kind::local, "board-4", path});
+  facts.boards[1].status.backup_interval_s = 86400;
+  facts.boards[1].status.backup_scope = protocol::BackupScope::local_and_replicated;
+  facts.boards[1].status.last_backup->claims.push_back(
+      {"wiki/data", "pvc-2", protocol::ClaimBackup::Outcome::saved, "", "first", "a"});
+  facts.boards[3].folders.directories[0].folders.push_back({path, false, {{"a", 1}}});
   return facts;
 }
 

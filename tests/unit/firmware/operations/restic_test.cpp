@@ -2,9 +2,9 @@
 #include <gtest/gtest.h>
 
 #include "firmware/node/config/backup.h"
-#include "firmware/operations/backup/restic/catalog.h"
 #include "firmware/operations/backup/restic/claims.h"
 #include "firmware/operations/backup/restic/output.h"
+#include "firmware/operations/backup/restic/retention.h"
 
 namespace tripod::operations {
 namespace {
@@ -14,6 +14,10 @@ using testing::HasSubstr;
 using testing::UnorderedElementsAre;
 
 constexpr std::string_view own_prefix = "tripod-0000000a-";
+
+std::vector<StoredBackup> listed(const RepositorySnapshots& snapshots) {
+  return backups_in(snapshots, parse_rfc3339("2030-01-01T00:00:00Z").value());
+}
 
 /// `time`: "20260131T03". The ids are that time, and for the claim "files of" it.
 void add_backup(RepositorySnapshots& snapshots, const std::string& time, bool is_complete = true,
@@ -25,11 +29,11 @@ void add_backup(RepositorySnapshots& snapshots, const std::string& time, bool is
 
 /// The times of the backups that stay.
 std::vector<std::string> kept_by(RepositorySnapshots snapshots, RetentionPolicy policy) {
-  const auto surplus = surplus_snapshots(snapshots, backups_in(snapshots).front(), policy);
+  const auto surplus = surplus_snapshots(snapshots, listed(snapshots).front(), policy, {});
   std::erase_if(snapshots,
                 [&](const auto& each) { return std::ranges::contains(surplus, each.id); });
   std::vector<std::string> times;
-  for (const StoredBackup& backup : backups_in(snapshots)) {
+  for (const StoredBackup& backup : listed(snapshots)) {
     EXPECT_EQ(backup.size_bytes, 7);
     times.push_back(backup.name.substr(own_prefix.size(), 11));
   }
@@ -69,7 +73,7 @@ TEST(ResticRetention, removes_what_failed_attempts_left_and_nothing_of_other_clu
   add_backup(snapshots, "20260102T03");
   snapshots.pop_back();
   add_backup(snapshots, "20260103T03");
-  EXPECT_THAT(surplus_snapshots(snapshots, backups_in(snapshots).front(), {.last = 2}),
+  EXPECT_THAT(surplus_snapshots(snapshots, listed(snapshots).front(), {.last = 2}, {}),
               UnorderedElementsAre("files of 20260102T03"));
 }
 
@@ -77,7 +81,7 @@ TEST(ResticRetention, keeps_the_new_backup_beside_those_from_the_future) {
   RepositorySnapshots snapshots;
   add_backup(snapshots, "20260101T03");
   add_backup(snapshots, "20990101T03");
-  EXPECT_THAT(surplus_snapshots(snapshots, backups_in(snapshots).back(), {.last = 2}),
+  EXPECT_THAT(surplus_snapshots(snapshots, listed(snapshots).front(), {.last = 2}, {}),
               ElementsAre());
 }
 
@@ -90,7 +94,7 @@ TEST(ResticCatalog, a_backup_whose_snapshot_is_removed_or_repaired_is_incomplete
         state, tag);
   };
   const auto is_complete = [](const std::string& printed) {
-    return backups_in(parse_snapshots(printed).value()).at(0).is_complete;
+    return listed(parse_snapshots(printed).value()).at(0).is_complete;
   };
   EXPECT_TRUE(is_complete(with_files("tripod")));
   EXPECT_FALSE(is_complete(with_files("repaired")));
@@ -128,12 +132,12 @@ TEST(ResticClaims, only_the_claim_that_a_volume_names_has_it) {
     {"metadata":{"namespace":"b","name":"pending","uid":"3"}}]})");
   const auto volumes = json::parse(R"({"items":[{"metadata":{"name":"v"},
     "spec":{"claimRef":{"uid":"1"},"csi":{"driver":"replicated.tripod.dev","volumeHandle":"pvc-1"}}}]})");
-  const ClaimListing listing = parse_claims(*claims, *volumes, {});
+  const ClaimListing listing = health::parse_claims(*claims, *volumes, {});
   ASSERT_EQ(listing.claims.size(), 1U);
   EXPECT_EQ(listing.claims[0].volume, "pvc-1");
   EXPECT_EQ(listing.claims[0].kind, Claim::Kind::replicated);
   EXPECT_FALSE(listing.claims[0].is_excluded);
-  EXPECT_THAT(listing.misspelt, ElementsAre("a/db"));
+  EXPECT_THAT(listing.invalid_annotations, ElementsAre(HasSubstr("of a/db")));
 }
 
 TEST(ResticClaims, data_that_have_outlived_their_claim_are_saved_unless_they_are_being_deleted) {
@@ -147,7 +151,7 @@ TEST(ResticClaims, data_that_have_outlived_their_claim_are_saved_unless_they_are
       std::format(R"({{"items":[{},{}]}})", released("a", "Retain"), released("b", "Delete")));
   Volumes replicated(3);
   for (std::size_t i = 0; i < replicated.size(); ++i) replicated[i].name = "abc"[i];
-  EXPECT_THAT(parse_claims(nullptr, *volumes, replicated).claims,
+  EXPECT_THAT(health::parse_claims(nullptr, *volumes, replicated).claims,
               ElementsAre(testing::Field(&Claim::claim, ".retained/a"),
                           testing::Field(&Claim::claim, ".retained/c")));
 }

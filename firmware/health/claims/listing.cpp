@@ -1,0 +1,116 @@
+#include "firmware/health/claims/listing.h"
+
+#include <map>
+#include <set>
+
+#include "firmware/kube/local_volume_jobs.h"
+#include "firmware/kube/object.h"
+#include "firmware/kube/replicated_volumes.h"
+#include "platform/ini/schema.h"
+
+namespace tripod::health {
+namespace {
+
+using protocol::Claim;
+using protocol::ClaimListing;
+
+constexpr std::chrono::minutes backup_pause_max{10};
+
+std::string node_of_local_volume(const json::Value& volume) {
+  for (const json::Value& term :
+       json::items_of(volume, "spec", "nodeAffinity", "required", "nodeSelectorTerms")) {
+    for (const json::Value& expression : json::items_of(term, "matchExpressions")) {
+      for (const json::Value& value : json::items_of(expression, "values"))
+        return std::string(json::as_string(value));
+    }
+  }
+  return "";
+}
+
+std::string retained_key(std::string_view volume) {
+  return std::format(".retained/{}", volume);
+}
+
+Claim claim_of_volume(std::string key, const json::Value& volume) {
+  Claim claim{.claim = std::move(key), .volume = std::string(kube::name_of(volume))};
+  if (const std::string_view name = kube::replicated::volume_of(volume); !name.empty()) {
+    claim.kind = Claim::Kind::replicated;
+    claim.volume = name;
+  } else if (kube::annotation(volume, "pv.kubernetes.io/provisioned-by") ==
+             kube::local_volume_jobs::provisioner) {
+    claim.kind = Claim::Kind::local;
+  }
+  claim.path = json::get_string(volume, "spec", "local", "path");
+  if (claim.path.empty()) claim.path = json::get_string(volume, "spec", "hostPath", "path");
+  if (!claim.path.empty()) claim.node = node_of_local_volume(volume);
+  return claim;
+}
+
+/// An invalid annotation leaves the default in force.
+void read_annotations(const json::Value& object, Claim& claim, std::vector<std::string>& invalid) {
+  const auto complain = [&](std::string_view name, std::string_view what) {
+    invalid.push_back(std::format("the annotation {} of {} is {}", name, claim.claim, what));
+  };
+  const auto flag = [&](std::string_view name) {
+    const std::string_view text = kube::annotation(object, name);
+    if (!text.empty() && text != "true" && text != "false")
+      complain(name, R"(neither "true" nor "false")");
+    return text;
+  };
+  claim.is_excluded = flag(backup_annotation) == "false";
+  claim.may_be_empty = flag(may_be_empty_annotation) == "true";
+  const std::string_view text = kube::annotation(object, pause_annotation);
+  if (text.empty()) return;
+  const auto pause = ini::parse_duration(text);
+  if (!pause || *pause > backup_pause_max)
+    return complain(pause_annotation, "no duration from 0 to 10m, such as 30s");
+  claim.pause_ms_max = pause->count();
+}
+
+}  // namespace
+
+ClaimListing parse_claims(const json::Value& claims, const json::Value& volumes,
+                          const protocol::Volumes& replicated) {
+  std::map<std::string_view, const json::Value*> by_uid;
+  for (const json::Value& claim : json::items_of(claims, "items"))
+    by_uid[kube::uid_of(claim)] = &claim;
+  ClaimListing listing;
+  std::set<std::string> seen;
+  for (const json::Value& volume : json::items_of(volumes, "items")) {
+    // By the volume's word, because anybody can name another's volume in a claim.
+    const auto owner = by_uid.find(json::get_string(volume, "spec", "claimRef", "uid"));
+    const bool is_bound = owner != by_uid.end();
+    Claim claim = claim_of_volume(
+        is_bound ? kube::key_of(*owner->second) : retained_key(kube::name_of(volume)), volume);
+    seen.insert(claim.volume);
+    if (!is_bound &&
+        (claim.kind == Claim::Kind::other ||
+         json::get_string(volume, "spec", "persistentVolumeReclaimPolicy") == "Delete")) {
+      if (!claim.path.empty()) listing.unclaimed_paths.push_back(claim.path);
+      continue;
+    }
+    read_annotations(is_bound ? *owner->second : volume, claim, listing.invalid_annotations);
+    listing.claims.push_back(std::move(claim));
+  }
+  for (const protocol::Volume& volume : replicated) {
+    if (volume.has_data() && !seen.contains(volume.name))
+      listing.claims.push_back({retained_key(volume.name), volume.name, Claim::Kind::replicated});
+  }
+  std::ranges::sort(listing.claims, {}, &Claim::claim);
+  return listing;
+}
+
+void note_absent_nodes(ClaimListing& listing, const json::Value& nodes) {
+  std::set<std::string, std::less<>> absent;
+  for (const Claim& claim : listing.claims) {
+    if (claim.kind == Claim::Kind::local) absent.insert(claim.node);
+  }
+  for (const json::Value& each : json::items_of(nodes, "items")) {
+    absent.erase(std::string(kube::name_of(each)));
+    absent.erase(
+        std::string(json::get_string(each, "metadata", "labels", "kubernetes.io/hostname")));
+  }
+  listing.absent_nodes.assign(absent.begin(), absent.end());
+}
+
+}  // namespace tripod::health

@@ -1,0 +1,49 @@
+#include "firmware/health/facts.h"
+
+#include "firmware/health/thresholds.h"
+
+namespace tripod::health {
+namespace {
+
+template <typename RecordOf>
+protocol::BackupRecord newest_record(const ClusterFacts& facts, WallTime now, RecordOf record_of) {
+  const auto rank = [latest =
+                         to_rfc3339(now + backup_lead_max)](const protocol::BackupRecord& record) {
+    return std::tuple(!record.time.empty(), record.time <= latest, record.time);
+  };
+  protocol::BackupRecord last;
+  for (const BoardFacts& board : facts.boards) {
+    if (const auto made = record_of(board.status); made && rank(*made) > rank(last)) last = *made;
+  }
+  return last;
+}
+
+}  // namespace
+
+const protocol::ClaimListing* ClusterFacts::claims() const {
+  for (const BoardFacts& board : boards) {
+    if (board.status.server && board.status.server->claims) return &*board.status.server->claims;
+  }
+  return nullptr;
+}
+
+protocol::BackupRecord ClusterFacts::last_backup(WallTime now) const {
+  return newest_record(*this, now,
+                       [](const protocol::Status& status) { return status.last_backup; });
+}
+
+protocol::BackupRecord ClusterFacts::last_scheduled_backup(WallTime now) const {
+  const bool has_schedule = std::ranges::any_of(
+      boards, [](const BoardFacts& board) { return board.status.backup_interval_s.has_value(); });
+  const protocol::BackupRecord last = last_backup(now);
+  const auto has_both = [&](const BoardFacts& board) {
+    const protocol::Status& status = board.status;
+    return status.last_scheduled_backup && status.last_backup &&
+           status.last_backup->target == last.target;
+  };
+  if (!has_schedule || std::ranges::none_of(boards, has_both)) return last;
+  return newest_record(*this, now,
+                       [](const protocol::Status& status) { return status.last_scheduled_backup; });
+}
+
+}  // namespace tripod::health

@@ -1,0 +1,101 @@
+#include "firmware/management/claim_folders.h"
+
+#include <set>
+
+#include "firmware/health/claims/inventory.h"
+#include "platform/base/text.h"
+#include "platform/boards/backup/folder_records.h"
+#include "platform/boards/backup/local_folder.h"
+#include "platform/boards/containers/host_paths.h"
+#include "platform/boards/containers/pod_ground.h"
+
+namespace tripod::management {
+namespace {
+
+constexpr std::string_view aside_prefix = "aside-";
+constexpr std::size_t directory_entries_max = 10'000;
+
+/// The paths of all that lies in those folders.
+Result<std::vector<std::string>> children_of(const std::vector<std::string>& folders) {
+  std::vector<std::string> children;
+  for (const std::string& folder : folders) {
+    for (const std::string& name : TRY(boards::first_names_in(folder, directory_entries_max))) {
+      if (!name.starts_with('.')) children.push_back(std::format("{}/{}", folder, name));
+    }
+    if (children.size() >= directory_entries_max)
+      return fail(ErrorCode::too_large, folder + " has too many entries");
+  }
+  return children;
+}
+
+Result<protocol::ClaimDirectory> list_claim_directory(const Layout& layout,
+                                                      const std::string& path) {
+  boards::PodGround ground;
+  if (boards::is_root_in_memory())
+    TRY(ground.persist_host_path(path, layout.data_dir + "/host", ""));
+  // A directory that is yet to be made will have the room of this one.
+  std::string existing = path;
+  while (!existing.empty() && ground.kind_of(existing).empty())
+    existing.resize(existing.rfind('/'));
+  if (boards::is_root_in_memory() && existing != path) existing = layout.data_dir;
+  const os::DiskFacts disk = ground.disk(existing + "/");
+  protocol::ClaimDirectory directory{path, disk.total_bytes, disk.free_bytes};
+  for (const std::string& folder :
+       TRY(children_of({path}).and_then(children_of).and_then(children_of))) {
+    const std::string name = folder.substr(folder.rfind('/') + 1);
+    if ((!name.starts_with(aside_prefix) && health::directory_of_folder(folder).empty()) ||
+        ground.kind_of(folder) != "directory")
+      continue;
+    const auto names = boards::first_names_in(folder, 1);
+    directory.folders.push_back(
+        {to_utf8(folder), names && names->empty(), read_folder_origin(folder)});
+  }
+  return directory;
+}
+
+}  // namespace
+
+Result<protocol::FolderReport> list_claim_folders(const Layout& layout,
+                                                  std::string_view directories) {
+  std::set<std::string> paths;
+  if (layout.data_dir.starts_with('/')) paths.insert(layout.data_dir + "/volumes");
+  for (const std::string_view path : split(directories, '\n')) {
+    if (path.starts_with('/')) paths.emplace(path);
+  }
+  protocol::FolderReport report{layout.data_dir};
+  for (const std::string& path : paths)
+    report.directories.push_back(TRY(list_claim_directory(layout, path)));
+  return report;
+}
+
+Result<std::string> set_claim_folder_aside(const std::string& path, std::uint32_t unique) {
+  if (health::directory_of_folder(path).empty() || path.contains('\0'))
+    return fail(ErrorCode::invalid, path + " is not the folder of a local volume");
+  const std::string aside = std::format("{}/{}{:08x}", folder_of(path), aside_prefix, unique);
+  if (!boards::PodGround().kind_of(aside).empty())
+    return fail(ErrorCode::conflict, aside + " exists");
+  TRY(boards::swap_in_folder(path, aside));
+  return aside;
+}
+
+protocol::FolderOrigin read_folder_origin(const std::string& folder) {
+  protocol::FolderOrigin origin;
+  json::read_fields(json::parse(boards::read_origin_record(folder)).value_or(json::Value()),
+                    origin);
+  return origin;
+}
+
+Result<> write_folder_origin(const std::string& folder, const protocol::FolderOrigin& origin) {
+  CHECK(!origin.version.id.empty());
+  return boards::write_origin_record(folder, json::serialize(json::write_fields(origin)));
+}
+
+std::optional<protocol::BackupScope> backup_scope_of(const node::Config& config) {
+  using protocol::BackupScope;
+  if (config.backup.target.empty() || config.witness) return std::nullopt;
+  if (!config.backup.volumes) return BackupScope::none;
+  return config.backup.target.starts_with(node::restic_scheme) ? BackupScope::local_and_replicated
+                                                               : BackupScope::replicated;
+}
+
+}  // namespace tripod::management

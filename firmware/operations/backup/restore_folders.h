@@ -1,0 +1,16 @@
+#pragma once
+// What `tripod restore` does with the claims that are not replicated.
+
+#include "firmware/operations/backup/restore_volumes.h"
+
+namespace tripod::operations {
+
+/// For boards that were blank, before their pods start. A folder that the backup was not read from,
+/// such as that of a rehearsal, is renamed after a question.
+Task<Result<>> set_foreign_folders_aside(Context* context, const RepositoryBackup* backup,
+                                         std::vector<Board> boards);
+
+/// Restores the folders that are gone, replaces none, and reports each claim.
+Task<Result<>> restore_folders(VolumeRestore* restore);
+
+}  // namespace tripod::operations

@@ -1,0 +1,25 @@
+#pragma once
+// Writes a new file from a stream, and leaves a hole for each block of zeros. Calls block.
+
+#include "platform/boards/system/files.h"
+
+namespace tripod::boards {
+
+class SparseWriter {
+ public:
+  static constexpr std::size_t block_bytes = 4096;
+
+  static Result<SparseWriter> create(const std::string& path);
+  void append(BytesView data);
+  /// Returns the bytes that the file takes on the disk, or the first error.
+  Result<std::uint64_t> finish();
+
+ private:
+  explicit SparseWriter(Descriptor file) : file_(std::move(file)) {}
+
+  Descriptor file_;
+  std::uint64_t size_bytes_ = 0;
+  Result<> written_;
+};
+
+}  // namespace tripod::boards
