@@ -23,6 +23,11 @@ tripod_library(operations COLD
     status/cluster_facts.cpp status/health_monitor.cpp status/test_alerts.cpp
     updates/release.cpp updates/update.cpp updates/update_file.cpp
     volumes/commands.cpp volumes/repair.cpp volumes/transfer.cpp volumes/volume.cpp volumes/volume_api.cpp
+    objects/addresses.cpp objects/clean.cpp objects/create.cpp objects/object_api.cpp objects/plan.cpp
+    objects/rename.cpp
+    backup/namespaces/choose_backup.cpp backup/namespaces/claim_plan.cpp backup/namespaces/claim_steps.cpp
+    backup/namespaces/namespace_plan.cpp backup/namespaces/report.cpp backup/namespaces/restore_namespace.cpp
+    backup/namespaces/saved_namespace.cpp
   DEPS
     tripod_management tripod_node tripod_alerts tripod_update tripod_etcd_backup tripod_kube_client tripod_archive
     tripod_linux tripod_boards_replication

@@ -46,7 +46,7 @@ constexpr CatalogEntry catalog_entries[] = {
     catalog_entry<backup>(Topic::backups, ConsoleUse::job, "tripod.backup"),
     catalog_entry<backup_list>(Topic::backups, ConsoleUse::job),
     catalog_entry<backup_job>(Topic::backups),
-    catalog_entry<restore>(Topic::backups, ConsoleUse::setup_job),
+    catalog_entry<restore_cluster_or_namespace>(Topic::backups, ConsoleUse::setup_job),
     catalog_entry<recover>(Topic::backups, ConsoleUse::job),
     catalog_entry<move_cluster>(Topic::backups),
     catalog_entry<volume_list>(Topic::backups),

@@ -101,6 +101,9 @@ Command backup(Context* context, protocol::MakeBackup request);
 Command backup_list(Context* context, protocol::ListBackups request);
 Command backup_job(Context* context, protocol::RunBackupJob request);
 Command restore(Context* context, protocol::Restore request);
+Command restore_namespace(Context* context, protocol::Restore request);
+/// Runs one of these two, and refuses the flags of the other.
+Command restore_cluster_or_namespace(Context* context, protocol::Restore request);
 Command dashboard(Context* context, protocol::ShowDashboard request);
 
 }  // namespace tripod::operations

@@ -151,10 +151,10 @@ Task<Result<>> set_foreign_folders_aside(Context* context, const RepositoryBacku
     }
   }
   if (foreign.empty()) co_return Result<>{};
-  CO_TRY(
-      co_await context->confirm(
-          question + "\nThey are renamed, not deleted, and the claims get the backup's files. To "
-                     "use these folders instead, answer no, and add --keep-folders."));
+  CO_TRY(co_await context->confirm(
+      question +
+      "\nThey are renamed, not deleted, and the claims get the backup's files. To "
+      "use these folders instead, answer no, and add --keep-folders."));
   for (const auto& [board, claim] : foreign)
     CO_TRY(co_await set_folder_aside(context, board, claim));
   co_return Result<>{};

@@ -53,7 +53,7 @@ struct ListBackups {
 struct Restore {
   static constexpr std::string_view command = "restore";
   static constexpr std::string_view summary =
-      "Restore a backup onto its own boards or onto blank ones.";
+      "Restore a cluster onto its own or blank boards, or one namespace.";
   static constexpr std::string_view example =
       "tripod restore lab.backup --dir home --passphrase-file passphrase.txt";
 
@@ -65,6 +65,9 @@ struct Restore {
   std::optional<TextList> with = {};
   std::optional<std::string> address = {};
   std::optional<std::string> backup = {};
+  std::optional<std::string> name_space = {};
+  std::optional<std::string> new_name = {};
+  std::optional<TextList> skip = {};
   TargetOptions target = {};
   NetworkOptions network = {};
   CommonOptions common = {};
@@ -73,14 +76,16 @@ struct Restore {
 
   static void fields(auto& self, auto visit) {
     visit.argument("FILE|TARGET", &self.source,
-                   "Restore this file, or a backup in this folder or at this URL.",
-                   trait::console | trait::file | trait::backup_target);
+                   "Restore this file, or a backup in this folder or at this URL. With "
+                   "--namespace, the default is the cluster's backup.target.",
+                   trait::console | trait::file | trait::backup_target | trait::optional);
     visit.argument("SECTION.KEY=VALUE", &self.settings,
                    "Use these settings in place of the backup's. KEY=@FILE uploads a file.",
                    trait::assignment);
     visit.flag("dir", "DIR", &self.common.dir,
-               "Write the cluster's keys and its kubeconfig to this folder.",
-               trait::required | trait::file);
+               "Write the cluster's keys and its kubeconfig to this folder. A whole restore needs "
+               "it. With --namespace, the folder is only read.",
+               trait::file);
     visit.flag("keys-only", &self.keys_only,
                "Verify the backup and write the folder, but change no board.");
     visit.flag("no-volumes", &self.no_volumes, "Do not restore the data of volumes.",
@@ -97,10 +102,14 @@ struct Restore {
                "the addresses in the backup.",
                trait::console);
     visit.flag("backup", "NAME", &self.backup, help::chosen_backup, trait::console);
+    visit.flag("namespace", "NAME", &self.name_space,
+               "Bring only this namespace's objects and claims back into the running cluster, from "
+               "the newest backup that has it. Nothing that exists is overwritten.");
+    visit.flag("as", "NAME", &self.new_name, "Give the namespace this name.");
+    visit.flag("skip", "KIND[/NAME],...", &self.skip, "Leave out these objects of the namespace.");
     TargetOptions::fields(self.target, visit, trait::console);
     NetworkOptions::fields(self.network, visit, trait::console);
-    CommonOptions::fields(self.common, visit,
-                          with::yes | with::timeout | with::output | with::boards);
+    CommonOptions::fields(self.common, visit, with::management | with::yes | with::timeout);
   }
 };
 

@@ -126,6 +126,7 @@ bool RequestField::is_list() const {
 }
 
 bool RequestField::is_required() const {
+  if (has(trait::optional)) return false;
   return has(trait::required) || (is_argument() && std::holds_alternative<std::string*>(pointer));
 }
 

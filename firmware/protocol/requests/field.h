@@ -44,6 +44,7 @@ inline constexpr unsigned setting_name = 1U << 8;     // SECTION.KEY
 inline constexpr unsigned assignment = 1U << 9;       // SECTION.KEY=VALUE, or SECTION.KEY=@FILE
 inline constexpr unsigned allows_removal = 1U << 10;  // an assignment may also be SECTION.KEY-
 inline constexpr unsigned common = 1U << 11;          // it means the same for all commands
+inline constexpr unsigned optional = 1U << 12;  // the operation says when it needs this argument
 
 }  // namespace trait
 

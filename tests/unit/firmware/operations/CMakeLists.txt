@@ -2,3 +2,5 @@ tripod_test(firmware_operations_test LABEL unit
   SOURCES arguments_test.cpp backup_test.cpp files_test.cpp identity_test.cpp init_test.cpp manage_test.cpp
     claim_retention_test.cpp release_test.cpp restic_test.cpp volume_test.cpp workers_test.cpp
   DEPS tripod_cli tripod_node_config dep_lzma)
+
+tripod_test(firmware_objects_test LABEL unit SOURCES objects_test.cpp DEPS tripod_operations)

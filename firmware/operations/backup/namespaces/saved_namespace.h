@@ -1,0 +1,26 @@
+#pragma once
+// Reads the objects of one namespace from the snapshot in a backup.
+
+#include "firmware/apiserver/catalog/encryption.h"
+#include "firmware/operations/backup/backup_file.h"
+
+namespace tripod::operations {
+
+struct SavedNamespace {
+  json::Value name_space;                         // null if the backup lacks it
+  std::vector<json::Value> objects;               // with the Namespace itself
+  std::map<std::string, json::Value> volumes;     // the PersistentVolumes of its claims, by name
+  std::vector<json::Value> referrers;             // the objects outside that belong or refer to it
+  std::map<std::string, std::string> unreadable;  // the reason, by "Secret/NAME"
+};
+
+/// `values`: what etcd has, by keys that begin with /registry/. Pure.
+SavedNamespace decode_namespace(const std::map<Bytes, Bytes>& values,
+                                const apiserver::Encryption& encryption, const std::string& name);
+/// Decrypts with the keys that the backup has. The snapshot is unpacked in TMPDIR.
+Task<Result<SavedNamespace>> read_saved_namespace(Context* context, const Backup* backup,
+                                                  std::string name);
+/// The built-in kinds that have a namespace, and the custom kinds of `saved`.
+std::set<std::string> namespaced_kinds(const SavedNamespace& saved);
+
+}  // namespace tripod::operations
