@@ -2,7 +2,6 @@
 
 #include <set>
 
-#include "firmware/health/claims/inventory.h"
 #include "platform/base/text.h"
 #include "platform/boards/backup/folder_records.h"
 #include "platform/boards/backup/local_folder.h"
@@ -43,7 +42,7 @@ Result<protocol::ClaimDirectory> list_claim_directory(const Layout& layout,
   for (const std::string& folder :
        TRY(children_of({path}).and_then(children_of).and_then(children_of))) {
     const std::string name = folder.substr(folder.rfind('/') + 1);
-    if ((!name.starts_with(aside_prefix) && health::directory_of_folder(folder).empty()) ||
+    if ((!name.starts_with(aside_prefix) && protocol::directory_of_folder(folder).empty()) ||
         ground.kind_of(folder) != "directory")
       continue;
     const auto names = boards::first_names_in(folder, 1);
@@ -69,7 +68,7 @@ Result<protocol::FolderReport> list_claim_folders(const Layout& layout,
 }
 
 Result<std::string> set_claim_folder_aside(const std::string& path, std::uint32_t unique) {
-  if (health::directory_of_folder(path).empty() || path.contains('\0'))
+  if (protocol::directory_of_folder(path).empty() || path.contains('\0'))
     return fail(ErrorCode::invalid, path + " is not the folder of a local volume");
   const std::string aside = std::format("{}/{}{:08x}", folder_of(path), aside_prefix, unique);
   if (!boards::PodGround().kind_of(aside).empty())

@@ -11,7 +11,7 @@ tripod_library(node COLD
     balancing/address_service.cpp balancing/balancing.cpp balancing/etcd_record.cpp
     balancing/leader_placement.cpp balancing/lifetime_support.cpp
     containment/containment.cpp containment/crash_history.cpp damage/damage_record.cpp damage/damage_recorder.cpp
-    health/server_health.cpp health/standalone_monitor.cpp
+    health/claim_listing.cpp health/server_health.cpp health/standalone_monitor.cpp
     check_files.cpp etcd_prefix.cpp failover.cpp member_status.cpp role_label.cpp
     credentials.cpp local_http.cpp node.cpp pod_role.cpp probes.cpp settings.cpp shares.cpp vitals.cpp
     worker_link.cpp provisioning/board_records.cpp provisioning/service_workers.cpp

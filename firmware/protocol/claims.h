@@ -8,6 +8,12 @@
 
 namespace tripod::protocol {
 
+/// "false" on a claim keeps its files out of the repository.
+inline constexpr std::string_view backup_annotation = "tripod.dev/backup";
+inline constexpr std::string_view pause_annotation = "tripod.dev/backup-pause";
+/// With "true", it is no problem that a claim has lost all its data.
+inline constexpr std::string_view may_be_empty_annotation = "tripod.dev/may-be-empty";
+
 /// Only the job that mounts something there sees it. Snapshots have a claim's files below it.
 inline constexpr const char* claim_snapshots_folder = "/run/tripod-claims";
 
@@ -106,6 +112,15 @@ struct ClaimFolder {
     visit("origin", self.origin);
   }
 };
+
+/// DIRECTORY of DIRECTORY/NAMESPACE/CLAIM/pvc-UID. Empty for a path of another form.
+inline std::string directory_of_folder(std::string_view path) {
+  if (!path.starts_with('/')) return "";
+  const std::string_view name = path.substr(path.rfind('/'));
+  if (!name.starts_with("/pvc-") || name.contains('.')) return "";
+  for (int level = 0; level < 3; ++level) path = path.substr(0, path.rfind('/'));
+  return std::string(path);
+}
 
 /// A board's directory with folders NAMESPACE/CLAIM/VOLUME.
 struct ClaimDirectory {

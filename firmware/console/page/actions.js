@@ -109,10 +109,12 @@ const backUpToFile = () => jobForm("Back up to a file", [
 
 const claimField = (value = "") => input("claim", "Claim", {value, required: "", hint: "NAMESPACE/NAME"});
 
-const restoreVolume = (claim) => jobForm("Restore a volume", [claimField(claim),
-  input("backup", "Name of a scheduled backup", {hint: "By default the newest."}), input("file", "Or a backup file", {type: "file"}),
+const restoreVolume = (claim, advised = {}) => jobForm("Restore a volume", [claimField(claim),
+  input("backup", "Name of a scheduled backup", {value: advised.backup ?? "", hint: "By default the claim's newest good one."}),
+  input("file", "Or a backup file", {type: "file"}),
   input("passphrase-file", "The file's passphrase", {type: "password"}),
-], "Restore", ({claim, file, ...flags}) => ({command: "volume restore", args: [claim, file && "uploaded.backup"], flags, files: {"uploaded.backup": file}}));
+], "Restore", ({claim, file, ...flags}) => ({command: "volume restore", args: [claim, file && "uploaded.backup"],
+  flags: {...flags, "if-lost": Boolean(advised["if-lost"])}, files: {"uploaded.backup": file}}));
 
 const repairVolume = (claim) => jobForm("Repair a volume", [paragraph("It is first saved to a file as it is."), claimField(claim), passphraseField()],
   "Repair", ({claim, ...flags}) => ({command: "volume repair", args: [claim], flags}));
@@ -212,7 +214,7 @@ async function showSetting(key) {
  * @param {Remedy} remedy
  * @returns {[string, () => unknown] | null}
  */
-function actionFor({command, arguments: [first = ""] = [], flags = {}, needsInput}) {
+function actionFor({command, arguments: [first = "", second = ""] = [], flags = {}, needsInput}) {
   const [key, value] = first.split("=");
   if (key === "backup.target") return ["Schedule backups…", scheduleBackups];
   switch (command) {
@@ -227,6 +229,7 @@ function actionFor({command, arguments: [first = ""] = [], flags = {}, needsInpu
   case "config get": return ["Show the setting", () => showSetting(key)];
   case "config set": return ["Change the setting…", () => changeSetting(key, needsInput ? "" : value)];
   case "console enable": return ["Set the password…", changePassword];
+  case "disk remove": return ["Delete it…", async () => (await startJob({command, args: [first, second], runOn: otherConsole(first)}))()];
   case "disk usage": return ["Show the disk…", () => disk(first)];
   case "logs": return ["Show the log", () => showLog(first, flags.kernel && "kernel")];
   case "reboot": return ["Reboot it…", () => reboot(first)];
@@ -234,7 +237,7 @@ function actionFor({command, arguments: [first = ""] = [], flags = {}, needsInpu
   case "update": return ["Update the cards…", update];
   case "volume promote": return ["Use the stale copy…", () => promoteVolume(first)];
   case "volume repair": return ["Repair it…", () => repairVolume(first)];
-  case "volume restore": return ["Restore it…", () => restoreVolume(first)];
+  case "volume restore": return ["Restore it…", () => restoreVolume(first, flags)];
   default: return null;
   }
 }

@@ -1,8 +1,7 @@
 // Whether each claim has its data, and whether backups have them.
 
-#include "firmware/health/claims/inventory.h"
-#include "firmware/health/claims/listing.h"
 #include "firmware/health/diagnose.h"
+#include "firmware/health/inventory.h"
 #include "firmware/health/rules/rules.h"
 #include "platform/base/text.h"
 
@@ -86,7 +85,7 @@ Problems diagnose_backup_scope(const protocol::ClaimListing& listing, protocol::
                                         : "only a repository of restic holds local-path claims"),
                      {is_off ? remedy::set_setting("backup.volumes", "true")
                              : remedy::choose_setting("backup.target", "restic:TARGET"),
-                      annotate_claim(own.front(), backup_annotation, "false")
+                      annotate_claim(own.front(), protocol::backup_annotation, "false")
                           .after("or accept that for each claim")}});
   }
   if (!others.empty()) {
@@ -96,7 +95,7 @@ Problems diagnose_backup_scope(const protocol::ClaimListing& listing, protocol::
          std::format(
              "backups have no files of {}, because the class is neither local-path nor replicated",
              join(others, ", ")),
-         {annotate_claim(others.front(), backup_annotation, "false")
+         {annotate_claim(others.front(), protocol::backup_annotation, "false")
               .after("back each up where it is stored, then")}});
   }
   return found;
@@ -112,7 +111,7 @@ std::optional<Problem> diagnose_claim_backup(const protocol::ClaimBackup& saved)
         {"", saved.claim},
         "the last backup found it empty, but it had data before; " + good,
         {remedy::restore_claim(saved.claim, saved.last_good).after("stop its pods, then"),
-         annotate_claim(saved.claim, may_be_empty_annotation, "true")
+         annotate_claim(saved.claim, protocol::may_be_empty_annotation, "true")
              .after("if that is intended")}};
   }
   if (saved.outcome != Outcome::inconsistent) return std::nullopt;
@@ -120,7 +119,8 @@ std::optional<Problem> diagnose_claim_backup(const protocol::ClaimBackup& saved)
       CheckId::claim_not_consistent,
       {"", saved.claim},
       std::format("its last backup is not consistent, because {}; {}", saved.detail, good),
-      {annotate_claim(saved.claim, pause_annotation, "DURATION").after("allow a longer pause"),
+      {annotate_claim(saved.claim, protocol::pause_annotation, "DURATION")
+           .after("allow a longer pause"),
        remedy::back_up_now().after("or stop its pods; then")}};
 }
 

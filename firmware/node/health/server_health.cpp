@@ -1,8 +1,8 @@
 #include "firmware/node/health/server_health.h"
 
-#include "firmware/health/claims/listing.h"
 #include "firmware/health/problem.h"
 #include "firmware/kube/object.h"
+#include "firmware/node/health/claim_listing.h"
 #include "firmware/protocol/faults.h"
 
 namespace tripod::node {
@@ -38,8 +38,8 @@ Task<Result<protocol::ClaimListing>> list_claims(kube::Client* api, const json::
     co_return fail(ErrorCode::too_large, std::format("there are more than {}", claims_max));
   const auto claims = co_await api->list(kube::resources::claims, {}, {.resource_version = "0"});
   if (!claims) co_return fail(ErrorCode::unavailable, claims.error().message);
-  protocol::ClaimListing listing = health::parse_claims(*claims, *volumes, {});
-  health::note_absent_nodes(listing, *nodes);
+  protocol::ClaimListing listing = parse_claims(*claims, *volumes, {});
+  note_absent_nodes(listing, *nodes);
   co_return listing;
 }
 

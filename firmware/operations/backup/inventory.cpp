@@ -45,9 +45,9 @@ Task<Result<ClaimListing>> list_claims(Context* context, const Cluster* cluster)
   const json::Value volumes = CO_TRY(co_await ask(session, "GET", "/api/v1/persistentvolumes", {}));
   const json::Value claims =
       CO_TRY(co_await ask(session, "GET", "/api/v1/persistentvolumeclaims", {}));
-  ClaimListing listing = health::parse_claims(claims, volumes, replicated.volumes);
+  ClaimListing listing = node::parse_claims(claims, volumes, replicated.volumes);
   if (std::ranges::contains(listing.claims, Claim::Kind::local, &Claim::kind))
-    health::note_absent_nodes(listing, CO_TRY(co_await ask(session, "GET", "/api/v1/nodes", {})));
+    node::note_absent_nodes(listing, CO_TRY(co_await ask(session, "GET", "/api/v1/nodes", {})));
   co_return listing;
 }
 
@@ -56,7 +56,7 @@ Task<protocol::FolderReport> list_folders(Context* context, Board board,
   std::set<std::string> directories;
   for (const Claim& claim : claims) {
     if (claim.kind == Claim::Kind::local)
-      directories.insert(health::directory_of_folder(claim.path));
+      directories.insert(protocol::directory_of_folder(claim.path));
   }
   const auto answer = co_await call(
       context, std::move(board),

@@ -1,16 +1,16 @@
 #pragma once
-// Asks the cluster for the inventory of its claims (firmware/health/claims/inventory.h).
+// Asks the cluster for the inventory of its claims (firmware/health/inventory.h).
 
-#include "firmware/health/claims/inventory.h"
-#include "firmware/health/claims/listing.h"
+#include "firmware/health/inventory.h"
+#include "firmware/node/health/claim_listing.h"
 #include "firmware/operations/volumes/volume.h"
 
 namespace tripod::operations {
 
-using health::backup_annotation;
 using health::Inventory;
 using health::InventoryEntry;
 using health::Presence;
+using protocol::backup_annotation;
 using protocol::Claim;
 using protocol::ClaimListing;
 

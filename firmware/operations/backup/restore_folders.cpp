@@ -102,7 +102,7 @@ Task<Result<>> restore_folder_on(VolumeRestore* restore, Board board, Claim clai
   co_return Result<>{};
 }
 
-/// The claims that one namespace had on one node. They stay together, because a pod may mount several.
+/// The claims that one namespace had on one node. They stay together for its pods.
 struct ClaimGroup {
   std::vector<Claim> lost = {};  // with the `used_bytes` of the backup
   std::int64_t used_bytes = 0;
@@ -151,10 +151,10 @@ Task<Result<>> set_foreign_folders_aside(Context* context, const RepositoryBacku
     }
   }
   if (foreign.empty()) co_return Result<>{};
-  CO_TRY(co_await context->confirm(
-      question +
-      "\nThey are renamed, not deleted, and the claims get the backup's files. To "
-      "use these folders instead, answer no, and add --keep-folders."));
+  question +=
+      "\nThey are renamed, not deleted, and the claims get the backup's files. To use these "
+      "folders instead, answer no, and add --keep-folders.";
+  CO_TRY(co_await context->confirm(question));
   for (const auto& [board, claim] : foreign)
     CO_TRY(co_await set_folder_aside(context, board, claim));
   co_return Result<>{};

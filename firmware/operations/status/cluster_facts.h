@@ -1,8 +1,8 @@
 #pragma once
 // Turns what the boards have answered into the facts of firmware/health, and into a status report.
 
-#include "firmware/health/claims/inventory.h"
 #include "firmware/health/diagnose.h"
+#include "firmware/health/inventory.h"
 #include "firmware/operations/client/inventory.h"
 
 namespace tripod::operations {

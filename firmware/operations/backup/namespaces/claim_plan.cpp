@@ -29,7 +29,7 @@ void find_saved_volume(PlannedClaim& claim, const SavedNamespace& saved) {
     const auto listed = [](const json::Value& item) {
       return json::Object{{"items", json::Array(1, item)}};
     };
-    const ClaimListing listing = health::parse_claims(listed(object), listed(volume), {});
+    const ClaimListing listing = node::parse_claims(listed(object), listed(volume), {});
     CHECK(listing.claims.size() == 1);
     claim.saved = listing.claims.front();
     claim.saved_volume = volume;
@@ -101,7 +101,7 @@ Result<> find_saved_data(PlannedClaim& claim, const ClaimFacts& facts) {
 /// The claim names a volume that is made only after its folder, so no pod can mount it too early.
 void plan_local_volume(PlannedClaim& claim, const ClaimFacts& facts, const std::string& name) {
   const std::string directory = facts.local_volume_dir.empty()
-                                    ? health::directory_of_folder(claim.saved.path)
+                                    ? protocol::directory_of_folder(claim.saved.path)
                                     : facts.local_volume_dir;
   claim.target.volume = name;
   claim.target.path = std::format("{}/{}/{}", directory, claim.target.claim, name);

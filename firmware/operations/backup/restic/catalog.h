@@ -47,14 +47,14 @@ std::vector<StoredBackup> backups_in(const RepositorySnapshots& snapshots, WallT
 std::vector<StoredBackup> backups_of_cluster(std::vector<StoredBackup> backups,
                                              std::string_view prefix);
 
-/// The snapshots of that claim in those backups, in their order, without the repaired ones. An empty
+/// The snapshots of that claim in those backups, in their order, without repaired ones. An empty
 /// `volume` also means earlier claims of the same name.
 RepositorySnapshots history_of(const RepositorySnapshots& snapshots,
                                const std::vector<StoredBackup>& backups, std::string_view path,
                                std::string_view volume = "");
 /// The first one of the highest quality.
 std::optional<RepositorySnapshot> best_of(const RepositorySnapshots& history);
-/// The best snapshot of that volume, or of an earlier claim of that name if the volume never had data.
+/// The best snapshot of that volume, or of an earlier claim of that name if it never had data.
 std::optional<RepositorySnapshot> best_snapshot(const RepositorySnapshots& snapshots,
                                                 const std::vector<StoredBackup>& backups,
                                                 const protocol::Claim& claim);

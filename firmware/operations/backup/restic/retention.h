@@ -13,7 +13,7 @@ struct RetentionPolicy {
   std::size_t monthly = 0;
 };
 
-/// The ids to forget once `newest` is stored. `claims` are those that exist now. A backup stays whole
+/// The ids to forget once `newest` is stored. `claims` are the present ones. A backup stays whole
 /// if any of these holds:
 /// - The policy keeps it among all backups of its cluster, or among the complete ones.
 /// - It has the newest snapshot of its quality of a claim that exists.

@@ -1,5 +1,6 @@
 #include "tests/unit/firmware/health/examples.h"
 
+#include <cstring>
 #include <format>
 
 namespace tripod::health {
@@ -19,11 +20,11 @@ struct Example {
   std::string now = to_rfc3339(example_time);
   std::string soon = to_rfc3339(example_time + std::chrono::days(29));
 
-  void spoil(CheckId id);
+  void spoil(CheckId id, const std::string& name);
 };
 
 /// The compiler refuses a check without a case.
-void Example::spoil(CheckId id) {
+void Example::spoil(CheckId id, const std::string& name) {
   using enum CheckId;
   // clang-format off
   switch (id) {
@@ -81,19 +82,15 @@ void Example::spoil(CheckId id) {
     case claim_emptied: saved.outcome = protocol::ClaimBackup::Outcome::emptied; break;
     case claim_not_consistent: saved.outcome = protocol::ClaimBackup::Outcome::inconsistent; break;
     case claim_annotation_invalid: leader.claims->invalid_annotations = {"it is wrong"}; break;
-    case volume_degraded: set_volume(facts, "Degraded"); break;
-    case volume_unavailable: set_volume(facts, "Unavailable"); break;
-    case volume_lost: set_volume(facts, "Lost"); break;
-    case volume_damaged: set_volume(facts, "Damaged"); break;
-    case volume_recovering: set_volume(facts, "Recovering"); break;
+    case volume_degraded: case volume_unavailable: case volume_lost: case volume_damaged:
+    case volume_recovering: set_volume(facts, name.substr(std::strlen("Volume")).c_str()); break;
     case volume_warning: etcd.volumes = *json::parse(full_volume); break;
     case audit_events_lost: case balancer_without_backends: case certificates_not_loaded:
     case different_histories: case etcd_upkeep_fails: case file_system_errors:
     case garbage_not_collected: case images_not_prefetched: case issuer_unusable:
     case no_watchdog: case object_quarantined: case objects_undecodable: case pod_network_fails:
     case pods_cannot_run: case static_pod_invalid: case no_time_server: case webhook_skipped:
-    case plugin_not_registered:
-      status.server->faults.push_back({std::string(check_of(id).name), "", "the reason"});
+    case plugin_not_registered: status.server->faults.push_back({name, "", "the reason"});
   }
   // clang-format on
 }
@@ -137,7 +134,7 @@ ClusterFacts healthy_cluster() {
 
 ClusterFacts example_of(CheckId id) {
   Example example;
-  example.spoil(id);
+  example.spoil(id, std::string(check_of(id).name));
   return example.facts;
 }
 

@@ -3,8 +3,8 @@
 
 #include <random>
 
-#include "firmware/health/claims/inventory.h"
-#include "firmware/health/claims/listing.h"
+#include "firmware/health/inventory.h"
+#include "firmware/node/health/claim_listing.h"
 #include "firmware/operations/backup/restic/retention.h"
 
 namespace tripod::operations {
@@ -143,7 +143,7 @@ TEST(ClaimAnnotations, a_pause_is_honoured_or_named_as_invalid) {
     const auto claims = json::parse(
         R"({"items":[{"metadata":{"uid":"1","annotations":{"tripod.dev/backup-pause":")" + text +
         "\"}}}]}");
-    const protocol::ClaimListing listing = health::parse_claims(*claims, *volumes, {});
+    const protocol::ClaimListing listing = node::parse_claims(*claims, *volumes, {});
     EXPECT_EQ(listing.claims.at(0).pause_ms_max, ms < 0 ? 5000 : ms) << text;
     EXPECT_EQ(listing.invalid_annotations.empty(), ms >= 0) << text;
   }

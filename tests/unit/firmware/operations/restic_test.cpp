@@ -132,7 +132,7 @@ TEST(ResticClaims, only_the_claim_that_a_volume_names_has_it) {
     {"metadata":{"namespace":"b","name":"pending","uid":"3"}}]})");
   const auto volumes = json::parse(R"({"items":[{"metadata":{"name":"v"},
     "spec":{"claimRef":{"uid":"1"},"csi":{"driver":"replicated.tripod.dev","volumeHandle":"pvc-1"}}}]})");
-  const ClaimListing listing = health::parse_claims(*claims, *volumes, {});
+  const ClaimListing listing = node::parse_claims(*claims, *volumes, {});
   ASSERT_EQ(listing.claims.size(), 1U);
   EXPECT_EQ(listing.claims[0].volume, "pvc-1");
   EXPECT_EQ(listing.claims[0].kind, Claim::Kind::replicated);
@@ -151,7 +151,7 @@ TEST(ResticClaims, data_that_have_outlived_their_claim_are_saved_unless_they_are
       std::format(R"({{"items":[{},{}]}})", released("a", "Retain"), released("b", "Delete")));
   Volumes replicated(3);
   for (std::size_t i = 0; i < replicated.size(); ++i) replicated[i].name = "abc"[i];
-  EXPECT_THAT(health::parse_claims(nullptr, *volumes, replicated).claims,
+  EXPECT_THAT(node::parse_claims(nullptr, *volumes, replicated).claims,
               ElementsAre(testing::Field(&Claim::claim, ".retained/a"),
                           testing::Field(&Claim::claim, ".retained/c")));
 }

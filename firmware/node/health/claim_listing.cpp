@@ -1,4 +1,4 @@
-#include "firmware/health/claims/listing.h"
+#include "firmware/node/health/claim_listing.h"
 
 #include <map>
 #include <set>
@@ -8,7 +8,7 @@
 #include "firmware/kube/replicated_volumes.h"
 #include "platform/ini/schema.h"
 
-namespace tripod::health {
+namespace tripod::node {
 namespace {
 
 using protocol::Claim;
@@ -57,13 +57,13 @@ void read_annotations(const json::Value& object, Claim& claim, std::vector<std::
       complain(name, R"(neither "true" nor "false")");
     return text;
   };
-  claim.is_excluded = flag(backup_annotation) == "false";
-  claim.may_be_empty = flag(may_be_empty_annotation) == "true";
-  const std::string_view text = kube::annotation(object, pause_annotation);
+  claim.is_excluded = flag(protocol::backup_annotation) == "false";
+  claim.may_be_empty = flag(protocol::may_be_empty_annotation) == "true";
+  const std::string_view text = kube::annotation(object, protocol::pause_annotation);
   if (text.empty()) return;
   const auto pause = ini::parse_duration(text);
   if (!pause || *pause > backup_pause_max)
-    return complain(pause_annotation, "no duration from 0 to 10m, such as 30s");
+    return complain(protocol::pause_annotation, "no duration from 0 to 10m, such as 30s");
   claim.pause_ms_max = pause->count();
 }
 
@@ -113,4 +113,4 @@ void note_absent_nodes(ClaimListing& listing, const json::Value& nodes) {
   listing.absent_nodes.assign(absent.begin(), absent.end());
 }
 
-}  // namespace tripod::health
+}  // namespace tripod::node

@@ -1,4 +1,4 @@
-#include "firmware/health/claims/inventory.h"
+#include "firmware/health/inventory.h"
 
 #include <format>
 
@@ -86,17 +86,9 @@ Inventory inventory_of(const ClusterFacts& facts, const protocol::ClaimListing& 
   return inventory;
 }
 
-std::string directory_of_folder(std::string_view path) {
-  if (!path.starts_with('/')) return "";
-  const std::string_view name = path.substr(path.rfind('/'));
-  if (!name.starts_with("/pvc-") || name.contains('.')) return "";
-  for (int level = 0; level < 3; ++level) path = path.substr(0, path.rfind('/'));
-  return std::string(path);
-}
-
 const protocol::ClaimDirectory* find_directory(const protocol::FolderReport& report,
                                                std::string_view path) {
-  const auto found = std::ranges::find(report.directories, directory_of_folder(path),
+  const auto found = std::ranges::find(report.directories, protocol::directory_of_folder(path),
                                        &protocol::ClaimDirectory::path);
   return found == report.directories.end() ? nullptr : &*found;
 }

@@ -46,8 +46,6 @@ struct Inventory {
 Inventory inventory_of(const ClusterFacts& facts, const protocol::ClaimListing& listing,
                        WallTime now);
 
-/// DIRECTORY of DIRECTORY/NAMESPACE/CLAIM/pvc-UID. Empty for a path of another form.
-std::string directory_of_folder(std::string_view path);
 /// Both are null if the report lacks it. `path` is that of a claim's folder.
 const protocol::ClaimDirectory* find_directory(const protocol::FolderReport& report,
                                                std::string_view path);

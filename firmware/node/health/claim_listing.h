@@ -4,13 +4,7 @@
 #include "firmware/protocol/claims.h"
 #include "firmware/protocol/volume_report.h"
 
-namespace tripod::health {
-
-/// "false" on a claim keeps its files out of the repository.
-inline constexpr std::string_view backup_annotation = "tripod.dev/backup";
-inline constexpr std::string_view pause_annotation = "tripod.dev/backup-pause";
-/// With "true", it is no problem that a claim has lost all its data.
-inline constexpr std::string_view may_be_empty_annotation = "tripod.dev/may-be-empty";
+namespace tripod::node {
 
 /// From the lists of PersistentVolumeClaims, PersistentVolumes and replicated volumes.
 protocol::ClaimListing parse_claims(const json::Value& claims, const json::Value& volumes,
@@ -18,4 +12,4 @@ protocol::ClaimListing parse_claims(const json::Value& claims, const json::Value
 /// `nodes`: the list of all Nodes.
 void note_absent_nodes(protocol::ClaimListing& listing, const json::Value& nodes);
 
-}  // namespace tripod::health
+}  // namespace tripod::node
