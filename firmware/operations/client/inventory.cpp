@@ -152,7 +152,8 @@ Cluster assemble(const Context& context, const Seen& seen, const std::vector<std
   for (const auto& [host, board] : seen) found.push_back(board);
   // A board answers at several addresses. Its own is best; a shared one may move to another board.
   std::ranges::stable_sort(found, {}, [&](const Board& board) {
-    return std::tuple(board.host != board.address, board.host == context.admin.host,
+    return std::tuple(board.host != board.address,
+                      !board.name.empty() && board.host == context.admin.host,
                       board.host.contains(':'), board.host.size());
   });
   Cluster cluster;
