@@ -27,6 +27,10 @@ std::string* smb_login_field(boards::SmbLogin& login, std::string_view key) {
   return nullptr;
 }
 
+bool has_quotes_or_comment(std::string_view name) {
+  return name.starts_with('\'') || name.contains('"') || name.contains(';') || name.contains(" #");
+}
+
 /// Windows shows an account as DOMAIN\USER.
 Result<> split_smb_domain(boards::SmbLogin& login) {
   const std::size_t slash = login.user.find_first_of("\\/");
@@ -94,6 +98,8 @@ Result<boards::SmbLogin> parse_smb_login(std::string_view text) {
     const bool is_literal = field == &login.password && !key.ends_with(' ') && !key.ends_with('\t');
     const std::string_view value = line.substr(key.size() + 1);
     *field = is_literal ? value : trim(value);
+    if (field != &login.password && has_quotes_or_comment(*field))
+      return wrong_line("a name without quotes, and without a comment behind it");
     if (field->size() > boards::smb_value_bytes_max)
       return wrong_line(std::format("a value of at most {} bytes", boards::smb_value_bytes_max));
   }

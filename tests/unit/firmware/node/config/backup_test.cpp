@@ -47,9 +47,10 @@ TEST(SmbLogin, reads_the_files_of_mount_cifs_and_smbclient) {
 TEST(SmbLogin, refuses_other_files_without_quoting_them) {
   const std::string start = "username=me\npassword=secret";
   for (const std::string& text : std::vector<std::string>{
-           "", "me:secret", "password=secret", "username=me", "username=me,password=secret",
-           "username=me\npassword", "user=A\\me\ndomain=B\npass=secret", start + "\nsecret=1",
-           start + "\npass=secret", start + '\0', start + "\xfc", start + std::string(250, 'a')}) {
+           "", "me:secret", "user=\"me\"\npass=secret", "user=me # NAS\npass=secret",
+           "password=secret", "username=me", "username=me,password=secret", "username=me\npassword",
+           "user=A\\me\ndomain=B\npass=secret", start + "\nsecret=1", start + "\npass=secret",
+           start + '\0', start + "\xfc", start + std::string(250, 'a')}) {
     const auto login = parse_smb_login(text);
     ASSERT_FALSE(login) << text;
     EXPECT_FALSE(login.error().message.contains("secret"));
