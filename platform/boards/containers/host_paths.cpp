@@ -33,6 +33,12 @@ std::string host_path_of(std::string_view entry) {
   return path;
 }
 
+bool has_entry_below(const std::string& store, const std::string& folder) {
+  return std::ranges::any_of(names_in(store), [&](const std::string& entry) {
+    return host_path_of(entry).starts_with(folder + "/");
+  });
+}
+
 Result<> make_entry(const std::string& path, bool is_file) {
   if (!is_file) return make_folders(path, 0755);
   TRY(open_file(path, O_RDONLY | O_CREAT, 0644));
@@ -71,9 +77,10 @@ Result<bool> persist_volume(const std::string& path, const std::string& store, d
   const bool exists = ::stat(path.c_str(), &status) == 0;
   // Devices, sockets and pipes keep no data in their file system.
   if (exists && !S_ISDIR(status.st_mode) && !S_ISREG(status.st_mode)) return true;
-  // A mount would hide files, and a link would not lead to the entry after a reboot.
+  // A mount would hide files, also those of entries that are not mounted yet. A link would not lead
+  // to the entry after a reboot.
   if (exists && S_ISDIR(status.st_mode) && status.st_dev == root && names_in(path).empty() &&
-      real_path(path) == path) {
+      !has_entry_below(store, path) && real_path(path) == path) {
     TRY(mount_entry(store, path, false, root));
     const Descriptor folder = TRY(open_file(path, O_RDONLY | O_DIRECTORY));
     if (::fchown(folder.get(), status.st_uid, status.st_gid) != 0 ||
@@ -110,10 +117,7 @@ Result<bool> PodGround::persist_host_path(const std::string& path, const std::st
     std::string stored = kind_of(std::format("{}/{}", store, store_entry_of(point)));
     if (stored.empty() && exists) continue;
     // The root had this folder when that entry was made.
-    const auto is_below = [&](const std::string& entry) {
-      return host_path_of(entry).starts_with(point + "/");
-    };
-    if (stored.empty() && std::ranges::any_of(names_in(store), is_below)) {
+    if (stored.empty() && has_entry_below(store, point)) {
       TRY(make_folders(point, 0755));
       continue;
     }
