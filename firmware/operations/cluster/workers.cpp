@@ -96,6 +96,22 @@ Result<> check_worker_address(const node::Config& member, const std::string& add
   return {};
 }
 
+Result<> check_worker_has_current_ca(const Cluster& cluster, const Member& worker) {
+  if (!std::ranges::contains(cluster.foreign, worker.address, &Board::host)) return {};
+  return refuse(
+      "the board at {1} has another CA. If it is {0} and has missed a CA rotation, nothing proves "
+      "that any more. Make it blank, and run this command again.\n"
+      "A Debian machine keeps its volumes. Run there, as root:\n"
+      "  systemctl stop tripod\n"
+      "  tripod reset\n"
+      "  rm /etc/tripod/tripod.ini\n"
+      "  tripod install --unclaimed\n"
+      "  systemctl start tripod\n"
+      "A card needs the image written anew, which erases its volumes. Use a second card, and keep "
+      "the old one until `tripod volume restore` has brought its claims back",
+      worker.name, worker.address);
+}
+
 Task<Result<>> add_workers(Context* context, const Cluster* cluster, std::vector<NewWorker> workers,
                            TextList settings, Drain mode) {
   if (workers.empty()) co_return Result<>{};

@@ -14,6 +14,9 @@ struct NewWorker {
 Result<> check_knows_workers(const Board& board);
 /// Fails if the settings of that member give the address to something else.
 Result<> check_worker_address(const node::Config& member, const std::string& address);
+/// Fails if a board with another CA answers at the address of that worker, as it does itself after
+/// it has missed a CA rotation. It is not taken back: the old CA may have been stolen.
+Result<> check_worker_has_current_ca(const Cluster& cluster, const Member& worker);
 
 /// server_for_workers() with the settings of the members that answer.
 Task<Result<std::string>> find_server_for_workers(Context* context, const Cluster* cluster);
