@@ -35,8 +35,8 @@ std::optional<ScheduleState> read_schedule(os::Storage& storage, const Layout& l
     const auto restored =
         parse_rfc3339(storage.read_file(layout.state(restore_time_file), 64).value_or(""));
     if (restored && std::chrono::abs(now - *restored) < pause_after_restore) return std::nullopt;
-    for (const std::string& path :
-         {backup.passphrase_file, backup.s3_credentials_file, backup.rest_credentials_file})
+    for (const std::string& path : {backup.passphrase_file, backup.s3_credentials_file,
+                                    backup.rest_credentials_file, backup.smb_credentials_file})
       secrets.update(storage.read_file(path, profile_file_bytes_max).value_or(""));
   }
   const json::Value record = read_record(storage, layout.state("last-scheduled-backup.json"));

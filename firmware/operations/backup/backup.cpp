@@ -211,7 +211,8 @@ Result<> check_backup_name(const Context& context, const std::string& file,
   if (file == "-" || file.starts_with("/dev/") || file.contains("://") ||
       file.starts_with(node::restic_scheme) || context.world.storage.list(file))
     return refuse(
-        "{}: expected the name of a local file; [backup] target is for restic, NFS and S3", file);
+        "{}: expected the name of a local file; [backup] target is for restic, SMB, NFS and S3",
+        file);
   TRY(context.world.storage.list(management::folder_of(file)));
   return {};
 }

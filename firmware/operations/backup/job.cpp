@@ -177,6 +177,13 @@ Result<S3Access> read_s3_access(os::Storage& storage, const node::BackupSection&
   return access;
 }
 
+Result<std::string> read_smb_credentials(os::Storage& storage,
+                                         const node::BackupSection& settings) {
+  if (!settings.target.starts_with("smb://") || settings.smb_credentials_file.empty()) return "";
+  return os::read_text_file(storage, settings.smb_credentials_file,
+                            management::profile_file_bytes_max);
+}
+
 /// A backup that another board has made just now, or while this one was down.
 std::optional<protocol::BackupRecord> find_missed_backup(const BackupJob& job) {
   const node::BackupSection& settings = job.config.backup;
@@ -205,7 +212,8 @@ Task<Result<protocol::BackupRecord>> save_to_target(const BackupJob* job) {
         save_to_repository(context, &job->cluster, &job->config, job->lease, missing));
   }
   const S3Access access = CO_TRY(read_s3_access(context->world.storage, settings));
-  const auto store = CO_TRY(co_await open_store(context, settings.target, access));
+  const std::string login = CO_TRY(read_smb_credentials(context->world.storage, settings));
+  const auto store = CO_TRY(co_await open_store(context, settings.target, access, login));
   auto made = co_await store_backup(job, store.get());
   co_await store->close();
   co_return made;

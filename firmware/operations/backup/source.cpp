@@ -47,7 +47,7 @@ Task<Result<OpenTarget>> open_target(Context* context, std::string argument, con
     open.backups = backups_in(open.snapshots, context->world.clock.wall_now());
     co_return open;
   }
-  auto store = co_await open_store(context, target, open.access.s3);
+  auto store = co_await open_store(context, target, open.access.s3, open.access.smb_credentials);
   if (!store) co_return explain_unopened(target, store.error());
   const auto files = co_await (*store)->list("tripod-");
   if (!files) {
@@ -177,7 +177,7 @@ Result<RepositoryAccess> RepositorySource::access_for(const Board& board) const 
   if (!access.is_folder() || !board.is_card()) return access;
   if (configured && !configured->is_folder()) return *configured;
   return refuse(
-      "cards cannot read a folder of this machine; serve it by NFS, or by `rclone serve restic`, "
+      "cards cannot read a folder of this machine; serve it by SMB, NFS or `rclone serve restic`, "
       "and name that address");
 }
 

@@ -20,8 +20,7 @@ Task<Result<>> mount_share(os::World world, node::BackupTarget target, std::stri
 S3Access s3_access_of(const node::BackupSection& settings, const Profile& profile);
 /// `target`: as [backup] target, but no repository of restic.
 Task<Result<std::unique_ptr<BackupStore>>> open_store(Context* context, std::string target,
-                                                      S3Access access,
-                                                      std::string smb_credentials = {});
+                                                      S3Access access, std::string smb_credentials);
 /// Of the names of that cluster's backups.
 Task<Result<std::string>> backup_prefix(Context* context, const Cluster* cluster);
 

@@ -174,6 +174,7 @@ Result<Board> choose_target(const SpareChoice& spares, const Cluster& cluster,
   if (stranded != nullptr && stranded->address == member.address && !spares.with &&
       member.role == BoardRole::worker)
     return *stranded;
+  if (member.role == BoardRole::worker) TRY(check_worker_has_current_ca(cluster, member));
   return TRY(assign_boards(spares, cluster, {member})).front();
 }
 

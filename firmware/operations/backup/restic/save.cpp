@@ -48,7 +48,7 @@ Task<Result<>> open_repository(RepositoryJob* job, MissingRepository missing) {
   if (!snapshots && snapshots.error() == ErrorCode::not_found) {
     if (missing == MissingRepository::replace)
       job->warnings.emplace_back("the repository was gone, and the new one has no earlier backups");
-    co_return co_await job->restic.run("making the repository", {"init"});
+    co_return co_await job->restic.create();
   }
   const std::vector<StoredBackup> backups =
       backups_in(CO_TRY(snapshots), job->context->world.clock.wall_now());
@@ -264,6 +264,7 @@ Task<Result<protocol::BackupRecord>> save_to_repository(Context* context, const 
       }));
   RepositoryJob job{context, cluster, settings, access,
                     CO_TRY(co_await Restic::open_on_board(context, access, config))};
+  if (!access.passphrase_warning.empty()) job.warnings.push_back(access.passphrase_warning);
   job.backup.prefix = CO_TRY(co_await backup_prefix(context, cluster));
   CO_TRY(co_await open_repository(&job, missing));
   // A backup's name has whole seconds, and must not be that of the one before.
