@@ -26,7 +26,12 @@ void locate_folder(const ClusterFacts& facts, const protocol::ClaimListing& list
   if (find_directory(board->folders, claim.path) == nullptr) return;
   const protocol::ClaimFolder* folder = find_folder(board->folders, claim.path);
   entry.presence = folder != nullptr ? Presence::present : Presence::missing;
-  if (folder != nullptr) entry.folder = *folder;
+  if (folder == nullptr) return;
+  entry.folder = *folder;
+  const protocol::FolderOrigin& origin = folder->origin;
+  entry.is_foreign = entry.backup && !entry.backup->folder_id.empty() &&
+                     entry.backup->folder_id != origin.version.id && !origin.cluster_id.empty() &&
+                     origin.cluster_id != board->status.cluster_id;
 }
 
 void locate_copies(const protocol::Volumes& volumes, InventoryEntry& entry) {
@@ -66,16 +71,19 @@ Inventory inventory_of(const ClusterFacts& facts, const protocol::ClaimListing& 
   for (const Claim& claim : listing.claims) {
     InventoryEntry entry{.claim = claim};
     if (!claim.node.empty()) entry.boards = {claim.node};
-    if (claim.kind == Claim::Kind::local) locate_folder(facts, listing, entry);
-    if (claim.kind == Claim::Kind::replicated) locate_copies(volumes, entry);
     for (const protocol::BackupRecord& record : records) {
       const auto saved =
           std::ranges::find(record.claims, claim.volume, &protocol::ClaimBackup::volume);
       if (!entry.backup && saved != record.claims.end()) entry.backup = *saved;
     }
+    if (claim.kind == Claim::Kind::local) locate_folder(facts, listing, entry);
+    if (claim.kind == Claim::Kind::replicated) locate_copies(volumes, entry);
     inventory.entries.push_back(std::move(entry));
   }
   for (const BoardFacts& board : facts.boards) {
+    // A command would take the name of a replaced board for that of its successor.
+    if (board.is_removed || std::ranges::count(facts.boards, board.name, &BoardFacts::name) > 1)
+      continue;
     for (const protocol::ClaimDirectory& directory : board.folders.directories) {
       for (const protocol::ClaimFolder& folder : directory.folders) {
         if (!folder.is_empty && !may_be_in_use(inventory, listing, folder))
@@ -107,6 +115,7 @@ Lineage lineage_of(const protocol::FolderOrigin& origin, const Claim& saved,
   if (origin.parent.continues(saved.folder) ||
       (origin.backup == backup && origin.volume == saved.volume))
     return Lineage::restored;
+  if (!origin.backup.empty()) return Lineage::other;
   return origin.version.id.empty() || saved.folder.id.empty() ? Lineage::unknown : Lineage::other;
 }
 

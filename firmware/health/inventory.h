@@ -18,6 +18,7 @@ struct InventoryEntry {
   std::vector<std::string> boards = {};  // that should have its current data
   std::optional<protocol::ClaimFolder> folder = {};
   std::optional<protocol::ClaimBackup> backup = {};
+  bool is_foreign = false;  // its folder was restored for another cluster, and not accepted
 
   std::string last_good_backup() const { return backup ? backup->last_good : ""; }
   static void fields(auto& self, auto visit) {

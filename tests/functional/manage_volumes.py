@@ -138,7 +138,7 @@ def test_a_restore_imports_the_lost_volumes(t):
     for name in ("pvc-1", "pvc-2", "pvc-3"):
         mock.set(name, "Lost")
     recovering = {"supported": True, "volumes": [each | {"state": "Recovering"} for each in mock.listed.values()]}
-    mock.faults = [("GET $", (200, recovering))] * 3 + [("import$", (503, {}))]
+    mock.faults = [("GET $", (200, recovering))] * 9 + [("import$", (503, {}))]
     outcomes = [each["outcome"] for each in mock.tripod(*restore, "-o=json").json()["volumes"]]
     assert outcomes == ["kept", "restored", "restored", "restored"] and mock.images == expected and copy.exists(), outcomes
     assert [each["copies"][0]["board"] for each in mock.listed.values()] == ["board-1", "board-2", "board-2", "board-3"]

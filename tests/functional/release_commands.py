@@ -8,14 +8,7 @@ import drills
 import older_release
 from alert_receiver import Receiver
 from harness import run, tripod_cluster
-from managed_lab import Place
-
-
-class PlaceWithOldRelease(Place):
-    def cluster(self, *arguments):
-        older_release.native_program()  # The lab has no route to Debian's archive.
-        return super().cluster(*arguments)
-
+from managed_lab import PlaceWithOldRelease
 
 PLACE, CLUSTER, ON_REQUEST, SECONDS_MAX = PlaceWithOldRelease(), False, True, 1800
 

@@ -22,21 +22,22 @@ void check_claim_folder(const ClusterFacts& facts, const InventoryEntry& entry, 
   const BoardFacts* board = facts.find(claim.node);
   const std::string backup = entry.last_good_backup();
   if (entry.presence == Presence::missing) {
+    const bool has_repository = std::ranges::any_of(facts.boards, [](const BoardFacts& each) {
+      return each.status.backup_scope == protocol::BackupScope::local_and_replicated;
+    });
     found.push_back(
         {CheckId::claim_folder_missing,
          {board != nullptr ? claim.node : "", claim.claim},
          board != nullptr
              ? std::format("its folder on {} is gone", claim.node)
              : std::format("its folder is on {}, which has left the cluster", claim.node),
-         {remedy::restore_lost_claim(claim.claim, backup),
+         {has_repository ? remedy::restore_lost_claim(claim.claim, backup)
+                         : remedy::advice("backup.target does not hold it; if a repository of "
+                                          "restic does, name that to `tripod volume restore`"),
           remedy::advice("or delete the claim and its pods, to start with an empty one")}});
   }
-  if (board == nullptr || !entry.folder || !entry.backup) return;
+  if (!entry.is_foreign) return;
   const protocol::FolderOrigin& origin = entry.folder->origin;
-  const std::string& saved_id = entry.backup->folder_id;
-  if (origin.cluster_id.empty() || origin.cluster_id == board->status.cluster_id ||
-      saved_id.empty() || saved_id == origin.version.id)
-    return;
   found.push_back({CheckId::claim_folder_foreign,
                    {claim.node, claim.claim},
                    std::format("its folder on {} was restored from {} for another cluster, or "
@@ -46,14 +47,22 @@ void check_claim_folder(const ClusterFacts& facts, const InventoryEntry& entry, 
                     remedy::back_up_now().after("if they are the right ones")}});
 }
 
-void check_orphaned_folder(const BoardFacts& board, const std::string& path, Problems& found) {
+void check_orphaned_folder(const Inventory& inventory, const BoardFacts& board,
+                           const std::string& path, Problems& found) {
+  std::string message = path + " belongs to no claim, and backups leave it out";
+  for (const InventoryEntry& entry : inventory.entries) {
+    if (entry.claim.path.starts_with(path.substr(0, path.rfind('/') + 1)))
+      message = std::format(
+          "{} is an earlier folder of {}, and may have data that are newer than any backup", path,
+          entry.claim.claim);
+  }
   const std::string& data_dir = board.folders.data_dir;
   Remedy removal = path.starts_with(data_dir + "/volumes/")
                        ? remedy::remove_from_disk(board.name, path.substr(data_dir.size() + 1))
                        : remedy::advice("delete it");
   found.push_back({CheckId::data_without_claim,
                    {board.name},
-                   path + " belongs to no claim, and backups leave it out",
+                   std::move(message),
                    {std::move(removal).after("if you do not need it")}});
 }
 
@@ -106,13 +115,16 @@ std::optional<Problem> diagnose_claim_backup(const protocol::ClaimBackup& saved)
   const std::string good = saved.last_good.empty() ? "no backup has a good snapshot"
                                                    : "the last good one is " + saved.last_good;
   if (saved.outcome == Outcome::emptied) {
-    return Problem{
-        CheckId::claim_emptied,
-        {"", saved.claim},
-        "the last backup found it empty, but it had data before; " + good,
-        {remedy::restore_claim(saved.claim, saved.last_good).after("stop its pods, then"),
-         annotate_claim(saved.claim, protocol::may_be_empty_annotation, "true")
-             .after("if that is intended")}};
+    return Problem{CheckId::claim_emptied,
+                   {"", saved.claim},
+                   "the last backup found it empty or nearly so, but earlier ones have data under "
+                   "that name; " +
+                       good,
+                   {remedy::restore_claim(saved.claim, saved.last_good)
+                        .after("if those are lost, stop its pods, then"),
+                    remedy::back_up_now().after("if it has them again"),
+                    annotate_claim(saved.claim, protocol::may_be_empty_annotation, "true")
+                        .after("if that is intended")}};
   }
   if (saved.outcome != Outcome::inconsistent) return std::nullopt;
   return Problem{
@@ -142,7 +154,7 @@ void check_claims(const ClusterFacts& facts, WallTime now, Problems& found) {
   for (const OrphanedFolder& orphan : inventory.orphans) {
     // Another cluster on the same machine may use it.
     const BoardFacts* board = facts.find(orphan.board);
-    if (!board->status.shared_machine) check_orphaned_folder(*board, orphan.path, found);
+    if (!board->status.shared_machine) check_orphaned_folder(inventory, *board, orphan.path, found);
   }
   for (const BoardFacts& board : facts.boards) {
     if (board.folders.error.empty()) continue;

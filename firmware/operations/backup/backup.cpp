@@ -8,6 +8,7 @@
 #include "firmware/operations/backup/inventory.h"
 #include "firmware/operations/client/jobs.h"
 #include "firmware/operations/operations.h"
+#include "firmware/operations/status/cluster_facts.h"
 #include "firmware/operations/volumes/transfer.h"
 #include "platform/base/human_size.h"
 #include "platform/base/text.h"
@@ -115,6 +116,18 @@ Task<std::string> warn_of_scope(Context* context, const Cluster* cluster,
   co_return text;
 }
 
+/// A claim that the new backup lacks keeps its last good one, unless that file was overwritten.
+void carry_last_good_backups(const health::ClusterFacts& facts, WallTime now,
+                             protocol::BackupRecord& made) {
+  if (facts.claims() == nullptr) return;
+  const Inventory inventory = health::inventory_of(facts, *facts.claims(), now);
+  for (const InventoryEntry& entry : inventory.entries) {
+    if (entry.backup && !entry.claim.is_excluded && entry.backup->last_good != made.target &&
+        !std::ranges::contains(made.claims, entry.claim.volume, &protocol::ClaimBackup::volume))
+      made.claims.push_back(*entry.backup);
+  }
+}
+
 /// `tripod backup --now`
 Command run_scheduled_backup(Context* context) {
   const Cluster cluster = CO_TRY(co_await find_cluster(context));
@@ -197,6 +210,10 @@ Task<Result<BackupSummary>> write_backup(Context* context, const Cluster* cluste
 Task<void> record_backup(Context* context, std::vector<Board> boards, protocol::BackupRecord made,
                          bool is_scheduled) {
   made.target = printable(made.target);
+  // A complete scheduled backup may have displaced the older ones.
+  if (!is_scheduled || !made.missing.empty())
+    carry_last_good_backups(facts_of(Cluster{.boards = boards}), context->world.clock.wall_now(),
+                            made);
   json::Value record = json::write_fields(made);
   json::set(record, {"scheduled"}, json::Value(is_scheduled));
   for (const Board& board : boards) {

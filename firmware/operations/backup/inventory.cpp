@@ -100,8 +100,11 @@ Task<Result<Board>> choose_board_by_room(Context* context, const Cluster* cluste
   for (const std::string& name : preferred) {
     if (auto board = able.find(name); board && room_left(*board, claims) >= 0) co_return board;
   }
-  const auto best = std::ranges::max_element(
-      able.boards, {}, [&](const Board& board) { return room_left(board, claims); });
+  const auto best = std::ranges::max_element(able.boards, {}, [&](const Board& board) {
+    // Its pod may also mount a replicated claim, which no worker can.
+    const std::int64_t room = room_left(board, claims);
+    return std::pair(room >= 0 && !board.is_worker(), room);
+  });
   const std::int64_t left = room_left(*best, claims);
   if (left >= 0) co_return *best;
   co_return refuse("no board has room{}; {} comes nearest, and lacks {}",
@@ -138,7 +141,11 @@ Task<std::string> name_claims_below(Context* context, Cluster cluster, std::stri
     if (entry.claim.node == board && (folder.starts_with(removed) || removed.starts_with(folder)))
       lines += claim_with_backup(entry);
   }
-  co_return lines.empty() ? "" : "\nIt holds data of these claims:" + lines;
+  for (const health::OrphanedFolder& orphan : inventory.orphans) {
+    if (orphan.board == board && orphan.path.starts_with(removed))
+      lines += "\n  the folder " + printable(orphan.path);
+  }
+  co_return lines.empty() ? "" : "\nIt holds data of claims:" + lines;
 }
 
 }  // namespace tripod::operations

@@ -26,7 +26,8 @@ Task<Result<Inventory>> take_inventory(Context* context, Cluster* cluster);
 Task<Inventory> take_inventory_or_folders(Context* context, Cluster* cluster);
 
 /// The board that gets the folders of all those claims, by their `path` and `used_bytes`: the first
-/// of `preferred` on which they fit, else the one with the most room. It has its `folders`.
+/// of `preferred` on which they fit, else the member with the most room, else a worker. It has its
+/// `folders`.
 Task<Result<Board>> choose_board_by_room(Context* context, const Cluster* cluster,
                                          std::vector<Claim> claims,
                                          std::vector<std::string> preferred = {});

@@ -236,6 +236,8 @@ Command run_as_holder(BackupJob* job) {
   if (const std::string& shared = job->cluster.virtual_ip; !shared.empty())
     context->admin.server = node::url_of(
         {true, shared.substr(0, shared.find('/')), config.balancer.options.listen.port});
+  // A backup on demand accepts the folders as they are, whatever their origin.
+  if (!job->on_demand) co_await add_claim_folders(context, &job->cluster);
   const auto made = co_await save_to_target(job);
   if (!made && made.error() == ErrorCode::corrupt &&
       config.backup.target.starts_with(node::restic_scheme))

@@ -49,6 +49,27 @@ bool is_node_left_out(const VolumeRestore& restore, const std::string& node) {
          std::ranges::contains(restore.cluster->copies, node, &Board::name);
 }
 
+/// --with names all boards that are left, but a worker may be merely off.
+Task<void> ask_about_absent_workers(VolumeRestore* restore, const Inventory* inventory) {
+  std::string lines;
+  for (const InventoryEntry& entry : inventory->entries) {
+    const Claim& claim = entry.claim;
+    if (claim.kind == Claim::Kind::local && is_node_left_out(*restore, claim.node) &&
+        saved_files_of(*restore, claim) &&
+        !std::ranges::contains(restore->left_out, claim.node, &Member::name) &&
+        !std::ranges::contains(restore->cluster->copies, claim.node, &Board::name))
+      lines += std::format("\n  {} on {}", claim.claim, claim.node);
+  }
+  if (lines.empty() || restore->skips_data) co_return;
+  const std::string question =
+      "These claims are on workers that do not answer, where their folders may have survived with "
+      "newer data:" +
+      lines +
+      "\nThis moves them to other boards, with the backup's files. To wait for the workers "
+      "instead, answer no.";
+  restore->leaves_absent_workers_out = (co_await restore->context->confirm(question)).has_value();
+}
+
 /// Reports the claim, unless its folder is to be restored. Then it returns the saved files.
 std::optional<Claim> triage_claim(VolumeRestore& restore, const InventoryEntry& entry) {
   const Claim& claim = entry.claim;
@@ -140,11 +161,18 @@ Task<Result<>> set_foreign_folders_aside(Context* context, const RepositoryBacku
   for (const Board& board : boards) {
     const protocol::FolderReport report =
         co_await list_folders(context, board, backup->index.claims);
+    std::uint64_t needed_bytes = 0;
     for (const Claim& saved : backup->index.claims) {
       const protocol::ClaimFolder* folder = health::find_folder(report, saved.path);
       if (folder == nullptr || saved.is_excluded || !saved.error.empty()) continue;
       const Lineage lineage = health::lineage_of(folder->origin, saved, backup->name);
-      if (lineage == Lineage::same) continue;
+      // Such a folder may be better than what would take its place.
+      const protocol::ClaimDirectory* directory = health::find_directory(report, saved.path);
+      const std::uint64_t with_it = needed_bytes + static_cast<std::uint64_t>(saved.used_bytes);
+      if (lineage == Lineage::same || !backup->caveat(saved).empty() ||
+          with_it + directory->total_bytes / 20 > directory->free_bytes)
+        continue;
+      needed_bytes = with_it;
       foreign.emplace_back(board, saved);
       question += std::format("\n  {}: the folder of {} {}", board.name, saved.claim,
                               health::describe_lineage(lineage, folder->origin));
@@ -171,6 +199,7 @@ Task<Result<>> restore_folders(VolumeRestore* restore) {
     taken = co_await take_inventory(context, &cluster);
   }
   const Inventory inventory = CO_TRY(std::move(taken));
+  co_await ask_about_absent_workers(restore, &inventory);
   std::map<std::pair<std::string, std::string>, ClaimGroup> by_place;
   for (const InventoryEntry& entry : inventory.entries) {
     const Claim& claim = entry.claim;

@@ -234,7 +234,8 @@ Command board_reset(Context* context, protocol::ResetBoard request) {
   const bool is_member = !board.name.empty() && cluster.find(board.name)->host == board.host;
   if (is_member)
     CO_TRY(co_await check_spare_copies(context, cluster, board.name, request.overrides));
-  const std::string claims = co_await name_claims_on(context, cluster, board.name);
+  std::string claims;
+  if (is_member) claims = co_await name_claims_on(context, cluster, board.name);
   CO_TRY(co_await context->confirm(
       std::format("This removes {} from the cluster, and erases its settings, keys and data{}.{}",
                   describe(board), board.is_card() ? ", volumes included" : "", claims)));

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <format>
+#include <ranges>
 #include <set>
 
 #include "platform/base/text.h"
@@ -13,6 +14,22 @@ namespace {
 constexpr std::string_view claim_count_tag = "claims=";
 constexpr std::string_view volume_tag = "volume=";
 constexpr std::string_view sequence_tag = "sequence=";
+
+/// An application that has lost its files soon writes a few new ones.
+void mark_shrunk(RepositorySnapshots& history) {
+  constexpr std::int64_t earlier_bytes_min = 1 << 20;
+  RepositorySnapshot earlier;
+  for (RepositorySnapshot& each : history | std::views::reverse) {
+    if (each.quality != SnapshotQuality::good) continue;
+    const bool is_same = earlier.volume.empty() || earlier.volume == each.volume;
+    if (is_same && earlier.size_bytes >= earlier_bytes_min &&
+        each.size_bytes < earlier.size_bytes / 100) {
+      each.quality = SnapshotQuality::shrunk;
+    } else {
+      earlier = each;
+    }
+  }
+}
 
 }  // namespace
 
@@ -117,17 +134,24 @@ std::vector<StoredBackup> backups_of_cluster(std::vector<StoredBackup> backups,
 RepositorySnapshots history_of(const RepositorySnapshots& snapshots,
                                const std::vector<StoredBackup>& backups, std::string_view path,
                                std::string_view volume) {
-  RepositorySnapshots candidates;
-  std::ranges::copy_if(snapshots, std::back_inserter(candidates),
-                       [&](const RepositorySnapshot& each) {
-                         return each.path == path &&
-                                (volume.empty() || each.volume.empty() || each.volume == volume);
-                       });
-  RepositorySnapshots history;
-  for (const StoredBackup& backup : backups) {
-    const RepositorySnapshot* found = find_snapshot(candidates, backup.name, path);
-    if (found != nullptr && !found->is_repaired) history.push_back(*found);
+  std::map<std::string_view, const RepositorySnapshot*> by_backup;
+  for (const RepositorySnapshot& each : snapshots) {
+    // A volume's path changes when it outlives its claim.
+    if (volume.empty() || each.volume.empty() ? each.path != path : each.volume != volume) continue;
+    if (each.is_repaired || !by_backup.contains(each.backup)) by_backup[each.backup] = &each;
   }
+  RepositorySnapshots history;
+  bool is_busy = false;
+  for (const StoredBackup& backup : backups) {
+    const auto found = by_backup.find(backup.name);
+    if (found == by_backup.end() || found->second->is_repaired) continue;
+    RepositorySnapshot& added = history.emplace_back(*found->second);
+    // Release 0.3.0 did not notice files that changed.
+    if (is_busy && added.volume.empty())
+      added.quality = std::min(added.quality, SnapshotQuality::inconsistent);
+    if (added.quality == SnapshotQuality::inconsistent) is_busy = true;
+  }
+  mark_shrunk(history);
   return history;
 }
 
@@ -141,7 +165,7 @@ std::optional<RepositorySnapshot> best_snapshot(const RepositorySnapshots& snaps
                                                 const protocol::Claim& claim) {
   const RepositorySnapshots own =
       history_of(snapshots, backups, claim.snapshot_path(), claim.volume);
-  if (claim.may_be_empty && !own.empty() && own.front().quality == SnapshotQuality::empty)
+  if (claim.may_be_empty && !own.empty() && own.front().quality <= SnapshotQuality::shrunk)
     return own.front();
   if (auto best = best_of(own); best && best->quality != SnapshotQuality::empty) return best;
   return best_of(history_of(snapshots, backups, claim.snapshot_path()));

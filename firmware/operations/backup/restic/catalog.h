@@ -11,8 +11,9 @@ inline constexpr const char* state_snapshot_path = "/tripod-cluster.backup";
 /// The tag of a claim's snapshot whose files are not of one moment.
 inline constexpr std::string_view inconsistent_tag = "inconsistent";
 
-/// From the worst to the best. In an `empty` snapshot, no file has a byte.
-enum class SnapshotQuality : std::uint8_t { empty, inconsistent, good };
+/// From the worst to the best. In an `empty` snapshot, no file has a byte. A `shrunk` one has lost
+/// nearly all that earlier ones have, which only history_of() can tell.
+enum class SnapshotQuality : std::uint8_t { empty, shrunk, inconsistent, good };
 
 struct RepositorySnapshot {
   std::string id;

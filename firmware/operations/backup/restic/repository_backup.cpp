@@ -67,15 +67,19 @@ std::string RepositoryBackup::best_backup_of(const Claim& claim) const {
 }
 
 std::string RepositoryBackup::caveat(const Claim& saved) const {
-  const RepositorySnapshot* files = find_snapshot(snapshots, name, saved.snapshot_path());
+  const RepositorySnapshots history =
+      history_of(snapshots, siblings, saved.snapshot_path(), saved.volume);
+  const auto files = std::ranges::find(history, name, &RepositorySnapshot::backup);
   const auto best = best_snapshot(snapshots, siblings, saved);
-  if (files == nullptr || !best) return "";
+  if (files == history.end() || !best) return "";
   const std::string better =
       best->quality > files->quality ? "; there is a better one in " + best->backup : "";
+  if (files->quality == SnapshotQuality::inconsistent && files->volume.empty())
+    return "its snapshot may not be consistent, because release 0.3.0 did not check that" + better;
   if (files->quality == SnapshotQuality::inconsistent)
     return "its snapshot is not consistent, because its files changed while they were read" +
            better;
-  return better.empty() ? "" : "its snapshot is empty" + better;
+  return better.empty() ? "" : "its snapshot is empty or nearly so" + better;
 }
 
 std::string RepositoryBackup::snapshot_of(const Claim& saved) const {

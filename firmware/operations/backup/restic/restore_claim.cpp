@@ -148,12 +148,14 @@ Command restore_one_claim(Context* context, Cluster cluster,
   const Claim wanted = request->from ? Claim{*request->from} : entry.claim;
   const BackupSource source = CO_TRY(co_await open_source(
       context, request->source.value_or(""), &cluster, &request->target, request->backup, &wanted));
+  const RepositoryBackup& backup = source.repository->backup;
+  const bool has_volume = std::ranges::contains(backup.index.claims, wanted.volume, &Claim::volume);
   const ClaimRestore restore{context,
                              &cluster,
                              &inventory,
                              entry,
                              source.repository.get(),
-                             CO_TRY(source.repository->backup.find(wanted.claim)),
+                             CO_TRY(backup.find(has_volume ? wanted.volume : wanted.claim)),
                              request->if_lost};
   if (restore.saved.is_excluded && !request->if_lost)
     co_return refuse("the backup has no files of {}, because of its annotation {}",

@@ -10,8 +10,8 @@ namespace {
 
 using BackupNames = std::set<std::string>;
 
-constexpr SnapshotQuality all_qualities[] = {SnapshotQuality::empty, SnapshotQuality::inconsistent,
-                                             SnapshotQuality::good};
+constexpr SnapshotQuality all_qualities[] = {SnapshotQuality::empty, SnapshotQuality::shrunk,
+                                             SnapshotQuality::inconsistent, SnapshotQuality::good};
 
 /// Is offered backups, the newest first.
 class PolicySlots {
@@ -56,13 +56,21 @@ struct Retention {
   /// their own, because either their clock or the present one is wrong.
   template <typename Predicate>
   bool keep_by_policy(Predicate counts) {
-    PolicySlots past(policy);
-    PolicySlots future(policy);
-    for (const StoredBackup& backup : backups) {
-      if (counts(backup) && (backup.time > backups.front().time ? future : past).offer(backup.time))
-        kept.insert(backup.name);
+    // A backup that is dated far back must not take the slot of a real month either.
+    std::vector<StoredBackup> by_date = backups;
+    std::ranges::stable_sort(by_date, std::greater(), &StoredBackup::time);
+    bool is_full = true;
+    for (const std::vector<StoredBackup>* order : {&backups, &by_date}) {
+      PolicySlots past(policy);
+      PolicySlots future(policy);
+      for (const StoredBackup& backup : *order) {
+        if (counts(backup) &&
+            (backup.time > backups.front().time ? future : past).offer(backup.time))
+          kept.insert(backup.name);
+      }
+      is_full = is_full && past.is_full();
     }
-    return past.is_full();
+    return is_full;
   }
 
   /// By the order of backups, so that a clock that jumps ahead expires nothing.
@@ -78,7 +86,8 @@ struct Retention {
     const auto best = best_snapshot(snapshots, backups, claim);
     if (!best) return;
     kept.insert(best->backup);
-    const RepositorySnapshots history = history_of(snapshots, backups, best->path, best->volume);
+    const RepositorySnapshots history =
+        history_of(snapshots, backups, claim.snapshot_path(), claim.volume);
     for (const SnapshotQuality least : all_qualities) {
       if (least > best->quality) return;
       BackupNames holders;
@@ -93,7 +102,8 @@ struct Retention {
   void keep_last_copies(const std::string& path, const std::string& volume) {
     RepositorySnapshots history = history_of(snapshots, backups, path);
     std::erase_if(history, [&](const RepositorySnapshot& each) { return each.volume != volume; });
-    for (const SnapshotQuality least : {SnapshotQuality::inconsistent, SnapshotQuality::good}) {
+    for (const SnapshotQuality least :
+         {SnapshotQuality::shrunk, SnapshotQuality::inconsistent, SnapshotQuality::good}) {
       const auto last =
           std::ranges::find_if(history, [&](const auto& each) { return each.quality >= least; });
       if (last != history.end() && !expired.contains(last->backup)) kept.insert(last->backup);

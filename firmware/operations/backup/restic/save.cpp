@@ -32,6 +32,7 @@ struct RepositoryJob {
   RepositoryIndex index = {};
   std::vector<std::string> warnings = {};
   std::map<std::string, ClaimResult> results = {};  // by volume
+  std::set<std::string> last_good = {};             // the backups that its record names
 };
 
 std::string first_and_count(const std::vector<std::string>& items) {
@@ -159,7 +160,8 @@ std::vector<protocol::ClaimBackup> assess_claims(RepositoryJob& job,
     if (claim.is_excluded) continue;
     // After a restore, the last good backup is one of the earlier cluster.
     std::vector<StoredBackup> backups = own;
-    if (const auto earlier = parse_backup_name(entry.last_good_backup()))
+    if (const auto earlier = parse_backup_name(entry.last_good_backup());
+        earlier && earlier->prefix != job.backup.prefix)
       backups.push_back(*earlier);
     const auto best = best_snapshot(snapshots, backups, claim);
     const ClaimResult& result = job.results[claim.volume];
@@ -170,18 +172,23 @@ std::vector<protocol::ClaimBackup> assess_claims(RepositoryJob& job,
     if (!claim.error.empty()) {
       saved.detail = claim.error.substr(0, 200);
       if (entry.backup) saved.folder_id = entry.backup->folder_id;
-    } else if (const auto quality =
-                   find_snapshot(snapshots, job.backup.name, claim.snapshot_path())->quality;
-               quality == SnapshotQuality::inconsistent) {
+    } else if (find_snapshot(snapshots, job.backup.name, claim.snapshot_path())->quality ==
+               SnapshotQuality::inconsistent) {
       saved.outcome = Outcome::inconsistent;
       saved.detail = result.inconsistency;
     } else {
-      saved.outcome = best && best->quality > quality ? Outcome::emptied : Outcome::saved;
+      saved.outcome = best && best->backup != job.backup.name ? Outcome::emptied : Outcome::saved;
     }
     saved.detail = printable(saved.detail);
     if (best && best->quality != SnapshotQuality::inconsistent &&
         (saved.outcome == Outcome::emptied || best->volume.empty() || best->volume == claim.volume))
       saved.last_good = best->backup;
+    // It is saved, but only its owner can say that these are the right files.
+    if (entry.is_foreign) {
+      saved.folder_id = entry.backup->folder_id;
+      saved.last_good = entry.backup->last_good;
+    }
+    job.last_good.insert(saved.last_good);
     assessed.push_back(std::move(saved));
   }
   return assessed;
@@ -223,6 +230,9 @@ Task<Result<bool>> forget_surplus(const RepositoryJob* job, const RepositorySnap
                         {settings.retention, settings.restic_keep_daily,
                          settings.restic_keep_weekly, settings.restic_keep_monthly},
                         job->index.claims);
+  for (const RepositorySnapshot& each : *snapshots) {
+    if (job->last_good.contains(each.backup)) std::erase(ids, each.id);
+  }
   if (ids.empty()) co_return false;
   ids.resize(std::min(ids.size(), forgotten_snapshots_max));
   std::vector<std::string> arguments = ids;

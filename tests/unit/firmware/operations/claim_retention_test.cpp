@@ -17,6 +17,7 @@ struct PrunedRepository {
   struct Part {
     Claim claim;
     std::optional<SnapshotQuality> quality = SnapshotQuality::good;  // none: it cannot be read
+    std::int64_t size_bytes = 1;
   };
 
   RetentionPolicy policy{7, 7, 4, 6};
@@ -31,13 +32,14 @@ struct PrunedRepository {
     std::erase_if(time, [](char each) { return each == '-' || each == ':'; });
     StoredBackup backup = parse_backup_name("tripod-0000000a-" + time).value();
     std::vector<Claim> claims;
-    for (const auto& [claim, quality] : parts) {
+    for (const auto& [claim, quality, size_bytes] : parts) {
       claims.push_back(claim);
       if (!quality) backup.is_complete = false;
       if (quality)
         snapshots.push_back({.id = time + claim.claim,
                              .backup = backup.name,
                              .path = claim.snapshot_path(),
+                             .size_bytes = size_bytes,
                              .volume = claim.volume,
                              .quality = *quality});
     }
@@ -67,6 +69,19 @@ TEST(ClaimRetention, keeps_a_deleted_or_replaced_claim_until_the_policy_has_noth
   }
 }
 
+TEST(ClaimRetention, a_few_new_bytes_or_a_new_name_do_not_displace_the_data) {
+  using Part = PrunedRepository::Part;
+  for (const Part& later : {Part{{"a/db", "v"}, SnapshotQuality::good, 4096},
+                            Part{{".retained/v", "v"}, std::nullopt}}) {
+    PrunedRepository repository{.policy = {}};
+    const std::string full = repository.add(
+        0, {{{"a/db", "v"}, SnapshotQuality::good, 5 << 20}, {{"a/other", "w"}, std::nullopt}});
+    for (int day = 1; day < 5; ++day) repository.add(day, {later});
+    const auto backups = backups_in(repository.snapshots, PrunedRepository::time_of(5));
+    EXPECT_EQ(best_snapshot(repository.snapshots, backups, later.claim).value().backup, full);
+  }
+}
+
 TEST(ClaimRetention, a_clock_that_jumps_expires_nothing) {
   for (const int jump : {-3000, 3000}) {
     PrunedRepository repository;
@@ -90,7 +105,7 @@ TEST(ClaimRetention, always_has_and_chooses_the_last_good_snapshot_of_each_claim
       const auto backups = backups_in(repository.snapshots, PrunedRepository::time_of(day));
       ASSERT_EQ(backups.front().name, name);
       ASSERT_LT(backups.size(), 50U);
-      for (auto& [claim, quality] : parts) {
+      for (auto& [claim, quality, size_bytes] : parts) {
         if (quality == SnapshotQuality::good) last_good[claim.claim] = name;
         ASSERT_EQ(best_snapshot(repository.snapshots, backups, claim).value().backup,
                   last_good[claim.claim])
