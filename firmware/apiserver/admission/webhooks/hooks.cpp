@@ -77,7 +77,8 @@ Hooks::Hooks(webhooks::Client& client, webhooks::Conversions& conversions, os::W
 
 bool Hooks::any() const {
   const auto has_some = [](const Source& source) {
-    return !source.cache->ready() || !source.cache->objects().empty();
+    // One more write ends the faults of webhooks that are gone.
+    return !source.cache->ready() || !source.cache->objects().empty() || !source.skipped.empty();
   };
   return has_some(mutating_) || has_some(validating_);
 }
