@@ -195,7 +195,7 @@ def test_a_backup_without_a_board_displaces_no_complete_one(t):
     lab.refused("newest backup is incomplete", "restore", lab.target, *lab.secrets, "--dir", lab.home, "--yes")
     lab.wait_discovered(3, None)
     lab.until("board-3 is ready", lambda: lab.status()["boards"][2]["state"] == "ready")
-    lab.refused(f"in the backups after {complete['name']}, default/wiki is missing", "volume", "restore", "default/wiki")
+    lab.refused(f"the backups after {complete['name']} have no good snapshot", "volume", "restore", "default/wiki")
     lab.tripod("backup", t.folder / "by-hand.backup")
     assert any("lacks default/wiki" in each for each in problems(lab))
     lab.tripod("backup", "--now")

@@ -109,9 +109,8 @@ Result<std::string> choose_for_claim(const Context& context, const OpenTarget& o
         claim.claim, other->backup);
   }
   if (best->backup != own.front().name)
-    context.progress(
-        std::format("warning: in the backups after {}, {} is missing, empty or not consistent",
-                    best->backup, claim.claim));
+    context.progress(std::format("warning: the backups after {} have no good snapshot of {}",
+                                 best->backup, claim.claim));
   RepositorySnapshots earlier = history_of(open.snapshots, own, best->path);
   std::erase_if(earlier, [&](const auto& each) {
     return each.volume.empty() || each.volume == best->volume;

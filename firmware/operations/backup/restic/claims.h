@@ -9,11 +9,13 @@ struct RepositoryIndex {
   std::vector<Claim> claims = {};
   std::vector<std::string> verified_packs = {};  // that were read back after they were stored
   std::int64_t checks = 0;                       // how often a part of all data was read
+  std::vector<std::string> last_good = {};  // the backups with the best snapshots of its claims
 
   static void fields(auto& self, auto visit) {
     visit("claims", self.claims);
     visit("verifiedPacks", self.verified_packs);
     visit("checks", self.checks);
+    visit("lastGood", self.last_good);
   }
 };
 

@@ -34,6 +34,12 @@ Task<Result<RepositoryBackup>> RepositoryBackup::open(Context* context, const Re
   backup.siblings =
       backups_of_cluster(backups_in(backup.snapshots, context->world.clock.wall_now()),
                          parse_backup_name(backup.name).value().prefix);
+  // Its cluster may itself have been restored, and have no good snapshot of a claim yet.
+  for (const StoredBackup& each : backups_in(backup.snapshots, context->world.clock.wall_now())) {
+    if (!backup.name.starts_with(each.prefix) &&
+        std::ranges::contains(backup.index.last_good, each.name))
+      backup.siblings.push_back(each);
+  }
   for (Claim& claim : backup.index.claims) {
     if (claim.is_excluded || !claim.error.empty()) continue;
     const RepositorySnapshot* files =

@@ -29,6 +29,19 @@ Result<InventoryEntry> find_restorable_claim(const Inventory& inventory, std::st
       wanted);
 }
 
+/// Only the inventory knows a last good backup from before the cluster's own restore.
+std::optional<std::string> backup_for(const Context& context,
+                                      const protocol::RestoreVolume& request,
+                                      const InventoryEntry& entry) {
+  const std::string last_good = entry.last_good_backup();
+  if (request.backup || request.source || request.from || !parse_backup_name(last_good) ||
+      (entry.backup->outcome == protocol::ClaimBackup::Outcome::saved && !entry.is_foreign))
+    return request.backup;
+  context.progress(std::format("warning: the backups after {} have no good snapshot of {}",
+                               last_good, entry.claim.claim));
+  return last_good;
+}
+
 /// `remarks`: further lines for the question.
 Task<Result<>> confirm_claim_restore(const ClaimRestore* restore, Board board,
                                      std::string remarks) {
@@ -146,8 +159,9 @@ Command restore_one_claim(Context* context, Cluster cluster,
     co_return report_not_lost(entry.claim.claim, entry.claim.volume,
                               entry.boards.empty() ? "" : entry.boards.front());
   const Claim wanted = request->from ? Claim{*request->from} : entry.claim;
-  const BackupSource source = CO_TRY(co_await open_source(
-      context, request->source.value_or(""), &cluster, &request->target, request->backup, &wanted));
+  const BackupSource source =
+      CO_TRY(co_await open_source(context, request->source.value_or(""), &cluster, &request->target,
+                                  backup_for(*context, *request, entry), &wanted));
   const RepositoryBackup& backup = source.repository->backup;
   const bool has_volume = std::ranges::contains(backup.index.claims, wanted.volume, &Claim::volume);
   const ClaimRestore restore{context,

@@ -32,7 +32,6 @@ struct RepositoryJob {
   RepositoryIndex index = {};
   std::vector<std::string> warnings = {};
   std::map<std::string, ClaimResult> results = {};  // by volume
-  std::set<std::string> last_good = {};             // the backups that its record names
 };
 
 std::string first_and_count(const std::vector<std::string>& items) {
@@ -188,7 +187,8 @@ std::vector<protocol::ClaimBackup> assess_claims(RepositoryJob& job,
       saved.folder_id = entry.backup->folder_id;
       saved.last_good = entry.backup->last_good;
     }
-    job.last_good.insert(saved.last_good);
+    if (!std::ranges::contains(job.index.last_good, saved.last_good))
+      job.index.last_good.push_back(saved.last_good);
     assessed.push_back(std::move(saved));
   }
   return assessed;
@@ -231,7 +231,7 @@ Task<Result<bool>> forget_surplus(const RepositoryJob* job, const RepositorySnap
                          settings.restic_keep_weekly, settings.restic_keep_monthly},
                         job->index.claims);
   for (const RepositorySnapshot& each : *snapshots) {
-    if (job->last_good.contains(each.backup)) std::erase(ids, each.id);
+    if (std::ranges::contains(job->index.last_good, each.backup)) std::erase(ids, each.id);
   }
   if (ids.empty()) co_return false;
   ids.resize(std::min(ids.size(), forgotten_snapshots_max));
