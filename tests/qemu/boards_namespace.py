@@ -120,3 +120,15 @@ def test_a_backup_file_gives_a_copy_its_replicated_claim(t):
     assert {each["claim"]: each["outcome"] for each in done.json()["volumes"]} == {"copy/notes-app-0": "restored", "copy/photos-app-0": "empty"}
     sums = [line for line in lab.listing.splitlines() if "  a/" in line]
     assert [line for line in first_listing(lab, "copy").splitlines() if "  a/" in line] == sums[3:]
+
+
+def test_retained_volumes_keep_their_newer_data(t):
+    lab = volume_lab.lab_of(t)
+    for claim in lab.request("GET", "/api/v1/namespaces/copy/persistentvolumeclaims")["items"]:
+        lab.request("PATCH", f"/api/v1/persistentvolumes/{claim['spec']['volumeName']}", {"spec": {"persistentVolumeReclaimPolicy": "Retain"}})
+    tripod(lab, "backup", t.folder / "copy.backup")
+    newer = kubectl(lab, "copy", "exec", "app-0", "--", "sh", "-ec", f"cd /photos; {FILL}; date > /notes/a/4; {LISTING}")
+    lab.request("DELETE", "/api/v1/namespaces/copy")
+    done = tripod(lab, "restore", t.folder / "copy.backup", "--namespace=copy", "--yes", "-o=json")
+    assert [each["outcome"] for each in done.json()["volumes"]] == ["rebound"] * 2, done
+    assert first_listing(lab, "copy") == newer
