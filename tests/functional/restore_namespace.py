@@ -18,6 +18,7 @@ STORE = rest_mock.Store()
 RBAC = "rbac.authorization.k8s.io"
 POD = {"containers": [{"name": "main", "image": "lab.test/web:1"}]}
 MODES = {"accessModes": ["ReadWriteOnce"], "storageClassName": "test"}
+EXCLUDED = {"tripod.dev/backup": "false"}
 CHART = """\
 kind: ConfigMap
 apiVersion: v1
@@ -104,8 +105,8 @@ def add_objects(lab):
                "maxReplicas": 2, "scaleTargetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"}}),
            item("batch/v1", "Job", "migrate", spec={"template": {"spec": POD | {"restartPolicy": "Never"}}}),
            item("v1", "Pod", "tool", spec=POD | {"serviceAccountName": "robot"}),
-           *claim_with_volume("photos", 3), *claim_with_volume("wiki", 2, "Retain"), *claim_with_volume("films", policy="Retain"),
-           *claim_with_volume("cache", 1, annotations={"tripod.dev/backup": "false"}),
+           *claim_with_volume("photos", 3), *claim_with_volume("wiki", 2, "Retain", EXCLUDED), *claim_with_volume("films", policy="Retain"),
+           *claim_with_volume("cache", 1, annotations=EXCLUDED),
            item("v1", "ResourceQuota", "tight", spec={"hard": {"persistentvolumeclaims": "1"}}))
     lab.kubectl("delete", "-n=shop", "configmap/obsolete")
     lab.kubectl("patch", "-n=shop", "serviceaccount/default", '-p={"imagePullSecrets": [{"name": "login"}]}')
@@ -130,14 +131,14 @@ def serve(t):
     drills.adopt(lab, "--no-pods", "--load-balancer-pool", f"{lab.subnet}.200-{lab.subnet}.209")
     add_objects(lab)
     photos, lab.wiki = folder_of(lab, "photos"), folder_of(lab, "wiki")
-    for folder in (photos, lab.wiki):
-        claim_folders.fill(folder, 100_000)
+    claim_folders.fill(photos, 100_000)
+    lab.wiki.mkdir(parents=True)
     lab.photos, lab.file = describe(photos), lab.folder / "lab.backup"
     lab.tripod("backup", lab.file)
     lab.tripod("config", "set", f"backup.target=restic:rest:http://{lab.subnet}.1:{rest_mock.PORT}/lab",
                f"backup.passphrase-file=@{t.write('passphrase', PASSPHRASE)}",
                f"backup.rest-credentials-file=@{t.write('login', rest_mock.LOGIN)}")
-    lab.tripod("backup", "--now")
+    soon("the schedule makes a backup", lambda: any((each.data / "board/last-scheduled-backup.json").exists() for each in lab.boards))
     return lab
 
 

@@ -9,8 +9,8 @@ inline constexpr std::string_view selected_node_annotation = "volume.kubernetes.
 
 /// Also without its owner references, and without what a deletion has added.
 json::Value without_server_fields(json::Value object);
-/// Sets `object`, `status` and `notes` from `saved` and `kind`. A claim loses its volume. A Job that
-/// has finished is suspended, so that it does not run before it has its status.
+/// Sets `object`, `status` and `notes` from `saved` and `kind`. A claim loses its volume. A Job
+/// that has finished is suspended, so that it does not run before it has its status.
 void clean_object(PlannedObject& planned);
 bool is_finished_job(const json::Value& object);
 /// The managedFields of a finished object. With them, the next server-side apply has no conflicts.

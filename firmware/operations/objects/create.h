@@ -9,8 +9,8 @@ namespace tripod::operations::objects {
 /// namespace does not exist yet is tried in kube-public.
 Task<Result<>> try_objects(ObjectApi* api, const Destination* destination,
                            std::vector<PlannedObject>* plan);
-/// Returns the object as it is stored. If somebody else has made it meanwhile, it is left alone, and
-/// its action becomes `keep`.
+/// Returns the object as it is stored. If somebody else has made it meanwhile, it is left alone,
+/// and its action becomes `keep`.
 Task<Result<json::Value>> create_object(ObjectApi* api, PlannedObject* planned);
 /// Gives it those of its owners that exist, and its saved field managers.
 Task<Result<>> finish_object(ObjectApi* api, PlannedObject* planned);

@@ -14,7 +14,7 @@ struct NamespaceRename {
 };
 
 /// Changes the fields that are known to name the object's own namespace. A release of Helm also
-/// forgets its objects outside the namespace, or `helm uninstall` would take them from the original.
+/// forgets its objects outside the namespace, or `helm uninstall` would delete the original's.
 /// Fails if such a release cannot be read; the rest of the object is changed then.
 Result<> rename_namespace(json::Value& object, const NamespaceRename& rename);
 /// A sentence for each thing that the renamed object still shares with the original.

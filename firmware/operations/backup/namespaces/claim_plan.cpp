@@ -133,7 +133,7 @@ Result<> plan_replicated_volume(PlannedClaim& claim, const ClaimFacts& facts) {
       kube::amounts_of(json::find(claim.saved_volume, "spec", "capacity"))["storage"];
   const kube::Quantity request =
       kube::amounts_of(json::find(object, "spec", "resources", "requests"))["storage"];
-  // A volume is a little larger than a small or odd request. One that was bound by hand may be far larger.
+  // The provisioner rounds a request up a little. A volume bound by hand may be far larger.
   if (capacity > request + kube::Quantity::from_int(16 << 20))
     json::set(object, {"spec", "resources", "requests", "storage"},
               json::Value(capacity.to_string()));

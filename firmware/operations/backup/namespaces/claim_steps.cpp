@@ -39,7 +39,7 @@ Task<Result<json::Value>> await_binding(NamespaceRestore* restore, const Planned
   }
 }
 
-/// Creates the PersistentVolume. If it exists and is not another claim's, it only gets the claimRef.
+/// Creates the PersistentVolume. If it exists and is not another claim's, it gets the claimRef.
 Task<Result<>> bind_volume(NamespaceRestore* restore, const PlannedClaim* claim,
                            json::Value stored) {
   const json::Value volume = volume_for_claim(*claim, stored);
