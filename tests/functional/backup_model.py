@@ -9,7 +9,7 @@ import shutil
 
 import claim_folders
 import rest_mock
-from harness import peer, run
+from harness import Skip, peer, run
 from machine_kubelets import allow_kubelets, cgroup_root
 from managed_lab import Place
 
@@ -38,7 +38,8 @@ class Model:
         lab = self.lab
         for machine in lab.boards:
             run(["umount", machine.data])
-        assert run(["stat", "-f", "-c%T", lab.folder]).out.strip() != "tmpfs", "TMPDIR must be on a disk"
+        if run(["stat", "-f", "-c%T", lab.folder]).out.strip() == "tmpfs":
+            raise Skip("TMPDIR is not on a disk")
         allow_kubelets(lab)
         claim_folders.install_restic(lab)
         self.passphrase.write_text(claim_folders.PASSPHRASE)
@@ -202,7 +203,9 @@ class Model:
             elif each["outcome"] == "kept":
                 self.expect(any(content.startswith(held[claim] or "") for content in found), f"{claim} is kept, but has nothing as new as the backup")
             else:
-                self.expect(held[claim] is None or len(machines) > 1, f"{claim} has not come back from {self.claims.get(claim)}")
+                # A folder with data is not given up for an empty snapshot.
+                is_explained = held[claim] is None or (not held[claim] and any(found)) or len(machines) > 1
+                self.expect(is_explained, f"{claim} has not come back from {self.claims.get(claim)}")
         self.expect(before <= self.copies(), "a restore has deleted files")
         if home == self.lab.home and len(machines) > 1:
             self.expect(all(claim in done.err for claim in self.claims.keys() - held.keys()), "a rollback has not named a claim that it forgets")

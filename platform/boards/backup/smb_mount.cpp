@@ -91,6 +91,8 @@ Result<> check_smb_client() {
 Result<> mount_smb(const SmbFolder& folder, const std::string& ip, const SmbLogin& login,
                    const std::string& point) {
   TRY(make_folders(point, 0755));
+  // A command may open its target many times, and small servers allow few sessions.
+  ::umount2(point.c_str(), MNT_DETACH);
   const auto context = connect_smb(folder, ip, login);
   if (!context) {
     const bool share_exists = context.error() == ENOENT && !folder.path.empty() &&

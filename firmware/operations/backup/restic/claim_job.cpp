@@ -127,6 +127,16 @@ Task<Result<ClaimResult>> restore_local_folder(const ClaimJob* job, const Restic
   co_return replaced.transform([] { return ClaimResult(); });
 }
 
+Result<> check_on_disk(const ClaimJob& job) {
+  const std::string& path = job.request.claim.path;
+  const auto is_on_disk = [&](const std::string& folder) {
+    return boards::PodGround().persist_host_path(folder, job.config->data_dir + "/host", "volume");
+  };
+  // A machine whose data directory is in memory, too, has no better place.
+  if (TRY(is_on_disk(path)) || !TRY(is_on_disk(job.config->data_dir))) return {};
+  return refuse("{} is in this board's memory, where a reboot would lose the files", path);
+}
+
 Task<Result<ClaimResult>> perform_claim_job(Context* context, const node::Config* config) {
   ClaimJob job{context, config, {}};
   const Bytes input = CO_TRY(boards::read_text("/proc/self/fd/0", management::message_bytes_max));
@@ -141,6 +151,7 @@ Task<Result<ClaimResult>> perform_claim_job(Context* context, const node::Config
   if (job.is_local() && boards::is_root_in_memory()) {
     CO_TRY(boards::PodGround().persist_host_path(request.claim.path, config->data_dir + "/host",
                                                  saves ? "" : "directory"));
+    if (!saves) CO_TRY(check_on_disk(job));
   }
   if (job.is_local() && saves && boards::PodGround().kind_of(request.claim.path) != "directory")
     co_return refuse("its folder is gone");
