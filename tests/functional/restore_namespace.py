@@ -244,6 +244,10 @@ def test_a_copy_takes_nothing_from_the_original_while_a_board_is_off(t):
     lab = serve(t)
     lab.boards[2].stop()
     lab.write_data()
+    films = get(lab, f"pv/{get(lab, 'pvc/films')['spec']['volumeName']}")
+    create(lab, item("v1", "PersistentVolume", "unused", spec=films["spec"] | {"claimRef": None}))
+    lab.refused("it could take the PersistentVolume unused", "restore", "--namespace=shop", "--as=copy", "--yes")
+    lab.kubectl("patch", "pv/unused", '-p={"spec": {"claimRef": {"namespace": "other", "name": "films"}}}')
     outcomes, plan = restore(lab, "--namespace=shop", "--as=copy", "--skip=PersistentVolumeClaim/wiki")
     assert (outcomes["copy/photos"], outcomes["copy/films"]) == ("restored", "empty") and not get(lab, "pvc/wiki", "copy")
     assert "board-3 is away" in plan and f"ClusterRole.{RBAC}/site was made for shop" in plan, plan

@@ -141,15 +141,21 @@ std::vector<std::string> ties_to_original(const json::Value& object, std::string
   }
   std::vector<std::string> ties;
   if (text.contains(std::format(".{}.svc", from)) ||
-      text.contains(std::format(R"("namespace":"{}")", from)))
+      text.contains(std::format(R"(amespace":"{}")", from)))
     ties.push_back(std::format("it still refers to the namespace {}", from));
   if (text.contains(R"("hostPath":{)") || text.contains(R"("nfs":{)"))
     ties.emplace_back("it mounts the same host path or NFS share as the original");
-  if (kind == "Ingress.networking.k8s.io")
+  if (kind.starts_with("Ingress") || kind.ends_with("Route.gateway.networking.k8s.io"))
     ties.emplace_back("it has the same hosts and paths as the original");
   if (json::get_array(object, "spec", "externalIPs") != nullptr)
     ties.emplace_back("it has the same external IPs as the original");
   return ties;
+}
+
+bool manages_namespace(const json::Value& object, std::string_view name) {
+  return json::get_string(object, "spec", "targetNamespace") == name ||
+         json::get_string(object, "spec", "storageNamespace") == name ||
+         json::get_string(object, "spec", "destination", "namespace") == name;
 }
 
 }  // namespace tripod::operations::objects

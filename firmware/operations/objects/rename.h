@@ -19,5 +19,8 @@ struct NamespaceRename {
 Result<> rename_namespace(json::Value& object, const NamespaceRename& rename);
 /// A sentence for each thing that the renamed object still shares with the original.
 std::vector<std::string> ties_to_original(const json::Value& object, std::string_view from);
+/// Whether it has a controller such as Flux or Argo CD install into that namespace. Deleting a copy
+/// of it could delete what the original has installed.
+bool manages_namespace(const json::Value& object, std::string_view name);
 
 }  // namespace tripod::operations::objects

@@ -75,6 +75,12 @@ Task<Result<NamespaceBackup>> read_newest_intact(BackupSearch search,
                                            each.name, search.name_space));
       co_return backup;
     }
+    // Its application may have worked, and written data, ever since.
+    if (const auto earlier = kube::annotation(backup->saved.name_space, restoring_annotation);
+        !earlier.empty() && !kube::is_deleting(backup->saved.name_space))
+      co_return refuse(
+          "in {}, a restore of {} from {} is not finished; choose one of the two by --backup",
+          each.name, search.name_space, earlier);
     search.context->progress(
         std::format("passing over {}, in which the namespace {}", each.name, flaw));
     if (flawed.empty() && !backup->saved.name_space.is_null()) flawed = each.name;

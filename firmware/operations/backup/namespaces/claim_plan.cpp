@@ -93,9 +93,39 @@ Result<> find_saved_data(PlannedClaim& claim, const ClaimFacts& facts) {
   }
   claim.saved = TRY(repository->backup.find(claim.saved.volume));
   if (claim.saved.is_excluded) return refuse("it was excluded while the backup was made");
-  if (const std::string caveat = repository->backup.caveat(claim.saved); !caveat.empty())
-    claim.detail = "; warning: " + caveat;
+  const std::string caveat = repository->backup.caveat(claim.saved);
+  if (caveat.empty()) return {};
+  const std::string& name = repository->backup.name;
+  if (!facts.is_backup_named && repository->backup.best_backup_of(claim.saved) != name)
+    return refuse("{}; --backup {} takes this one anyway", caveat, name);
+  claim.detail = "; warning: " + caveat;
   return {};
+}
+
+/// A claim that names no volume is bound to any that is available in its class.
+Result<> check_no_other_volume(const PlannedClaim& claim, const ClaimFacts& facts) {
+  if (claim.saved_volume.is_null() || claim.has_volume) return {};
+  for (const json::Value& volume : facts.volumes) {
+    if (json::find(volume, "spec", "claimRef") == nullptr &&
+        kube::storage_class_of(volume) == kube::storage_class_of(claim.object->saved))
+      return refuse(
+          "it could take the PersistentVolume {}, which was not its own; reserve that by a "
+          "claimRef",
+          kube::name_of(volume));
+  }
+  return {};
+}
+
+/// Its data may be newer than the backup's.
+void warn_of_old_volume(PlannedClaim& claim, const ClaimFacts& facts) {
+  const json::Value* volume = find_by_name(facts.volumes, kube::name_of(claim.saved_volume));
+  if (volume == nullptr || text_at(*volume, "status", "phase") != "Released" ||
+      text_at(*volume, "spec", "persistentVolumeReclaimPolicy") != "Delete")
+    return;
+  claim.detail += std::format(
+      "; warning: its old volume {} is not deleted yet, and may have newer data; the reclaim "
+      "policy Retain would keep it",
+      kube::name_of(*volume));
 }
 
 /// The claim names a volume that is made only after its folder, so no pod can mount it too early.
@@ -177,9 +207,11 @@ Result<PlannedClaim> plan_claim(objects::PlannedObject& object, const json::Valu
   const bool has_data = reason_for_no_data(claim, facts).empty();
   if (!begun.empty() && (begun != facts.backup->time || !has_data))
     return refuse(
-        "an interrupted restore was giving it the data of {}; finish that one, or delete the claim",
-        begun);
+        "an interrupted restore was giving it the data of {}; finish that one, or remove its "
+        "annotation {} to keep it as it is",
+        begun, restoring_annotation);
   if (!has_data && object.is_wanted() && volume.empty()) {
+    TRY(check_no_other_volume(claim, facts));
     plan_empty_claim(claim, facts);
     return claim;
   }
@@ -190,11 +222,14 @@ Result<PlannedClaim> plan_claim(objects::PlannedObject& object, const json::Valu
     describe_surviving_data(claim, facts, volume);
     return claim;
   }
-  if (!kube::annotation(object.saved, restoring_annotation).empty())
-    return refuse("it was being restored when this backup was made; --backup takes another");
+  const bool was_unfinished = !kube::annotation(object.saved, restoring_annotation).empty();
+  if (was_unfinished && !facts.is_backup_named)
+    return refuse("it was being restored when this backup was made; choose one by --backup");
   if (const Result<> found = find_saved_data(claim, facts); !found)
     return refuse("{}; --backup takes another backup, and --no-volumes only the objects",
                   found.error().message);
+  if (was_unfinished) claim.detail += "; warning: it was being restored when this backup was made";
+  warn_of_old_volume(claim, facts);
   claim.data = ClaimData::restored;
   claim.has_volume = find_by_name(facts.volumes, volume) != nullptr;
   kube::set_annotation(object.object, restoring_annotation, facts.backup->time);
@@ -202,6 +237,7 @@ Result<PlannedClaim> plan_claim(objects::PlannedObject& object, const json::Valu
     plan_local_volume(claim, facts, volume.empty() ? unused_name : volume);
     return claim;
   }
+  TRY(check_no_other_volume(claim, facts));
   TRY(plan_replicated_volume(claim, facts));
   if (claim.has_volume)
     claim.detail += "; this replaces all that its volume has got since the interrupted restore";

@@ -36,6 +36,7 @@ struct ClaimFacts {
   std::vector<SavedVolume> images = {};  // in a backup file
   bool is_renamed = false;
   bool skips_data = false;
+  bool is_backup_named = false;  // by the user, who then gets its data even if they are doubtful
   // The running cluster:
   Inventory inventory = {};
   std::vector<json::Value> volumes = {};

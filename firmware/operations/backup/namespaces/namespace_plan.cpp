@@ -70,6 +70,8 @@ Task<Result<objects::Destination>> plan_namespace_objects(NamespaceRestore* rest
     if (renamed.empty() || !object.is_wanted()) continue;
     std::ranges::move(objects::ties_to_original(object.object, restore->from),
                       std::back_inserter(object.notes));
+    if (objects::manages_namespace(object.object, restore->from))
+      refuse_object(object, "its copy would manage the objects of " + restore->from);
     if (const Result<>& done = renamed[objects::label_of(object.saved)]; !done)
       refuse_object(object, done.error().message);
   }
@@ -84,10 +86,12 @@ std::string random_volume_name(os::Entropy& entropy) {
 Task<Result<>> plan_namespace_claims(NamespaceRestore* restore,
                                      const objects::Destination* destination,
                                      const node::Config* config) {
-  ClaimFacts facts{.backup = &restore->backup,
-                   .is_renamed = restore->from != restore->to,
-                   .skips_data = restore->request->no_volumes,
-                   .local_volume_dir = config->controller_manager.local_volume_dir};
+  ClaimFacts facts{
+      .backup = &restore->backup,
+      .is_renamed = restore->from != restore->to,
+      .skips_data = restore->request->no_volumes,
+      .is_backup_named = restore->request->backup || restore->backup.source.backups.empty(),
+      .local_volume_dir = config->controller_manager.local_volume_dir};
   if (!restore->backup.source.repository && !facts.skips_data) {
     restore->context->progress("checking " + restore->backup.source.label);
     auto images = restore->backup.reader->check_volumes();
@@ -100,9 +104,14 @@ Task<Result<>> plan_namespace_claims(NamespaceRestore* restore,
   facts.pods =
       CO_TRY(co_await restore->api->list(objects::object_path({"v1", "pods"}, restore->to)));
   for (PlannedObject& object : restore->objects) {
-    if (object.stage != objects::Stage::claims ||
-        (!object.is_wanted() && object.action != objects::Action::keep))
-      continue;
+    if (object.stage != objects::Stage::claims) continue;
+    if (const json::Value* existing = destination->find(object.saved);
+        object.action == objects::Action::omit && existing != nullptr &&
+        !kube::annotation(*existing, restoring_annotation).empty())
+      refuse_object(object,
+                    "it exists without its data, and its pods would start on it; to skip it, "
+                    "delete it first");
+    if (!object.is_wanted() && object.action != objects::Action::keep) continue;
     auto claim = plan_claim(object, destination->find(object.saved), facts,
                             random_volume_name(restore->context->world.entropy));
     if (claim) {

@@ -82,7 +82,9 @@ Result<RepositorySnapshots> parse_snapshots(std::string_view printed) {
       if (tag.starts_with(claim_count_tag))
         snapshot.claims = to_number<std::size_t>(tag.substr(claim_count_tag.size())).value_or(0);
     }
-    if (json::get_int(each, "summary", "total_bytes_processed") == 0)
+    // A draft lacks files on purpose, and is nobody's last copy.
+    if (json::get_int(each, "summary", "total_bytes_processed") == 0 ||
+        std::ranges::contains(json::items_of(each, "tags"), json::Value("draft")))
       snapshot.quality = SnapshotQuality::empty;
     if (!snapshot.backup.empty()) snapshots.push_back(std::move(snapshot));
   }

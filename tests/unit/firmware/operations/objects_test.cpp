@@ -165,6 +165,10 @@ TEST(NamespaceRename, reports_what_it_cannot_change) {
   json::set(secret, {"data", "release"}, json::Value(to_base64("db.shop.svc")));
   EXPECT_FALSE(rename_namespace(secret, {"shop", "copy"}));
   EXPECT_THAT(ties_to_original(secret, "shop"), ElementsAre(HasSubstr("still refers")));
+  const json::Value flux = saved_object("kustomize.toolkit.fluxcd.io/v1 Kustomization", "all",
+                                        "spec: {targetNamespace: shop}");
+  EXPECT_TRUE(manages_namespace(flux, "shop"));
+  EXPECT_FALSE(manages_namespace(flux, "other") || manages_namespace(secret, "shop"));
 }
 
 TEST(SavedNamespace, reads_protobuf_and_names_what_it_cannot_read) {
