@@ -12,6 +12,7 @@
 #include "firmware/kubelet/pods/admission.h"
 #include "firmware/kubelet/pods/records.h"
 #include "firmware/kubelet/pods/status.h"
+#include "firmware/kubelet/probing/backup_pause.h"
 #include "firmware/kubelet/remains.h"
 #include "firmware/kubelet/resize/allocation.h"
 #include "firmware/kubelet/sandbox/pause.h"
@@ -132,8 +133,9 @@ void PodWorker::remove() {
 
 void PodWorker::evict(std::string message, bool at_once) {
   for (const auto& [name, own] : view_.containers) {
-    if (at_once && own.runs())
-      commons_.containers.signal(commons_.container_folder(own.latest->id), signal_kill);
+    if (!at_once || !own.runs()) continue;
+    forbid_freezing(commons_, own.latest->id);
+    commons_.containers.signal(commons_.container_folder(own.latest->id), signal_kill);
   }
   commons_.note(*pod_, kube::EventType::warning, "Evicted", message);
   view_.failed = {std::string(evicted), std::move(message)};
@@ -528,6 +530,7 @@ Task<void> PodWorker::stop(std::string container, std::string why, Duration grac
   const std::string folder = commons_.container_folder(run.id);
   commons_.note(*pod_, kube::EventType::normal, "Killing",
                 why.empty() ? std::format("Stopping container {}", container) : why);
+  forbid_freezing(commons_, run.id);
   if (grace > Duration()) grace = co_await say_goodbye(&run, grace);
   os::Clock& clock = commons_.world.clock;
   const MonotonicTime began = clock.now();

@@ -11,7 +11,7 @@ tripod_library(operations COLD
     backup/restic/catalog.cpp backup/restic/claim_job.cpp backup/restic/output.cpp
     backup/restic/repository_backup.cpp backup/restic/restic.cpp backup/restic/restore_files.cpp backup/restic/save.cpp
     backup/restic/verify.cpp
-    backup/restic/claim_save.cpp
+    backup/restic/claim_save.cpp backup/restic/consistency/capture.cpp
     client/admin.cpp client/authorities.cpp client/board.cpp client/changes.cpp client/connection.cpp
     client/connection_pool.cpp client/identity.cpp client/jobs.cpp
     client/inventory.cpp client/lock.cpp client/profiles.cpp client/session.cpp client/steps.cpp client/trial_checks.cpp

@@ -10,6 +10,8 @@ tripod_library(boards COLD
           system/sysctl.cpp update/boot_settings.cpp disk/write_cache.cpp drivers/drivers.cpp
           backup/smb_mount.cpp
           disk/write_counters.cpp drivers/hardware_report.cpp
+          backup/snapshot/folder_scan.cpp backup/snapshot/folder_view.cpp backup/snapshot/freezer.cpp
+          backup/snapshot/staged_files.cpp
           net/address/address_claim.cpp net/address/address_guard.cpp net/address/held_addresses.cpp
           net/dhcp/dhcp_client.cpp net/dhcp/dhcp_message.cpp net/dhcp/dhcp_session.cpp net/ip.cpp
           net/mdns/mdns_answers.cpp net/mdns/mdns_message.cpp net/mdns/mdns_probe.cpp net/mdns/mdns_responder.cpp

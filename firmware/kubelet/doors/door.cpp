@@ -10,6 +10,7 @@
 #include "firmware/kubelet/doors/streams.h"
 #include "firmware/kubelet/node/configuration.h"
 #include "firmware/kubelet/pods/records.h"
+#include "firmware/kubelet/probing/backup_pause.h"
 #include "firmware/kubelet/usage/meter.h"
 #include "platform/base/text.h"
 #include "platform/json/items.h"
@@ -208,6 +209,7 @@ Task<void> Door::serve_exec(http::Exchange* exchange, const Place* place, Query 
   const bool input = find(query, "input") == "1";
   const std::string process = std::format("{}/exec-{:016x}.json", folder, world_.entropy.next());
   const std::vector<std::string> command = find_all(query, "command");
+  if (!co_await wait_until_thawed(&commons, place->view->latest->id)) co_return;
   auto written = co_await commons.on_lane([&]() -> Result<> {
     auto bundle = TRY(commons.ground.read_piece(folder + "/config.json", 0, bundle_bytes_max));
     const json::Value config = TRY(json::parse(bundle.bytes));

@@ -4,6 +4,7 @@
 
 #include "firmware/kube/values/seconds.h"
 #include "firmware/kubelet/making/bundle.h"
+#include "firmware/kubelet/probing/backup_pause.h"
 #include "firmware/kubelet/probing/count.h"
 #include "platform/async/sync.h"
 #include "platform/base/encoding/utf8.h"
@@ -105,8 +106,19 @@ std::uint16_t port_of(const json::Value& port, const json::Value& container) {
 
 Task<Result<>> Checker::check(const json::Value* action, const CheckedContainer* container,
                               Duration timeout) {
-  co_return co_await async::with_timeout(commons_.world.clock, timeout,
-                                         check_now(action, container));
+  const std::string id = container->folder.substr(container->folder.rfind('/') + 1);
+  // A probe may depend on another container, such as a database. A hook may have effects, so it is
+  // repeated only for its own container.
+  const std::string cause = container->is_hook ? id : "";
+  while (true) {
+    const std::uint64_t mark = CO_TRY(co_await wait_until_thawed(&commons_, id));
+    const Result<> result =
+        co_await async::with_timeout(commons_.world.clock, timeout, check_now(action, container));
+    if (result || result.error() == ErrorCode::cancelled ||
+        !was_frozen_since(commons_, cause, mark))
+      co_return result;
+    CO_TRY(co_await wait_until_thawed(&commons_, cause));
+  }
 }
 
 Task<Result<>> Checker::check_now(const json::Value* action, const CheckedContainer* container) {

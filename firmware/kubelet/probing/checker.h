@@ -20,7 +20,8 @@ class Checker {
   explicit Checker(Commons& commons) : commons_(commons) {}
 
   /// `action` has one of exec, httpGet, tcpSocket, grpc and sleep. Fails with what went wrong, for
-  /// an event; `timeout` when it took too long.
+  /// an event; `timeout` when it took too long. What fails during a backup's pause is repeated
+  /// after it.
   Task<Result<>> check(const json::Value* action, const CheckedContainer* container,
                        Duration timeout);
 

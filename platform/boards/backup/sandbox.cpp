@@ -13,9 +13,15 @@
 #include "platform/boards/system/mounts.h"
 
 namespace tripod::boards {
+namespace {
+
+constexpr const char* limited_job_group = "/tripod-backup";
+constexpr const char* unlimited_job_group = "/tripod-backup-pause";
+
+}  // namespace
 
 Result<> enter_limited_group(const JobLimits& limits) {
-  const std::string group = "/tripod-backup";
+  const std::string group = limited_job_group;
   if (names_in("/sys/fs/cgroup").empty())
     return fail(ErrorCode::unsupported, "there are no control groups");
   TRY(bound_group(group, {.cpu_shares = 256, .memory_bytes = limits.memory_bytes}));
@@ -23,6 +29,15 @@ Result<> enter_limited_group(const JobLimits& limits) {
   const std::string device = PodGround().disk(limits.data_dir).device;
   if (device.empty()) return {};
   return limit_io_of_group(group, device, limits.disk_bytes_per_second);
+}
+
+LiftedLimits::LiftedLimits() {
+  if (!names_in("/sys/fs/cgroup").empty() && bound_group(unlimited_job_group, {.cpu_shares = 4096}))
+    std::ignore = join_group(unlimited_job_group);
+}
+
+LiftedLimits::~LiftedLimits() {
+  std::ignore = join_group(limited_job_group);
 }
 
 Result<> use_scratch_folder(const std::string& folder) {

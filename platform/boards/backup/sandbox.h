@@ -17,6 +17,15 @@ struct JobLimits {
 /// Joins a control group with these limits and a low CPU weight. All such jobs share it.
 Result<> enter_limited_group(const JobLimits& limits);
 
+/// While it lives, this process is in a control group without those limits.
+class LiftedLimits {
+ public:
+  LiftedLimits();
+  LiftedLimits(const LiftedLimits&) = delete;
+  LiftedLimits& operator=(const LiftedLimits&) = delete;
+  ~LiftedLimits();
+};
+
 /// Gives the calling thread private mounts, and in them an empty `folder` in memory.
 Result<> use_scratch_folder(const std::string& folder);
 

@@ -10,6 +10,7 @@
 #include <cstring>
 
 #include "platform/base/text.h"
+#include "platform/boards/backup/snapshot/freezer.h"
 #include "platform/boards/containers/frames.h"
 #include "platform/boards/containers/keeper.h"
 #include "platform/boards/containers/namespaces.h"
@@ -27,6 +28,7 @@ constexpr int tries_max = 3'000;
 constexpr int tries_per_keeper = 50;  // a new one may have been killed before it listened
 constexpr int killed_code = 128 + SIGKILL;
 constexpr Duration try_again = std::chrono::milliseconds(10);
+constexpr Duration pause_check_period = std::chrono::seconds(2);
 constexpr std::size_t said_bytes_max = 16 * 1024;
 constexpr std::size_t queue_bytes_max = 256 * 1024;
 
@@ -210,7 +212,15 @@ Crun::Crun(linux_os::Loop& loop, Logger log, std::string folder, std::vector<std
       log_(std::move(log)),
       folder_(std::move(folder)),
       keeper_(std::move(keeper)),
-      hidden_groups_(hidden_groups()) {}
+      hidden_groups_(hidden_groups()) {
+  end_abandoned_pauses();
+}
+
+void Crun::end_abandoned_pauses() {
+  thaw_abandoned(folder_.substr(0, folder_.rfind('/')));
+  pause_check_ =
+      loop_.call_at(loop_.now() + pause_check_period, [this] { end_abandoned_pauses(); });
+}
 
 Crun::~Crun() {
   again_.reset();

@@ -51,6 +51,8 @@ class Crun final : public os::Containers {
   void hear(std::string_view line);
   void lost_keeper();
   void give_up();
+  /// From now on, thaws the containers that a killed backup has left frozen.
+  void end_abandoned_pauses();
 
   linux_os::Loop& loop_;
   Logger log_;
@@ -66,6 +68,7 @@ class Crun final : public os::Containers {
   std::map<std::string, std::string, std::less<>> signals_;  // the last line, by folder
   std::unique_ptr<Control> control_;
   std::unique_ptr<os::Operation> again_;
+  std::unique_ptr<os::Operation> pause_check_;
   int tries_ = 0;
   std::list<std::unique_ptr<Command>> commands_;
 };

@@ -5,7 +5,8 @@
 
 namespace tripod::operations {
 
-/// On success, the backup has exactly one snapshot of the claim.
+/// On success, the backup has exactly one snapshot of the claim. Unless its files were observed to
+/// be of one moment, it has `inconsistent_tag`, and the result says why.
 Task<Result<ClaimResult>> save_claim_files(const ClaimJob* job, const Restic* restic);
 
 }  // namespace tripod::operations

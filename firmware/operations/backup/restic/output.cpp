@@ -31,6 +31,8 @@ std::string progress_in_line(std::string_view line) {
   const auto number = [&](std::string_view name) {
     return json::get_int(status, name).value_or(0);
   };
+  if (number("total_files") == 0 && number("total_bytes") == 0)  // with --no-scan
+    return std::format("{}, {} files", human_size(number("bytes_done")), number("files_done"));
   return std::format("{} of {}, {} of {} files",
                      human_size(number("bytes_done") + number("bytes_restored")),
                      human_size(number("total_bytes")),
@@ -67,7 +69,8 @@ std::string ResticErrors::complaints() const {
 
 Result<> ResticErrors::result(int exit_code) const {
   if (exit_code == 0) return {};
-  // Pods go on deleting files while a folder is read.
+  // Pods go on deleting files while a folder is read live. Such a snapshot is tagged as
+  // inconsistent.
   if (exit_code == some_files_unread && has_vanished_files_ && !has_unread_files_) return {};
   const std::string said = messages_.empty() ? last_retry_ : complaints();
   if (is_damaged_) return fail(ErrorCode::corrupt, "restic: " + said);

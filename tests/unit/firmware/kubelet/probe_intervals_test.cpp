@@ -66,5 +66,13 @@ TEST_F(ProbeIntervals, a_startup_probe_is_not_retried_early) {
   EXPECT_EQ(probes_within(29s), 0);
 }
 
+TEST_F(ProbeIntervals, a_failure_during_the_pause_of_another_container_does_not_count) {
+  machine.files["/run/x/frozen"] = "/sys/fs/cgroup/database/cgroup.freeze";
+  start_pod("livenessProbe");
+  EXPECT_EQ(probes_within(100s), 0);
+  machine.files.erase("/run/x/frozen");
+  EXPECT_EQ(probes_within(10s), 1);
+}
+
 }  // namespace
 }  // namespace tripod::kubelet

@@ -6,3 +6,7 @@ tripod_test(platform_boards_test LABEL unit
   DEPS tripod_boards tripod_boards_replication)
 # Parameters in the headers of its neighbours would shadow its constant.
 set_source_files_properties(containers/log_lines_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+
+tripod_test(platform_snapshot_test LABEL unit
+  SOURCES backup/freezer_test.cpp backup/snapshot_test.cpp
+  DEPS tripod_boards)
