@@ -132,8 +132,8 @@ std::optional<Problem> diagnose_claim_backup(const protocol::ClaimBackup& saved)
       {"", saved.claim},
       std::format("its last backup is not consistent, because {}; {}", saved.detail, good),
       {annotate_claim(saved.claim, protocol::pause_annotation, "DURATION")
-           .after("allow a longer pause"),
-       remedy::back_up_now().after("or stop its pods; then")}};
+           .after("if the pause was too short"),
+       remedy::back_up_now().after("or mend that cause, or stop its pods; then")}};
 }
 
 void check_claims(const ClusterFacts& facts, WallTime now, Problems& found) {

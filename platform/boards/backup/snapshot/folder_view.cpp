@@ -90,6 +90,27 @@ Result<Descriptor> open_fuse_device(const std::string& scratch) {
   return device;
 }
 
+Result<> mount_fuse(const Descriptor& device, const std::string& point) {
+  TRY(make_folders(point, 0755));
+  const std::string data = std::format("fd={},rootmode={:o},user_id={},group_id={}", device.get(),
+                                       S_IFDIR, ::getuid(), ::getgid());
+  if (::mount("tripod", point.c_str(), "fuse",
+              MS_RDONLY | MS_NODEV | MS_NOSUID | MS_NOEXEC | MS_NOSYMFOLLOW, data.c_str()) != 0)
+    return os_failure("mounting FUSE on " + point);
+  return {};
+}
+
+/// A container's policy may allow the device, but not the mount.
+Result<> try_fuse_mount(const std::string& scratch) {
+  const std::string point = scratch + "-trial";
+  Descriptor device = TRY(open_fuse_device(scratch));
+  TRY(mount_fuse(device, point));
+  device.reset();
+  ::umount2(point.c_str(), MNT_DETACH);
+  ::rmdir(point.c_str());
+  return {};
+}
+
 }  // namespace
 
 /// A node's id is the address of its ScannedFile.
@@ -289,6 +310,7 @@ FuseReply FolderView::Server::refuse(int error) {
 
 Result<std::vector<Descriptor>> FolderView::open_devices(std::size_t count,
                                                          const std::string& scratch) {
+  TRY(try_fuse_mount(scratch));
   std::vector<Descriptor> devices(count);
   for (Descriptor& device : devices) device = TRY(open_fuse_device(scratch));
   const pid_t parent = ::getpid();
@@ -303,12 +325,7 @@ Result<std::vector<Descriptor>> FolderView::open_devices(std::size_t count,
 Result<std::unique_ptr<FolderView>> FolderView::mount(Descriptor device, const FolderScan& scan,
                                                       StagedFiles& staged, Options options) {
   CHECK(S_ISDIR(scan.root().status.mode));
-  TRY(make_folders(options.point, 0755));
-  const std::string data = std::format("fd={},rootmode={:o},user_id={},group_id={}", device.get(),
-                                       S_IFDIR, ::getuid(), ::getgid());
-  if (::mount("tripod", options.point.c_str(), "fuse",
-              MS_RDONLY | MS_NODEV | MS_NOSUID | MS_NOEXEC | MS_NOSYMFOLLOW, data.c_str()) != 0)
-    return os_failure("mounting FUSE on " + options.point);
+  TRY(mount_fuse(device, options.point));
   std::unique_ptr<FolderView> view(new FolderView());
   view->point_ = options.point;
   view->server_ = std::make_unique<Server>(std::move(device), scan, staged, std::move(options));
