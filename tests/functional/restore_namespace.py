@@ -244,6 +244,7 @@ def test_a_copy_takes_nothing_from_the_original_while_a_board_is_off(t):
     lab = serve(t)
     lab.boards[2].stop()
     lab.write_data()
+    lab.kubectl("delete", "-n=shop", "pvc/cache")  # it is pending, and would take the next volume
     films = get(lab, f"pv/{get(lab, 'pvc/films')['spec']['volumeName']}")
     create(lab, item("v1", "PersistentVolume", "unused", spec=films["spec"] | {"claimRef": None}))
     lab.refused("it could take the PersistentVolume unused", "restore", "--namespace=shop", "--as=copy", "--yes")
