@@ -35,7 +35,7 @@ protocol::BackupRecord ClusterFacts::last_backup(WallTime now) const {
 protocol::BackupRecord ClusterFacts::last_scheduled_backup(WallTime now) const {
   const bool has_schedule = std::ranges::any_of(
       boards, [](const BoardFacts& board) { return board.status.backup_interval_s.has_value(); });
-  const protocol::BackupRecord last = last_backup(now);
+  protocol::BackupRecord last = last_backup(now);
   const auto has_both = [&](const BoardFacts& board) {
     const protocol::Status& status = board.status;
     return status.last_scheduled_backup && status.last_backup &&

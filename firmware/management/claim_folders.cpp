@@ -70,7 +70,7 @@ Result<protocol::FolderReport> list_claim_folders(const Layout& layout,
 Result<std::string> set_claim_folder_aside(const std::string& path, std::uint32_t unique) {
   if (protocol::directory_of_folder(path).empty() || path.contains('\0'))
     return fail(ErrorCode::invalid, path + " is not the folder of a local volume");
-  const std::string aside = std::format("{}/{}{:08x}", folder_of(path), aside_prefix, unique);
+  std::string aside = std::format("{}/{}{:08x}", folder_of(path), aside_prefix, unique);
   if (!boards::PodGround().kind_of(aside).empty())
     return fail(ErrorCode::conflict, aside + " exists");
   TRY(boards::swap_in_folder(path, aside));

@@ -33,7 +33,7 @@ Result<InventoryEntry> find_restorable_claim(const Inventory& inventory, std::st
 std::optional<std::string> backup_for(const Context& context,
                                       const protocol::RestoreVolume& request,
                                       const InventoryEntry& entry) {
-  const std::string last_good = entry.last_good_backup();
+  std::string last_good = entry.last_good_backup();
   if (request.backup || request.source || request.from || !parse_backup_name(last_good) ||
       (entry.backup->outcome == protocol::ClaimBackup::Outcome::saved && !entry.is_foreign))
     return request.backup;
