@@ -82,8 +82,7 @@ Inventory inventory_of(const ClusterFacts& facts, const protocol::ClaimListing& 
   }
   for (const BoardFacts& board : facts.boards) {
     // A command would take the name of a replaced board for that of its successor.
-    if (board.is_removed || std::ranges::count(facts.boards, board.name, &BoardFacts::name) > 1)
-      continue;
+    if (std::ranges::count(facts.boards, board.name, &BoardFacts::name) > 1) continue;
     for (const protocol::ClaimDirectory& directory : board.folders.directories) {
       for (const protocol::ClaimFolder& folder : directory.folders) {
         if (!folder.is_empty && !may_be_in_use(inventory, listing, folder))

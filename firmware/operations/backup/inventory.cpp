@@ -142,7 +142,7 @@ Task<std::string> name_claims_below(Context* context, Cluster cluster, std::stri
       lines += claim_with_backup(entry);
   }
   for (const health::OrphanedFolder& orphan : inventory.orphans) {
-    if (orphan.board == board && orphan.path.starts_with(removed))
+    if (orphan.board == board && (orphan.path + "/").starts_with(removed))
       lines += "\n  the folder " + printable(orphan.path);
   }
   co_return lines.empty() ? "" : "\nIt holds data of claims:" + lines;

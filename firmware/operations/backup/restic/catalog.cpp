@@ -21,9 +21,7 @@ void mark_shrunk(RepositorySnapshots& history) {
   RepositorySnapshot earlier;
   for (RepositorySnapshot& each : history | std::views::reverse) {
     if (each.quality != SnapshotQuality::good) continue;
-    const bool is_same = earlier.volume.empty() || earlier.volume == each.volume;
-    if (is_same && earlier.size_bytes >= earlier_bytes_min &&
-        each.size_bytes < earlier.size_bytes / 100) {
+    if (earlier.size_bytes >= earlier_bytes_min && each.size_bytes < earlier.size_bytes / 100) {
       each.quality = SnapshotQuality::shrunk;
     } else {
       earlier = each;
@@ -169,8 +167,13 @@ std::optional<RepositorySnapshot> best_snapshot(const RepositorySnapshots& snaps
       history_of(snapshots, backups, claim.snapshot_path(), claim.volume);
   if (claim.may_be_empty && !own.empty() && own.front().quality <= SnapshotQuality::shrunk)
     return own.front();
-  if (auto best = best_of(own); best && best->quality != SnapshotQuality::empty) return best;
-  return best_of(history_of(snapshots, backups, claim.snapshot_path()));
+  const RepositorySnapshots by_name = history_of(snapshots, backups, claim.snapshot_path());
+  auto best = best_of(own);
+  if (!best || best->quality == SnapshotQuality::empty) return best_of(by_name);
+  const auto compared = std::ranges::find(by_name, best->id, &RepositorySnapshot::id);
+  const bool is_reinstalled =
+      compared != by_name.end() && compared->quality == SnapshotQuality::shrunk;
+  return is_reinstalled && !claim.may_be_empty ? best_of(by_name) : best;
 }
 
 }  // namespace tripod::operations

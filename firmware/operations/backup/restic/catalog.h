@@ -55,7 +55,8 @@ RepositorySnapshots history_of(const RepositorySnapshots& snapshots,
                                std::string_view volume = "");
 /// The first one of the highest quality.
 std::optional<RepositorySnapshot> best_of(const RepositorySnapshots& history);
-/// The best snapshot of that volume, or of an earlier claim of that name if it never had data.
+/// The best snapshot of that volume, or of an earlier claim of that name if the volume never had
+/// more than a trace of that claim's data.
 std::optional<RepositorySnapshot> best_snapshot(const RepositorySnapshots& snapshots,
                                                 const std::vector<StoredBackup>& backups,
                                                 const protocol::Claim& claim);

@@ -78,8 +78,11 @@ std::string RepositoryBackup::caveat(const Claim& saved) const {
   const auto files = std::ranges::find(history, name, &RepositorySnapshot::backup);
   const auto best = best_snapshot(snapshots, siblings, saved);
   if (files == history.end() || !best) return "";
-  const std::string better =
-      best->quality > files->quality ? "; there is a better one in " + best->backup : "";
+  const bool is_of_other_volume =
+      !best->volume.empty() && best->volume != saved.volume && best->size_bytes > files->size_bytes;
+  const std::string better = best->quality > files->quality || is_of_other_volume
+                                 ? "; there is a better one in " + best->backup
+                                 : "";
   if (files->quality == SnapshotQuality::inconsistent && files->volume.empty())
     return "its snapshot may not be consistent, because release 0.3.0 did not check that" + better;
   if (files->quality == SnapshotQuality::inconsistent)

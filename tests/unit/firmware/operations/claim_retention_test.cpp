@@ -72,6 +72,7 @@ TEST(ClaimRetention, keeps_a_deleted_or_replaced_claim_until_the_policy_has_noth
 TEST(ClaimRetention, a_few_new_bytes_or_a_new_name_do_not_displace_the_data) {
   using Part = PrunedRepository::Part;
   for (const Part& later : {Part{{"a/db", "v"}, SnapshotQuality::good, 4096},
+                            Part{{"a/db", "reinstalled"}, SnapshotQuality::good, 4096},
                             Part{{".retained/v", "v"}, std::nullopt}}) {
     PrunedRepository repository{.policy = {}};
     const std::string full = repository.add(
