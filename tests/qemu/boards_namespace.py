@@ -136,7 +136,8 @@ def test_retained_volumes_keep_their_newer_data(t):
 
 def test_a_card_pauses_a_pod_that_never_stops_writing(t):
     lab = volume_lab.lab_of(t)
-    kubectl(lab, "default", "annotate", "pvc", "--all", "--all-namespaces", "tripod.dev/backup=false")
+    for claim in (each["metadata"] for each in lab.request("GET", "/api/v1/persistentvolumeclaims")["items"]):
+        kubectl(lab, claim["namespace"], "annotate", "pvc", claim["name"], "tripod.dev/backup=false")
     lab.claim("busy", "64Mi", "local-path")
     lab.start_set("busy", lab.pod_spec("exec 3>/busy/log; head -c 16000000 /dev/urandom >&3; while :; do echo >&3; done", ["busy"]))
     made = tripod(lab, "backup", "--now", "-o=json").json()
