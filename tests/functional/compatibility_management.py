@@ -59,7 +59,7 @@ def test_the_management_state_opens_and_its_open_change_is_rolled_back(t):
         context.load_cert_chain(*t.issue("admin", "/O=system:masters/CN=admin"))
         with contextlib.closing(Api(context, lab.address(1), 6445)) as api:
             status = lab.until("the board answers", lambda: api.must("GET", "/v1/status"))
-            assert (status["name"], status["claimed"], status["lastBackup"]) == ("board-1", True, expected["lastBackup"]), status
+            assert (status["name"], status["claimed"], status["lastBackup"]) == ("board-1", True, expected["lastBackup"] | {"claims": []}), status
             assert status["lastChange"]["id"] == journal["id"] and "rolled back" in status["lastChange"]["failure"], status
             assert base64.b64decode(api.must("GET", "/v1/profile")["settings"]).decode() == expected["settings"]
             assert api.must("GET", "/v1/logs?source=changes")["text"].startswith(expected["changes"])
