@@ -202,6 +202,20 @@ def test_a_backup_without_a_board_displaces_no_complete_one(t):
     assert [each["complete"] for each in backups(lab)] == [True] and not problems(lab)
 
 
+def test_a_new_board_does_not_serve_the_files_of_a_rehearsal(t):
+    lab = serve(t)
+    saved = describe(lab.wiki)
+    lab.insert_blank(3)
+    lab.wiki.mkdir(parents=True)
+    (lab.wiki / "page").write_text("rehearsed")
+    os.setxattr(lab.wiki, "trusted.tripod.origin", b'{"version": {"id": "1"}, "backup": "older", "clusterID": "copy"}')
+    lab.wait_discovered(1)
+    done = lab.tripod("board", "replace", "board-3", "--yes")
+    assert not lab.wiki.exists() and [each.read_text() for each in lab.wiki.parent.glob("aside-*/page")] == ["rehearsed"]
+    lab.tripod(*done.err.partition("run: tripod ")[2].splitlines()[0].split(), "--yes")
+    assert describe(lab.wiki) == saved
+
+
 def test_three_boards_come_back_as_one_with_all_files(t):
     lab = serve(t)
     saved = {name: describe(folder) for name, folder in (("photos", lab.photos), ("wiki", lab.wiki))}

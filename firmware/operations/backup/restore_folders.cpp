@@ -1,6 +1,7 @@
 #include "firmware/operations/backup/restore_folders.h"
 
 #include "firmware/operations/backup/restic/restore_files.h"
+#include "firmware/operations/status/cluster_facts.h"
 
 namespace tripod::operations {
 namespace {
@@ -185,6 +186,30 @@ Task<Result<>> set_foreign_folders_aside(Context* context, const RepositoryBacku
   CO_TRY(co_await context->confirm(question));
   for (const auto& [board, claim] : foreign)
     CO_TRY(co_await set_folder_aside(context, board, claim));
+  co_return Result<>{};
+}
+
+Task<Result<>> set_folders_aside_before_joining(Context* context, Cluster cluster, Board board) {
+  std::erase_if(cluster.boards, [&](const Board& each) { return each.name == board.name; });
+  const Result<ClaimListing> listing = co_await list_claims(context, &cluster);
+  if (!listing) co_return Result<>{};  // `tripod status` reports such a folder, too
+  board.folders = co_await list_folders(context, board, listing->claims);
+  board.status.cluster_id = cluster.id;
+  cluster.boards.push_back(board);
+  const Inventory inventory =
+      health::inventory_of(facts_of(cluster), *listing, context->world.clock.wall_now());
+  for (const InventoryEntry& entry : inventory.entries) {
+    if (entry.claim.node != board.name || !entry.is_foreign || entry.last_good_backup().empty())
+      continue;
+    const std::string question = std::format(
+        "This machine has a folder of {} that was restored from {} for another cluster. It is "
+        "renamed, not deleted. To let the claim use it instead, answer no.",
+        entry.claim.claim, entry.folder->origin.backup);
+    if (!co_await context->confirm(question)) continue;
+    CO_TRY(co_await set_folder_aside(context, board, entry.claim));
+    context->progress(std::format("afterwards, run: tripod volume restore {} --if-lost --backup {}",
+                                  entry.claim.claim, entry.last_good_backup()));
+  }
   co_return Result<>{};
 }
 

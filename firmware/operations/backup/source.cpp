@@ -111,11 +111,8 @@ Result<std::string> choose_for_claim(const Context& context, const OpenTarget& o
   if (best->backup != own.front().name)
     context.progress(std::format("warning: the backups after {} have no good snapshot of {}",
                                  best->backup, claim.claim));
-  RepositorySnapshots earlier = history_of(open.snapshots, own, best->path);
-  std::erase_if(earlier, [&](const auto& each) {
-    return each.volume.empty() || each.volume == best->volume;
-  });
-  if (const auto last = best_of(earlier); last && last->quality != SnapshotQuality::empty)
+  if (const auto last = largest_of_other_volumes(open.snapshots, own, best->path, best->volume);
+      last && last->volume != claim.volume)
     context.progress("for the files of a deleted claim of that name, add --backup " + last->backup);
   return best->backup;
 }

@@ -6,6 +6,7 @@
 #include "firmware/kube/values/syntax.h"
 #include "firmware/management/protocol.h"
 #include "firmware/operations/backup/inventory.h"
+#include "firmware/operations/backup/restore_folders.h"
 #include "firmware/operations/client/steps.h"
 #include "firmware/operations/cluster/tokens.h"
 #include "firmware/operations/cluster/workers.h"
@@ -48,6 +49,8 @@ Task<Result<Change>> prepare_rejoin(Context* context, const Cluster* cluster, Bo
                                     Profile profile, const JoinOptions* options) {
   Change change = CO_TRY(
       co_await prepare_board(context, target, std::move(profile), "wipe", options->settings));
+  if (target.name.empty())
+    CO_TRY(co_await set_folders_aside_before_joining(context, *cluster, change.board));
   CO_TRY(co_await drain(context, cluster, target, options->drain));
   if (target.is_ready())
     CO_TRY(co_await check_copies_after_drain(context, target, options->drain, options->overrides));

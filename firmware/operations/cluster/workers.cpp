@@ -5,6 +5,7 @@
 #include "firmware/controllers/addresses/address_pool.h"
 #include "firmware/kube/object.h"
 #include "firmware/node/provisioning/worker_services.h"
+#include "firmware/operations/backup/restore_folders.h"
 #include "firmware/operations/operations.h"
 #include "platform/base/text.h"
 #include "platform/json/items.h"
@@ -130,6 +131,8 @@ Task<Result<>> add_workers(Context* context, const Cluster* cluster, std::vector
     CO_TRY(reissue(context->world, profile, authorities));
     Change change =
         CO_TRY(co_await prepare_board(context, worker.board, std::move(profile), "keep", settings));
+    if (worker.board.name.empty())
+      CO_TRY(co_await set_folders_aside_before_joining(context, *cluster, change.board));
     changes.push_back(std::move(change));
   }
   for (std::size_t i = 0; i < workers.size(); ++i) {

@@ -70,6 +70,16 @@ std::string reason_for_no_data(const PlannedClaim& claim, const ClaimFacts& fact
                                                 : "";
 }
 
+/// After a reinstallation, the newest backup has only the new claim.
+void mention_earlier_claim(PlannedClaim& claim, const ClaimFacts& facts) {
+  const RepositorySource* repository = facts.backup->source.repository.get();
+  if (repository == nullptr || facts.is_backup_named) return;
+  const RepositoryBackup& backup = repository->backup;
+  if (const auto last = largest_of_other_volumes(backup.snapshots, backup.siblings,
+                                                 claim.saved.snapshot_path(), claim.saved.volume))
+    claim.detail += "; the files of a deleted claim of that name are in " + last->backup;
+}
+
 /// The claim keeps data that may be newer than the backup's.
 void describe_surviving_data(PlannedClaim& claim, const ClaimFacts& facts,
                              std::string_view volume) {
@@ -80,9 +90,11 @@ void describe_surviving_data(PlannedClaim& claim, const ClaimFacts& facts,
     if (entry->presence == Presence::unknown) claim.detail += "; its data cannot be seen now";
   }
   if (!reason_for_no_data(claim, facts).empty()) return;
-  claim.detail += std::format("; for the backup's data: tripod volume restore {} {}{}",
-                              claim.target.claim, facts.backup->source.arguments,
-                              facts.is_renamed ? " --from " + claim.saved.claim : "");
+  mention_earlier_claim(claim, facts);
+  claim.detail +=
+      std::format("; for the backup's data, stop its pods, then: tripod volume restore {} {}{}",
+                  claim.target.claim, facts.backup->source.arguments,
+                  facts.is_renamed ? " --from " + claim.saved.claim : "");
 }
 
 Result<> find_saved_data(PlannedClaim& claim, const ClaimFacts& facts) {
@@ -229,6 +241,7 @@ Result<PlannedClaim> plan_claim(objects::PlannedObject& object, const json::Valu
     return refuse("{}; --backup takes another backup, and --no-volumes only the objects",
                   found.error().message);
   if (was_unfinished) claim.detail += "; warning: it was being restored when this backup was made";
+  mention_earlier_claim(claim, facts);
   warn_of_old_volume(claim, facts);
   claim.data = ClaimData::restored;
   claim.has_volume = find_by_name(facts.volumes, volume) != nullptr;

@@ -176,4 +176,20 @@ std::optional<RepositorySnapshot> best_snapshot(const RepositorySnapshots& snaps
   return is_reinstalled && !claim.may_be_empty ? best_of(by_name) : best;
 }
 
+std::optional<RepositorySnapshot> largest_of_other_volumes(const RepositorySnapshots& snapshots,
+                                                           const std::vector<StoredBackup>& backups,
+                                                           std::string_view path,
+                                                           std::string_view volume) {
+  std::map<std::string, RepositorySnapshots> by_volume;
+  for (const RepositorySnapshot& each : history_of(snapshots, backups, path)) {
+    if (!each.volume.empty() && each.volume != volume) by_volume[each.volume].push_back(each);
+  }
+  std::optional<RepositorySnapshot> largest;
+  for (const auto& [name, history] : by_volume) {
+    const RepositorySnapshot best = best_of(history).value();
+    if (best.size_bytes > (largest ? largest->size_bytes : 0)) largest = best;
+  }
+  return largest;
+}
+
 }  // namespace tripod::operations

@@ -60,5 +60,10 @@ std::optional<RepositorySnapshot> best_of(const RepositorySnapshots& history);
 std::optional<RepositorySnapshot> best_snapshot(const RepositorySnapshots& snapshots,
                                                 const std::vector<StoredBackup>& backups,
                                                 const protocol::Claim& claim);
+/// Of the best snapshots that other volumes have at that path, the one with the most data.
+std::optional<RepositorySnapshot> largest_of_other_volumes(const RepositorySnapshots& snapshots,
+                                                           const std::vector<StoredBackup>& backups,
+                                                           std::string_view path,
+                                                           std::string_view volume);
 
 }  // namespace tripod::operations

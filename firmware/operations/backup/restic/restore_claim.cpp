@@ -37,8 +37,9 @@ std::optional<std::string> backup_for(const Context& context,
   if (request.backup || request.source || request.from || !parse_backup_name(last_good) ||
       (entry.backup->outcome == protocol::ClaimBackup::Outcome::saved && !entry.is_foreign))
     return request.backup;
-  context.progress(std::format("warning: the backups after {} have no good snapshot of {}",
-                               last_good, entry.claim.claim));
+  if (!entry.is_foreign)
+    context.progress(std::format("warning: the backups after {} have no good snapshot of {}",
+                                 last_good, entry.claim.claim));
   return last_good;
 }
 
@@ -124,7 +125,7 @@ Command restore_into_folder(const ClaimRestore* restore) {
   if (entry.folder && !entry.folder->is_empty)
     remarks = "\nThe files that it has now are deleted, also those that are newer.";
   if (moves) remarks = std::format("\nThe claim moves from {} to {}.", claim.node, board.name);
-  if (moves && entry.presence == Presence::unknown)
+  if (moves && (entry.presence == Presence::unknown || !restore->cluster->find(claim.node)))
     remarks += std::format(
         " Its folder on {} may have survived with newer data, and is not deleted.", claim.node);
   CO_TRY(co_await confirm_claim_restore(restore, board, remarks));
