@@ -83,6 +83,7 @@ def test_members_witness_and_worker_go_on_and_the_kit_manages_them(t):
         assert lab.status()["clusterID"] == expected["status"]["clusterID"] == (lab.home / "cluster-id").read_text().strip()
         assert lab.status()["lastBackup"] == expected["status"]["lastBackup"]
         claim_folders.folder_of(lab.boards[1], "photos").mkdir(parents=True)  # only the repository has its files
+        claim_folders.folder_of(lab.boards[0], "cache").mkdir(parents=True)
         del lab.store.answer
         lab.until("a backup goes into the recorded repository", lambda: lab.tripod("backup", "--now"))
         newest, *older = lab.tripod("backup", "list", "-o=json").json()["backups"]
