@@ -203,9 +203,9 @@ class Model:
             elif each["outcome"] == "kept":
                 self.expect(any(content.startswith(held[claim] or "") for content in found), f"{claim} is kept, but has nothing as new as the backup")
             else:
-                # A folder with data is not given up for an empty snapshot.
-                is_explained = held[claim] is None or (not held[claim] and any(found)) or len(machines) > 1
-                self.expect(is_explained, f"{claim} has not come back from {self.claims.get(claim)}")
+                # A folder that is there is not given up for an empty snapshot.
+                is_explained = held[claim] is None or (not held[claim] and found and each["outcome"] == "undecided") or len(machines) > 1
+                self.expect(is_explained, f"{claim} has not come back from {self.claims.get(claim)}: {each['message']}")
         self.expect(before <= self.copies(), "a restore has deleted files")
         if home == self.lab.home and len(machines) > 1:
             self.expect(all(claim in done.err for claim in self.claims.keys() - held.keys()), "a rollback has not named a claim that it forgets")
