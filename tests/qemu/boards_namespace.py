@@ -132,17 +132,3 @@ def test_retained_volumes_keep_their_newer_data(t):
     done = tripod(lab, "restore", t.folder / "copy.backup", "--namespace=copy", "--yes", "-o=json")
     assert [each["outcome"] for each in done.json()["volumes"]] == ["rebound"] * 2, done
     assert first_listing(lab, "copy") == newer
-
-
-def test_a_card_pauses_a_pod_that_never_stops_writing(t):
-    lab = volume_lab.lab_of(t)
-    for claim in (each["metadata"] for each in lab.request("GET", "/api/v1/persistentvolumeclaims")["items"]):
-        kubectl(lab, claim["namespace"], "annotate", "pvc", claim["name"], "tripod.dev/backup=false")
-    lab.claim("busy", "64Mi", "local-path")
-    lab.start_set("busy", lab.pod_spec("exec 3>/busy/log; head -c 16000000 /dev/urandom >&3; while :; do echo >&3; done", ["busy"]))
-    made = tripod(lab, "backup", "--now", "-o=json").json()
-    saved, = (each for each in made["claims"] if each["claim"] == "default/busy")
-    print(f"         it was paused for {saved['pausedMilliseconds']} ms")
-    assert saved["outcome"] == "saved" and saved["pausedMilliseconds"] > 0, saved
-    sizes = kubectl(lab, "default", "exec", "busy-0", "--", "sh", "-c", "stat -c %s /busy/log; sleep 2; stat -c %s /busy/log").split()
-    assert int(sizes[0]) < int(sizes[1]), sizes

@@ -137,3 +137,28 @@ def test_volumes_in_empty_folders_of_the_root_outlive_a_power_cut(t):
     lab.power_cycle(t)
     read = lab.until("the pod is back", lambda: lab.shell("album-0", "stat -c %u:%g:%a /a; cat /a/file /b/file", check=False))
     assert read.split() == ["7:8:2770", "one", "two"], read
+
+
+def test_a_pod_that_never_stops_writing_is_paused(t):
+    """It appends to two files in turn, and a large open one is copied between them. Without its request for CPU, the job would outrun it."""
+    lab, passphrase = volume_lab.lab_of(t, OneCard), t.write("passphrase", "two words")
+    script = "cd /busy; exec 3>a 4>m 5>z; yes | head -c 80000000 >&4; while :; do echo >&3; echo >&5; done"
+    lab.claim("busy", "128Mi", "local-path")
+    lab.start_set("busy", lab.pod_spec(script, ["busy"], container={"resources": {"requests": {"cpu": "600m"}}}))
+
+    def size():
+        return int(lab.on_card("cat var/lib/tripod/volumes/default/busy/*/z | wc -c"))
+    before = lab.until("it writes", size)
+    lab.tripod("config", "set", "--no-rollback", f"backup.target=restic:{lab.nas.url}", f"backup.passphrase-file=@{passphrase}",
+               f"backup.smb-credentials-file=@{lab.nas.credentials}")
+
+    def saved():
+        return next((each["backup"] for each in lab.tripod("status", "-o=json", check=False).json()["claims"] or []
+                     if each["claim"] == "default/busy"), None)
+    backup, path = lab.until("the schedule makes a backup", saved, 600), "/run/tripod-claims/default/busy"
+    dump = [lab.restic, "--no-cache", "--no-lock", "-r", lab.nas.folder, "-p", passphrase, "dump", "--path", path, "latest"]
+    first, last = (len(run([*dump, f"{path}/{name}"]).out) for name in "az")
+    after = size()
+    print(f"         paused for {backup['pausedMilliseconds']} ms; lines: {before} before, {first} and {last} saved, {after} after")
+    assert backup["outcome"] == "saved" and backup["pausedMilliseconds"] > 0, backup
+    assert first - last in (0, 1) and before <= last < after
