@@ -5,11 +5,14 @@ add_custom_target(source_commit BYPRODUCTS ${commit_source} VERBATIM
           -P ${CMAKE_SOURCE_DIR}/toolchains/commit.cmake)
 
 tripod_library(management COLD
-  SOURCES agent.cpp backup_schedule.cpp changes/changes.cpp changes/journal.cpp changes/validation.cpp
+  SOURCES agent.cpp backups/backup_schedule.cpp backups/claim_folders.cpp
+          changes/changes.cpp changes/journal.cpp changes/validation.cpp
           console/activated_service.cpp console/console_launcher.cpp console/console_state.cpp
+          diagnostics/disk.cpp diagnostics/log_store.cpp diagnostics/selftest.cpp diagnostics/shared_settings.cpp
+          diagnostics/status.cpp
           healing/damage_rules.cpp healing/file_healer.cpp healing/second_copies.cpp
           releases/channel.cpp releases/channel_poller.cpp
-          claim_folders.cpp command_lock.cpp disk.cpp identity.cpp job_process.cpp log_store.cpp profile.cpp
-          selftest.cpp shared_settings.cpp status.cpp writes/write_history.cpp writes/write_sample.cpp ${commit_source}
+          command_lock.cpp identity.cpp job_process.cpp profile.cpp
+          writes/write_history.cpp writes/write_sample.cpp ${commit_source}
   DEPS tripod_node tripod_etcd_backup tripod_boards tripod_linux)
 target_include_directories(tripod_management PRIVATE ${CMAKE_BINARY_DIR}/generated)

@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <format>
 
-#include "firmware/management/claim_folders.h"
-#include "firmware/management/disk.h"
+#include "firmware/management/backups/claim_folders.h"
+#include "firmware/management/diagnostics/disk.h"
+#include "firmware/management/diagnostics/selftest.h"
+#include "firmware/management/diagnostics/status.h"
 #include "firmware/management/protocol.h"
-#include "firmware/management/selftest.h"
-#include "firmware/management/status.h"
 #include "firmware/management/writes/write_sample.h"
 #include "platform/base/encoding/utf8.h"
 #include "platform/base/text.h"

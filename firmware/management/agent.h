@@ -2,7 +2,7 @@
 // The management API of a board: listener, authentication and routes (README.md). Loop thread only.
 
 #include "firmware/alerts/notifier.h"
-#include "firmware/management/backup_schedule.h"
+#include "firmware/management/backups/backup_schedule.h"
 #include "firmware/management/changes/changes.h"
 #include "firmware/management/command_lock.h"
 #include "firmware/management/console/console_launcher.h"

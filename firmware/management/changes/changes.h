@@ -2,7 +2,7 @@
 // Applies one change at a time, and rolls a trial back that nobody confirms. Loop thread only.
 
 #include "firmware/management/changes/journal.h"
-#include "firmware/management/log_store.h"
+#include "firmware/management/diagnostics/log_store.h"
 #include "platform/http/message.h"
 
 namespace tripod::management {

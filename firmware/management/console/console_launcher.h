@@ -4,7 +4,7 @@
 
 #include "firmware/management/console/activated_service.h"
 #include "firmware/management/console/console_state.h"
-#include "firmware/management/log_store.h"
+#include "firmware/management/diagnostics/log_store.h"
 
 namespace tripod::management {
 

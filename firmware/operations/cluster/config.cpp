@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "firmware/health/diagnose.h"
+#include "firmware/management/backups/claim_folders.h"
 #include "firmware/management/changes/validation.h"
-#include "firmware/management/claim_folders.h"
 #include "firmware/operations/backup/inventory.h"
 #include "firmware/operations/client/steps.h"
 #include "firmware/operations/cluster/config_checks.h"

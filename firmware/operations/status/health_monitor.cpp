@@ -1,6 +1,6 @@
 #include "firmware/operations/status/health_monitor.h"
 
-#include "firmware/management/status.h"
+#include "firmware/management/diagnostics/status.h"
 #include "firmware/operations/backup/inventory.h"
 #include "firmware/operations/client/connection_pool.h"
 #include "firmware/operations/status/cluster_facts.h"

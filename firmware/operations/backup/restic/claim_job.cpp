@@ -1,6 +1,6 @@
 #include "firmware/operations/backup/restic/claim_job.h"
 
-#include "firmware/management/claim_folders.h"
+#include "firmware/management/backups/claim_folders.h"
 #include "firmware/node/pod_role.h"
 #include "firmware/operations/backup/restic/claim_save.h"
 #include "firmware/operations/backup/restic/sparse_files.h"

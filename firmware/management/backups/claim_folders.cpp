@@ -1,4 +1,4 @@
-#include "firmware/management/claim_folders.h"
+#include "firmware/management/backups/claim_folders.h"
 
 #include <set>
 

@@ -1,4 +1,4 @@
-#include "firmware/management/selftest.h"
+#include "firmware/management/diagnostics/selftest.h"
 
 #include "platform/base/encoding/utf8.h"
 #include "platform/base/text.h"

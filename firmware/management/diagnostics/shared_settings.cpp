@@ -1,4 +1,4 @@
-#include "firmware/management/shared_settings.h"
+#include "firmware/management/diagnostics/shared_settings.h"
 
 #include <format>
 

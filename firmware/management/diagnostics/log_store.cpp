@@ -1,4 +1,4 @@
-#include "firmware/management/log_store.h"
+#include "firmware/management/diagnostics/log_store.h"
 
 #include <format>
 

@@ -1,4 +1,4 @@
-#include "firmware/management/disk.h"
+#include "firmware/management/diagnostics/disk.h"
 
 #include <algorithm>
 

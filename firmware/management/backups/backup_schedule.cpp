@@ -1,4 +1,4 @@
-#include "firmware/management/backup_schedule.h"
+#include "firmware/management/backups/backup_schedule.h"
 
 #include "firmware/management/profile.h"
 #include "firmware/node/config/stored_data.h"
