@@ -39,12 +39,14 @@ http::Response json_response(int status, const json::Value& body) {
   return make_response(status, "application/json", json::serialize(body));
 }
 
-http::Response error_response(const Error& error) {
+http::Response error_response(const Error& error, const ExplanationScope& explanations) {
   int status = error == ErrorCode::exhausted ? 429 : 500;
   for (const auto& [code, number] : management::http_statuses) {
     if (error == code) status = number;
   }
-  return json_response(status, json::Object{{"message", operations::printable(error.message)}});
+  Explanation shown = explanations.find(error);
+  shown.reason = operations::printable(shown.reason);
+  return json_response(status, json::write_fields(shown));
 }
 
 /// The page would take another board's 401 for the end of its session on this board.
@@ -123,10 +125,12 @@ bool Handler::is_idle() {
 
 Task<void> Handler::handle(std::unique_ptr<http::Exchange> exchange) {
   ++open_requests_;
+  ExplanationScope explanations;
   const auto answer = co_await route(exchange.get());
   if (!answer || !answer->is_null())
-    std::ignore = co_await send(
-        exchange.get(), answer ? json_response(200, *answer) : error_response(answer.error()));
+    std::ignore =
+        co_await send(exchange.get(), answer ? json_response(200, *answer)
+                                             : error_response(answer.error(), explanations));
   CHECK(open_requests_ > 0);
   --open_requests_;
   last_request_ = board_.world.clock.now();

@@ -1,6 +1,6 @@
 #pragma once
 // The console's HTTP handler. handler.cpp has the table of routes and the checks that every request
-// passes; routes.cpp has what the routes do. Loop thread only.
+// passes; routes/ has what the routes do. Loop thread only.
 
 #include "firmware/console/access/authenticator.h"
 #include "firmware/console/jobs/job_runner.h"
@@ -30,6 +30,7 @@ class Handler final : public http::Handler {
   /// Null: the route has answered by itself.
   using Answer = Task<Result<json::Value>>;
   struct Route;
+  static constexpr const char* binary_type = "application/octet-stream";
   /// A login to the cluster, which requests share.
   struct ClusterView {
     Context context;

@@ -8,6 +8,10 @@ namespace tripod::console {
 
 using management::ConsoleMode;
 using operations::Context;
+using operations::explain;
+using operations::Explanation;
+using operations::ExplanationScope;
+using operations::fail_with;
 using operations::refuse;
 using operations::text_at;
 

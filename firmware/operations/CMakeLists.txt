@@ -2,7 +2,7 @@ tripod_embed(status/dashboard page.html page.css page.js dashboard.js)
 
 tripod_library(operations COLD
   SOURCES
-    catalog.cpp checkpoint.cpp context.cpp operations.cpp
+    catalog.cpp checkpoint.cpp context.cpp explanation.cpp operations.cpp
     backup/backup.cpp backup/backup_file.cpp backup/job.cpp backup/lease.cpp backup/restore.cpp backup/s3_client.cpp
     backup/s3_store.cpp backup/sink.cpp backup/source.cpp backup/targets.cpp
     backup/restore_volumes.cpp backup/stored_backup.cpp backup/target_access.cpp

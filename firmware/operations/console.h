@@ -1,17 +1,32 @@
 #pragma once
 // How an operation reaches the person who started it. Loop thread only.
 
+#include <array>
 #include <string>
 
 #include "platform/async/task.h"
 
 namespace tripod::operations {
 
+enum class ProgressUnit : std::uint8_t { items, bytes };
+constexpr std::array<std::string_view, 2> names_of(ProgressUnit) {
+  return {"", "bytes"};
+}
+
 class Console {
  public:
   virtual ~Console() = default;
-  /// One line about a step, or a warning.
+  /// One line of the log.
   virtual void progress(std::string_view line) = 0;
+  virtual void warn(std::string_view text) { progress("warning: " + std::string(text)); }
+  /// Whether the reader has the web console, and so no flags, files or commands.
+  virtual bool is_page() const { return false; }
+  /// Ends the step before it. Only the page shows steps: "Restarting board-2".
+  virtual void begin_step(std::string_view /*title*/) {}
+  /// Says how many steps have not begun yet.
+  virtual void expect_steps(std::size_t /*count*/) {}
+  /// How far the current step is. It may be called often. A total of 0 is not known.
+  virtual void advance_step(std::uint64_t /*done*/, std::uint64_t /*total*/, ProgressUnit) {}
   /// A part of the result, for operations that have it piece by piece.
   virtual void write(std::string_view bytes) = 0;
   /// False once nobody reads what write() is given.

@@ -59,9 +59,8 @@ Result<Session> Context::server() const {
 Task<Result<>> Context::confirm(std::string what) const {
   progress(what);
   if (options.yes || co_await console.ask()) co_return Result<>{};
-  co_return fail(ErrorCode::cancelled, checkpoint.is_on_board()
-                                           ? "nothing was changed"
-                                           : "nothing was changed; expected yes, or --yes");
+  co_return fail(ErrorCode::cancelled,
+                 words("nothing was changed; expected yes, or --yes", "nothing was changed"));
 }
 
 Task<Result<>> Context::pause() const {

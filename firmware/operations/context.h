@@ -7,6 +7,7 @@
 #include "firmware/operations/checkpoint.h"
 #include "firmware/operations/client/session.h"
 #include "firmware/operations/console.h"
+#include "firmware/operations/explanation.h"
 #include "firmware/protocol/requests/options.h"
 #include "platform/linux/machine.h"
 
@@ -50,6 +51,15 @@ struct Context {
   /// The Kubernetes API at the kubeconfig's server.
   Result<Session> server() const;
   void progress(std::string_view line) const { console.progress(line); }
+  void begin_step(std::string_view title) const { console.begin_step(title); }
+  /// Chooses the text for this reader. Errors have an Explanation instead.
+  std::string words(std::string for_command, std::string for_page) const {
+    return console.is_page() ? std::move(for_page) : std::move(for_command);
+  }
+  void warn(std::string_view text) const { console.warn(text); }
+  void warn(std::string_view for_command, std::string_view for_page) const {
+    warn(console.is_page() ? for_page : for_command);
+  }
   /// Asks, unless --yes was given.
   Task<Result<>> confirm(std::string what) const;
   Task<Result<>> pause() const;
@@ -75,11 +85,6 @@ std::string format_table(const Table& rows);
 template <typename... Keys>
 std::string text_at(const json::Value& root, const Keys&... keys) {
   return std::string(json::get_string(root, keys...));
-}
-
-template <typename... Arguments>
-std::unexpected<Error> refuse(std::format_string<Arguments...> form, Arguments&&... arguments) {
-  return fail(ErrorCode::invalid, std::format(form, std::forward<Arguments>(arguments)...));
 }
 
 }  // namespace tripod::operations

@@ -83,6 +83,7 @@ Result<> add_argument(const std::string& text, CommandRequest& request) {
     TRY(check_uploaded(request, text));
   }
   request.title += " " + shown;
+  request.shown_arguments.push_back(shown);
   request.line.arguments.push_back(text);
   return {};
 }
@@ -95,7 +96,9 @@ Result<> add_flag(const std::string& name, const json::Value& value, CommandRequ
   const bool is_switch = field->is_switch();
   if (is_switch && text != "true") return refuse("--{}: expected true", name);
   if (field->has(trait::file)) TRY(check_uploaded(request, text));
-  request.title += " --" + name + (is_switch || text.contains('@') ? "" : " " + text);
+  const bool is_secret = text.contains('@') || field->has(trait::assignment);
+  request.title += " --" + name + (is_switch || is_secret ? "" : " " + text);
+  request.shown_flags[name] = is_secret ? "" : text;
   request.line.flags.emplace_back(name, text);
   if (field->has(trait::replaces_arguments)) request.output_file.clear();
   return {};

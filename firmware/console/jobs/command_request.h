@@ -20,6 +20,8 @@ struct CommandRequest {
   std::map<std::string, std::string> files = {};  // name -> upload id
   std::string output_file = {};                   // what it writes for a download
   std::string title = {};  // as a command line, without the values of settings
+  std::vector<std::string> shown_arguments = {};  // these and the flags have no secret values
+  json::Object shown_flags = {};
 };
 
 inline constexpr std::size_t uploads_max = 32;

@@ -11,12 +11,32 @@ constexpr std::array<std::string_view, 3> names_of(JobOutcome) {
   return {"", "succeeded", "failed"};
 }
 
+struct JobStep {
+  std::string title = {};
+  std::optional<std::uint64_t> done = {};
+  std::optional<std::uint64_t> total = {};
+  operations::ProgressUnit unit = {};
+
+  static void fields(auto& self, auto visit) {
+    visit("title", self.title);
+    visit("done", self.done, json::Empty::omitted);
+    visit("total", self.total, json::Empty::omitted);
+    visit("unit", self.unit, json::Empty::omitted);
+  }
+};
+
 struct JobRecord {
   std::string id = {};  // the time of its beginning
   std::string title = {};
+  std::string command = {};
+  std::vector<std::string> arguments = {};  // these and the flags have no secret values
+  json::Value flags = json::Object();
   bool is_running = false;  // until the server has cleaned up
   std::int64_t starts = 0;
   std::vector<std::string> lines = {};
+  std::vector<JobStep> steps = {};  // those that have begun
+  std::optional<std::size_t> step_count = {};
+  std::vector<std::string> warnings = {};
   std::string question_id = {};  // while the last line waits for an answer
   bool is_confirmed = false;     // the last answer was yes
   bool is_declined = false;      // it was no, and nothing has happened since
@@ -24,10 +44,19 @@ struct JobRecord {
   std::string next_authority = {};
   JobOutcome outcome = {};
   std::string message = {};
+  std::optional<Explanation> failure = {};
+  json::Value result = nullptr;  // the operation's JSON output
+  std::string ended = {};
   bool may_retry = false;
   std::string download = {};  // the name of the file that it makes
   bool is_downloaded = false;
   std::optional<protocol::BackupRecord> backup = {};  // to be recorded after the download
+
+  void set_failure(Explanation explanation) {
+    outcome = JobOutcome::failed;
+    message = explanation.reason;
+    failure = std::move(explanation);
+  }
 
   static JobRecord read(const LocalBoard& board) {
     JobRecord record;
@@ -44,9 +73,15 @@ struct JobRecord {
   static void fields(auto& self, auto visit) {
     visit("id", self.id);
     visit("title", self.title);
+    visit("command", self.command);
+    visit("arguments", self.arguments);
+    visit("flags", self.flags);
     visit("running", self.is_running);
     visit("starts", self.starts);
     visit("lines", self.lines);
+    visit("steps", self.steps);
+    visit("stepCount", self.step_count, json::Empty::omitted);
+    visit("warnings", self.warnings);
     visit("question", self.question_id);
     visit("confirmed", self.is_confirmed);
     visit("declined", self.is_declined);
@@ -54,6 +89,9 @@ struct JobRecord {
     visit("nextAuthority", self.next_authority);
     visit("outcome", self.outcome);
     visit("message", self.message);
+    visit("failure", self.failure, json::Empty::omitted);
+    visit("result", self.result, json::Empty::omitted);
+    visit("ended", self.ended);
     visit("mayRetry", self.may_retry);
     visit("download", self.download);
     visit("downloaded", self.is_downloaded);

@@ -47,6 +47,9 @@ Result<JobRecord> JobRunner::begin(const json::Value& body) {
   TRY(management::write_private(storage, paths.job("request.json"), json::serialize(body)));
   JobRecord record{.id = to_rfc3339_micro(board_.world.clock.wall_now()),
                    .title = request.title,
+                   .command = request.line.command,
+                   .arguments = request.shown_arguments,
+                   .flags = request.shown_flags,
                    .is_running = true,
                    .download = request.output_file};
   TRY(start_process(record));
@@ -96,10 +99,9 @@ void JobRunner::finish(JobRecord record, const std::string& failure) {
   record.may_retry =
       has_cluster && record.outcome != JobOutcome::succeeded && storage.exists(paths.setup());
   if (!record.may_retry) std::ignore = remove_job_files(has_cluster);
-  if (record.outcome == JobOutcome::none) {
-    record.outcome = JobOutcome::failed;
-    record.message = "it has ended early: " + failure;
-  }
+  if (record.outcome == JobOutcome::none)
+    record.set_failure({.reason = "it has ended early: " + failure});
+  record.ended = to_rfc3339(board_.world.clock.wall_now());
   record.is_running = false;
   record.question_id.clear();
   if (!record.write(board_)) return;
@@ -133,6 +135,9 @@ Result<> JobRunner::retry(std::string_view id) {
   if (!last.may_retry) return fail(ErrorCode::conflict, "that operation cannot be resumed");
   JobRecord record{.id = to_rfc3339_micro(board_.world.clock.wall_now()),
                    .title = last.title,
+                   .command = last.command,
+                   .arguments = last.arguments,
+                   .flags = last.flags,
                    .is_running = true,
                    .starts = 1,
                    .lines = last.lines};

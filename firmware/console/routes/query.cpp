@@ -1,0 +1,43 @@
+#include "firmware/console/routes/query.h"
+
+#include "firmware/operations/operations.h"
+
+namespace tripod::console {
+namespace {
+
+/// Collects the warnings of an operation that runs inside a request. Nobody can answer it.
+class QueryConsole final : public operations::Console {
+ public:
+  void progress(std::string_view line) override { text.append(line).push_back('\n'); }
+  void write(std::string_view bytes) override { text += bytes; }
+  bool is_page() const override { return true; }
+  bool is_open() const override { return true; }
+  bool is_interactive() const override { return false; }
+  Task<bool> ask() override { co_return false; }
+
+  std::string text;
+};
+
+}  // namespace
+
+Task<Result<json::Value>> run_in_request(const Context* login, const LocalBoard* board,
+                                         const operations::CatalogEntry* entry,
+                                         protocol::AnyRequest request) {
+  QueryConsole warnings;
+  Context context{.machine = login->machine,
+                  .world = login->world,
+                  .console = warnings,
+                  .name = std::string(entry->type.command),
+                  .admin = login->admin,
+                  .tls = login->tls,
+                  .expected_ids = login->expected_ids,
+                  .board_addresses = login->board_addresses,
+                  .checkpoint = operations::Checkpoint(board->world, "", board->run),
+                  .connect_timeout = login->connect_timeout};
+  const operations::Output output =
+      CO_TRY(co_await operations::execute(&context, entry->operation(&context, request)));
+  co_return json::Object{{"text", operations::printable(warnings.text + output.text)},
+                         {"json", output.json}};
+}
+
+}  // namespace tripod::console
