@@ -1,5 +1,3 @@
-tripod_embed(page actions.js api.js console.css forms.js jobs.js main.js setup.js welcome.html)
-
 tripod_library(console COLD
   SOURCES
     access/authenticator.cpp access/login_throttle.cpp access/request_origin.cpp access/session_token.cpp

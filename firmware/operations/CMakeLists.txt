@@ -1,5 +1,3 @@
-tripod_embed(status/dashboard page.html page.css page.js dashboard.js)
-
 tripod_library(operations COLD
   SOURCES
     catalog.cpp checkpoint.cpp context.cpp explanation.cpp operations.cpp
@@ -31,5 +29,5 @@ tripod_library(operations COLD
   DEPS
     tripod_management tripod_node tripod_alerts tripod_update tripod_etcd_backup tripod_kube_client tripod_archive
     tripod_linux tripod_boards_replication
-    tripod_protocol tripod_pki tripod_ini tripod_async)
+    tripod_protocol tripod_pki tripod_ini tripod_async tripod_web)
 target_include_directories(tripod_operations PRIVATE ${CMAKE_BINARY_DIR}/generated)

@@ -46,6 +46,7 @@ FIRMWARE = {
     "firmware/etcd/raft": OS | {"platform/snappy", "platform/sqlite", "firmware/etcd"},
     "firmware/kube": PLAIN,
     "firmware/protocol": PLAIN,
+    "firmware/web": PLAIN,
     "firmware/apiserver": PLAIN | {"firmware/kube", "firmware/etcd"},
     "firmware/election": PLAIN | {"firmware/kube"},
     "firmware/controllers": PLAIN | {"firmware/kube", "firmware/election"},
@@ -65,7 +66,7 @@ FIRMWARE |= {
     "firmware/node": COMPOSED,
     "firmware/management": set(PLATFORM) | {"firmware/protocol", "firmware/alerts", "firmware/node", "firmware/etcd"},
     "firmware/operations": COMPOSED | {"firmware/node", "firmware/management"},
-    "firmware/console": set(PLATFORM) | {"firmware/protocol", "firmware/node", "firmware/management", "firmware/operations"},
+    "firmware/console": set(PLATFORM) | {"firmware/protocol", "firmware/node", "firmware/management", "firmware/operations", "firmware/web"},
     # Process 1; the server is its child.
     "firmware/appliance": set(PLATFORM) | {"firmware/protocol", "firmware/node", "firmware/management", "firmware/operations", "firmware/update"},
     "firmware/cli": COMPOSED | {"firmware/node", "firmware/management", "firmware/operations", "firmware/appliance", "firmware/console"},

@@ -76,19 +76,24 @@ def test_the_dashboard_while_boards_die(t):
         lab.until(f"{element} shows {text}", lambda: text in page.text(element))
         if picture:
             page.screenshot(pictures / f"{picture}.png")
-    lab.until("the plot has ten samples", lambda: page.evaluate("document.querySelector('#plots .trace')?.getAttribute('d').split('L').length > 9"))
-    wait_text("summary", "3 of 3 boards ready", "healthy")
+
+    def follow_link(path):
+        page.type(lab.until(f"a link to {path}", lambda: page.find(f'//a[@href="{path}"]'))[0], browser.ENTER)
+    wait_text("#summary", "3 of 3 boards ready", "healthy")
     lab.cut_power(3)
-    wait_text("problems", "tripod board replace board-3")
-    lab.until("the others lead and serve", lambda: "leader" in page.text("boards") and page.evaluate("!document.querySelector('.stale')"))
-    wait_text("summary", "2 of 3 boards ready", "one-dead")
+    wait_text("#problems", "tripod board replace board-3")
+    lab.until("the others serve", lambda: page.evaluate("!document.querySelector('.stale')"))
+    wait_text("#summary", "2 of 3 boards ready", "one-dead")
     event = {"apiVersion": "v1", "kind": "Event", "metadata": {"name": "markup"}, "involvedObject": {"namespace": "default"}, "message": MARKUP}
     lab.until("an event", lambda: lab.kubectl("apply", "--validate=false", "-f-", stdin=json.dumps(event)))
-    wait_text("events", MARKUP)
+    follow_link("/workloads")
+    wait_text("main", MARKUP)
     assert page.evaluate("document.images.length") == 0
     lab.cut_power(2)
-    wait_text("summary", "No quorum")
-    wait_text("log", "peer", "no-quorum")
+    wait_text("#summary", "Too few boards run")
+    for path in ("/boards", "/boards/board-1", "/boards/board-1/logs/server"):
+        follow_link(path)
+    wait_text(".log", "peer", "no-quorum")
 
 
 def test_a_full_disk(t):

@@ -61,6 +61,6 @@ def test_a_pod_and_a_log_that_write_much_are_named(t):
     print(lab.tripod("status").out)
     with lab.background("dashboard", "--no-browser") as dashboard:
         url = re.search(r"http://\S+", dashboard.wait_for_line("its address", lambda line: "http://" in line, 60))[0]
-        with open_page(url) as page:
-            lab.until("the dashboard names the pod", lambda: "pod default/busy-1" in page.text("writes"))
+        with open_page(url.replace("#", "boards/board-1#")) as page:
+            lab.until("the dashboard names the pod", lambda: "pod default/busy-1" in page.text("main"))
             page.screenshot(ROOT / "build/disk-writes.png")

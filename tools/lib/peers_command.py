@@ -334,6 +334,10 @@ PEERS = {peer.name: peer for peer in [
     NodeModules("node-kubernetes", "tests/functional/kubernetes_clients"),
     NodeModules("javascript-linters", "tests/lint/javascript"),
     HostPackage("chromedriver", "chromium-driver", "/usr/bin/chromedriver"),
+    NodeModules("axe", "tests/fixtures/axe"),
+    HostPackage("firefox", "firefox-esr", "/usr/lib/firefox-esr/firefox-esr"),
+    HostPackage("certutil", "libnss3-tools", "/usr/bin/certutil"),
+    CondaProgram("geckodriver", "geckodriver", "0.36.0"),
     HostPackage("python-etcd3", "python3-etcd3", "/usr/lib/python3/dist-packages/etcd3"),
     HostPackage("python-grpc", "python3-grpcio", "/usr/lib/python3/dist-packages/grpc"),
     HostPackage("python-kubernetes", "python3-kubernetes", "/usr/lib/python3/dist-packages/kubernetes"),
@@ -373,7 +377,7 @@ PEERS = {peer.name: peer for peer in [
 ONLY_BY_NAME = {"chronyc", "chronyd",
                 "cni-plugins", "containerd", "coredns", "dnsperf", "haproxy", "iperf3", "kube-apiserver", "kube-proxy", "kubelet", "runc",
                 "containerd-2", "device-plugin", "oracle", "traefik", "kube-controller-manager", "kube-scheduler", "operator-load",
-                "rclone", "weed", "election-load", "javascript-linters", "smbd"}
+                "rclone", "weed", "election-load", "javascript-linters", "smbd", "firefox", "certutil", "geckodriver"}
 
 
 def for_tests():

@@ -6,6 +6,6 @@ const globals = require("globals");
 module.exports = [
   configs.recommended,
   {rules: {"eqeqeq": "error", "no-var": "error", "prefer-const": "error", "no-eval": "error", "no-implied-eval": "error"}},
-  {files: ["firmware/**"], languageOptions: {globals: globals.browser}},
+  {files: ["firmware/**"], languageOptions: {globals: globals.browser}, rules: {"max-len": ["error", 100]}},
   {ignores: ["firmware/**"], languageOptions: {globals: globals.node}},
 ];

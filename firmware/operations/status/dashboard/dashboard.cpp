@@ -3,8 +3,8 @@
 // send.
 
 #include "firmware/operations/operations.h"
-#include "firmware/operations/status/dashboard/assets.h"
 #include "firmware/operations/status/dashboard/dashboard_data.h"
+#include "firmware/web/assets.h"
 #include "platform/async/sync.h"
 #include "platform/base/hash/sha256.h"
 #include "platform/base/text.h"
@@ -35,10 +35,9 @@ class Dashboard final : public http::Handler {
     if (host != "127.0.0.1" && host != "localhost")
       co_return reply(421, "text/plain", "unknown host");
     if (request.method != "GET") co_return reply(405, "text/plain", "read-only");
-    if (request.path == "/") co_return reply(200, "text/html", page_html);
-    if (request.path == "/page.css") co_return reply(200, "text/css", page_css);
-    if (request.path == "/page.js") co_return reply(200, "text/javascript", page_js);
-    if (request.path == "/dashboard.js") co_return reply(200, "text/javascript", dashboard_js);
+    if (auto asset = web::find_asset(request.path)) co_return std::move(*asset);
+    if (request.path == "/api/info")
+      co_return reply(200, "application/json", R"({"mode":"readOnly"})");
     if (!equal_in_constant_time(request.headers.get("authorization"), "Bearer " + token_))
       co_return reply(401, "text/plain", "Open the whole URL that `tripod dashboard` printed.");
     const auto data = co_await data_.load(request.path);

@@ -1,0 +1,145 @@
+// What the owner can do to boards.
+
+import {button} from "../components/dialog.js";
+import {checkbox, input, select} from "../components/fields.js";
+import {box, buttons, callout, more, numbered, paragraph, waiting} from "../components/layout.js";
+import {FormError, call} from "../lib/api.js";
+import {fill} from "../lib/dom.js";
+import {sentence, size} from "../lib/format.js";
+import {otherConsole} from "../lib/jobs.js";
+import {answers, boards} from "../lib/store.js";
+import {operationDialog, runOperation} from "./operation_form.js";
+
+export const ROLES = [
+  ["member", "Member: votes and runs applications"],
+  ["witness", "Witness: only votes"],
+  ["worker", "Worker: only runs applications"],
+];
+
+/** @type {(board: BlankBoard) => string} */
+export const describeBlank = ({address, model, memoryBytes}) =>
+  `${model || "Machine"} at ${address}, ${size(memoryBytes)}`;
+
+/** The field `with`. It searches until it has found a blank board. */
+function blankBoardField() {
+  const root = box("stack", waiting("Looking for blank boards…"));
+  async function search() {
+    /** @type {Partial<BlankBoards> & {message?: string}} */
+    const {boards: found = [], message} = await call("blank").catch((error) => error);
+    if (found.length) {
+      const choices = found.map((each) =>
+        [each.fingerprint, `${describeBlank(each)}, ${each.fingerprint}`]);
+      fill(root, select("with", "Blank board", choices), buttons(button("Search again", search)));
+    } else if (root.isConnected) {
+      fill(root, waiting(`${sentence(message) ?? "No blank board is there yet."} Still looking…`));
+      setTimeout(search, 3000);
+    }
+  }
+  search();
+  return [numbered("Write tripod's image to a new card.",
+    "Start a board with it in this network. It appears here after about a minute."), root];
+}
+
+/** @param {Values} values */
+function checkBlankChosen(values) {
+  if (!values.with) throw new FormError("Start a blank board first, and wait until it is listed.");
+  return values;
+}
+
+/** @type {(command: string, name: string) => (flags: Values) => Command} */
+const commandFor = (command, name) => (flags) =>
+  ({command, args: [name], flags, runOn: otherConsole(name)});
+
+/** @param {string} [role] */
+export function addBoard(role) {
+  const voters = boards().filter((board) => board.role !== "worker").length;
+  operationDialog("Add a board", {
+    fields: [blankBoardField(),
+      select("role", "Role", ROLES, {value: role ?? (voters < 3 ? "member" : "worker")}),
+      input("address", "Address", {
+        hint: "Leave it empty to keep the board's present address. Your router must not give " +
+          "that address to another device.",
+      }),
+      more("More options", input("name", "Name"))],
+    verb: "Add it",
+    command: (flags) => ({command: "board add", flags: checkBlankChosen(flags)}),
+  });
+}
+
+/** @param {string} name */
+export function replaceBoard(name) {
+  const runs = boards().some((board) => board.name === name && answers(board));
+  operationDialog(`Replace ${name}`, {
+    fields: runs
+      ? [paragraph(`${name} runs, so it keeps its card, and gets a new copy of the cluster's ` +
+        "state from the other boards. To change the card or the board, power it off first.")]
+      : [paragraph(`A blank board takes over the name and the address of ${name}.`),
+        blankBoardField(),
+        more("More options", input("address", "New address",
+          {hint: "A Debian machine needs its own address here."}))],
+    verb: "Replace it",
+    command: commandFor("board replace", name),
+  });
+}
+
+/** @param {string} name */
+export const removeBoard = (name) => operationDialog(`Remove ${name}`, {
+  fields: paragraph(`The cluster forgets ${name}, and goes on with fewer boards. Do this only ` +
+    "if the board is gone for good, and you do not want to replace it."),
+  verb: "Remove it", style: "danger", command: commandFor("board remove", name),
+});
+
+/** @param {string} name */
+export const eraseBoard = (name) => operationDialog(`Erase ${name}`, {
+  fields: paragraph(`${name} leaves the cluster, loses all its data, and is blank again.`),
+  verb: "Erase it", style: "danger", command: commandFor("board reset", name),
+});
+
+/** @param {string} name */
+export const rebootBoard = (name) => operationDialog(`Reboot ${name}`, {
+  fields: paragraph("Its pods move to other boards first, as far as they can."),
+  verb: "Reboot it", command: commandFor("reboot", name),
+});
+
+/** @param {string} name */
+export const powerOffBoard = (name) => operationDialog(`Power off ${name}`, {
+  fields: paragraph("Its pods move to other boards first. To start it again, pull its plug and " +
+    "put it back."),
+  verb: "Power it off", style: "danger", command: commandFor("shutdown", name),
+});
+
+/** @param {string} name */
+export const uncordonBoard = (name) =>
+  runOperation(`Let ${name} take pods`, {command: "board uncordon", args: [name]});
+
+/** @param {string} name */
+export const testBoard = (name) => operationDialog(`Test ${name}`, {
+  fields: [paragraph("The self-test measures the board's disk, network, power and temperature."),
+    checkbox("reboots", "Also test that it recovers from a hang and from a bad update",
+      {hint: "The board reboots for that."})],
+  verb: "Start the test",
+  command: ({reboots}) => commandFor("selftest", name)({"no-reboot": !reboots}),
+});
+
+export const rebootAll = () => operationDialog("Reboot all boards", {
+  fields: paragraph("One board after another reboots, and its pods move to the others."),
+  verb: "Reboot them", command: () => ({command: "reboot", flags: {all: true}}),
+});
+
+export const powerOffAll = () =>
+  runOperation("Power off all boards", {command: "shutdown", flags: {all: true}});
+
+export function recover() {
+  const survivors = boards().filter((board) => answers(board) && board.role !== "worker");
+  operationDialog("Recover the cluster", {
+    fields: [
+      callout("warning", "Do this only if the other boards are lost for good. If they are merely " +
+        "off, switch them on, and the cluster goes on by itself."),
+      paragraph("One board goes on alone. Blank boards that run now take the other places."),
+      select("board", "The board whose data are kept", survivors.map(({name}) => name)),
+      more("More options", input("with", "Addresses of the blank boards",
+        {hint: "Separate them by commas. By default, any blank boards are taken."}))],
+    verb: "Recover it", style: "danger",
+    command: ({board, ...flags}) => ({command: "recover", args: [board], flags}),
+  });
+}

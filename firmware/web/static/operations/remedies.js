@@ -1,0 +1,65 @@
+// The buttons for the commands that problems advise.
+
+import {action, actionLink} from "../components/dialog.js";
+import {link} from "../components/layout.js";
+import {capitalized} from "../lib/format.js";
+import {otherConsole} from "../lib/jobs.js";
+import {pathOf} from "../lib/router.js";
+import {changePassword, renewCertificates} from "./access.js";
+import {backUpNow, backUpToFile, promoteVolume, repairVolume, restoreAsAdvised} from "./backups.js";
+import {addBoard, eraseBoard, rebootBoard, recover, removeBoard, replaceBoard, uncordonBoard}
+  from "./boards.js";
+import {runOperation} from "./operation_form.js";
+import {changeSetting, editSettingsAsText} from "./settings.js";
+
+/** @type {(text: string, ...segments: string[]) => Child} */
+const pageLink = (text, ...segments) => link(pathOf(...segments), text, "button");
+
+/** @type {(args: string[], remedy: Remedy) => Child} */
+function settingButton([assignment], {command, advice, flags, needsInput}) {
+  const [name, ...value] = assignment.split("=");
+  if (name === "backup.target") return actionLink("/backups/server", "Set up backups");
+  if (name === "alerts.webhook") return pageLink("Open the alerts", "alerts");
+  if (command === "config get") return pageLink(capitalized(advice), "settings", name);
+  return action(`${capitalized(advice)}…`,
+    () => changeSetting(name, flags.board, needsInput ? undefined : value.join("=")));
+}
+
+/** @type {Record<string, (args: string[], remedy: Remedy) => Child>} */
+const BUTTONS = {
+  "alerts test": () => pageLink("Open the alerts", "alerts"),
+  "backup": (_, {flags}) =>
+    flags.now ? action("Back up now", backUpNow) : action("Back up to a file…", backUpToFile),
+  "board add": (_, {flags}) => action("Add a board…", () => addBoard(flags.role)),
+  "board remove": ([name]) => action(`Remove ${name}…`, () => removeBoard(name)),
+  "board replace": ([name]) => action(`Replace ${name}…`, () => replaceBoard(name)),
+  "board reset": ([name]) => action(`Erase ${name}…`, () => eraseBoard(name)),
+  "board uncordon": ([name]) => action("Let it take pods", () => uncordonBoard(name)),
+  "certs renew": () => action("Renew the certificates…", renewCertificates),
+  "certs rotate": () => actionLink("/access/keys", "Replace the cluster's keys"),
+  "config edit": ([name]) => action("Edit its settings…", () => editSettingsAsText(name)),
+  "config get": settingButton,
+  "config set": settingButton,
+  "console enable": () => action("Set the password…", changePassword),
+  "disk remove": (args, {command}) => action("Delete it…",
+    () => runOperation("Delete files", {command, args, runOn: otherConsole(args[0])})),
+  "disk usage": ([name]) => actionLink(pathOf("boards", name, "disk"), "See what fills the disk"),
+  "logs": ([name], {flags}) =>
+    pageLink("Read the log", "boards", name, "logs", flags.kernel ? "kernel" : "server"),
+  "move": () => actionLink("/network/move", "Move to another network"),
+  "reboot": ([name]) => action(`Reboot ${name}…`, () => rebootBoard(name)),
+  "recover": () => action("Recover the cluster…", recover),
+  "update": () => pageLink("Open the updates", "updates"),
+  "volume list": () => pageLink("See the volumes", "workloads"),
+  "volume promote": ([claim]) => action("Use the older copy…", () => promoteVolume(claim)),
+  "volume repair": ([claim]) => action("Repair it…", () => repairVolume(claim)),
+  "volume restore": ([claim], {flags, needsInput}) => needsInput
+    ? actionLink(pathOf("backups", "restore", claim), "Restore it")
+    : action("Restore it…", () => restoreAsAdvised(claim, flags)),
+};
+
+/**
+ * Nothing for mere advice.
+ * @type {(remedy: Remedy) => Child}
+ */
+export const remedyButton = (remedy) => BUTTONS[remedy.command]?.(remedy.arguments, remedy);

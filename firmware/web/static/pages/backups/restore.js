@@ -1,0 +1,133 @@
+// Brings a namespace or one claim back, from a backup on the server or from a file.
+
+import {button} from "../../components/dialog.js";
+import {alternatives, input, secret, select} from "../../components/fields.js";
+import {badge, box, buttons, callout, card, muted, pageHeader, paragraph, table, waiting,
+  whenLoaded} from "../../components/layout.js";
+import {fill} from "../../lib/dom.js";
+import {dateAndTime, sentence, size} from "../../lib/format.js";
+import {openOperations, startOperation} from "../../lib/jobs.js";
+import {status} from "../../lib/store.js";
+import {failureOf} from "../../operations/labels.js";
+import {operationDialog} from "../../operations/operation_form.js";
+
+/** @type {Record<string, string>} */
+const CLAIM_STATES = {saved: "", empty: ", empty", inconsistent: ", changed while it was saved"};
+/** Kubernetes makes these by itself. */
+const SYSTEM_NAMESPACES = ["kube-node-lease", "kube-public", "kube-system"];
+
+/** @param {Backup} backup */
+const describe = ({time, foreign}) => dateAndTime(time) + (foreign ? ", of another cluster" : "");
+
+/** @type {(namespace: string, backups: Backup[]) => unknown} */
+const restoreNamespace = (namespace, backups) => operationDialog(`Restore ${namespace}`, {
+  fields: [
+    paragraph("What is missing in this namespace comes back, with its volumes. Nothing that " +
+      "exists is overwritten. You see the plan before anything changes."),
+    select("backup", "From the backup of", backups.map((each) => [each.name, describe(each)])),
+    input("as", "Under another name", {hint: "Fill it in only to get a copy beside the original."}),
+    input("skip", "Leave out", {hint: "Usually nothing. For example Ingress, or Service/web."})],
+  verb: "Restore it",
+  command: (flags) => ({command: "restore", flags: {...flags, namespace}}),
+});
+
+/** @type {(backup: Backup, claim: string) => Backup["claims"][0] | undefined} */
+const snapshotIn = ({claims}, claim) =>
+  claims?.find((each) => each.claim === claim && each.state !== "missing");
+
+/** @type {(claim: string, backups: Backup[]) => unknown} */
+function restoreClaim(claim, backups) {
+  const choices = backups.map((backup) => {
+    const {state, bytes} = snapshotIn(backup, claim);
+    return [backup.name, `${describe(backup)}, ${size(bytes)}${CLAIM_STATES[state]}`];
+  });
+  const good = backups.find((each) => !each.foreign && snapshotIn(each, claim).state === "saved");
+  return operationDialog(`Restore ${claim}`, {
+    fields: [paragraph("The volume's present data are replaced by those in the backup."),
+      select("backup", "From the backup of", choices, {value: good?.name})],
+    verb: "Restore it", style: "danger",
+    command: (flags) => ({command: "volume restore", args: [claim], flags}),
+  });
+}
+
+/**
+ * @param {string} title
+ * @param {string[]} names
+ * @param {(name: string) => Backup[]} backupsOf
+ * @param {(name: string, backups: Backup[]) => unknown} restore
+ */
+const restorable = (title, names, backupsOf, restore) =>
+  table([...new Set(names)].filter((name) => backupsOf(name).length).sort(), {
+    [title]: (name) => name,
+    "Newest backup": (name) => describe(backupsOf(name)[0]),
+    "Action": (name) => button(`Restore ${name}…`, () => restore(name, backupsOf(name))),
+  }, "No backup has one.");
+
+/** @type {(all: Backup[], onlyClaim?: string) => Child} */
+function contents(all, onlyClaim) {
+  const backups = [...all].sort((a, b) => Number(a.foreign) - Number(b.foreign));
+  const namespaces = backups.flatMap((each) => each.namespaces ?? [])
+    .filter((name) => !SYSTEM_NAMESPACES.includes(name));
+  const claims = onlyClaim ? [onlyClaim] : (status.value.claims ?? []).map(({claim}) => claim);
+  return [
+    !onlyClaim && card("An application that was deleted",
+      restorable("Namespace", namespaces,
+        (name) => backups.filter((each) => each.namespaces?.includes(name)), restoreNamespace)),
+    card("The data of one volume", restorable("Volume", claims,
+      (claim) => backups.filter((each) => snapshotIn(each, claim)), restoreClaim)),
+    card("Backups on the server", table(backups, {
+      "Made": describe,
+      "State": ({complete, contentsError}) => contentsError
+        ? [badge("error", "Unreadable"), muted(sentence(contentsError))]
+        : badge(complete ? "good" : "warning", complete ? "Complete" : "Lacks volumes"),
+      "Name": ({name}) => name,
+    }, "There is none yet."))];
+}
+
+/** @returns {Promise<Backup[]>} */
+async function listBackups() {
+  const command = "backup list";
+  const running = openOperations().find(({job}) => job.command === command && job.running);
+  const job = await (running ?? await startOperation({command})).ended;
+  if (job.outcome !== "succeeded") throw new Error(failureOf(job));
+  return job.result.backups;
+}
+
+/** @param {string} [claim] */
+function fromServer(claim) {
+  const root = box("stack");
+  function load() {
+    fill(root, waiting("Reading the list of backups from the server…"));
+    listBackups().then((backups) => fill(root, contents(backups, claim)), ({message}) =>
+      fill(root, callout("warning", sentence(message), buttons(button("Try again", load)))));
+  }
+  load();
+  return root;
+}
+
+/** @param {string} [chosen] */
+const fromFile = (chosen) => operationDialog("Restore from a file", {
+  fields: [
+    input("file", "Backup file", {type: "file", required: true, errors: "FILE|TARGET"}),
+    secret("passphrase-file", "Its passphrase"),
+    alternatives("", "What to restore", [
+      {value: "namespace", text: "An application that was deleted",
+        fields: input("namespace", "Its namespace", {required: true})},
+      {value: "claim", text: "The data of one volume",
+        fields: select("claim", "Volume", (status.value?.claims ?? []).map(({claim}) => claim),
+          {value: chosen, required: true, errors: "NAMESPACE/CLAIM"})}], chosen && "claim")],
+  verb: "Restore it",
+  command: ({file, claim, ...flags}) => ({
+    command: claim ? "volume restore" : "restore",
+    args: [claim, "uploaded.backup"], files: {"uploaded.backup": file}, flags,
+  }),
+});
+
+/** @type {Page} */
+export const restorePage = (claim) => [
+  pageHeader("Restore", "To restore a whole cluster, start blank boards and open their set-up.",
+    button("From a file…", () => fromFile(claim))),
+  whenLoaded(status, ({boards}) => boards.some((board) => board.backupSeconds)
+    ? fromServer(claim)
+    : callout("notice", "No server for backups is chosen, so only a file can be restored.")),
+];

@@ -1,0 +1,104 @@
+// Whether the cluster would survive a failure, what is wrong, and what is still to do.
+
+import {action, actionLink} from "../components/dialog.js";
+import {icon} from "../components/icons.js";
+import {box, callout, card, facts, link, loaded, muted, pageHeader, paragraph, row, rows, strong,
+  view} from "../components/layout.js";
+import {element, live} from "../lib/dom.js";
+import {ago, countOf} from "../lib/format.js";
+import {pathOf} from "../lib/router.js";
+import {isReadOnly} from "../lib/session.js";
+import {answers, boards, localName, pastJobs, status} from "../lib/store.js";
+import {isKitSaved, saveKit} from "../operations/access.js";
+import {boardTiles} from "../views/board_tiles.js";
+import {problemCard} from "../views/problems.js";
+import {jobRows} from "./history.js";
+
+const hasSchedule = () => boards().some((board) => board.backupSeconds);
+
+/** @param {Status} cluster */
+const tasksOf = (cluster) => [
+  {
+    title: "Save the recovery kit",
+    reason: "It is the only way in if you lose the password.",
+    isDone: isKitSaved() || !boards().some((board) => board.console?.passwordID),
+    control: action("Save the recovery kit", saveKit),
+  },
+  {
+    title: "Set up backups",
+    reason: hasSchedule()
+      ? "A server is chosen, but the first backup is not complete yet."
+      : "Only a backup helps after a mistake, a theft or a fire.",
+    isDone: hasSchedule() && cluster.lastBackup !== "",
+    control: hasSchedule()
+      ? actionLink("/backups", "Open the backups")
+      : actionLink("/backups/server", "Set up backups"),
+  },
+  {
+    title: "Get alerts on your phone",
+    reason: "The cluster hides the first failure so well that you would not notice it.",
+    isDone: boards().some((board) => board.alerts?.webhook),
+    control: actionLink("/alerts", "Set up alerts"),
+  },
+  {
+    title: "Choose addresses for applications",
+    reason: "Your other devices reach the applications there.",
+    isDone: boards().some((board) => board.loadBalancerPool?.length),
+    control: actionLink("/network", "Choose addresses"),
+  },
+  {
+    title: "Finish replacing the cluster's keys",
+    reason: "The old keys work until you take the second step.",
+    isDone: !cluster.rotationBegun,
+    control: actionLink("/access/keys", "Go on"),
+  },
+];
+
+/** @param {Status} cluster */
+function taskCard(cluster) {
+  const isKnown = cluster.quorum && boards().some(answers);
+  const open = tasksOf(cluster).filter(({isDone}) => isKnown && !isDone);
+  return open.length > 0 && card("Still to do", rows(open.map(({title, reason, control}) =>
+    row({key: title, tone: "neutral"}, [strong(title), muted(reason)], control))));
+}
+
+/** @param {Status} cluster */
+function health(cluster) {
+  const tasks = taskCard(cluster);
+  const problems = cluster.problems.filter(({id}) => id !== "NoBackup" || !tasks);
+  const {level, sentence} = cluster.survival;
+  const count = problems.length;
+  return [
+    element("section", {id: "survival", class: `verdict ${level}`}, icon(level),
+      element("div", {}, element("h2", {}, sentence),
+        paragraph(count ? `${countOf(count, "problem")} to look at.` : "There are no problems."))),
+    problemCard(problems),
+    boardTiles(cluster.boards),
+    tasks,
+  ];
+}
+
+function unfinishedSetup() {
+  const job = pastJobs.read()?.jobs.find(({id, mayRetry}) =>
+    mayRetry && boards().some((board) => board.console?.jobID === id));
+  return job && callout("warning", paragraph("The set-up is not complete. ",
+    link(pathOf("history", job.board, job.id), "See why, and try the rest again.")));
+}
+
+/** @param {Status} cluster */
+const essentials = ({virtualIP, lastBackup}) => facts({
+  "Name": localName(),
+  "Address": virtualIP,
+  "Last backup": link("/backups", lastBackup ? ago(lastBackup) : "none yet"),
+  "kubectl and Helm": !isReadOnly() && link("/access", "Connect your computer"),
+});
+
+/** @type {Page} */
+export const overviewPage = () => [
+  pageHeader("Overview", ""),
+  live(unfinishedSetup),
+  view(status, health),
+  live(() => box("columns",
+    card("This cluster", loaded(status, essentials)),
+    card("Latest operations", loaded(pastJobs, ({jobs}) => jobRows(jobs, 3))))),
+];

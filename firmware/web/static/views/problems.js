@@ -1,0 +1,35 @@
+// Problems with their remedies.
+
+import {box, card, code, more, muted, row, rows, strong} from "../components/layout.js";
+import {element} from "../lib/dom.js";
+import {capitalized, sentence} from "../lib/format.js";
+import {isReadOnly} from "../lib/session.js";
+import {remedyButton} from "../operations/remedies.js";
+
+const SEVERITIES = ["error", "warning", "notice"];
+
+/** @param {Remedy} remedy */
+function remedyLine(remedy) {
+  const condition = remedy.condition && `${remedy.condition}: `;
+  if (!remedy.command) return box("remedy", sentence(condition + remedy.advice));
+  const control = remedyButton(remedy);
+  return control && box("remedy", capitalized(condition), control);
+}
+
+/** @param {Problem} problem */
+const problemRow = ({id, subject, severity, title, detail, message, fix, remedies}) =>
+  row({key: `${id} ${subject}`, tone: severity}, [
+    element("span", {class: "unseen"}, `${capitalized(severity)}: `),
+    strong(title ?? subject),
+    muted(sentence(detail ?? message)),
+    // Whoever has started the dashboard has the command, too.
+    isReadOnly() ? code(fix) : box("remedies", remedies?.map(remedyLine)),
+    detail !== message && more("Technical details", muted(message)),
+  ]);
+
+/** @param {Problem[]} problems */
+export function problemCard(problems) {
+  const sorted = SEVERITIES.flatMap((each) => problems.filter(({severity}) => severity === each));
+  return sorted.length > 0 &&
+    card("Problems", element("div", {id: "problems"}, rows(sorted.map(problemRow))));
+}
