@@ -21,6 +21,7 @@ tripod_library(operations COLD
     status/cluster_facts.cpp status/health_monitor.cpp status/test_alerts.cpp
     updates/release.cpp updates/signed_release.cpp updates/update.cpp updates/update_file.cpp
     volumes/commands.cpp volumes/repair.cpp volumes/transfer.cpp volumes/volume.cpp volumes/volume_api.cpp
+    volumes/claim_pause.cpp
     objects/addresses.cpp objects/clean.cpp objects/create.cpp objects/object_api.cpp objects/plan.cpp
     objects/rename.cpp
     backup/namespaces/choose_backup.cpp backup/namespaces/claim_plan.cpp backup/namespaces/claim_steps.cpp

@@ -1,6 +1,7 @@
 #include "firmware/controllers/storage/protection.h"
 
 #include "firmware/controllers/ownership/adoption.h"
+#include "firmware/kube/claim_hold.h"
 
 namespace tripod::controllers {
 namespace {
@@ -37,6 +38,22 @@ std::optional<Write> protect_volume(const json::Value& volume) {
 
 std::optional<Write> protect_attributes_class(const json::Value& attributes, bool in_use) {
   return protect(attributes_classes, attributes, "kubernetes.io/vac-protection", in_use);
+}
+
+Decision expire_hold(const json::Value& claim, WallTime now) {
+  constexpr std::chrono::minutes hold_max{10};  // a later end comes from a wrong clock
+  Decision decision;
+  const std::string_view until = kube::annotation(claim, kube::held_until_annotation);
+  if (until.empty()) return decision;
+  const Duration left = time_until(parse_rfc3339(until).value_or(now), now);
+  if (left > Duration::zero() && left <= hold_max) {
+    decision.look_again_in(left);
+    return decision;
+  }
+  json::Value released = claim;
+  json::erase(released, {"metadata", "annotations", kube::held_until_annotation});
+  decision.writes.push_back(update(kube::resources::claims, std::move(released)));
+  return decision;
 }
 
 void attributes_classes_of(const json::Value& object, std::vector<std::string>& out) {

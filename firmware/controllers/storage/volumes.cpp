@@ -73,7 +73,7 @@ void VolumeController::on_pod(const kube::Change& change) {
   }
 }
 
-Decision VolumeController::look_at_claim(const std::string& key) {
+Decision VolumeController::look_at_claim(const std::string& key, WallTime now) {
   const kube::ObjectPtr claim = claims_.get(key);
   if (!claim) return {};
   // A pod without a node starts nowhere once its claim is being deleted.
@@ -86,11 +86,15 @@ Decision VolumeController::look_at_claim(const std::string& key) {
     decision.writes.push_back(std::move(*write));
     return decision;
   }
+  Decision hold = expire_hold(*claim, now);
+  if (!hold.writes.empty()) return hold;
   const auto node = kube::annotation(*claim, "volume.kubernetes.io/selected-node");
-  return bind_claim({.claim = claim,
-                     .volumes = volumes_.list(),
-                     .classes = classes_.list(),
-                     .node = node.empty() ? nullptr : nodes_.get(node)});
+  Decision decision = bind_claim({.claim = claim,
+                                  .volumes = volumes_.list(),
+                                  .classes = classes_.list(),
+                                  .node = node.empty() ? nullptr : nodes_.get(node)});
+  if (hold.again_after) decision.look_again_in(*hold.again_after);
+  return decision;
 }
 
 Decision VolumeController::look_at_volume(const std::string& key) {
@@ -127,11 +131,11 @@ Decision VolumeController::look_at_attributes(const std::string& key) {
   return decision;
 }
 
-Decision VolumeController::reconcile(const std::string& key, WallTime) {
+Decision VolumeController::reconcile(const std::string& key, WallTime now) {
   const std::size_t slash = key.find('/') + 1;
   const std::string_view prefix = std::string_view(key).substr(0, slash);
   const std::string name = key.substr(slash);
-  if (prefix == claim_prefix) return look_at_claim(name);
+  if (prefix == claim_prefix) return look_at_claim(name, now);
   if (prefix == attributes_prefix) return look_at_attributes(name);
   return prefix == volume_prefix ? look_at_volume(name) : look_at_pod(name);
 }

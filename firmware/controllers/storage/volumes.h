@@ -13,7 +13,7 @@ class VolumeController final : public Controller {
 
  private:
   Decision reconcile(const std::string& key, WallTime now) override;
-  Decision look_at_claim(const std::string& key);
+  Decision look_at_claim(const std::string& key, WallTime now);
   Decision look_at_volume(const std::string& key);
   Decision look_at_pod(const std::string& key);
   Decision look_at_attributes(const std::string& key);

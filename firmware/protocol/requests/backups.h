@@ -134,6 +134,7 @@ struct RestoreVolume {
   std::optional<std::string> source = {};
   std::optional<std::string> from = {};
   bool if_lost = {};
+  bool stop_pods = {};
   std::optional<std::string> backup = {};
   TargetOptions target = {};
   CommonOptions common = {};
@@ -149,6 +150,9 @@ struct RestoreVolume {
     visit.flag("if-lost", &self.if_lost,
                "Replace no data that have survived. If the claim's board does not answer, move the "
                "claim to another.",
+               trait::console);
+    visit.flag("stop-pods", &self.stop_pods,
+               "Delete the pods that use the claim, and let their successors wait for the data.",
                trait::console);
     visit.flag("backup", "NAME", &self.backup, help::chosen_backup, trait::console);
     TargetOptions::fields(self.target, visit, trait::console);

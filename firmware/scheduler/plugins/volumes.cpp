@@ -1,5 +1,6 @@
 #include "firmware/scheduler/plugins/volumes.h"
 
+#include "firmware/kube/claim_hold.h"
 #include "firmware/kube/replicated_volumes.h"
 #include "firmware/kube/storage_class.h"
 #include "firmware/kube/values/quantity.h"
@@ -267,6 +268,8 @@ std::string missing_claims(const Volumes& stores, const PodInfo& pod) {
     if (!claim) return std::format("persistentvolumeclaim \"{}\" not found", name);
     if (kube::is_deleting(*claim))
       return std::format("persistentvolumeclaim \"{}\" is being deleted", name);
+    if (!kube::annotation(*claim, kube::held_until_annotation).empty())
+      return std::format("persistentvolumeclaim \"{}\" is held for a restore", name);
     if (json::get_string(*claim, "status", "phase") == "Lost") {
       return std::format(
           "persistentvolumeclaim \"{}\" bound to non-existent persistentvolume "

@@ -32,7 +32,8 @@ export const backUpToFile = () => operationDialog("Back up to a file", {
 export const restoreAsAdvised = (claim, flags) => operationDialog(`Restore ${claim}`, {
   fields: paragraph("The volume gets the data from " +
     `${flags.backup ? `the backup of ${timeOfBackup(flags.backup)}` : "its last good backup"}.`),
-  verb: "Restore it", command: () => ({command: "volume restore", args: [claim], flags}),
+  verb: "Restore it",
+  command: () => ({command: "volume restore", args: [claim], flags: {...flags, "stop-pods": true}}),
 });
 
 /** @param {string} claim */

@@ -43,10 +43,13 @@ function restoreClaim(claim, backups) {
   });
   const good = backups.find((each) => !each.foreign && snapshotIn(each, claim).state === "saved");
   return operationDialog(`Restore ${claim}`, {
-    fields: [paragraph("The volume's present data are replaced by those in the backup."),
+    fields: [
+      paragraph("The volume's present data are replaced by those in the backup. Its application " +
+        "is stopped meanwhile."),
       select("backup", "From the backup of", choices, {value: good?.name})],
     verb: "Restore it", style: "danger",
-    command: (flags) => ({command: "volume restore", args: [claim], flags}),
+    command: (flags) =>
+      ({command: "volume restore", args: [claim], flags: {...flags, "stop-pods": true}}),
   });
 }
 
@@ -119,7 +122,8 @@ const fromFile = (chosen) => operationDialog("Restore from a file", {
   verb: "Restore it",
   command: ({file, claim, ...flags}) => ({
     command: claim ? "volume restore" : "restore",
-    args: [claim, "uploaded.backup"], files: {"uploaded.backup": file}, flags,
+    args: [claim, "uploaded.backup"], files: {"uploaded.backup": file},
+    flags: {...flags, "stop-pods": Boolean(claim)},
   }),
 });
 

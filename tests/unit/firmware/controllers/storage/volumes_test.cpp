@@ -1,5 +1,6 @@
 #include "firmware/controllers/storage/volumes.h"
 
+#include "firmware/kube/claim_hold.h"
 #include "tests/unit/firmware/controllers/cluster.h"
 
 namespace tripod::controllers {
@@ -45,6 +46,31 @@ TEST_F(VolumeTest, binds_the_smallest_that_is_large_enough) {
   EXPECT_EQ(phase("persistentvolumeclaims", "default/huge"), "Pending");
   volume("more", "2Ti");
   ASSERT_TRUE(settle([&] { return phase("persistentvolumeclaims", "default/huge") == "Bound"; }));
+}
+
+TEST_F(VolumeTest, a_hold_ends_at_its_time_and_an_implausible_one_at_once) {
+  volume("disk", "1Gi");
+  claim("data", "1Gi");
+  start();
+  ASSERT_TRUE(settle([&] { return phase("persistentvolumeclaims", "default/data") == "Bound"; }));
+  const auto hold_until = [&](const std::string& time) {
+    api.modify("persistentvolumeclaims", "default/data", [&](json::Value& object) {
+      kube::set_annotation(object, kube::held_until_annotation, time);
+    });
+  };
+  const auto is_held_after = [&](Duration time) {
+    loop.run_for(time);
+    const json::Value& object = *api.find("persistentvolumeclaims", "default/data");
+    return !kube::annotation(object, kube::held_until_annotation).empty();
+  };
+  const WallTime now = boards[0]->world.world.clock.wall_now();
+  hold_until(to_rfc3339(now + 120s));
+  EXPECT_TRUE(is_held_after(115s));
+  EXPECT_FALSE(is_held_after(10s));
+  for (const std::string& time : {to_rfc3339(now + 24h), std::string("later")}) {
+    hold_until(time);
+    EXPECT_FALSE(is_held_after(2s)) << time;
+  }
 }
 
 TEST_F(VolumeTest, asks_the_provisioner_once_a_node_is_known) {
