@@ -7,7 +7,7 @@ namespace tripod::boards {
 std::optional<Bytes> MdnsAnswers::announcement(MonotonicTime now) {
   if (addresses_.empty()) return std::nullopt;
   told_at_ = now;
-  return encode_mdns({.name = name_, .addresses = addresses_, .legacy_id = {}, .legacy_type = {}});
+  return encode_mdns({.name = name_, .addresses = addresses_, .legacy_id = {}, .owner = owner_});
 }
 
 std::optional<MdnsAnswers::Answer> MdnsAnswers::answer(const MdnsMessage& question, bool plain,

@@ -19,6 +19,8 @@ class MdnsAnswers {
   const std::string& name() const { return name_; }
   void set_addresses(std::vector<Ip> addresses) { addresses_ = std::move(addresses); }
   const std::vector<Ip>& addresses() const { return addresses_; }
+  void set_owner(std::optional<MdnsOwner> owner) { owner_ = std::move(owner); }
+  const std::optional<MdnsOwner>& owner() const { return owner_; }
 
   /// For everybody on the segment, asked or not. Nothing without an address.
   std::optional<Bytes> announcement(MonotonicTime now);
@@ -34,6 +36,7 @@ class MdnsAnswers {
  private:
   std::string name_;
   std::vector<Ip> addresses_;
+  std::optional<MdnsOwner> owner_;
   std::optional<MonotonicTime> told_at_;  // everybody
 };
 

@@ -12,6 +12,7 @@ constexpr std::size_t records_max = 128;
 constexpr std::uint16_t top_bit = 0x8000;
 constexpr std::uint32_t ttl_s = 120;
 constexpr std::uint32_t ttl_legacy_s = 10;
+constexpr std::string_view owner_key = "owner=";
 
 bool asks_for_addresses(const dns::Question& question) {
   const int asked = question.klass & ~top_bit;
@@ -32,6 +33,23 @@ std::vector<MdnsMessage::Record> address_records(const std::vector<dns::Record>&
   return found;
 }
 
+dns::Record owner_record(const std::string& name, const MdnsOwner& owner) {
+  std::string text = std::string(owner_key) + std::to_string(owner.priority);
+  for (const std::string& group : owner.groups) text += "," + group;
+  return {.name = name, .type = DnsType::txt, .ttl_s = ttl_s, .data = dns::text_data(text)};
+}
+
+std::optional<MdnsOwner> owner_in(const dns::Record& record) {
+  if (record.type != DnsType::txt || record.data.empty()) return std::nullopt;
+  const BytesView text =
+      BytesView(record.data).substr(1, static_cast<std::uint8_t>(record.data[0]));
+  if (!text.starts_with(owner_key)) return std::nullopt;
+  const auto parts = split(text.substr(owner_key.size()), ',');
+  const auto priority = to_number<std::uint8_t>(parts[0]);
+  if (!priority) return std::nullopt;
+  return MdnsOwner{*priority, std::vector<std::string>(parts.begin() + 1, parts.end())};
+}
+
 }  // namespace
 
 std::optional<MdnsMessage> decode_mdns(BytesView bytes) {
@@ -48,10 +66,14 @@ std::optional<MdnsMessage> decode_mdns(BytesView bytes) {
   }
   message.records = address_records(whole->answers);
   message.proposed = address_records(whole->authorities);
+  for (const dns::Record& record : whole->response ? whole->additionals : whole->authorities) {
+    if (auto owner = owner_in(record)) message.owners[lower(record.name)] = std::move(*owner);
+  }
   return message;
 }
 
-Bytes encode_mdns_probe(const std::string& name, const std::vector<Ip>& addresses) {
+Bytes encode_mdns_probe(const std::string& name, const std::vector<Ip>& addresses,
+                        const std::optional<MdnsOwner>& owner) {
   dns::Message message;
   if (!dns::is_valid_name(name)) return dns::encode(message);
   // Not "by unicast": pods may share the port, and only one socket would get the answer (15.1).
@@ -62,6 +84,7 @@ Bytes encode_mdns_probe(const std::string& name, const std::vector<Ip>& addresse
                                    .ttl_s = ttl_s,
                                    .data = ip.bytes()});
   }
+  if (owner) message.authorities.push_back(owner_record(name, *owner));
   return dns::encode(message);
 }
 
@@ -80,6 +103,10 @@ Bytes encode_mdns(const MdnsAnswer& answer) {
                                             : std::uint16_t{dns::class_internet | top_bit},
                                .ttl_s = answer.legacy_id ? ttl_legacy_s : ttl_s,
                                .data = ip.bytes()});
+  }
+  if (answer.owner) {
+    message.additionals.push_back(owner_record(answer.name, *answer.owner));
+    message.additionals.back().klass |= top_bit;
   }
   return dns::encode(message);
 }

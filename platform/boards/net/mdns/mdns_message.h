@@ -2,6 +2,7 @@
 // Multicast DNS (RFC 6762 on RFC 1035): as much of it as it takes to answer for one name's
 // addresses, and to notice that somebody else answers for it, too. Pure.
 
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -11,6 +12,16 @@
 namespace tripod::boards {
 
 using DnsType = dns::Type;
+
+/// For a name that several hosts can stand in for: who claims it. It travels beside the addresses
+/// as the TXT record "owner=PRIORITY,GROUP,...", so that hosts tell their peers from strangers.
+struct MdnsOwner {
+  /// Among peers, the highest takes the name. With 0, a host also yields to other groups.
+  std::uint8_t priority = 0;
+  std::vector<std::string> groups = {};  // peers have at least one in common
+
+  friend bool operator==(const MdnsOwner&, const MdnsOwner&) = default;
+};
 
 struct MdnsMessage {
   std::uint16_t id = 0;
@@ -24,8 +35,9 @@ struct MdnsMessage {
     std::string name;
     Ip ip;
   };
-  std::vector<Record> records;   // addresses among the answers
-  std::vector<Record> proposed;  // of a probe: those among the authorities
+  std::vector<Record> records;                   // addresses among the answers
+  std::vector<Record> proposed;                  // of a probe: those among the authorities
+  std::map<std::string, MdnsOwner> owners = {};  // by name
 };
 
 inline constexpr std::size_t mdns_bytes_max = 9000;
@@ -40,8 +52,10 @@ struct MdnsAnswer {
   /// does not keep the answer for long.
   std::optional<std::uint16_t> legacy_id;
   DnsType legacy_type = DnsType::a;
+  std::optional<MdnsOwner> owner = {};
 };
 Bytes encode_mdns(const MdnsAnswer& answer);
-Bytes encode_mdns_probe(const std::string& name, const std::vector<Ip>& addresses);
+Bytes encode_mdns_probe(const std::string& name, const std::vector<Ip>& addresses,
+                        const std::optional<MdnsOwner>& owner = {});
 
 }  // namespace tripod::boards

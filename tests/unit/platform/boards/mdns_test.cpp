@@ -131,6 +131,58 @@ TEST(MdnsProbe, owns_a_name_after_three_probes_and_yields_it_in_a_conflict) {
   EXPECT_EQ(probe.wake(), later + std::chrono::minutes(1));
 }
 
+TEST(MdnsOwner, travels_in_probes_and_answers) {
+  const MdnsOwner owner{3, {"a1", "b2"}};
+  const std::vector<Ip> own{*parse_ip("192.168.1.10")};
+  for (const Bytes& packet :
+       {encode_mdns_probe("tripod.local", own, owner),
+        encode_mdns({.name = "tripod.local", .addresses = own, .owner = owner})})
+    EXPECT_EQ(decode_mdns(packet)->owners.at("tripod.local"), owner);
+}
+
+void run_probes(MdnsProbe& probe) {
+  while (const auto wake = probe.wake()) probe.on_time(*wake);
+}
+
+TEST(MdnsProbe, priority_zero_yields_to_any_group) {
+  const MdnsOwner blank{0, {"blank"}};
+  const MdnsOwner member{1, {"a1"}};
+  MdnsProbe spare;
+  spare.restart({});
+  run_probes(spare);
+  MdnsProbe cluster;
+  cluster.on_time({});
+  spare.on_other_probe({}, {}, {}, MdnsRival::of(blank, member));
+  EXPECT_EQ(spare.holder(), MdnsHolder::stranger);
+  EXPECT_FALSE(spare.owns_name());
+  cluster.on_conflict({}, MdnsRival::of(member, blank));
+  EXPECT_EQ(cluster.wake(), MonotonicTime(std::chrono::milliseconds(250)));
+}
+
+TEST(MdnsProbe, a_higher_priority_counts_only_among_peers) {
+  const MdnsOwner own{1, {"a1", "b2"}};
+  MdnsProbe probe;
+  probe.restart({});
+  run_probes(probe);
+  probe.on_other_probe({}, {}, {}, MdnsRival::of(own, {3, {"c3"}}));
+  EXPECT_TRUE(probe.owns_name());
+  probe.on_other_probe({}, {}, {}, MdnsRival::of(own, {3, {"c3", "b2"}}));
+  EXPECT_EQ(probe.holder(), MdnsHolder::peer);
+}
+
+TEST(MdnsProbe, a_peer_takes_over_when_a_query_stays_unanswered) {
+  MdnsProbe probe;
+  probe.on_time({});
+  probe.on_conflict({}, {.is_peer = true});
+  probe.on_query({});
+  probe.on_conflict({}, {.is_peer = true});
+  EXPECT_EQ(probe.wake(), MonotonicTime(std::chrono::seconds(30)));
+  probe.on_query({});
+  EXPECT_EQ(probe.wake(), MonotonicTime(std::chrono::milliseconds(1500)));
+  run_probes(probe);
+  EXPECT_EQ(probe.holder(), MdnsHolder::self);
+}
+
 TEST(MdnsProbe, of_two_that_probe_at_once_the_lower_address_waits) {
   const std::vector<Ip> low{*parse_ip("169.254.99.200")};
   const std::vector<Ip> high{*parse_ip("169.254.200.50")};
