@@ -34,5 +34,5 @@ tripod_library(boards_replication COLD
 
 tripod_library(boards_pod_network COLD
   SOURCES pod_network/echo.cpp pod_network/nft_batch.cpp pod_network/nft_rules.cpp pod_network/nftables.cpp
-          pod_network/pod_links.cpp
+          pod_network/pod_links.cpp pod_network/port_fallback.cpp
   DEPS tripod_boards dep_nftnl)

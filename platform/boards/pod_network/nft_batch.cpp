@@ -22,6 +22,7 @@ using filter::Hook;
 constexpr std::size_t message_bytes_max = 128 * 1024;
 /// A list of elements is one netlink attribute, which holds 64 KiB. A chain's name has 255 bytes.
 constexpr std::size_t elements_per_message_max = 128;
+constexpr std::int32_t fallback_priority_offset = 1000;
 
 template <typename T>
 using Owned = std::unique_ptr<T, void (*)(const T*)>;
@@ -109,8 +110,11 @@ Owned<nftnl_set> named_set(const std::string& table, const std::string& name) {
 
 }  // namespace
 
-NftBatch::NftBatch(std::string table, std::span<const filter::Change> changes)
-    : table_(std::move(table)), message_(message_bytes_max / 4), subjects_{table_} {
+NftBatch::NftBatch(std::string table, std::span<const filter::Change> changes, bool is_fallback)
+    : table_(std::move(table)),
+      is_fallback_(is_fallback),
+      message_(message_bytes_max / 4),
+      subjects_{table_} {
   char* buffer = reinterpret_cast<char*>(message_.data());
   end(nftnl_batch_begin(buffer, 0));
   for (const filter::Change& change : changes) add(change);
@@ -161,6 +165,7 @@ void NftBatch::end(const nlmsghdr* message) {
 void NftBatch::add_table(std::uint16_t verb) {
   const auto table = owned(nftnl_table_alloc(), nftnl_table_free);
   nftnl_table_set_str(table.get(), NFTNL_TABLE_NAME, table_.c_str());
+  if (is_fallback_) nftnl_table_set_u32(table.get(), NFTNL_TABLE_FLAGS, NFT_TABLE_F_OWNER);
   nlmsghdr* message = begin(verb, verb == NFT_MSG_NEWTABLE ? NLM_F_CREATE : 0, table_);
   nftnl_table_nlmsg_build_payload(message, table.get());
   end(message);
@@ -173,7 +178,8 @@ void NftBatch::add_chain(std::uint16_t verb, const std::string& name, Hook hook)
   for (const HookPlace& place : hook_places) {
     if (place.hook != hook) continue;
     nftnl_chain_set_u32(chain.get(), NFTNL_CHAIN_HOOKNUM, place.number);
-    nftnl_chain_set_s32(chain.get(), NFTNL_CHAIN_PRIO, place.priority);
+    nftnl_chain_set_s32(chain.get(), NFTNL_CHAIN_PRIO,
+                        place.priority + (is_fallback_ ? fallback_priority_offset : 0));
     nftnl_chain_set_str(chain.get(), NFTNL_CHAIN_TYPE, place.type);
   }
   nlmsghdr* message = begin(verb, verb == NFT_MSG_NEWCHAIN ? NLM_F_CREATE : 0, name);

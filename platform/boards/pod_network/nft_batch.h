@@ -14,7 +14,8 @@ inline constexpr const char* witness_chain = "in-place";
 
 class NftBatch {
  public:
-  NftBatch(std::string table, std::span<const os::filter::Change> changes);
+  /// `is_fallback`: as for Nftables.
+  NftBatch(std::string table, std::span<const os::filter::Change> changes, bool is_fallback);
 
   BytesView bytes() const { return bytes_; }
   /// The chain or set that the message with this sequence number is about.
@@ -33,6 +34,7 @@ class NftBatch {
   void end(const nlmsghdr* message);
 
   std::string table_;
+  bool is_fallback_;
   os::filter::Family family_ = os::filter::Family::ipv4;
   std::vector<std::uint32_t> message_;  // the one being made
   Bytes bytes_;

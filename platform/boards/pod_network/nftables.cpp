@@ -117,7 +117,7 @@ Result<> Nftables::exchange(BytesView request, const Receiver& each) {
 }
 
 Result<> Nftables::apply(std::span<const filter::Change> changes) {
-  const NftBatch batch(table_, changes);
+  const NftBatch batch(table_, changes, is_fallback_);
   std::optional<Error> refusal;
   const Result<> sent = exchange(batch.bytes(), [&](const nlmsghdr& answer) {
     if (const int error = error_in(answer); error != 0 && !refusal) {

@@ -11,7 +11,10 @@ namespace tripod::boards {
 
 class Nftables final : public os::PacketFilter {
  public:
-  explicit Nftables(std::string table) : table_(std::move(table)) {}
+  /// The chains of a fallback run after those of other tables, and the kernel removes its tables
+  /// when this object or the process ends.
+  explicit Nftables(std::string table, bool is_fallback = false)
+      : table_(std::move(table)), is_fallback_(is_fallback) {}
 
   Result<> apply(std::span<const os::filter::Change> changes) override;
   bool is_in_place(os::filter::Family family) override;
@@ -27,6 +30,7 @@ class Nftables final : public os::PacketFilter {
   Result<> exchange(BytesView request, const Receiver& each);
 
   std::string table_;
+  bool is_fallback_;
   Descriptor socket_;  // kept: closing one waits until the kernel has freed what was removed
 };
 

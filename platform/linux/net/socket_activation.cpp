@@ -23,6 +23,13 @@ Result<Descriptor> open_listening_socket(const os::Address& address) {
   return std::unexpected(uv_error(-error, "listening on " + address.to_string()));
 }
 
+std::uint16_t bound_port(const Descriptor& socket) {
+  sockaddr_storage own{};
+  socklen_t size = sizeof(own);
+  if (::getsockname(socket.get(), reinterpret_cast<sockaddr*>(&own), &size) != 0) return 0;
+  return to_address(own).port;
+}
+
 Result<std::unique_ptr<os::Operation>> accept_from_input(
     Loop& loop, std::function<void(std::unique_ptr<os::Stream>)> accept) {
   int listens = 0;

@@ -9,6 +9,8 @@ namespace tripod::linux_os {
 
 /// Connections wait in its backlog, and make it readable.
 Result<Descriptor> open_listening_socket(const os::Address& address);
+/// The port that the socket is bound to; 0 for a closed one.
+std::uint16_t bound_port(const Descriptor& socket);
 /// Accepts on standard input until the operation is destroyed. Fails unless that is such a socket.
 Result<std::unique_ptr<os::Operation>> accept_from_input(
     Loop& loop, std::function<void(std::unique_ptr<os::Stream>)> accept);
