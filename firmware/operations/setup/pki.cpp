@@ -192,8 +192,10 @@ Result<int> make_pki(os::World world, const PkiPlan& plan) {
   for (const BoardName& board : plan.boards) {
     TRY(folder.make(board.name));
   }
-  auto kubernetes = TRY(folder.authority("ca", "tripod"));
-  auto etcd = TRY(folder.authority("etcd-ca", "tripod-etcd"));
+  // Firefox blocks a site whose CA has the name of another CA that it knows.
+  const std::string suffix = std::format("-{:08x}", world.entropy.next() >> 32);
+  auto kubernetes = TRY(folder.authority("ca", "tripod" + suffix));
+  auto etcd = TRY(folder.authority("etcd-ca", "tripod-etcd" + suffix));
   for (const auto& [signer, authority] :
        {std::pair(node::Signer::kubernetes, &kubernetes), std::pair(node::Signer::etcd, &etcd)}) {
     for (Wanted& wanted : wanted_of(signer, plan, service_ip)) {
