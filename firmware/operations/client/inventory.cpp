@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "firmware/kube/values/cidr.h"
 #include "firmware/management/protocol.h"
 #include "platform/async/child_scope.h"
 #include "platform/base/text.h"
@@ -147,15 +148,40 @@ void add_absent_boards(Cluster& cluster, const Seen& seen) {
   }
 }
 
+/// A machine also finds itself in its inner networks, such as Docker's. Less is better: a network
+/// with other boards, then one with the gateway, then that of the earlier interface.
+auto network_rank(const Seen& seen, const Board& board) {
+  const std::string prefix = board.prefix_of(board.host);
+  const auto is_near = [network = kube::parse_cidr(prefix)](const std::string& host) {
+    const auto ip = kube::parse_ip(host);
+    return network && ip && network->contains(*ip);
+  };
+  const bool is_alone = std::ranges::none_of(seen, [&](const auto& other) {
+    return other.second.answers() && other.second.status.run != board.status.run &&
+           is_near(other.first);
+  });
+  const protocol::NetworkStatus& network = board.status.network;
+  return std::tuple(is_alone, !is_near(network.gateway),
+                    std::ranges::find(network.addresses, prefix) - network.addresses.begin());
+}
+
 Cluster assemble(const Context& context, const Seen& seen, const std::vector<std::string>& named) {
-  std::vector<Board> found;
-  for (const auto& [host, board] : seen) found.push_back(board);
   // A board answers at several addresses. Its own is best; a shared one may move to another board.
-  std::ranges::stable_sort(found, {}, [&](const Board& board) {
+  const auto kind = [&](const Board& board) {
     return std::tuple(board.host != board.address,
                       !board.name.empty() && board.host == context.admin.host,
-                      board.host.contains(':'), board.host.size());
-  });
+                      board.host.contains(':'));
+  };
+  std::vector<Board> found;
+  for (const auto& [host, board] : seen) {
+    const auto is_better = [&](const Board& other) {
+      return other.fingerprint == board.fingerprint && other.status.run == board.status.run &&
+             kind(other) == kind(board) && network_rank(seen, other) < network_rank(seen, board);
+    };
+    if (std::ranges::none_of(seen, is_better, &Seen::value_type::second)) found.push_back(board);
+  }
+  std::ranges::stable_sort(
+      found, {}, [&](const Board& board) { return std::pair(kind(board), board.host.size()); });
   Cluster cluster;
   std::set<std::string> identities;
   for (const Board& board : found) {
@@ -228,17 +254,27 @@ Task<Cluster> accept_doubt(Context* context, Cluster cluster, Browse browse) {
 Task<Result<Cluster>> resolve_doubt(Context* context, Cluster cluster, Browse browse) {
   if (cluster.doubt != Doubt::none) {
     const std::string doubt = describe_doubt(*context, cluster);
+    const Explanation for_page{
+        .reason =
+            "Boards of another cluster with the same keys answer in this network: a restored copy, "
+            "or its original. Switch them off, and try again."};
     bool accepted = false;
     if (cluster.doubt != Doubt::several && context->console.is_interactive()) {
-      context->progress(std::format("warning: {}. Are they the cluster that you mean?", doubt));
+      context->progress(context->words(
+          std::format("warning: {}. Are they the cluster that you mean?", doubt),
+          std::format(
+              "The boards at {} may be a restored copy of this cluster, or its original. Are they "
+              "the ones that you mean?",
+              list_hosts(cluster.doubt == Doubt::other_id ? cluster.copies : cluster.boards))));
       accepted = co_await context->console.ask();
     }
     if (!accepted) {
-      co_return refuse("nothing was changed: {}. If you mean them, {}", doubt,
+      co_return refuse(for_page, "nothing was changed: {}. If you mean them, {}", doubt,
                        remedy_for_doubt(*context, cluster));
     }
     cluster = co_await accept_doubt(context, std::move(cluster), browse);
-    if (cluster.doubt == Doubt::several) co_return refuse("{}", describe_doubt(*context, cluster));
+    if (cluster.doubt == Doubt::several)
+      co_return refuse(for_page, "{}", describe_doubt(*context, cluster));
     if (!cluster.id.empty()) context->expected_ids = {cluster.id};
   }
   context->confirmed_id = cluster.id;
@@ -259,16 +295,18 @@ Task<Result<Cluster>> settle_survey(Context* context, Cluster cluster, Browse br
     co_return cluster;
   const auto own = pki::describe(context->admin.client_certificate_data);
   if (own && own->not_after < context->world.clock.wall_now()) {
-    co_return refuse("your certificate expired on {}; run `tripod certs renew`",
+    co_return refuse({.reason = "The cluster's keys have expired, or this board's clock is wrong."},
+                     "your certificate expired on {}; run `tripod certs renew`",
                      to_rfc3339(own->not_after));
   }
-  co_return fail(
-      ErrorCode::unavailable,
-      std::format(
-          "no board of this cluster answers on port {}. Is {} a current administrator's "
-          "kubeconfig? "
-          "--boards names other addresses. Boards started by `tripod run` have no management API{}",
-          management::port, context->admin.server_file, cluster.unreachable));
+  co_return fail_with(
+      {.reason = "No board of this cluster answers. Check their power and their cables."},
+      {ErrorCode::unavailable,
+       std::format("no board of this cluster answers on port {}. Is {} a current administrator's "
+                   "kubeconfig? "
+                   "--boards names other addresses. Boards started by `tripod run` have no "
+                   "management API{}",
+                   management::port, context->admin.server_file, cluster.unreachable)});
 }
 
 }  // namespace
@@ -289,7 +327,9 @@ Result<Board> Cluster::find(std::string_view name) const {
     if (name.empty() || (board.name != name && board.address != name && board.host != name))
       continue;
     if (board.answers()) return board;
-    return fail(ErrorCode::unavailable, std::format("{} does not answer: {}", name, board.error));
+    return fail_with(
+        {.reason = std::format("{} does not answer. Check its power and its cable.", name)},
+        {ErrorCode::unavailable, std::format("{} does not answer: {}", name, board.error)});
   }
   for (const Board& spare : spares) {
     if (spare.owner == Board::Owner::this_cluster && spare.host == name) return spare;
@@ -338,6 +378,10 @@ Result<> Cluster::check_spare_vote(std::string_view name, Overrides overrides) c
   });
   if (overrides.may_lose_quorum() || !has_quorum() || voters <= 1 || 2 * others > voters) return {};
   return refuse(
+      {.reason = std::format("Without {}, {} of {} voting boards would be up, which is no quorum. "
+                             "The cluster would stop.",
+                             name, others, voters),
+       .override_flag = "force"},
       "without {}, {} of {} members would be up, which is no quorum; --force does it anyway", name,
       others, voters);
 }
@@ -350,6 +394,9 @@ Result<> Cluster::check_member_remains(std::string_view name, Overrides override
       members.size() < 2 || !std::ranges::contains(members, name, &Member::name))
     return {};
   return refuse(
+      {.reason = std::format(
+           "Without {}, only a witness would be left, which cannot run the cluster.", name),
+       .override_flag = "force"},
       "without {}, only a witness would be left, which serves no API; --force does it anyway",
       name);
 }
@@ -364,7 +411,8 @@ const Board* Cluster::stranded_worker(std::string_view name) const {
 Result<Session> Cluster::api(const Context& context, std::string_view except) const {
   const Board* board = ready_board(except);
   if (board == nullptr)
-    return fail(ErrorCode::unavailable, "no board is ready; see `tripod status`");
+    return fail_with({.reason = "No board is ready. The overview says why."},
+                     {ErrorCode::unavailable, "no board is ready; see `tripod status`"});
   return api_of(context, *board);
 }
 
