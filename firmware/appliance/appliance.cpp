@@ -15,6 +15,7 @@
 #include "firmware/appliance/upkeep.h"
 #include "firmware/management/agent.h"
 #include "firmware/operations/backup/job.h"
+#include "firmware/operations/cluster/console_access.h"
 #include "firmware/operations/status/health_monitor.h"
 #include "firmware/protocol/faults.h"
 #include "platform/base/text.h"
@@ -49,6 +50,7 @@ constexpr Duration reminder_interval = std::chrono::seconds(60);
 constexpr Duration save_interval = std::chrono::hours(1);  // of the time: one small write
 constexpr Duration show_delay = std::chrono::milliseconds(700);
 constexpr Duration show_interval = std::chrono::seconds(10);
+constexpr const char* setup_hostname = "tripod";
 constexpr std::size_t screen_columns = 80;
 constexpr std::chrono::seconds shutdown_limit{120};
 
@@ -90,7 +92,8 @@ class Appliance final : public management::Host {
   void wait_for_person();
   void start_trial();
   void start_clock();
-  void announce_name(const std::string& name);
+  void announce_name(const std::string& name, const std::optional<boards::MdnsOwner>& owner = {});
+  std::vector<std::string> browser_urls() const;
   /// False when `other` is an address of this board.
   bool name_taken(const std::string& name, const boards::Ip& other);
   Task<void> keep_saving_time();
@@ -288,8 +291,8 @@ void Appliance::describe_card(protocol::SelftestReport& report) const {
 void Appliance::network_changed() {
   write_names();  // DHCP may have named servers
   announce_name(booted_.settings.hostname);
-  // All blank cards try to get this name for their set-up page, and one succeeds.
-  if (booted_.blank) announce_name("tripod");
+  // All blank cards try to get this name for their set-up page, and one succeeds. A cluster goes first.
+  if (booted_.blank) announce_name(setup_hostname, boards::MdnsOwner{.groups = {"blank"}});
   agent_->on_network_change();
   show();
   if (network_was_ready_) return;
@@ -307,7 +310,8 @@ void Appliance::network_changed() {
 }
 
 /// "<name>.local" on each interface that has an address.
-void Appliance::announce_name(const std::string& name) {
+void Appliance::announce_name(const std::string& name,
+                              const std::optional<boards::MdnsOwner>& owner) {
   for (const boards::NetworkSetup::Interface& each : network_->interfaces()) {
     if (each.link == 0 || each.addresses.empty()) continue;
     auto& responder = responders_[{name, each.link}];
@@ -326,8 +330,28 @@ void Appliance::announce_name(const std::string& name) {
     std::vector<boards::Ip> addresses;
     for (const boards::IpPrefix& address : each.addresses) addresses.push_back(address.ip);
     if (!each.carrier) addresses.clear();  // so that the name is probed again with the next link
-    responder->announce(std::move(addresses));
+    responder->announce(std::move(addresses), owner);
   }
+}
+
+std::vector<std::string> Appliance::browser_urls() const {
+  std::vector<std::string> urls;
+  if (!agent_ || !network_) return urls;
+  std::ranges::transform(agent_->console().hosts(), std::back_inserter(urls),
+                         operations::console_url);
+  if (agent_->fingerprint().empty()) return urls;
+  const bool is_name_taken = std::ranges::any_of(responders_, [](const auto& each) {
+    const auto& [key, responder] = each;
+    return key.first == setup_hostname && responder &&
+           responder->holder() == boards::MdnsHolder::stranger;
+  });
+  if (!is_name_taken) urls.push_back(std::format("http://{}.local", setup_hostname));
+  for (const boards::NetworkSetup::Interface& each : network_->interfaces()) {
+    for (const boards::IpPrefix& address : each.addresses) {
+      if (!address.ip.v6) urls.push_back("http://" + address.ip.to_string());
+    }
+  }
+  return urls;
 }
 
 bool Appliance::name_taken(const std::string& name, const boards::Ip& other) {
@@ -466,6 +490,7 @@ StatusFacts Appliance::facts() const {
   out.time = to_rfc3339(loop_.wall_now());
   out.update = trial_ ? trial_->text() : "";
   out.fingerprint = agent_ ? agent_->fingerprint() : "";
+  out.browser_urls = browser_urls();
   out.problem = booted_.problem;
   for (const std::string& conflict : address_conflicts()) {
     out.problem += std::format("{}{}", out.problem.empty() ? "" : "\n", conflict);

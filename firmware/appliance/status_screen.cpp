@@ -56,7 +56,8 @@ std::string render_status(const StatusFacts& facts, std::size_t columns) {
   }
   if (!facts.update.empty()) screen.row("update", facts.update);
   if (!facts.fingerprint.empty()) screen.row("unclaimed", "fingerprint " + facts.fingerprint);
-  if (!facts.fingerprint.empty()) screen.row("browser", "open http://tripod.local");
+  for (std::size_t i = 0; i < facts.browser_urls.size(); ++i)
+    screen.row(i == 0 ? "browser" : "", (i == 0 ? "open " : "or   ") + facts.browser_urls[i]);
   std::string_view rest = facts.problem;
   std::string_view label = facts.fingerprint.empty() ? "PROBLEM" : "setup";
   while (!rest.empty()) {

@@ -24,9 +24,10 @@ struct StatusFacts {
   std::string time;      // RFC 3339
   std::string last_end;  // of the server; empty: it never ended
   int restarts = 0;
-  std::string update;       // "tries 0.2.0 in slot b"; empty: nothing to say
-  std::string fingerprint;  // of an unclaimed board
-  std::string problem;      // what a person has to mend, one line each
+  std::string update;                          // "tries 0.2.0 in slot b"; empty: nothing to say
+  std::string fingerprint;                     // of an unclaimed board
+  std::string problem;                         // what a person has to mend, one line each
+  std::vector<std::string> browser_urls = {};  // of the set-up page or the console
 };
 
 /// Lines of at most `columns`, each with its end.

@@ -3,6 +3,7 @@
 #include "firmware/console/access/request_origin.h"
 #include "firmware/console/cluster_login.h"
 #include "firmware/console/pages.h"
+#include "firmware/management/console/shared_facts.h"
 #include "firmware/management/identity.h"
 #include "firmware/operations/cluster/console_access.h"
 #include "platform/boards/net/route/own_addresses.h"
@@ -27,12 +28,29 @@ std::vector<std::string> own_hosts(const LocalBoard& board) {
     hosts.insert(is_preferred ? hosts.begin() : hosts.end(), own.address.ip.to_string());
   }
   hosts.push_back(board.world.board.hostname() + ".local");
-  if (board.state().mode != ConsoleMode::cluster) hosts.emplace_back("tripod.local");
+  std::ranges::move(management::local_names(), std::back_inserter(hosts));
   const json::Value identity =
       management::read_record(board.world.storage, board.layout.state("identity.json"));
   if (const auto facts = pki::describe(text_at(identity, "certificate")))
     hosts.insert(hosts.end(), facts->names.begin(), facts->names.end());
   return hosts;
+}
+
+/// A blank card explains the browser's warning at port 80. All else leads to HTTPS at once.
+http::Response answer_plain(const http::RequestHead& head, ConsoleMode mode,
+                            const std::string& own_ip) {
+  const std::string host = host_of_authority(head.authority);
+  const bool is_blank = mode != ConsoleMode::cluster;
+  // By its address, because tripod.local may pass to another blank card.
+  const std::string url =
+      operations::console_url(is_blank && !boards::parse_ip(host) ? own_ip : host);
+  if (is_blank && !head.authority.ends_with(std::format(":{}", management::console_port)))
+    return plain_page(head.path, url);
+  const bool keeps_path =
+      head.path.starts_with('/') &&
+      std::ranges::all_of(head.path, [](unsigned char byte) { return byte > ' ' && byte <= '~'; });
+  // Not permanent, because an application may take port 80 later.
+  return {{307, {{"location", url + (keeps_path ? head.path : "/")}}}, {}};
 }
 
 http::Response json_response(int status, const json::Value& body) {
@@ -82,6 +100,8 @@ const Handler::Route* Handler::find_route(const http::RequestHead& head) {
       {"GET /api/info", Access::anybody, &Handler::get_info},
       {"POST /api/claim", Access::anybody, &Handler::post_claim},
       {"POST /api/login", Access::anybody, &Handler::post_login},
+      {"POST /api/reset", Access::anybody, &Handler::post_reset},
+      {"POST /api/kit/saved", Access::session, &Handler::post_kit_saved},
       {"POST /api/logout", Access::session, &Handler::post_logout},
       {"POST /api/password", Access::session, &Handler::post_password},
       {"GET /api/status", Access::session, &Handler::get_dashboard},
@@ -139,24 +159,21 @@ Task<void> Handler::handle(std::unique_ptr<http::Exchange> exchange) {
 Handler::Answer Handler::route(http::Exchange* exchange) {
   const http::RequestHead& head = exchange->request();
   const std::vector<std::string> hosts = own_hosts(board_);
-  CO_TRY(check_origin(head, is_plain_ ? "http" : "https", hosts));
-  if (board_.state().mode == ConsoleMode::off)
-    co_return fail(ErrorCode::denied, "the console is off");
-  if (head.method == "GET") {
-    // By its address, because tripod.local may pass to another blank card.
-    const std::string host = host_of_authority(head.authority);
-    auto page =
-        is_plain_
-            ? plain_page(head.path,
-                         operations::console_url(boards::parse_ip(host) ? host : hosts.front()))
-            : find_page(head.path);
+  const Result<> is_own = check_origin(head, is_plain_ ? "http" : "https", hosts);
+  if (!is_own && !head.path.starts_with("/api/"))
+    co_return co_await send(exchange,
+                            make_response(403, "text/plain", is_own.error().message + "\n"));
+  CO_TRY(is_own);
+  const ConsoleMode mode = board_.state().mode;
+  if (mode == ConsoleMode::off) co_return fail(ErrorCode::denied, "the console is off");
+  if (head.method == "GET" || (is_plain_ && head.method == "HEAD")) {
+    auto page = is_plain_ ? answer_plain(head, mode, hosts.front()) : find_page(head.path);
     if (page) co_return co_await send(exchange, std::move(*page));
   }
   const Route* found = is_plain_ ? nullptr : find_route(head);
   if (found == nullptr) co_return fail(ErrorCode::not_found, "no such route");
-  Request request{.exchange = exchange,
-                  .client = pki::comparable(exchange->peer().address.ip),
-                  .session = authenticator_.session_of(head).value_or("")};
+  Request request{.exchange = exchange, .client = pki::comparable(exchange->peer().address.ip)};
+  if (found->access != Access::anybody) request.session = co_await authenticate(&head);
   if (found->access != Access::anybody && request.session.empty())
     co_return co_await send(exchange,
                             json_response(401, json::Object{{"message", "log in first"}}));

@@ -11,7 +11,7 @@ namespace tripod::console {
 
 class Handler final : public http::Handler {
  public:
-  /// Both outlive it. `is_plain`: it serves port 80, and no route.
+  /// Both outlive it. `is_plain`: it serves plain HTTP, and no route.
   Handler(const LocalBoard& board, JobRunner& jobs, bool is_plain);
 
   Task<void> handle(std::unique_ptr<http::Exchange> exchange) override;
@@ -48,9 +48,15 @@ class Handler final : public http::Handler {
   static Answer send(http::Exchange* exchange, http::Response response);
   void audit(const Request& request, const std::string& text) const;
 
+  Task<std::string> authenticate(const http::RequestHead* head);
+  Task<std::string> local_name();
+  Answer set_password(Request* request, operations::Overrides overrides);
+
   Answer get_info(Request* request);
   Answer post_claim(Request* request);
   Answer post_login(Request* request);
+  Answer post_reset(Request* request);
+  Answer post_kit_saved(Request* request);
   Answer post_logout(Request* request);
   Answer post_password(Request* request);
   Answer get_dashboard(Request* request);
@@ -74,6 +80,9 @@ class Handler final : public http::Handler {
   JobRunner& jobs_;
   bool is_plain_;
   Authenticator authenticator_;
+  bool has_asked_for_logouts_ = false;
+  std::string local_name_;
+  MonotonicTime local_name_expires_;
   operations::ConnectionPool pool_;
   std::shared_ptr<ClusterView> view_;
   int open_requests_ = 0;

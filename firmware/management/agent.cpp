@@ -255,6 +255,7 @@ Agent::Answer Agent::route(http::Exchange* exchange) {
       {"GET /v1/job", &Agent::get_job},
       {"POST /v1/selftest", &Agent::post_selftest},
       {"POST /v1/console", &Agent::post_console},
+      {"POST /v1/console/update", &Agent::post_console_update},
       {"POST /v1/alerts/test", &Agent::post_alerts_test}};
   const http::RequestHead& head = exchange->request();
   Request request{.exchange = exchange};
@@ -517,6 +518,19 @@ Agent::Answer Agent::post_claim(Request* request) {
   co_await log_.audit(options_.layout, request->user + ": claimed this board");
   co_await console_.refresh();
   co_return json::Object();
+}
+
+Agent::Answer Agent::post_console_update(Request* request) {
+  ConsoleUpdate update;
+  json::read_fields(request->body, update);
+  CO_TRY(co_await async::run_on(world_.storage_lane, [&]() -> Result<> {
+    const Identity pair{.certificate_pem = update.certificate, .key_pem = update.certificate_key};
+    if (!update.certificate.empty()) TRY(pair.open(world_.entropy));
+    return update_console(world_.storage, options_.layout, update);
+  }));
+  if (!update.certificate.empty())
+    co_await log_.audit(options_.layout, request->user + ": renewed the console's certificate");
+  co_return json::write_fields(co_await console_.status());
 }
 
 Agent::Answer Agent::post_console(Request* request) {

@@ -46,6 +46,7 @@ class Agent final : public http::Handler {
   Task<void> check_files(CheckReason reason);
   /// Empty unless the board is unclaimed.
   std::string fingerprint() const;
+  ConsoleLauncher& console() { return console_; }
 
   // For the monitor.
   Task<protocol::Status> status();
@@ -90,6 +91,7 @@ class Agent final : public http::Handler {
   Answer get_job(Request* request);
   Answer post_claim(Request* request);
   Answer post_console(Request* request);
+  Answer post_console_update(Request* request);
   Answer post_alerts_test(Request* request);
 
   Options options_;

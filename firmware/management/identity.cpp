@@ -106,8 +106,9 @@ Result<std::string> make_unclaimed(os::World world, const Layout& layout) {
   const WallTime now = world.clock.wall_now();
   const auto signer =
       TRY(pki::Authority::create("unclaimed", std::chrono::days(3650), now, world.entropy));
-  const auto pair =
-      TRY(signer.issue({.common_name = "unclaimed board", .server = true}, now, world.entropy));
+  const auto pair = TRY(
+      signer.issue({.common_name = "unclaimed board", .names = {"tripod.local"}, .server = true},
+                   now, world.entropy));
   TRY(save_identity(world.storage, layout,
                     {.certificate_pem = pair.certificate_pem, .key_pem = pair.key_pem}));
   return fingerprint_of(pair.certificate_pem);

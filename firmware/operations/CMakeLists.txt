@@ -24,6 +24,7 @@ tripod_library(operations COLD
     volumes/claim_pause.cpp
     objects/addresses.cpp objects/clean.cpp objects/create.cpp objects/object_api.cpp objects/plan.cpp
     objects/rename.cpp
+    cluster/console_certificate.cpp cluster/console_sync.cpp
     backup/namespaces/choose_backup.cpp backup/namespaces/claim_plan.cpp backup/namespaces/claim_steps.cpp
     backup/namespaces/namespace_plan.cpp backup/namespaces/report.cpp backup/namespaces/restore_namespace.cpp
     backup/namespaces/saved_namespace.cpp

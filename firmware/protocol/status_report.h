@@ -165,6 +165,12 @@ struct ConsoleStatus {
   std::string job_id = {};       // of the last operation that it began on this board
   bool job_is_running = false;
   bool has_unsaved_file = false;
+  std::string local_name = {};  // that the cluster holds by multicast DNS; empty without one
+  int name_number = 1;          // of the name that this board asks for: 2 is tripod-2.local
+  std::string kit_id = {};      // changes when a recovery kit becomes outdated
+  bool is_kit_saved = false;
+  std::string certificate_id = {};  // of the shared certificate; release 0.3.0 reports none
+  std::vector<std::string> ended_sessions = {};
 
   static void fields(auto& self, auto visit) {
     visit("passwordID", self.password_id);
@@ -172,6 +178,12 @@ struct ConsoleStatus {
     visit("jobID", self.job_id, json::Empty::omitted);
     visit("jobRunning", self.job_is_running);
     visit("unsavedFile", self.has_unsaved_file);
+    visit("localName", self.local_name);
+    visit("nameNumber", self.name_number);
+    visit("kitID", self.kit_id, json::Empty::omitted);
+    visit("kitSaved", self.is_kit_saved);
+    visit("certificateID", self.certificate_id, json::Empty::omitted);
+    visit("endedSessions", self.ended_sessions, json::Empty::omitted);
   }
 };
 

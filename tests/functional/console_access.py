@@ -8,28 +8,34 @@ import ssl
 import time
 from pathlib import Path
 
-from console_client import PASSWORD, PORT, Console
+from console_client import PASSWORD, PORT, Console, plain_request
 from harness import ROOT, Api, run
 from managed_lab import Place
 
 LONG = True
 PLACE, CLUSTER = Place(3), False
-ROUTES = re.findall(r'\{"([A-Z]+) (/api/[\w/]+)", Access::', (ROOT / "firmware/console/handler.cpp").read_text())
-PUBLIC = {"/api/info", "/api/claim", "/api/login"}
+SOURCE = (ROOT / "firmware/console/handler.cpp").read_text()
+ROUTES = re.findall(r'\{"([A-Z]+) (/api/[^"]*)",\s+Access::', SOURCE)
+PUBLIC = {("GET", "/api/info"), ("POST", "/api/claim"), ("POST", "/api/login"), ("POST", "/api/reset")}
 
 
 def check_routes(console):
-    assert len(ROUTES) >= 23, ROUTES
+    assert len(ROUTES) == SOURCE.count("&Handler::") and set(ROUTES) > PUBLIC, "a row of the table of routes was not understood"
     own = f"{console.address}:{PORT}"
     for method, path in [*ROUTES, ("GET", "/"), ("GET", "/page.js")]:
         foreign = [{"Origin": origin} for origin in ("https://evil.test", "null", f"http://{own}", f"https://{console.address}")]
         foreign += [{"Host": f"evil.test:{PORT}", "Origin": f"https://evil.test:{PORT}"}, {"Host": "192.0.2.1", "Origin": None}]
         for headers in foreign + ([] if method == "GET" else [{"Origin": None}]):
             assert console.request(method, path, **headers)[0] == 403, (path, headers)
-        if path.startswith("/api/") and path not in PUBLIC:
+        if path.startswith("/api/") and (method, path) not in PUBLIC:
             for header in (None, f"Bearer {console.token[:-1]}", f"Bearer {forge('', time.time())}"):
                 assert console.request(method, path, Authorization=header)[0] == 401, (path, header)
         assert "default-src 'none'" in console.headers["content-security-policy"]
+        plain = plain_request(console.address, PORT, path, method, Origin=f"http://{own}", Authorization=f"Bearer {console.token}")
+        assert plain == ((307, f"https://{own}{path}") if method == "GET" else (404, None)), (path, plain)
+    status, text = console.request("GET", "/", Host="other.test", Origin=None)
+    assert status == 403 and b"by the IP address" in text
+    assert plain_request(console.address, PORT, Host="other.test") == (403, None)
 
 
 def supervisor_kib(board):
@@ -50,6 +56,7 @@ def test_a_blank_board_takes_one_owner(t):
     with contextlib.closing(Api(console.tls, console.address, 6445)) as api:
         assert api.request("POST", "/v1/claim", {}, headers={"Origin": "https://evil.test"})[0] == 403
     console.refused(400, "at least 10 characters", "claim", password="äöüäöüäöü")
+    console.refused(409, "no cluster", "reset", key="", password=PASSWORD)
     console.claim()
     console.refused(409, "has an owner", "claim", password=PASSWORD, time=time.strftime("%FT%TZ", time.gmtime()))
     # Nothing has come of it, so a restart frees the board.

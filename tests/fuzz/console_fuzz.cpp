@@ -1,5 +1,6 @@
-// What a browser sends to the web console: Host, Origin, a token, a password, and a command.
+// What a browser sends to the web console: ClientHello, Host, Origin, token, password and command.
 
+#include "firmware/console/access/client_hello.h"
 #include "firmware/console/access/request_origin.h"
 #include "firmware/console/access/session_token.h"
 #include "firmware/console/jobs/command_request.h"
@@ -9,6 +10,8 @@
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace tripod;
   const std::string text(reinterpret_cast<const char*>(data), size);
+  const auto hello = console::parse_client_hello(text);
+  CHECK(hello ? text.contains(hello->server_name) : size < 5 + (1 << 14));
   const std::string hosts[] = {"tripod.local"};
   if (console::check_origin({.method = "GET", .authority = text}, "https", hosts))
     CHECK(lower(text).starts_with(hosts[0]) &&

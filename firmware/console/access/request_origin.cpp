@@ -24,7 +24,9 @@ Result<> check_origin(const http::RequestHead& request, std::string_view scheme,
                       std::span<const std::string> own_hosts) {
   const std::string host = host_of_authority(request.authority);
   if (host.empty() || !std::ranges::contains(own_hosts, host, pki::comparable))
-    return fail(ErrorCode::denied, "this board does not have that name; open it by its IP address");
+    return fail(ErrorCode::denied,
+                "The tripod console does not know the name in this address, and so refuses it. "
+                "Open the console by the IP address of the cluster or of a board.");
   // Browsers leave the header out of a GET to the page's own origin.
   if (request.method == "GET" && !request.headers.has("origin")) return {};
   if (lower(request.headers.get("origin")) ==

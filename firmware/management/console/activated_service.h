@@ -20,6 +20,8 @@ class ActivatedService {
 
   /// Does nothing if the port is open.
   Result<> open();
+  /// 0 while it is closed.
+  std::uint16_t port() const { return linux_os::bound_port(socket_); }
   /// Also kills the child.
   void close();
   /// Without waiting for a client. Does nothing if the child runs or the port is closed.

@@ -1,51 +1,122 @@
 #include "firmware/management/console/console_launcher.h"
 
+#include "firmware/node/provisioning/certificates.h"
+
 namespace tripod::management {
+namespace {
+
+struct StoredConsole {
+  ConsoleMode mode = ConsoleMode::off;
+  bool has_job = false;
+  bool may_run_pods = false;
+  LocalName::Claim claim = {};
+};
+
+StoredConsole read_stored_console(os::Storage& storage, const Layout& layout) {
+  const protocol::ConsoleStatus status = read_console_status(storage, layout);
+  StoredConsole stored{read_console_state(storage, layout).mode, status.job_is_running};
+  if (stored.mode != ConsoleMode::cluster) return stored;
+  // Boards know each other by either id: one may have missed a new password, or be new.
+  stored.claim = {.number = status.name_number, .groups = {status.password_id}};
+  if (const auto id = storage.read_file(layout.state("cluster-id"), 64); id && !id->empty())
+    stored.claim.groups.push_back(*id);
+  const auto load = [&](const std::string& file) {
+    return node::load_config(storage.read_file(file, ini::file_bytes_max).value_or(""),
+                             layout.settings_file, {});
+  };
+  auto config = load(layout.settings_file);
+  if (!config) config = load(layout.state("last-good.ini"));
+  stored.may_run_pods = !config || config->has(node::Role::kubelet);
+  if (!config) return stored;
+  stored.claim.virtual_ips = node::shared_names(*config);
+  stored.claim.address = config->address();
+  return stored;
+}
+
+}  // namespace
 
 ConsoleLauncher::ConsoleLauncher(const Options& options, linux_os::Loop& loop, Host& host,
                                  LogStore& log, Scope& scope)
     : layout_(options.layout),
+      listens_everywhere_(options.listen_ip.empty()),
+      loop_(loop),
       world_(log.world()),
       host_(host),
       log_(log),
       scope_(scope),
-      https_(loop, service_options(options, false)),
-      http_(loop, service_options(options, true)) {}
+      https_(loop, service_options(options, console_port)),
+      http_(loop, service_options(options, http_port)),
+      redirect_(loop, service_options(options, 0)) {}
 
-ActivatedService::Options ConsoleLauncher::service_options(const Options& options, bool is_plain) {
-  constexpr std::uint16_t http_port = 80;
+ActivatedService::Options ConsoleLauncher::service_options(const Options& options,
+                                                           std::uint16_t port) {
   std::vector<std::string> arguments = {std::string(console_server_command), layout_.settings_file,
                                         layout_.data_dir, options.run_id};
-  if (is_plain) arguments.emplace_back("--plain");
-  return {.address = {options.listen_ip, is_plain ? http_port : console_port},
+  if (port != console_port) arguments.emplace_back("--plain");
+  return {.address = {options.listen_ip, port},
           .child = {.program = options.program, .arguments = std::move(arguments)},
           .on_line = [this](std::string_view line) { on_line(line); }};
 }
 
 Task<void> ConsoleLauncher::refresh() {
   const bool is_first = !std::exchange(has_started_, true);
-  bool has_job = false;
-  const ConsoleMode mode = co_await async::run_on(world_.storage_lane, [&] {
+  StoredConsole stored = co_await async::run_on(world_.storage_lane, [&] {
     if (is_first) discard_unused_setup(world_.storage, layout_);
-    has_job = read_console_status(world_.storage, layout_).job_is_running;
-    return read_console_state(world_.storage, layout_).mode;
+    return read_stored_console(world_.storage, layout_);
   });
-  if (mode == ConsoleMode::off || scope_.cancelled()) co_return stop();
+  if (stored.mode == ConsoleMode::off || scope_.cancelled()) co_return stop();
+  const HostFacts host = host_.host_facts();
+  const bool has_http_port = !host.model.empty() && !stored.may_run_pods;
   Result<> opened = https_.open();
-  if (mode == ConsoleMode::cluster || host_.host_facts().model.empty()) {
+  if (!has_http_port) {
     http_.close();
   } else if (opened) {
     opened = http_.open();
   }
   if (!opened && problem_.empty()) Logger(log_, "console").error(opened.error().message);
   problem_ = opened ? "" : opened.error().message;
-  if (has_job) https_.start_child();
+  if (stored.has_job) https_.start_child();
+  if (stored.mode != ConsoleMode::cluster || https_.port() == 0 || !listens_everywhere_)
+    co_return name_.reset();
+  stored.claim.is_ready = host.heartbeat.health == boards::Health::ready;
+  claim_name(std::move(stored.claim), has_http_port);
+}
+
+void ConsoleLauncher::claim_name(LocalName::Claim claim, bool has_http_port) {
+  if (has_http_port) {
+    redirect_.close();
+  } else if (redirect_.open()) {
+    claim.redirect_port = redirect_.port();
+  }
+  addresses_ = claim.virtual_ips;
+  addresses_.push_back(claim.address);
+  if (!name_) {
+    name_.emplace(loop_, world_.entropy, Logger(log_, "console"), [this](int number) {
+      scope_.spawn(learn({protocol::ConsoleStatus{.name_number = number}}));
+    });
+  }
+  name_->claim(std::move(claim));
+}
+
+std::vector<std::string> ConsoleLauncher::hosts() const {
+  if (!name_) return {};
+  std::vector<std::string> hosts = addresses_;
+  hosts.insert(hosts.begin(), name_->held());
+  std::erase(hosts, "");
+  return hosts;
+}
+
+Task<void> ConsoleLauncher::learn(std::vector<protocol::ConsoleStatus> others) {
+  // On a full disk, the next round tries again.
+  std::ignore = co_await async::run_on(
+      world_.storage_lane, [&] { return merge_console_facts(world_.storage, layout_, others); });
 }
 
 Task<protocol::ConsoleStatus> ConsoleLauncher::status() {
   protocol::ConsoleStatus status = co_await async::run_on(
       world_.storage_lane, [this] { return read_console_status(world_.storage, layout_); });
   status.problem = problem_;
+  if (name_) status.local_name = name_->held();
   co_return status;
 }
 
@@ -62,11 +133,14 @@ void ConsoleLauncher::on_line(std::string_view line) {
 void ConsoleLauncher::on_child_end(const boards::ChildEnd& end) {
   https_.on_child_end(end);
   http_.on_child_end(end);
+  redirect_.on_child_end(end);
 }
 
 void ConsoleLauncher::stop() {
   https_.close();
   http_.close();
+  name_.reset();
+  redirect_.close();
   problem_.clear();
 }
 

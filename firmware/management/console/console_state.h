@@ -17,7 +17,7 @@ struct ConsoleCredentials {
   std::string session_key = {};
   std::string update_key = {};  // the owner's update.key and update.pub; empty without them
   std::string update_public_key = {};
-  /// For the virtual IP, so that a browser sees the same one after a failover.
+  /// For the virtual IP and the names, so that a browser sees the same one after a failover.
   std::string certificate = {};
   std::string certificate_key = {};
   std::string server = {};  // of the owner's kubeconfig
@@ -27,6 +27,7 @@ struct ConsoleCredentials {
   std::string serialize() const;
   /// Changes with each new password, and is no secret.
   std::string id() const;
+  std::string certificate_id() const;
 
   static void fields(auto& self, auto visit) {
     visit("passwordHash", self.password_hash);
@@ -36,6 +37,21 @@ struct ConsoleCredentials {
     visit("certificate", self.certificate);
     visit("certificateKey", self.certificate_key);
     visit("server", self.server);
+  }
+};
+
+/// The body of POST /v1/console/update. What is empty stays, as do the password and the sessions.
+struct ConsoleUpdate {
+  std::string certificate = {};
+  std::string certificate_key = {};
+  std::string server = {};
+  std::string saved_kit_id = {};
+
+  static void fields(auto& self, auto visit) {
+    visit("certificate", self.certificate);
+    visit("certificateKey", self.certificate_key);
+    visit("server", self.server);
+    visit("savedKitID", self.saved_kit_id);
   }
 };
 
@@ -49,6 +65,7 @@ struct ConsolePaths {
   std::string setup_credentials() const { return setup() + "/console.json"; }
   std::string setup_home() const { return setup() + "/home"; }
   std::string ended_sessions() const { return folder() + "/ended-sessions"; }
+  std::string shared_facts() const { return folder() + "/shared.json"; }
   std::string uploads() const { return folder() + "/uploads"; }
   std::string job_record() const { return folder() + "/job.json"; }
   /// Its content lasts only until the job has ended.
@@ -74,7 +91,11 @@ protocol::ConsoleStatus read_console_status(os::Storage& storage, const Layout& 
 /// Null turns the console off, and removes its files.
 Result<> write_console_credentials(os::Storage& storage, const Layout& layout,
                                    const json::Value& credentials);
-/// Forgets the password of a set-up that has made no keys.
+Result<> update_console(os::Storage& storage, const Layout& layout, const ConsoleUpdate& update);
+/// Takes over what other boards know (shared_facts.h). It writes only if that is news.
+Result<> merge_console_facts(os::Storage& storage, const Layout& layout,
+                             std::span<const protocol::ConsoleStatus> others);
+/// Forgets the password of a set-up that has made no keys, and the uploads that no job has taken.
 void discard_unused_setup(os::Storage& storage, const Layout& layout);
 
 }  // namespace tripod::management

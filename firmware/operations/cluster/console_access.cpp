@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "firmware/operations/client/authorities.h"
+#include "firmware/operations/cluster/console_certificate.h"
 #include "firmware/operations/operations.h"
 #include "platform/async/sync.h"
 #include "platform/base/encoding/utf8.h"
@@ -17,7 +17,6 @@ using management::ConsoleCredentials;
 
 constexpr std::ptrdiff_t password_characters_min = 10;
 constexpr unsigned password_iterations = 600'000;
-constexpr std::chrono::days shared_certificate_lifetime{800};
 
 std::string random_hex(os::Entropy& entropy, std::size_t bytes) {
   Bytes drawn(bytes, '\0');
@@ -25,31 +24,16 @@ std::string random_hex(os::Entropy& entropy, std::size_t bytes) {
   return to_hex(drawn);
 }
 
-std::string key_at_home(const Context& context, const char* name) {
+std::string key_at_home(const Context& context, const std::string& name) {
   return os::read_text_file(context.world.storage, context.home() + "/pki/" + name,
                             management::profile_file_bytes_max)
       .value_or("");
 }
 
-Result<> add_keys(const Context& context, const Authorities& authorities, const std::string& host,
-                  ConsoleCredentials& credentials) {
-  const os::World& world = context.world;
+void add_keys(const Context& context, ConsoleCredentials& credentials) {
   credentials.server = context.admin.server;
   credentials.update_key = key_at_home(context, "update.key");
   credentials.update_public_key = key_at_home(context, "update.pub");
-  const auto pair = TRY(authorities.kubernetes.issue({.common_name = "tripod console",
-                                                      .names = {host},
-                                                      .server = true,
-                                                      .lifetime = shared_certificate_lifetime},
-                                                     world.clock.wall_now(), world.entropy));
-  credentials.certificate = pair.certificate_pem;
-  credentials.certificate_key = pair.key_pem;
-  return {};
-}
-
-std::optional<ConsoleCredentials> credentials_in(const Profile& profile) {
-  return ConsoleCredentials::parse(
-      profile.text_of(management::ConsolePaths{profile.data_dir}.credentials()));
 }
 
 Result<std::string> choose_password(const Context& context,
@@ -70,18 +54,21 @@ Result<std::vector<Board>> console_boards(const Context& context, const Cluster&
     if (board.is_worker()) continue;
     if (!board.answers() && !overrides.may_skip_absent_boards())
       return refuse(
+          {.field = "force",
+           .reason = board.label() + " does not answer, and would keep the old password.",
+           .override_flag = "force"},
           "{} does not answer, and would keep its console as it is; --force leaves it out",
           board.label());
     if (!board.answers()) {
-      context.progress(
-          std::format("warning: {} is left out; do this again when it is back", board.label()));
+      context.warn(std::format("{} is left out; do this again when it is back", board.label()));
     } else if (!board.status.console) {
       return refuse("the release of {} has no console; update it first", board.label());
     } else {
       boards.push_back(board);
     }
   }
-  if (boards.empty()) return refuse("no member answers; see `tripod status`");
+  if (boards.empty())
+    return refuse({.reason = "No board answers."}, "no member answers; see `tripod status`");
   return boards;
 }
 
@@ -114,10 +101,16 @@ Result<> check_password(std::string_view password) {
   const auto is_control = [](unsigned char byte) { return byte < ' ' || byte == 0x7f; };
   if (std::ranges::any_of(password, is_control) || to_utf8(password) != password ||
       trim(password) != password)
-    return refuse("expected a password of one line in UTF-8, without blanks at its ends");
-  if (std::ranges::count_if(password, begins_character) < password_characters_min ||
-      password.size() > password_bytes_max)
-    return refuse("expected a password of at least {} characters and at most {} bytes",
+    return refuse({.field = "password",
+                   .reason = "A password has one line, and no space at its beginning or its end."},
+                  "expected a password of one line in UTF-8, without blanks at its ends");
+  const bool is_short = std::ranges::count_if(password, begins_character) < password_characters_min;
+  if (is_short || password.size() > password_bytes_max)
+    return refuse({.field = "password",
+                   .reason = is_short ? std::format("Choose a password of at least {} characters.",
+                                                    password_characters_min)
+                                      : "Choose a shorter password."},
+                  "expected a password of at least {} characters and at most {} bytes",
                   password_characters_min, password_bytes_max);
   return {};
 }
@@ -141,9 +134,41 @@ std::string console_notice(const Context& context, const std::string& host) {
          console_url(host.substr(0, host.find_first_of("/,")));
 }
 
+std::optional<ConsoleCredentials> console_credentials_in(const Profile& profile) {
+  return ConsoleCredentials::parse(
+      profile.text_of(management::ConsolePaths{profile.data_dir}.credentials()));
+}
+
+std::vector<Board> updatable_consoles(const Cluster& cluster) {
+  std::vector<Board> boards;
+  std::ranges::copy_if(cluster.boards, std::back_inserter(boards), [](const Board& board) {
+    return !board.is_removed && board.status.console &&
+           !board.status.console->certificate_id.empty();
+  });
+  return boards;
+}
+
+Task<Result<>> update_consoles(Context* context, std::vector<Board> boards,
+                               management::ConsoleUpdate update) {
+  Result<> outcome;
+  for (const Board& board : boards) {
+    CHECK(!board.has_node_certificate);
+    const auto reply = co_await call(context, board, "POST /v1/console/update",
+                                     json::write_fields(update), status_timeout);
+    if (!reply && outcome) outcome = std::unexpected(reply.error());
+  }
+  co_return outcome;
+}
+
+Task<Result<>> record_console_server(Context* context) {
+  const Cluster cluster = CO_TRY(co_await find_cluster(context));
+  co_return co_await update_consoles(context, updatable_consoles(cluster),
+                                     {.server = context->admin.server});
+}
+
 Result<std::string> console_for_new_cluster(const Context& context, const std::string& setup_file,
                                             const Profile& backed_up) {
-  std::optional<ConsoleCredentials> credentials = credentials_in(backed_up);
+  std::optional<ConsoleCredentials> credentials = console_credentials_in(backed_up);
   if (!setup_file.empty()) {
     credentials = ConsoleCredentials::parse(
         TRY(context.world.storage.read_file(setup_file, management::profile_file_bytes_max)));
@@ -155,7 +180,12 @@ Result<std::string> console_for_new_cluster(const Context& context, const std::s
   }
   if (!credentials) return "";
   const Authorities authorities = TRY(local_authorities(context));
-  TRY(add_keys(context, authorities, context.admin.host, *credentials));
+  add_keys(context, *credentials);
+  NameSet names = console_names(backed_up);
+  names.insert(context.admin.host);
+  for (const auto& [board, address] : recorded_boards(context))
+    names.merge(console_names(key_at_home(context, board + "/apiserver.crt")));
+  TRY(issue_console_certificate(context.world, authorities, names, *credentials));
   return credentials->serialize();
 }
 
@@ -173,6 +203,9 @@ Result<> check_own_board_votes(const Context& context, const std::vector<Member>
       return {};
   }
   return refuse(
+      {.field = "with",
+       .reason = "The board that shows this page makes the keys, so it must become a member or the "
+                 "witness. Choose it, and give it an address that no other blank board has."},
       "the board that shows this page makes the keys, so it must become a member or the witness; "
       "choose it, and an address that no other blank board has");
 }
@@ -186,7 +219,8 @@ Command console_enable(Context* context, protocol::EnableConsole request) {
   const std::string host = shared.empty() ? boards[0].address : shared.substr(0, shared.find('/'));
   ConsoleCredentials credentials =
       CO_TRY(co_await make_console_credentials(context->world, password));
-  CO_TRY(add_keys(*context, authorities, host, credentials));
+  add_keys(*context, credentials);
+  NameSet names = {host};
   // A restore makes a new key for updates, so the folder's may be out of date.
   std::vector<ConsoleCredentials> candidates = {credentials};
   std::set<std::string> trusted_keys;
@@ -194,8 +228,9 @@ Command console_enable(Context* context, protocol::EnableConsole request) {
     const Profile profile = CO_TRY(co_await fetch_profile(context, board));
     if (const auto own = Authorities::of(context->world, profile); !own)
       co_return wrap("the console needs the CA keys on each board that votes", own.error());
-    const auto old = credentials_in(profile);
+    const auto old = console_credentials_in(profile);
     if (old) candidates.push_back(*old);
+    names.merge(console_names(profile));
     trusted_keys.insert(profile.text_of(profile.data_dir + "/pki/update.pub"));
     // The page that asks for the new password would lose its connection.
     if (old && context->checkpoint.is_own_run(board.status.run)) {
@@ -203,20 +238,26 @@ Command console_enable(Context* context, protocol::EnableConsole request) {
       credentials.certificate_key = old->certificate_key;
     }
   }
+  if (credentials.certificate.empty())
+    CO_TRY(issue_console_certificate(context->world, authorities, names, credentials));
   std::erase_if(candidates, [&](const ConsoleCredentials& each) {
     return each.update_key.empty() || !trusted_keys.contains(each.update_public_key);
   });
   credentials.update_key = candidates.empty() ? "" : candidates[0].update_key;
   credentials.update_public_key = candidates.empty() ? "" : candidates[0].update_public_key;
   if (candidates.empty())
-    context->progress(
-        "warning: without the current pki/update.key, the console cannot update cards; --dir names "
-        "the folder "
-        "of `tripod adopt`");
+    context->warn(
+        "without the current pki/update.key, the console cannot update cards; --dir names the "
+        "folder of `tripod adopt`",
+        "The console lacks the key for updates, so it cannot update cards.");
   CO_TRY(co_await send_credentials(context, boards, credentials));
+  json::Array missed;
+  for (const Board& board : cluster.boards) {
+    if (!board.is_worker() && !board.answers()) missed.emplace_back(board.label());
+  }
   Output output{
       std::format("The console is at {}. Earlier sessions have ended.\n", console_url(host)),
-      json::Object{{"url", console_url(host)}}};
+      json::Object{{"url", console_url(host)}, {"missed", std::move(missed)}}};
   if (request.password_file) co_return output;
   output.text += "Its password is " + password + "\n";
   json::set(output.json, {"password"}, json::Value(password));
@@ -228,7 +269,7 @@ Command console_disable(Context* context, protocol::DisableConsole request) {
   const auto boards = CO_TRY(console_boards(*context, cluster, request.overrides));
   for (const Board& board : boards) {
     if (request.overrides.may_discard_console_data()) break;
-    const auto old = credentials_in(CO_TRY(co_await fetch_profile(context, board)));
+    const auto old = console_credentials_in(CO_TRY(co_await fetch_profile(context, board)));
     if (old && !old->update_key.empty() && old->update_key != key_at_home(*context, "update.key"))
       co_return refuse(
           "the console may have the only copy of the key for updates. Save its recovery kit, and "

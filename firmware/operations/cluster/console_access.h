@@ -16,6 +16,15 @@ std::string console_url(const std::string& host);
 /// A line for the question of a set-up, whose page may lose its board. Empty for the command.
 std::string console_notice(const Context& context, const std::string& host);
 
+std::optional<management::ConsoleCredentials> console_credentials_in(const Profile& profile);
+/// The boards that answer, have a console, and are of a release that takes a ConsoleUpdate.
+std::vector<Board> updatable_consoles(const Cluster& cluster);
+/// Goes on after a failure, and returns the first one.
+Task<Result<>> update_consoles(Context* context, std::vector<Board> boards,
+                               management::ConsoleUpdate update);
+/// Tells the consoles that answer that the API is now at the server of the context's kubeconfig.
+Task<Result<>> record_console_server(Context* context);
+
 /// For `adopt` and `restore`, once the home has its keys: the credentials with the password of the
 /// set-up page in `setup_file`, else with that in the backup's profile. Empty if there is neither.
 Result<std::string> console_for_new_cluster(const Context& context, const std::string& setup_file,

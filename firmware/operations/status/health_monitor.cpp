@@ -3,6 +3,7 @@
 #include "firmware/management/diagnostics/status.h"
 #include "firmware/operations/backup/inventory.h"
 #include "firmware/operations/client/connection_pool.h"
+#include "firmware/operations/cluster/console_sync.h"
 #include "firmware/operations/status/cluster_facts.h"
 #include "platform/os/text_file.h"
 
@@ -108,6 +109,7 @@ Task<void> monitor_health(management::Agent* agent, linux_os::Machine* machine) 
   alerts::Notifier& notifier = agent->notifier();
   std::optional<node::Config> config;  // the last that could be read: a card may fail altogether
   std::vector<std::string> hosts;
+  ConsoleSync console_sync(agent->console());
   while (co_await async::sleep_for(context.world.clock,
                                    std::min(round_pause_min, notifier.interval()))) {
     if (auto read = co_await agent->configure_alerts()) {
@@ -126,6 +128,7 @@ Task<void> monitor_health(management::Agent* agent, linux_os::Machine* machine) 
       if (scope.cancelled()) break;  // The others only seem to be silent.
       std::ranges::transform(cluster.boards, std::back_inserter(hosts), &Board::address);
       co_await publish_problems(agent, context.world, &*config, facts_for_monitor(cluster));
+      co_await console_sync.on_survey(&context, &cluster, config->name);
     }
     const Duration rest = std::max(notifier.interval() - round_pause_min, Duration::zero());
     std::ignore = co_await async::with_timeout(context.world.clock, rest, agent->wait_for_reload());

@@ -184,6 +184,13 @@ TEST(StatusScreen, an_unclaimed_board_asks_for_its_setup) {
   EXPECT_TRUE(render_status(facts, 40).contains("setup     run `tripod adopt`"));
 }
 
+TEST(StatusScreen, a_member_names_its_console) {
+  const StatusFacts facts{.browser_urls = {"https://tripod.local:6446", "https://10.0.0.10:6446"}};
+  EXPECT_TRUE(
+      render_status(facts, 80).contains("browser   open https://tripod.local:6446\n"
+                                        "          or   https://10.0.0.10:6446\n"));
+}
+
 TEST(StatusScreen, folds_what_is_too_long_and_says_what_to_mend) {
   StatusFacts facts{.version = "0.1.0"};
   facts.health = "the server does not run";

@@ -1,0 +1,72 @@
+#include "firmware/operations/cluster/console_sync.h"
+
+#include <algorithm>
+
+#include "firmware/operations/cluster/console_access.h"
+#include "firmware/operations/cluster/console_certificate.h"
+
+namespace tripod::operations {
+namespace {
+
+/// An operation expects the files that it has read, and its page the certificate that it knows.
+bool takes_part_in_operation(const Board& board) {
+  return !board.is_worker() &&
+         (board.status.is_locked || board.status.change != ChangePhase::none ||
+          (board.status.console && board.status.console->job_is_running));
+}
+
+}  // namespace
+
+Task<void> ConsoleSync::on_survey(const Context* context, const Cluster* cluster,
+                                  std::string own_name) {
+  const std::vector<Board> boards = updatable_consoles(*cluster);
+  if (boards.empty()) co_return;
+  std::vector<protocol::ConsoleStatus> statuses;
+  std::ranges::transform(boards, std::back_inserter(statuses),
+                         [](const Board& board) { return *board.status.console; });
+  co_await console_.learn(statuses);
+  if (boards.front().name != own_name ||
+      std::ranges::any_of(cluster->boards, takes_part_in_operation))
+    co_return;
+  const protocol::ConsoleStatus& own = statuses.front();
+  // A board that has missed a new password must not bring its older key back.
+  if (std::ranges::count(statuses, own.password_id, &protocol::ConsoleStatus::password_id) !=
+      std::ssize(statuses))
+    co_return;
+  const bool boards_agree =
+      std::ranges::count(statuses, own.certificate_id, &protocol::ConsoleStatus::certificate_id) ==
+      std::ssize(statuses);
+  // A check verifies a signature, which is too much for every round.
+  const WallTime hour = std::chrono::floor<std::chrono::hours>(context->world.clock.wall_now());
+  std::string inputs = to_rfc3339(hour) + own.certificate_id + cluster->virtual_ip +
+                       context->admin.certificate_authority_data;
+  if (boards_agree && inputs == checked_) co_return;
+  const Result<> checked = co_await async::with_timeout(
+      context->world.clock, 2 * status_timeout, check_certificate(*context, cluster, boards_agree));
+  if (checked) {
+    checked_ = std::move(inputs);
+  } else {
+    Logger(context->world.log, "console")
+        .warn("its certificate is not renewed yet", LogField("error", checked.error().message));
+  }
+}
+
+Task<Result<>> ConsoleSync::check_certificate(Context context, const Cluster* cluster,
+                                              bool boards_agree) {
+  const Profile profile = co_await async::run_on(context.world.storage_lane, [&] {
+    return management::read_profile(context.world.storage, console_.layout());
+  });
+  const auto credentials = console_credentials_in(profile);
+  if (!credentials) co_return Result<>{};
+  if (boards_agree && !is_console_certificate_due(
+                          credentials->certificate, context.admin.certificate_authority_data,
+                          console_names(profile), context.world.clock.wall_now()))
+    co_return Result<>{};
+  // The monitor's certificate, and so its connections, may only read the status.
+  context.pool = nullptr;
+  const Authorities authorities = CO_TRY(Authorities::of(context.world, profile));
+  CO_TRY(log_in_as(context, authorities, "https://unused", "console"));
+  co_return co_await renew_console_certificate(&context, cluster);
+}
+
+}  // namespace tripod::operations
