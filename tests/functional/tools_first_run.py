@@ -6,12 +6,15 @@ import shlex
 import urllib.request
 
 import project
+from console_client import Console
 from harness import ROOT, Background, run, tripod_cluster
 
 CLUSTER, LONG = False, True
 
 
 class FirstRun:
+    timeout = 60
+
     def __init__(self, t):
         self.t, self.data, self.prefix = t, t.folder / "first run", tripod_cluster.free_subnet()
         t.cleanups.callback(self.tool, "down", "--wipe", check=False)
@@ -33,6 +36,10 @@ class FirstRun:
     def next_step(self, command):
         return re.search(rf"(?m)^  (tripod {command}\b.*)", self.printed)[1]
 
+    def console(self):
+        address, password = re.search(r"The web console is at https://(\S+):6446 .* Its password is (\w+)", self.printed).groups()
+        return Console(self, address, authority=(self.data / "pki/ca.crt").read_text()).log_in(password)
+
     def supervisor(self, number):
         return int((self.data / f"board-{number}.pid").read_text())
 
@@ -49,6 +56,7 @@ def test_the_next_steps_work(t):
     # manage_commands.py tests the refusal to reboot, on machines whose systemctl is a mock.
     assert [board["sharedMachine"] for board in first.typed("tripod status -o json").json()["boards"]] == [True] * 3
     assert "server started" in first.typed(first.next_step("logs")).out
+    assert [board["state"] for board in first.console().get("status")["boards"]] == ["ready"] * 3
 
     first.typed("kubectl create configmap saved")
     first.typed(first.next_step("backup"))
@@ -63,7 +71,11 @@ def test_the_next_steps_work(t):
             assert [board["state"] for board in json.load(answer)["boards"]] == ["ready"] * 3
 
     assert "changed board-" in first.typed(first.next_step("config set")).out
+    session = first.console()
     first.tool("down")
     first.up()
+    assert session.get("job")["board"] == "board-1"
+    first.console().post("password", current=(first.data / "console-password").read_text().strip(), password="one of my own")
     assert set(first.typed("tripod config get node.log-level -o json").json().values()) == {"debug"}
     assert len(first.up("--nodes", "3").typed("kubectl get nodes -o name").out.split()) == 3
+    assert "Its password was changed" in first.printed and session.log_in("one of my own")

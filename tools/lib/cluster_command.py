@@ -16,6 +16,7 @@ import time
 from pathlib import Path
 
 sys.dont_write_bytecode = True
+from cluster_console import open_console  # noqa: E402
 from supervised_cluster import SupervisedBoard, SupervisedCluster, command_line  # noqa: E402
 from tripod_cluster import (API_PORT, BALANCER_PORT, OPERATORS_CLIENTS, ROOT, TOPOLOGIES, ClusterError, end_rules,  # noqa: E402
                             peer, wait_for)
@@ -179,6 +180,7 @@ def up(options):
         cluster.start_nodes(options.nodes)
         wait_for("the nodes register", lambda: nodes_ready(cluster, options.nodes), 60)
     print_next(cluster, options)
+    print(open_console(cluster))
 
 
 def running_nodes(cluster) -> int:
