@@ -291,7 +291,7 @@ void Appliance::describe_card(protocol::SelftestReport& report) const {
 void Appliance::network_changed() {
   write_names();  // DHCP may have named servers
   announce_name(booted_.settings.hostname);
-  // All blank cards try to get this name for their set-up page, and one succeeds. A cluster goes first.
+  // All blank cards try to get this name for their set-up page, unless a cluster wants it.
   if (booted_.blank) announce_name(setup_hostname, boards::MdnsOwner{.groups = {"blank"}});
   agent_->on_network_change();
   show();

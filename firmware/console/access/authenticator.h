@@ -16,7 +16,7 @@ class Authenticator {
   Task<Result<std::string>> claim(std::string password, std::string time);
   /// Returns a token. Fails with `denied`, or with `exhausted` if the client has to wait.
   Task<Result<std::string>> log_in(std::string password, std::string client);
-  /// Whether `key` is the key of the cluster's CA, as a recovery kit has it. Fails as log_in() does.
+  /// Whether `key` is the CA's key, as a recovery kit has it. Fails as log_in() does.
   /// `cluster_id`: of that kit, if known; it only chooses the message.
   Result<> check_kit(const std::string& key, const std::string& cluster_id,
                      const std::string& client);

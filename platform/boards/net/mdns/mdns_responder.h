@@ -1,6 +1,6 @@
 #pragma once
-// Answers for "<hostname>.local" on one interface, by multicast over IPv4 and IPv6, and tells when another
-// board uses the same name. Loop thread only.
+// Answers for "<hostname>.local" on one interface, by multicast over IPv4 and IPv6, and tells
+// when another board uses the same name. Loop thread only.
 
 #include <functional>
 #include <list>
