@@ -123,6 +123,8 @@ const Handler::Route* Handler::find_route(const http::RequestHead& head) {
       {"POST /api/job/download", Access::job, &Handler::post_download},
       {"POST /api/job/received", Access::job, &Handler::post_received},
       {"POST /api/job/discard", Access::job, &Handler::post_discard},
+      {"GET /api/history", Access::session, &Handler::get_dashboard},
+      {"GET /api/history/", Access::session, &Handler::get_dashboard},
   };
   const std::string asked = head.method + " " + head.path;
   for (const Route& each : routes) {
@@ -140,7 +142,7 @@ Handler::Handler(const LocalBoard& board, JobRunner& jobs, bool is_plain)
 
 bool Handler::is_idle() {
   return open_requests_ == 0 && board_.world.clock.now() - last_request_ > console_idle_timeout &&
-         authenticator_.is_idle();
+         authenticator_.is_idle() && jobs_.kept_uploads().ids().empty();
 }
 
 Task<void> Handler::handle(std::unique_ptr<http::Exchange> exchange) {

@@ -4,6 +4,7 @@
 #include <format>
 
 #include "firmware/management/backups/claim_folders.h"
+#include "firmware/management/console/job_history.h"
 #include "firmware/management/diagnostics/disk.h"
 #include "firmware/management/diagnostics/selftest.h"
 #include "firmware/management/diagnostics/status.h"
@@ -253,6 +254,7 @@ Agent::Answer Agent::route(http::Exchange* exchange) {
       {"POST /v1/lock", &Agent::post_lock},
       {"POST /v1/job", &Agent::post_job},
       {"GET /v1/job", &Agent::get_job},
+      {"GET /v1/history", &Agent::get_history},
       {"POST /v1/selftest", &Agent::post_selftest},
       {"POST /v1/console", &Agent::post_console},
       {"POST /v1/console/update", &Agent::post_console_update},
@@ -493,6 +495,15 @@ Agent::Answer Agent::get_job(Request* request) {
     co_return fail(ErrorCode::not_found, "the job is gone; the board may have restarted");
   job.poll();
   co_return json::write_fields(job.report());
+}
+
+Agent::Answer Agent::get_history(Request* request) {
+  return async::run_on(world_.storage_lane,
+                       [this, id = request->query["id"]]() -> Result<json::Value> {
+                         const JobHistory history(world_.storage, {options_.layout.data_dir});
+                         if (!id.empty()) return history.find(id);
+                         return json::Object{{"jobs", history.list()}};
+                       });
 }
 
 Agent::Answer Agent::post_claim(Request* request) {

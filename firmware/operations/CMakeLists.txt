@@ -17,7 +17,7 @@ tripod_library(operations COLD
     cluster/config_checks.cpp cluster/console_access.cpp cluster/power.cpp cluster/tokens.cpp cluster/workers.cpp
     setup/adopt.cpp setup/adoption_plan.cpp setup/init.cpp setup/pki.cpp
     status/dashboard/dashboard.cpp status/diagnostics.cpp status/selftest.cpp status/selftest_findings.cpp
-    status/dashboard/dashboard_data.cpp status/status.cpp
+    status/dashboard/dashboard_data.cpp status/dashboard/history.cpp status/status.cpp
     status/cluster_facts.cpp status/health_monitor.cpp status/test_alerts.cpp
     updates/release.cpp updates/signed_release.cpp updates/update.cpp updates/update_file.cpp
     volumes/commands.cpp volumes/repair.cpp volumes/transfer.cpp volumes/volume.cpp volumes/volume_api.cpp

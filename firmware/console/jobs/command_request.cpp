@@ -10,6 +10,7 @@ namespace {
 
 namespace op = operations;
 namespace trait = protocol::trait;
+using op::explain;
 using op::refuse;
 using protocol::RequestField;
 
@@ -28,24 +29,37 @@ bool is_file_name(std::string_view name) {
 Result<std::string> line_of(const json::Value& value, std::string_view what) {
   std::string text(json::as_string(value));
   if (text.empty() || text.contains('\n') || op::printable(text) != text)
-    return refuse("{}: expected one line of text", what);
+    return refuse({.reason = "Enter one line of text."}, "{}: expected one line of text", what);
   return text;
 }
 
 Result<> check_uploaded(const CommandRequest& request, const std::string& name) {
   if (request.files.contains(name)) return {};
-  return refuse("{}: expected a file that was uploaded with this request", name);
+  return refuse({.reason = "Choose a file to upload."},
+                "{}: expected a file that was uploaded with this request", name);
 }
 
 Result<> add_files(const json::Object& files, CommandRequest& request) {
-  if (files.size() > uploads_max) return refuse("expected at most {} files", uploads_max);
+  if (files.size() > uploads_max)
+    return refuse({.field = "files"}, "expected at most {} files", uploads_max);
   for (const auto& [key, id] : files) {
     const std::string name(key);
     if (!is_file_name(name) || !is_file_name(json::as_string(id)) || name == request.output_file)
-      return refuse("{}: expected a file name of letters, digits, '.', '-' and '_'", name);
+      return refuse(
+          {.field = "files",
+           .reason = "A file's name may have only letters, digits, dots, hyphens and underscores."},
+          "{}: expected a file name of letters, digits, '.', '-' and '_'", name);
     request.files[name] = json::as_string(id);
   }
   return {};
+}
+
+std::string name_of_argument(const CommandRequest& request, std::size_t index,
+                             std::string_view text) {
+  const RequestField* field = protocol::find_argument(request.typed.fields(), index);
+  CHECK(field != nullptr);
+  if (!field->has(trait::assignment) || !text.contains('=')) return std::string(field->placeholder);
+  return op::printable(lower(text.substr(0, text.find('='))));
 }
 
 Result<> check_argument_count(const CommandRequest& request, std::size_t count) {
@@ -57,10 +71,15 @@ Result<> check_argument_count(const CommandRequest& request, std::size_t count) 
     count_max += field.has(trait::assignment) ? assignments_max : 1;
   }
   if (count >= count_min && count <= count_max) return {};
-  return refuse("{}: expected {} to {} arguments", request.line.command, count_min, count_max);
+  op::Explanation shown;
+  if (count < count_min)
+    shown = {.field = name_of_argument(request, count, ""), .reason = "This is required."};
+  return refuse(std::move(shown), "{}: expected {} to {} arguments", request.line.command,
+                count_min, count_max);
 }
 
-Result<> add_argument(const std::string& text, CommandRequest& request) {
+Result<> add_argument(const json::Value& value, CommandRequest& request) {
+  const std::string text = TRY(line_of(value, "an argument"));
   const RequestField* field =
       protocol::find_argument(request.typed.fields(), request.line.arguments.size());
   CHECK(field != nullptr && field->has(trait::console));
@@ -68,7 +87,8 @@ Result<> add_argument(const std::string& text, CommandRequest& request) {
   std::string shown = text.substr(0, equals);
   if (field->has(trait::assignment)) {
     if (equals == std::string::npos && !field->has(trait::allows_removal))
-      return refuse("\"{}\": expected SECTION.KEY=VALUE", text);
+      return refuse({.reason = "A setting needs a name and a value."},
+                    "\"{}\": expected SECTION.KEY=VALUE", text);
     if (equals != std::string::npos && text[equals + 1] == '@')
       TRY(check_uploaded(request, text.substr(equals + 2)));
   } else if (field->has(trait::backup_target) && text.contains("://")) {
@@ -82,26 +102,39 @@ Result<> add_argument(const std::string& text, CommandRequest& request) {
       return refuse("{}", expected_target);
     TRY(check_uploaded(request, text));
   }
+  if (field->has(trait::backup_target | trait::web_url)) {
+    for (const auto& [name, id] : request.files) {
+      if (text == name || text == ".") request.reusable_files.insert(name);
+    }
+  }
   request.title += " " + shown;
   request.shown_arguments.push_back(shown);
   request.line.arguments.push_back(text);
-  return {};
+  return field->parse(text);
 }
 
 Result<> add_flag(const std::string& name, const json::Value& value, CommandRequest& request) {
   const RequestField* field = protocol::find_flag(request.typed.fields(), name);
   if (field == nullptr || !field->has(trait::console))
-    return refuse("{} has no flag --{} here", request.line.command, name);
+    return refuse({.reason = "This operation has no such option."}, "{} has no flag --{} here",
+                  request.line.command, name);
   const std::string text = TRY(line_of(value, name));
   const bool is_switch = field->is_switch();
-  if (is_switch && text != "true") return refuse("--{}: expected true", name);
-  if (field->has(trait::file)) TRY(check_uploaded(request, text));
+  if (is_switch && text != "true")
+    return refuse({.reason = "This option takes no value."}, "--{}: expected true", name);
+  if (field->has(trait::file)) {
+    TRY(check_uploaded(request, text));
+    request.reusable_files.erase(text);
+  }
   const bool is_secret = text.contains('@') || field->has(trait::assignment);
   request.title += " --" + name + (is_switch || is_secret ? "" : " " + text);
   request.shown_flags[name] = is_secret ? "" : text;
   request.line.flags.emplace_back(name, text);
   if (field->has(trait::replaces_arguments)) request.output_file.clear();
-  return {};
+  const bool is_number = std::holds_alternative<std::optional<std::int64_t>*>(field->pointer);
+  return explain({.reason = is_number ? "Enter a whole number, 0 or more."
+                                      : "This is none of the possible values."},
+                 field->parse(text));
 }
 
 Result<> check_shape(const json::Value& body) {
@@ -116,6 +149,11 @@ Result<> check_shape(const json::Value& body) {
 }
 
 }  // namespace
+
+ConsoleUse CommandRequest::use() const {
+  const bool is_partial = typed.is<protocol::Restore>() && shown_flags.contains("namespace");
+  return is_partial ? ConsoleUse::job : entry->console_use;
+}
 
 Result<CommandRequest> parse_command_request(const json::Value& body) {
   TRY(check_shape(body));
@@ -132,14 +170,20 @@ Result<CommandRequest> parse_command_request(const json::Value& body) {
   const auto arguments = json::items_of(body, "arguments");
   TRY(check_argument_count(request, arguments.size()));
   for (const json::Value& argument : arguments) {
-    const std::string text = TRY(line_of(argument, "an argument"));
-    TRY(add_argument(text, request));
+    const std::string field =
+        name_of_argument(request, request.line.arguments.size(), json::as_string(argument));
+    TRY(explain({.field = field}, add_argument(argument, request)));
   }
   if (const json::Object* flags = json::get_object(body, "flags")) {
-    for (const auto& [flag, value] : *flags) TRY(add_flag(std::string(flag), value, request));
+    for (const auto& [flag, value] : *flags)
+      TRY(explain({.field = op::printable(flag)}, add_flag(std::string(flag), value, request)));
   }
-  if (!request.output_file.empty()) request.line.arguments.push_back(request.output_file);
-  TRY(protocol::read_command_line(request.line, request.typed.fields()));
+  if (!request.output_file.empty()) {
+    const RequestField* last = protocol::find_argument(request.typed.fields(), arguments.size());
+    CHECK(last != nullptr, name);
+    TRY(last->parse(request.output_file));
+    request.line.arguments.push_back(request.output_file);
+  }
   return request;
 }
 

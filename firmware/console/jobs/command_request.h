@@ -22,6 +22,10 @@ struct CommandRequest {
   std::string title = {};  // as a command line, without the values of settings
   std::vector<std::string> shown_arguments = {};  // these and the flags have no secret values
   json::Object shown_flags = {};
+  std::set<std::string> reusable_files = {};  // backups and updates, which outlive a failure
+
+  /// `restore` sets up a cluster, unless it brings back one namespace.
+  ConsoleUse use() const;
 };
 
 inline constexpr std::size_t uploads_max = 32;

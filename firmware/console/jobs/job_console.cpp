@@ -38,6 +38,8 @@ void JobConsole::warn(std::string_view text) {
 
 void JobConsole::begin_step(std::string_view title) {
   std::vector<JobStep>& steps = record_.steps;
+  if (is_replaying_ && std::ranges::contains(steps, title, &JobStep::title)) return;
+  is_replaying_ = false;
   if (!steps.empty() && steps.back().title == title) return;
   if (steps.size() >= job_steps_max) steps.erase(steps.begin());
   steps.push_back({.title = bounded_text(title)});
@@ -46,7 +48,7 @@ void JobConsole::begin_step(std::string_view title) {
 }
 
 void JobConsole::expect_steps(std::size_t count) {
-  record_.step_count = record_.steps.size() + count;
+  if (!is_replaying_) record_.step_count = record_.steps.size() + count;
 }
 
 void JobConsole::advance_step(std::uint64_t done, std::uint64_t total,

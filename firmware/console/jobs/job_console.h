@@ -11,7 +11,8 @@ std::string bounded_text(std::string_view text);
 class JobConsole final : public operations::Console {
  public:
   /// Both outlive it.
-  JobConsole(const LocalBoard& board, JobRecord& record) : board_(board), record_(record) {}
+  JobConsole(const LocalBoard& board, JobRecord& record)
+      : board_(board), record_(record), is_replaying_(!record.steps.empty()) {}
 
   void progress(std::string_view line) override;
   void warn(std::string_view text) override;
@@ -32,6 +33,8 @@ class JobConsole final : public operations::Console {
 
   const LocalBoard& board_;
   JobRecord& record_;
+  /// A resumed operation begins anew, and passes steps that the record has already.
+  bool is_replaying_;
   MonotonicTime saved_at_ = {};
 };
 

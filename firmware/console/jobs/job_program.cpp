@@ -11,6 +11,15 @@
 namespace tripod::console {
 namespace {
 
+/// Operations share their checks, but not every one lets the owner override them.
+bool has_switch(std::string_view command, std::string_view name) {
+  const operations::CatalogEntry* entry = operations::find_operation(command);
+  if (entry == nullptr) return false;
+  const protocol::AnyRequest request = entry->type.make();
+  const protocol::RequestField* field = protocol::find_flag(request.fields(), name);
+  return field != nullptr && field->has(protocol::trait::console);
+}
+
 /// Gives the operation what an owner's folder has.
 Task<Result<>> prepare_home(Context* context, const LocalBoard* board) {
   Context own = board->process;
@@ -28,8 +37,9 @@ operations::Command perform_job(const LocalBoard* board, JobRecord* record) {
   CO_TRY(linux_os::work_in_directory(paths.job("files")));
   CommandRequest request = CO_TRY(parse_command_request(
       management::read_record(board->world.storage, paths.job("request.json"))));
+  record->describe(request);  // release 0.3.0 has recorded only the title
   protocol::AnyRequest& typed = request.typed;
-  const bool is_setup = request.entry->console_use == ConsoleUse::setup_job;
+  const bool is_setup = request.use() == ConsoleUse::setup_job;
   const std::string home = is_setup ? paths.setup_home() : paths.job("home");
   JobConsole page(*board, *record);
   Context context{
@@ -70,6 +80,7 @@ operations::Command run_job(Context* context, protocol::RunConsoleJob request) {
     if (!output && failure.reason != output.error().message)
       record.lines.push_back(bounded_text(output.error().message));
     failure.reason = bounded_text(failure.reason);
+    if (!has_switch(record.command, failure.override_flag)) failure.override_flag.clear();
     record.set_failure(std::move(failure));
   }
   if (output && !record.download.empty() && json::get_array(output->json, "missing") != nullptr) {

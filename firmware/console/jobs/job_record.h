@@ -2,6 +2,7 @@
 // The last operation that the console began on this board. The job's process writes the record
 // while it runs, and the server at all other times. Calls block.
 
+#include "firmware/console/jobs/command_request.h"
 #include "firmware/console/local_board.h"
 
 namespace tripod::console {
@@ -52,6 +53,12 @@ struct JobRecord {
   bool is_downloaded = false;
   std::optional<protocol::BackupRecord> backup = {};  // to be recorded after the download
 
+  void describe(const CommandRequest& request) {
+    title = request.title;
+    command = request.line.command;
+    arguments = request.shown_arguments;
+    flags = request.shown_flags;
+  }
   void set_failure(Explanation explanation) {
     outcome = JobOutcome::failed;
     message = explanation.reason;

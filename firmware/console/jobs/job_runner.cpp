@@ -3,6 +3,7 @@
 #include "firmware/console/jobs/command_request.h"
 #include "firmware/console/jobs/uploads.h"
 #include "firmware/console/programs.h"
+#include "firmware/management/console/job_history.h"
 #include "platform/boards/containers/pod_ground.h"
 
 namespace tripod::console {
@@ -10,6 +11,17 @@ namespace {
 
 constexpr std::int64_t job_starts_max = 5;
 constexpr std::chrono::hours job_duration_max{48};
+
+/// A full disk must not keep a job from ending.
+void remember(const LocalBoard& board, JobRecord record) {
+  // The page runs it only to show the backups.
+  if (record.command == protocol::ListBackups::command) return;
+  record.may_retry = false;
+  record.download.clear();
+  const Result<> added =
+      management::JobHistory(board.world.storage, board.paths).add(json::write_fields(record));
+  if (!added) board.print("the history lacks an operation: " + added.error().message);
+}
 
 }  // namespace
 
@@ -19,10 +31,10 @@ JobRunner::JobRunner(const LocalBoard& board)
 Result<> JobRunner::check_idle() const {
   const JobRecord last = JobRecord::read(board_);
   if (last.is_running || is_running())
-    return fail(ErrorCode::conflict, std::format("`{}` is under way", last.title));
+    return fail(ErrorCode::conflict, "Another operation is under way. Wait until it has ended.");
   if (!last.download.empty() && !last.is_downloaded)
     return fail(ErrorCode::conflict,
-                std::format("first download or delete {}, under Operations", last.download));
+                "The last operation has made a file; first download or delete it.");
   return {};
 }
 
@@ -31,13 +43,13 @@ Result<JobRecord> JobRunner::begin(const json::Value& body) {
   const management::ConsolePaths& paths = board_.paths;
   const CommandRequest request = TRY(parse_command_request(body));
   const bool has_cluster = board_.state().mode == ConsoleMode::cluster;
-  if (request.entry->console_use != (has_cluster ? ConsoleUse::job : ConsoleUse::setup_job))
+  if (request.use() != (has_cluster ? ConsoleUse::job : ConsoleUse::setup_job))
     return refuse("{} is no operation for a board {} a cluster", request.line.command,
                   has_cluster ? "with" : "without");
   TRY(check_idle());
   for (const auto& [name, id] : request.files) {
     if (!storage.exists(paths.uploads() + "/" + id))
-      return refuse("the upload of {} is gone; send it again", name);
+      return refuse({.field = "files"}, "An uploaded file is gone. Send it again.");
   }
   TRY(remove_job_files(has_cluster));
   TRY(boards::PodGround().remove_tree(paths.download()));
@@ -46,12 +58,10 @@ Result<JobRecord> JobRunner::begin(const json::Value& body) {
     TRY(storage.rename_file(paths.uploads() + "/" + id, paths.job("files/" + name)));
   TRY(management::write_private(storage, paths.job("request.json"), json::serialize(body)));
   JobRecord record{.id = to_rfc3339_micro(board_.world.clock.wall_now()),
-                   .title = request.title,
-                   .command = request.line.command,
-                   .arguments = request.shown_arguments,
-                   .flags = request.shown_flags,
                    .is_running = true,
                    .download = request.output_file};
+  record.describe(request);
+  kept_uploads_.remove();
   TRY(start_process(record));
   return record;
 }
@@ -69,12 +79,13 @@ void JobRunner::poll() {
   const bool may_resume = !std::exchange(has_resumed_, true);
   for (const boards::ChildEnd& end : boards::reap_children()) process_.on_child_end(end);
   process_.poll();
+  kept_uploads_.poll();
   JobRecord record = JobRecord::read(board_);
   if (is_running()) {
     // The size of a backup is not known beforehand.
     if (!record.download.empty() && room_on_disk(board_) == 0 &&
         board_.world.storage.exists(board_.paths.job("files/" + record.download + ".partial")))
-      process_.kill("this board has no room for the file; use a backup target, or the command");
+      process_.kill("this board has no room for the file; use a backup target");
     return;
   }
   if (!record.is_running) return;
@@ -98,12 +109,16 @@ void JobRunner::finish(JobRecord record, const std::string& failure) {
   const bool has_cluster = board_.state().mode == ConsoleMode::cluster;
   record.may_retry =
       has_cluster && record.outcome != JobOutcome::succeeded && storage.exists(paths.setup());
-  if (!record.may_retry) std::ignore = remove_job_files(has_cluster);
+  if (!record.may_retry) {
+    if (record.outcome != JobOutcome::succeeded) kept_uploads_.take_from_job();
+    std::ignore = remove_job_files(has_cluster);
+  }
   if (record.outcome == JobOutcome::none)
-    record.set_failure({.reason = "it has ended early: " + failure});
+    record.set_failure({.reason = std::format("The operation has ended early: {}.", failure)});
   record.ended = to_rfc3339(board_.world.clock.wall_now());
   record.is_running = false;
   record.question_id.clear();
+  remember(board_, record);
   if (!record.write(board_)) return;
   board_.audit(std::format("console: `{}` {}", record.title,
                            json::as_string(json::write_fields(record.outcome))));

@@ -3,6 +3,7 @@
 // has ended. A board runs one at a time. Loop thread only.
 
 #include "firmware/console/jobs/job_record.h"
+#include "firmware/console/jobs/uploads.h"
 #include "firmware/management/job_process.h"
 
 namespace tripod::console {
@@ -18,6 +19,7 @@ class JobRunner {
   /// To be called at the start, and then once a second.
   void poll();
   bool is_running() const { return process_.report().is_running; }
+  KeptUploads& kept_uploads() { return kept_uploads_; }
 
   /// The record, if it still is that job's.
   Result<JobRecord> find(std::string_view id) const;
@@ -34,6 +36,7 @@ class JobRunner {
 
   const LocalBoard& board_;
   management::JobProcess process_;
+  KeptUploads kept_uploads_{board_};
   bool has_resumed_ = false;
 };
 

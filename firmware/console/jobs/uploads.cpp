@@ -5,6 +5,7 @@
 #include "platform/base/human_size.h"
 #include "platform/base/text.h"
 #include "platform/boards/containers/pod_ground.h"
+#include "platform/linux/files/file_reader.h"
 
 namespace tripod::console {
 namespace {
@@ -13,6 +14,8 @@ namespace {
 constexpr std::uint64_t disk_reserve_percent = 12;
 /// Settings and passphrases, which may be needed to mend a disk that is nearly full.
 constexpr std::uint64_t small_upload_bytes = 64 << 10;
+/// Long enough to look for a passphrase.
+constexpr std::chrono::minutes kept_upload_lifetime{30};
 
 Task<Result<>> store_upload(const LocalBoard* board, http::Exchange* exchange, std::string path,
                             std::uint64_t bytes_left) {
@@ -66,6 +69,50 @@ Task<Result<std::string>> receive_upload(const LocalBoard* board, http::Exchange
 
 void remove_uploads(const LocalBoard& board) {
   std::ignore = boards::PodGround().remove_tree(board.paths.uploads());
+}
+
+void KeptUploads::take_from_job() {
+  os::Storage& storage = board_.world.storage;
+  const auto request =
+      parse_command_request(management::read_record(storage, board_.paths.job("request.json")));
+  if (!request) return;
+  for (const std::string& name : request->reusable_files) {
+    const std::string& id = request->files.at(name);
+    if (storage.make_directories(board_.paths.uploads(), 0700) &&
+        storage.rename_file(board_.paths.job("files/" + name), path_of(id)))
+      keep(id);
+  }
+}
+
+std::uint64_t KeptUploads::keep_only(const std::vector<std::string>& wanted) {
+  os::Storage& storage = board_.world.storage;
+  ids_.clear();
+  std::uint64_t bytes = 0;
+  for (const std::string& id :
+       storage.list(board_.paths.uploads()).value_or(std::vector<std::string>())) {
+    const auto file = linux_os::open_file(path_of(id));
+    if (file && std::ranges::contains(wanted, id)) {
+      bytes += (*file)->size_bytes();
+      keep(id);
+    } else {
+      std::ignore = storage.remove_file(path_of(id));
+    }
+  }
+  return bytes;
+}
+
+void KeptUploads::poll() {
+  if (!ids_.empty() && (board_.world.clock.now() > expires_ || room_on_disk(board_) == 0)) remove();
+}
+
+void KeptUploads::remove() {
+  for (const std::string& id : ids_) std::ignore = board_.world.storage.remove_file(path_of(id));
+  ids_.clear();
+}
+
+void KeptUploads::keep(const std::string& id) {
+  ids_.push_back(id);
+  expires_ = board_.world.clock.now() + kept_upload_lifetime;
 }
 
 }  // namespace tripod::console

@@ -13,4 +13,27 @@ Result<> check_room(const LocalBoard& board, std::uint64_t bytes);
 Task<Result<std::string>> receive_upload(const LocalBoard* board, http::Exchange* exchange);
 void remove_uploads(const LocalBoard& board);
 
+/// The uploads that wait for another attempt after a job has failed. Calls block.
+class KeptUploads {
+ public:
+  explicit KeptUploads(const LocalBoard& board) : board_(board) {}
+
+  /// Moves the backup or the update out of the last job's folder.
+  void take_from_job();
+  /// Removes all other uploads. Returns the bytes of those that are left.
+  std::uint64_t keep_only(const std::vector<std::string>& wanted);
+  /// Removes them once their time is up, or the disk runs short.
+  void poll();
+  void remove();
+  const std::vector<std::string>& ids() const { return ids_; }
+
+ private:
+  void keep(const std::string& id);
+  std::string path_of(const std::string& id) const { return board_.paths.uploads() + "/" + id; }
+
+  const LocalBoard& board_;
+  std::vector<std::string> ids_;
+  MonotonicTime expires_ = {};
+};
+
 }  // namespace tripod::console

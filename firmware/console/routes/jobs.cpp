@@ -13,11 +13,17 @@ namespace tripod::console {
 /// A browser may not read the refusal of an upload that it still sends, so the page asks first.
 Handler::Answer Handler::post_upload_plan(Request* request) {
   const auto bytes = json::get_int(request->body, "bytes");
-  if (!bytes || *bytes < 0) co_return refuse("expected the bytes of all files");
+  if (!bytes || *bytes < 0) co_return refuse({.field = "bytes"}, "expected the bytes of all files");
+  const json::Value* keep = json::find(request->body, "keep");
+  if (keep != nullptr && !keep->is_array())
+    co_return refuse({.field = "keep"}, "expected a list of uploads");
+  std::vector<std::string> wanted;
+  if (keep != nullptr) json::read_fields(*keep, wanted);
   CO_TRY(jobs_.check_idle());
-  remove_uploads(board_);
-  CO_TRY(check_room(board_, static_cast<std::uint64_t>(*bytes)));
-  co_return json::Object();
+  const auto all_bytes = static_cast<std::uint64_t>(*bytes);
+  const std::uint64_t kept_bytes = jobs_.kept_uploads().keep_only(wanted);
+  CO_TRY(check_room(board_, all_bytes - std::min(all_bytes, kept_bytes)));
+  co_return json::Object{{"kept", json::write_fields(jobs_.kept_uploads().ids())}};
 }
 
 Handler::Answer Handler::put_upload(Request* request) {

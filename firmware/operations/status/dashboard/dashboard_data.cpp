@@ -3,6 +3,7 @@
 #include "firmware/operations/backup/inventory.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/status/cluster_facts.h"
+#include "firmware/operations/status/dashboard/history.h"
 #include "platform/async/sync.h"
 
 namespace tripod::operations {
@@ -37,6 +38,7 @@ Task<Result<json::Value>> DashboardData::fetch(std::string path) {
     co_return co_await call(&context_, board,
                             "GET /v1/logs?source=server&after=1&run=" + board.status.run);
   }
+  if (path.starts_with(history_path)) co_return co_await load_history(&context_, cluster_, path);
   if (path != "/api/pods" && path != "/api/events")
     co_return fail(ErrorCode::not_found, "not found");
   const Session session = CO_TRY(cluster_.api(context_));

@@ -1,0 +1,13 @@
+#pragma once
+// The past operations of all boards' consoles, from their management APIs. Loop thread only.
+
+#include "firmware/operations/client/inventory.h"
+
+namespace tripod::operations {
+
+inline constexpr std::string_view history_path = "/api/history";
+
+/// `path`: /api/history for the list, newest first, or /api/history/BOARD/ID for one with its log.
+Task<Result<json::Value>> load_history(Context* context, Cluster cluster, std::string path);
+
+}  // namespace tripod::operations
