@@ -60,6 +60,10 @@ struct Context {
   void warn(std::string_view for_command, std::string_view for_page) const {
     warn(console.is_page() ? for_page : for_command);
   }
+  /// A warning on the page, and a plain line on the command line.
+  void note(std::string_view for_command, std::string_view for_page) const {
+    console.is_page() ? warn(for_page) : progress(for_command);
+  }
   /// Asks, unless --yes was given.
   Task<Result<>> confirm(std::string what) const;
   Task<Result<>> pause() const;

@@ -52,7 +52,8 @@ Task<Result<http::Response>> request(http::Transport* transport, kube::BoardServ
   co_return co_await http::fetch(*transport, std::move(head), std::move(body), answer_bytes_max);
 }
 
-Task<Result<>> upload(http::Transport* transport, const Bytes* file) {
+Task<Result<>> upload(http::Transport* transport, const Bytes* file,
+                      std::function<void(std::size_t)> on_sent) {
   http::RequestHead head{.method = std::string(board_services::update.method),
                          .path = std::string(board_services::update.path),
                          .headers = {{"content-type", std::string(boards::update_media_type)},
@@ -61,6 +62,7 @@ Task<Result<>> upload(http::Transport* transport, const Bytes* file) {
   for (std::size_t at = 0; at < file->size(); at += piece_bytes) {
     // A board that has seen enough answers at once; its answer says more than the broken pipe.
     if (auto done = co_await call->write(file->substr(at, piece_bytes)); !done) break;
+    on_sent(std::min(at + piece_bytes, file->size()));
   }
   call->finish();
   auto answer = CO_TRY(co_await call->head());
@@ -154,6 +156,13 @@ bool Rollout::runs_it(const BoardStatus& status) const {
          status.update_phase != "trying";
 }
 
+void Rollout::report(RolloutStage stage, const BoardStatus& board, std::size_t bytes_sent) const {
+  const auto done =
+      std::ranges::count_if(known_, [this](const Known& each) { return runs_it(each.status); });
+  options_.on_progress(
+      {stage, board.name, static_cast<std::size_t>(done), bytes_sent, file_for(board).size()});
+}
+
 Task<Result<BoardStatus>> Rollout::ask(http::Transport* transport) {
   auto answer = CO_TRY(co_await async::with_timeout(
       clock_, options_.request_timeout, request(transport, board_services::status, {})));
@@ -190,6 +199,7 @@ Task<Result<>> Rollout::run() {
   if (!options_.resumed_board.empty()) CO_TRY(co_await resume());
   CO_TRY(co_await ask_all());
   for (const Known& known : known_) {
+    report(RolloutStage::checking, known.status);
     if (!known.status.ready) {
       co_return fail(
           ErrorCode::unavailable,
@@ -202,6 +212,7 @@ Task<Result<>> Rollout::run() {
     const Result<> fits = boards::check_update_fits(head.value_or(head_).manifest,
                                                     known.status.board, known.status.version);
     if (known.status.updatable && !fits) co_return wrap(known.status.name, fits.error());
+    report(RolloutStage::offering, known.status);
     auto answer =
         co_await async::with_timeout(clock_, options_.request_timeout,
                                      request(known.board.transport, board_services::check_update,
@@ -256,10 +267,12 @@ Task<Result<>> Rollout::update(Known* known) {
   const std::string name = known->status.name;
   if (options_.before_sending) CO_TRY(options_.before_sending(name));
   options_.say(std::format("{}: sending tripod {}", name, head_.manifest.version));
+  report(RolloutStage::sending, known->status);
   if (auto sent = co_await send(known); !sent) {
     co_return fail(sent.error().code, std::format("{}: {}", name, sent.error().message));
   }
   options_.say(std::format("{}: restarts to try it", name));
+  report(RolloutStage::restarting, known->status);
   CO_TRY(co_await wait_until_kept(known));
   options_.say(std::format("{}: healthy, keeps it", name));
   co_return Result<>{};
@@ -271,8 +284,11 @@ const Bytes& Rollout::file_for(const BoardStatus& status) const {
 }
 
 Task<Result<>> Rollout::send(const Known* known) {
-  co_return co_await async::with_timeout(clock_, transfer_timeout,
-                                         upload(known->board.transport, &file_for(known->status)));
+  const auto on_sent = [this, known](std::size_t bytes) {
+    report(RolloutStage::sending, known->status, bytes);
+  };
+  co_return co_await async::with_timeout(
+      clock_, transfer_timeout, upload(known->board.transport, &file_for(known->status), on_sent));
 }
 
 Task<Result<>> Rollout::wait_until_kept(Known* known) {
@@ -323,10 +339,13 @@ Task<Result<>> Rollout::wait_for_resyncs() {
     if (!resyncs.claims.empty())
       obstacle = "a second current copy of " + join(resyncs.claims, ", ");
     duration_max = std::max(duration_max, resyncs.duration_max);
-    if (!obstacle.empty()) unsettled_at = clock_.now();
+    if (!obstacle.empty()) {
+      unsettled_at = clock_.now();
+      report(RolloutStage::resyncing);
+    }
     if (obstacle.empty() && (!has_volumes || clock_.now() >= unsettled_at + volume_settling_time)) {
       if (!resyncs.single.empty())
-        options_.say("warning: there is only one copy of " + join(resyncs.single, ", "));
+        options_.warn("there is only one copy of " + join(resyncs.single, ", "));
       co_return Result<>{};
     }
     if (!obstacle.empty() && clock_.now() >= began + options_.board_timeout + duration_max) {
@@ -342,6 +361,7 @@ Task<Result<>> Rollout::wait_for_resyncs() {
 }
 
 Task<Result<>> Rollout::wait_until_all_ready() {
+  report(RolloutStage::settling);
   const MonotonicTime deadline = clock_.now() + options_.board_timeout;
   while (true) {
     auto asked = co_await ask_all();

@@ -43,6 +43,24 @@ struct RolloutBoard {
   http::Transport* transport = nullptr;
 };
 
+/// `offering`: a board checks the file's signature. `settling`: all boards must be ready again.
+enum class RolloutStage : std::uint8_t {
+  checking,
+  offering,
+  resyncing,
+  sending,
+  restarting,
+  settling
+};
+
+struct RolloutProgress {
+  RolloutStage stage = {};
+  std::string board = {};
+  std::size_t boards_done = 0;
+  std::uint64_t bytes_sent = 0;
+  std::uint64_t bytes_total = 0;
+};
+
 struct RolloutOptions {
   std::vector<RolloutBoard> boards;
   Bytes file;                                      // the whole update file
@@ -59,6 +77,9 @@ struct RolloutOptions {
   std::function<Result<>(const std::string&)> before_sending = {};
   /// The board that was sent the file when an earlier rollout was interrupted. Its outcome counts.
   std::string resumed_board = {};
+  /// Called when a stage begins, and after each piece that was sent.
+  std::function<void(const RolloutProgress&)> on_progress = [](const RolloutProgress&) {};
+  std::function<void(std::string_view text)> warn = [](std::string_view) {};
 };
 
 class Rollout {
@@ -87,6 +108,7 @@ class Rollout {
   Task<Result<>> wait_until_all_ready();
   Task<Result<>> wait_for_resyncs();
   bool runs_it(const BoardStatus& status) const;
+  void report(RolloutStage stage, const BoardStatus& board = {}, std::size_t bytes_sent = 0) const;
 
   RolloutOptions options_;
   os::Clock& clock_;

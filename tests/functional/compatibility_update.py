@@ -22,6 +22,10 @@ CARD = f"{SUBNET}.11"  # as in tests/compat/cards
 class Card(Handler):
     def answer(self, _body):
         self.server.methods.add(self.command)
+        if self.command == "PUT":
+            update = {"version": project.version(), "build": BUILD}
+            self.server.status |= update | {"update": update | {"phase": "kept"}}
+            return 200, {}
         return {"/tripod/v1/board": (200, self.server.status), "/tripod/v1/update/check": (200, {})}.get(self.path, (404, {}))
 
 
@@ -82,3 +86,14 @@ def test_the_update_job_of_a_release_is_finished_without_sending_it_again(t):
         card.status["update"] = update | {"phase": "failed", "reason": "its server ended"}
         assert "board-1 went back" in (job := resume(t, files, "failed"))["message"], job
     assert "PUT" not in card.methods
+
+
+def test_the_update_job_of_a_release_shows_its_remaining_steps(t):
+    serve_card(t, version=project.version(), build=BUILD - 1)
+    job = resume(t, json.loads(max((RECORDINGS / "cards").glob("*.json")).read_text())["console"], "succeeded")
+    size = pack(t, t.folder / "same.update").stat().st_size
+    sending, restarting = job["steps"][-2:]
+    assert (sending["title"], restarting["title"]) == ("Sending the update to board-1 (1 of 1)", "Restarting board-1 (1 of 1)"), job
+    # The lengths of two signatures may differ.
+    assert sending["unit"] == "bytes" and sending["done"] == sending["total"] and abs(sending["total"] - size) < 16, job
+    assert (job["command"], job["stepCount"], job["message"]) == ("update", len(job["steps"]), "The update is installed."), job

@@ -44,10 +44,10 @@ def test_adoption(t):
     console.begin("adopt", "apiserver.token-auth-file=/none", flags=flags)
     assert "no such file" in console.finish("failed")["message"]
     console.begin("adopt", flags=flags | {"virtual-ip": f"{lab.subnet}.9", "address": f"{lab.subnet}.21/24", "encrypt-secrets": "true"})
-    assert console.finish("failed")["message"].endswith(f"again:\n  address: not set\n  encrypt-secrets: not set\n  virtual-ip: {lab.subnet}.10")
+    assert console.finish("failed")["lines"][-1].endswith(f"again:\n  address: not set\n  encrypt-secrets: not set\n  virtual-ip: {lab.subnet}.10")
     job = console.run("adopt", flags=flags | {"with": blank_boards(console, 3)})
-    assert job["message"] == f"The cluster is ready at https://{lab.subnet}.10:6443." and job["nextURL"] == f"https://{lab.subnet}.10:6446", job
-    assert not list(lab.boards[0].data.glob("board/console/*/*"))
+    assert job["nextURL"] == f"https://{lab.subnet}.10:6446", job
+    assert {each.parent.name for each in lab.boards[0].data.glob("board/console/*/*")} == {"history"}
     unpack_kit(lab)
     lab.check_data()
     assert "board-1" in lab.tripod("certs", "renew", "board-1", "--dir", lab.home).out

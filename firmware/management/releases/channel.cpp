@@ -15,17 +15,22 @@ constexpr std::size_t release_key_bytes_max = 64 << 10;
 constexpr std::chrono::seconds download_timeout_min{120};
 constexpr std::size_t download_bytes_per_second_min = 10'000;
 
-Task<Result<Bytes>> get_whole_file(https::Web* web, https::Url url, std::size_t bytes_max) {
+Task<Result<Bytes>> get_whole_file(https::Web* web, https::Url url, std::size_t bytes_max,
+                                   std::function<void(std::size_t)> on_progress) {
   // A rebuild keeps the names of its files.
   https::Web::Answer answer =
       CO_TRY(co_await web->get(std::move(url), {{"cache-control", "no-cache"}}, {}));
   if (answer.head.status != 200)
     co_return fail(ErrorCode::unavailable,
                    std::format("the server answered with {}", answer.head.status));
-  Result<Bytes> content = co_await web->read_all(std::move(answer), bytes_max);
-  if (!content && content.error() == ErrorCode::too_large)
-    co_return fail(ErrorCode::too_large,
-                   std::format("it is larger than the {} bytes that it may have", bytes_max));
+  Bytes content;
+  while (const auto piece = CO_TRY(co_await web->read(answer))) {
+    content += *piece;
+    if (content.size() > bytes_max)
+      co_return fail(ErrorCode::too_large,
+                     std::format("it is larger than the {} bytes that it may have", bytes_max));
+    if (on_progress) on_progress(content.size());
+  }
   co_return content;
 }
 
@@ -49,14 +54,14 @@ Result<std::string> read_release_key(os::Storage& storage, const std::string& fi
 }
 
 Task<Result<Bytes>> download(os::World world, const Channel* channel, std::string url,
-                             std::size_t bytes_max) {
+                             std::size_t bytes_max, std::function<void(std::size_t)> on_progress) {
   const https::Url parsed = CO_TRY(https::parse_web_url(url));
   https::Web web(world, world.storage_lane, channel->outgoing,
                  "a server without TLS needs http://");
   const Duration timeout =
       download_timeout_min + std::chrono::seconds(bytes_max / download_bytes_per_second_min);
-  Result<Bytes> content =
-      co_await async::with_timeout(world.clock, timeout, get_whole_file(&web, parsed, bytes_max));
+  Result<Bytes> content = co_await async::with_timeout(
+      world.clock, timeout, get_whole_file(&web, parsed, bytes_max, std::move(on_progress)));
   co_await web.drain();
   if (!content) co_return wrap(url, content.error());
   co_return content;

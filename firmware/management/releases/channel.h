@@ -1,6 +1,7 @@
 #pragma once
 // Downloads from a web server's folder with a signed release. Loop thread only.
 
+#include <functional>
 #include <set>
 
 #include "platform/async/task.h"
@@ -23,8 +24,9 @@ Result<std::string> read_release_key(os::Storage& storage, const std::string& fi
 /// Fails unless the index is signed and current.
 Task<Result<boards::ReleaseIndex>> fetch_release_index(os::World world, const Channel* channel);
 
-/// The caller verifies what it gets.
+/// The caller verifies what it gets. `on_progress` gets the number of bytes so far.
 Task<Result<Bytes>> download(os::World world, const Channel* channel, std::string url,
-                             std::size_t bytes_max);
+                             std::size_t bytes_max,
+                             std::function<void(std::size_t)> on_progress = {});
 
 }  // namespace tripod::management

@@ -203,6 +203,9 @@ Task<Result<Board>> wait_until(Context* context, Board board, std::string what,
     if (done(now)) co_return now;
     if (context->world.clock.now() > deadline) {
       co_return refuse(
+          {.reason =
+               std::format("The wait until {} {} has timed out. Look at its problems and its log.",
+                           board.label(), what)},
           "{}: timed out waiting until it {}; see `tripod status` and `tripod logs {}`",
           board.label(), what, board.label());
     }

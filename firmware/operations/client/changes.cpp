@@ -63,6 +63,17 @@ json::Value change_request(const Context& context, const Change& change, bool dr
                       {"dryRun", dry_run}};
 }
 
+Task<Result<json::Value>> post_change(Context* context, Board board, json::Value request) {
+  auto reply = co_await call(context, board, "POST /v1/change", std::move(request));
+  if (reply) co_return reply;
+  std::string reason;
+  if (reply.error() == ErrorCode::conflict)
+    reason = board.label() + " is busy with another change or an update. Try again afterwards.";
+  if (reply.error() == ErrorCode::no_space)
+    reason = std::format("The disk of {} is full. Free some space first.", board.label());
+  co_return explain({.reason = std::move(reason)}, reply.error());
+}
+
 /// The first write would raise the alarm NOSPACE on all boards.
 Result<> check_quota(const Change& change) {
   constexpr std::int64_t quota_bytes_min = 1 << 20;
@@ -75,6 +86,10 @@ Result<> check_quota(const Change& change) {
   const bool is_lowered = quota > 0 && (old_quota <= 0 || quota < old_quota);
   if (!is_lowered || quota > needed) return {};
   return refuse(
+      {.field = "etcd.quota-backend-bytes",
+       .reason = std::format(
+           "With this limit, the cluster would refuse all writes. Enter more than {} ({}).", needed,
+           human_size(needed))},
       "{}: etcd.quota-backend-bytes={} would refuse all writes; expected a number of bytes above "
       "{} ({})",
       change.board.label(), quota, needed, human_size(needed));
@@ -91,6 +106,9 @@ Result<> check_same_role(const Change& change) {
   if (board.is_worker() != after->is_worker() ||
       (before && before->witness != after->witness && change.data == "keep")) {
     return refuse(
+        {.reason =
+             std::format("{} is a {}. To make it a {}, erase it and add it again.", board.label(),
+                         name_of_role(board.role), name_of_role(after->board_role()))},
         "{0} is a {1}, and these are the settings of a {2}; to change that, run `tripod board "
         "reset {0}` and `tripod board add --role {2}`",
         board.label(), name_of_role(board.role), name_of_role(after->board_role()));
@@ -99,6 +117,9 @@ Result<> check_same_role(const Change& change) {
   if (!board.is_worker() || (after->name == board.name && (keeps_address || change.is_move)))
     return {};
   return refuse(
+      {.reason = std::format(
+           "To change the name or the address of the worker {}, erase it and add it again.",
+           board.label())},
       "{0}: a worker keeps the name and the address of its certificate, {1}; to change them, run "
       "`tripod board reset {0}` and `tripod board add`",
       board.label(), board.address);
@@ -173,11 +194,18 @@ Task<Result<Board>> await_change(Context* context, StartedChange started) {
     // The next command should find the board as it was.
     if (started.change.on_trial && before.is_ready())
       std::ignore = co_await wait_ready(context, now);
-    co_return refuse("{}: {}", now.label(),
-                     started.objection.empty() ? now.status.last_change.failure
-                                               : "rolled back: " + started.objection);
+    co_return refuse(
+        {.reason = std::format("{} {}. The log has the reason.", now.label(),
+                               started.change.on_trial ? "has gone back to its old settings"
+                                                       : "could not take the new settings")},
+        "{}: {}", now.label(),
+        started.objection.empty() ? now.status.last_change.failure
+                                  : "rolled back: " + started.objection);
   }
-  co_return refuse("{} has not come back at {}; when it has, run this command again",
+  co_return refuse({.reason = std::format("{} has not come back at {}. Check its power and its "
+                                          "cable, and try again when it is back.",
+                                          before.label(), host)},
+                   "{} has not come back at {}; when it has, run this command again",
                    before.label(), host);
 }
 
@@ -188,13 +216,19 @@ Task<Result<Change>> draft_change(Context* context, Board board) {
   co_return Change{.board = std::move(board), .base = profile, .next = profile};
 }
 
-Task<Result<bool>> check_change(Context* context, Change change) {
+Task<Result<ChangeEffect>> predict_change(Context* context, Change change) {
   CO_TRY(check_same_role(change));
   CO_TRY(check_quota(change));
-  const json::Value reply = CO_TRY(co_await call(context, change.board, "POST /v1/change",
-                                                 change_request(*context, change, true)));
-  co_return change.base.settings != change.next.settings ||
-      !json::items_of(reply, "changed").empty();
+  const json::Value reply =
+      CO_TRY(co_await post_change(context, change.board, change_request(*context, change, true)));
+  co_return ChangeEffect{.is_needed = change.base.settings != change.next.settings ||
+                                      !json::items_of(reply, "changed").empty(),
+                         .reboots = json::get_bool(reply, "reboot")};
+}
+
+Task<Result<bool>> check_change(Context* context, Change change) {
+  const ChangeEffect effect = CO_TRY(co_await predict_change(context, std::move(change)));
+  co_return effect.is_needed;
 }
 
 Task<Result<std::vector<Board>>> apply_changes(Context* context, std::vector<Change> changes) {
@@ -218,7 +252,7 @@ Task<Result<std::vector<Board>>> apply_changes(Context* context, std::vector<Cha
     }
     CO_TRY(context->checkpoint.note_restart_of(each.change.board.status.run));
     const json::Value reply =
-        CO_TRY(co_await call(context, each.change.board, "POST /v1/change", std::move(request)));
+        CO_TRY(co_await post_change(context, each.change.board, std::move(request)));
     context->progress(
         std::format("{}: {} with the new settings", each.change.board.label(),
                     json::get_bool(reply, "reboot") ? "rebooting" : "starting the server"));

@@ -18,6 +18,14 @@ struct Change {
 Task<Result<Change>> draft_change(Context* context, Board board);
 /// Has the board validate it. False: the board has that profile already.
 Task<Result<bool>> check_change(Context* context, Change change);
+
+struct ChangeEffect {
+  bool is_needed = false;
+  bool reboots = false;
+};
+/// The same, with what the board would do.
+Task<Result<ChangeEffect>> predict_change(Context* context, Change change);
+
 /// Starts all at once, and returns the boards once each has kept its change. A trial is kept only
 /// if the board can still do what it could before (trial_checks.h).
 Task<Result<std::vector<Board>>> apply_changes(Context* context, std::vector<Change> changes);

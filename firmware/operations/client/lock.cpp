@@ -78,9 +78,14 @@ Task<Result<>> wait_for_lock(Context* context, const Cluster* cluster) {
     const Result<> taken = co_await try_lock(context, cluster);
     if (taken) co_return taken;
     if (clock.now() > deadline)
-      co_return refuse("nothing was changed, because {} is under way", taken.error().message);
+      co_return refuse({.reason = "Another operation is under way, so nothing was changed. Try "
+                                  "again when it has ended."},
+                       "nothing was changed, because {} is under way", taken.error().message);
     // The first refusal may be of a command that has just ended.
-    if (attempt == 2) context->progress("waiting for " + taken.error().message);
+    if (attempt == 2) {
+      context->begin_step("Waiting for another operation");
+      context->progress("waiting for " + taken.error().message);
+    }
     CO_TRY(co_await async::sleep_for(clock, lock_retry_delay));
   }
 }
@@ -93,6 +98,7 @@ Task<Result<Cluster>> end_open_changes(Context* context, Cluster cluster, Browse
       open.insert(board.name);
   }
   if (open.empty()) co_return cluster;
+  context->begin_step("Ending an interrupted change");
   context->progress("an interrupted command has left a change open; waiting until it has ended");
   const MonotonicTime deadline = context->world.clock.now() + context->timeout;
   const auto is_settled = [&](const std::string& name) {
@@ -151,7 +157,9 @@ Task<Result<>> renew_lock(Context* context) {
       holds.pop_front();
       --left;
     } else if (context->world.clock.now() > deadline) {
-      co_return refuse("{} has begun meanwhile; run this command again", taken.error().message);
+      co_return refuse(
+          {.reason = "Another operation has begun meanwhile. Try again when it has ended."},
+          "{} has begun meanwhile; run this command again", taken.error().message);
     } else {
       CO_TRY(co_await async::sleep_for(context->world.clock, lock_retry_delay / 4));
     }

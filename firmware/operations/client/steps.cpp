@@ -9,6 +9,25 @@
 #include "platform/base/text.h"
 
 namespace tripod::operations {
+namespace {
+
+Explanation explain_shortage(const Cluster& cluster, std::ptrdiff_t missing,
+                             const std::vector<Board>& left) {
+  if (!std::ranges::all_of(left, &Board::is_card))
+    return {.field = "address",
+            .reason =
+                "A Debian machine cannot be given an address here. Enter the one that it has, or "
+                "change its own network settings first."};
+  std::string reason = std::format(
+      "Too few blank boards were found: this needs {} more. A new card takes a minute for its "
+      "first start.",
+      missing - std::ssize(left));
+  if (!std::ranges::all_of(cluster.spares, &Board::is_card))
+    reason += " A Debian machine counts only if it has the board's address already.";
+  return {.field = "with", .reason = std::move(reason)};
+}
+
+}  // namespace
 
 std::string describe(const Board& board) {
   if (!board.name.empty()) return std::format("{} at {}", board.name, board.host);
@@ -33,10 +52,15 @@ Result<std::vector<Board>> chosen_spares(const SpareChoice& choice, const Cluste
     if (found == cluster.spares.end() && std::ranges::any_of(cluster.boards, is_taken)) continue;
     if (found == cluster.spares.end())
       return refuse(
+          {.field = "with",
+           .reason = std::format(
+               "No blank board answers as {}. Check that it is on, and search again.", name)},
           "--with {}: no blank board has this address or fingerprint; see `tripod discover`{}",
           name, choice.unknown_hint);
     if (std::ranges::contains(chosen, found->host, &Board::host))
-      return refuse("--with names {} twice", found->host);
+      return refuse(
+          {.field = "with", .reason = std::format("The board at {} is chosen twice.", found->host)},
+          "--with names {} twice", found->host);
     chosen.push_back(*found);
   }
   return chosen;
@@ -49,7 +73,10 @@ Result<std::vector<Board>> assign_boards(const SpareChoice& choice, const Cluste
   const auto needed =
       std::ranges::count_if(wanted, [&](const Member& each) { return !cluster.find(each.name); });
   if (needed > 0 && needed < std::ssize(spares))
-    return refuse("{} blank board(s) needed, {} found; choose by --with", needed, spares.size());
+    return refuse(
+        {.field = "with",
+         .reason = std::format("Choose {} of the {} blank boards.", needed, spares.size())},
+        "{} blank board(s) needed, {} found; choose by --with", needed, spares.size());
   std::vector<Board> boards(wanted.size());
   for (std::size_t i = 0; i < wanted.size(); ++i) {
     const auto there = std::ranges::find_if(
@@ -65,16 +92,20 @@ Result<std::vector<Board>> assign_boards(const SpareChoice& choice, const Cluste
   const auto missing = std::ranges::count(boards, false, &Board::answers);
   if (missing > std::ssize(spares) ||
       (missing > 0 && !std::ranges::all_of(spares, &Board::is_card))) {
-    return refuse(
-        "{} blank card(s) needed, {} found; see `tripod discover`. A machine with the "
-        "package counts only if its own network settings give it the board's address{}{}",
-        missing, std::ranges::count_if(spares, &Board::is_card), choice.shortage_hint,
-        cluster.foreign.empty() ? ""
-                                : ". It keeps its owner when it is reset: there, run `tripod "
-                                  "install --unclaimed` and restart the service");
+    return refuse(explain_shortage(cluster, missing, spares),
+                  "{} blank card(s) needed, {} found; see `tripod discover`. A machine with the "
+                  "package counts only if its own network settings give it the board's address{}{}",
+                  missing, std::ranges::count_if(spares, &Board::is_card), choice.shortage_hint,
+                  cluster.foreign.empty()
+                      ? ""
+                      : ". It keeps its owner when it is reset: there, run `tripod "
+                        "install --unclaimed` and restart the service");
   }
   if (missing < std::ssize(spares) && choice.with)
     return refuse(
+        {.field = "with",
+         .reason = "More blank boards are chosen than are missing. If one is to replace a board, "
+                   "switch that board off first."},
         "--with names more boards than are missing; switch off a board that is to be replaced");
   auto next = spares.begin();
   for (Board& board : boards) {
@@ -84,8 +115,13 @@ Result<std::vector<Board>> assign_boards(const SpareChoice& choice, const Cluste
   for (std::size_t i = 0; i < wanted.size() && !choice.with; ++i) {
     if (boards[i].has_node_certificate && boards[i].name.empty() &&
         wanted[i].role != BoardRole::worker) {
-      return refuse("{} would get the cluster's keys as {}; if you mean that, name it by --with",
-                    describe(boards[i]), wanted[i].name);
+      return refuse(
+          {.field = "with",
+           .reason = std::format("The board at {} has been a worker, and would get the cluster's "
+                                 "keys. If you mean that, choose it explicitly.",
+                                 boards[i].host)},
+          "{} would get the cluster's keys as {}; if you mean that, name it by --with",
+          describe(boards[i]), wanted[i].name);
     }
   }
   return boards;
@@ -100,7 +136,10 @@ Task<Result<>> check_address_free(Context* context, std::string address,
       context->world.clock, std::chrono::seconds(1),
       async::connect(context->world.network, {address, management::port}));
   if (!reached && reached.error() != ErrorCode::refused) co_return Result<>{};
-  co_return refuse("another machine has the address {}; expected one that is free", address);
+  co_return refuse({.field = "address",
+                    .reason = std::format(
+                        "Another device has the address {}. Choose one that is free.", address)},
+                   "another machine has the address {}; expected one that is free", address);
 }
 
 Task<Result<>> check_virtual_ip_free(Context* context, std::string addresses,
@@ -114,7 +153,8 @@ Task<Result<>> check_virtual_ip_free(Context* context, std::string addresses,
     const auto is_holder = [&](const Board& board) {
       return board.status.run == holder.status.run;
     };
-    if (!holder.answers() || std::ranges::none_of(boards, is_holder)) co_return free;
+    if (!holder.answers() || std::ranges::none_of(boards, is_holder))
+      co_return explain({.field = "virtual-ip"}, free);
   }
   co_return Result<>{};
 }
@@ -123,7 +163,9 @@ Result<> assign_all(const Context& context, Profile& profile, const TextList& se
   const auto config = profile.config();
   const bool is_worker = config && config->is_worker();
   for (const std::string& setting : settings) {
-    if (!is_worker || is_for_workers(setting)) TRY(assign(context, profile, setting));
+    if (!is_worker || is_for_workers(setting))
+      TRY(explain({.field = lower(setting.substr(0, setting.find('=')))},
+                  assign(context, profile, setting)));
   }
   return {};
 }
@@ -140,8 +182,10 @@ Result<> drop_unknown_lease_keys(Context& context, const Board& board, Profile& 
         name != "board.mtu")
       continue;
     TRY(profile.set(name, std::nullopt));
-    context.progress(
-        std::format("warning: the release on {} does not know {}; set it after `tripod update`",
+    context.warn(
+        std::format("the release on {} does not know {}; set it after `tripod update`", board.host,
+                    name),
+        std::format("The release on {} does not know the setting {}. Set it after an update.",
                     board.host, name));
   }
   return {};
@@ -188,11 +232,13 @@ Task<Result<std::vector<std::string>>> roll_out(Context* context, std::vector<Ch
   std::vector<std::string> names;
   json::read_fields(context->checkpoint.recall("rolledOut"), names);
   for (const Change& change : needed) std::erase(names, change.board.label());
+  if (!options.dry_run) context->console.expect_steps(needed.size());
   for (const Change& change : needed) {
     if (options.dry_run) {
       names.push_back(change.board.label());
       continue;
     }
+    context->begin_step("Applying the change to " + change.board.label());
     // The board before this one may need a moment to be counted again.
     Cluster cluster = co_await survey(context, Browse::if_missing, {change.board.host});
     for (int i = 0; i < 30 && !names.empty() &&
@@ -206,7 +252,9 @@ Task<Result<std::vector<std::string>>> roll_out(Context* context, std::vector<Ch
     begun.emplace_back(change.board.label());
     CO_TRY(context->checkpoint.save("rolledOut", std::move(begun)));
     const auto applied = co_await apply_changes(context, {change});
-    if (!applied && !names.empty()) context->progress("changed before that: " + join(names, ", "));
+    if (!applied && !names.empty())
+      context->note("changed before that: " + join(names, ", "),
+                    std::format("These boards have the change already: {}.", join(names, ", ")));
     const Board board = CO_TRY(applied).front();
     if (!change.on_trial && change.board.is_ready()) CO_TRY(co_await wait_ready(context, board));
     names.push_back(board.label());
@@ -254,7 +302,9 @@ Task<Result<>> announce(Context* context, const Cluster* cluster, const Site* si
   const Session entry = CO_TRY(context->session(server->host, server->port));
   const auto reached = co_await retry(context, std::chrono::minutes(1),
                                       [&] { return ask(entry, "GET", "/version", {}); });
-  if (!reached) context->progress("warning: " + reached.error().message);
+  if (!reached)
+    context->warn(reached.error().message,
+                  std::format("The cluster does not answer at {} yet.", server->host));
   co_return Result<>{};
 }
 

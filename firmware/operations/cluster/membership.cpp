@@ -96,11 +96,17 @@ Result<Member> member_to_replace(const Context& context, const Cluster& cluster,
       stranded != nullptr && !cluster.find(member.name))
     member.address = stranded->address;
   if (request.address && cluster.find(member.name) && *request.address != member.address)
-    return refuse("{} is running; switch it off before another board takes its name", member.name);
+    return refuse({.field = "address"},
+                  "{} is running; switch it off before another board takes its name", member.name);
   member.address = request.address.value_or(member.address);
   if (boards::parse_ip(member.address)) return member;
-  if (request.address) return refuse("--address: expected an IP address without a prefix");
-  return refuse("no board \"{}\" is known; --address IP adds a new one of that name", member.name);
+  if (request.address)
+    return refuse({.field = "address",
+                   .reason = "Enter an IP address without a prefix, for example 192.168.1.14."},
+                  "--address: expected an IP address without a prefix");
+  return refuse(
+      {.field = "NAME", .reason = std::format("The cluster has no board named {}.", member.name)},
+      "no board \"{}\" is known; --address IP adds a new one of that name", member.name);
 }
 
 /// Without flags: a worker once three boards vote, at the blank board's address, with the first
@@ -109,16 +115,24 @@ Result<Member> board_to_add(const Context& context, const Cluster& cluster,
                             const protocol::AddBoard& request) {
   const auto spares = TRY(chosen_spares({request.with}, cluster));
   if (spares.empty() && request.with)
-    return refuse("--with {}: that board is in the cluster already", join(*request.with, ","));
+    return refuse({.field = "with", .reason = "That board is in the cluster already."},
+                  "--with {}: that board is in the cluster already", join(*request.with, ","));
   if (spares.empty())
-    return refuse("no blank board found; a new card needs a minute for its first start{}",
-                  cluster.unreachable);
+    return refuse(
+        {.field = "with",
+         .reason = "No blank board was found. A new card takes a minute for its first start."},
+        "no blank board found; a new card needs a minute for its first start{}",
+        cluster.unreachable);
   if (spares.size() > 1)
-    return refuse("{} blank boards found; choose one by --with", spares.size());
+    return refuse({.field = "with",
+                   .reason = std::format("Choose one of the {} blank boards.", spares.size())},
+                  "{} blank boards found; choose one by --with", spares.size());
   Member added{.name = request.name.value_or(""),
                .address = request.address.value_or(spares[0].host)};
   if (!boards::parse_ip(added.address))
-    return refuse("--address: expected an IP address without a prefix");
+    return refuse({.field = "address",
+                   .reason = "Enter an IP address without a prefix, for example 192.168.1.14."},
+                  "--address: expected an IP address without a prefix");
   added.role =
       request.role.value_or(cluster.members.size() < 3 ? BoardRole::member : BoardRole::worker);
   for (int number = 1; !request.name; ++number) {
@@ -126,20 +140,26 @@ Result<Member> board_to_add(const Context& context, const Cluster& cluster,
     if (!std::ranges::contains(cluster.boards, added.name, &Board::name)) break;
   }
   if (!kube::is_dns1123_label(added.name))
-    return refuse("--name: expected lower-case letters, digits and '-'");
+    return refuse(
+        {.field = "name", .reason = "A name has only lower-case letters, digits and hyphens."},
+        "--name: expected lower-case letters, digits and '-'");
   for (const Board& board : cluster.boards) {
     if (board.name != added.name && board.address != added.address) continue;
     return refuse(
+        {.field = board.name == added.name ? "name" : "address",
+         .reason = std::format(
+             "The cluster has {0} at {1} already. To put another board in its place, replace {0}.",
+             board.name, board.address)},
         "the cluster has {0} at {1}; to put another board in its place: tripod board replace {0}",
         board.name, board.address);
   }
   if (added.role != BoardRole::worker && cluster.members.size() % 2 == 1) {
-    context.progress(std::format("warning: {} boards that vote survive no more failures than {}",
-                                 cluster.members.size() + 1, cluster.members.size()));
+    context.warn(std::format("{} boards that vote survive no more failures than {}",
+                             cluster.members.size() + 1, cluster.members.size()));
   }
   if (!request.address && spares[0].is_card())
-    context.progress(
-        "warning: the board keeps its DHCP address for good; reserve it in the router");
+    context.warn("the board keeps its DHCP address for good; reserve it in the router",
+                 "The board keeps its present address for good. Reserve it in your router.");
   return added;
 }
 
@@ -150,7 +170,11 @@ Result<> check_role(const TextList& settings, const Cluster& cluster, const Memb
   const auto known = std::ranges::find(cluster.boards, member.name, &Board::name);
   if (known != cluster.boards.end() &&
       (known->answers() ? known->role != member.role : known->is_worker() != is_worker)) {
-    return refuse("{0} is a {1}; to make it a {2}, first run: tripod board {3} {0}", member.name,
+    return refuse({.field = "role",
+                   .reason = std::format("{} is a {}. To make it a {}, {} it first.", member.name,
+                                         name_of_role(known->role), name_of_role(member.role),
+                                         known->answers() ? "erase" : "remove")},
+                  "{0} is a {1}; to make it a {2}, first run: tripod board {3} {0}", member.name,
                   name_of_role(known->role), name_of_role(member.role),
                   known->answers() ? "reset" : "remove");
   }
@@ -159,10 +183,12 @@ Result<> check_role(const TextList& settings, const Cluster& cluster, const Memb
   for (const Board& board : cluster.boards) TRY(check_knows_workers(board));
   if (!is_worker) return {};
   if (!kube::is_dns1123_label(member.name))
-    return refuse("the name of a worker has only lower-case letters, digits and '-'");
+    return refuse({.field = "NAME"},
+                  "the name of a worker has only lower-case letters, digits and '-'");
   for (const Board& board : cluster.boards) {
     if (board.address == member.address && board.name != member.name)
-      return refuse("{} belongs to {}; expected a free address", member.address, board.name);
+      return refuse({.field = "address"}, "{} belongs to {}; expected a free address",
+                    member.address, board.name);
   }
   for (const std::string& argument : settings) {
     if (!is_for_workers(argument))
@@ -200,7 +226,9 @@ std::string describe_joining(const Member& member, const Board& target, bool is_
 Command join_board(Context* context, const Cluster* cluster, Member member, bool is_new,
                    JoinOptions options) {
   if (cluster->ready_board(member.name) == nullptr)
-    co_return refuse("no other board is ready; without a quorum, use `tripod recover`");
+    co_return refuse({.reason = "No other board is ready. Start the other boards, or recover the "
+                                "cluster if they are lost."},
+                     "no other board is ready; without a quorum, use `tripod recover`");
   if (member.role != BoardRole::worker)
     CO_TRY(cluster->check_spare_vote(member.name, options.overrides));
   const Board target = CO_TRY(choose_target(options.spares, *cluster, member));
@@ -215,6 +243,8 @@ Command join_board(Context* context, const Cluster* cluster, Member member, bool
   CO_TRY(co_await context->confirm(plan));
   if (member.role != BoardRole::worker)
     CO_TRY(co_await recheck_spare_vote(context, target, options.overrides));
+  context->console.expect_steps(1);
+  context->begin_step(std::format("Joining {} to the cluster", member.name));
   auto joining =
       member.role == BoardRole::worker
           ? add_workers(context, cluster, {{member, target}}, options.settings, options.drain)
@@ -347,13 +377,15 @@ Task<Result<Session>> session_for_removal(Context* context, std::string name, Bo
   CO_TRY(cluster.check_member_remains(name, overrides));
   *running = cluster.find(name).value_or(Board());
   if (const std::string claims = co_await name_claims_on(context, cluster, name); !claims.empty())
-    context->progress("warning: " + claims.substr(1));
+    context->warn(claims.substr(1));
   // Scripts that were written for released versions call it without --yes.
   if (running->is_ready() && context->console.is_interactive()) {
-    CO_TRY(co_await context->confirm(
+    CO_TRY(co_await context->confirm(context->words(
         std::format("{} is running. This removes it from the cluster without a drain; `tripod "
                     "board reset` drains it first.",
-                    name)));
+                    name),
+        name + " is running. This removes it from the cluster without moving its applications "
+               "first. Erasing it would move them.")));
   }
   co_return context->options.boards ? cluster.api(*context, name) : context->server();
 }
@@ -364,14 +396,18 @@ std::unexpected<Error> with_remedy(Error error) {
   constexpr std::array without_quorum = {
       outcome::no_leader, outcome::timeout, outcome::timeout_leader_failed,
       outcome::timeout_connection_lost, outcome::timeout_applied_index};
+  Explanation shown;
   if (error.message == outcome::unhealthy.text) {
+    shown.reason =
+        "The other boards would have no quorum. Start or remove those that are down first.";
     error.message +=
         "; the other boards would have no quorum. Start or remove those that are down first, and "
         "wait five seconds after a start";
   } else if (std::ranges::contains(without_quorum, error.message, &etcd::Outcome::text)) {
+    shown.reason = "The cluster has no quorum. Start the other boards, or recover the cluster.";
     error.message += "; without a quorum, start the other boards or run `tripod recover`";
   }
-  return std::unexpected(std::move(error));
+  return explain(std::move(shown), std::move(error));
 }
 
 std::string describe_removal(const std::string& name, const json::Value& removed) {
@@ -417,18 +453,23 @@ Result<> include_moved_workers(const Context& context, Cluster& cluster) {
 }  // namespace
 
 Command board_remove(Context* context, protocol::RemoveBoard request) {
+  context->begin_step("Checking the boards");
   const std::string& name = request.board;
   Board running;
   const Session session =
       CO_TRY(co_await session_for_removal(context, name, &running, request.overrides));
   if (!request.overrides.may_stop_sole_copy()) CO_TRY(co_await check_spare_copies(session, name));
+  context->begin_step("Removing " + name);
   const auto member = co_await remove_member(session, name);
   if (!member && member.error() != ErrorCode::not_found) co_return with_remedy(member.error());
   const bool was_worker = member && json::get_bool(*member, "worker");
   if (was_worker) CO_TRY(co_await wait_until_worker_stops(context, running));
   const auto node = co_await remove_node(session, name);
   const bool node_deleted = node.value_or(false);
-  if (!member && !node_deleted) co_return std::unexpected(member.error());
+  if (!member && !node_deleted)
+    co_return explain(
+        {.field = "NAME", .reason = std::format("The cluster has no board named {}.", name)},
+        member.error());
   std::string text = member ? describe_removal(name, *member) : "";
   if (node_deleted) text += name + ": Node deleted\n";
   if (!node) text += node.error().message + "\n";
@@ -443,6 +484,11 @@ Command board_remove(Context* context, protocol::RemoveBoard request) {
     text +=
         "Its certificates stay valid until they expire: after a theft, run `tripod certs "
         "rotate`.\n";
+  if (context->console.is_page()) {
+    context->progress(text);
+    if (!node) context->warn(name + " is still listed as a node. Remove it once more.");
+    text = name + " is no longer in the cluster. If it was stolen, replace the cluster's keys.";
+  }
   co_return Output{text, json::Object{{"name", name},
                                       {"memberRemoved", member && !was_worker},
                                       {"workerRemoved", was_worker},
@@ -451,6 +497,7 @@ Command board_remove(Context* context, protocol::RemoveBoard request) {
 }
 
 Command board_add(Context* context, protocol::AddBoard request) {
+  context->begin_step("Checking the boards");
   const Cluster cluster = CO_TRY(co_await lock_cluster(context, Browse::always));
   const Member added = CO_TRY(board_to_add(*context, cluster, request));
   co_return co_await join_board(
@@ -459,6 +506,7 @@ Command board_add(Context* context, protocol::AddBoard request) {
 }
 
 Command board_replace(Context* context, protocol::ReplaceBoard request) {
+  context->begin_step("Checking the boards");
   const Cluster cluster = CO_TRY(co_await lock_cluster(context, Browse::always));
   Member member = CO_TRY(member_to_replace(*context, cluster, request));
   member.role = request.role.value_or(role_of(*context, cluster, member.name));

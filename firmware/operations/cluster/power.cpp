@@ -38,15 +38,18 @@ bool is_evictable(const json::Value& pod) {
              });
 }
 
-/// Fails while pods are left.
-Task<Result<json::Value>> evict_pods(Context* context, Session session, std::string node) {
+/// Fails while pods are left. `total`: the most that any attempt has found.
+Task<Result<json::Value>> evict_pods(Context* context, Session session, std::string node,
+                                     std::uint64_t* total) {
   const json::Value pods = CO_TRY(
       co_await ask(session, "GET", "/api/v1/pods?fieldSelector=spec.nodeName%3D" + node, {}));
   std::string left;
+  std::vector<std::string> names;
   for (const json::Value& pod : json::items_of(pods, "items")) {
     if (!is_evictable(pod)) continue;
     const std::string space = text_at(pod, "metadata", "namespace");
     const std::string name = text_at(pod, "metadata", "name");
+    names.push_back(std::format("{}/{}", space, name));
     left += std::format("\n  {}/{}", space, name);
     if (json::find(pod, "metadata", "deletionTimestamp") != nullptr) continue;
     json::Value eviction = json::Object{{"apiVersion", "policy/v1"}, {"kind", "Eviction"}};
@@ -57,9 +60,13 @@ Task<Result<json::Value>> evict_pods(Context* context, Session session, std::str
     if (evicted) context->progress(std::format("{}: evicting {}/{}", node, space, name));
     if (!evicted) left += ": " + evicted.error().message;
   }
+  *total = std::max<std::uint64_t>(*total, names.size());
+  if (*total > 0) context->console.advance_step(*total - names.size(), *total, ProgressUnit::items);
   if (left.empty()) co_return nullptr;
-  co_return refuse("{} could not be drained; --no-drain goes on without. These pods are left:{}",
-                   node, left);
+  co_return refuse(
+      {.reason = std::format("These pods could not be moved off {}: {}.", node, join(names, ", ")),
+       .override_flag = "no-drain"},
+      "{} could not be drained; --no-drain goes on without. These pods are left:{}", node, left);
 }
 
 Task<Result<json::Value>> request_power(Context* context, Board board, std::string action) {
@@ -67,7 +74,11 @@ Task<Result<json::Value>> request_power(Context* context, Board board, std::stri
       "power " + board.label(),
       json::Object{{"run", board.status.run}, {"ready", board.is_ready()}}));
   CO_TRY(context->checkpoint.note_restart_of(board.status.run));
-  co_return co_await call(context, board, "POST /v1/power", json::Object{{"action", action}});
+  auto reply = co_await call(context, board, "POST /v1/power", json::Object{{"action", action}});
+  if (reply || reply.error() != ErrorCode::conflict) co_return reply;
+  co_return explain(
+      {.reason = board.label() + " is busy with a change or an update. Try again afterwards."},
+      reply.error());
 }
 
 /// Whether this operation has restarted the board before it was resumed.
@@ -78,17 +89,25 @@ bool was_restarted(const Context& context, const Board& board) {
 
 Result<std::vector<Board>> chosen_boards(const Context& context, const Cluster& cluster,
                                          const TextList& names, bool all) {
-  if (all != names.empty()) return refuse("expected either a BOARD or --all");
+  if (all != names.empty())
+    return refuse({.field = "BOARD", .reason = "Choose either one board or all of them."},
+                  "expected either a BOARD or --all");
   std::vector<Board> boards;
-  for (const std::string& name : names) boards.push_back(TRY(cluster.find(name)));
+  for (const std::string& name : names)
+    boards.push_back(TRY(explain({.field = "BOARD"}, cluster.find(name))));
   for (const Board& board : cluster.boards) {
     if (!all) break;
     if (board.answers()) boards.insert(board.leads() ? boards.end() : boards.begin(), board);
-    if (!board.answers()) context.progress(board.label() + ": does not answer; left out");
+    if (!board.answers())
+      context.note(board.label() + ": does not answer; left out",
+                   board.label() + " does not answer, and is left out.");
   }
   for (const Board& board : boards) {
     if (!board.status.shared_machine) continue;
     return refuse(
+        {.reason = std::format("{} shares its computer with other programs, so it cannot be "
+                               "restarted or switched off here.",
+                               board.label())},
         "{} shares its machine (`tripod supervise --shared-machine`), so it does not reboot or "
         "power off; stop and start its process instead, for example with tools/cluster",
         board.label());
@@ -109,15 +128,23 @@ Task<Result<>> check_dispensable(Context* context, std::string name, Overrides o
   co_return (co_await survey(context, Browse::if_missing)).check_spare_vote(name, overrides);
 }
 
+std::string drain_title(const Board& board, Drain mode) {
+  return (mode == Drain::skip ? "Preparing " : "Moving applications off ") + board.label();
+}
+
 Task<Result<>> drain_and_request(Context* context, Board board, std::string action, Drain mode,
                                  Overrides overrides) {
+  context->begin_step(drain_title(board, mode));
   CO_TRY(co_await renew_lock(context));
   CO_TRY(co_await check_dispensable(context, board.name, overrides));
   const Cluster before = CO_TRY(co_await find_cluster(context));
   CO_TRY(co_await drain(context, &before, board, mode));
   // The drain moves volumes, and another board may have failed during it.
   Result<> done = co_await check_dispensable(context, board.name, overrides);
-  if (done) done = (co_await request_power(context, board, action)).transform([](auto&&) {});
+  if (done) {
+    context->begin_step((action == "shutdown" ? "Switching off " : "Restarting ") + board.label());
+    done = (co_await request_power(context, board, action)).transform([](auto&&) {});
+  }
   if (!done && board.is_ready()) std::ignore = co_await uncordon(context, board, mode);
   co_return done;
 }
@@ -131,9 +158,10 @@ Task<Result<>> drain(Context* context, const Cluster* cluster, Board board, Drai
                              [&] { return set_cordon(*session, board.name, true); });
   if (!done && done.error() == ErrorCode::not_found) co_return Result<>{};
   context->progress(board.name + ": draining");
+  std::uint64_t total = 0;
   if (done)
     done = co_await retry(context, context->timeout,
-                          [&] { return evict_pods(context, *session, board.name); });
+                          [&] { return evict_pods(context, *session, board.name, &total); });
   if (done) co_return Result<>{};
   std::ignore = co_await uncordon(context, board, mode);
   co_return std::unexpected(done.error());
@@ -172,8 +200,10 @@ Task<Result<Board>> restart_board(Context* context, Board board, management::Pow
 }
 
 Command reboot(Context* context, protocol::Reboot request) {
+  context->begin_step("Checking the boards");
   const Cluster cluster = CO_TRY(co_await lock_cluster(context));
   const auto boards = CO_TRY(chosen_boards(*context, cluster, request.boards, request.all));
+  context->console.expect_steps(2 * boards.size());
   std::vector<std::string> names;
   for (const Board& board : boards) {
     if (!was_restarted(*context, board)) {
@@ -185,10 +215,12 @@ Command reboot(Context* context, protocol::Reboot request) {
     }
     names.push_back(board.label());
   }
-  co_return Output{"rebooted " + join(names, ", ") + "\n"};
+  co_return Output{context->words("rebooted " + join(names, ", ") + "\n",
+                                  std::format("Restarted {}.", join(names, ", ")))};
 }
 
 Command shutdown(Context* context, protocol::Shutdown request) {
+  context->begin_step("Checking the boards");
   const Cluster cluster = CO_TRY(co_await lock_cluster(context));
   auto boards = CO_TRY(chosen_boards(
       *context, cluster, request.board ? TextList{*request.board} : TextList(), request.all));
@@ -199,8 +231,11 @@ Command shutdown(Context* context, protocol::Shutdown request) {
   const bool all = request.all;
   if (!all) CO_TRY(cluster.check_spare_vote(boards[0].name, request.overrides));
   const std::string subject = all ? "all boards" : boards[0].label();
-  CO_TRY(co_await context->confirm("This powers off " + subject +
-                                   ". No command switches a board on again."));
+  CO_TRY(co_await context->confirm(
+      "This powers off " + subject +
+      context->words(". No command switches a board on again.",
+                     ". To start a board again, unplug its power and plug it in.")));
+  if (all) context->begin_step("Switching off all boards");
   for (const Board& board : boards) {
     if (all) CO_TRY(co_await request_power(context, board, "shutdown"));
     if (!all)
@@ -209,20 +244,30 @@ Command shutdown(Context* context, protocol::Shutdown request) {
   }
   for (const Board& board : boards)
     CO_TRY(co_await wait_until(context, board, "stops answering", std::not_fn(&Board::answers)));
-  co_return Output{"shut down " + subject +
-                   (all ? "\n" : "; its node stays cordoned until `kubectl uncordon`\n")};
+  co_return Output{
+      context->words("shut down " + subject +
+                         (all ? "\n" : "; its node stays cordoned until `kubectl uncordon`\n"),
+                     std::format("Switched off {}.", subject))};
 }
 
 Command board_reset(Context* context, protocol::ResetBoard request) {
+  context->begin_step("Checking the boards");
   const Cluster cluster = CO_TRY(co_await lock_cluster(context));
-  const Board board = CO_TRY(cluster.find(request.board));
+  const Board board = CO_TRY(explain({.field = "BOARD"}, cluster.find(request.board)));
   if (context->checkpoint.is_own_run(board.status.run))
     co_return refuse("{} cannot erase itself; use the console of another board", board.label());
   const auto others = cluster.api(*context, board.name);
   if (!others && board.is_worker() && !request.overrides.may_skip_removal())
-    co_return refuse("no member is ready to remove {}; --force erases it anyway", board.name);
+    co_return refuse(
+        {.reason = std::format("No member is ready to remove {} from the cluster.", board.name),
+         .override_flag = "force"},
+        "no member is ready to remove {}; --force erases it anyway", board.name);
   if (!others && !board.name.empty() && !request.overrides.may_lose_last_member()) {
     co_return refuse(
+        {.reason = std::format(
+             "No other board is ready, so {} may have the last copy of the cluster's data.",
+             board.name),
+         .override_flag = "force"},
         "no other board is ready, so {} may have the last copy of the cluster's data; "
         "--force erases it anyway",
         board.name);
@@ -241,9 +286,12 @@ Command board_reset(Context* context, protocol::ResetBoard request) {
                   describe(board), board.is_card() ? ", volumes included" : "", claims)));
   if (cluster.members.size() != 2)
     CO_TRY(co_await recheck_spare_vote(context, board, request.overrides));
+  context->console.expect_steps(others && is_member ? 3 : 2);
+  context->begin_step(drain_title(board, request.drain));
   CO_TRY(co_await drain(context, &cluster, board, request.drain));
   if (others && is_member) {
     CO_TRY(co_await check_copies_after_drain(context, board, request.drain, request.overrides));
+    context->begin_step(std::format("Removing {} from the cluster", board.name));
     const auto removed = co_await retry(context, std::chrono::seconds(20),
                                         [&] { return remove_member(*others, board.name); });
     if (!removed && removed.error() != ErrorCode::not_found &&
@@ -251,12 +299,15 @@ Command board_reset(Context* context, protocol::ResetBoard request) {
       co_return std::unexpected(removed.error());
     if (removed) CO_TRY(co_await wait_until_worker_stops(context, board));
     if (const auto gone = co_await remove_node(*others, board.name); !gone)
-      context->progress(gone.error().message);
+      context->note(gone.error().message, board.name + " is still listed as a node. Remove it.");
   }
+  context->begin_step("Erasing " + board.label());
   CO_TRY(co_await request_power(context, board, "reset"));
   CO_TRY(co_await wait_until(context, board, "has left",
                              [](const Board& now) { return now.name.empty(); }));
-  co_return Output{board.label() + " is reset; `tripod discover` will list it without a name\n"};
+  co_return Output{board.label() +
+                   context->words(" is reset; `tripod discover` will list it without a name\n",
+                                  " is erased, and can be added again as a blank board.")};
 }
 
 }  // namespace tripod::operations

@@ -44,6 +44,8 @@ Task<Result<json::Value>> check_node_ready(Session session, std::string name) {
   const auto node = co_await ask(std::move(session), "GET", "/api/v1/nodes/" + name, {});
   if (node && kube::condition_status(*node, "Ready") == "True") co_return nullptr;
   co_return refuse(
+      {.reason = std::format(
+           "{} is not ready to run applications. Look at its problems and its log.", name)},
       "the Node {0} is not ready; see `kubectl describe node {0}` and `tripod logs {0}`", name);
 }
 
@@ -71,27 +73,35 @@ Task<Result<std::string>> find_server_for_workers(Context* context, const Cluste
     const Profile profile = CO_TRY(co_await fetch_profile(context, board));
     if (auto config = profile.config()) members.push_back(std::move(*config));
   }
-  if (members.empty()) co_return refuse("no member answers; see `tripod status`");
+  if (members.empty())
+    co_return refuse({.reason = "No member answers."}, "no member answers; see `tripod status`");
   co_return server_for_workers(cluster->virtual_ip, members);
 }
 
 Result<> check_knows_workers(const Board& board) {
   if (!board.answers() || board.status.role) return {};
-  return refuse("{} runs tripod {}, which knows no workers and no witnesses; {}", describe(board),
-                board.status.version,
-                board.name.empty() ? "give it this release" : "run `tripod update` first");
+  return refuse(
+      {.reason = std::format(
+           "The release on {} knows no workers and no witnesses. Update it first.", board.label())},
+      "{} runs tripod {}, which knows no workers and no witnesses; {}", describe(board),
+      board.status.version,
+      board.name.empty() ? "give it this release" : "run `tripod update` first");
 }
 
 Result<> check_worker_address(const node::Config& member, const std::string& address) {
   const auto ip = kube::parse_ip(address);
   const auto pool = controllers::AddressPool::parse(member.controller_manager.load_balancer_pool);
   if (ip && pool && pool->contains(*ip))
-    return refuse("{} is in services.load-balancer-pool; expected a free address", address);
+    return refuse(
+        {.field = "address",
+         .reason = std::format(
+             "{} is among the addresses for applications. Choose one that is free.", address)},
+        "{} is in services.load-balancer-pool; expected a free address", address);
   for (const auto& [taken, whose] : {std::pair(&member.balancer.virtual_ip, "the virtual IP"),
                                      std::pair(&member.board.gateway, "the gateway")}) {
     for (const std::string& each : *taken) {
       if (each.substr(0, each.find('/')) == address)
-        return refuse("{} is {}; expected a free address", address, whose);
+        return refuse({.field = "address"}, "{} is {}; expected a free address", address, whose);
     }
   }
   return {};
@@ -100,6 +110,10 @@ Result<> check_worker_address(const node::Config& member, const std::string& add
 Result<> check_worker_has_current_ca(const Cluster& cluster, const Member& worker) {
   if (!std::ranges::contains(cluster.foreign, worker.address, &Board::host)) return {};
   return refuse(
+      {.reason =
+           std::format("The board at {} has other keys than this cluster. Switch it off, and "
+                       "replace it by a blank board. Keep its card until its volumes are restored.",
+                       worker.address)},
       "the board at {1} has another CA. If it is {0} and has missed a CA rotation, nothing proves "
       "that any more. Make it blank, and run this command again.\n"
       "A Debian machine keeps its volumes. Run there, as root:\n"
@@ -124,7 +138,8 @@ Task<Result<>> add_workers(Context* context, const Cluster* cluster, std::vector
   for (const NewWorker& worker : workers)
     CO_TRY(check_worker_address(member, worker.planned.address));
   if (cluster->virtual_ip.empty() && cluster->members.size() > 1)
-    context->progress("warning: without a virtual IP, workers depend on the board at " + server);
+    context->warn("without a virtual IP, workers depend on the board at " + server,
+                  "Without a virtual IP, the workers depend on one board.");
   std::vector<Change> changes;
   for (const NewWorker& worker : workers) {
     Profile profile = CO_TRY(co_await profile_of_worker(context, worker, &model, server));
@@ -178,6 +193,9 @@ Task<Result<Cluster>> lock_for_workers(Context* context, Session session) {
   for (const Board& board : cluster.boards) {
     if (!board.is_worker() || board.answers()) continue;
     co_return refuse(
+        {.reason = std::format(
+             "The worker {} does not answer, and would lose the cluster. Start it, or remove it.",
+             board.name)},
         "the worker {0} does not answer, and would lose the API; start it, or run `tripod board "
         "remove {0}`",
         board.name);

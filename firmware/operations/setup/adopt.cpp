@@ -62,11 +62,18 @@ Result<std::vector<PlannedBoard>> plan_addresses_of(const protocol::Adopt& reque
   for (const Board& board : blank) {
     current.push_back(board.prefix_of(board.host));
     if (current.back().empty() && !request.address)
-      return refuse("{} has no address that it could keep; expected --address", describe(board));
+      return refuse(
+          {.field = "address",
+           .reason = std::format("The board at {} has no address that it could keep. Enter one.",
+                                 board.host)},
+          "{} has no address that it could keep; expected --address", describe(board));
   }
   auto planned =
       plan_boards(request.address.value_or(join(current, ",")), blank.size(), boards_max);
-  if (!planned) return wrap("--address", planned.error());
+  if (!planned) {
+    return explain({.field = "address", .reason = planned.error().message},
+                   wrap("--address", planned.error()).error());
+  }
   return planned;
 }
 
@@ -85,7 +92,8 @@ Result<protocol::InitCluster> init_request(const Context& context, const protoco
     init.addresses.push_back(std::format("{}/{}", each.ip, each.prefix_length));
   for (const auto& [flag, value] : protocol::to_command_line(init).flags) {
     if (printable(value) != value || value.contains('\n'))
-      return refuse("--{}: expected one line", flag);
+      return refuse({.field = flag, .reason = "Enter one line of text."}, "--{}: expected one line",
+                    flag);
   }
   init.dir = context.home();
   return init;
@@ -127,8 +135,9 @@ Task<Result<std::vector<Board>>> agree_on_boards(Context* context, const protoco
                                                  const Cluster* found, std::vector<Member> wanted) {
   auto boards = CO_TRY(assign_boards({request->with}, *found, wanted));
   CO_TRY(assign_witness(*request, wanted, boards));
-  CO_TRY(check_own_board_votes(*context, wanted, boards));
-  std::string plan = "These boards get the keys of the cluster:";
+  CO_TRY(explain({.field = "with"}, check_own_board_votes(*context, wanted, boards)));
+  std::string plan = context->words("These boards get the keys of the cluster:",
+                                    "These boards become your cluster:");
   std::string workers;
   const bool has_only_members =
       std::ranges::count(wanted, BoardRole::member, &Member::role) == std::ssize(wanted);
@@ -141,7 +150,10 @@ Task<Result<std::vector<Board>>> agree_on_boards(Context* context, const protoco
                     role == BoardRole::witness ? ", the witness" : "", describe(boards[i]));
   }
   if (!workers.empty())
-    plan += "\nThese become workers, which only run pods; --workers chooses how many:" + workers;
+    plan +=
+        context->words("\nThese become workers, which only run pods; --workers chooses how many:",
+                       "\nThese become workers, which only run applications:") +
+        workers;
   const std::string& known = context->admin.host;
   plan += console_notice(
       *context, known.empty() ? request->network.virtual_ip.value_or(wanted[0].address) : known);
@@ -190,6 +202,8 @@ Task<Result<>> check_keys_unused(const Context* context) {
     if (found.boards.empty() && found.copies.empty()) co_return Result<>{};
   }
   co_return refuse(
+      {.reason = "An earlier attempt has left the keys of another cluster on this board. Write its "
+                 "card anew."},
       "{0} has the keys of a cluster, but no admin.conf. A new cluster needs a new --dir. `tripod "
       "board add` adds a board to the old one. To finish its adoption, copy its kubeconfig to "
       "{0}/admin.conf. If no board has ever got these files, delete the folder",
@@ -202,6 +216,8 @@ Task<Result<Adoption>> plan_new_cluster(Context* context, const protocol::Adopt*
   auto blank = CO_TRY(chosen_spares({request->with}, found));
   if (blank.empty()) {
     co_return refuse(
+        {.field = "with",
+         .reason = "No blank board was found. A new card takes a minute for its first start."},
         "no unclaimed board found. A new card needs a minute for its first start; "
         "--boards names addresses where mDNS does not pass{}",
         found.unreachable);
@@ -225,13 +241,14 @@ Task<Result<Adoption>> plan_new_cluster(Context* context, const protocol::Adopt*
       CO_TRY(plan_workers(*context, request->settings, plan, std::span(wanted).subspan(members)));
   CO_TRY(co_await check_virtual_ip_free(context, request->network.virtual_ip.value_or(""), {}));
   if (members < 3)
-    context->progress(
-        "warning: with fewer than three boards that vote, the loss of one stops the cluster");
+    context->warn("with fewer than three boards that vote, the loss of one stops the cluster",
+                  "With fewer than three boards that vote, the loss of one stops the cluster.");
   if (!request->network.virtual_ip && members > 1)
-    context->progress("warning: without --virtual-ip, kubectl depends on board-1");
+    context->warn("without --virtual-ip, kubectl depends on board-1",
+                  "Without a virtual IP, the cluster's address works only while board-1 runs.");
   if (!request->address && blank[0].is_card())
-    context->progress(
-        "warning: the boards keep their DHCP addresses for good; reserve them in the router");
+    context->warn("the boards keep their DHCP addresses for good; reserve them in the router",
+                  "The boards keep their present addresses for good. Reserve them in your router.");
   const auto boards = CO_TRY(co_await agree_on_boards(context, request, &found, wanted));
   CO_TRY(write_cluster(context->world, init, plan));
   CO_TRY(log_in_at_home(*context));
@@ -259,6 +276,9 @@ Result<> check_recorded_roles(const Context& context, const protocol::Adopt& req
   if ((request.witness && witness_differs) ||
       (request.workers && std::cmp_not_equal(*request.workers, counts[BoardRole::worker]))) {
     return refuse(
+        {.field = request.witness && witness_differs ? "witness" : "workers",
+         .reason = "An earlier attempt has given the boards other roles. Choose those again, or "
+                   "write the cards anew."},
         "{} has other roles than --witness or --workers; `tripod board add` adds a board to its "
         "cluster",
         context.home());
@@ -279,7 +299,7 @@ Task<Result<Adoption>> plan_from_folder(Context* context, const protocol::Adopt*
     if (role == BoardRole::worker) {
       // Without a blank board, it is starting or it has been removed.
       if (!found.spares.empty()) wanted.push_back({.name = name, .address = address, .role = role});
-      if (found.spares.empty()) context->progress("warning: " + name + " does not answer");
+      if (found.spares.empty()) context->warn(name + " does not answer");
       continue;
     }
     const auto member = std::ranges::find(found.members, name, &Member::name);
@@ -291,6 +311,9 @@ Task<Result<Adoption>> plan_from_folder(Context* context, const protocol::Adopt*
     }
     if (member == found.members.end() ? !found.members.empty() : member->started)
       co_return refuse(
+          {.reason = std::format("{0} has been a member before. Open the console of another board, "
+                                 "and replace {0} there.",
+                                 name)},
           "{0} has been a member before; use `tripod board replace {0}` or `tripod recover`", name);
     wanted.push_back({.name = name, .address = address, .role = role});
   }
@@ -301,12 +324,23 @@ Task<Result<Adoption>> plan_from_folder(Context* context, const protocol::Adopt*
     co_return Adoption();
   }
   if (found.members.empty() && has_recorded_id(*context)) {
-    context->progress(
-        "warning: the cluster of this folder has run before, but does not answer. This starts an "
-        "empty one with the same keys, so its old boards must stay off");
+    context->warn(
+        "the cluster of this folder has run before, but does not answer. This starts an "
+        "empty one with the same keys, so its old boards must stay off",
+        "This cluster has run before, but does not answer. This starts an empty one with the same "
+        "keys, so its old boards must stay off.");
   }
   const auto boards = CO_TRY(co_await agree_on_boards(context, request, &found, wanted));
   co_return by_name(wanted, boards);
+}
+
+Explanation explain_earlier_value(const protocol::RequestField& field, const std::string& value) {
+  std::string remedy = value.empty() ? "Leave this empty" : "Enter " + value;
+  if (field.is_switch()) remedy = "Change this back";
+  return {.field = std::string(field.name),
+          .reason = std::format("An earlier attempt has made the keys with another value here. {}, "
+                                "or write the cards anew.",
+                                remedy)};
 }
 
 /// The set-up page sends all fields with each attempt, but only those that made the keys count.
@@ -317,18 +351,21 @@ Result<> check_same_setup(const Context& context, protocol::Adopt request, bool 
   if (has_keys && first.is_null())
     return refuse("a restore has begun on this board; run it again, or write the cards anew");
   std::string differing;
+  Explanation shown;
   const protocol::RequestFields fields = protocol::fields_of(request);
   for (const std::string_view name : setup_flags) {
     const protocol::RequestField* field = protocol::find_flag(fields, name);
     CHECK(field != nullptr, name);
     const std::string given = join(field->texts(), ",");
     if (!has_keys) json::set(first, {name}, json::Value(given));
-    if (const std::string value = text_at(first, name);
-        ini::split_list(value) != ini::split_list(given))
-      differing += std::format("\n  {}: {}", name, value.empty() ? "not set" : value);
+    const std::string value = text_at(first, name);
+    if (ini::split_list(value) == ini::split_list(given)) continue;
+    if (differing.empty()) shown = explain_earlier_value(*field, value);
+    differing += std::format("\n  {}: {}", name, value.empty() ? "not set" : value);
   }
   if (!differing.empty()) {
     return refuse(
+        std::move(shown),
         "an earlier attempt has made the keys; write the cards anew, or enter its values again:{}",
         differing);
   }
@@ -339,11 +376,14 @@ Result<> check_same_setup(const Context& context, protocol::Adopt request, bool 
 Task<Result<Cluster>> start_members(Context* context, const protocol::Adopt* request,
                                     std::vector<NewWorker>* workers) {
   const std::string home = context->home();
+  context->begin_step("Checking the boards");
   const bool has_keys = context->world.storage.exists(home + "/admin.conf");
   if (context->checkpoint.is_on_board()) CO_TRY(check_same_setup(*context, *request, has_keys));
   auto planning =
       has_keys ? plan_from_folder(context, request) : plan_new_cluster(context, request);
   const Adoption adoption = CO_TRY(co_await std::move(planning));
+  context->console.expect_steps(adoption.workers.empty() ? 3 : 4);
+  context->begin_step("Giving the boards their keys");
   const std::string credentials =
       CO_TRY(console_for_new_cluster(*context, request->console_credentials_file, {}));
   std::vector<Change> changes;
@@ -365,6 +405,7 @@ Task<Result<Cluster>> start_members(Context* context, const protocol::Adopt* req
                                  {"fingerprint", board.fingerprint}});
   }
   CO_TRY(context->checkpoint.save("workers", std::move(saved)));
+  context->begin_step("Starting the boards");
   co_return co_await start_together(context, std::move(changes));
 }
 
@@ -380,6 +421,9 @@ Task<Result<Cluster>> resume_adoption(Context* context, std::vector<NewWorker>* 
     const Board board = co_await inspect(context, text_at(each, "host"));
     if (!board.answers() || board.fingerprint != text_at(each, "fingerprint"))
       co_return refuse(
+          {.reason = std::format(
+               "The cluster runs, but the blank board at {} is gone. Add the workers under Boards.",
+               board.host)},
           "the cluster runs, but the blank board for {} is gone from {}; `tripod board add` adds "
           "the workers",
           planned.name, board.host);
@@ -424,13 +468,17 @@ Command adopt(Context* context, protocol::Adopt request) {
                       ? start_members(context, &request, &workers)
                       : resume_adoption(context, &workers);
   const Cluster cluster = CO_TRY(co_await std::move(starting));
+  context->begin_step("Waiting for the cluster to answer");
   const Session entry = CO_TRY(context->session(context->admin.host, context->admin.port));
   CO_TRY(
       co_await retry(context, context->timeout, [&] { return ask(entry, "GET", "/version", {}); }));
+  if (!workers.empty()) context->begin_step("Adding the workers");
   CO_TRY(co_await add_workers(context, &cluster, workers, request.settings, Drain::evict));
-  std::string text = std::format("The cluster is ready at {}.", context->admin.server);
-  if (!context->checkpoint.is_on_board())
-    text += std::format(" Keep {0}: it has the keys.\n  export KUBECONFIG={0}/admin.conf", home);
+  const std::string text = context->words(
+      std::format("The cluster is ready at {0}. Keep {1}: it has the keys.\n  export "
+                  "KUBECONFIG={1}/admin.conf",
+                  context->admin.server, home),
+      std::format("The cluster is ready. Its console is at {}.", console_url(context->admin.host)));
   co_return Output{text + "\n", json::Object{{"server", context->admin.server},
                                              {"kubeconfig", home + "/admin.conf"}}};
 }

@@ -17,6 +17,7 @@ Result<std::size_t> find_witness(const protocol::Adopt& request, const std::vect
   });
   if (found != boards.end()) return static_cast<std::size_t>(found - boards.begin());
   return refuse(
+      {.field = "witness", .reason = "The witness must be one of the chosen boards."},
       "--witness {}: none of the boards to adopt has this address or fingerprint; see `tripod "
       "discover`",
       name);
@@ -39,7 +40,10 @@ Result<std::size_t> count_workers(const Context& context, const protocol::Adopt&
     const std::size_t least = boards - std::min(boards, members_max);
     if (std::cmp_greater_equal(workers, least) && std::cmp_less(workers, boards))
       return static_cast<std::size_t>(workers);
-    return refuse("--workers: expected {} to {} of the {} blank boards", least, boards - 1, boards);
+    return refuse(
+        {.field = "workers",
+         .reason = std::format("Of these boards, {} to {} can be workers.", least, boards - 1)},
+        "--workers: expected {} to {} of the {} blank boards", least, boards - 1, boards);
   }
   const std::size_t proposed = boards - std::min(boards, proposed_members);
   const auto knows_workers = [](const Board& board) { return board.status.role.has_value(); };
@@ -71,7 +75,8 @@ Result<> assign_witness(const protocol::Adopt& request, const std::vector<Member
   const bool has_its_address = !boards[place].prefix_of(witness->address).empty();
   if (!request.witness) {
     if (boards.size() == 1 || has_its_address) return {};
-    return refuse("{} is to be the witness; name its board by --witness", witness->name);
+    return refuse({.field = "witness", .reason = "Choose the board that becomes the witness."},
+                  "{} is to be the witness; name its board by --witness", witness->name);
   }
   const std::size_t named = TRY(find_witness(request, boards));
   if (named == place) return {};
@@ -81,6 +86,10 @@ Result<> assign_witness(const protocol::Adopt& request, const std::vector<Member
   for (std::size_t i = first; i <= last; ++i) {
     if (boards[i].prefix_of(wanted[i].address).empty()) continue;
     return refuse(
+        {.field = "address",
+         .reason = std::format("A blank board has {}, which is planned for another one. Choose "
+                               "addresses that no board has now.",
+                               wanted[i].address)},
         "{} has the address that is planned for {}; expected an --address that no blank board has",
         describe(boards[i]), wanted[i].name);
   }

@@ -8,6 +8,7 @@
 #include "firmware/node/config/config.h"
 #include "firmware/node/config/plausible.h"
 #include "firmware/node/provisioning/certificates.h"
+#include "firmware/operations/explanation.h"
 #include "firmware/operations/setup/pki.h"
 #include "platform/base/text.h"
 #include "platform/boards/net/network_plan.h"
@@ -229,7 +230,9 @@ Result<ClusterPlan> plan_of(const protocol::InitCluster& request) {
                             signers, boards->size()));
   }
   if (request.witness && boards->size() < 3)
-    return fail(ErrorCode::invalid, "--witness: expected two members beside it, so three boards");
+    return refuse({.field = "witness",
+                   .reason = "A witness needs two members beside it, so three boards that vote."},
+                  "--witness: expected two members beside it, so three boards");
   auto virtual_ip = plan_virtual_ip(network.virtual_ip.value_or(""), boards->front());
   return ClusterPlan{
       .boards = std::move(*boards),

@@ -35,7 +35,14 @@ Task<Result<boards::ReleaseIndex>> fetch_index_of_update(Context* context,
   if (!index && index.error() == ErrorCode::denied && channel->keys.size() > 1)
     index.error().message +=
         "; the boards have different release keys, and --key can name the right one";
-  if (!index) co_return index;
+  if (!index) {
+    const char* what = index.error() == ErrorCode::denied
+                           ? "The release at this address cannot be trusted"
+                           : "No release could be read at this address";
+    co_return explain(
+        {.field = update_source_field, .reason = std::format("{}. The log has the reason.", what)},
+        index.error());
+  }
   const std::string release = std::format("tripod {} (build {})", index->version, index->build);
   if (!begun.empty() && begun != release)
     co_return refuse("the channel has changed to {} meanwhile; start the update again", release);
@@ -67,6 +74,9 @@ Task<Result<SignedRelease>> SignedRelease::open(Context* context, const Cluster*
   }
   if (channel.keys.empty())
     co_return refuse(
+        {.field = update_source_field,
+         .reason = "The boards lack the publisher's key, so they cannot verify a download. Upload "
+                   "the release's files instead."},
         "no board has named a release key; get release.pub from the publisher, and give it by "
         "--key");
   release.index_ = CO_TRY(co_await fetch_index_of_update(context, &channel));
@@ -91,6 +101,10 @@ Result<bool> SignedRelease::is_needed_by(const std::vector<update::BoardStatus>&
     if (std::is_lt(
             boards::compare_releases(index_.version, index_.build, card.version, card.build))) {
       return refuse(
+          {.field = update_source_field,
+           .reason = std::format("That release is older than the one that {} runs. To go back to "
+                                 "it, upload its files.",
+                                 card.name)},
           "that release is older than tripod {} (build {}), which {} runs; to go back to it, "
           "download its files and name their folder",
           card.version, card.build, card.name);
@@ -109,12 +123,21 @@ Task<Result<Bytes>> SignedRelease::download_boot_slot(Context* context,
   const std::uint64_t size = index_.images.at(image->manifest.board).bytes;
   context->progress(
       std::format("downloading {} ({})", image->path, human_size(static_cast<std::int64_t>(size))));
-  const Bytes packed = CO_TRY(co_await management::download(context->world, &channel_, image->path,
-                                                            static_cast<std::size_t>(size)));
-  co_return co_await async::run_on(context->world.storage_lane, [&]() -> Result<Bytes> {
+  context->begin_step("Downloading the image for " + image->manifest.board);
+  auto received = co_await management::download(
+      context->world, &channel_, image->path, static_cast<std::size_t>(size),
+      [context, size](std::size_t bytes) {
+        context->console.advance_step(bytes, size, ProgressUnit::bytes);
+      });
+  const Bytes packed = CO_TRY(
+      explain({.reason = "The download has failed. The log has the reason."}, std::move(received)));
+  context->begin_step("Checking the image for " + image->manifest.board);
+  auto slot = co_await async::run_on(context->world.storage_lane, [&]() -> Result<Bytes> {
     if (to_hex(sha256(packed)) == image->packed_sha256) return unpack_boot_slot(packed);
     return refuse("{} is not the file that was signed; no board was changed", image->path);
   });
+  co_return explain({.reason = "The downloaded image is damaged. No board was changed."},
+                    std::move(slot));
 }
 
 }  // namespace tripod::operations

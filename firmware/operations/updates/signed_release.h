@@ -9,6 +9,8 @@
 
 namespace tripod::operations {
 
+inline constexpr const char* update_source_field = "FILE|FOLDER|URL";
+
 class SignedRelease {
  public:
   /// Fails unless its index is current, and signed by --key or by the keys of all boards that vote.

@@ -37,9 +37,10 @@ void add_unpublished(const Context& context, const Cluster& cluster,
     if (board.is_card()) {
       servers.push_back({board.address, board.status.api_port});
     } else if (board.answers()) {
-      context.progress(board.name + " is no card, and is left out; its own system updates it");
+      context.note(board.name + " is no card, and is left out; its own system updates it",
+                   board.name + " is left out, because its own system updates it.");
     } else {
-      context.progress(std::format("warning: {} does not answer, and is left out", board.name));
+      context.warn(std::format("{} does not answer, and is left out", board.name));
     }
   }
 }
@@ -58,8 +59,10 @@ Task<Result<std::vector<os::Address>>> choose_servers(Context* context, const Cl
     add_unpublished(*context, *cluster, *published);
     co_return published;
   }
-  co_return refuse("asking {} which boards there are: {}; name them by --boards",
-                   context->admin.server, published ? "it names none" : published.error().message);
+  co_return refuse(
+      {.reason = "The cluster does not say which boards it has. Mend its problems first."},
+      "asking {} which boards there are: {}; name them by --boards", context->admin.server,
+      published ? "it names none" : published.error().message);
 }
 
 /// The connections of a rollout. close() must be awaited before it dies.
@@ -107,23 +110,38 @@ Result<UpdateSource> read_local_source(os::Storage& storage, const protocol::Upd
   const std::string& path = request.path;
   if (request.key) return refuse("--key: only for an update from a URL");
   if (is_release(storage, path))
-    return UpdateSource{.images = TRY(find_release_images(storage, path))};
+    return UpdateSource{
+        .images =
+            TRY(explain({.field = update_source_field,
+                         .reason = "Choose the packed image, its manifest and the checksums of one "
+                                   "release, with the names that they were published under."},
+                        find_release_images(storage, path)))};
   if (path.ends_with(".img") || path.ends_with(".manifest") || path.ends_with(".bmap"))
-    return refuse("{}: expected the release's packed image, which ends in .img.xz", path);
+    return refuse({.field = update_source_field,
+                   .reason = "Choose the release's packed image, as it was downloaded."},
+                  "{}: expected the release's packed image, which ends in .img.xz", path);
   if (!storage.exists(path))
     return refuse("{}: no such file or directory; a URL begins with https:// or http://", path);
   Bytes file = TRY(storage.read_file(path, update_file_bytes_max));
-  if (const auto whole = update::check_update_file(file); !whole) return wrap(path, whole.error());
+  if (const auto whole = update::check_update_file(file); !whole)
+    return explain({.field = update_source_field,
+                    .reason = "This is no update, or it is damaged. Download it again."},
+                   wrap(path, whole.error()).error());
   return UpdateSource{.file = std::move(file)};
 }
 
 Task<Result<Bytes>> boot_slot_of(Context* context, const UpdateSource* source,
                                  const ReleaseImage* image) {
   if (source->remote) co_return co_await source->remote->download_boot_slot(context, image);
+  context->begin_step("Checking the image for " + image->manifest.board);
   context->progress("checking and signing " + image->path);
   // That takes a while, in which the boards' pings have to be answered.
-  co_return co_await async::run_on(context->world.storage_lane,
-                                   [image] { return read_boot_slot(*image); });
+  auto slot = co_await async::run_on(context->world.storage_lane,
+                                     [image] { return read_boot_slot(*image); });
+  co_return explain(
+      {.field = update_source_field,
+       .reason = "The image is damaged, or belongs to another release. Download it again."},
+      std::move(slot));
 }
 
 /// A signed file for each kind of board. None if all run the remote release already.
@@ -133,7 +151,9 @@ Task<Result<std::map<std::string, Bytes>>> sign_release(Context* context, const 
   const std::vector<ReleaseImage>& images = source->images;
   const std::string key_file = context->home() + "/pki/update.key";
   if (!context->world.storage.exists(key_file) && context->checkpoint.is_on_board())
-    co_return refuse("the console has no key for updates; run `tripod console enable` with --dir");
+    co_return refuse({.reason = "The console lacks the key that signs updates. Update from the "
+                                "computer that has set up this cluster."},
+                     "the console has no key for updates; run `tripod console enable` with --dir");
   if (!context->world.storage.exists(key_file))
     co_return refuse("{} is missing; name the folder of `tripod adopt` or `tripod init` by --dir",
                      key_file);
@@ -143,11 +163,18 @@ Task<Result<std::map<std::string, Bytes>>> sign_release(Context* context, const 
   for (std::size_t i = 0; i < statuses.size(); ++i) {
     const Result<update::BoardStatus>& status = statuses[i];
     if (!status) co_return wrap(targets->boards()[i].address, status.error());
-    if (!status->updatable) co_return refuse("{}; --boards names the cards", describe(*status));
+    if (!status->updatable)
+      co_return refuse(
+          {.reason = std::format("{} is no card: its own operating system has to update it.",
+                                 status->name)},
+          "{}; --boards names the cards", describe(*status));
     const auto image = std::ranges::find(
         images, status->board, [](const ReleaseImage& each) { return each.manifest.board; });
     if (image == images.end()) {
       co_return refuse(
+          {.field = update_source_field,
+           .reason =
+               std::format("The image for {}, a {}, is missing.", status->name, status->board)},
           "{} is a {}, and {} has no image for that; a release's folder serves mixed boards",
           status->name, status->board, path);
     }
@@ -166,8 +193,36 @@ Task<Result<std::map<std::string, Bytes>>> sign_release(Context* context, const 
   co_return files;
 }
 
-Task<Result<>> roll_out_update(Context* context, const Cluster* cluster, const Targets* targets,
-                               UpdateSource source, const protocol::Update* request) {
+void show_rollout(Console& console, const update::RolloutProgress& now, std::size_t boards) {
+  using enum update::RolloutStage;
+  const std::string board = std::format("{} ({} of {})", now.board, now.boards_done + 1, boards);
+  if (now.stage == resyncing) console.begin_step("Waiting for the copies of volumes");
+  if (now.stage == restarting) console.begin_step("Restarting " + board);
+  if (now.stage != sending) return;
+  if (now.bytes_sent == 0) {
+    console.expect_steps(2 * (boards - now.boards_done));
+    console.begin_step("Sending the update to " + board);
+  }
+  console.advance_step(now.bytes_sent, now.bytes_total, ProgressUnit::bytes);
+}
+
+Explanation explain_rollout(const update::RolloutProgress& last, const Error& error) {
+  using enum update::RolloutStage;
+  if (last.stage == resyncing)
+    return {.reason = "A volume still lacks its second copy, so no further board was updated.",
+            .override_flag = "force"};
+  if (error != ErrorCode::denied) return {};
+  if (last.stage == checking) return {.field = update_source_field};
+  if (last.stage != offering) return {};
+  return {
+      .field = update_source_field,
+      .reason = std::format(
+          "{} refuses this update, so nothing was changed. The log has the reason.", last.board)};
+}
+
+/// False if all boards ran that release before.
+Task<Result<bool>> roll_out_update(Context* context, const Cluster* cluster, const Targets* targets,
+                                   UpdateSource source, const protocol::Update* request) {
   update::RolloutOptions options{
       .boards = targets->boards(),
       .file = std::move(source.file),
@@ -175,6 +230,17 @@ Task<Result<>> roll_out_update(Context* context, const Cluster* cluster, const T
       .waits_for_resyncs = !request->overrides.may_stop_sole_copy(),
       .before_each_board = [context] { return renew_lock(context); }};
   options.resumed_board = text_at(context->checkpoint.recall("update"));
+  bool has_sent = !options.resumed_board.empty();
+  update::RolloutProgress last;
+  options.on_progress = [&](const update::RolloutProgress& now) {
+    last = now;
+    has_sent |= now.stage == update::RolloutStage::sending;
+    show_rollout(context->console, now, targets->boards().size());
+  };
+  // The command prints it with the rollout's other lines.
+  options.warn = [context, say = options.say](std::string_view text) {
+    context->console.is_page() ? context->warn(text) : say(std::format("warning: {}", text));
+  };
   options.before_sending = [context, cluster](const std::string& name) -> Result<> {
     TRY(context->checkpoint.save("update", json::Value(name)));
     return context->checkpoint.note_restart_of(cluster->find(name).value_or(Board()).status.run);
@@ -185,11 +251,13 @@ Task<Result<>> roll_out_update(Context* context, const Cluster* cluster, const T
       options.say(options.resumed_board.empty()
                       ? "nothing was sent: all cards run that release already"
                       : "all cards run that release");
-      co_return Result<>{};
+      co_return has_sent;
     }
   }
   update::Rollout rollout(std::move(options), context->world.clock);
-  co_return co_await rollout.run();
+  const Result<> done = co_await rollout.run();
+  if (!done) co_return explain(explain_rollout(last, done.error()), done.error());
+  co_return has_sent;
 }
 
 /// Each board reboots, also while the boards that are not updated are down.
@@ -238,6 +306,7 @@ Command update_boards(Context* context, protocol::Update request) {
   const std::string& path = request.path;
   if (path == "status" && !request.key)  // behind a flag
     co_return co_await update_status(context, {.overrides = request.overrides});
+  context->begin_step("Checking the update");
   const bool is_url = path.contains("://");
   UpdateSource source;
   if (is_url) {
@@ -266,11 +335,12 @@ Command update_boards(Context* context, protocol::Update request) {
   CO_TRY(check_spare_votes(request.overrides, cluster, servers));
   Targets targets;
   CO_TRY(targets.open(*context, servers));
-  const Result<> done =
+  const Result<bool> done =
       co_await roll_out_update(context, &cluster, &targets, std::move(source), &request);
   co_await targets.close();
-  CO_TRY(done);
-  co_return Output{};
+  const bool has_sent = CO_TRY(done);
+  co_return Output{context->words(
+      "", has_sent ? "The update is installed." : "The boards run this release already.")};
 }
 
 }  // namespace tripod::operations

@@ -55,6 +55,7 @@ Command volume_restore(Context* context, protocol::RestoreVolume request) {
   const BackupSource source =
       CO_TRY(co_await open_source(context, target, &cluster, &request.target, request.backup));
   BackupReader reader(source.path, passphrase);
+  context->begin_step("Checking the backup");
   context->progress("checking " + source.label);
   const WallTime time = CO_TRY(reader.read_cluster(context->world)).time;
   const auto index = CO_TRY(reader.check_volumes());
@@ -77,12 +78,14 @@ Command volume_restore(Context* context, protocol::RestoreVolume request) {
 }
 
 Command volume_promote(Context* context, protocol::PromoteVolume request) {
+  context->begin_step("Looking for a copy");
   const Cluster cluster = CO_TRY(co_await lock_cluster(context));
   CO_TRY(cluster.api(*context));
   const VolumeListing listing = CO_TRY(co_await list_volumes(context, &cluster));
   const Volume volume = CO_TRY(find_volume(listing.volumes, request.claim));
   if (!volume.is_offline())
-    co_return refuse("{} is {}; expected a volume that is Lost or Unavailable", volume.claim,
+    co_return refuse({.field = "NAMESPACE/CLAIM"},
+                     "{} is {}; expected a volume that is Lost or Unavailable", volume.claim,
                      volume.state);
   const Result<Board> board = co_await find_promotable_board(context, &cluster, volume);
   if (!board) co_return std::unexpected(board.error());
@@ -90,6 +93,7 @@ Command volume_promote(Context* context, protocol::PromoteVolume request) {
       "The stale copy of {} on {} becomes the primary. The writes that it lacks are lost, even if "
       "the other board returns.",
       volume.claim, board->name)));
+  context->begin_step("Switching to the copy on " + board->name);
   const auto api = CO_TRY(VolumeApi::open(*context, *board));
   const auto promoted = co_await api->send_with_retries(
       {"POST", "/" + http::percent_encode(volume.name) + "/promote"});

@@ -40,17 +40,25 @@ Task<Result<std::string>> run_repair(Context* context, Board board, Volume volum
 /// Fails unless the volume's primary could begin a repair now.
 Task<Result<Board>> find_repairing_board(Context* context, const Cluster* cluster, Volume volume) {
   if (volume.is_offline() || !volume.has_data())
-    co_return refuse("{} is {}; see `tripod status`", volume.claim, volume.state);
+    co_return refuse({.field = "NAMESPACE/CLAIM",
+                      .reason = std::format("{} is {}, so it cannot be repaired now.", volume.claim,
+                                            volume.state)},
+                     "{} is {}; see `tripod status`", volume.claim, volume.state);
   const Board board = CO_TRY(cluster->find(volume.primary()));
   const auto known = co_await ask_about_repair(context, board, "GET", volume.name);
   if (!known && known.error() == ErrorCode::not_found)
     co_return refuse("{} runs a release that cannot repair volumes; update it first", board.name);
   if (!known) co_return std::unexpected(known.error());
   if (text_at(*known, "state") == "running")
-    co_return refuse("{} is being repaired; `tripod volume list` shows that until it has ended",
+    co_return refuse({.field = "NAMESPACE/CLAIM",
+                      .reason = std::format("{} is being repaired already.", volume.claim)},
+                     "{} is being repaired; `tripod volume list` shows that until it has ended",
                      volume.claim);
   if (volume.mounted)
     co_return refuse(
+        {.field = "NAMESPACE/CLAIM",
+         .reason =
+             std::format("{} is in use. Stop the application that uses it first.", volume.claim)},
         "{} is mounted; stop its pods first, for example by `kubectl scale --replicas=0`",
         volume.claim);
   co_return board;
@@ -60,6 +68,7 @@ Task<Result<Board>> find_repairing_board(Context* context, const Cluster* cluste
 Task<Result<>> save_and_check(Context* context, const Cluster* cluster, Volume volume,
                               std::string file, std::string passphrase) {
   CO_TRY(co_await back_up_volume(context, cluster, volume.name, file, passphrase));
+  context->begin_step("Checking the saved copy");
   BackupReader reader(file, passphrase);
   CO_TRY(reader.read_cluster(context->world));
   const auto index = CO_TRY(reader.check_volumes());
@@ -70,6 +79,7 @@ Task<Result<>> save_and_check(Context* context, const Cluster* cluster, Volume v
 }  // namespace
 
 Command volume_repair(Context* context, protocol::RepairVolume request) {
+  context->begin_step("Checking the volume");
   const std::string file = request.file;
   const std::string passphrase =
       CO_TRY(read_passphrase(context->world, request.passphrase_file.value_or("")));
@@ -80,31 +90,41 @@ Command volume_repair(Context* context, protocol::RepairVolume request) {
   CO_TRY(check_backup_name(*context, file, request.passphrase_file));
   // It may be a good backup, or the state before an earlier attempt.
   if (context->world.storage.exists(file))
-    co_return refuse("{} exists; expected a new file for the volume's present state", file);
+    co_return refuse({.reason = "An interrupted repair has saved this volume. Download that "
+                                "backup, and repair it again."},
+                     "{} exists; expected a new file for the volume's present state", file);
   const Board board = CO_TRY(co_await find_repairing_board(context, &cluster, volume));
   CO_TRY(co_await context->confirm(std::format(
       "This saves {} as it is to {}, and then repairs its file system. That may remove damaged "
       "files.",
-      volume.claim, file)));
+      volume.claim, context->words(file, "a backup for you to download"))));
   if (const auto saved = co_await save_and_check(context, &cluster, volume, file, passphrase);
       !saved)
     co_return wrap("nothing was changed, because the volume could not be saved", saved.error());
   if (passphrase.empty())
-    context->progress(file + " is not encrypted: it also has all keys and Secrets");
-  const std::string undo = std::format(
-      "To go back to its state before, without later writes: tripod volume restore {} {}",
-      volume.claim, file);
+    context->note(file + " is not encrypted: it also has all keys and Secrets",
+                  "The backup is not encrypted, and also has all keys and Secrets.");
+  const std::string undo = context->words(
+      std::format(
+          "To go back to its state before, without later writes: tripod volume restore {} {}",
+          volume.claim, file),
+      "To go back to its state before, download the backup and restore the volume from it.");
+  context->begin_step("Repairing " + volume.claim);
   const Result<std::string> report = co_await run_repair(context, board, volume, undo);
   if (!report && report.error() == ErrorCode::conflict)
     co_return wrap("nothing was changed", report.error());
   if (!report)
-    co_return refuse("{} is not repaired: {}\n{}", volume.claim, report.error().message, undo);
-  co_return Output{std::format("{}{} has no errors now.\n{}\n", *report, volume.claim, undo),
-                   json::Object{{"claim", volume.claim},
-                                {"name", volume.name},
-                                {"board", board.name},
-                                {"file", file},
-                                {"report", *report}}};
+    co_return refuse({.reason = std::format("{} is not repaired. The log has the reason. {}",
+                                            volume.claim, undo)},
+                     "{} is not repaired: {}\n{}", volume.claim, report.error().message, undo);
+  if (context->console.is_page()) context->progress(*report);
+  co_return Output{
+      std::format("{}{} has no errors now.\n{}\n", context->words(*report, ""), volume.claim, undo),
+      json::Object{{"claim", volume.claim},
+                   {"name", volume.name},
+                   {"board", board.name},
+                   {"file", file},
+                   {"report", *report}}};
 }
 
 }  // namespace tripod::operations

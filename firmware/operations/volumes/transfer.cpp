@@ -18,6 +18,9 @@ constexpr Duration cleanup_timeout = std::chrono::seconds(20);
 constexpr Duration progress_interval = std::chrono::seconds(15);
 
 void report_offset(const Context& context, Transfer& transfer, std::int64_t offset) {
+  context.console.advance_step(static_cast<std::uint64_t>(offset),
+                               static_cast<std::uint64_t>(transfer.size_bytes),
+                               ProgressUnit::bytes);
   const MonotonicTime now = context.world.clock.now();
   if (now - transfer.reported < progress_interval) return;
   transfer.reported = now;
@@ -112,6 +115,7 @@ Task<Result<>> commit_import(Transfer* upload) {
 
 Task<Result<>> import_on(Context* context, Board board, Volume volume, ImportSource source) {
   if (source.prepare) CO_TRY(source.prepare());
+  context->begin_step("Restoring " + volume.claim);
   context->progress(std::format("{}: restoring {} onto {}", volume.claim,
                                 human_size(source.size_bytes), board.name));
   const Bytes request = json::serialize(json::Object{{"sizeBytes", source.size_bytes}});
@@ -181,6 +185,7 @@ Task<Result<std::optional<Transfer>>> start_snapshot(Context* context, const Clu
 
 Task<Result<>> save_volume(Context* context, const Cluster* cluster, Volume volume,
                            BackupWriter* writer) {
+  context->begin_step("Saving " + volume.claim);
   context->progress(std::format("{}: saving {}", volume.claim, human_size(volume.size_bytes)));
   SavedVolume saved{.name = volume.name, .claim = volume.claim, .size_bytes = volume.size_bytes};
   auto started = co_await start_snapshot(context, cluster, volume);

@@ -36,11 +36,14 @@ Result<Volume> find_volume(const Volumes& volumes, std::string_view wanted) {
   }
   if (names.size() == 1) return *std::ranges::find(volumes, names[0], &Volume::name);
   if (names.size() > 1)
-    return refuse("several volumes were made for {}; name one of {}", wanted, join(names, ", "));
-  return fail(ErrorCode::not_found,
-              std::format("no replicated volume is bound to \"{}\"; expected NAMESPACE/CLAIM of a "
-                          "Bound claim of the class `replicated`, as in `tripod volume list`",
-                          wanted));
+    return refuse({.field = "NAMESPACE/CLAIM"}, "several volumes were made for {}; name one of {}",
+                  wanted, join(names, ", "));
+  return fail_with(
+      {.field = "NAMESPACE/CLAIM", .reason = std::format("{} has no replicated volume.", wanted)},
+      {ErrorCode::not_found,
+       std::format("no replicated volume is bound to \"{}\"; expected NAMESPACE/CLAIM of a "
+                   "Bound claim of the class `replicated`, as in `tripod volume list`",
+                   wanted)});
 }
 
 Table volume_table(const Volumes& volumes) {
@@ -75,8 +78,11 @@ std::vector<Volume::Copy> stale_copies(const Volume& volume, const Cluster& clus
 
 Result<> SoleCopies::check(std::string_view board) const {
   if (claims.empty()) return {};
-  return refuse("{} has the only current copy of {}; see `tripod status`. --force does it anyway",
-                board, join(claims, ", "));
+  return refuse(
+      {.reason = std::format("{} has the only current copy of {}.", board, join(claims, ", ")),
+       .override_flag = "force"},
+      "{} has the only current copy of {}; see `tripod status`. --force does it anyway", board,
+      join(claims, ", "));
 }
 
 SoleCopies sole_copies(const Volumes& volumes, const Cluster& cluster, std::string_view board) {

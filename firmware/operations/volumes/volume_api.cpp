@@ -76,6 +76,9 @@ Task<Result<Board>> find_promotable_board(Context* context, const Cluster* clust
       co_return std::unexpected(checked.error());
   }
   co_return refuse(
+      {.reason = std::format(
+           "No board that answers has a complete older copy of {}. Restore it from a backup.",
+           volume.claim)},
       "no board that answers has a complete stale copy of {0}; use `tripod volume restore {0} "
       "FILE`",
       volume.claim);
@@ -118,8 +121,12 @@ Task<Result<>> check_spare_copies(Session session, std::string board) {
   }
   const auto list = document_of(answer);
   if (!list && answer.head.status >= 429)
-    co_return refuse("the volumes cannot be listed: {}; --force goes on without checking them",
-                     list.error().message);
+    co_return refuse(
+        {.reason = std::format("The volumes cannot be listed, so {} may have the only copy of one.",
+                               board),
+         .override_flag = "force"},
+        "the volumes cannot be listed: {}; --force goes on without checking them",
+        list.error().message);
   co_return sole_copies(parse_volumes(list.value_or(json::Value())), {}, board).check(board);
 }
 

@@ -59,6 +59,8 @@ class RolloutTest : public testing::Test {
     RolloutOptions options{.boards = {}, .file = file, .say = [this](std::string_view line) {
                              said += std::string(line) + "\n";
                            }};
+    options.warn = options.say;
+    options.on_progress = [this](const RolloutProgress& now) { progress.push_back(now); };
     for (auto& board : boards) {
       options.boards.push_back({board->test_world.board.hostname(), &board->admin});
     }
@@ -96,6 +98,7 @@ class RolloutTest : public testing::Test {
   pki::SigningKeys keys;
   Bytes file;
   std::string said;
+  std::vector<RolloutProgress> progress;
   std::vector<std::string> order;
   std::size_t unhealthy = 99;
 };
@@ -121,6 +124,18 @@ TEST_F(RolloutTest, names_the_release_to_go_through_and_changes_no_board) {
         << done.error().message;
     EXPECT_TRUE(order.empty());
   }
+}
+
+TEST_F(RolloutTest, reports_the_bytes_of_each_board) {
+  ASSERT_TRUE(run());
+  std::vector<std::string> complete;
+  for (const RolloutProgress& each : progress) {
+    if (each.stage != RolloutStage::sending) continue;
+    EXPECT_EQ(each.boards_done, complete.size());
+    EXPECT_EQ(each.bytes_total, file.size());
+    if (each.bytes_sent == file.size()) complete.push_back(each.board);
+  }
+  EXPECT_EQ(complete, order);
 }
 
 class RolloutWithVolume : public RolloutTest {
@@ -154,6 +169,7 @@ TEST_F(RolloutWithVolume, gives_up_on_a_resync_that_never_ends) {
   list("Degraded", stale);
   const auto done = run();
   ASSERT_FALSE(done);
+  EXPECT_EQ(progress.back().stage, RolloutStage::resyncing);
   EXPECT_TRUE(done.error().message.contains("shop/db")) << done.error().message;
   EXPECT_TRUE(order.empty());
 }
