@@ -13,6 +13,8 @@ namespace {
 constexpr std::size_t answer_bytes_max = 256 << 10;
 constexpr std::size_t reason_bytes_max = 200;
 constexpr std::chrono::seconds delivery_timeout{20};
+/// Healthchecks answers so, with 200, for a check that does not exist.
+constexpr std::string_view unknown_check_answer = "OK (not found)";
 
 std::string reason_of(const http::Response& answer, const std::vector<std::string>& secrets) {
   if (answer.head.headers.has("location")) return "it redirects; set the URL that it leads to";
@@ -41,9 +43,32 @@ Task<Result<Bytes>> deliver(os::World world, WebRequest request, https::Outgoing
   if (!answer) co_return wrap(url.host, answer.error());
   if (answer->head.status / 100 == 2) co_return std::move(answer->body);
   const std::string reason = reason_of(*answer, request.secrets);
-  co_return fail(ErrorCode::unavailable,
+  co_return fail(ErrorCode::invalid,
                  std::format("{} answered with {}{}{}", url.host, answer->head.status,
                              reason.empty() ? "" : ": ", reason));
+}
+
+Task<Result<>> deliver_alerts(os::World world, Options options,
+                              std::vector<protocol::AlertRecord> alerts) {
+  const WebRequest request = CO_TRY(webhook_request(options, alerts));
+  options.outgoing.trust_only(options.webhook_ca_file);
+  CO_TRY(co_await deliver(world, request, std::move(options.outgoing)));
+  co_return Result<>{};
+}
+
+Task<Result<>> deliver_heartbeat(os::World world, Options options) {
+  const WebRequest request = CO_TRY(request_for(options.heartbeat_url));
+  options.outgoing.trust_also(options.webhook_ca_file);
+  const Bytes answer = CO_TRY(co_await deliver(world, request, std::move(options.outgoing)));
+  if (answer != unknown_check_answer) co_return Result<>{};
+  co_return fail(ErrorCode::invalid, request.url.host + " has no check at that URL");
+}
+
+protocol::AlertRecord make_test_alert(std::string board, WallTime now) {
+  return {.alert = std::string(test_alert_name),
+          .board = std::move(board),
+          .detail = "somebody has asked for this test message",
+          .began = to_rfc3339_micro(now)};
 }
 
 }  // namespace tripod::alerts

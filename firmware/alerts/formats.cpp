@@ -146,6 +146,12 @@ Result<> check_webhook(const Options& options) {
   return {};
 }
 
+std::string_view example_webhook(const Options& options) {
+  const Format* format = std::ranges::find(formats, lower(options.format), &Format::name);
+  CHECK(format != std::end(formats), options.format);
+  return format->example;
+}
+
 Result<WebRequest> webhook_request(const Options& options, Alerts alerts) {
   const Format* format = TRY(checked_format(options));
   WebRequest request = TRY(request_for(options.webhook));

@@ -13,8 +13,6 @@ namespace {
 constexpr std::size_t file_bytes_max = 2 << 20;
 constexpr Duration interval_max = std::chrono::minutes(1);
 constexpr std::int64_t backoff_exponent_max = 8;  // 256 s
-/// Healthchecks answers so, with 200, for a check that does not exist.
-constexpr std::string_view unknown_check_answer = "OK (not found)";
 
 bool is_duty(const Duties& duties, const AlertRecord& alert) {
   const health::Needs needs = health::find_check(alert.alert)->needs;
@@ -102,17 +100,11 @@ Task<void> Notifier::send_now(health::Problem problem) {
 }
 
 Task<Result<>> Notifier::send_test(std::string board) {
-  return send({AlertRecord{.alert = std::string(test_alert_name),
-                           .board = std::move(board),
-                           .detail = "somebody has asked for this test message",
-                           .began = to_rfc3339_micro(world_.clock.wall_now())}});
+  return send({make_test_alert(std::move(board), world_.clock.wall_now())});
 }
 
 Task<Result<>> Notifier::send(Records alerts) {
-  const WebRequest request = CO_TRY(webhook_request(options_, alerts));
-  https::Outgoing outgoing = options_.outgoing;
-  outgoing.trust_only(options_.webhook_ca_file);
-  const auto answer = co_await deliver(world_, request, std::move(outgoing));
+  const Result<> answer = co_await deliver_alerts(world_, options_, alerts);
   if (!answer) {
     if (answer.error() == ErrorCode::cancelled) co_return std::unexpected(answer.error());
     failure_ = to_utf8(answer.error().message);
@@ -130,13 +122,8 @@ Task<Result<>> Notifier::send(Records alerts) {
 }
 
 Task<Result<>> Notifier::send_heartbeat() {
-  const WebRequest request = CO_TRY(request_for(options_.heartbeat_url));
-  https::Outgoing outgoing = options_.outgoing;
-  outgoing.trust_also(options_.webhook_ca_file);
   const MonotonicTime began = world_.clock.now();
-  auto answer = co_await deliver(world_, request, std::move(outgoing));
-  if (answer && *answer == unknown_check_answer)
-    answer = fail(ErrorCode::not_found, request.url.host + " has no check at that URL");
+  const Result<> answer = co_await deliver_heartbeat(world_, options_);
   heartbeat_failure_ = answer ? "" : to_utf8(answer.error().message);
   next_heartbeat_ = answer ? began + options_.heartbeat_interval : began;
   if (!answer) co_return std::unexpected(answer.error());
