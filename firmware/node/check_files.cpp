@@ -29,22 +29,21 @@ class FileCheck {
  public:
   FileCheck(const Config& config, os::World world) : config_(config), world_(world) {}
 
-  Result<> run() {
+  ini::Problems run() {
     note(load_credentials(config_, world_, false));
     note(Authorities::load(config_, world_));
     check_own_certificate();
     if (const std::string& file = config_.update.key_file; !file.empty())
       note(&file, read(file).and_then(pki::canonical_public_key));
     if (config_.has(Role::apiserver)) check_apiserver();
-    if (config_.has(Role::scheduler)) note(scheduler_options(config_, world_));
+    if (config_.has(Role::scheduler)) note(scheduler_options(config_, world_, &problems_));
     if (config_.has(Role::kubelet)) check_kubelet();
     check_backup();
     check_authorities(config_.outgoing_ca_file);
     if (config_.alerts.webhook.starts_with("https://") ||
         config_.alerts.heartbeat_url.starts_with("https://"))
       check_authorities(config_.alerts.webhook_ca_file);
-    if (problems_.any()) return problems_.error();
-    return {};
+    return std::move(problems_);
   }
 
  private:
@@ -55,7 +54,14 @@ class FileCheck {
 
   template <typename T>
   void note(const void* field, const Result<T>& result) {
-    if (!result) problems_.add(std::format("{}: {}", config_.where(field), result.error().message));
+    if (!result) add_file_problem(problems_, config_, field, result.error());
+  }
+
+  /// A form has fields for these secrets, so its user never sees the file's syntax.
+  void check_secret(const std::string& file, auto parse, std::string_view for_form) {
+    if (file.empty()) return;
+    if (const auto parsed = read(file).and_then(parse); !parsed)
+      add_problem(problems_, config_, &file, parsed.error().message, for_form);
   }
 
   Result<std::string> read(const std::string& file) {
@@ -67,7 +73,10 @@ class FileCheck {
     const auto pem = os::read_text_file(world_.storage, file, https::ca_file_bytes_max);
     if (!pem) return note(&file, pem);
     // Release 0.3.0 took all that mbedTLS parses. If that is unusable, it is a problem instead.
-    if (!pki::describe(*pem)) note(&file, pki::describe_bundle(*pem, file));
+    if (pki::describe(*pem)) return;
+    if (const auto bundle = pki::describe_bundle(*pem, file); !bundle)
+      add_problem(problems_, config_, &file, bundle.error().message,
+                  "expected a certificate in the PEM format, which begins with BEGIN CERTIFICATE");
   }
 
   /// Whether a TLS client can be made of these. Each may be empty.
@@ -103,9 +112,10 @@ class FileCheck {
 
   void check_apiserver() {
     const ApiserverSection& section = config_.apiserver;
-    const auto options = apiserver_options(config_, world_, {});
+    const auto options = apiserver_options(config_, world_, {}, &problems_);
     if (!options) return note(options);
-    note(apiserver::admission::Plugins::choose(options->admission));
+    if (const auto chosen = apiserver::admission::Plugins::choose(options->admission); !chosen)
+      problems_.add(chosen.error().message, {.setting = {}, .reason = chosen.error().message});
     note(&section.token_auth_file, apiserver::tokens::StaticTokens::parse(options->token_auth_csv));
     if (!section.signing_key_file.empty()) {
       note(&section.signing_key_file,
@@ -127,14 +137,13 @@ class FileCheck {
 
   void check_backup() {
     const BackupSection& backup = config_.backup;
-    if (const std::string& file = backup.passphrase_file; !file.empty())
-      note(&file, read(file).and_then(parse_passphrase));
-    if (const std::string& file = backup.s3_credentials_file; !file.empty())
-      note(&file, read(file).and_then(parse_s3_key));
-    if (const std::string& file = backup.rest_credentials_file; !file.empty())
-      note(&file, read(file).and_then(parse_rest_login));
-    if (const std::string& file = backup.smb_credentials_file; !file.empty())
-      note(&file, read(file).and_then(parse_smb_login));
+    check_secret(backup.passphrase_file, parse_passphrase, "enter a passphrase");
+    check_secret(backup.s3_credentials_file, parse_s3_key,
+                 "enter both the access key and the secret key");
+    check_secret(backup.rest_credentials_file, parse_rest_login,
+                 "enter both the user name and the password");
+    check_secret(backup.smb_credentials_file, parse_smb_login,
+                 "enter the user name, without quotes, and its password");
     check_authorities(backup.s3_ca_file);
     check_authorities(backup.rest_ca_file);
   }
@@ -172,6 +181,10 @@ class FileCheck {
 }  // namespace
 
 Result<> check_files(const Config& config, os::World world) {
+  return find_file_problems(config, world).result();
+}
+
+ini::Problems find_file_problems(const Config& config, os::World world) {
   return FileCheck(config, world).run();
 }
 

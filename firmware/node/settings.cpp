@@ -74,7 +74,7 @@ etcd::Options etcd_options(const Config& config) {
 }
 
 Result<apiserver::Options> apiserver_options(const Config& config, os::World world,
-                                             std::string root_ca_pem) {
+                                             std::string root_ca_pem, ini::Problems* found) {
   const ApiserverSection& section = config.apiserver;
   apiserver::Options options = section.options;
   options.root_ca_pem = std::move(root_ca_pem);
@@ -87,7 +87,7 @@ Result<apiserver::Options> apiserver_options(const Config& config, os::World wor
        Milliseconds(config.controller_manager.node_monitor_grace_period) / 20});
   ini::Problems problems;
   const auto report = [&](const void* field, const Error& error) {
-    problems.add(std::format("{}: {}", config.where(field), error.message));
+    add_file_problem(problems, config, field, error);
   };
   // None if no file is named, or if it cannot be read.
   const auto read = [&](const void* field, const std::string& file) -> std::optional<std::string> {
@@ -131,6 +131,7 @@ Result<apiserver::Options> apiserver_options(const Config& config, os::World wor
     auto done = apiserver::admission::read_configuration(world.storage, file, options.admission);
     if (!done) report(&file, done.error());
   }
+  if (found != nullptr) found->merge(problems);
   if (problems.any()) return problems.error();
   return options;
 }
@@ -162,15 +163,18 @@ controllers::Config controller_options(const Config& config, os::Entropy& entrop
   return options;
 }
 
-Result<scheduler::Config> scheduler_options(const Config& config, os::World world) {
+Result<scheduler::Config> scheduler_options(const Config& config, os::World world,
+                                            ini::Problems* found) {
   scheduler::Config options = config.scheduler;
   options.leader_election =
       election_options(config, config.scheduler.leader_election, world.entropy);
   if (const std::string& file = config.scheduler_file; !file.empty()) {
-    auto text = world.storage.read_file(file, file_bytes_max);
-    if (!text) return wrap(config.where(&file), text.error());
-    if (auto read = scheduler::read_configuration(*text, options); !read)
-      return wrap(config.where(&file), read.error());
+    const Result<> read =
+        world.storage.read_file(file, file_bytes_max).and_then([&](const Bytes& text) {
+          return scheduler::read_configuration(text, options);
+        });
+    if (!read && found != nullptr) add_file_problem(*found, config, &file, read.error());
+    if (!read) return wrap(config.where(&file), read.error());
   }
   return options;
 }

@@ -9,6 +9,14 @@
 
 namespace tripod::ini {
 
+/// A problem as a form shows it, beside the setting's field.
+struct SettingProblem {
+  std::string setting;  // "section.key"; empty if several may be at fault
+  std::string reason;   // it names no file and no line
+
+  friend bool operator==(const SettingProblem&, const SettingProblem&) = default;
+};
+
 class Problems {
  public:
   /// One line, or several.
@@ -19,6 +27,16 @@ class Problems {
       if (!std::ranges::contains(lines_, line)) lines_.push_back(std::move(line));
     }
   }
+  void add(std::string_view text, SettingProblem problem) {
+    add(text);
+    if (!std::ranges::contains(settings_, problem)) settings_.push_back(std::move(problem));
+  }
+  void merge(const Problems& other) {
+    add(other.text());
+    for (const SettingProblem& problem : other.settings_) add("", problem);
+  }
+  /// The problems that have words for a form.
+  const std::vector<SettingProblem>& settings() const { return settings_; }
   bool any() const { return !lines_.empty(); }
   std::string text() const {
     std::string out;
@@ -26,9 +44,11 @@ class Problems {
     return out;
   }
   std::unexpected<Error> error() const { return fail(ErrorCode::invalid, text()); }
+  Result<> result() const { return any() ? error() : Result<>(); }
 
  private:
   std::vector<std::string> lines_;
+  std::vector<SettingProblem> settings_;
 };
 
 }  // namespace tripod::ini

@@ -5,7 +5,7 @@
 
 #include "platform/base/check.h"
 #include "platform/base/text.h"
-#include "platform/ini/problems.h"
+#include "platform/ini/form.h"
 #include "platform/ini/redact.h"
 
 namespace tripod::ini {
@@ -81,9 +81,9 @@ bool put_if(bool good, std::string_view text, void* field) {
 }
 
 bool put_boolean(std::string_view text, void* field) {
-  std::string word(text);
-  at<bool>(field) = place_among("true|yes|on|1", word) >= 0;
-  return at<bool>(field) || place_among("false|no|off|0", word) >= 0;
+  const std::optional<bool> value = parse_boolean(text);
+  at<bool>(field) = value.value_or(false);
+  return value.has_value();
 }
 
 bool put_integer(const Setting& setting, std::string_view text, void* field) {
@@ -324,19 +324,20 @@ class Reader {
       problem(
           entry,
           std::format("expected {}{}", expectation(*setting),
-                      has_comment ? "; a comment needs a blank before and after its # or ;" : ""));
+                      has_comment ? "; a comment needs a blank before and after its # or ;" : ""),
+          "expected " + describe_values(*setting));
     } else {
       sources_.given_.push_back({&*setting, entry});
     }
   }
 
-  Result<Sources> finish() {
-    if (problems_.any()) return problems_.error();
+  std::expected<Sources, Problems> finish() {
+    if (problems_.any()) return std::unexpected(std::move(problems_));
     return std::move(sources_);
   }
 
  private:
-  void problem(const Entry& entry, std::string_view what) {
+  void problem(const Entry& entry, std::string_view what, std::string_view for_form = {}) {
     if (++count_ > problems_max) return;
     // The key of a secret may be misspelt or missing.
     const auto is_secret = [&](const Setting& each) {
@@ -345,10 +346,13 @@ class Reader {
               (entry.key.starts_with("http") && entry.value.starts_with("//")) ||
               (each.section == entry.section && entry.value.contains("://")));
     };
-    problems_.add(std::format(
-        "{}: [{}] {} = \"{}\": {}", entry.origin.to_string(), entry.section, entry.key,
-        std::ranges::any_of(sources_.settings_, is_secret) ? "***" : redact_passwords(entry.value),
-        what));
+    problems_.add(
+        std::format("{}: [{}] {} = \"{}\": {}", entry.origin.to_string(), entry.section, entry.key,
+                    std::ranges::any_of(sources_.settings_, is_secret)
+                        ? "***"
+                        : redact_passwords(entry.value),
+                    what),
+        {entry.section + "." + entry.key, std::string(for_form.empty() ? what : for_form)});
   }
 
   void* options_;
@@ -357,11 +361,43 @@ class Reader {
   std::size_t count_ = 0;
 };
 
-Result<Sources> read(std::span<const Setting> settings, std::span<const Entry> entries,
-                     void* options) {
+std::expected<Sources, Problems> read_with_problems(std::span<const Setting> settings,
+                                                    std::span<const Entry> entries, void* options) {
   Reader reader(settings, options);
   for (const Entry& entry : entries) reader.take(entry);
   return reader.finish();
+}
+
+Result<Sources> read(std::span<const Setting> settings, std::span<const Entry> entries,
+                     void* options) {
+  auto sources = read_with_problems(settings, entries, options);
+  if (!sources) return sources.error().error();
+  return std::move(*sources);
+}
+
+std::string full_name(const Setting& setting) {
+  return std::format("{}.{}", setting.section, setting.key);
+}
+
+std::string describe_values(const Setting& setting) {
+  if (setting.kind != Kind::duration) return expectation(setting);
+  return "a duration such as 30s, 10m, 6h or 1d, " + bounds(setting);
+}
+
+std::optional<bool> parse_boolean(std::string_view text) {
+  std::string word(text);
+  if (place_among("true|yes|on|1", word) >= 0) return true;
+  if (place_among("false|no|off|0", word) >= 0) return false;
+  return std::nullopt;
+}
+
+std::string days_as_hours(std::string_view duration) {
+  std::string_view rest = duration;
+  const auto days = take_number<std::uint16_t>(rest);
+  if (!days || !rest.starts_with('d')) return std::string(duration);
+  const auto total = parse_duration(std::format("{}h{}", *days * 24, rest.substr(1)));
+  const std::string hours = total ? duration_text(total->count()) : "";
+  return parse_duration(hours) ? hours : std::string(duration);
 }
 
 const std::string& text_field(const Setting& setting, const void* options) {

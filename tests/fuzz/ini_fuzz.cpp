@@ -5,6 +5,7 @@
 
 #include "platform/base/check.h"
 #include "platform/ini/document.h"
+#include "platform/ini/form.h"
 #include "platform/ini/schema.h"
 
 namespace {
@@ -46,6 +47,8 @@ constexpr ini::Setting settings[] = {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const BytesView text(reinterpret_cast<const char*>(data), size);
   (void)ini::parse_argument(text);
+  const std::string hours = ini::days_as_hours(text);
+  CHECK(hours == text || ini::parse_duration(hours).has_value());
   auto entries = ini::parse(text, "fuzz.ini");
   if (!entries) {
     CHECK(!entries.error().message.empty());

@@ -160,12 +160,14 @@ Task<Result<json::Value>> Changes::begin(json::Value request, std::string user) 
       .trial_s = json::get_int(request, "trialSeconds").value_or(0),
       .needs_ready = host_.host_facts().heartbeat.health == boards::Health::ready,
       .unapplied_before = host_.host_facts().unapplied_settings};
-  busy_ = true;
+  // A dry run only reads. A preview in the console must not make a real change fail.
+  const bool is_real = !json::get_bool(request, "dryRun");
+  busy_ = is_real;
   auto plan = co_await async::run_on(world_.storage_lane, [&] { return prepare(request, entry); });
-  busy_ = plan && !json::get_bool(request, "dryRun");
+  if (is_real) busy_ = plan.has_value();
   if (!plan) co_return std::unexpected(plan.error());
   const bool reboot = host_.needs_reboot(plan->config);
-  if (busy_) {
+  if (is_real) {
     co_await log_.audit(layout_,
                         std::format("{}: change {}: {} etcd data; {}", user, entry.id,
                                     json::get_string(request, "data"), join(plan->changed, ", ")));

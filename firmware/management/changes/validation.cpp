@@ -70,24 +70,42 @@ Result<> check_paths(os::Storage& storage, const Layout& layout, const Profile& 
   return {};
 }
 
+constexpr std::string_view fixed_by_data =
+    "this cannot be changed, because the board's data are stored under it";
+
+ini::Problems find_moved_data(const std::string& folder, const node::Config& next) {
+  ini::Problems problems;
+  if (next.data_dir != folder)
+    node::add_problem(problems, next, &next.data_dir, "this board's data are in " + folder,
+                      fixed_by_data);
+  return problems;
+}
+
 /// These would separate the board from its data.
-Result<> check_same_data(const node::Config& old, const node::Config& next, ChangeScope scope) {
+ini::Problems find_lost_data(const node::Config& old, const node::Config& next, ChangeScope scope) {
+  ini::Problems problems;
   using Pair = std::pair<const std::string*, const std::string*>;
   for (const auto& [before, after] :
        {Pair(&old.name, &next.name), Pair(&old.etcd.options.name, &next.etcd.options.name),
         Pair(&old.etcd.options.data_dir, &next.etcd.options.data_dir),
         Pair(&old.apiserver.etcd_prefix, &next.apiserver.etcd_prefix)}) {
     if (*before == *after) continue;
-    return fail(ErrorCode::invalid,
-                std::format("{}: this board's data belong to \"{}\"", next.where(after), *before));
+    node::add_problem(problems, next, after,
+                      std::format("this board's data belong to \"{}\"", *before), fixed_by_data);
+    return problems;
   }
-  if (scope.on_trial && old.board.data_disk != next.board.data_disk) {
-    return fail(ErrorCode::invalid,
-                "[board] data-disk moves the data, which cannot be undone; add --no-rollback");
+  if (!scope.on_trial) return problems;
+  if (old.board.data_disk != next.board.data_disk) {
+    problems.add(
+        "[board] data-disk moves the data, which cannot be undone; add --no-rollback",
+        {"board.data-disk", "this moves the board's data to that disk, which cannot be undone"});
+  } else if (next.etcd.options.force_new_cluster && !old.etcd.options.force_new_cluster) {
+    problems.add("[etcd] force-new-cluster: use `tripod recover`",
+                 {"etcd.force-new-cluster",
+                  "only a recovery sets this; the overview offers one when the majority of the "
+                  "boards is lost"});
   }
-  if (scope.on_trial && next.etcd.options.force_new_cluster && !old.etcd.options.force_new_cluster)
-    return fail(ErrorCode::invalid, "[etcd] force-new-cluster: use `tripod recover`");
-  return {};
+  return problems;
 }
 
 }  // namespace
@@ -100,11 +118,7 @@ Result<node::Config> validate(os::World world, const Layout& layout, const Profi
   TRY(node::check_plausible(config));
   auto old = node::read_config_file(world.storage, layout.settings_file, {});
   if (!old) old = node::read_config_file(world.storage, layout.state("last-good.ini"), {});
-  if (const std::string& folder = old ? old->config.data_dir : layout.data_dir;
-      config.data_dir != folder) {
-    return fail(ErrorCode::invalid, std::format("{}: this board's data are in {}",
-                                                config.where(&config.data_dir), folder));
-  }
+  TRY(find_moved_data(old ? old->config.data_dir : layout.data_dir, config).result());
   if (old && !old->config.board.data_disk.empty() &&
       config.board.data_disk != old->config.board.data_disk &&
       (world.storage.exists(layout.data_dir + "/data-disk-uuid") ||
@@ -113,9 +127,23 @@ Result<node::Config> validate(os::World world, const Layout& layout, const Profi
                 "[board] data-disk: the board's data are on that disk; to go on without them, use "
                 "`tripod board reset`");
   }
-  if (old && scope.keeps_data) TRY(check_same_data(old->config, config, scope));
+  if (old && scope.keeps_data) TRY(find_lost_data(old->config, config, scope).result());
   TRY(node::check_files(config, with_storage(world, overlay)));
   return config;
+}
+
+ini::Problems find_change_problems(os::World world, const Profile& base, const Profile& next,
+                                   ChangeScope scope) {
+  const auto config = next.config();
+  if (!config) return node::find_config_problems(next.settings);
+  ini::Problems problems = node::find_implausible(*config);
+  if (const auto old = base.config()) {
+    problems.merge(find_moved_data(old->data_dir, *config));
+    if (!problems.any() && scope.keeps_data) problems = find_lost_data(*old, *config, scope);
+  }
+  if (problems.any()) return problems;
+  OverlayStorage overlay(world.storage, next);
+  return node::find_file_problems(*config, with_storage(world, overlay));
 }
 
 Result<> check_profile(os::World world, const Profile& profile) {

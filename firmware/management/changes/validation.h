@@ -2,6 +2,7 @@
 // Checks a profile as `tripod check-config` would once it is installed. Writes nothing. Blocks.
 
 #include "firmware/management/profile.h"
+#include "platform/ini/problems.h"
 #include "platform/os/board.h"
 
 namespace tripod::management {
@@ -14,6 +15,11 @@ struct ChangeScope {
 /// `next` has the files that change.
 Result<node::Config> validate(os::World world, const Layout& layout, const Profile& next,
                               ChangeScope scope);
+
+/// What validate() finds on a board that has `base`, as far as another machine can tell. Both
+/// profiles have all their files.
+ini::Problems find_change_problems(os::World world, const Profile& base, const Profile& next,
+                                   ChangeScope scope);
 
 /// Whether the server would accept these settings, with these files in place of the stored ones.
 Result<> check_profile(os::World world, const Profile& profile);

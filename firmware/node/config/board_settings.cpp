@@ -7,7 +7,6 @@
 #include "platform/base/text.h"
 #include "platform/dns/resolv_conf.h"
 #include "platform/https/url.h"
-#include "platform/ini/problems.h"
 
 namespace tripod::node {
 namespace {
@@ -28,7 +27,7 @@ class BoardReader {
  public:
   explicit BoardReader(const Config& config) : config_(config), board_(config.board) {}
 
-  Result<BoardSettings> read() {
+  std::expected<BoardSettings, ini::Problems> read() {
     settings_.hostname = board_.hostname.empty() ? config_.name : board_.hostname;
     if (board_.hostname.size() > hostname_max) {
       wrong(&board_.hostname, "expected at most 63 characters");
@@ -44,7 +43,7 @@ class BoardReader {
     read_hosts();
     read_data_disk();
     read_limits();
-    if (problems_.any()) return problems_.error();
+    if (problems_.any()) return std::unexpected(std::move(problems_));
     return std::move(settings_);
   }
 
@@ -117,7 +116,7 @@ class BoardReader {
   }
 
   void wrong(const void* field, std::string_view what) {
-    problems_.add(std::format("{}: {}", config_.where(field), what));
+    add_problem(problems_, config_, field, what);
   }
 
   void read_servers() {
@@ -205,7 +204,13 @@ class BoardReader {
 }  // namespace
 
 Result<BoardSettings> read_board_settings(const Config& config) {
-  return BoardReader(config).read();
+  auto settings = BoardReader(config).read();
+  if (!settings) return settings.error().error();
+  return std::move(*settings);
+}
+
+ini::Problems find_board_problems(const Config& config) {
+  return BoardReader(config).read().error_or(ini::Problems());
 }
 
 Result<std::uint64_t> parse_memory(std::string_view text) {

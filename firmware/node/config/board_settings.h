@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "firmware/node/config/config.h"
+#include "firmware/node/config/problems.h"
 #include "platform/boards/net/network_plan.h"
 #include "platform/boards/system/sysctl.h"
 #include "platform/boards/update/boot_settings.h"
@@ -32,6 +32,8 @@ struct BoardSettings {
 
 /// Fails with one line per problem, each naming where the value stands and what would be accepted.
 Result<BoardSettings> read_board_settings(const Config& config);
+/// Why that fails.
+ini::Problems find_board_problems(const Config& config);
 
 /// "192Mi", "1Gi", "200000000": bytes. Kubernetes' binary suffixes.
 Result<std::uint64_t> parse_memory(std::string_view text);

@@ -5,7 +5,9 @@
 
 #include "firmware/kubelet/guard/thresholds.h"
 #include "firmware/node/config/contradictions.h"
+#include "firmware/node/config/problems.h"
 #include "platform/base/text.h"
+#include "platform/ini/form.h"
 #include "platform/linux/machine.h"
 
 namespace tripod::node {
@@ -57,6 +59,17 @@ void complete(Config& config) {
   options.auto_compaction =
       parse_auto_compaction(options.auto_compaction.mode, config.etcd.auto_compaction_retention)
           .value_or(etcd::AutoCompactionSetting{});
+}
+
+std::expected<Config, ini::Problems> read_entries(std::span<const ini::Entry> entries) {
+  Config config;
+  config.sources = TRY(ini::read_with_problems(config_keys(), entries, &config));
+  for (const std::string& role : config.role_names) config.roles.push_back(role_of(role));
+  config.join_ca_hash = lower(config.join_ca_hash);
+  ini::Problems problems = find_contradictions(config);
+  if (problems.any()) return std::unexpected(std::move(problems));
+  complete(config);
+  return config;
 }
 
 }  // namespace
@@ -166,14 +179,44 @@ Result<Config> load_config(BytesView text, const std::string& file,
     auto entry = TRY(ini::parse_argument(argument));
     entries.push_back(std::move(entry));
   }
-  Config config;
-  config.sources = TRY(ini::read(config_keys(), entries, &config));
-  for (const std::string& role : config.role_names) config.roles.push_back(role_of(role));
-  config.join_ca_hash = lower(config.join_ca_hash);
-  std::string problems = find_contradictions(config);
-  if (!problems.empty()) return fail(ErrorCode::invalid, std::move(problems));
-  complete(config);
-  return config;
+  auto config = read_entries(entries);
+  if (!config) return config.error().error();
+  return std::move(*config);
+}
+
+ini::Problems find_config_problems(BytesView text) {
+  const auto entries = ini::parse(text, "");
+  if (entries) return read_entries(*entries).error_or(ini::Problems());
+  ini::Problems problems;
+  problems.add(entries.error().message);
+  return problems;
+}
+
+std::string setting_name(const Config& config, const void* field) {
+  const auto found = std::ranges::find_if(config_keys(), [&](const ini::Setting& setting) {
+    return reinterpret_cast<const char*>(&config) + setting.field.offset == field;
+  });
+  CHECK(found != config_keys().end(), "the field has no row");
+  return ini::full_name(*found);
+}
+
+const ini::Setting* find_setting(std::string_view name) {
+  const auto found = std::ranges::find(config_keys(), lower(name), ini::full_name);
+  return found == config_keys().end() ? nullptr : &*found;
+}
+
+void add_problem(ini::Problems& problems, const Config& config, const void* field,
+                 std::string_view what, std::string_view for_form) {
+  problems.add(std::format("{}: {}", config.where(field), what),
+               {setting_name(config, field), std::string(for_form.empty() ? what : for_form)});
+}
+
+void add_file_problem(ini::Problems& problems, const Config& config, const void* field,
+                      const Error& error) {
+  add_problem(problems, config, field, error.message,
+              error == ErrorCode::not_found   ? "the board has no such file; upload it"
+              : error == ErrorCode::too_large ? "the file is too large"
+                                              : "");
 }
 
 }  // namespace tripod::node

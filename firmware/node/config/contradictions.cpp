@@ -18,7 +18,6 @@
 #include "platform/dns/message.h"
 #include "platform/https/proxy.h"
 #include "platform/https/url.h"
-#include "platform/ini/problems.h"
 
 namespace tripod::node {
 namespace {
@@ -37,7 +36,7 @@ class Checker {
  public:
   explicit Checker(const Config& config) : config_(config) {}
 
-  std::string check() {
+  ini::Problems check() {
     check_node();
     check_join();
     check_signing();
@@ -57,24 +56,25 @@ class Checker {
     if (!config_.backup.target.empty()) check_backup();
     if (config_.has(Role::balancer)) check_balancer();
     if (config_.has(Role::kubelet)) check_kubelet();
-    if (auto board = read_board_settings(config_); !board) problems_.add(board.error().message);
+    problems_.merge(find_board_problems(config_));
     if (!config_.metrics.listen.ip.starts_with("127.")) {
       wrong(&config_.metrics.listen, "expected a loopback address, for example 127.0.0.1:10249");
     }
-    return problems_.text();
+    return std::move(problems_);
   }
 
  private:
-  void wrong(const void* field, std::string_view what) {
-    problems_.add(std::format("{}: {}", config_.where(field), what));
+  void wrong(const void* field, std::string_view what, std::string_view for_form = {}) {
+    add_problem(problems_, config_, field, what, for_form);
   }
 
   bool is_empty(const void* field) const { return config_.sources.text(&config_, field).empty(); }
 
   void need(std::initializer_list<const void*> fields,
-            std::string_view what = "expected a value, for this board has the role") {
+            std::string_view what = "expected a value, for this board has the role",
+            std::string_view for_form = {}) {
     for (const void* field : fields) {
-      if (is_empty(field)) wrong(field, what);
+      if (is_empty(field)) wrong(field, what, for_form);
     }
   }
 
@@ -95,7 +95,8 @@ class Checker {
     if (config_.external_etcd() && config_.apiserver.etcd_servers.empty()) {
       wrong(roles,
             "apiserver needs the role etcd on the same board, or [apiserver] etcd-servers, for "
-            "example https://192.168.1.21:2379");
+            "example https://192.168.1.21:2379",
+            "the role apiserver needs the role etcd on the same board, or apiserver.etcd-servers");
     }
   }
 
@@ -112,7 +113,8 @@ class Checker {
     if (!config_.is_worker()) {
       for (const std::string* file :
            {&kubelet.files.authority, &kubelet.files.certificate, &kubelet.files.key}) {
-        if (!file->empty()) wrong(file, "is for [kubelet] api-server, and there is none");
+        if (!file->empty())
+          wrong(file, "is for [kubelet] api-server, and there is none", "this is only for workers");
       }
       return;
     }
@@ -137,7 +139,8 @@ class Checker {
   void check_join() {
     if (!config_.joins()) {
       for (const std::string* field : {&config_.join_token, &config_.join_ca_hash}) {
-        if (!field->empty()) wrong(field, "is for [node] join, and there is none");
+        if (!field->empty())
+          wrong(field, "is for [node] join, and there is none", "this needs node.join, too");
       }
       return;
     }
@@ -154,7 +157,8 @@ class Checker {
         pin.find_first_not_of("0123456789abcdef", pin_prefix.size()) == std::string_view::npos;
     if (!pin.starts_with(pin_prefix) || pin.size() != pin_prefix.size() + 64 || !hexadecimal) {
       wrong(&config_.join_ca_hash,
-            "expected sha256: and 64 hexadecimal digits, as `tripod token create` prints it");
+            "expected sha256: and 64 hexadecimal digits, as `tripod token create` prints it",
+            "expected sha256: and 64 hexadecimal digits");
     }
     if (!config_.has(Role::etcd) || !config_.has(Role::apiserver)) {
       wrong(&config_.join, "is for boards with the roles etcd and apiserver");
@@ -164,7 +168,8 @@ class Checker {
     if (!config_.etcd.options.initial_cluster.empty()) {
       wrong(&config_.etcd.options.initial_cluster,
             std::format("contradicts {}: the cluster says who is in it; expected none",
-                        config_.where(&config_.join)));
+                        config_.where(&config_.join)),
+            "this must be empty while node.join is set");
     }
   }
 
@@ -194,9 +199,12 @@ class Checker {
           Section{Role::balancer, "balancer", &config_.balancer.options.listen},
           Section{Role::kubelet, "kubelet", &config_.kubelet.options.port}}) {
       if (config_.has(section.role) || !config_.sources.has_section(section.name)) continue;
-      wrong(&config_.role_names, std::format("section [{}] is there ({}), but not the role; "
-                                             "expected the role, or no such section",
-                                             section.name, config_.where(section.first)));
+      wrong(&config_.role_names,
+            std::format("section [{}] is there ({}), but not the role; "
+                        "expected the role, or no such section",
+                        section.name, config_.where(section.first)),
+            std::format("this board would have settings for the role {}, but not that role",
+                        section.name));
     }
   }
 
@@ -207,8 +215,11 @@ class Checker {
     const auto scheme = [](std::string_view url) { return url.substr(0, url.find(':')); };
     for (const std::string& url : advertise) {
       if (std::ranges::contains(listen, scheme(url), scheme)) continue;
-      wrong(&advertise, std::format("contradicts {}; expected http:// in both or https:// in both",
-                                    config_.where(&listen)));
+      wrong(&advertise,
+            std::format("contradicts {}; expected http:// in both or https:// in both",
+                        config_.where(&listen)),
+            std::format("expected the same scheme, http or https, as in {}",
+                        setting_name(config_, &listen)));
       return;
     }
   }
@@ -245,7 +256,8 @@ class Checker {
       wrong(&etcd.experimental_corrupt_check_time,
             std::format("is corrupt-check-time under its former name, and contradicts {}; expected "
                         "one of them",
-                        config_.where(&options.corrupt_check_time)));
+                        config_.where(&options.corrupt_check_time)),
+            "this is the former name of etcd.corrupt-check-time; set only one of them");
     }
     const auto check_pause = [&](const Duration& pause, std::string_view what) {
       if (pause.count() > 0 && pause < std::chrono::seconds(1)) wrong(&pause, what);
@@ -277,7 +289,8 @@ class Checker {
     }
     if (own.empty()) {
       wrong(&options.initial_cluster,
-            std::format("expected a member named \"{}\", as [etcd] name says", options.name));
+            std::format("expected a member named \"{}\", as [etcd] name says", options.name),
+            std::format("expected a member named {}", options.name));
     } else if (!advertised.empty() && own != advertised) {
       wrong(&options.initial_cluster,
             std::format("has {} for this member, but initial-advertise-peer-urls is {}", own,
@@ -425,7 +438,8 @@ class Checker {
   void check_alerts() {
     const alerts::Options& alerts = config_.alerts;
     if (const auto checked = alerts::check_webhook(alerts); !checked && !alerts.webhook.empty())
-      wrong(&alerts.webhook, checked.error().message);
+      wrong(&alerts.webhook, checked.error().message,
+            std::format("expected an address such as {}", alerts::example_webhook(alerts)));
     if (const auto request = alerts::request_for(alerts.heartbeat_url);
         !request && !alerts.heartbeat_url.empty())
       wrong(&alerts.heartbeat_url, request.error().message);
@@ -458,11 +472,19 @@ class Checker {
   void check_backup() {
     const BackupSection& backup = config_.backup;
     const auto target = parse_backup_target(backup.target);
-    if (!target) return wrong(&backup.target, target.error().message);
+    if (!target) {
+      return wrong(
+          &backup.target, target.error().message,
+          backup.target.contains('@')
+              ? "leave the user and the password out of the address; they are entered separately"
+              : "");
+    }
     if (target->is_restic)
-      need({&backup.passphrase_file}, "expected a file, because restic encrypts its repository");
+      need({&backup.passphrase_file}, "expected a file, because restic encrypts its repository",
+           "enter a passphrase, because these backups are encrypted");
     if (target->kind != BackupTarget::Kind::s3) return;
-    need({&backup.s3_credentials_file}, "expected a file, because the target is on S3");
+    need({&backup.s3_credentials_file}, "expected a file, because the target is on S3",
+         "enter the access key and the secret key for the S3 server");
     if (target->is_restic) return;
     if (const auto url = https::parse_web_url(backup.s3_endpoint); !url || url->path != "/")
       wrong(&backup.s3_endpoint, "expected a URL without a path, for example https://nas.lan:9000");
@@ -544,7 +566,10 @@ class Checker {
     const std::vector<std::string>& addresses = config_.balancer.virtual_ip;
     for (const std::string& text : addresses) {
       if (auto good = check_shared_address(config_, text); !good) {
-        wrong(&addresses, good.error().message);
+        const auto address = boards::parse_prefix(text);
+        const bool is_taken = address && is_of_member(config_, address->ip);
+        wrong(&addresses, good.error().message,
+              is_taken ? "a board has this address; choose one that no device uses" : "");
       }
     }
     const std::string& server = config_.apiserver.options.advertise_address;
@@ -590,7 +615,7 @@ Result<> check_shared_address(const Config& config, const std::string& text) {
   return {};
 }
 
-std::string find_contradictions(const Config& config) {
+ini::Problems find_contradictions(const Config& config) {
   return Checker(config).check();
 }
 

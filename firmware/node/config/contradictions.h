@@ -2,12 +2,11 @@
 // What one key of a configuration alone cannot tell: sections that contradict each other, a timing
 // that cannot work, certificates without their keys. A board does not start with any of it.
 
-#include "firmware/node/config/config.h"
+#include "firmware/node/config/problems.h"
 
 namespace tripod::node {
 
-/// One line per problem; empty: there are none.
-std::string find_contradictions(const Config& config);
+ini::Problems find_contradictions(const Config& config);
 
 /// Fails on an address that all boards cannot share ("192.168.1.10/24"), as far as this board's
 /// configuration tells.

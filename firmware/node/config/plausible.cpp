@@ -4,7 +4,7 @@
 #include <format>
 
 #include "firmware/node/config/board_settings.h"
-#include "platform/ini/problems.h"
+#include "platform/base/text.h"
 
 namespace tripod::node {
 namespace {
@@ -18,7 +18,7 @@ class PlausibilityCheck {
     }
   }
 
-  Result<> check() {
+  ini::Problems check() {
     for (const boards::IpPrefix& address : own_) {
       if (auto good = boards::check_host(address); !good) {
         wrong(&config_.board.address, good.error().message);
@@ -32,13 +32,12 @@ class PlausibilityCheck {
     if (config_.has(Role::etcd)) check_member();
     // What DHCP will give, nobody knows yet.
     if (!settings_.network.has_dhcp()) check_listeners();
-    if (problems_.any()) return problems_.error();
-    return {};
+    return std::move(problems_);
   }
 
  private:
-  void wrong(const void* field, std::string_view what) {
-    problems_.add(std::format("{}: {}", config_.where(field), what));
+  void wrong(const void* field, std::string_view what, std::string_view for_form = {}) {
+    add_problem(problems_, config_, field, what, for_form);
   }
 
   bool in_hosts(std::string_view name) const {
@@ -54,7 +53,10 @@ class PlausibilityCheck {
       wrong(&config_.board.ntp_servers,
             std::format("\"{}\": no DNS server to resolve it; expected an address, or [board] "
                         "nameservers",
-                        server));
+                        server),
+            std::format(
+                "there is no name server to look up {}; enter its IP address, or a name server",
+                server));
     }
   }
 
@@ -66,7 +68,10 @@ class PlausibilityCheck {
       wrong(&config_.board.address,
             std::format("{} is among the addresses of Services, {}; expected another network, or "
                         "another [apiserver] service-cluster-ip-range",
-                        own.ip.to_string(), range));
+                        own.ip.to_string(), range),
+            std::format("the cluster uses {} for its Services, and {} is in that range; change one "
+                        "of the two",
+                        range, own.ip.to_string()));
     }
   }
 
@@ -88,7 +93,8 @@ class PlausibilityCheck {
       wrong(&etcd.options.client_cert_auth,
             std::format("contradicts {}: clients send no certificate over http://; expected "
                         "https://, or false",
-                        config_.where(&etcd.listen_client_urls)));
+                        config_.where(&etcd.listen_client_urls)),
+            "this needs https in etcd.listen-client-urls");
       return;
     }
   }
@@ -118,16 +124,22 @@ class PlausibilityCheck {
       const auto shared = boards::parse_prefix(text);
       if (!shared || shared->ip.is_loopback()) continue;
       if (std::ranges::contains(settings_.network.gateways, shared->ip)) {
-        wrong(&addresses, std::format("{} is the gateway's, as {}; expected an unused address",
-                                      text, config_.where(&config_.board.gateway)));
+        wrong(&addresses,
+              std::format("{} is the gateway's, as {}; expected an unused address", text,
+                          config_.where(&config_.board.gateway)),
+              "the router has this address; choose one that no device uses");
       }
       const auto beside = [&](const boards::IpPrefix& own) {
         return boards::holds(*shared, own.ip);
       };
       if (std::ranges::any_of(own_, beside)) continue;
-      wrong(&addresses, std::format("{} is in none of the board's networks; expected one of those "
-                                    "in {}",
-                                    text, config_.where(&config_.board.address)));
+      wrong(&addresses,
+            std::format("{} is in none of the board's networks; expected one of those "
+                        "in {}",
+                        text, config_.where(&config_.board.address)),
+            std::format(
+                "{} is outside the boards' network; choose an unused address in the network of {}",
+                shared->ip.to_string(), join(config_.board.address, " or ")));
     }
   }
 
@@ -139,8 +151,10 @@ class PlausibilityCheck {
     for (const boards::IpPrefix& own : own_) {
       addresses += (addresses.empty() ? "" : ", ") + own.ip.to_string();
     }
-    wrong(field, std::format("{} is none of the board's addresses; expected one of {}, as {}", text,
-                             addresses, config_.where(&config_.board.address)));
+    wrong(field,
+          std::format("{} is none of the board's addresses; expected one of {}, as {}", text,
+                      addresses, config_.where(&config_.board.address)),
+          std::format("the board would listen at {}, but have the address {}", text, addresses));
   }
 
   const Config& config_;
@@ -152,8 +166,12 @@ class PlausibilityCheck {
 }  // namespace
 
 Result<> check_plausible(const Config& config) {
-  auto settings = TRY(read_board_settings(config));
-  return PlausibilityCheck(config, settings).check();
+  return find_implausible(config).result();
+}
+
+ini::Problems find_implausible(const Config& config) {
+  const auto settings = read_board_settings(config);
+  return settings ? PlausibilityCheck(config, *settings).check() : find_board_problems(config);
 }
 
 }  // namespace tripod::node

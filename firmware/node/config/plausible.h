@@ -4,11 +4,13 @@
 // as far as it goes, for it should not stay away after an update that knows better; whoever writes
 // or checks a file is told.
 
-#include "firmware/node/config/config.h"
+#include "firmware/node/config/problems.h"
 
 namespace tripod::node {
 
 /// Fails with one line per problem, each naming where the value stands and what would be accepted.
 Result<> check_plausible(const Config& config);
+/// Why that fails.
+ini::Problems find_implausible(const Config& config);
 
 }  // namespace tripod::node
