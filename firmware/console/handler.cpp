@@ -110,6 +110,7 @@ const Handler::Route* Handler::find_route(const http::RequestHead& head) {
       {"GET /api/logs/", Access::session, &Handler::get_dashboard},
       {"GET /api/blank", Access::session, &Handler::get_blank},
       {"GET /api/settings", Access::session, &Handler::get_settings},
+      {"POST /api/settings/preview", Access::session, &Handler::post_settings_preview},
       {"POST /api/query", Access::session, &Handler::post_query},
       {"POST /api/kubeconfig", Access::session, &Handler::post_kubeconfig},
       {"POST /api/kit", Access::session, &Handler::post_kit},

@@ -62,6 +62,7 @@ class Handler final : public http::Handler {
   Answer get_dashboard(Request* request);
   Answer get_blank(Request* request);
   Answer get_settings(Request* request);
+  Answer post_settings_preview(Request* request);
   Answer post_query(Request* request);
   Answer post_kubeconfig(Request* request);
   Answer post_kit(Request* request);

@@ -6,7 +6,7 @@ add_custom_target(source_commit BYPRODUCTS ${commit_source} VERBATIM
 
 tripod_library(management COLD
   SOURCES agent.cpp backups/backup_schedule.cpp backups/claim_folders.cpp
-          changes/changes.cpp changes/journal.cpp changes/validation.cpp
+          changes/changes.cpp changes/journal.cpp changes/probe_runner.cpp changes/validation.cpp
           console/activated_service.cpp console/console_launcher.cpp console/console_state.cpp
           console/local_name.cpp console/shared_facts.cpp
           diagnostics/disk.cpp diagnostics/log_store.cpp diagnostics/selftest.cpp diagnostics/shared_settings.cpp

@@ -104,6 +104,7 @@ Task<void> Agent::stop() {
 
 void Agent::on_child_end(const boards::ChildEnd& end) {
   console_.on_child_end(end);
+  probes_.on_child_end(end);
   if (backups_.on_child_end(end)) {
     reload();
   } else if (!claim_job_.on_child_end(end)) {
@@ -246,6 +247,7 @@ Agent::Answer Agent::route(http::Exchange* exchange) {
       {"POST /v1/claim-folders/aside", &Agent::post_claim_folder_aside},
       {"PUT /v1/snapshot", &Agent::put_snapshot},
       {"POST /v1/change", &Agent::post_change},
+      {"POST /v1/probe", &Agent::post_probe},
       {"POST /v1/confirm", &Agent::post_confirm},
       {"POST /v1/power", &Agent::post_power},
       {"POST /v1/backup", &Agent::post_backup},
@@ -392,6 +394,10 @@ Agent::Answer Agent::put_snapshot(Request* request) {
   CO_TRY(co_await backups_.note_restore());
   co_await log_.audit(options_.layout, request->user + ": uploaded a snapshot");
   co_return json::Object();
+}
+
+Agent::Answer Agent::post_probe(Request* request) {
+  return probes_.run(std::move(request->body));
 }
 
 Agent::Answer Agent::post_change(Request* request) {

@@ -4,6 +4,7 @@
 #include "firmware/alerts/notifier.h"
 #include "firmware/management/backups/backup_schedule.h"
 #include "firmware/management/changes/changes.h"
+#include "firmware/management/changes/probe_runner.h"
 #include "firmware/management/command_lock.h"
 #include "firmware/management/console/console_launcher.h"
 #include "firmware/management/healing/file_healer.h"
@@ -81,6 +82,7 @@ class Agent final : public http::Handler {
   Answer delete_disk(Request* request);
   Answer put_snapshot(Request* request);
   Answer post_change(Request* request);
+  Answer post_probe(Request* request);
   Answer post_confirm(Request* request);
   Answer post_rollback(Request* request);
   Answer post_lock(Request* request);
@@ -108,6 +110,7 @@ class Agent final : public http::Handler {
   CheckOutcome last_check_;
   MonotonicTime scrubbed_at_;
   Changes changes_;
+  ProbeRunner probes_{world_, options_.program};
   BackupSchedule backups_;
   JobProcess claim_job_;  // saves or restores the files of one claim
   MonotonicTime claim_job_asked_at_;

@@ -19,6 +19,7 @@ tripod_library(operations COLD
     status/dashboard/dashboard.cpp status/diagnostics.cpp status/selftest.cpp status/selftest_findings.cpp
     status/dashboard/dashboard_data.cpp status/dashboard/history.cpp status/status.cpp
     status/cluster_facts.cpp status/health_monitor.cpp status/test_alerts.cpp
+    settings/listing.cpp settings/preview.cpp settings/probe.cpp settings/problems.cpp
     updates/release.cpp updates/signed_release.cpp updates/update.cpp updates/update_file.cpp
     volumes/commands.cpp volumes/repair.cpp volumes/transfer.cpp volumes/volume.cpp volumes/volume_api.cpp
     volumes/claim_pause.cpp
@@ -27,9 +28,17 @@ tripod_library(operations COLD
     cluster/console_certificate.cpp cluster/console_sync.cpp
     backup/namespaces/choose_backup.cpp backup/namespaces/claim_plan.cpp backup/namespaces/claim_steps.cpp
     backup/namespaces/namespace_plan.cpp backup/namespaces/report.cpp backup/namespaces/restore_namespace.cpp
-    backup/namespaces/saved_namespace.cpp
+    backup/namespaces/saved_namespace.cpp backup/list.cpp backup/target_probe.cpp
   DEPS
     tripod_management tripod_node tripod_alerts tripod_update tripod_etcd_backup tripod_kube_client tripod_archive
     tripod_linux tripod_boards_replication
     tripod_protocol tripod_pki tripod_ini tripod_async tripod_web)
 target_include_directories(tripod_operations PRIVATE ${CMAKE_BINARY_DIR}/generated)
+
+# The console describes each setting by the same comment as docs/settings.md does.
+foreach(example ${CMAKE_SOURCE_DIR}/config/board-1.ini ${CMAKE_SOURCE_DIR}/config/external/board-1.ini)
+  file(READ ${example} text)
+  string(APPEND example_settings "${text}\n")
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${example})
+endforeach()
+configure_file(settings/examples.h.in ${CMAKE_BINARY_DIR}/generated/firmware/operations/settings/examples.h @ONLY)

@@ -1,6 +1,7 @@
 #include "firmware/operations/catalog.h"
 
 #include "firmware/operations/operations.h"
+#include "firmware/operations/settings/probe.h"
 
 namespace tripod::operations {
 namespace {
@@ -22,6 +23,7 @@ constexpr CatalogEntry catalog_entries[] = {
 
     catalog_entry<config_get>(Topic::settings, ConsoleUse::query),
     catalog_entry<config_set>(Topic::settings, ConsoleUse::job),
+    catalog_entry<probe_job>(Topic::settings),
     catalog_entry<config_edit>(Topic::settings),
     catalog_entry<config_apply>(Topic::settings, ConsoleUse::job),
     catalog_entry<address_show>(Topic::settings),

@@ -38,13 +38,6 @@ Handler::Answer Handler::get_blank(Request*) {
   co_return co_await describe_blank_boards(&context, &board_);
 }
 
-Handler::Answer Handler::get_settings(Request*) {
-  json::Array keys;
-  for (const ini::Setting& setting : node::config_keys())
-    keys.emplace_back(std::format("{}.{}", setting.section, setting.key));
-  co_return json::Object{{"keys", std::move(keys)}};
-}
-
 Handler::Answer Handler::post_query(Request* request) {
   CommandRequest command = CO_TRY(parse_command_request(request->body));
   if (command.entry->console_use != ConsoleUse::query)

@@ -38,16 +38,19 @@ constexpr std::string_view individual_prefixes[] = {
 
 }  // namespace
 
+bool is_shared_setting(std::string_view name) {
+  const auto matches = [&](std::string_view prefix) { return name.starts_with(prefix); };
+  return std::ranges::any_of(shared_prefixes, matches) &&
+         std::ranges::none_of(individual_prefixes, matches);
+}
+
 std::vector<protocol::SettingDigest> shared_settings(const Profile& profile,
                                                      const node::Config& config) {
   std::vector<protocol::SettingDigest> digests;
   for (const ini::Setting& setting : node::config_keys()) {
     const void* field = reinterpret_cast<const char*>(&config) + setting.field.offset;
     const std::string name = std::format("{}.{}", setting.section, setting.key);
-    const auto matches = [&](std::string_view prefix) { return name.starts_with(prefix); };
-    if (std::ranges::none_of(shared_prefixes, matches) ||
-        std::ranges::any_of(individual_prefixes, matches))
-      continue;
+    if (!is_shared_setting(name)) continue;
     std::string value(config.sources.text(&config, field));
     if (value == setting.fallback) continue;
     if (setting.kind == ini::Kind::path) value = profile.text_of(ini::text_field(setting, &config));

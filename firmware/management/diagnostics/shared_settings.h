@@ -5,6 +5,8 @@
 
 namespace tripod::management {
 
+/// `name`: "section.key".
+bool is_shared_setting(std::string_view name);
 /// Those that are not at their defaults.
 std::vector<protocol::SettingDigest> shared_settings(const Profile& profile,
                                                      const node::Config& config);

@@ -8,6 +8,7 @@
 #include "firmware/operations/backup/inventory.h"
 #include "firmware/operations/client/jobs.h"
 #include "firmware/operations/operations.h"
+#include "firmware/operations/settings/problems.h"
 #include "firmware/operations/status/cluster_facts.h"
 #include "firmware/operations/volumes/transfer.h"
 #include "platform/base/human_size.h"
@@ -54,9 +55,11 @@ Task<Result<Backup>> capture_cluster(Context* context, const Cluster* cluster) {
                       board.is_ready(), board.member().applied_index);
   });
   if (source == cluster->boards.end() || !source->status.etcd)
-    co_return refuse("no board has an etcd member that runs; see `tripod status`");
+    co_return refuse(
+        {.reason = "No board runs the cluster's database. See the problems in the overview."},
+        "no board has an etcd member that runs; see `tripod status`");
   if (!cluster->has_quorum())
-    context->progress("warning: without a quorum, the backup may lack the last writes");
+    context->warn("without a quorum, the backup may lack the last writes");
   const Authorities authorities = CO_TRY(co_await find_authorities(context, cluster));
   const Profile model = CO_TRY(co_await fetch_profile(context, *source));
   Site site{.virtual_ip = cluster->virtual_ip, .server = context->admin.server};
@@ -68,9 +71,8 @@ Task<Result<Backup>> capture_cluster(Context* context, const Cluster* cluster) {
     if (const auto board = cluster->find(member.address))
       profile = co_await fetch_profile(context, *board);
     if (!profile || !management::identity_in(*profile)) {
-      context->progress(
-          std::format("warning: {} is down or has invalid settings; derived from those of {}",
-                      member.name, source->name));
+      context->warn(std::format("{} is down or has invalid settings; derived from those of {}",
+                                member.name, source->name));
       profile = derive_profile(*context, model, member, authorities);
     }
     site.profiles.push_back(CO_TRY(profile));
@@ -99,6 +101,13 @@ Task<Result<Volumes>> volumes_to_save(Context* context, const Cluster* cluster) 
   }
 }
 
+/// The command prints these warnings with its result. The page shows them apart.
+void add_warning(const Context& context, std::string& text, std::string_view warning,
+                 std::string_view advice = "") {
+  if (context.console.is_page()) return context.warn(as_sentence(warning));
+  text += std::format("warning: {}{}\n", warning, advice);
+}
+
 /// Names the claims that such a backup leaves out, and the invalid annotations.
 Task<std::string> warn_of_scope(Context* context, const Cluster* cluster,
                                 protocol::BackupScope scope) {
@@ -109,10 +118,11 @@ Task<std::string> warn_of_scope(Context* context, const Cluster* cluster,
   }
   std::string text;
   if (!left_out.empty())
-    text =
-        std::format("warning: it has no files of {}; see `tripod status`\n", join(left_out, ", "));
+    add_warning(*context, text,
+                context->words("it", "this backup") + " has no files of " + join(left_out, ", "),
+                "; see `tripod status`");
   for (const std::string& sentence : listing.invalid_annotations)
-    text += std::format("warning: {}\n", sentence);
+    add_warning(*context, text, sentence);
   co_return text;
 }
 
@@ -135,7 +145,10 @@ Command run_scheduled_backup(Context* context) {
     return each.is_ready() && each.status.backup_interval_s;
   });
   if (board == cluster.boards.end())
-    co_return refuse("no board that is ready has a backup.target; set one, or name a FILE");
+    co_return refuse(
+        {.reason = "No board that is ready has a backup target. Set up backups first."},
+        "no board that is ready has a backup.target; set one, or name a FILE");
+  context->begin_step("Making the backup on " + board->name);
   const MonotonicTime deadline = context->world.clock.now() + context->timeout;
   while (true) {
     context->progress(board->name + ": starting the backup, which goes on if this command ends");
@@ -143,19 +156,25 @@ Command run_scheduled_backup(Context* context) {
         CO_TRY(co_await run_board_job(context, *board, json::Object{{"kind", "backup"}}));
     if (report.exit_code == 0) break;
     if (report.exit_code != management::exit_backup_busy || context->world.clock.now() > deadline)
-      co_return refuse("{}: {}", board->name, report.last_line);
+      co_return refuse(
+          {.reason = "The backup has failed, or lacks some claims. Its log has the reason. Test "
+                     "the backup target, and see that all boards are on."},
+          "{}: {}", board->name, report.last_line);
     context->progress(report.last_line + "; waiting");
     CO_TRY(co_await async::sleep_for(context->world.clock, busy_retry_delay));
   }
   const auto made = (co_await inspect(context, board->host)).status.last_backup;
   if (!made)
-    co_return refuse("{} has not recorded the backup; see `tripod backup list`", board->name);
-  std::string text = std::format("The backup is in {}.\n", made->target);
-  if (!made->warning.empty()) text += std::format("warning: {}\n", made->warning);
+    co_return refuse(
+        {.reason = "The board has not confirmed the backup. Look for it in the list of backups."},
+        "{} has not recorded the backup; see `tripod backup list`", board->name);
+  std::string text =
+      context->words(std::format("The backup is in {}.\n", made->target), "The backup is saved.");
+  if (!made->warning.empty()) add_warning(*context, text, made->warning);
   for (const protocol::ClaimBackup& saved : made->claims) {
     if (const auto problem = health::diagnose_claim_backup(saved))
-      text +=
-          std::format("warning: {}: {}\n  -> {}\n", saved.claim, problem->message, problem->fix());
+      add_warning(*context, text, saved.claim + ": " + problem->message,
+                  "\n  -> " + problem->fix());
   }
   using protocol::BackupScope;
   const BackupScope usual = made->target.starts_with(node::restic_scheme)
@@ -166,6 +185,10 @@ Command run_scheduled_backup(Context* context) {
 }
 
 }  // namespace
+
+bool is_in_missing_note(const std::string& note, const std::string& claim) {
+  return note.starts_with(all_volumes_missing) || ("\n" + note).contains("\n" + claim + " ");
+}
 
 std::vector<protocol::ClaimBackup> BackupSummary::claims_in(const std::string& name) const {
   std::vector<protocol::ClaimBackup> claims;
@@ -247,26 +270,33 @@ Task<Result<>> back_up_volume(Context* context, const Cluster* cluster, std::str
 Command backup(Context* context, protocol::MakeBackup request) {
   if (request.now && (request.passphrase_file || request.no_volumes))
     co_return refuse(
+        {request.no_volumes ? "no-volumes" : "passphrase-file",
+         "A backup to the target uses the saved settings. Leave this out."},
         "--now uses the settings of [backup]; expected no --passphrase-file or --no-volumes");
   if (request.now) co_return co_await run_scheduled_backup(context);
   std::string file = request.file;
   CO_TRY(check_backup_name(*context, file, request.passphrase_file));
   const std::string passphrase =
-      CO_TRY(read_passphrase(context->world, request.passphrase_file.value_or("")));
+      CO_TRY(explain({"passphrase-file", "Enter a passphrase."},
+                     read_passphrase(context->world, request.passphrase_file.value_or(""))));
   if (context->world.storage.exists(file))
     CO_TRY(co_await context->confirm("This overwrites " + file + "."));
   const Cluster cluster = CO_TRY(co_await find_cluster(context));
-  if (std::ranges::any_of(cluster.boards, [](const Board& each) {
+  context->console.expect_steps(3);
+  context->begin_step("Reading the cluster's state");
+  if (!context->console.is_page() && std::ranges::any_of(cluster.boards, [](const Board& each) {
         return each.status.backup_interval_s.has_value();
       }))
     context->progress(std::format(
         "writing the file {}; a backup to backup.target is `tripod backup --now`", file));
   auto contents =
       CO_TRY(co_await gather_contents(context, &cluster, !request.no_volumes, passphrase));
+  context->begin_step("Writing the backup");
   FileSink sink(context->world.storage, file + ".partial");
   const auto summary = CO_TRY(co_await write_backup(context, &cluster, std::move(contents), &sink));
   // The old file may have the last copy of what is missing.
   if (!summary.missing.empty() && context->world.storage.exists(file)) file += ".incomplete";
+  context->begin_step("Checking the backup");
   context->progress("reading it back");
   CO_TRY(sink.sync());
   BackupReader reader(sink.temporary(), passphrase);
@@ -281,13 +311,14 @@ Command backup(Context* context, protocol::MakeBackup request) {
         false);
   }
   std::string text = std::format(
-      "{}: {}, {}. It has the data of {} replicated volume(s), and of no other volumes.\n", file,
-      human_size(summary.size_bytes),
+      "{}: {}, {}. It has the data of {} replicated volume(s), and of no other volumes.\n",
+      context->words(file, "The backup is ready"), human_size(summary.size_bytes),
       passphrase.empty() ? "not encrypted: it has all keys and Secrets" : "encrypted",
       summary.saved.size());
   if (!request.no_volumes)
     text += co_await warn_of_scope(context, &cluster, protocol::BackupScope::replicated);
-  for (const std::string& each : summary.missing) text += "error: it lacks " + each + "\n";
+  for (const std::string& each : summary.missing)
+    text += context->words("error: it lacks ", "It lacks ") + each + "\n";
   co_return Output{
       std::move(text),
       json::Object{{"file", file},

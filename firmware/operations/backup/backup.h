@@ -8,6 +8,8 @@ namespace tripod::operations {
 
 /// It stands for the claims among the missing ones if the volumes could not be listed.
 inline constexpr const char* all_volumes_missing = "all volumes";
+/// `note` has a line for each of BackupSummary::missing.
+bool is_in_missing_note(const std::string& note, const std::string& claim);
 
 struct BackupContents {
   Backup cluster;

@@ -236,9 +236,19 @@ BackupReader::~BackupReader() = default;
 
 std::unexpected<Error> BackupReader::explain(const Error& error) {
   members_.reset();
-  if (error == ErrorCode::unsupported || error == ErrorCode::denied || error == ErrorCode::io)
-    return wrap(path_, error);
-  return wrap(path_ + ": damaged, or no backup of tripod", error);
+  Explanation shown{"FILE|TARGET", "This is no backup of tripod, or it is damaged."};
+  if (error == ErrorCode::unsupported)
+    shown.reason = "This is a backup of a newer release, or only a snapshot of the database.";
+  if (error == ErrorCode::io) shown.reason = "The backup cannot be read from the disk.";
+  if (error == ErrorCode::denied)
+    shown = {"passphrase-file", passphrase_.empty()
+                                    ? "This backup is encrypted. Enter its passphrase."
+                                    : "This backup has another passphrase."};
+  const bool is_damaged =
+      error != ErrorCode::unsupported && error != ErrorCode::denied && error != ErrorCode::io;
+  return fail_with(
+      std::move(shown),
+      wrap(is_damaged ? path_ + ": damaged, or no backup of tripod" : path_, error).error());
 }
 
 Result<Backup> BackupReader::read_cluster(os::World world) {
@@ -329,7 +339,9 @@ Result<SavedVolume> find_saved(const std::vector<SavedVolume>& volumes, std::str
     return refuse("the backup has no volume of {}; it has {}", wanted,
                   claims.empty() ? "none" : join(claims, ", "));
   if (names.size() > 1)
-    return refuse("the backup has several volumes of {}; --from names one of {}", wanted,
+    return refuse({"from", std::format("The backup has several volumes of {}. Choose one of {}.",
+                                       wanted, join(names, ", "))},
+                  "the backup has several volumes of {}; --from names one of {}", wanted,
                   join(names, ", "));
   const SavedVolume& found = *std::ranges::find(volumes, names[0], &SavedVolume::name);
   if (found.error.empty()) return found;

@@ -91,8 +91,7 @@ Task<std::set<std::string>> find_last_copies(BackupStore* store, std::vector<std
     MemorySink text;
     const bool is_read = (co_await store->read(note, &text)).has_value();
     const auto is_held = [&](const SavedVolume& volume) {
-      return !text.content.starts_with(all_volumes_missing) &&
-             !("\n" + text.content).contains("\n" + volume.claim + " ");
+      return !is_in_missing_note(text.content, volume.claim);
     };
     if (is_read && std::ranges::none_of(wanted, is_held)) continue;
     if (is_read) std::erase_if(wanted, is_held);

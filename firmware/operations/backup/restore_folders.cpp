@@ -182,7 +182,8 @@ Task<Result<>> set_foreign_folders_aside(Context* context, const RepositoryBacku
   if (foreign.empty()) co_return Result<>{};
   question +=
       "\nThey are renamed, not deleted, and the claims get the backup's files. To use these "
-      "folders instead, answer no, and add --keep-folders.";
+      "folders instead, answer no, and " +
+      context->words("add --keep-folders.", "choose to keep the boards' folders.");
   CO_TRY(co_await context->confirm(question));
   for (const auto& [board, claim] : foreign)
     CO_TRY(co_await set_folder_aside(context, board, claim));
@@ -207,8 +208,13 @@ Task<Result<>> set_folders_aside_before_joining(Context* context, Cluster cluste
         entry.claim.claim, entry.folder->origin.backup);
     if (!co_await context->confirm(question)) continue;
     CO_TRY(co_await set_folder_aside(context, board, entry.claim));
-    context->progress(std::format("afterwards, run: tripod volume restore {} --if-lost --backup {}",
-                                  entry.claim.claim, entry.last_good_backup()));
+    if (context->console.is_page()) {
+      context->warn(std::format("Afterwards, restore {} under Backups.", entry.claim.claim));
+    } else {
+      context->progress(
+          std::format("afterwards, run: tripod volume restore {} --if-lost --backup {}",
+                      entry.claim.claim, entry.last_good_backup()));
+    }
   }
   co_return Result<>{};
 }

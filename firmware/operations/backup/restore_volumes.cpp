@@ -42,8 +42,10 @@ Task<Result<>> import_lost_volume(VolumeRestore* restore, const VolumeListing* l
     files = CO_TRY(repository->backup.find(volume->name));
     if (files.is_excluded &&
         co_await find_promotable_board(restore->context, restore->cluster, *volume))
-      co_return refuse("it is not backed up, but has a stale copy; use `tripod volume promote {}`",
-                       volume->claim);
+      co_return refuse(
+          "it is not backed up, but has a stale copy; {}",
+          restore->context->words(std::format("use `tripod volume promote {}`", volume->claim),
+                                  "the overview offers to go on with it"));
     board =
         CO_TRY(co_await import_claim_files(restore->context, listing, *volume, repository, files));
   } else {
@@ -168,7 +170,8 @@ void VolumeRestore::advise(const Claim& claim, bool if_lost) {
   }
   const std::string command = std::format("tripod volume restore {} {}{}", claim.claim, arguments,
                                           if_lost ? " --if-lost" : "");
-  output.text += std::format("  -> {}\n", command);
+  output.text += std::format("  -> {}\n",
+                             context->words(command, "You can restore this claim under Backups."));
   json::set(json::ensure_array(output.json, {"volumes"}).back(), {"fix"}, json::Value(command));
 }
 
@@ -178,10 +181,12 @@ Command restore_volumes(VolumeRestore restore) {
   if (!done) co_return wrap("the cluster is restored, but not its volumes", done.error());
   const auto is_kept = [](const json::Value& each) { return text_at(each, "outcome") == "kept"; };
   if (std::ranges::any_of(json::items_of(restore.output.json, "volumes"), is_kept))
-    restore.output.text += std::format(
-        "To give a claim the data of the backup instead: tripod volume restore NAMESPACE/CLAIM "
-        "{}\n",
-        restore.source->arguments);
+    restore.output.text += restore.context->words(
+        std::format(
+            "To give a claim the data of the backup instead: tripod volume restore NAMESPACE/CLAIM "
+            "{}\n",
+            restore.source->arguments),
+        "To give a claim the data of the backup instead, restore it under Backups.\n");
   co_return std::move(restore.output);
 }
 

@@ -60,6 +60,10 @@ std::unexpected<Error> describe_refusal(const std::string& what, const http::Res
   std::string text = std::format("{}: {} {}{}{}", what, status, xml_text(response.body, "Code"),
                                  message.empty() ? "" : ": ", message);
   std::ranges::replace(text, '\n', ' ');
+  if (status == 403)
+    return fail_with(
+        {"s3-credentials-file", "The server refuses this key, or the key lacks a permission."},
+        {code, std::move(text)});
   return fail(code, std::move(text));
 }
 

@@ -3,7 +3,7 @@
 
 #include "firmware/operations/backup/restic/repository_backup.h"
 #include "firmware/operations/backup/stored_backup.h"
-#include "firmware/operations/backup/targets.h"
+#include "firmware/operations/backup/target_access.h"
 
 namespace tripod::operations {
 
@@ -26,7 +26,25 @@ struct BackupSource {
   std::string arguments = "FILE";      // by which another command takes the same backup
   std::unique_ptr<RepositorySource> repository = {};  // has the claims then, and the file has none
   std::vector<StoredBackup> backups = {};             // all of its target, the newest first
+  std::string passphrase = {};                        // as passphrase_for() gives it
 };
+
+/// It has either a store or a repository.
+struct OpenTarget {
+  TargetAccess access;
+  std::vector<StoredBackup> backups = {};
+  std::unique_ptr<BackupStore> store = {};
+  std::optional<Restic> restic = {};
+  RepositorySnapshots snapshots = {};
+  std::string skipped = {};  // why some snapshots are not among them
+};
+
+/// An empty `argument` means the cluster's target. The caller closes the store.
+Task<Result<OpenTarget>> open_target(Context* context, std::string argument, const Cluster* cluster,
+                                     const protocol::TargetOptions* options);
+/// The one that the user has given, else the cluster's. Empty without either.
+Result<std::string> passphrase_for(const Context& context, const protocol::TargetOptions& options,
+                                   const TargetAccess& access);
 
 /// `argument`: a file, a folder, or a value of [backup] target. Of a target it takes the backup
 /// that `backup` names, else the newest. `cluster` may be null; else its settings stand in for an
@@ -41,6 +59,9 @@ Task<Result<BackupSource>> open_source(Context* context, std::string argument,
 Task<Result<std::vector<StoredBackup>>> list_backups(Context* context, std::string argument,
                                                      const Cluster* cluster,
                                                      const protocol::TargetOptions* options);
+
+/// `time` is in RFC 3339. The page gets "2026-12-31 07:00 UTC".
+std::string describe_backup_time(const Context& context, const std::string& time);
 
 /// The backups among `files`, the newest first. Pure.
 std::vector<StoredBackup> find_backups(const std::vector<StoredFile>& files);

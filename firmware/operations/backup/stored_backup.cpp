@@ -45,9 +45,11 @@ Result<StoredBackup> choose_backup(const std::vector<StoredBackup>& backups, std
   if (!name.empty()) {
     const auto named = std::ranges::find(backups, name, &StoredBackup::name);
     if (named != backups.end()) return *named;
-    return refuse("it has no backup {}; see `tripod backup list`", name);
+    return refuse({"backup", "The target does not have this backup. Choose another."},
+                  "it has no backup {}; see `tripod backup list`", name);
   }
-  if (backups.empty()) return refuse("it has no backups");
+  if (backups.empty())
+    return refuse({.reason = "There are no backups at this address yet."}, "it has no backups");
   const bool has_own = std::ranges::contains(backups, own_prefix, &StoredBackup::prefix);
   // Of each cluster: the newest, and the newest complete one.
   std::vector<StoredBackup> candidates;
@@ -66,11 +68,12 @@ Result<StoredBackup> choose_backup(const std::vector<StoredBackup>& backups, std
   const bool is_shared = std::ranges::any_of(candidates, [&](const StoredBackup& each) {
     return each.prefix != candidates.front().prefix;
   });
-  return refuse("{}; choose by --backup, for example from: {}",
-                is_foreign  ? "its backups are of another cluster, or from before a restore"
-                : is_shared ? "it has the backups of several clusters"
-                            : "its newest backup is incomplete",
-                join(names, ", "));
+  const char* why = is_foreign  ? "its backups are of another cluster, or from before a restore"
+                    : is_shared ? "it has the backups of several clusters"
+                                : "its newest backup is incomplete";
+  return refuse({"backup", std::format("Choose a backup of this target, because {}: {}.", why,
+                                       join(names, ", "))},
+                "{}; choose by --backup, for example from: {}", why, join(names, ", "));
 }
 
 }  // namespace tripod::operations

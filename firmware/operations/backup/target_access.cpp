@@ -20,13 +20,15 @@ Result<> read_smb_credentials(const Context& context, const protocol::TargetOpti
   if (!options.smb_credentials_file) return {};
   TRY(read_if_given(context, options.smb_credentials_file, text));
   if (const auto login = node::parse_smb_login(text); !login)
-    return wrap(*options.smb_credentials_file, login.error());
+    return explain(
+        {"smb-credentials-file", "Enter the user name, without quotes, and its password."},
+        wrap(*options.smb_credentials_file, login.error()).error());
   return {};
 }
 
 Result<> apply_smb_options(const Context& context, const protocol::TargetOptions& options,
                            TargetAccess& access) {
-  TRY(node::parse_smb_url(access.target));
+  TRY(explain({.field = "FILE|TARGET"}, node::parse_smb_url(access.target)));
   if (access.settings) {
     // The cluster's login is for the cluster's server.
     const node::BackupSection own = TRY(access.settings->config()).backup;
@@ -46,16 +48,20 @@ Result<> apply_s3_options(const Context& context, const protocol::TargetOptions&
   TRY(read_if_given(context, options.s3_credentials_file, access.s3.credentials));
   TRY(read_if_given(context, options.s3_ca_file, access.s3.authority_pem));
   if (access.s3.endpoint.empty() || access.s3.credentials.empty())
-    return refuse("{}: expected --s3-endpoint and --s3-credentials-file", access.target);
+    return refuse({access.s3.endpoint.empty() ? "s3-endpoint" : "s3-credentials-file",
+                   "Enter the address of the S3 server, the access key and the secret key."},
+                  "{}: expected --s3-endpoint and --s3-credentials-file", access.target);
   if (const auto url = https::parse_web_url(access.s3.endpoint); !url || url->path != "/")
-    return refuse("--s3-endpoint: expected a URL without a path, for example https://nas.lan:9000");
+    return refuse(
+        {"s3-endpoint", "Enter an address without a path, for example https://nas.lan:9000."},
+        "--s3-endpoint: expected a URL without a path, for example https://nas.lan:9000");
   return {};
 }
 
 Result<> apply_repository_options(const Context& context, const protocol::TargetOptions& options,
                                   TargetAccess& access) {
   const auto place = node::parse_backup_target(access.target);
-  if (!place) return std::unexpected(place.error());
+  if (!place) return explain({.field = "FILE|TARGET"}, place.error());
   RepositoryAccess& repository = access.repository;
   // The cluster's key is for the cluster's server. A passphrase is never sent to one.
   if (repository.target != access.target) {
@@ -73,9 +79,12 @@ Result<> apply_repository_options(const Context& context, const protocol::Target
   TRY(read_if_given(context, options.rest_credentials_file, repository.credentials));
   TRY(read_if_given(context, options.rest_ca_file, repository.authority_pem));
   TRY(read_smb_credentials(context, options, repository.credentials));
-  if (repository.passphrase.empty()) return refuse("{}: expected --passphrase-file", access.target);
+  if (repository.passphrase.empty())
+    return refuse({"passphrase-file", "Enter the passphrase of the backups."},
+                  "{}: expected --passphrase-file", access.target);
   if (place->kind == node::BackupTarget::Kind::s3 && repository.credentials.empty())
-    return refuse("{}: expected --s3-credentials-file", access.target);
+    return refuse({"s3-credentials-file", "Enter the access key and the secret key."},
+                  "{}: expected --s3-credentials-file", access.target);
   return {};
 }
 
@@ -117,24 +126,28 @@ Result<RepositoryAccess> repository_access_of(const Profile& profile) {
 }
 
 Result<> check_target_options(const protocol::TargetOptions& options, const std::string& target) {
+  constexpr const char* unused = "This kind of target does not use this. Leave it empty.";
   const bool is_bucket = target.starts_with("s3://");
   if (options.s3_endpoint && !is_bucket)
-    return refuse("--s3-endpoint: only for a target that begins with s3://");
+    return refuse({"s3-endpoint", unused},
+                  "--s3-endpoint: only for a target that begins with s3://");
   for (const auto& [flag, value] : {std::pair("s3-region", &options.s3_region),
                                     std::pair("s3-credentials-file", &options.s3_credentials_file),
                                     std::pair("s3-ca-file", &options.s3_ca_file)}) {
     if (value->has_value() && !is_bucket && !target.starts_with("restic:s3:"))
-      return refuse("--{}: only for a target that begins with s3:// or restic:s3:", flag);
+      return refuse({flag, unused},
+                    "--{}: only for a target that begins with s3:// or restic:s3:", flag);
   }
   for (const auto& [flag, value] :
        {std::pair("rest-credentials-file", &options.rest_credentials_file),
         std::pair("rest-ca-file", &options.rest_ca_file)}) {
     if (value->has_value() && !target.starts_with("restic:rest:"))
-      return refuse("--{}: only for a target that begins with restic:rest:", flag);
+      return refuse({flag, unused}, "--{}: only for a target that begins with restic:rest:", flag);
   }
   if (options.smb_credentials_file && !target.starts_with(node::smb_scheme) &&
       !target.starts_with("restic:smb://"))
     return refuse(
+        {"smb-credentials-file", unused},
         "--smb-credentials-file: only for a target that begins with smb:// or restic:smb://");
   return {};
 }
@@ -145,8 +158,10 @@ Task<Result<TargetAccess>> find_target_access(Context* context, std::string argu
   TargetAccess access;
   if (cluster != nullptr) access = CO_TRY(co_await access_of_cluster(context, cluster));
   if (argument.empty() && access.target.empty())
-    co_return refuse("no board has a backup.target; expected a TARGET");
-  if (argument.empty() && (access.target.starts_with('/') || access.repository.is_folder()))
+    co_return refuse({.reason = "The cluster has no backup target. Set up backups first."},
+                     "no board has a backup.target; expected a TARGET");
+  if (argument.empty() && !context->checkpoint.is_on_board() &&
+      (access.target.starts_with('/') || access.repository.is_folder()))
     co_return refuse("{} is a folder on the boards; expected a TARGET that this machine can read",
                      access.target);
   if (!argument.empty())

@@ -5,6 +5,7 @@
 #include "firmware/kubelet/volumes/nfs.h"
 #include "firmware/node/config/smb.h"
 #include "firmware/operations/backup/s3_store.h"
+#include "firmware/operations/settings/problems.h"
 #include "platform/async/sync.h"
 #include "platform/base/hash/sha256.h"
 #include "platform/base/text.h"
@@ -77,7 +78,9 @@ class FolderStore final : public BackupStore {
 Task<Result<std::string>> find_file_server(os::World world, std::string host, std::uint16_t port) {
   const auto addresses = co_await async::resolve(world.network, host);
   if (!addresses)
-    co_return wrap("expected an IP address, or a name that DNS knows", addresses.error());
+    co_return explain(
+        describe_unreached(host, addresses.error(), ""),
+        wrap("expected an IP address, or a name that DNS knows", addresses.error()).error());
   Error failure{ErrorCode::not_found, "it has no address"};
   for (const std::string& ip : *addresses) {
     const auto connected = co_await async::with_timeout(world.clock, share_connect_timeout,
@@ -85,7 +88,9 @@ Task<Result<std::string>> find_file_server(os::World world, std::string host, st
     if (connected) co_return ip;
     failure = connected.error();
   }
-  co_return wrap(std::format("{} does not answer on port {}", host, port), failure);
+  co_return explain(
+      describe_unreached(host, failure, ""),
+      wrap(std::format("{} does not answer on port {}", host, port), failure).error());
 }
 
 Task<Result<>> mount_nfs(os::World world, node::BackupTarget target) {
@@ -98,7 +103,9 @@ Task<Result<>> mount_nfs(os::World world, node::BackupTarget target) {
     mounted = boards::PodGround().mount(version, share_mount_point);
     if (mounted) break;
   }
-  co_return mounted;
+  co_return explain({.reason = "The NFS folder cannot be opened. Check its path, and that the "
+                               "server shares it with the addresses of all boards."},
+                    std::move(mounted));
 }
 
 std::string_view advice_for_login(const boards::SmbLogin& login) {
@@ -116,6 +123,8 @@ Task<Result<>> mount_smb_target(os::World world, node::BackupTarget target,
   if (!credentials.empty()) login = CO_TRY(node::parse_smb_login(credentials));
   if (const Result<> usable = boards::check_smb_client(); !usable) {
     co_return refuse(
+        {.reason =
+             "The system of this board cannot open SMB shares. Choose another kind of target."},
         "{}. Or mount the share another way, as by `rclone mount`, and name {}/FOLDER as the "
         "target",
         usable.error().message, target.is_restic ? node::restic_scheme : "");
@@ -124,7 +133,12 @@ Task<Result<>> mount_smb_target(os::World world, node::BackupTarget target,
   CO_TRY(boards::use_private_mounts());
   const Result<> mounted = boards::mount_smb(folder, ip, login, share_mount_point);
   if (mounted || mounted.error() != ErrorCode::denied) co_return mounted;
-  co_return refuse("{}; {}", mounted.error().message, advice_for_login(login));
+  co_return refuse(
+      {"smb-credentials-file",
+       as_sentence(mounted.error().message) +
+           (login.user.empty() ? " Enter a user name and a password."
+                               : " Check the user name, the password, and that user's rights.")},
+      "{}; {}", mounted.error().message, advice_for_login(login));
 }
 
 }  // namespace

@@ -4,11 +4,13 @@
 #include <set>
 
 #include "firmware/management/protocol.h"
-#include "firmware/node/config/plausible.h"
+#include "firmware/node/config/problems.h"
 #include "firmware/node/provisioning/certificates.h"
+#include "firmware/operations/settings/problems.h"
 #include "firmware/operations/setup/init.h"
 #include "platform/base/text.h"
 #include "platform/boards/net/network_plan.h"
+#include "platform/ini/form.h"
 
 namespace tripod::operations {
 namespace {
@@ -72,7 +74,9 @@ Result<> check_not_left_behind(const protocol::NetworkOptions& options, const Si
         std::tuple("load-balancer-pool", options.load_balancer_pool.has_value(),
                    join(old.controller_manager.load_balancer_pool, ","))}) {
     if (!value.empty() && !is_given)
-      return refuse("--{}: expected a value for the new network; the old one is {}", flag, value);
+      return refuse(
+          {flag, std::format("Enter a value for the new network. The old one is {}.", value)},
+          "--{}: expected a value for the new network; the old one is {}", flag, value);
   }
   return {};
 }
@@ -80,11 +84,15 @@ Result<> check_not_left_behind(const protocol::NetworkOptions& options, const Si
 Result<Renames> plan_addresses(const std::optional<std::string>& address,
                                const protocol::NetworkOptions& options, Site& site) {
   if (!address) {
-    if (options.virtual_ip) return refuse("--virtual-ip: expected together with --address");
+    if (options.virtual_ip)
+      return refuse({"address", "Enter the first board's address, too."},
+                    "--virtual-ip: expected together with --address");
     return Renames();
   }
   const auto planned = plan_boards(*address, site.profiles.size(), boards_max);
-  if (!planned) return wrap("--address", planned.error());
+  if (!planned)
+    return explain({"address", as_sentence(planned.error().message)},
+                   wrap("--address", planned.error()).error());
   Renames renames;
   for (std::size_t i = 0; i < planned->size(); ++i) {
     const node::Config old = TRY(site.profiles[i].config());
@@ -103,7 +111,8 @@ Result<Renames> plan_addresses(const std::optional<std::string>& address,
   if (options.virtual_ip) {
     site.virtual_ip = plan_virtual_ip(*options.virtual_ip, planned->front());
     if (!boards::parse_prefix(site.virtual_ip))
-      return refuse("--virtual-ip: expected one IP address");
+      return refuse({"virtual-ip", "Enter one IP address, for example 192.168.1.10."},
+                    "--virtual-ip: expected one IP address");
   }
   return renames;
 }
@@ -150,6 +159,23 @@ Result<> find_stale_settings(const node::Config& old, const Profile& moved,
     }
   }
   return {};
+}
+
+/// The page shows a URL without its password, and may send that back.
+Result<> check_not_redacted(std::string_view name, std::string_view value) {
+  if (!value.contains(":***@") && !value.contains("/***@")) return {};
+  return refuse({lower(name), "Enter the password again, in place of the three stars."},
+                "{}: expected the password in place of ***", name);
+}
+
+Result<> assign_text(Profile& profile, std::string_view name, const std::string& value) {
+  const ini::Setting* setting = node::find_setting(name);
+  const bool is_duration = setting != nullptr && setting->kind == ini::Kind::duration;
+  Explanation wrong{lower(name), "Enter one line, with at most one kind of quotes."};
+  if (setting == nullptr) wrong.reason = "There is no such setting.";
+  if (!ini::parse(profile.settings, "")) wrong = {.reason = "A board's settings cannot be read."};
+  return explain(std::move(wrong),
+                 profile.set(name, is_duration ? ini::days_as_hours(value) : value));
 }
 
 }  // namespace
@@ -304,22 +330,26 @@ Result<> assign(const Context& context, Profile& profile, std::string_view assig
     return profile.set(assignment.substr(0, assignment.size() - 1), std::nullopt);
   }
   const std::string_view name = assignment.substr(0, equals);
-  std::string value(assignment.substr(equals + 1));
-  for (const ini::Setting& setting : node::config_keys()) {
-    if (lower(name) != std::format("{}.{}", setting.section, setting.key)) continue;
-    if (value.empty() && setting.fallback.empty()) return profile.set(name, std::nullopt);
-    if (setting.kind == ini::Kind::path && !profile.files.contains(value) &&
+  const std::string value(assignment.substr(equals + 1));
+  if (const ini::Setting* setting = node::find_setting(name)) {
+    if (value.empty() && setting->fallback.empty()) return profile.set(name, std::nullopt);
+    if (setting->kind == ini::Kind::path && !profile.files.contains(value) &&
         context.world.storage.exists(value))
       context.progress(std::format(
           "note: {1} means a path on the board; {0}=@{1} uploads your file", name, value));
   }
-  if (value.starts_with('@')) {
-    Bytes content =
-        TRY(context.world.storage.read_file(value.substr(1), management::profile_file_bytes_max));
-    value = std::format("{}/pki/files/{}", profile.data_dir, name);
-    profile.files[value] = std::move(content);
-  }
-  return profile.set(name, value);
+  if (context.console.is_page()) TRY(check_not_redacted(name, value));
+  if (!value.starts_with('@')) return assign_text(profile, name, value);
+  Bytes content = TRY(explain(
+      {lower(name), "The file cannot be read, or is larger than 1 MiB."},
+      context.world.storage.read_file(value.substr(1), management::profile_file_bytes_max)));
+  return assign_file(profile, name, std::move(content));
+}
+
+Result<> assign_file(Profile& profile, std::string_view name, Bytes content) {
+  const std::string path = std::format("{}/pki/files/{}", profile.data_dir, name);
+  profile.files[path] = std::move(content);
+  return profile.set(name, path);
 }
 
 Result<> load_folder(const Context& context, const std::string& path, Profile& profile) {
@@ -356,8 +386,7 @@ Result<> relocate(const Context& context, Site& site, const Authorities& authori
   for (Profile& profile : site.profiles) {
     old.push_back(TRY(profile.config()));
     TRY(move_profile(options, site, profile, renames));
-    const node::Config config = TRY(profile.config());
-    TRY(node::check_plausible(config));
+    const node::Config config = TRY(checked_config(profile));
     moved.push_back(config);
     if (config.is_worker()) continue;
     if (!config.has(node::Role::etcd))
@@ -383,8 +412,12 @@ Result<> relocate(const Context& context, Site& site, const Authorities& authori
     TRY(find_stale_settings(old[i], profile, stale));
   }
   for (const std::string& name : stale) {
-    context.progress(std::format(
-        "warning: {0} names the old network; afterwards, run: tripod config set {0}=VALUE", name));
+    context.warn(
+        std::format("{0} names the old network; afterwards, run: tripod config set {0}=VALUE",
+                    name),
+        std::format(
+            "The setting {} still names the old network. Change it afterwards, under Settings.",
+            name));
   }
   return {};
 }

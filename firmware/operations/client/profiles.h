@@ -28,6 +28,8 @@ Result<> fit_to(Profile& profile, const Profile& target);
 
 /// `assignment`: SECTION.KEY=VALUE, SECTION.KEY=@LOCAL-FILE, or SECTION.KEY- to remove it.
 Result<> assign(const Context& context, Profile& profile, std::string_view assignment);
+/// As SECTION.KEY=@FILE, for a file with that content.
+Result<> assign_file(Profile& profile, std::string_view name, Bytes content);
 /// The settings and pki/ of a board's folder as `tripod init` writes it, or a single tripod.ini.
 Result<> load_folder(const Context& context, const std::string& path, Profile& profile);
 /// Keeps NAME/tripod.ini in the context's home, where later commands look for addresses.

@@ -1,14 +1,16 @@
 // `tripod config`: reads and changes the settings of boards, and the files that they name.
 
+#include "firmware/operations/cluster/config.h"
+
 #include <algorithm>
 
-#include "firmware/health/diagnose.h"
-#include "firmware/management/backups/claim_folders.h"
 #include "firmware/management/changes/validation.h"
-#include "firmware/operations/backup/inventory.h"
+#include "firmware/node/config/problems.h"
 #include "firmware/operations/client/steps.h"
 #include "firmware/operations/cluster/config_checks.h"
 #include "firmware/operations/operations.h"
+#include "firmware/operations/settings/probe.h"
+#include "firmware/operations/settings/problems.h"
 #include "platform/base/encoding/byte_order_mark.h"
 #include "platform/base/encoding/utf8.h"
 #include "platform/base/text.h"
@@ -16,11 +18,6 @@
 
 namespace tripod::operations {
 namespace {
-
-struct BoardSelection {
-  std::optional<TextList> names;  // else all
-  bool concerns_workers = true;
-};
 
 /// Fails unless each board that is concerned answers.
 Result<std::vector<Board>> select_boards(Cluster cluster, const BoardSelection& selection) {
@@ -32,13 +29,16 @@ Result<std::vector<Board>> select_boards(Cluster cluster, const BoardSelection& 
     if (!std::ranges::all_of(cluster.boards, is_unconcerned))
       std::erase_if(cluster.boards, is_unconcerned);
     auto all = cluster.all();
-    if (!all) return refuse("{}; --board chooses boards", all.error().message);
+    if (!all)
+      return refuse({.reason = "Not all boards answer."}, "{}; --board chooses boards",
+                    all.error().message);
     return all;
   }
-  if (selection.names->empty()) return refuse("--board: expected the name of a board");
+  if (selection.names->empty())
+    return refuse({"board", "Choose a board."}, "--board: expected the name of a board");
   std::vector<Board> boards;
   for (const std::string& name : *selection.names) {
-    Board board = TRY(cluster.find(name));
+    Board board = TRY(explain({.field = "board"}, cluster.find(name)));
     if (!std::ranges::contains(boards, board.host, &Board::host))
       boards.push_back(std::move(board));
   }
@@ -48,59 +48,73 @@ Result<std::vector<Board>> select_boards(Cluster cluster, const BoardSelection& 
 Task<Result<std::vector<Change>>> draft_changes(Context* context, BoardSelection selection,
                                                 Task<Result<Cluster>> finding) {
   Cluster cluster = CO_TRY(co_await std::move(finding));
-  const std::vector<Board> boards = CO_TRY(select_boards(std::move(cluster), selection));
-  std::vector<Change> changes;
-  for (const Board& board : boards) {
-    Change change = CO_TRY(co_await draft_change(context, board));
-    changes.push_back(std::move(change));
-  }
-  co_return changes;
+  co_return co_await draft_selected(context, std::move(cluster), std::move(selection));
 }
 
 Task<Result<Cluster>> cluster_to_change(Context* context, protocol::ChangeOptions options) {
   return options.dry_run ? find_cluster(context) : lock_cluster(context);
 }
 
-/// Names the claims that a new target will not hold.
-Task<void> warn_of_unsaved_claims(Context* context, const std::vector<Change>* changes) {
-  for (const Change& change : *changes) {
-    const auto before = change.base.config();
-    const auto after = change.next.config();
-    const auto scope = after ? management::backup_scope_of(*after) : std::nullopt;
-    if (!scope || (before && before->backup.target == after->backup.target &&
-                   scope == management::backup_scope_of(*before)))
-      continue;
-    const Cluster cluster{.boards = {change.board}};
-    const auto listing = co_await list_claims(context, &cluster);
-    if (!listing) continue;  // `tripod status` names them, too
-    for (const health::Problem& problem : health::diagnose_backup_scope(*listing, *scope))
-      context->progress(std::format("warning: {}\n  -> {}", problem.message, problem.fix()));
-    co_return;
-  }
-}
-
-Command commit(Context* context, std::vector<Change> changes, protocol::ChangeOptions options) {
+Task<Result<>> check_changes(Context* context, std::vector<Change>* changes,
+                             protocol::ChangeOptions options) {
   if (options.dry_run) context->confirmed_id.clear();  // the owner's folder stays as it is, too
-  for (Change& change : changes) {
+  for (Change& change : *changes) {
     change.on_trial = !options.no_rollback;
     const auto keys =
         management::changed_names(change.base.settings, {.settings = change.next.settings});
     if (!keys.empty()) context->progress(change.board.label() + ": differs in " + join(keys, ", "));
   }
-  CO_TRY(co_await check_cluster_settings(context, &changes, options.overrides));
-  co_await warn_of_unsaved_claims(context, &changes);
+  CO_TRY(co_await check_cluster_settings(context, changes, options.overrides));
+  for (const Change& change : *changes) {
+    const auto checked = co_await check_change(context, change);
+    if (!checked) co_return explain_refusal(*context, change, checked.error());
+  }
+  co_await warn_of_consequences(context, changes);
+  co_return Result<>{};
+}
+
+std::string describe_rollout(const Context& context, const std::vector<std::string>& names,
+                             bool dry_run) {
+  const std::string boards = join(names, ", ");
+  if (names.empty())
+    return context.words("nothing to change\n", "The boards have these settings already.");
+  if (dry_run)
+    return context.words("valid; would change " + boards + "\n",
+                         "The settings are valid. Nothing was changed.");
+  return context.words("changed " + boards + "\n", "The settings are saved on " + boards + ".");
+}
+
+Command apply_checked(Context* context, std::vector<Change> changes,
+                      protocol::ChangeOptions options) {
   const auto names = CO_TRY(co_await roll_out(context, std::move(changes), options));
-  const char* verb = options.dry_run ? "valid; would change " : "changed ";
-  co_return Output{names.empty() ? "nothing to change\n" : verb + join(names, ", ") + "\n",
+  co_return Output{describe_rollout(*context, names, options.dry_run),
                    json::Object{{"changed", json::Array(names.begin(), names.end())},
                                 {"dryRun", options.dry_run}}};
 }
 
-Result<const ini::Setting*> find_setting(std::string_view name) {
-  for (const ini::Setting& setting : node::config_keys()) {
-    if (lower(name) == std::format("{}.{}", setting.section, setting.key)) return &setting;
+Command commit(Context* context, std::vector<Change> changes, protocol::ChangeOptions options) {
+  CO_TRY(co_await check_changes(context, &changes, options));
+  co_return co_await apply_checked(context, std::move(changes), options);
+}
+
+Result<> check_none_absent(const Context& context, const std::vector<Board>& absent,
+                           const protocol::SetConfig& request) {
+  if (absent.empty() || (request.test && request.change.dry_run)) return {};
+  if (!request.change.overrides.may_skip_absent_boards()) {
+    return refuse({.reason = describe_absent_boards(absent), .override_flag = "force"},
+                  "{} does not answer: {}; --board chooses boards", absent[0].label(),
+                  absent[0].error);
   }
+  for (const Board& board : absent)
+    context.warn(board.label() +
+                 " does not answer, and keeps its settings; repeat this change when it is back");
+  return {};
+}
+
+Result<const ini::Setting*> find_setting(std::string_view name) {
+  if (const ini::Setting* setting = node::find_setting(name)) return setting;
   return refuse(
+      {lower(name), "There is no such setting."},
       "\"{}\": no such setting; expected SECTION.KEY, for example node.log-level, and --board for "
       "a board",
       name);
@@ -125,6 +139,47 @@ Result<std::string> value_of(const protocol::GetConfig& request, const Profile& 
 
 }  // namespace
 
+bool BoardSelection::applies_to(const Board& board, std::string_view assignment) const {
+  return !board.is_worker() || names || is_for_workers(assignment);
+}
+
+std::vector<Board> take_absent_boards(Cluster& cluster, const BoardSelection& selection) {
+  const auto is_present_member = [](const Board& board) {
+    return board.answers() && !board.is_worker();
+  };
+  if (selection.names || std::ranges::none_of(cluster.boards, is_present_member)) return {};
+  std::vector<Board> absent;
+  for (const Board& board : cluster.boards) {
+    if (!board.answers() && !board.is_removed && (!board.is_worker() || selection.concerns_workers))
+      absent.push_back(board);
+  }
+  std::erase_if(cluster.boards, std::not_fn(&Board::answers));
+  return absent;
+}
+
+std::string describe_absent_boards(const std::vector<Board>& absent) {
+  std::vector<std::string> names;
+  std::ranges::transform(absent, std::back_inserter(names), &Board::label);
+  return std::format(
+      "There is no answer from {}. If you go on, only the other boards get the change, and you "
+      "have to repeat it later.{}",
+      join(names, ", "),
+      std::ranges::all_of(absent, &Board::is_worker)
+          ? ""
+          : " The cluster may pause for a moment while they restart.");
+}
+
+Task<Result<std::vector<Change>>> draft_selected(Context* context, Cluster cluster,
+                                                 BoardSelection selection) {
+  const std::vector<Board> boards = CO_TRY(select_boards(std::move(cluster), selection));
+  std::vector<Change> changes;
+  for (const Board& board : boards) {
+    Change change = CO_TRY(co_await draft_change(context, board));
+    changes.push_back(std::move(change));
+  }
+  co_return changes;
+}
+
 Command config_get(Context* context, protocol::GetConfig request) {
   const BoardSelection selection{request.boards,
                                  !request.setting || is_for_workers(*request.setting)};
@@ -146,12 +201,14 @@ Command config_get(Context* context, protocol::GetConfig request) {
 Command config_set(Context* context, protocol::SetConfig request) {
   const BoardSelection selection{request.boards,
                                  std::ranges::any_of(request.settings, is_for_workers)};
-  auto changes = CO_TRY(
-      co_await draft_changes(context, selection, cluster_to_change(context, request.change)));
+  context->begin_step("Checking the settings");
+  Cluster cluster = CO_TRY(co_await cluster_to_change(context, request.change));
+  const std::vector<Board> absent = take_absent_boards(cluster, selection);
+  auto changes = CO_TRY(co_await draft_selected(context, std::move(cluster), selection));
   for (const std::string& assignment : request.settings) {
     bool changed = false;
     for (Change& change : changes) {
-      if (change.board.is_worker() && !request.boards && !is_for_workers(assignment)) continue;
+      if (!selection.applies_to(change.board, assignment)) continue;
       const Bytes before = change.next.settings;
       CO_TRY(assign(*context, change.next, assignment));
       changed = changed || before != change.next.settings;
@@ -160,7 +217,14 @@ Command config_set(Context* context, protocol::SetConfig request) {
     if (!changed && !assignment.contains('='))
       CO_TRY(find_setting(assignment.substr(0, assignment.size() - 1)));
   }
-  co_return co_await commit(context, std::move(changes), request.change);
+  CO_TRY(co_await check_changes(context, &changes, request.change));
+  CO_TRY(check_none_absent(*context, absent, request));
+  std::vector<Probe> passed;
+  if (request.test) passed = CO_TRY(co_await run_probes(context, &changes, request.settings));
+  Output output = CO_TRY(co_await apply_checked(context, std::move(changes), request.change));
+  output.text.insert(0, describe_passed(passed));
+  if (request.test) json::set(output.json, {"tested"}, json::write_fields(passed));
+  co_return output;
 }
 
 Command config_edit(Context* context, protocol::EditConfig request) {

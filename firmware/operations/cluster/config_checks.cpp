@@ -2,10 +2,14 @@
 
 #include <algorithm>
 
+#include "firmware/management/backups/claim_folders.h"
 #include "firmware/management/identity.h"
+#include "firmware/operations/backup/inventory.h"
 #include "firmware/operations/backup/target_access.h"
 #include "firmware/operations/client/inventory.h"
 #include "firmware/operations/client/profiles.h"
+#include "firmware/operations/settings/problems.h"
+#include "firmware/operations/status/cluster_facts.h"
 #include "platform/pki/authority.h"
 
 namespace tripod::operations {
@@ -34,6 +38,9 @@ Result<> check_access(const Context& context, const Change& change) {
       pki::is_signed_by(context.admin.client_certificate_data, identity->authority_pem))
     return {};
   return refuse(
+      {.reason =
+           "These certificates belong to another cluster, so the board could no longer be managed.",
+       .override_flag = "force"},
       "{} would no longer accept your certificate: these files have the CA of another cluster; "
       "--force does it anyway",
       change.board.label());
@@ -50,12 +57,56 @@ Result<> check_passphrases(const Context& context, const std::vector<Change>& ch
     const bool is_new = next->target != base.target || next->passphrase != base.passphrase;
     const Result<> usable = node::check_new_restic_passphrase(next->passphrase);
     if (is_new && !usable && !overrides.may_apply_unsafe_settings())
-      return refuse("{}. For a repository that has it already, add --force",
-                    usable.error().message);
+      return refuse(
+          {"backup.passphrase-file", "The passphrase has a zero byte. Enter plain text.", "force"},
+          "{}. For a repository that has it already, add --force", usable.error().message);
     if (!next->passphrase_warning.empty()) warnings.insert(next->passphrase_warning);
   }
-  for (const std::string& warning : warnings) context.progress("warning: " + warning);
+  for (const std::string& warning : warnings)
+    context.warn(warning,
+                 "The passphrase has several lines or invisible characters, so other programs may "
+                 "not open the backups with it.");
   return {};
+}
+
+void warn_of_problem(const Context& context, const health::Problem& problem) {
+  context.warn(std::format("{}\n  -> {}", problem.message, problem.fix()),
+               as_sentence(problem.message));
+}
+
+/// Names the claims that a new target will not hold.
+Task<void> warn_of_unsaved_claims(Context* context, const std::vector<Change>* changes) {
+  for (const Change& change : *changes) {
+    const auto before = change.base.config();
+    const auto after = change.next.config();
+    const auto scope = after ? management::backup_scope_of(*after) : std::nullopt;
+    if (!scope || (before && before->backup.target == after->backup.target &&
+                   scope == management::backup_scope_of(*before)))
+      continue;
+    const Cluster cluster{.boards = {change.board}};
+    const auto listing = co_await list_claims(context, &cluster);
+    if (!listing) continue;  // `tripod status` names them, too
+    for (const health::Problem& problem : health::diagnose_backup_scope(*listing, *scope))
+      warn_of_problem(*context, problem);
+    co_return;
+  }
+}
+
+void warn_of_foreign_pool(const Context& context, const std::vector<Change>& changes) {
+  Cluster after;
+  for (const Change& change : changes) {
+    const auto config = change.next.config();
+    if (!config ||
+        config->controller_manager.load_balancer_pool == change.board.status.load_balancer_pool)
+      continue;
+    after.boards.push_back(change.board);
+    after.boards.back().status.load_balancer_pool = config->controller_manager.load_balancer_pool;
+  }
+  if (after.boards.empty()) return;
+  for (const health::Problem& problem :
+       health::diagnose(facts_of(after), context.world.clock.wall_now())) {
+    if (problem.id == health::CheckId::pool_outside_network) warn_of_problem(context, problem);
+  }
 }
 
 }  // namespace
@@ -83,14 +134,22 @@ Task<Result<>> check_cluster_settings(Context* context, const std::vector<Change
     after.add(profile);
   }
   if (before.has_controller_manager && !after.has_controller_manager)
-    co_return refuse("no board would have the role controller-manager; --force does it anyway");
+    co_return refuse({"node.roles", "No board would have the role controller-manager.", "force"},
+                     "no board would have the role controller-manager; --force does it anyway");
   if (before.has_scheduler && !after.has_scheduler)
-    co_return refuse("no board would have the role scheduler; --force does it anyway");
+    co_return refuse({"node.roles", "No board would have the role scheduler.", "force"},
+                     "no board would have the role scheduler; --force does it anyway");
   if (after.service_ranges.size() > std::max<std::size_t>(before.service_ranges.size(), 1))
     co_return refuse(
+        {"apiserver.service-cluster-ip-range", "This must be the same on all boards.", "force"},
         "apiserver.service-cluster-ip-range must be the same on all boards; --force does it "
         "anyway");
   co_return Result<>{};
+}
+
+Task<void> warn_of_consequences(Context* context, const std::vector<Change>* changes) {
+  warn_of_foreign_pool(*context, *changes);
+  co_await warn_of_unsaved_claims(context, changes);
 }
 
 }  // namespace tripod::operations

@@ -6,7 +6,8 @@ namespace tripod::operations {
 namespace {
 
 Task<Result<protocol::AlertsReport>> test_from_board(Context* context, Board board) {
-  if (!board.answers()) co_return refuse("it does not answer: {}", board.error);
+  if (!board.answers())
+    co_return refuse("it does not answer{}", context->words(": " + board.error, ""));
   if (!board.status.alerts)
     co_return refuse("it runs tripod {}, which cannot send a test", board.status.version);
   const json::Value answer =
@@ -15,8 +16,22 @@ Task<Result<protocol::AlertsReport>> test_from_board(Context* context, Board boa
   json::read_fields(answer, outcome);
   if (!outcome.has_webhook && !outcome.has_heartbeat)
     co_return refuse(
-        "it has no webhook; run: tripod config set alerts.webhook=URL alerts.format=FORMAT");
+        "{}",
+        context->words(
+            "it has no webhook; run: tripod config set alerts.webhook=URL alerts.format=FORMAT",
+            "alerts are not set up on this board"));
   co_return outcome;
+}
+
+std::string describe_delivery(const Context& context, std::string_view board, std::string_view what,
+                              std::string_view failure) {
+  if (failure.empty())
+    return context.words(
+        std::format("{}: the server has accepted the {}\n", board, what),
+        std::format("The server has accepted the test {} from {}.\n", what, board));
+  return context.words(
+      std::format("{}: no {} was delivered: {}\n", board, what, failure),
+      std::format("The test {} from {} was not delivered: {}.\n", what, board, failure));
 }
 
 }  // namespace
@@ -27,14 +42,14 @@ Command test_alerts(Context* context, protocol::TestAlerts request) {
   if (request.board) boards = {CO_TRY(cluster.find(*request.board))};
   std::erase_if(boards, [](const Board& board) { return board.is_worker() || board.is_removed; });
   if (boards.empty())
-    co_return refuse("expected a board that votes, because only those send alerts");
+    co_return refuse({"board", "Workers send no alerts. Choose another board."},
+                     "expected a board that votes, because only those send alerts");
   Output output{.json = json::Object()};
+  context->console.expect_steps(boards.size());
   for (const Board& board : boards) {
+    context->begin_step("Sending a test from " + board.label());
     const auto add = [&](std::string_view what, const std::string& failure) {
-      output.text +=
-          failure.empty()
-              ? std::format("{}: the server has accepted the {}\n", board.label(), what)
-              : std::format("{}: no {} was delivered: {}\n", board.label(), what, failure);
+      output.text += describe_delivery(*context, board.label(), what, failure);
       json::ensure_array(output.json, {"results"})
           .push_back(json::Object{{"board", board.label()},
                                   {"kind", what},

@@ -37,6 +37,7 @@ struct ListBackups {
   static constexpr std::string_view example = "tripod backup list";
 
   std::optional<std::string> source = {};
+  bool contents = {};
   TargetOptions target = {};
   CommonOptions common = {};
 
@@ -45,6 +46,8 @@ struct ListBackups {
         "TARGET", &self.source,
         "Look in this folder or at this URL. The default is the cluster's backup.target.",
         trait::file | trait::backup_target);
+    visit.flag("contents", &self.contents,
+               "Also list the namespaces of each backup. That may download a part of it.");
     TargetOptions::fields(self.target, visit);
     CommonOptions::fields(self.common, visit, with::management);
   }
@@ -104,9 +107,11 @@ struct Restore {
     visit.flag("backup", "NAME", &self.backup, help::chosen_backup, trait::console);
     visit.flag("namespace", "NAME", &self.name_space,
                "Bring only this namespace's objects and claims back into the running cluster, from "
-               "the newest backup that has it. Nothing that exists is overwritten.");
-    visit.flag("as", "NAME", &self.new_name, "Give the namespace this name.");
-    visit.flag("skip", "KIND[/NAME],...", &self.skip, "Leave out these objects of the namespace.");
+               "the newest backup that has it. Nothing that exists is overwritten.",
+               trait::console);
+    visit.flag("as", "NAME", &self.new_name, "Give the namespace this name.", trait::console);
+    visit.flag("skip", "KIND[/NAME],...", &self.skip, "Leave out these objects of the namespace.",
+               trait::console);
     TargetOptions::fields(self.target, visit, trait::console);
     NetworkOptions::fields(self.network, visit, trait::console);
     CommonOptions::fields(self.common, visit, with::management | with::yes | with::timeout);

@@ -98,6 +98,18 @@ struct RunBackupJob {
   }
 };
 
+struct RunProbeJob {
+  static constexpr std::string_view command = "probe-job";
+  static constexpr std::string_view summary = {};
+  static constexpr std::string_view example = {};
+
+  CommonOptions common = {};
+
+  static void fields(auto& self, auto visit) {
+    CommonOptions::fields(self.common, visit, with::management);
+  }
+};
+
 struct RunConsoleServer {
   static constexpr std::string_view command = "console-server";
   static constexpr std::string_view summary = {};

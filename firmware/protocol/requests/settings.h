@@ -33,6 +33,7 @@ struct SetConfig {
 
   TextList settings = {};
   std::optional<TextList> boards = {};
+  bool test = {};
   ChangeOptions change = {};
   CommonOptions common = {};
 
@@ -41,6 +42,10 @@ struct SetConfig {
                    "Set these keys. KEY=@FILE uploads a file, and KEY- removes the key.",
                    trait::console | trait::required | trait::assignment | trait::allows_removal);
     visit.flag("board", "BOARD,...", &self.boards, "Change only these boards.", trait::console);
+    visit.flag("test", &self.test,
+               "Let a board try the new backup target, or send a test alert, and change nothing if "
+               "that fails.",
+               trait::console);
     ChangeOptions::fields(self.change, visit, trait::console);
     CommonOptions::fields(self.common, visit, with::management | with::timeout);
   }

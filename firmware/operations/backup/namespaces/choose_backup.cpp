@@ -18,11 +18,9 @@ Task<Result<NamespaceBackup>> read_namespace_backup(BackupSearch search,
                                                     std::optional<std::string> name) {
   Context* context = search.context;
   const protocol::TargetOptions& options = search.request->target;
-  const std::string passphrase =
-      CO_TRY(read_passphrase(context->world, options.passphrase_file.value_or("")));
   BackupSource source =
       CO_TRY(co_await open_source(context, search.request->source, search.cluster, &options, name));
-  auto reader = std::make_unique<BackupReader>(source.path, passphrase);
+  auto reader = std::make_unique<BackupReader>(source.path, source.passphrase);
   const Backup backup = CO_TRY(reader->read_cluster(context->world));
   SavedNamespace saved = CO_TRY(co_await read_saved_namespace(context, &backup, search.name_space));
   if (const auto unreadable = saved.unreadable.find("Namespace/" + search.name_space);
@@ -48,11 +46,13 @@ Task<Result<NamespaceBackup>> read_named_backup(BackupSearch search,
                                                 std::optional<std::string> name) {
   NamespaceBackup backup = CO_TRY(co_await read_namespace_backup(search, std::move(name)));
   if (backup.saved.name_space.is_null())
-    co_return refuse("{} has no namespace {}", backup.source.label, search.name_space);
+    co_return refuse(
+        {"namespace", std::format("This backup has no namespace {}.", search.name_space)},
+        "{} has no namespace {}", backup.source.label, search.name_space);
   if (const std::string_view flaw = flaw_of_namespace(backup.saved, backup.source.backups);
       !flaw.empty())
-    search.context->progress(std::format("warning: in {}, the namespace {} {}", backup.source.label,
-                                         search.name_space, flaw));
+    search.context->warn(
+        std::format("in {}, the namespace {} {}", backup.source.label, search.name_space, flaw));
   co_return backup;
 }
 
@@ -67,6 +67,7 @@ Task<Result<NamespaceBackup>> read_newest_intact(BackupSearch search,
       continue;
     }
     auto backup = co_await read_namespace_backup(search, each.name);
+    if (!backup && search.context->console.is_page()) co_return backup;
     if (!backup)
       co_return refuse("{}; --backup takes another than {}", backup.error().message, each.name);
     const std::string_view flaw = flaw_of_namespace(backup->saved, backups);
@@ -79,6 +80,9 @@ Task<Result<NamespaceBackup>> read_newest_intact(BackupSearch search,
     if (const auto earlier = kube::annotation(backup->saved.name_space, restoring_annotation);
         !earlier.empty() && !kube::is_deleting(backup->saved.name_space))
       co_return refuse(
+          {"backup", std::format("The backup of {} was made while this namespace was being "
+                                 "restored. Choose the backup to take.",
+                                 each.time)},
           "in {}, a restore of {} from {} is not finished; choose one of the two by --backup",
           each.name, search.name_space, earlier);
     search.context->progress(
@@ -87,9 +91,14 @@ Task<Result<NamespaceBackup>> read_newest_intact(BackupSearch search,
   }
   if (!flawed.empty())
     co_return refuse(
+        {"backup",
+         "In all backups, this namespace is empty or incomplete. To take what there is, choose a "
+         "backup."},
         "no backup has the namespace {} intact; to take what there is, add --backup {}",
         search.name_space, flawed);
-  co_return refuse("no backup of this cluster has a namespace {}{}", search.name_space,
+  co_return refuse({"namespace", std::format("No backup of this cluster has a namespace {}.",
+                                             search.name_space)},
+                   "no backup of this cluster has a namespace {}{}", search.name_space,
                    foreign.empty() ? ""
                                    : "; --backup takes one of another cluster, or from before a "
                                      "whole restore, for example " +

@@ -37,7 +37,8 @@ struct ClaimFacts {
   bool is_renamed = false;
   bool skips_data = false;
   bool is_backup_named = false;  // by the user, who then gets its data even if they are doubtful
-  // The running cluster:
+  bool is_for_page = false;      // the texts name no flags and no commands
+                                 // The running cluster:
   Inventory inventory = {};
   std::vector<json::Value> volumes = {};
   std::vector<json::Value> classes = {};

@@ -27,8 +27,10 @@ Task<Result<json::Value>> await_binding(NamespaceRestore* restore, const Planned
     json::Value stored = CO_TRY(co_await restore->api->send("GET " + path));
     if (text_at(stored, "status", "phase") == "Bound") co_return stored;
     if (clock.now() > deadline)
-      co_return refuse("it is not bound yet; see `kubectl -n {} describe pvc {}`", restore->to,
-                       kube::name_of(stored));
+      co_return refuse("it is not bound yet{}",
+                       restore->context->words(std::format("; see `kubectl -n {} describe pvc {}`",
+                                                           restore->to, kube::name_of(stored)),
+                                               " to a volume"));
     if (!boards.empty() && kube::annotation(stored, objects::selected_node_annotation).empty()) {
       const std::string board = boards[selections++ % boards.size()].name;
       CO_TRY(co_await restore->api->update(path, [&](json::Value& object) {

@@ -39,6 +39,10 @@ Result<> check_skipped(NamespaceRestore& restore, const TextList& skipped) {
         std::ranges::none_of(
             labels, [&](const std::string& each) { return objects::matches_label(pattern, each); }))
       return refuse(
+          {"skip",
+           std::format(
+               "The saved namespace has no {}. Enter a kind or an object, for example Job/migrate.",
+               pattern)},
           "--skip {}: the saved namespace has no such object; expected KIND or KIND/NAME, for "
           "example Job/migrate",
           pattern);
@@ -91,11 +95,16 @@ Task<Result<>> plan_namespace_claims(NamespaceRestore* restore,
       .is_renamed = restore->from != restore->to,
       .skips_data = restore->request->no_volumes,
       .is_backup_named = restore->request->backup || restore->backup.source.backups.empty(),
+      .is_for_page = restore->context->console.is_page(),
       .local_volume_dir = config->controller_manager.local_volume_dir};
   if (!restore->backup.source.repository && !facts.skips_data) {
     restore->context->progress("checking " + restore->backup.source.label);
     auto images = restore->backup.reader->check_volumes();
-    if (!images) co_return refuse("{}; --no-volumes restores the rest", images.error().message);
+    if (!images)
+      co_return refuse({.reason = "The data of the claims in this backup are damaged. The objects "
+                                  "can be restored without them.",
+                        .override_flag = "no-volumes"},
+                       "{}; --no-volumes restores the rest", images.error().message);
     facts.images = std::move(*images);
   }
   facts.inventory = CO_TRY(co_await take_inventory(restore->context, restore->cluster));

@@ -84,12 +84,24 @@ std::string summarize_restore(const NamespaceRestore& restore, const Result<>& d
       restored, restored == 1 ? "object is" : "objects are", restore.to, label, restore.to);
 }
 
+std::string summarize_for_page(const NamespaceRestore& restore, const Result<>& done) {
+  if (!done)
+    return std::format("The namespace {} is only partly there. To go on, restore it again.\n{}",
+                       restore.to, done.error().message);
+  const auto restored = std::ranges::count_if(restore.objects, &PlannedObject::is_finished);
+  if (restored == 0)
+    return std::format("The namespace {} lacks nothing that this backup has.", restore.to);
+  return std::format("The namespace {} is restored, with {} {}.", restore.to, restored,
+                     restored == 1 ? "object" : "objects");
+}
+
 }  // namespace
 
 std::string describe_namespace_plan(const NamespaceRestore& restore) {
   std::string text =
       std::format("The namespace {} comes back{} from the backup of {}.\n", restore.from,
-                  restore.from == restore.to ? "" : " as " + restore.to, restore.backup.time);
+                  restore.from == restore.to ? "" : " as " + restore.to,
+                  describe_backup_time(*restore.context, restore.backup.time));
   text += list_by_kind(restore, objects::Action::create, "These objects are created");
   text += list_by_kind(restore, objects::Action::finish,
                        "These are from an interrupted restore, and are completed");
@@ -124,8 +136,10 @@ Output report_namespace_restore(const NamespaceRestore& restore, const Result<>&
       {"namespace", restore.to},       {"backup", restore.backup.source.label},
       {"time", restore.backup.time},   {"objects", std::move(items)},
       {"volumes", std::move(volumes)}, {"warnings", json::write_fields(restore.warnings)}};
+  text += list_notes(restore);
   if (!done) result["error"] = done.error().message;
-  return {printable(text + list_notes(restore) + summarize_restore(restore, done)),
+  return {printable(restore.context->words(text + summarize_restore(restore, done),
+                                           summarize_for_page(restore, done) + "\n" + text)),
           std::move(result), done ? 0 : 1};
 }
 

@@ -23,6 +23,9 @@ Task<Result<json::Value>> find_settled_namespace(Context* context, objects::Obje
     if (!kube::is_deleting(found)) co_return found;
     if (context->world.clock.now() > deadline)
       co_return refuse(
+          {"as", std::format("The namespace {} is still being deleted. Try again later, or restore "
+                             "it under another name.",
+                             name)},
           "the namespace {0} is still being deleted; `kubectl describe namespace {0}` says what "
           "holds it, and --as takes another name",
           name);
@@ -62,11 +65,15 @@ Task<Result<>> carry_out_plan(NamespaceRestore* restore) {
   } else {
     CO_TRY(co_await mark_namespace(restore, backup));
   }
+  restore->context->begin_step("Restoring the objects and their data");
+  std::size_t passed = 0;
   for (PlannedObject& object : restore->objects) {
+    restore->context->console.advance_step(passed++, restore->objects.size(), ProgressUnit::items);
     if (!object.is_wanted()) continue;
     const Result<> created = co_await create_with_data(restore, &object);
     if (!created) co_return wrap(objects::label_of(object.saved), created.error());
   }
+  restore->context->begin_step("Completing the objects");
   for (PlannedObject& object : restore->objects) {
     if (!object.is_wanted()) continue;
     const Result<> finished = co_await objects::finish_object(restore->api, &object);
@@ -92,9 +99,14 @@ Command plan_and_restore(Context* context, Cluster* cluster, objects::ObjectApi*
   if (!backup.source.repository && backup.source.backups.empty())
     backup.source.arguments = request->source;
   NamespaceRestore restore{context, cluster, api, request, from, to, std::move(backup)};
+  context->begin_step("Checking what can be restored");
   CO_TRY(co_await plan_namespace(&restore));
   if (!restore.obstacles.empty())
     co_return refuse(
+        {"skip",
+         "Nothing was changed, because these objects cannot be restored. Leave them out to restore "
+         "the rest.\n" +
+             join(restore.obstacles, "\n")},
         "nothing was changed, because these objects cannot be restored:\n  {}\n--skip KIND or "
         "--skip KIND/NAME restores the rest.",
         printable(join(restore.obstacles, "\n  ")));
@@ -116,13 +128,18 @@ Command restore_namespace(Context* context, protocol::Restore request) {
        {std::pair("namespace", request.name_space), std::pair("as", request.new_name)}) {
     if (name && !kube::is_dns1123_label(*name))
       co_return refuse(
-          "--{} \"{}\": expected the name of one namespace, of lower-case letters, digits and '-'",
+          {flag, "Enter a name of lower-case letters, digits and hyphens."},
+          "--{}  \"{}\": expected the name of one namespace, of lower-case letters, digits and '-'",
           flag, *name);
   }
-  if (request.skip && request.skip->empty()) co_return refuse("--skip: expected KIND or KIND/NAME");
+  if (request.skip && request.skip->empty())
+    co_return refuse({"skip", "Enter a kind or an object, for example Job/migrate."},
+                     "--skip: expected KIND or KIND/NAME");
   if (request.backup == "") co_return refuse("--backup: expected a name of `tripod backup list`");
   protocol::CommonOptions& options = context->options;
   if (options.dir && !options.kubeconfig) options.kubeconfig = *options.dir + "/admin.conf";
+  context->console.expect_steps(4);
+  context->begin_step("Reading the backup");
   // Scheduled backups wait for the lock, too.
   Cluster cluster = CO_TRY(co_await lock_cluster(context));
   const Session session = CO_TRY(cluster.api(*context));

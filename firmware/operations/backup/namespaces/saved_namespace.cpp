@@ -4,6 +4,8 @@
 
 #include "firmware/apiserver/kinds/rows.h"
 #include "firmware/kube/protobuf/protobuf.h"
+#include "firmware/kube/quota/amounts.h"
+#include "firmware/kube/replicated_volumes.h"
 #include "firmware/operations/objects/plan.h"
 #include "platform/base/text.h"
 #include "platform/http/gzip.h"
@@ -87,17 +89,20 @@ Task<Result<sqlite::Database>> unpack_state(Context* context, const Backup* back
     Bytes piece = CO_TRY(reader.next());
     if (piece.empty()) break;
     if (const Result<> written = co_await file.write(std::move(piece)); !written)
-      co_return refuse("{}; TMPDIR names another folder", written.error().message);
+      co_return refuse({.reason = "This board cannot unpack the backup. Its disk may be full."},
+                       "{}; TMPDIR names another folder", written.error().message);
   }
   CO_TRY(file.sync());
   co_return sqlite::Database::open(file.temporary(),
                                    {.vfs = world.storage.vfs_name(), .immutable = true});
 }
 
+using KeyFilter = std::function<bool(const ObjectKey&)>;
+
 /// The table has one row for each change, and version 0 is a deletion (etcd/mvcc/state_db).
 Result<std::map<Bytes, Bytes>> read_newest_values(sqlite::Database& state,
                                                   const std::string& prefix,
-                                                  std::string_view name) {
+                                                  const KeyFilter& is_wanted) {
   std::map<Bytes, Bytes> values;
   auto rows = TRY(state.prepare("SELECT key, version, value FROM kv ORDER BY id"));
   while (true) {
@@ -105,14 +110,36 @@ Result<std::map<Bytes, Bytes>> read_newest_values(sqlite::Database& state,
     if (!has_row) return values;
     if (!rows.column_blob(0).starts_with(prefix)) continue;
     const Bytes key = Bytes(registry_prefix).append(rows.column_blob(0).substr(prefix.size()));
-    if (const auto parsed = parse_object_key(key); !parsed || !is_worth_reading(*parsed, name))
-      continue;
+    if (const auto parsed = parse_object_key(key); !parsed || !is_wanted(*parsed)) continue;
     if (rows.column_int64(1) == 0) {
       values.erase(key);
     } else {
       values[key] = rows.column_blob(2);
     }
   }
+}
+
+struct SavedValues {
+  std::map<Bytes, Bytes> values;
+  apiserver::Encryption encryption;
+};
+
+Task<Result<SavedValues>> read_saved_values(Context* context, const Backup* backup,
+                                            KeyFilter is_wanted) {
+  const auto profile = std::ranges::find_if(backup->site.profiles, [](const Profile& each) {
+    const auto config = each.config();
+    return config && config->has(node::Role::apiserver);
+  });
+  if (profile == backup->site.profiles.end())
+    co_return refuse("the backup has no settings of an API server that this release can read");
+  const node::ApiserverSection settings = CO_TRY(profile->config()).apiserver;
+  apiserver::Encryption encryption;
+  if (!settings.encryption_file.empty())
+    encryption = CO_TRY(apiserver::Encryption::parse(profile->text_of(settings.encryption_file),
+                                                     settings.etcd_prefix));
+  sqlite::Database state = CO_TRY(co_await unpack_state(context, backup));
+  auto values = CO_TRY(read_newest_values(state, settings.etcd_prefix + "/", is_wanted));
+  co_return SavedValues{std::move(values), std::move(encryption)};
 }
 
 }  // namespace
@@ -143,20 +170,29 @@ SavedNamespace decode_namespace(const std::map<Bytes, Bytes>& values,
 
 Task<Result<SavedNamespace>> read_saved_namespace(Context* context, const Backup* backup,
                                                   std::string name) {
-  const auto profile = std::ranges::find_if(backup->site.profiles, [](const Profile& each) {
-    const auto config = each.config();
-    return config && config->has(node::Role::apiserver);
-  });
-  if (profile == backup->site.profiles.end())
-    co_return refuse("the backup has no settings of an API server that this release can read");
-  const node::ApiserverSection settings = CO_TRY(profile->config()).apiserver;
-  apiserver::Encryption encryption;
-  if (!settings.encryption_file.empty())
-    encryption = CO_TRY(apiserver::Encryption::parse(profile->text_of(settings.encryption_file),
-                                                     settings.etcd_prefix));
-  sqlite::Database state = CO_TRY(co_await unpack_state(context, backup));
-  const auto values = CO_TRY(read_newest_values(state, settings.etcd_prefix + "/", name));
-  co_return decode_namespace(values, encryption, name);
+  const KeyFilter is_wanted = [&](const ObjectKey& key) { return is_worth_reading(key, name); };
+  const SavedValues saved = CO_TRY(co_await read_saved_values(context, backup, is_wanted));
+  co_return decode_namespace(saved.values, saved.encryption, name);
+}
+
+Task<Result<SavedOverview>> read_saved_overview(Context* context, const Backup* backup) {
+  const KeyFilter is_wanted = [](const ObjectKey& key) {
+    return key.kind == "Namespace" || key.kind == "PersistentVolume";
+  };
+  const SavedValues saved = CO_TRY(co_await read_saved_values(context, backup, is_wanted));
+  SavedOverview overview;
+  for (const auto& [key, value] : saved.values) {
+    const ObjectKey parsed = parse_object_key(key).value();
+    const json::Value object = CO_TRY(decode_stored(saved.encryption, parsed, key, value));
+    if (parsed.kind == "Namespace" && !kube::is_deleting(object))
+      overview.namespaces.emplace_back(parsed.name);
+    const json::Value* claim = json::find(object, "spec", "claimRef");
+    if (claim == nullptr || text_at(object, "spec", "csi", "driver") != kube::replicated::driver)
+      continue;
+    overview.replicated_claims[text_at(*claim, "namespace") + "/" + text_at(*claim, "name")] =
+        kube::amounts_of(json::find(object, "spec", "capacity"))["storage"].value();
+  }
+  co_return overview;
 }
 
 std::set<std::string> namespaced_kinds(const SavedNamespace& saved) {

@@ -23,4 +23,11 @@ Task<Result<SavedNamespace>> read_saved_namespace(Context* context, const Backup
 /// The built-in kinds that have a namespace, and the custom kinds of `saved`.
 std::set<std::string> namespaced_kinds(const SavedNamespace& saved);
 
+struct SavedOverview {
+  std::vector<std::string> namespaces;                    // without those that were being deleted
+  std::map<std::string, std::int64_t> replicated_claims;  // each with its capacity in bytes
+};
+/// It reads the backup as read_saved_namespace() does.
+Task<Result<SavedOverview>> read_saved_overview(Context* context, const Backup* backup);
+
 }  // namespace tripod::operations

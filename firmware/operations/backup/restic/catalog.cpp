@@ -75,6 +75,8 @@ Result<RepositorySnapshots> parse_snapshots(std::string_view printed) {
       if (tag == "incomplete") snapshot.is_incomplete = true;
       if (tag == inconsistent_tag) snapshot.quality = SnapshotQuality::inconsistent;
       if (tag.starts_with(volume_tag)) snapshot.volume = tag.substr(volume_tag.size());
+      if (tag.starts_with(namespace_tag))
+        snapshot.namespaces.emplace_back(tag.substr(namespace_tag.size()));
       if (tag.starts_with(sequence_tag))
         snapshot.sequence = to_number<std::int64_t>(tag.substr(sequence_tag.size())).value_or(0);
       if (tag.starts_with(claim_count_tag))

@@ -10,6 +10,8 @@ namespace tripod::operations {
 inline constexpr const char* state_snapshot_path = "/tripod-cluster.backup";
 /// The tag of a claim's snapshot whose files are not of one moment.
 inline constexpr std::string_view inconsistent_tag = "inconsistent";
+/// With a name behind it, for each namespace of a state snapshot.
+inline constexpr std::string_view namespace_tag = "namespace=";
 
 /// From the worst to the best. In an `empty` snapshot, no file has a byte. A `shrunk` one has lost
 /// nearly all that earlier ones have, which only history_of() can tell.
@@ -27,6 +29,8 @@ struct RepositorySnapshot {
   // Of a claim's snapshot:
   std::string volume = {};  // empty from release 0.3.0
   SnapshotQuality quality = SnapshotQuality::good;
+  // Of a state snapshot. Release 0.3.0 has recorded none.
+  std::vector<std::string> namespaces = {};
 };
 using RepositorySnapshots = std::vector<RepositorySnapshot>;
 

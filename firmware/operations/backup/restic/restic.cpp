@@ -146,7 +146,9 @@ Result<> Restic::use_access(const RepositoryAccess& access) {
                            : place.needs_mount() ? share_mount_point
                                                  : place.path);
   // restic would make it, also where a disk is not mounted.
-  if (place.kind == folder) TRY(context_->world.storage.list(place.path));
+  if (place.kind == folder)
+    TRY(explain({.reason = "There is no such folder. Check its name, or create it first."},
+                context_->world.storage.list(place.path)));
   if (place.kind == s3) {
     const node::S3Key key = TRY(node::parse_s3_key(access.credentials));
     set("AWS_ACCESS_KEY_ID", key.id);
@@ -176,7 +178,11 @@ Result<> Restic::use_access(const RepositoryAccess& access) {
 Task<Result<Restic>> Restic::open(Context* context, RepositoryAccess access) {
   Restic restic(*context);
   CO_TRY(restic.use_access(access));
-  CO_TRY(check_restic_version((co_await restic.read({"version"})).value_or("")));
+  const Bytes version = (co_await restic.read({"version"})).value_or("");
+  CO_TRY(explain({.reason = std::format("This board lacks the program restic, in version 0.{} or "
+                                        "later. Install it on all boards.",
+                                        restic_minor_version_min)},
+                 check_restic_version(version)));
   const node::BackupTarget place = CO_TRY(node::parse_backup_target(access.target));
   if (place.needs_mount()) CO_TRY(co_await mount_share(context->world, place, access.credentials));
   co_return restic;

@@ -24,6 +24,10 @@ Result<InventoryEntry> find_restorable_claim(const Inventory& inventory, std::st
     return refuse("{} is neither of the class local-path nor replicated", entry.claim.claim);
   }
   return refuse(
+      {"NAMESPACE/CLAIM",
+       std::format(
+           "The cluster has no claim {}. To bring a deleted claim back, restore its namespace.",
+           wanted)},
       "there is no bound claim {}; expected NAMESPACE/CLAIM. `tripod restore --namespace NAME` "
       "brings deleted claims back",
       wanted);
@@ -38,8 +42,8 @@ std::optional<std::string> backup_for(const Context& context,
       (entry.backup->outcome == protocol::ClaimBackup::Outcome::saved && !entry.is_foreign))
     return request.backup;
   if (!entry.is_foreign)
-    context.progress(std::format("warning: the backups after {} have no good snapshot of {}",
-                                 last_good, entry.claim.claim));
+    context.warn(std::format("the backups after {} have no good snapshot of {}", last_good,
+                             entry.claim.claim));
   return last_good;
 }
 
@@ -57,17 +61,21 @@ Task<Result<>> confirm_claim_restore(const ClaimRestore* restore, Board board,
       find_snapshot(backup.snapshots, backup.name, saved.snapshot_path());
   CO_TRY(co_await restore->context->confirm(std::format(
       "This replaces all files of {} by those that {} had at {}: {}.{}", restore->entry.claim.claim,
-      saved.claim, parse_backup_name(backup.name).value().time,
+      saved.claim,
+      describe_backup_time(*restore->context, parse_backup_name(backup.name).value().time),
       files == nullptr                           ? "none, because it is not backed up"
       : files->quality == SnapshotQuality::empty ? "no data, because it was empty"
                                                  : human_size(saved.used_bytes),
       remarks)));
+  restore->context->begin_step("Restoring the files of " + restore->entry.claim.claim);
   co_return co_await renew_lock(restore->context);
 }
 
 Output report_restored(const ClaimRestore& restore, const std::string& board) {
   const Claim& claim = restore.entry.claim;
-  return {std::format("{} is restored on {}\n", claim.claim, board),
+  return {restore.context->words(
+              std::format("{} is restored on {}\n", claim.claim, board),
+              std::format("The files of {} are restored, on {}.", claim.claim, board)),
           json::Object{{"claim", claim.claim},
                        {"name", claim.volume},
                        {"board", board},
@@ -98,6 +106,10 @@ Task<Result<Board>> board_for_claim(const ClaimRestore* restore) {
     if (own && !own->is_removed) co_return own;
     if (!restore->if_lost)
       co_return refuse(
+          {.reason = std::format("This claim is on {}, which is away and may have newer data. Go "
+                                 "on only if that board is gone for good.",
+                                 claim.node),
+           .override_flag = "if-lost"},
           "{} is on {}: {}. Its folder may have survived with newer data. If that board is gone "
           "for good, add --if-lost",
           claim.claim, claim.node, own ? "it has left the cluster" : own.error().message);
@@ -154,6 +166,7 @@ Output report_not_lost(const std::string& claim, const std::string& volume,
 
 Command restore_one_claim(Context* context, Cluster cluster,
                           const protocol::RestoreVolume* request) {
+  context->begin_step("Reading the backup");
   const Inventory inventory = CO_TRY(co_await take_inventory(context, &cluster));
   const InventoryEntry entry = CO_TRY(find_restorable_claim(inventory, request->claim));
   if (request->if_lost && entry.presence == Presence::present)
@@ -165,13 +178,14 @@ Command restore_one_claim(Context* context, Cluster cluster,
                                   backup_for(*context, *request, entry), &wanted));
   const RepositoryBackup& backup = source.repository->backup;
   const bool has_volume = std::ranges::contains(backup.index.claims, wanted.volume, &Claim::volume);
-  const ClaimRestore restore{context,
-                             &cluster,
-                             &inventory,
-                             entry,
-                             source.repository.get(),
-                             CO_TRY(backup.find(has_volume ? wanted.volume : wanted.claim)),
-                             request->if_lost};
+  const ClaimRestore restore{
+      context,
+      &cluster,
+      &inventory,
+      entry,
+      source.repository.get(),
+      CO_TRY(explain({.field = "backup"}, backup.find(has_volume ? wanted.volume : wanted.claim))),
+      request->if_lost};
   if (restore.saved.is_excluded && !request->if_lost)
     co_return refuse("the backup has no files of {}, because of its annotation {}",
                      restore.saved.claim, backup_annotation);

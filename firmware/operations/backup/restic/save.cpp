@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "firmware/kube/object.h"
 #include "firmware/operations/backup/backup.h"
 #include "firmware/operations/backup/restic/claim_job.h"
 #include "firmware/operations/backup/restic/repository_backup.h"
@@ -20,6 +21,7 @@ namespace {
 
 constexpr std::int64_t check_parts_max = 256;          // of `restic check --read-data-subset`
 constexpr std::size_t forgotten_snapshots_max = 5000;  // for one command line
+constexpr std::size_t namespace_tags_max = 500;
 
 struct RepositoryJob {
   Context* context;
@@ -32,6 +34,7 @@ struct RepositoryJob {
   RepositoryIndex index = {};
   std::vector<std::string> warnings = {};
   std::map<std::string, ClaimResult> results = {};  // by volume
+  std::vector<std::string> namespace_flags = {};
 };
 
 std::string first_and_count(const std::vector<std::string>& items) {
@@ -194,6 +197,20 @@ std::vector<protocol::ClaimBackup> assess_claims(RepositoryJob& job,
   return assessed;
 }
 
+/// These tags save a list of backups the download of each state. It also works without them.
+Task<Result<std::vector<std::string>>> make_namespace_flags(Context* context,
+                                                            const Cluster* cluster) {
+  const Session session = CO_TRY(cluster->api(*context));
+  const json::Value list = CO_TRY(co_await ask(session, "GET", "/api/v1/namespaces", {}));
+  std::vector<std::string> flags;
+  for (const json::Value& each : json::items_of(list, "items")) {
+    if (!kube::is_deleting(each))
+      flags.push_back(std::format("--tag={}{}", namespace_tag, kube::name_of(each)));
+  }
+  if (flags.size() > namespace_tags_max) flags.clear();
+  co_return flags;
+}
+
 /// This snapshot makes the others a backup, so it comes last.
 Task<Result<>> save_state(const RepositoryJob* job, Backup state) {
   MemorySink file;
@@ -205,6 +222,7 @@ Task<Result<>> save_state(const RepositoryJob* job, Backup state) {
   std::vector<std::string> arguments =
       state_snapshot_flags(static_cast<std::size_t>(claims), job->backup);
   std::ranges::move(snapshot_flags(job->backup.name), std::back_inserter(arguments));
+  std::ranges::copy(job->namespace_flags, std::back_inserter(arguments));
   arguments.insert(arguments.begin(), "backup");
   CO_TRY(co_await job->restic.run("the cluster's state", std::move(arguments),
                                   std::move(file.content)));
@@ -281,6 +299,7 @@ Task<Result<protocol::BackupRecord>> save_to_repository(Context* context, const 
   if (job.last_name.ends_with(https::compact_time(context->world.clock.wall_now())))
     CO_TRY(co_await context->pause());
   Backup state = CO_TRY(co_await gather_contents(context, cluster, false, "")).cluster;
+  job.namespace_flags = (co_await make_namespace_flags(context, cluster)).value_or(TextList());
   job.backup = parse_backup_name(job.backup.prefix + https::compact_time(state.time)).value();
   protocol::BackupRecord made = CO_TRY(co_await save_claims(&job));
   std::string unremoved;  // if a snapshot cannot be read, the retention cannot tell what it needs

@@ -2,6 +2,7 @@
 
 #include "firmware/operations/backup/inventory.h"
 #include "firmware/operations/operations.h"
+#include "firmware/operations/settings/listing.h"
 #include "firmware/operations/status/cluster_facts.h"
 #include "firmware/operations/status/dashboard/history.h"
 #include "platform/async/sync.h"
@@ -39,6 +40,7 @@ Task<Result<json::Value>> DashboardData::fetch(std::string path) {
                             "GET /v1/logs?source=server&after=1&run=" + board.status.run);
   }
   if (path.starts_with(history_path)) co_return co_await load_history(&context_, cluster_, path);
+  if (path == "/api/settings") co_return co_await list_settings(&context_, cluster_.boards);
   if (path != "/api/pods" && path != "/api/events")
     co_return fail(ErrorCode::not_found, "not found");
   const Session session = CO_TRY(cluster_.api(context_));

@@ -1,0 +1,200 @@
+#include "firmware/operations/settings/probe.h"
+
+#include <algorithm>
+
+#include "firmware/alerts/delivery.h"
+#include "firmware/management/changes/probe_runner.h"
+#include "firmware/operations/backup/target_probe.h"
+#include "firmware/operations/settings/problems.h"
+#include "platform/base/encoding/utf8.h"
+#include "platform/base/text.h"
+#include "platform/boards/system/files.h"
+#include "platform/boards/system/host.h"
+
+namespace tripod::operations {
+namespace {
+
+static_assert(protocol::RunProbeJob::command == management::probe_job_command);
+
+/// The supervisor keeps only the last 4 KiB that a job prints.
+constexpr std::size_t probe_text_bytes_max = 800;
+
+struct ProbeWords {
+  const char* setting;  // it is at fault unless another is known to be
+  const char* step;
+  const char* passed;
+};
+
+ProbeWords words_of(Probe probe) {
+  CHECK(probe != Probe::unknown);
+  if (probe == Probe::backup)
+    return {"backup.target", "Testing the backup target", "The backup target works."};
+  if (probe == Probe::alert)
+    return {"alerts.webhook", "Sending a test alert", "The server has accepted the test alert."};
+  return {"alerts.heartbeat-url", "Sending a heartbeat", "The server has accepted the heartbeat."};
+}
+
+struct ProbeOutcome {
+  std::optional<Explanation> failure = {};
+  std::string error = {};  // the same for the command line
+  TextList warnings = {};
+
+  static void fields(auto& self, auto visit) {
+    visit("failure", self.failure);
+    visit("error", self.error);
+    visit("warnings", self.warnings);
+  }
+};
+
+Task<Result<>> probe_alerts(Context* context, const Profile* profile, Probe probe) {
+  const os::World& world = context->world;
+  const node::Config config = CO_TRY(profile->config());
+  alerts::Options options = config.alerts;
+  options.outgoing = profile->with_ca_content(options.outgoing);
+  const boards::Descriptor authority =
+      CO_TRY(boards::make_memory_file(profile->text_of(options.webhook_ca_file)));
+  if (!options.webhook_ca_file.empty())
+    options.webhook_ca_file = boards::path_of_open_file(authority);
+  const bool is_alert = probe == Probe::alert;
+  const https::Url url =
+      CO_TRY(alerts::request_for(is_alert ? options.webhook : options.heartbeat_url)).url;
+  auto sending =
+      is_alert ? alerts::deliver_alerts(
+                     world, options, {alerts::make_test_alert(config.name, world.clock.wall_now())})
+               : alerts::deliver_heartbeat(world, options);
+  const Result<> sent = co_await std::move(sending);
+  if (sent) co_return Result<>{};
+  co_return explain(describe_unreached(url.host, sent.error(), "", "alerts.webhook-ca-file"),
+                    sent.error());
+}
+
+Task<Result<>> perform_probe(Context* context, TextList* warnings) {
+  const Bytes input = CO_TRY(boards::read_text("/proc/self/fd/0", management::message_bytes_max));
+  const json::Value request = CO_TRY(json::parse(input));
+  Probe probe = Probe::unknown;
+  json::read_fields(json::Value(text_at(request, "probe")), probe);
+  const json::Value* given = json::find(request, "profile");
+  if (probe == Probe::unknown || given == nullptr)
+    co_return refuse("this board does not know that test; update it");
+  Profile profile = CO_TRY(Profile::from_json(*given));
+  const node::Config config = CO_TRY(profile.config());
+  for (const std::string& path : management::input_files(config)) {
+    if (auto content = context->world.storage.read_file(path, management::profile_file_bytes_max))
+      profile.files.try_emplace(path, std::move(*content));
+  }
+  if (probe == Probe::backup) co_return co_await probe_target(context, &profile, warnings);
+  co_return co_await probe_alerts(context, &profile, probe);
+}
+
+/// Fails with `not_found` if the board's release has no probes.
+Task<Result<ProbeOutcome>> ask_for_probe(Context* context, const Change* change, Probe probe) {
+  Profile next = change->next;
+  std::erase_if(next.files,
+                [&](const auto& file) { return std::ranges::contains(change->base.files, file); });
+  const json::Value request =
+      json::Object{{"probe", json::write_fields(probe)}, {"profile", next.to_json()}};
+  management::JobReport report;
+  json::read_fields(CO_TRY(co_await call(context, change->board, "POST /v1/probe", request)),
+                    report);
+  const auto printed = json::parse(report.last_line);
+  if (report.exit_code != 0 || !printed || !printed->is_object())
+    co_return ProbeOutcome{
+        Explanation{.reason = "The test has not finished. The server may have stopped answering."},
+        report.last_line};
+  ProbeOutcome outcome;
+  json::read_fields(*printed, outcome);
+  co_return outcome;
+}
+
+Result<> check_not_on_card(const Change& change) {
+  const std::string target = TRY(change.next.config()).backup.target;
+  const auto place = node::parse_backup_target(target);
+  if (!change.board.is_card() || !place || place->kind != node::BackupTarget::Kind::folder)
+    return {};
+  return refuse({"backup.target",
+                 "A folder on a board's card would be lost with that card. Choose a server."},
+                "backup.target: a folder on a card is lost with it; expected a server");
+}
+
+Task<Result<>> run_probe(Context* context, std::vector<const Change*> candidates, Probe probe) {
+  const ProbeWords words = words_of(probe);
+  context->begin_step(words.step);
+  for (const Change* change : candidates) {
+    if (probe == Probe::backup) CO_TRY(check_not_on_card(*change));
+    context->progress(std::format("{}: {}", change->board.label(), lower(words.step)));
+    const auto answer = co_await ask_for_probe(context, change, probe);
+    if (!answer && answer.error() == ErrorCode::not_found) continue;
+    const ProbeOutcome outcome = CO_TRY(answer);
+    for (const std::string& warning : outcome.warnings)
+      context->warn(warning, as_sentence(warning));
+    if (!outcome.failure) co_return Result<>{};
+    Explanation failure = *outcome.failure;
+    if (failure.field.empty()) failure.field = words.setting;
+    co_return refuse(failure, "{}: {}: {}; nothing was changed", change->board.label(),
+                     failure.field, outcome.error);
+  }
+  co_return refuse({"test", "These boards cannot test settings yet. Update them first."},
+                   "--test: the boards have an older release; update them first");
+}
+
+}  // namespace
+
+std::vector<Probe> probes_for(const TextList& assignments, const node::Config& next) {
+  const auto concerns = [&](std::string_view section) {
+    return std::ranges::any_of(assignments, [&](const std::string& each) {
+      return lower(each).starts_with(section) || lower(each).starts_with("outgoing.");
+    });
+  };
+  std::vector<Probe> probes;
+  if (concerns("backup.") && !next.backup.target.empty()) probes.push_back(Probe::backup);
+  if (concerns("alerts.") && !next.alerts.webhook.empty()) probes.push_back(Probe::alert);
+  if (concerns("alerts.") && !next.alerts.heartbeat_url.empty()) probes.push_back(Probe::heartbeat);
+  return probes;
+}
+
+Task<Result<std::vector<Probe>>> run_probes(Context* context, const std::vector<Change>* changes,
+                                            TextList assignments) {
+  // After an interrupted change, only some boards may have a target.
+  std::map<Probe, std::vector<const Change*>> candidates;
+  for (const Change& change : *changes) {
+    const node::Config next = CO_TRY(change.next.config());
+    for (const Probe probe : probes_for(assignments, next)) candidates[probe].push_back(&change);
+  }
+  if (candidates.empty()) {
+    co_return refuse(
+        {"test", "There is nothing to test. Enter a backup target, or an address for alerts."},
+        "--test: expected a setting of [backup] with a target, or of [alerts] with a URL");
+  }
+  std::vector<Probe> passed;
+  for (auto& [probe, boards] : candidates) {
+    // The first member by name makes the backups.
+    std::ranges::sort(boards, {}, [](const Change* each) {
+      return std::tie(each->board.role, each->board.name);
+    });
+    CO_TRY(co_await run_probe(context, boards, probe));
+    passed.push_back(probe);
+  }
+  co_return passed;
+}
+
+std::string describe_passed(const std::vector<Probe>& probes) {
+  std::string text;
+  for (const Probe probe : probes) text += std::format("{}\n", words_of(probe).passed);
+  return text;
+}
+
+Command probe_job(Context* context, protocol::RunProbeJob) {
+  const auto bounded = [](std::string_view text) {
+    return printable(to_utf8(text.substr(0, probe_text_bytes_max)));
+  };
+  ExplanationScope explanations;
+  ProbeOutcome outcome;
+  if (const Result<> probed = co_await perform_probe(context, &outcome.warnings); !probed) {
+    const Explanation failure = explanations.find(probed.error());
+    outcome.failure = Explanation{failure.field, as_sentence(bounded(failure.reason))};
+    outcome.error = bounded(probed.error().message);
+  }
+  co_return Output{json::serialize(json::write_fields(outcome)) + "\n"};
+}
+
+}  // namespace tripod::operations
