@@ -173,3 +173,45 @@ def test_restic_on_seaweedfs(t):
 
 def test_restic_on_a_rest_server(t):
     exercise_repository(t, rest_server, "rest:{}/")
+
+
+def try_target(t, target, *settings, fault=None):
+    """`fault` is the key of [backup] that the failure must name."""
+    lab = t.cluster
+    words = ("config", "set", "--test", "--dry-run", f"backup.target={target}", f"backup.passphrase-file=@{t.write('words', 'two words')}", *settings)
+    began = time.monotonic()
+    if fault:
+        lab.refused(f"board-1: backup.{fault}: ", *words)
+    else:
+        assert "The backup target works" in lab.tripod(*words).out
+    assert time.monotonic() - began < 30
+
+
+def test_targets_are_probed(t):
+    lab, address = t.cluster, f"{t.cluster.subnet}.1"
+    prepare(lab)
+    server = f"{address}:{PORT}"
+    with running(t, rclone(t, address)):
+        for prefix in ("s3://", f"restic:s3:http://{server}/"):
+            settings = (f"backup.s3-endpoint=http://{server}", "backup.s3-credentials-file=/key")
+            wrong_key = t.write("wrong-key", s3_mock.CREDENTIALS.replace("= secret", "= other"))
+            try_target(t, f"{prefix}bucket/probed", *settings)
+            try_target(t, f"{prefix}none/probed", *settings, fault="target")
+            try_target(t, f"{prefix}bucket/probed", *settings, f"backup.s3-credentials-file=@{wrong_key}", fault="s3-credentials-file")
+    assert not list(t.folder.glob("rclone/bucket/probed/*"))
+    certificate, key = t.folder / "rest.crt", t.folder / "rest.key"
+    run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=nas",
+         "-addext", f"subjectAltName=IP:{address}", "-keyout", key, "-out", certificate])
+    run([peer("restic"), "init", "--no-cache", "-r", t.folder / "rest/old", "-p", t.write("old-words", "old words")])
+    login, trust = f"backup.rest-credentials-file=@{t.write('login', 'lab:secret')}", f"backup.rest-ca-file=@{certificate}"
+    with running(t, [*rest_server(t, address), "--user=lab", "--pass=secret", f"--cert={certificate}", f"--key={key}"]):
+        try_target(t, f"restic:rest:https://{server}/new", login, trust)
+        try_target(t, f"restic:rest:https://{server}/new", trust, fault="rest-credentials-file")
+        try_target(t, f"restic:rest:https://{server}/new", login, f"backup.rest-ca-file=@{lab.home}/pki/ca.crt", fault="rest-ca-file")
+        try_target(t, f"restic:rest:http://{server}/new", login, fault="target")
+        try_target(t, f"restic:rest:https://{server}/old", login, trust, fault="passphrase-file")
+        try_target(t, f"restic:rest:https://{server}/old", login, trust, f"backup.passphrase-file=@{t.folder}/old-words")
+    assert not [path for path in t.folder.glob("rest/new/**/*") if path.is_file()]
+    try_target(t, f"restic:rest:http://{lab.subnet}.99/lab", fault="target")
+    with socket.create_server((address, PORT)):  # it never answers
+        try_target(t, f"restic:rest:http://{server}/lab", fault="target")

@@ -77,7 +77,7 @@ def test_a_claim_comes_back_from_a_repository_on_the_share(t):
     lab.claim("photos", "32Mi", "local-path")
     lab.start_set("photos", lab.pod_spec(SLEEP, ["photos"]))
     digest = lab.shell("photos-0", "head -c 3000000 /dev/urandom | tee /photos/a | md5sum")
-    lab.tripod("config", "set", "--no-rollback", f"backup.target=restic:{lab.nas.url}", f"backup.passphrase-file=@{passphrase}",
+    lab.tripod("config", "set", "--no-rollback", "--test", f"backup.target=restic:{lab.nas.url}", f"backup.passphrase-file=@{passphrase}",
                f"backup.smb-credentials-file=@{lab.nas.credentials}", "backup.retention=1")
     for _ in range(2):  # the second one prunes
         made = lab.tripod("backup", "--now", "--timeout=10m").out

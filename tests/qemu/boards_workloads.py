@@ -104,10 +104,10 @@ def test_nfs_is_written_and_read_back(t):
     log = wait_log(t, "reader", r"\w{32}")
     assert digest in log and "vers=4.2" in log, log
     tripod = [tripod_cluster.program("tripod"), "config", "set", "--kubeconfig", t.cluster.board(1).kubeconfig]
-    run([*tripod, f"backup.target=nfs://{share['/v']['nfs']['server']}/"], timeout=600)
+    run([*tripod, "--test", f"backup.target=nfs://{share['/v']['nfs']['server']}/"], timeout=600)
     start(t, "backups", "until tar -tf /v/tripod-*.backup; do sleep 5; done", share)
     wait_log(t, "backups", "state.db.gz")
-    run([*tripod, f"backup.target=restic:nfs://{share['/v']['nfs']['server']}/",
+    run([*tripod, "--test", f"backup.target=restic:nfs://{share['/v']['nfs']['server']}/",
          f"backup.passphrase-file=@{t.write('passphrase', 'a b')}"], timeout=600)
     run([tripod[0], "backup", "--now", "--timeout=15m", *tripod[3:]], timeout=1800)
     start(t, "snapshots", "ls /v/snapshots", share)

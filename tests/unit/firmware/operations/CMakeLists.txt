@@ -4,3 +4,4 @@ tripod_test(firmware_operations_test LABEL unit
   DEPS tripod_cli tripod_node_config dep_lzma)
 
 tripod_test(firmware_objects_test LABEL unit SOURCES objects_test.cpp DEPS tripod_operations)
+tripod_test(firmware_settings_test LABEL unit SOURCES settings_test.cpp DEPS tripod_operations)
