@@ -89,6 +89,7 @@ void Agent::start() {
   if (options_.trial) changes_.resume(*std::exchange(options_.trial, std::nullopt));
   scope_.spawn(log_.persist(options_.layout));
   scope_.spawn(poll());
+  scope_.spawn(sample_trends());
   scope_.spawn(channel_.run());
   if (options_.monitor != nullptr) scope_.spawn(options_.monitor(this, &machine_));
 }
@@ -186,6 +187,13 @@ Task<void> Agent::sample_disk_writes() {
   disk_writes_.add(sample, loop_.now());
 }
 
+Task<void> Agent::sample_trends() {
+  while (co_await async::sleep_until(loop_, trends_.next_due())) {
+    const protocol::Status now = co_await read_status(world_, options_.layout, host_.host_facts());
+    trends_.add(now, loop_.now());
+  }
+}
+
 void Agent::listen() {
   const bool everywhere = options_.listen_ip.empty();
   auto bound = server_->listen(world_.network, {everywhere ? "::" : options_.listen_ip, port});
@@ -240,6 +248,7 @@ Agent::Answer Agent::route(http::Exchange* exchange) {
   static constexpr std::pair<std::string_view, Answer (Agent::*)(Request*)> routes[] = {
       {"GET /v1/status", &Agent::get_status},
       {"GET /v1/logs", &Agent::get_logs},
+      {"GET /v1/trends", &Agent::get_trends},
       {"GET /v1/profile", &Agent::get_profile},
       {"GET /v1/disk", &Agent::get_disk},
       {"DELETE /v1/disk", &Agent::delete_disk},
@@ -346,6 +355,10 @@ Agent::Answer Agent::get_logs(Request* request) {
   json::Value log = CO_TRY(co_await log_.read(options_.layout, query["source"], after.value_or(0)));
   json::set(log, {"run"}, json::Value(run_id_));
   co_return log;
+}
+
+Agent::Answer Agent::get_trends(Request*) {
+  co_return json::write_fields(trends_.report(loop_.now()));
 }
 
 Agent::Answer Agent::get_profile(Request*) {

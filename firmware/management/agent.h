@@ -7,6 +7,7 @@
 #include "firmware/management/changes/probe_runner.h"
 #include "firmware/management/command_lock.h"
 #include "firmware/management/console/console_launcher.h"
+#include "firmware/management/diagnostics/trends.h"
 #include "firmware/management/healing/file_healer.h"
 #include "firmware/management/identity.h"
 #include "firmware/management/releases/channel_poller.h"
@@ -69,12 +70,14 @@ class Agent final : public http::Handler {
   Duration time_to_scrub() const;
   Task<void> refresh_identity();
   Task<void> sample_disk_writes();
+  Task<void> sample_trends();
   void listen();
   Result<std::string> authenticate(const http::Exchange& exchange) const;
   Answer route(http::Exchange* exchange);
 
   Answer get_status(Request* request);
   Answer get_logs(Request* request);
+  Answer get_trends(Request* request);
   Answer get_profile(Request* request);
   Answer get_claim_folders(Request* request);
   Answer post_claim_folder_aside(Request* request);
@@ -116,6 +119,7 @@ class Agent final : public http::Handler {
   MonotonicTime claim_job_asked_at_;
   async::Signal job_ended_;
   WriteHistory disk_writes_;
+  Trends trends_{loop_.now() + std::chrono::seconds(5)};
   quota::Ledger ledger_;
   quota::Door handshakes_;
   std::unique_ptr<http::Server> server_;

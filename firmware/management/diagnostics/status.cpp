@@ -82,6 +82,7 @@ std::vector<protocol::CertificateStatus> certificate_status(const Profile& profi
                                                             const node::Config& config) {
   std::map<std::string, std::string> paths = {{"ca", config.identity_files().authority},
                                               {"etcd-ca", config.etcd.peer_files.authority}};
+  paths.emplace("next-ca", profile.data_dir + "/pki/next-ca.crt");  // during a rotation
   for (const node::CertificateFiles& files : node::certificate_files(config))
     paths.emplace(files.use->name, files.certificate);
   std::vector<protocol::CertificateStatus> certificates;
