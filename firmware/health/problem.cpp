@@ -14,14 +14,16 @@ std::string_view severity_name(const Problem& problem) {
 }
 
 json::Object remedy_json(const Remedy& remedy) {
-  if (!remedy.command) return json::Object{{"text", remedy.text}};
+  json::Object shown{
+      {"text", remedy.text}, {"condition", remedy.condition}, {"advice", remedy.advice}};
+  if (!remedy.command) return shown;
   json::Object flags;
   for (const auto& [name, value] : remedy.command->flags) flags[name] = value;
-  return json::Object{{"text", remedy.text},
-                      {"command", remedy.command->command},
-                      {"arguments", json::write_fields(remedy.command->arguments)},
-                      {"flags", std::move(flags)},
-                      {"needsInput", remedy.needs_input}};
+  shown["command"] = remedy.command->command;
+  shown["arguments"] = json::write_fields(remedy.command->arguments);
+  shown["flags"] = std::move(flags);
+  shown["needsInput"] = remedy.needs_input;
+  return shown;
 }
 
 }  // namespace
@@ -31,14 +33,28 @@ std::string Subject::text() const {
   return name.empty() ? "cluster" : name;
 }
 
-Remedy Remedy::after(std::string_view condition) && {
-  text = std::format("{}: {}", condition, text);
+Remedy Remedy::after(std::string_view when) && {
+  return std::move(*this).after(when, when);
+}
+
+Remedy Remedy::after(std::string_view when, std::string_view for_page) && {
+  text = std::format("{}: {}", when, text);
+  condition = for_page;
   return std::move(*this);
 }
 
 Remedy Remedy::without_text() && {
   text.clear();
   return std::move(*this);
+}
+
+std::string Problem::title() const {
+  const std::string_view summary = check_of(id).summary;
+  const bool is_sentence = summary.front() >= 'A' && summary.front() <= 'Z';
+  if (is_sentence) return std::string(summary);
+  const bool is_board =
+      subject.claim.empty() && !subject.name.empty() && subject.name != "kubeconfig";
+  return std::format("{}{} {}", is_board ? "" : "The ", subject.text(), summary);
 }
 
 std::string Problem::fix() const {
@@ -54,12 +70,15 @@ json::Value to_json(const Problems& problems) {
   for (const Problem& problem : problems) {
     json::Array remedies;
     for (const Remedy& remedy : problem.remedies) remedies.push_back(remedy_json(remedy));
-    all.push_back(json::Object{{"id", check_of(problem.id).name},
-                               {"severity", severity_name(problem)},
-                               {"subject", problem.subject.text()},
-                               {"message", problem.message},
-                               {"fix", problem.fix()},
-                               {"remedies", std::move(remedies)}});
+    all.push_back(
+        json::Object{{"id", check_of(problem.id).name},
+                     {"severity", severity_name(problem)},
+                     {"subject", problem.subject.text()},
+                     {"message", problem.message},
+                     {"fix", problem.fix()},
+                     {"title", problem.title()},
+                     {"detail", problem.detail.empty() ? problem.message : problem.detail},
+                     {"remedies", std::move(remedies)}});
   }
   return all;
 }

@@ -1,5 +1,7 @@
 #pragma once
 // A problem, and the forms in which people and programs get it. Pure.
+//
+// What is "for the page" names no command, flag, file or key of a setting.
 
 #include "firmware/health/checks.h"
 #include "firmware/protocol/requests/command_line.h"
@@ -21,10 +23,13 @@ struct Remedy {
   /// The advice, with the command. Empty if another remedy's text covers this one.
   std::string text;
   std::optional<protocol::CommandLine> command = {};
-  bool needs_input = false;  // the command has a placeholder, such as FILE
+  bool needs_input = false;    // the command has a placeholder, such as FILE
+  std::string condition = {};  // for the page
+  std::string advice = {};     // for the page; with a command, the label of its button
 
   /// The same behind a condition: after("if it is lost").
-  Remedy after(std::string_view condition) &&;
+  Remedy after(std::string_view when) &&;
+  Remedy after(std::string_view when, std::string_view for_page) &&;
   Remedy without_text() &&;
 };
 
@@ -34,8 +39,11 @@ struct Problem {
   std::string message;  // without a capital letter and a full stop
   std::vector<Remedy> remedies;
   Severity severity = check_of(id).severity;
+  std::string detail = {};  // for the page, unless the message will do
 
   bool is_error() const { return severity == Severity::error; }
+  /// A heading with the subject.
+  std::string title() const;
   /// All remedies in one line.
   std::string fix() const;
 };

@@ -16,11 +16,12 @@ void check_backups(const ClusterFacts& facts, WallTime now, Problems& found) {
     if (board.is_removed) continue;
     if (status.backup_interval_s) interval = std::chrono::seconds(*status.backup_interval_s);
     if (status.backup_failure.empty()) continue;
-    found.push_back({CheckId::backup_failed,
-                     {board.name},
-                     "the scheduled backup failed: " + status.backup_failure,
-                     {remedy::get_setting("backup.target"),
-                      remedy::back_up_now().after("once that target works")}});
+    found.push_back(with_detail("what has changed since the last good backup is not saved",
+                                {CheckId::backup_failed,
+                                 {board.name},
+                                 "the scheduled backup failed: " + status.backup_failure,
+                                 {remedy::get_setting("backup.target"),
+                                  remedy::back_up_now().after("once that target works")}}));
   }
   const auto back_up = interval ? remedy::back_up_now : remedy::back_up_to_file;
   // A backup file lacks local-path claims, so it does not make up for a scheduled backup.
@@ -31,8 +32,8 @@ void check_backups(const ClusterFacts& facts, WallTime now, Problems& found) {
         {CheckId::backup_incomplete,
          {},
          "the last backup lacks " + missing,
-         {back_up().after(
-             "once the volumes are available, or restored by `tripod volume restore`")}});
+         {back_up().after("once the volumes are available, or restored by `tripod volume restore`",
+                          "once these volumes are available or restored")}});
   }
   // Boards of release 0.3.0 list no claims.
   if (!last.unsupported.empty() && facts.claims() == nullptr) {
@@ -42,13 +43,18 @@ void check_backups(const ClusterFacts& facts, WallTime now, Problems& found) {
          std::format("backups have no files of {}, which is neither local-path nor replicated",
                      last.unsupported),
          {remedy::advice("back it up where it is stored, then: kubectl annotate pvc NAME "
-                         "tripod.dev/backup=false")}});
+                         "tripod.dev/backup=false",
+                         "back it up where it is stored")}});
   }
   if (!last.warning.empty()) {
-    found.push_back({CheckId::backup_warning,
+    found.push_back(
+        with_detail("it is stored, but a step after that has failed",
+                    {CheckId::backup_warning,
                      {},
                      "the last backup is stored, but " + last.warning,
-                     {back_up().after("check that, or the permissions for backup.target; then")}});
+                     {back_up().after(
+                         "check that, or the permissions for backup.target; then",
+                         "check that the backup target lets the boards write and delete, then")}}));
   }
   const auto time = parse_rfc3339(last.time);
   if (time && std::chrono::abs(now - *time) <=
@@ -62,7 +68,8 @@ void check_backups(const ClusterFacts& facts, WallTime now, Problems& found) {
                    {back_up()}});
   if (!interval)
     found.back().remedies.push_back(
-        remedy::choose_setting("backup.target", "TARGET").after("or schedule them"));
+        remedy::choose_setting("backup.target", "TARGET", "set up scheduled backups")
+            .after("or schedule them", "or"));
 }
 
 }  // namespace tripod::health

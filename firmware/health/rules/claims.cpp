@@ -10,11 +10,13 @@ namespace {
 
 using protocol::Claim;
 
-Remedy annotate_claim(const std::string& claim, std::string_view name, std::string_view value) {
+Remedy annotate_claim(const std::string& claim, std::string_view name, std::string_view value,
+                      std::string_view purpose) {
   const std::string name_space = claim.substr(0, claim.find('/'));
   return remedy::advice(std::format("kubectl annotate --overwrite {} {} {}={}",
                                     name_space == ".retained" ? "pv" : "-n " + name_space + " pvc",
-                                    claim.substr(claim.find('/') + 1), name, value));
+                                    claim.substr(claim.find('/') + 1), name, value),
+                        std::format("ask whoever manages the application to {}", purpose));
 }
 
 void check_claim_folder(const ClusterFacts& facts, const InventoryEntry& entry, Problems& found) {
@@ -33,7 +35,9 @@ void check_claim_folder(const ClusterFacts& facts, const InventoryEntry& entry, 
              : std::format("its folder is on {}, which has left the cluster", claim.node),
          {has_repository ? remedy::restore_lost_claim(claim.claim, backup)
                          : remedy::advice("backup.target does not hold it; if a repository of "
-                                          "restic does, name that to `tripod volume restore`"),
+                                          "restic does, name that to `tripod volume restore`",
+                                          "the backup target does not hold it; restore it from a "
+                                          "repository of restic that does"),
           remedy::advice("or delete the claim and its pods, to start with an empty one")}});
   }
   if (!entry.is_foreign) return;
@@ -50,11 +54,14 @@ void check_claim_folder(const ClusterFacts& facts, const InventoryEntry& entry, 
 void check_orphaned_folder(const Inventory& inventory, const BoardFacts& board,
                            const std::string& path, Problems& found) {
   std::string message = path + " belongs to no claim, and backups leave it out";
+  std::string detail = "a folder of a deleted claim takes up room, and backups leave it out";
   for (const InventoryEntry& entry : inventory.entries) {
-    if (entry.claim.path.starts_with(path.substr(0, path.rfind('/') + 1)))
-      message = std::format(
-          "{} is an earlier folder of {}, and may have data that are newer than any backup", path,
-          entry.claim.claim);
+    if (!entry.claim.path.starts_with(path.substr(0, path.rfind('/') + 1))) continue;
+    detail = std::format("an earlier folder of {} may have data that are newer than any backup",
+                         entry.claim.claim);
+    message = std::format(
+        "{} is an earlier folder of {}, and may have data that are newer than any backup", path,
+        entry.claim.claim);
   }
   const std::string& data_dir = board.folders.data_dir;
   Remedy removal = path.starts_with(data_dir + "/volumes/")
@@ -64,6 +71,7 @@ void check_orphaned_folder(const Inventory& inventory, const BoardFacts& board,
                    {board.name},
                    std::move(message),
                    {std::move(removal).after("if you do not need it")}});
+  found.back().detail = std::move(detail);
 }
 
 /// None while the cluster has no backups at all, which is a problem of its own.
@@ -87,15 +95,21 @@ Problems diagnose_backup_scope(const protocol::ClaimListing& listing, protocol::
   Problems found;
   if (!own.empty()) {
     const bool is_off = scope == protocol::BackupScope::none;
-    found.push_back({CheckId::backup_skips_claims,
-                     {},
-                     std::format("backups have no files of {}, because {}", join(own, ", "),
-                                 is_off ? "backup.volumes is false"
-                                        : "only a repository of restic holds local-path claims"),
-                     {is_off ? remedy::set_setting("backup.volumes", "true")
-                             : remedy::choose_setting("backup.target", "restic:TARGET"),
-                      annotate_claim(own.front(), protocol::backup_annotation, "false")
-                          .after("or accept that for each claim")}});
+    found.push_back(with_detail(
+        std::format("backups have no files of {}, because {}", join(own, ", "),
+                    is_off ? "they are set to leave out volumes"
+                           : "only a target with restic holds local volumes"),
+        {CheckId::backup_skips_claims,
+         {},
+         std::format("backups have no files of {}, because {}", join(own, ", "),
+                     is_off ? "backup.volumes is false"
+                            : "only a repository of restic holds local-path claims"),
+         {is_off ? remedy::set_setting("backup.volumes", "true", "include volumes in backups")
+                 : remedy::choose_setting("backup.target", "restic:TARGET",
+                                          "choose a target with restic"),
+          annotate_claim(own.front(), protocol::backup_annotation, "false",
+                         "exclude the claim from backups")
+              .after("or accept that for each claim")}}));
   }
   if (!others.empty()) {
     found.push_back(
@@ -104,7 +118,8 @@ Problems diagnose_backup_scope(const protocol::ClaimListing& listing, protocol::
          std::format(
              "backups have no files of {}, because the class is neither local-path nor replicated",
              join(others, ", ")),
-         {annotate_claim(others.front(), protocol::backup_annotation, "false")
+         {annotate_claim(others.front(), protocol::backup_annotation, "false",
+                         "exclude the claim from backups")
               .after("back each up where it is stored, then")}});
   }
   return found;
@@ -123,7 +138,8 @@ std::optional<Problem> diagnose_claim_backup(const protocol::ClaimBackup& saved)
                    {remedy::restore_claim(saved.claim, saved.last_good)
                         .after("if those are lost, stop its pods, then"),
                     remedy::back_up_now().after("if it has them again"),
-                    annotate_claim(saved.claim, protocol::may_be_empty_annotation, "true")
+                    annotate_claim(saved.claim, protocol::may_be_empty_annotation, "true",
+                                   "mark the claim as one that may be empty")
                         .after("if that is intended")}};
   }
   if (saved.outcome != Outcome::inconsistent) return std::nullopt;
@@ -131,7 +147,8 @@ std::optional<Problem> diagnose_claim_backup(const protocol::ClaimBackup& saved)
       CheckId::claim_not_consistent,
       {"", saved.claim},
       std::format("its last backup is not consistent, because {}; {}", saved.detail, good),
-      {annotate_claim(saved.claim, protocol::pause_annotation, "DURATION")
+      {annotate_claim(saved.claim, protocol::pause_annotation, "DURATION",
+                      "allow backups a longer pause for the claim")
            .after("if the pause was too short"),
        remedy::back_up_now().after("or mend that cause, or stop its pods; then")}};
 }
@@ -158,16 +175,19 @@ void check_claims(const ClusterFacts& facts, WallTime now, Problems& found) {
   }
   for (const BoardFacts& board : facts.boards) {
     if (board.folders.error.empty()) continue;
-    found.push_back({CheckId::facts_missing,
+    found.push_back(
+        with_detail("the folders of its claims cannot be listed",
+                    {CheckId::facts_missing,
                      {board.name},
                      "the folders of its claims cannot be listed: " + board.folders.error,
-                     {remedy::show_kernel_log(board.name).after("check its disk")}});
+                     {remedy::show_kernel_log(board.name).after("check its disk")}}));
   }
   for (const std::string& sentence : listing->invalid_annotations)
     found.push_back({CheckId::claim_annotation_invalid,
                      {},
                      sentence,
-                     {remedy::advice("correct it by `kubectl annotate --overwrite`")}});
+                     {remedy::advice("correct it by `kubectl annotate --overwrite`",
+                                     "ask whoever manages the application to correct it")}});
   if (const auto scope = scope_of_backups(facts, now))
     std::ranges::move(diagnose_backup_scope(*listing, *scope), std::back_inserter(found));
 }

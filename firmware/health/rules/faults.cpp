@@ -14,35 +14,47 @@ struct FaultRule {
   FaultId fault;
   std::string_view advice;
   Remedy (*command)(const std::string& board);  // null: the advice stands alone
+  std::string_view for_page = advice;
 };
 
 constexpr FaultRule fault_rules[] = {
-    {faults::audit_log, "check apiserver.audit-log-path, and the free space", remedy::show_disk},
-    {faults::balancer, "check its backends and health checks in [balancer]", remedy::edit_settings},
+    {faults::audit_log, "check apiserver.audit-log-path, and the free space", remedy::show_disk,
+     "check the audit log's setting, and the free space"},
+    {faults::balancer, "check its backends and health checks in [balancer]", remedy::edit_settings,
+     "check the balancer's backends and health checks"},
     {faults::ca_file, "remove or replace that certificate, and set the file again", nullptr},
     {faults::certificate_reload, "put the right files back, or",
      [](const std::string&) { return remedy::renew_certificates(); }},
-    {faults::etcd_upkeep, "check etcd.snapshot-dir, and the free space", remedy::show_disk},
+    {faults::etcd_upkeep, "check etcd.snapshot-dir, and the free space", remedy::show_disk,
+     "check the snapshots' setting, and the free space"},
     {faults::file_system, "replace this card or disk, then", remedy::replace_board},
     {faults::garbage_collection,
-     "repair or delete the add-on that `kubectl get apiservices` shows as unavailable", nullptr},
+     "repair or delete the add-on that `kubectl get apiservices` shows as unavailable", nullptr,
+     "repair or delete the add-on whose API does not answer"},
     {faults::history_conflict, "replace the board whose data you do not want; this names both",
      remedy::show_log},
     {faults::image_prefetch, "check the registry, and the free space", remedy::show_disk},
     {faults::kubelet, "mend the cause, then", remedy::reboot},
     {faults::oidc_issuer, "start the issuer, or",
-     [](const std::string&) { return remedy::choose_setting("apiserver.oidc-issuer-url", "URL"); }},
+     [](const std::string&) {
+       return remedy::choose_setting("apiserver.oidc-issuer-url", "URL", "name another issuer");
+     }},
     {faults::plugin, "restart that driver's pod, or remove its socket if the driver is gone",
      nullptr},
     {faults::pod_network, "check the machine's firewall and kernel modules", remedy::show_log},
     {faults::quarantine, "change or delete that object, and report the crash", remedy::show_log},
     {faults::static_pod, "correct or remove that file", nullptr},
     {faults::time_server, "name one that it can reach, or `none`",
-     [](const std::string&) { return remedy::choose_setting("board.ntp-servers", "SERVER"); }},
+     [](const std::string&) {
+       return remedy::choose_setting("board.ntp-servers", "SERVER", "choose a time server");
+     },
+     "if the router does not let it reach one"},
     {faults::undecodable_object,
      "add its encryption key again, or delete it; this shows why it fails", remedy::show_log},
-    {faults::watchdog, "a hung board stays down; to accept that, set board.watchdog-timeout to 0s",
-     remedy::edit_settings},
+    {faults::watchdog, "a hung board stays down; to accept that",
+     [](const std::string& board) {
+       return remedy::set_setting("board.watchdog-timeout", "0s", "do without a watchdog", board);
+     }},
     {faults::webhook, "start the webhook's server, or remove its configuration", nullptr},
 };
 
@@ -50,20 +62,24 @@ Problem problem_of(const std::string& board, const protocol::FaultReport& fault)
   const auto* rule = std::ranges::find(fault_rules, fault.id,
                                        [](const FaultRule& each) { return each.fault.name; });
   if (rule == std::end(fault_rules)) {
-    return {
-        CheckId::facts_missing,
-        {board},
-        std::format("it reports {}, which this release does not know: {}", fault.id, fault.detail),
-        {remedy::advice("use the command of the board's release")}};
+    return with_detail(
+        "it reports a problem that this release does not know",
+        {CheckId::facts_missing,
+         {board},
+         std::format("it reports {}, which this release does not know: {}", fault.id, fault.detail),
+         {remedy::advice("use the command of the board's release",
+                         "update all boards to the same release")}});
   }
   const Check* check = find_check(fault.id);
   CHECK(check != nullptr, fault.id);
-  return {check->id,
-          {board},
-          std::format("it {}: {}{}", check->summary, fault.item.empty() ? "" : fault.item + ": ",
-                      fault.detail),
-          {rule->command == nullptr ? remedy::advice(std::string(rule->advice))
-                                    : rule->command(board).after(rule->advice)}};
+  return with_detail("the board reports this until the cause is gone",
+                     {check->id,
+                      {board},
+                      std::format("it {}: {}{}", check->summary,
+                                  fault.item.empty() ? "" : fault.item + ": ", fault.detail),
+                      {rule->command == nullptr
+                           ? remedy::advice(std::string(rule->advice), std::string(rule->for_page))
+                           : rule->command(board).after(rule->advice, rule->for_page)}});
 }
 
 }  // namespace

@@ -27,21 +27,26 @@ void check_disk(const BoardFacts& board, Problems& found) {
                      error_if(disk.free_bytes < disk_full_bytes)});
   }
   for (const std::string& path : disk.orphaned_copies) {
-    found.push_back({CheckId::data_without_claim,
+    found.push_back(
+        with_detail("a copy of a deleted volume takes up room, and backups leave it out",
+                    {CheckId::data_without_claim,
                      {board.name},
                      path + " belongs to no claim, and backups leave it out",
-                     {remedy::remove_from_disk(board.name, path).after("if you do not need it")}});
+                     {remedy::remove_from_disk(board.name, path).after("if you do not need it")}}));
   }
   if (disk.unflushed_usb_device.empty()) return;
-  const std::string quirk = "add usb-storage.quirks=" + disk.unflushed_usb_device;
+  const std::string quirk = "usb-storage.quirks=" + disk.unflushed_usb_device;
   found.push_back(
       {CheckId::disk_not_flushed,
        {board.name},
        "its USB disk reports no write cache and gets no flushes; if it has one, a power cut can "
        "lose synced writes",
-       {board.is_card()
-            ? remedy::edit_settings(board.name).after(quirk + ":uy to [board] kernel-arguments")
-            : remedy::advice(quirk + ":y to the kernel's command line")}});
+       {board.is_card() ? remedy::choose_setting("board.kernel-arguments", quirk + ":uy",
+                                                 "turn flushes on for this disk", board.name)
+                              .after("keep any other kernel arguments, and add this one")
+                        : remedy::advice("add " + quirk + ":y to the kernel's command line",
+                                         "turn flushes on for this disk in the machine's own "
+                                         "system, or use another USB adapter")}});
 }
 
 void check_clock(const ClusterFacts& facts, const BoardFacts& board, Problems& found) {
@@ -53,12 +58,16 @@ void check_clock(const ClusterFacts& facts, const BoardFacts& board, Problems& f
   const auto& [median, median_board] = offsets.at(offsets.size() / 2);
   const std::int64_t offset = board.clock_offset_s - (facts.kubeconfig ? 0 : median);
   if (std::abs(offset) <= clock_offset_max.count()) return;
-  found.push_back({CheckId::clock_off,
-                   {board.name},
-                   std::format("its clock differs from {} by {} s",
-                               facts.kubeconfig ? "yours" : "that of " + median_board, offset),
-                   {board.is_card() ? remedy::choose_setting("board.ntp-servers", "SERVER")
-                                    : remedy::advice("timedatectl set-ntp true")}});
+  found.push_back(with_detail(
+      std::format("its clock is off by {} seconds", std::abs(offset)),
+      {CheckId::clock_off,
+       {board.name},
+       std::format("its clock differs from {} by {} s",
+                   facts.kubeconfig ? "yours" : "that of " + median_board, offset),
+       {board.is_card()
+            ? remedy::choose_setting("board.ntp-servers", "SERVER", "choose a time server")
+            : remedy::advice("timedatectl set-ntp true",
+                             "turn on time synchronization in the machine's own system")}}));
 }
 
 /// A record of damage says BOARD, because the damage may have hit the board's name.
@@ -79,7 +88,9 @@ Problem open_damage(const ClusterFacts& facts, const BoardFacts& board) {
                                 each.detail));
     const std::string advice = with_board_name(each.remedy, board.name);
     if (!advice.empty() && !std::ranges::contains(remedies, advice, &Remedy::text))
-      remedies.push_back(remedy::advice(advice));
+      remedies.push_back(remedy::advice(advice,
+                                        "if the board does not heal it, it needs a new copy from "
+                                        "the other boards or from a backup"));
   }
   if (remedies.empty()) {
     remedies.push_back(
@@ -89,10 +100,11 @@ Problem open_damage(const ClusterFacts& facts, const BoardFacts& board) {
   }
   const bool has_ended_server =
       !board.is_ready() && board.status.last_exit != protocol::ExitReason::none;
-  return {has_ended_server ? CheckId::data_damaged : CheckId::damage_open,
-          {board.name},
-          join(parts, "; "),
-          std::move(remedies)};
+  return with_detail("its card or disk has damaged some of its data",
+                     {has_ended_server ? CheckId::data_damaged : CheckId::damage_open,
+                      {board.name},
+                      join(parts, "; "),
+                      std::move(remedies)});
 }
 
 void check_damage(const ClusterFacts& facts, const BoardFacts& board, WallTime now,
@@ -102,11 +114,12 @@ void check_damage(const ClusterFacts& facts, const BoardFacts& board, WallTime n
   if (const protocol::DamageIncident* healed = damage.last_healed()) {
     const WallTime time = parse_rfc3339(healed->healed_time).value_or(WallTime());
     if (now - time < healed_damage_shown_for) {
-      found.push_back(
+      found.push_back(with_detail(
+          "its card or disk had damaged some data, and the board has restored them",
           {CheckId::damage_healed,
            {board.name},
            std::format("damage in {} was healed at {}", healed->subject, to_rfc3339(time)),
-           {remedy::advice("nothing to do now; keep a spare card and a recent backup")}});
+           {remedy::advice("nothing to do now; keep a spare card and a recent backup")}}));
     }
   }
   const std::int64_t occasions = damage.occasions_since(now - damage_window);
@@ -144,10 +157,11 @@ void check_machine(const ClusterFacts& facts, const BoardFacts& board, WallTime 
                      "its Ethernet transmitter stalled at " + to_rfc3339(*time),
                      {remedy::show_kernel_log(name)}});
   if (!status.unapplied_settings.empty())
-    found.push_back({CheckId::settings_not_applied,
-                     {name},
-                     status.unapplied_settings,
-                     {remedy::edit_settings(name)}});
+    found.push_back(with_detail("it could not apply some settings of its network or hardware",
+                                {CheckId::settings_not_applied,
+                                 {name},
+                                 status.unapplied_settings,
+                                 {remedy::edit_settings(name)}}));
   if (status.console && !status.console->problem.empty())
     found.push_back({CheckId::console_down,
                      {name},

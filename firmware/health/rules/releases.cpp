@@ -47,10 +47,12 @@ const protocol::ReleaseReport* best_channel_report(const ClusterFacts& facts) {
 
 Remedy channel_remedy(const protocol::ChannelRecord& record) {
   if (record.key.empty())
-    return remedy::choose_setting("update.key-file", "@FILE")
-        .after("get release.pub from the publisher, then");
-  return remedy::choose_setting("update.channel", "URL")
-      .after("check the server, outgoing.ca-file and outgoing.proxy, or");
+    return remedy::choose_setting("update.key-file", "@FILE", "upload the publisher's key")
+        .after("get release.pub from the publisher, then",
+               "get the public key of the releases, then");
+  return remedy::choose_setting("update.channel", "URL", "choose another channel")
+      .after("check the server, outgoing.ca-file and outgoing.proxy, or",
+             "check that the boards can reach and trust its server, or");
 }
 
 }  // namespace
@@ -69,10 +71,11 @@ void check_releases(const ClusterFacts& facts, WallTime now, Problems& found) {
   std::string channel;
   const protocol::ReleaseReport* report = best_channel_report(facts);
   if (report != nullptr && !report->failure.empty()) {
-    found.push_back({CheckId::channel_unusable,
-                     {},
-                     "newer releases would go unnoticed: " + report->failure,
-                     {channel_remedy(report->offered)}});
+    found.push_back(with_detail("newer releases would go unnoticed",
+                                {CheckId::channel_unusable,
+                                 {},
+                                 "newer releases would go unnoticed: " + report->failure,
+                                 {channel_remedy(report->offered)}}));
   }
   if (report != nullptr && report->offered.sequence != 0 && !behind.empty()) {
     channel = report->offered.channel;

@@ -6,16 +6,23 @@ namespace tripod::health::remedy {
 namespace {
 
 template <typename Request>
-Remedy ready_to_run(const Request& request) {
+Remedy ready_to_run(const Request& request, std::string label) {
   const protocol::CommandLine line = protocol::to_command_line(request);
-  return {line.text(), line};
+  return {.text = line.text(), .command = line, .advice = std::move(label)};
 }
 
 template <typename Request>
-Remedy with_placeholder(const Request& request) {
-  Remedy incomplete = ready_to_run(request);
+Remedy with_placeholder(const Request& request, std::string label) {
+  Remedy incomplete = ready_to_run(request, std::move(label));
   incomplete.needs_input = true;
   return incomplete;
+}
+
+protocol::SetConfig assignment(const std::string& name, const std::string& value,
+                               const std::string& board) {
+  protocol::SetConfig request{.settings = {name + "=" + value}};
+  if (!board.empty()) request.boards = protocol::TextList{board};
+  return request;
 }
 
 std::optional<std::string> unless_empty(const std::string& text) {
@@ -24,133 +31,148 @@ std::optional<std::string> unless_empty(const std::string& text) {
 
 }  // namespace
 
-Remedy advice(std::string text) {
-  return {std::move(text)};
+Remedy advice(const std::string& text) {
+  return advice(text, text);
+}
+
+Remedy advice(std::string text, std::string for_page) {
+  return {.text = std::move(text), .advice = std::move(for_page)};
 }
 
 Remedy add_board() {
-  return ready_to_run(protocol::AddBoard{});
+  return ready_to_run(protocol::AddBoard{}, "add a board");
 }
 
 Remedy add_member() {
-  return ready_to_run(protocol::AddBoard{.role = protocol::BoardRole::member});
+  return ready_to_run(protocol::AddBoard{.role = protocol::BoardRole::member}, "add a member");
 }
 
 Remedy replace_board(const std::string& board) {
-  return ready_to_run(protocol::ReplaceBoard{.board = board});
+  return ready_to_run(protocol::ReplaceBoard{.board = board}, "replace " + board);
 }
 
 Remedy remove_board(const std::string& board) {
-  return ready_to_run(protocol::RemoveBoard{.board = board});
+  return ready_to_run(protocol::RemoveBoard{.board = board}, "remove " + board);
 }
 
 Remedy reset_board(const std::string& board) {
-  return ready_to_run(protocol::ResetBoard{.board = board});
+  return ready_to_run(protocol::ResetBoard{.board = board}, "erase " + board);
 }
 
 Remedy reboot(const std::string& board) {
-  return ready_to_run(protocol::Reboot{.boards = {board}});
+  return ready_to_run(protocol::Reboot{.boards = {board}}, "reboot " + board);
+}
+
+Remedy uncordon(const std::string& board) {
+  return ready_to_run(protocol::UncordonBoard{.board = board}, "let " + board + " take pods again");
 }
 
 Remedy recover() {
-  return ready_to_run(protocol::Recover{});
+  return ready_to_run(protocol::Recover{}, "recover the cluster");
 }
 
 Remedy move_cluster() {
-  return with_placeholder(protocol::MoveCluster{.address = "IP/PREFIX"});
+  return with_placeholder(protocol::MoveCluster{.address = "IP/PREFIX"}, "move to the new network");
 }
 
 Remedy update() {
-  return with_placeholder(protocol::Update{.path = "FILE"});
+  return with_placeholder(protocol::Update{.path = "FILE"}, "update the boards");
 }
 
 Remedy update_from(const std::string& url) {
-  return ready_to_run(protocol::Update{.path = url});
+  return ready_to_run(protocol::Update{.path = url}, "install the update");
 }
 
 Remedy show_log(const std::string& board) {
-  return ready_to_run(protocol::ShowLogs{.board = board});
+  return ready_to_run(protocol::ShowLogs{.board = board}, "show the log of " + board);
 }
 
 Remedy show_kernel_log(const std::string& board) {
-  return ready_to_run(protocol::ShowLogs{.board = board, .kernel = true});
+  return ready_to_run(protocol::ShowLogs{.board = board, .kernel = true},
+                      "show the kernel's log of " + board);
 }
 
 Remedy show_disk(const std::string& board) {
-  return ready_to_run(protocol::ShowDiskUsage{.board = board});
+  return ready_to_run(protocol::ShowDiskUsage{.board = board}, "show what fills " + board);
 }
 
 Remedy remove_from_disk(const std::string& board, const std::string& path) {
-  return ready_to_run(protocol::RemoveFromDisk{.board = board, .path = path});
+  return ready_to_run(protocol::RemoveFromDisk{.board = board, .path = path}, "delete these data");
 }
 
 Remedy test_alerts() {
-  return ready_to_run(protocol::TestAlerts{});
+  return ready_to_run(protocol::TestAlerts{}, "send a test alert");
 }
 
 Remedy edit_settings(const std::string& board) {
-  return ready_to_run(protocol::EditConfig{.board = board});
+  return ready_to_run(protocol::EditConfig{.board = board}, "open the settings of " + board);
 }
 
 Remedy get_setting(const std::string& name) {
-  return ready_to_run(protocol::GetConfig{.setting = name});
+  return ready_to_run(protocol::GetConfig{.setting = name}, "show the setting");
 }
 
-Remedy set_setting(const std::string& name, const std::string& value) {
-  return ready_to_run(protocol::SetConfig{.settings = {name + "=" + value}});
+Remedy set_setting(const std::string& name, const std::string& value, std::string label,
+                   const std::string& board) {
+  return ready_to_run(assignment(name, value, board), std::move(label));
 }
 
-Remedy choose_setting(const std::string& name, const std::string& placeholder) {
-  return with_placeholder(protocol::SetConfig{.settings = {name + "=" + placeholder}});
+Remedy choose_setting(const std::string& name, const std::string& placeholder, std::string label,
+                      const std::string& board) {
+  return with_placeholder(assignment(name, placeholder, board), std::move(label));
 }
 
 Remedy enable_console() {
-  return ready_to_run(protocol::EnableConsole{});
+  return ready_to_run(protocol::EnableConsole{}, "set one password for all boards");
 }
 
 Remedy disable_console() {
-  return ready_to_run(protocol::DisableConsole{});
+  return ready_to_run(protocol::DisableConsole{}, "turn the console off");
 }
 
 Remedy renew_certificates() {
-  return ready_to_run(protocol::RenewCertificates{});
+  return ready_to_run(protocol::RenewCertificates{}, "renew the certificates");
 }
 
 Remedy rotate_authorities() {
-  return ready_to_run(protocol::RotateCertificates{});
+  return ready_to_run(protocol::RotateCertificates{}, "replace the certificate authorities");
 }
 
 Remedy back_up_now() {
-  return ready_to_run(protocol::MakeBackup{.now = true});
+  return ready_to_run(protocol::MakeBackup{.now = true}, "back up now");
 }
 
 Remedy back_up_to_file() {
-  return with_placeholder(protocol::MakeBackup{.file = "FILE"});
+  return with_placeholder(protocol::MakeBackup{.file = "FILE"}, "download a backup");
 }
 
 Remedy list_volumes() {
-  return ready_to_run(protocol::ListVolumes{});
+  return ready_to_run(protocol::ListVolumes{}, "show the volumes");
 }
 
 Remedy restore_volume(const std::string& claim) {
-  return with_placeholder(protocol::RestoreVolume{.claim = claim, .source = "FILE"});
+  return with_placeholder(protocol::RestoreVolume{.claim = claim, .source = "FILE"},
+                          "restore " + claim);
 }
 
 Remedy restore_claim(const std::string& claim, const std::string& backup) {
-  return ready_to_run(protocol::RestoreVolume{.claim = claim, .backup = unless_empty(backup)});
+  return ready_to_run(protocol::RestoreVolume{.claim = claim, .backup = unless_empty(backup)},
+                      "restore " + claim);
 }
 
 Remedy restore_lost_claim(const std::string& claim, const std::string& backup) {
   return ready_to_run(
-      protocol::RestoreVolume{.claim = claim, .if_lost = true, .backup = unless_empty(backup)});
+      protocol::RestoreVolume{.claim = claim, .if_lost = true, .backup = unless_empty(backup)},
+      "restore " + claim);
 }
 
 Remedy promote_volume(const std::string& claim) {
-  return ready_to_run(protocol::PromoteVolume{.claim = claim});
+  return ready_to_run(protocol::PromoteVolume{.claim = claim}, "use the stale copy");
 }
 
 Remedy repair_volume(const std::string& claim) {
-  return with_placeholder(protocol::RepairVolume{.claim = claim, .file = "FILE"});
+  return with_placeholder(protocol::RepairVolume{.claim = claim, .file = "FILE"},
+                          "repair " + claim);
 }
 
 }  // namespace tripod::health::remedy

@@ -6,7 +6,8 @@
 namespace tripod::health::remedy {
 
 /// What no command of tripod does.
-Remedy advice(std::string text);
+Remedy advice(const std::string& text);
+Remedy advice(std::string text, std::string for_page);
 
 Remedy add_board();
 Remedy add_member();
@@ -14,6 +15,7 @@ Remedy replace_board(const std::string& board);
 Remedy remove_board(const std::string& board);
 Remedy reset_board(const std::string& board);
 Remedy reboot(const std::string& board);
+Remedy uncordon(const std::string& board);
 Remedy recover();
 Remedy move_cluster();
 Remedy update();
@@ -27,9 +29,12 @@ Remedy test_alerts();
 
 Remedy edit_settings(const std::string& board);
 Remedy get_setting(const std::string& name);
-Remedy set_setting(const std::string& name, const std::string& value);
+/// `label`: what the change does, for the page. Without a `board`, it is for all.
+Remedy set_setting(const std::string& name, const std::string& value, std::string label,
+                   const std::string& board = "");
 /// The owner has to choose the value.
-Remedy choose_setting(const std::string& name, const std::string& placeholder);
+Remedy choose_setting(const std::string& name, const std::string& placeholder, std::string label,
+                      const std::string& board = "");
 Remedy enable_console();
 Remedy disable_console();
 Remedy renew_certificates();

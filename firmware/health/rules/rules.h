@@ -27,6 +27,12 @@ constexpr Severity error_if(bool is_error) {
   return is_error ? Severity::error : Severity::warning;
 }
 
+/// For a message that quotes a board, or that names a file or a setting.
+inline Problem with_detail(std::string for_page, Problem problem) {
+  problem.detail = std::move(for_page);
+  return problem;
+}
+
 /// Such a board has a problem of its own, which explains the state of its Node. It may be null.
 inline bool is_server_down(const BoardFacts* board) {
   return board != nullptr && (board->answers() ? !board->is_ready() : board->is_down());

@@ -75,6 +75,11 @@ void check_volumes(const ClusterFacts& facts, Problems& found) {
                        each.message,
                        {remedy::advice(each.fix)},
                        error_if(each.reason == "VolumeFull")});
+      if (each.reason != "VolumeCopyKept") continue;
+      found.back().detail = each.board + " keeps an earlier copy of it, which has other data";
+      found.back().remedies = {
+          remedy::advice(each.fix, "check the application's data"),
+          remedy::show_disk(each.board).after("then, to delete that copy").without_text()};
     }
   }
 }

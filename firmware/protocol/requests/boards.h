@@ -149,6 +149,20 @@ struct ReplaceBoard {
   }
 };
 
+struct UncordonBoard {
+  static constexpr std::string_view command = "board uncordon";
+  static constexpr std::string_view summary = "Let a cordoned board take pods again.";
+  static constexpr std::string_view example = "tripod board uncordon board-2";
+
+  std::string board = {};
+  CommonOptions common = {};
+
+  static void fields(auto& self, auto visit) {
+    visit.argument("BOARD", &self.board, help::board, trait::console);
+    CommonOptions::fields(self.common, visit, with::management | with::timeout);
+  }
+};
+
 struct ResetThisBoard {
   static constexpr std::string_view command = "reset";
   static constexpr std::string_view summary =
@@ -201,8 +215,8 @@ struct MoveCluster {
   static void fields(auto& self, auto visit) {
     visit.flag("address", "IP/PREFIX", &self.address,
                "Give the first board this address, and the others those after it.",
-               trait::required);
-    NetworkOptions::fields(self.network, visit);
+               trait::console | trait::required);
+    NetworkOptions::fields(self.network, visit, trait::console);
     CommonOptions::fields(self.common, visit,
                           with::management | with::dir | with::yes | with::timeout);
   }
