@@ -1,12 +1,39 @@
 #include "firmware/console/cluster_login.h"
 
+#include "firmware/operations/cluster/address.h"
 #include "firmware/operations/cluster/workers.h"
 #include "platform/base/text.h"
+#include "platform/boards/net/mdns/service_discovery.h"
+#include "platform/boards/net/route/own_addresses.h"
 
 namespace tripod::console {
 namespace {
 
 using operations::Authorities;
+
+/// A Debian machine loses it when it is given an address of a new network.
+bool has_lost_address(const std::string& address) {
+  const auto ip = boards::parse_ip(address);
+  const auto own = boards::own_addresses();
+  return ip && own && !ip->is_loopback() &&
+         std::ranges::none_of(
+             *own, [&](const boards::OwnAddress& each) { return each.address.ip == *ip; });
+}
+
+Task<Result<operations::Cluster>> find_own_cluster(Context* context, const LocalBoard* board,
+                                                   std::string address,
+                                                   operations::ClusterPoller* poller) {
+  context->board_addresses = {address};
+  // Browsing also finds restored copies, which only the id tells apart.
+  const auto id = board->world.storage.read_file(board->layout.state("cluster-id"), 64);
+  if (id && has_lost_address(address)) {
+    context->expected_ids = {*id};
+    context->board_addresses = co_await boards::browse_service(
+        &context->machine.loop(), std::string(management::service_type));
+  }
+  if (poller != nullptr) co_return co_await poller->survey(context, context->board_addresses);
+  co_return co_await operations::survey(context, operations::Browse::never);
+}
 
 void add_board_folder(const std::string& name, const management::Profile& profile,
                       archive::Files& files) {
@@ -31,7 +58,21 @@ management::Profile own_profile(const LocalBoard& board) {
   return profile;
 }
 
-Task<Result<operations::Cluster>> log_in_on_board(Context* context, const LocalBoard* board) {
+std::string login_id_of(const LocalBoard& board) {
+  const management::ConsoleCredentials credentials = board.state().credentials;
+  os::Storage& storage = board.world.storage;
+  const json::Value identity =
+      management::read_record(storage, board.layout.state("identity.json"));
+  const auto config = node::load_config(
+      storage.read_file(board.layout.settings_file, ini::file_bytes_max).value_or(""),
+      board.layout.settings_file, {});
+  return std::format("{} {} {} {} {}", credentials.id(), credentials.server,
+                     text_at(identity, "authority"), text_at(identity, "certificate"),
+                     config && has_lost_address(config->address()));
+}
+
+Task<Result<operations::Cluster>> log_in_on_board(Context* context, const LocalBoard* board,
+                                                  operations::ClusterPoller* poller) {
   const management::Profile profile = own_profile(*board);
   const node::Config config = CO_TRY(profile.config());
   const Authorities authorities = CO_TRY(Authorities::of(board->world, profile));
@@ -39,8 +80,8 @@ Task<Result<operations::Cluster>> log_in_on_board(Context* context, const LocalB
     return operations::server_for_workers(virtual_ip, std::span(&config, 1));
   };
   CO_TRY(operations::log_in_as(*context, authorities, server_with(""), "console"));
-  context->board_addresses = {config.address()};
-  operations::Cluster cluster = co_await operations::survey(context, operations::Browse::never);
+  operations::Cluster cluster =
+      CO_TRY(co_await find_own_cluster(context, board, config.address(), poller));
   if (std::ranges::all_of(cluster.boards, &operations::Board::is_worker))
     co_return fail(ErrorCode::unavailable, "no member answers" + cluster.unreachable);
   std::string shared = cluster.virtual_ip;
@@ -54,7 +95,7 @@ Task<Result<operations::Cluster>> log_in_on_board(Context* context, const LocalB
       url && shared.empty() && !cluster.find(url->host) &&
       node::parse_endpoint(server)->port != config.balancer.options.listen.port)
     server = recorded;
-  CO_TRY(operations::log_in_as(*context, authorities, server, "console"));
+  CO_TRY(operations::use_server(*context, server));
   co_return cluster;
 }
 

@@ -107,6 +107,7 @@ const Handler::Route* Handler::find_route(const http::RequestHead& head) {
       {"GET /api/status", Access::session, &Handler::get_dashboard},
       {"GET /api/pods", Access::session, &Handler::get_dashboard},
       {"GET /api/events", Access::session, &Handler::get_dashboard},
+      {"GET /api/trends/", Access::session, &Handler::get_dashboard},
       {"GET /api/logs/", Access::session, &Handler::get_dashboard},
       {"GET /api/blank", Access::session, &Handler::get_blank},
       {"GET /api/settings", Access::session, &Handler::get_settings},
@@ -235,15 +236,20 @@ Task<Result<std::shared_ptr<Handler::ClusterView>>> Handler::cluster_view() {
   if (state.mode != ConsoleMode::cluster)
     co_return fail(ErrorCode::conflict, "this board has no cluster yet");
   const MonotonicTime now = board_.world.clock.now();
-  if (view_ && view_->password_id == state.credentials.id() && now < view_->expires)
-    co_return view_;
-  auto view = std::make_shared<ClusterView>(board_.process, state.credentials.id(),
+  const std::string login_id = login_id_of(board_);
+  if (view_ && view_->login_id == login_id && now < view_->expires) co_return view_;
+  auto view = std::make_shared<ClusterView>(board_.process, state.credentials.id(), login_id,
                                             now + cluster_login_lifetime);
-  operations::Cluster cluster = CO_TRY(co_await log_in_on_board(&view->context, &board_));
   view->context.pool = &pool_;
-  view->data.emplace(view->context, std::move(cluster));
+  operations::Cluster cluster = CO_TRY(co_await log_in_on_board(&view->context, &board_, &poller_));
+  view->data.emplace(view->context, poller_, std::move(cluster));
   view_ = view;
   co_return view;
+}
+
+Task<void> Handler::close() {
+  co_await poller_.close();
+  co_await pool_.close();
 }
 
 Handler::Answer Handler::send(http::Exchange* exchange, http::Response response) {

@@ -18,7 +18,7 @@ class Handler final : public http::Handler {
   /// Whether the process may end.
   bool is_idle();
   /// To be awaited once no request is open any more.
-  Task<void> close() { return pool_.close(); }
+  Task<void> close();
 
  private:
   struct Request {
@@ -35,6 +35,7 @@ class Handler final : public http::Handler {
   struct ClusterView {
     Context context;
     std::string password_id;
+    std::string login_id;
     MonotonicTime expires;
     std::optional<operations::DashboardData> data = {};
   };
@@ -85,6 +86,7 @@ class Handler final : public http::Handler {
   std::string local_name_;
   MonotonicTime local_name_expires_;
   operations::ConnectionPool pool_;
+  operations::ClusterPoller poller_{board_.world};
   std::shared_ptr<ClusterView> view_;
   int open_requests_ = 0;
   MonotonicTime last_request_;

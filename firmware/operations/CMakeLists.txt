@@ -20,6 +20,7 @@ tripod_library(operations COLD
     status/dashboard/dashboard_data.cpp status/dashboard/history.cpp status/status.cpp
     status/cluster_facts.cpp status/health_monitor.cpp status/test_alerts.cpp
     settings/listing.cpp settings/preview.cpp settings/probe.cpp settings/problems.cpp
+    status/dashboard/cluster_poller.cpp cluster/move.cpp cluster/recover.cpp cluster/rotation.cpp cluster/uncordon.cpp
     updates/release.cpp updates/signed_release.cpp updates/update.cpp updates/update_file.cpp
     volumes/commands.cpp volumes/repair.cpp volumes/transfer.cpp volumes/volume.cpp volumes/volume_api.cpp
     volumes/claim_pause.cpp

@@ -18,7 +18,7 @@ constexpr CatalogEntry catalog_entries[] = {
     catalog_entry<logs>(Topic::troubleshooting, ConsoleUse::query),
     catalog_entry<disk_usage>(Topic::troubleshooting, ConsoleUse::query),
     catalog_entry<disk_remove>(Topic::troubleshooting, ConsoleUse::job),
-    catalog_entry<selftest>(Topic::troubleshooting),
+    catalog_entry<selftest>(Topic::troubleshooting, ConsoleUse::job),
     catalog_entry<support>(Topic::troubleshooting, ConsoleUse::job, "tripod-support.tar.gz"),
 
     catalog_entry<config_get>(Topic::settings, ConsoleUse::query),
@@ -27,8 +27,8 @@ constexpr CatalogEntry catalog_entries[] = {
     catalog_entry<config_edit>(Topic::settings),
     catalog_entry<config_apply>(Topic::settings, ConsoleUse::job),
     catalog_entry<address_show>(Topic::settings),
-    catalog_entry<address_set>(Topic::settings),
-    catalog_entry<address_remove>(Topic::settings),
+    catalog_entry<address_set>(Topic::settings, ConsoleUse::job),
+    catalog_entry<address_remove>(Topic::settings, ConsoleUse::job),
 
     catalog_entry<reboot>(Topic::boards, ConsoleUse::job),
     catalog_entry<shutdown>(Topic::boards, ConsoleUse::job),
@@ -36,6 +36,7 @@ constexpr CatalogEntry catalog_entries[] = {
     catalog_entry<board_remove>(Topic::boards, ConsoleUse::job),
     catalog_entry<board_reset>(Topic::boards, ConsoleUse::job),
     catalog_entry<board_replace>(Topic::boards, ConsoleUse::job),
+    catalog_entry<board_uncordon>(Topic::boards, ConsoleUse::job),
     catalog_entry<token_create>(Topic::boards),
     catalog_entry<token_list>(Topic::boards),
     catalog_entry<token_delete>(Topic::boards),
@@ -50,7 +51,7 @@ constexpr CatalogEntry catalog_entries[] = {
     catalog_entry<backup_job>(Topic::backups),
     catalog_entry<restore_cluster_or_namespace>(Topic::backups, ConsoleUse::setup_job),
     catalog_entry<recover>(Topic::backups, ConsoleUse::job),
-    catalog_entry<move_cluster>(Topic::backups),
+    catalog_entry<move_cluster>(Topic::backups, ConsoleUse::job),
     catalog_entry<volume_list>(Topic::backups),
     catalog_entry<volume_restore>(Topic::backups, ConsoleUse::job),
     catalog_entry<volume_promote>(Topic::backups, ConsoleUse::job),
@@ -58,7 +59,7 @@ constexpr CatalogEntry catalog_entries[] = {
 
     catalog_entry<certs_check>(Topic::keys),
     catalog_entry<certs_renew>(Topic::keys, ConsoleUse::job),
-    catalog_entry<certs_rotate>(Topic::keys),
+    catalog_entry<certs_rotate>(Topic::keys, ConsoleUse::job),
     catalog_entry<kubeconfig>(Topic::keys),
     catalog_entry<secrets_rewrite>(Topic::keys),
 };

@@ -50,18 +50,21 @@ Command reboot(Context* context, protocol::Reboot request);
 Command shutdown(Context* context, protocol::Shutdown request);
 Command board_reset(Context* context, protocol::ResetBoard request);
 
+// uncordon.cpp
+Command board_uncordon(Context* context, protocol::UncordonBoard request);
+
 // adopt.cpp
 Command discover(Context* context, protocol::Discover request);
 Command adopt(Context* context, protocol::Adopt request);
 
-// membership.cpp
+// membership.cpp, recover.cpp and move.cpp
 Command board_add(Context* context, protocol::AddBoard request);
 Command board_remove(Context* context, protocol::RemoveBoard request);
 Command board_replace(Context* context, protocol::ReplaceBoard request);
 Command recover(Context* context, protocol::Recover request);
 Command move_cluster(Context* context, protocol::MoveCluster request);
 
-// certs.cpp
+// certs.cpp and rotation.cpp
 Command certs_renew(Context* context, protocol::RenewCertificates request);
 Command certs_rotate(Context* context, protocol::RotateCertificates request);
 Command kubeconfig(Context* context, protocol::MakeKubeconfig request);

@@ -21,7 +21,7 @@ Task<Result<>> resume_job(Context* context, const LocalBoard* board,
     // Much may have changed while the board was off.
     context->progress("This operation was interrupted, perhaps by a power cut. Go on with it?");
     if (!co_await context->console.ask())
-      co_return refuse("it was interrupted; the lines above show how far it got");
+      co_return refuse("it was interrupted; its log shows how far it got");
   }
   if (board->state().mode != ConsoleMode::cluster) {
     if (operations::boards_of_own_change(*context).empty()) co_return Result<>{};
@@ -30,11 +30,15 @@ Task<Result<>> resume_job(Context* context, const LocalBoard* board,
   if (!board->world.storage.exists(context->home() + "/admin.conf")) co_return Result<>{};
   CO_TRY(context->log_in());
   const node::Config config = CO_TRY(own_profile(*board).config());
-  CO_TRY(co_await operations::finish_own_change(context, config.address()));
+  const Result<> finished = co_await operations::finish_own_change(context, config.address());
+  // A power cut rolls back the change on trial, which a rotation then makes again.
+  if (!finished && !request->is<protocol::RotateCertificates>()) co_return finished;
   // The operation decides what to do about a board that does not become ready.
-  if (!request->is<protocol::Recover>())
+  if (!request->is<protocol::Recover>() && !request->is<protocol::MoveCluster>())
     std::ignore =
         co_await operations::wait_ready(context, {.host = config.address(), .name = config.name});
+  // The home is about to get a new kubeconfig, with which the operation must log in.
+  if (!finishes_setup) context->admin = {};
   co_return context->checkpoint.note_no_restart();
 }
 

@@ -31,6 +31,9 @@ Result<Backup> open_backup(const Context& context, const protocol::Restore& requ
   if (request.keys_only)
     return refuse("{} has other CAs than the backup; expected a new folder", context.home());
   return refuse(
+      {.field = "FILE|TARGET",
+       .reason = "This set-up has begun with the keys of another cluster. Choose the same backup "
+                 "as before, or write the cards anew."},
       "{} has other CAs than the backup, which is of another cluster or older than "
       "`tripod certs rotate`. It needs a new folder, and blank boards: `tripod board reset` "
       "erases a board, and a machine with the package then needs `tripod install --unclaimed` "
@@ -67,7 +70,11 @@ Task<Result<SavedVolumes>> check_saved_volumes(Context* context, const protocol:
     }
   }
   if (saved) co_return saved;
-  co_return refuse("{}; --no-volumes restores the rest", saved.error().message);
+  co_return refuse({.field = "FILE|TARGET",
+                    .reason = "The data of the volumes in this backup are damaged or incomplete. "
+                              "The rest can be restored without them.",
+                    .override_flag = "no-volumes"},
+                   "{}; --no-volumes restores the rest", saved.error().message);
 }
 
 /// Boards read the files of claims themselves.
@@ -124,8 +131,16 @@ Task<std::string> plan_for_unsaved_folders(Context* context, Cluster found,
       join(unsaved, ", "));
 }
 
+/// The page lists a warning by itself. Returns the line for the end of the command's output.
+std::string closing_warning(const Context& context, std::string_view for_page,
+                            std::string for_command) {
+  if (!context.console.is_page()) return for_command;
+  context.warn(for_page);
+  return "";
+}
+
 /// The restored boards get the secrets that they had, which may have been changed since.
-std::string warn_of_old_secrets(const BackupSource& source) {
+std::string warn_of_old_secrets(const Context& context, const BackupSource& source) {
   const RepositorySource* repository = source.repository.get();
   if (repository == nullptr || !repository->configured) return "";
   const RepositoryAccess& old = *repository->configured;
@@ -136,15 +151,20 @@ std::string warn_of_old_secrets(const BackupSource& source) {
     settings += std::format(" backup.{}-credentials-file=@FILE",
                             old.target.starts_with("restic:s3:") ? "s3" : "rest");
   if (old.target != given.target || settings.empty()) return "";
-  return std::format(
-      "warning: the cluster has the secrets of the backup again, which are not those that you "
-      "gave. "
-      "If they are out of date: tripod config set{}\n",
-      settings);
+  return closing_warning(
+      context,
+      "The cluster has the passwords that it had in the backup, and not those that you gave. If "
+      "they are out of date, set up backups again.",
+      std::format(
+          "warning: the cluster has the secrets of the backup again, which are not those that you "
+          "gave. "
+          "If they are out of date: tripod config set{}\n",
+          settings));
 }
 
 /// A backup has no settings of workers. One that runs finds its cluster again by itself.
-std::string warn_about_workers(const protocol::Restore& request, const Cluster& restored) {
+std::string warn_about_workers(const Context& context, const protocol::Restore& request,
+                               const Cluster& restored) {
   std::set<std::string> missing;
   for (const Board& board : restored.boards) {
     if (board.is_worker() && !board.is_ready()) missing.insert(board.name);
@@ -153,16 +173,24 @@ std::string warn_about_workers(const protocol::Restore& request, const Cluster& 
   for (const Board& board : restored.copies) {
     if (board.is_worker() && !board.is_ready()) missing.insert(board.name);
     if (!board.is_worker() || !board.is_ready() || missing.erase(board.name) == 0) continue;
-    text += std::format(
-        "The worker {0} stays with the original cluster. In this one, run: tripod board remove "
-        "{0}\n",
-        board.name);
+    text += closing_warning(
+        context,
+        std::format("The worker {} stays with the original cluster. Remove it from this one.",
+                    board.name),
+        std::format(
+            "The worker {0} stays with the original cluster. In this one, run: tripod board remove "
+            "{0}\n",
+            board.name));
   }
   for (const std::string& name : missing) {
-    text += std::format(
-        "warning: the worker {0} has not come to this cluster; to add it or a blank board: tripod "
-        "board replace {0}\n",
-        name);
+    text += closing_warning(context,
+                            std::format("The worker {} has not come to this cluster. Replace it, "
+                                        "by itself or by a blank board.",
+                                        name),
+                            std::format("warning: the worker {0} has not come to this cluster; to "
+                                        "add it or a blank board: tripod "
+                                        "board replace {0}\n",
+                                        name));
   }
   if (std::ranges::any_of(restored.boards, &Board::is_worker) &&
       std::ranges::any_of(request.settings, is_for_workers))
@@ -207,6 +235,9 @@ Task<Result<Cluster>> find_targets(Context* context, const protocol::Restore* re
   if (may_mean_copy(*context, *request) && !context->options.boards && found.has_quorum() &&
       !found.spares.empty())
     co_return refuse(
+        {.field = "address",
+         .reason =
+             "The cluster of this backup still runs at these addresses. A copy needs other ones."},
         "the cluster runs at these addresses. A copy needs another --address; to overwrite the "
         "cluster, name its boards by --boards");
   if (found.doubt != Doubt::none)
@@ -238,19 +269,27 @@ Result<std::string> check_copy(const Context& context, const protocol::Restore& 
       context.expected_ids.contains(original.status.cluster_id) ||
       std::ranges::contains(recorded_boards(context) | std::views::values, original.address);
   if (is_its_folder)
-    return refuse("{}, and {} is its folder; a copy needs a new --dir", runs, context.home());
+    return refuse({.reason = "The cluster of this backup still runs. Switch it off first."},
+                  "{}, and {} is its folder; a copy needs a new --dir", runs, context.home());
   if (!site.virtual_ip.empty() && site.virtual_ip == origin.virtual_ip)
-    return refuse("{} and has {}; expected another --virtual-ip", runs, site.virtual_ip);
+    return refuse(
+        {.field = "virtual-ip",
+         .reason = "The cluster of this backup still runs. A copy needs another virtual IP."},
+        "{} and has {}; expected another --virtual-ip", runs, site.virtual_ip);
   Profile profile = site.profiles.front();
   TRY(assign_all(context, profile, request.settings));
   const node::Config config = TRY(site.profiles.front().config());
   if (!config.controller_manager.load_balancer_pool.empty() && !request.network.load_balancer_pool)
-    return refuse("{} and announces its pool; expected another --load-balancer-pool", runs);
+    return refuse({.field = "load-balancer-pool",
+                   .reason = "The cluster of this backup still runs. A copy needs other addresses "
+                             "for applications."},
+                  "{} and announces its pool; expected another --load-balancer-pool", runs);
   std::string warning = std::format(
       "\nwarning: {}. The copy runs the same pods, with the same shares and credentials.", runs);
   if (!TRY(profile.config()).backup.target.empty())
     warning +=
-        " It writes backups of its own to backup.target, and removes none of the original's.";
+        std::format(" It writes backups of its own to {}, and removes none of the original's.",
+                    context.words("backup.target", "the same target"));
   return warning;
 }
 
@@ -306,9 +345,12 @@ Result<std::vector<Member>> leave_out_boards(const protocol::Restore& request, c
     profiles.push_back(site.profiles[i]);
   }
   if (left_out.empty()) return left_out;
-  if (kept.empty()) return refuse("--with: expected at least one blank board");
+  if (kept.empty())
+    return refuse({.field = "with", .reason = "Choose at least one blank board."},
+                  "--with: expected at least one blank board");
   if (!std::ranges::contains(kept, BoardRole::member, &Member::role))
     return refuse(
+        {.field = "with"},
         "only the witness would be restored, which serves no API; expected a board for {}",
         left_out[0].name);
   const auto balances = [](const Profile& profile) {
@@ -316,8 +358,8 @@ Result<std::vector<Member>> leave_out_boards(const protocol::Restore& request, c
   };
   if (site.virtual_ip.empty() && std::ranges::none_of(profiles, balances) &&
       std::ranges::any_of(site.profiles, balances))
-    return refuse("the cluster has no virtual IP, so it needs {}, at {}", left_out[0].name,
-                  left_out[0].address);
+    return refuse({.field = "with"}, "the cluster has no virtual IP, so it needs {}, at {}",
+                  left_out[0].name, left_out[0].address);
   if (auto server = node::parse_endpoint(site.server);
       server && std::ranges::contains(left_out, server->host, &Member::address)) {
     const auto balancer = std::ranges::find_if(profiles, balances);
@@ -349,6 +391,7 @@ Task<Result<RestorePlan>> agree_on_targets(Context* context, const protocol::Res
     wanted.push_back(
         {.name = config.name, .address = addresses.back(), .role = config.board_role()});
   }
+  context->begin_step("Checking the boards");
   const Cluster found = CO_TRY(co_await find_targets(context, request, addresses));
   for (const Board& board : found.boards) {
     if (board.answers() && !board.is_removed && !board.is_worker() &&
@@ -368,10 +411,15 @@ Task<Result<RestorePlan>> agree_on_targets(Context* context, const protocol::Res
   for (std::size_t i = 0; i < wanted.size(); ++i) {
     if (!boards[i].is_card() && boards[i].prefix_of(wanted[i].address).empty())
       co_return refuse(
+          {.field = "address",
+           .reason = std::format("The machine for {} does not have the address {}. Enter the "
+                                 "address that the first machine has now.",
+                                 wanted[i].name, wanted[i].address)},
           "{} does not have {}; give the present addresses by --address{}", wanted[i].name,
           wanted[i].address,
           found.spares.empty() ? "" : ", or a new --dir for a copy on the blank boards");
-    CO_TRY(co_await check_address_free(context, wanted[i].address, boards));
+    CO_TRY(explain({.field = "address"},
+                   co_await check_address_free(context, wanted[i].address, boards)));
     plan += std::format("\n  {} at {}{}: {}", wanted[i].name, wanted[i].address,
                         wanted[i].role == BoardRole::witness ? ", the witness" : "",
                         describe(boards[i]));
@@ -380,7 +428,8 @@ Task<Result<RestorePlan>> agree_on_targets(Context* context, const protocol::Res
     plan += std::format("\n  {} is left out. The cluster forgets it, and its copies of volumes",
                         member.name);
   if (backup->site.virtual_ip != origin.virtual_ip)
-    CO_TRY(co_await check_virtual_ip_free(context, backup->site.virtual_ip, boards));
+    CO_TRY(explain({.field = "virtual-ip"},
+                   co_await check_virtual_ip_free(context, backup->site.virtual_ip, boards)));
   if (found.has_quorum())
     plan += "\nThese boards are a running cluster. It loses all changes since then.";
   warning += console_notice(
@@ -428,6 +477,7 @@ Task<Result<Cluster>> restore_members(Context* context, const protocol::Restore*
     CO_TRY(co_await keep_hardware(context, boards[i], &profile));
     Change change =
         CO_TRY(co_await prepare_board(context, boards[i], profile, "restore", request->settings));
+    context->begin_step("Sending the backup to " + change.board.name);
     context->progress(change.board.name + ": sending the snapshot");
     CO_TRY(co_await upload_snapshot(context, change.board, backup->snapshot_gz));
     if (boards[i].name.empty()) blank.push_back(change.board);
@@ -440,7 +490,26 @@ Task<Result<Cluster>> restore_members(Context* context, const protocol::Restore*
   // If this is interrupted, some boards have the old id and some the new one.
   context->expected_ids.insert(CO_TRY(planned_id(changes.front().next)));
   CO_TRY(record_cluster(*context, context->expected_ids));
+  context->begin_step("Starting the boards");
   co_return co_await start_together(context, std::move(changes));
+}
+
+/// Returns how to add them again.
+Task<Result<std::string>> forget_boards(Context* context, const Cluster* restored,
+                                        std::vector<Member> left_out) {
+  std::string text;
+  for (const Member& member : left_out) {
+    const Session session = CO_TRY(restored->api(*context));
+    CO_TRY(co_await remove_node(session, member.name));
+    text += closing_warning(
+        *context, std::format("{} was left out. You can add a blank board later.", member.name),
+        std::format(
+            "To add {0} again, start a blank board and run: tripod board replace {0} --address "
+            "{1}{2}\n",
+            member.name, member.address,
+            member.role == BoardRole::witness ? " --role witness" : ""));
+  }
+  co_return text;
 }
 
 /// The target may have a newer backup by the time that the restore is resumed.
@@ -485,6 +554,7 @@ Command restore(Context* context, protocol::Restore request) {
   if (const std::string chosen = text_at(context->checkpoint.recall("restore"), "backup");
       !chosen.empty())
     request.backup = chosen;
+  context->begin_step("Reading the backup");
   const BackupSource source = CO_TRY(
       co_await open_source(context, request.source, nullptr, &request.target, request.backup));
   context->progress("checking " + source.label);
@@ -518,20 +588,18 @@ Command restore(Context* context, protocol::Restore request) {
       is_resumed ? wait_for_members(context, plan.boards)
                  : restore_members(context, &request, &backup, &source, plan.boards, kubeconfig);
   Cluster restored = CO_TRY(co_await std::move(starting));
+  context->begin_step("Bringing back addresses, workers and volumes");
   CO_TRY(co_await announce(context, &restored, &site));
   restored = co_await wait_for_workers(context, std::move(restored));
-  Output output{std::format("The cluster is restored at {}.\n", site.server), result()};
-  if (!context->checkpoint.is_on_board())
-    output.text += std::format("  export KUBECONFIG={}/admin.conf\n", home);
-  output.text += warn_of_old_secrets(source) + warn_about_workers(request, restored);
-  for (const Member& member : plan.left_out) {
-    const Session session = CO_TRY(restored.api(*context));
-    CO_TRY(co_await remove_node(session, member.name));
-    output.text += std::format(
-        "To add {0} again, start a blank board and run: tripod board replace {0} --address "
-        "{1}{2}\n",
-        member.name, member.address, member.role == BoardRole::witness ? " --role witness" : "");
-  }
+  Output output{
+      context->words(
+          std::format("The cluster is restored at {}.\n  export KUBECONFIG={}/admin.conf\n",
+                      site.server, home),
+          "The cluster is restored.\n"),
+      result()};
+  output.text +=
+      warn_of_old_secrets(*context, source) + warn_about_workers(*context, request, restored);
+  output.text += CO_TRY(co_await forget_boards(context, &restored, plan.left_out));
   co_return co_await restore_volumes({context, &restored, &source, &reader, saved, plan.left_out,
                                       std::move(output), request.no_volumes, request.keep_folders,
                                       request.with.has_value()});

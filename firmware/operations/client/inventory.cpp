@@ -534,4 +534,9 @@ Task<Result<std::vector<os::Address>>> published_servers(Session session) {
   co_return servers;
 }
 
+Cluster cluster_of(const Context& context, const Seen& seen,
+                   const std::vector<std::string>& named) {
+  return assemble(context, seen, named);
+}
+
 }  // namespace tripod::operations

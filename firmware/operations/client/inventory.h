@@ -71,4 +71,8 @@ std::map<std::string, std::string> recorded_boards(const Context& context);
 /// context's home says. A name that none of them knows is that of a member.
 BoardRole role_of(const Context& context, const Cluster& cluster, const std::string& name);
 
+/// What survey() makes of these results of inspect(), by host. It has begun at `named`.
+Cluster cluster_of(const Context& context, const std::map<std::string, Board>& seen,
+                   const std::vector<std::string>& named);
+
 }  // namespace tripod::operations

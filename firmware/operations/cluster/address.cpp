@@ -7,10 +7,12 @@
 #include "firmware/kube/bootstrap/board_services.h"
 #include "firmware/kube/client/config/cluster_info.h"
 #include "firmware/operations/client/session.h"
+#include "firmware/operations/cluster/console_access.h"
 #include "firmware/operations/cluster/workers.h"
 #include "firmware/operations/operations.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
+#include "platform/boards/net/network_plan.h"
 #include "platform/ini/schema.h"
 #include "platform/os/text_file.h"
 #include "platform/yaml/yaml.h"
@@ -87,10 +89,13 @@ Task<Result<>> wait_for(Session session, std::string address) {
     }
     CO_TRY(co_await async::sleep_for(clock, pause));
   } while (clock.now() < limit);
-  co_return fail(ErrorCode::unavailable,
-                 std::format("not all boards have applied the address yet, so no kubeconfig was "
-                             "changed. Run the command again once this is fixed:\n{}",
-                             trouble));
+  co_return fail_with(
+      {.reason =
+           "Not all boards have taken the address yet. Try again once all of them are ready."},
+      {ErrorCode::unavailable,
+       std::format("not all boards have applied the address yet, so no kubeconfig was "
+                   "changed. Run the command again once this is fixed:\n{}",
+                   trouble)});
 }
 
 // --- who names it ---
@@ -151,9 +156,10 @@ Result<> rename_server(const Session& session, const std::string& url) {
 }
 
 /// From now on clients come to `server`, by which `session` has come.
-Task<Result<std::string>> tell_everybody(Session session, bool shared) {
+Task<Result<std::string>> tell_everybody(Context* context, Session session, bool shared) {
   const std::string url = node::url_of(session.server);
   CO_TRY(co_await publish_server(session, url, shared));
+  CO_TRY(use_server(*context, url));
   co_return std::format(
       "{0} and cluster-info now name {1}.\n"
       "On each node that has joined by kubeadm, run:\n"
@@ -171,13 +177,14 @@ Task<Result<std::string>> show(Session session) {
                         shared.holder.empty() ? "no board" : shared.holder, shared.troubles);
 }
 
-Task<Result<std::string>> share(Session session, std::vector<std::string> addresses) {
+Task<Result<std::string>> share(Context* context, Session session,
+                                std::vector<std::string> addresses) {
   const Shared before = CO_TRY(co_await look(session));
-  const json::Value accepted = CO_TRY(co_await set(session, addresses));
+  const json::Value accepted = CO_TRY(explain({.field = "IP"}, co_await set(session, addresses)));
   const std::string first = addresses_in(accepted).front();
   session.server = {.tls = true, .host = first, .port = before.port};
   CO_TRY(co_await wait_for(session, first));
-  co_return co_await tell_everybody(std::move(session), true);
+  co_return co_await tell_everybody(context, std::move(session), true);
 }
 
 /// Another way to the cluster than by the address: a board that balances at its own, else any API
@@ -210,16 +217,73 @@ Task<Result<>> wait_removed(Session session, std::vector<std::string> servers) {
   co_return Result<>{};
 }
 
-Task<Result<std::string>> give_up(Session session) {
+Task<Result<std::string>> give_up(Context* context, Session session) {
   const Shared shared = CO_TRY(co_await look(session));
-  if (shared.addresses.empty()) co_return "no virtual IP is set\n";
-  if (std::ranges::contains(shared.addresses, session.server.host)) {
+  // A job may have been interrupted before it told everybody.
+  if (shared.addresses.empty() && !context->checkpoint.is_on_board())
+    co_return "no virtual IP is set\n";
+  if (context->checkpoint.is_on_board() ||
+      std::ranges::contains(shared.addresses, session.server.host)) {
     session.server = CO_TRY(co_await find_other(session, shared));
   }
   CO_TRY(co_await set(session, {}));
-  std::string told = CO_TRY(co_await tell_everybody(session, false));
+  std::string told = CO_TRY(co_await tell_everybody(context, session, false));
   CO_TRY(co_await wait_removed(std::move(session), shared.servers));
   co_return told;
+}
+
+// --- on a board ---
+
+/// The servers check this, too, but by then the page has been sent to the address.
+Task<Result<>> check_new_address(Context* context, const Cluster* cluster, std::string text) {
+  const std::string host = text.substr(0, text.find('/'));
+  const auto ip = boards::parse_ip(host);
+  if (!ip) co_return refuse({.field = "IP"}, "Enter an IP address, for example 192.168.1.10.");
+  bool is_on_link = false;
+  for (const Board& board : cluster->boards) {
+    if (board.address == host)
+      co_return refuse({.field = "IP"}, "That is the address of {}. Choose an unused one.",
+                       board.name);
+    for (const std::string& each : board.status.network.addresses) {
+      const auto network = boards::parse_prefix(each);
+      is_on_link = is_on_link || (network && boards::holds(*network, *ip));
+    }
+  }
+  if (!is_on_link) co_return refuse({.field = "IP"}, "Choose an address in the boards' network.");
+  if (ip->is_loopback()) co_return Result<>{};  // every machine has all of those
+  co_return explain(
+      {.field = "IP", .reason = "Another device has that address. Choose an unused one."},
+      co_await check_virtual_ip_free(context, host, cluster->boards));
+}
+
+/// The page may lose its address, so it is asked, and told the next one.
+Task<Result<>> confirm_new_host(Context* context, std::string effect, std::string host) {
+  CO_TRY(co_await context->confirm(std::format(
+      "{} The console is then at {}, and you need a new kubeconfig.", effect, console_url(host))));
+  co_await context->console.announce_move(host, context->admin.certificate_authority_data);
+  co_return Result<>{};
+}
+
+/// A job asks a board directly: the old virtual IP may be what has stopped working.
+Task<Result<Session>> open_for_change(Context* context, Cluster* found) {
+  if (!context->checkpoint.is_on_board()) co_return co_await open_server(context);
+  context->begin_step("Checking the boards");
+  context->console.expect_steps(2);
+  *found = CO_TRY(co_await lock_cluster(context));
+  co_return explain({.reason = "No board is ready."}, found->api(*context));
+}
+
+/// `told`: for the command line.
+Command finish_change(Context* context, Cluster with_workers, std::string told) {
+  context->begin_step("Telling all boards");
+  const std::string redirected =
+      CO_TRY(co_await redirect_workers(context, std::move(with_workers)));
+  const std::string& server = context->admin.server;
+  co_return Output{
+      context->words(
+          redirected + told,
+          std::format("The cluster is at {} now. Download a new kubeconfig.", context->admin.host)),
+      json::Object{{"server", server}}};
 }
 
 }  // namespace
@@ -235,6 +299,14 @@ Task<Result<>> publish_server(Session session, std::string url, bool shared) {
   co_return url == session.url ? Result<>() : rename_server(session, url);
 }
 
+Result<> use_server(Context& context, const std::string& url) {
+  const node::EtcdServer server = TRY(node::parse_api_url(url));
+  context.admin.server = url;
+  context.admin.host = server.host;
+  context.admin.port = server.port;
+  return {};
+}
+
 Command address_show(Context* context, protocol::ShowAddress) {
   CO_TRY(context->log_in_to_api());
   const Session session = CO_TRY(context->server());
@@ -243,22 +315,41 @@ Command address_show(Context* context, protocol::ShowAddress) {
 
 Command address_set(Context* context, protocol::SetAddress request) {
   const auto addresses = ini::split_list(join(request.addresses, ","));
-  if (addresses.empty()) co_return refuse("expected an address, for example 192.168.1.10");
-  const Session session = CO_TRY(co_await open_server(context));
+  if (addresses.empty())
+    co_return refuse({.field = "IP"}, "expected an address, for example 192.168.1.10");
+  Cluster found;
+  const Session session = CO_TRY(co_await open_for_change(context, &found));
   CO_TRY(need_authority(session));
   const Cluster cluster = CO_TRY(co_await lock_for_workers(context, session));
-  const std::string told = CO_TRY(co_await share(session, addresses));
-  const std::string redirected = CO_TRY(co_await redirect_workers(context, cluster));
-  co_return Output{redirected + told};
+  if (context->checkpoint.is_on_board()) {
+    for (const std::string& each : addresses)
+      CO_TRY(co_await check_new_address(context, &found, each));
+    const std::string host = addresses[0].substr(0, addresses[0].find('/'));
+    CO_TRY(co_await confirm_new_host(
+        context,
+        std::format("{} becomes the virtual IP. The router must not give it to another device.",
+                    host),
+        host));
+  }
+  context->begin_step("Changing the virtual IP");
+  const std::string told = CO_TRY(co_await share(context, session, addresses));
+  co_return co_await finish_change(context, cluster, told);
 }
 
 Command address_remove(Context* context, protocol::RemoveAddress) {
-  const Session session = CO_TRY(co_await open_server(context));
+  Cluster found;
+  const Session session = CO_TRY(co_await open_for_change(context, &found));
   CO_TRY(need_authority(session));
   const Cluster cluster = CO_TRY(co_await lock_for_workers(context, session));
-  const std::string told = CO_TRY(co_await give_up(session));
-  const std::string redirected = CO_TRY(co_await redirect_workers(context, cluster));
-  co_return Output{redirected + told};
+  for (const Board& board : found.boards) {
+    if (!context->checkpoint.is_own_run(board.status.run) || found.virtual_ip.empty()) continue;
+    CO_TRY(co_await confirm_new_host(
+        context, "Without a virtual IP, clients and workers depend on a single board.",
+        board.address));
+  }
+  context->begin_step("Removing the virtual IP");
+  const std::string told = CO_TRY(co_await give_up(context, session));
+  co_return co_await finish_change(context, cluster, told);
 }
 
 }  // namespace tripod::operations

@@ -4,12 +4,14 @@
 #include <span>
 #include <string>
 
-#include "firmware/operations/client/session.h"
+#include "firmware/operations/context.h"
 
 namespace tripod::operations {
 
 /// Makes the session's kubeconfig, and what joining nodes are told, name `url`. `shared`: it is the
 /// address of all boards.
 Task<Result<>> publish_server(Session session, std::string url, bool shared);
+/// Makes `url` the server of the context's login. No file changes.
+Result<> use_server(Context& context, const std::string& url);
 
 }  // namespace tripod::operations

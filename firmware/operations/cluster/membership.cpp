@@ -1,4 +1,6 @@
-// `tripod board add`, `remove` and `replace`, `recover` and `move`: who the boards are, and where.
+// `tripod board add`, `remove` and `replace`.
+
+#include "firmware/operations/cluster/membership.h"
 
 #include <algorithm>
 
@@ -19,13 +21,6 @@
 
 namespace tripod::operations {
 namespace {
-
-struct JoinOptions {
-  SpareChoice spares = {};
-  TextList settings = {};
-  Drain drain = {};
-  Overrides overrides = {};
-};
 
 /// A board that has settings keeps them. A blank one gets those of `model`.
 Task<Result<Profile>> profile_for(Context* context, const Cluster* cluster, Member member,
@@ -58,8 +53,8 @@ Task<Result<Change>> prepare_rejoin(Context* context, const Cluster* cluster, Bo
   co_return change;
 }
 
-/// Makes `target` the member of that name, with a new copy of the data. The board joins by a
-/// token, and so finishes by itself after a power cut.
+}  // namespace
+
 Task<Result<>> rejoin(Context* context, const Cluster* cluster, Member member, Board target,
                       const JoinOptions* options) {
   const Session session = CO_TRY(cluster->api(*context, member.name));
@@ -84,6 +79,8 @@ Task<Result<>> rejoin(Context* context, const Cluster* cluster, Member member, B
   std::ignore = co_await remove_join_token(session, lines);  // else it expires in a day
   co_return co_await uncordon(context, joined, options->drain);
 }
+
+namespace {
 
 Result<Member> member_to_replace(const Context& context, const Cluster& cluster,
                                  const protocol::ReplaceBoard& request) {
@@ -258,112 +255,6 @@ Command join_board(Context* context, const Cluster* cluster, Member member, bool
                                                 {"role", role}}};
 }
 
-bool is_recovering(const Board& board) {
-  return board.status.recovering;
-}
-
-Result<Board> choose_survivor(const std::optional<std::string>& name, const Cluster& cluster) {
-  if (name) return cluster.find(*name);
-  std::vector<Board> running;
-  std::string list;
-  for (const Board& board : cluster.boards) {
-    if (!board.status.etcd) continue;
-    running.push_back(board);
-    list += std::format("\n  {}: {} log entries applied", board.name, board.member().applied_index);
-  }
-  if (running.size() == 1) return running[0];
-  if (running.empty())
-    return refuse(
-        "no board has an etcd member that runs; see `tripod status`, or use `tripod restore`");
-  return refuse("several members run; name the one whose data to keep:{}", list);
-}
-
-Task<Result<Board>> set_force(Context* context, Board survivor, std::vector<Member> members,
-                              bool force) {
-  Change change = CO_TRY(co_await draft_change(context, std::move(survivor)));
-  CO_TRY(set_members(change.next, members, "existing"));
-  if (force) CO_TRY(change.next.set("etcd.force-new-cluster", "true"));
-  change.next.set_recovering(force);
-  const auto boards = CO_TRY(co_await apply_changes(context, {change}));
-  co_return boards[0];
-}
-
-/// While force-new-cluster stays in the survivor's settings, their initial-cluster says whom the
-/// recovery has yet to bring back.
-Task<Result<Board>> go_on_alone(Context* context, const Cluster* cluster,
-                                std::optional<std::string> name) {
-  Board survivor = CO_TRY(choose_survivor(name, *cluster));
-  if (!survivor.status.etcd)
-    co_return refuse("the etcd member of {} does not run; see `tripod status`", survivor.label());
-  std::vector<Member> members = cluster->members;
-  std::erase_if(members, [](const Member& each) { return each.learner && !each.started; });
-  if (is_recovering(survivor)) members = parse_members(survivor.status.initial_cluster);
-  CO_TRY(co_await context->confirm(std::format(
-      "{} goes on alone, with the data that it has. Writes that reached only the other boards are "
-      "lost.\nMake sure that those are dead or switched off, and not just cut off from it.",
-      survivor.name)));
-  // The question may have been open for minutes.
-  const Cluster later = co_await survey(context, Browse::never, {survivor.host});
-  for (const Board& board : later.boards) {
-    const auto before = cluster->find(board.label());
-    if (board.answers() && !board.is_worker() && (!before || board.has_leader()))
-      co_return refuse("nothing was changed, because a board has come back; see `tripod status`");
-  }
-  // The setting acts once, and again after a start without it.
-  if (survivor.status.forced) {
-    survivor = CO_TRY(co_await set_force(context, survivor, members, false));
-    CO_TRY(co_await wait_until(context, survivor, "runs",
-                               [](const Board& now) { return now.status.etcd.has_value(); }));
-  }
-  survivor = CO_TRY(co_await set_force(context, survivor, members, true));
-  co_return co_await wait_ready(context, survivor);
-}
-
-Task<Result<>> bring_back(Context* context, std::vector<Member> members, JoinOptions options) {
-  const Cluster cluster = CO_TRY(co_await find_cluster(context, Browse::always));
-  std::vector<Member> missing;
-  for (const Member& member : members) {
-    auto board = cluster.find(member.name);
-    const bool is_member = std::ranges::contains(cluster.members, member.address, &Member::address);
-    // One that joins by itself after an interruption may get its vote at any moment.
-    if (board && !board->is_ready() && (is_member || board->status.joins)) {
-      board = CO_TRY(co_await wait_until(
-          context, *board, "has joined or given up",
-          [](const Board& now) { return now.is_ready() || !now.status.last_end.empty(); }));
-    }
-    if (board && board->is_ready()) continue;
-    missing.push_back(member);
-    missing.back().role = role_of(*context, cluster, member.name);
-  }
-  if (missing.empty()) co_return Result<>{};
-  const auto boards = assign_boards(options.spares, cluster, missing);
-  if (!boards) {
-    co_return refuse(
-        "the cluster serves again, but lacks boards; run `tripod recover` again when "
-        "they are there: {}",
-        boards.error().message);
-  }
-  std::string plan = "These boards get the keys of the cluster and a copy of its data:";
-  for (std::size_t i = 0; i < missing.size(); ++i) {
-    CO_TRY(co_await check_address_free(context, missing[i].address, *boards));
-    plan += std::format("\n  {}: {}", missing[i].name, describe((*boards)[i]));
-    const SoleCopies sole =
-        sole_copies(parse_volumes(reported_volumes(cluster)), cluster, missing[i].name);
-    if (!(*boards)[i].name.empty()) continue;
-    if (!sole.claims.empty())
-      plan += "; the old board has the only current copy of " + join(sole.claims, ", ");
-    plan += co_await name_claims_on(context, cluster, missing[i].name);
-  }
-  if (!co_await context->confirm(plan)) {
-    co_return fail(ErrorCode::cancelled,
-                   "the cluster serves again, but lacks these boards; run `tripod recover` again "
-                   "to add them");
-  }
-  for (std::size_t i = 0; i < missing.size(); ++i)
-    CO_TRY(co_await rejoin(context, &cluster, missing[i], (*boards)[i], &options));
-  co_return Result<>{};
-}
-
 /// The kubeconfig's server needs no management API, and takes tokens.
 Task<Result<Session>> session_for_removal(Context* context, std::string name, Board* running,
                                           Overrides overrides) {
@@ -417,37 +308,6 @@ std::string describe_removal(const std::string& name, const json::Value& removed
     members.push_back(json::as_string(member));
   return std::format("{}: etcd member {} removed; the members are {}\n", name,
                      json::get_string(removed, "id"), join(members, ", "));
-}
-
-/// After an interrupted move, a worker has its new address while the cluster still records the old
-/// one. It then looks like a worker that was replaced.
-Result<> include_moved_workers(const Context& context, Cluster& cluster) {
-  auto in_folder = recorded_boards(context);
-  for (Board& board : cluster.boards) {
-    if (!board.is_removed) continue;
-    const auto record =
-        std::ranges::find(cluster.records, board.name, &protocol::BoardRecord::name);
-    const auto is_successor = [&](const Board& other) {
-      return other.name == board.name && !other.is_removed;
-    };
-    if (!board.is_worker() || record == cluster.records.end() ||
-        std::ranges::any_of(cluster.boards, is_successor)) {
-      context.progress(
-          std::format("warning: {} is no longer in the cluster, and is left out", describe(board)));
-      continue;
-    }
-    const auto network = boards::parse_prefix(board.prefix_of(board.address));
-    const auto recorded = boards::parse_ip(record->address);
-    const bool has_left_network = network && recorded && !boards::holds(*network, *recorded);
-    if (in_folder[board.name] != board.address && !has_left_network) {
-      return refuse(
-          "the cluster has the worker {0} at {1}, but it answers at {2}. Start the board at {1}, "
-          "or keep this one: tripod board replace {0}",
-          board.name, record->address, board.address);
-    }
-    board.is_removed = false;
-  }
-  return {};
 }
 
 }  // namespace
@@ -513,81 +373,6 @@ Command board_replace(Context* context, protocol::ReplaceBoard request) {
   co_return co_await join_board(
       context, &cluster, member, false,
       {{request.with}, request.settings, request.drain, request.overrides});
-}
-
-Command recover(Context* context, protocol::Recover request) {
-  Cluster cluster = CO_TRY(co_await lock_cluster(context));
-  if (!cluster.has_quorum()) {
-    context->progress("no quorum; looking again in 15 s, in case an election is under way");
-    for (int second = 0; second < 15; ++second) CO_TRY(co_await context->pause());
-    cluster = CO_TRY(co_await find_cluster(context));
-  }
-  const auto unfinished = std::ranges::find_if(cluster.boards, is_recovering);
-  if (cluster.has_quorum() && unfinished == cluster.boards.end())
-    co_return refuse("the cluster has a quorum; `tripod board replace NAME` replaces a lost board");
-  auto first_step = cluster.has_quorum() ? wait_ready(context, *unfinished)
-                                         : go_on_alone(context, &cluster, request.survivor);
-  Board survivor = CO_TRY(co_await std::move(first_step));
-  const auto members = parse_members(survivor.status.initial_cluster);
-  CO_TRY(co_await bring_back(context, members, {.spares = {request.with}}));
-  survivor = CO_TRY(co_await set_force(context, survivor, members, false));
-  CO_TRY(co_await wait_ready(context, survivor));
-  co_return Output{
-      std::format("recovered from {}: {} members are ready\n", survivor.name, members.size())};
-}
-
-Command move_cluster(Context* context, protocol::MoveCluster request) {
-  if (!request.address)
-    co_return refuse("--address: expected the first board's new address, with its prefix");
-  Cluster cluster = CO_TRY(co_await lock_cluster(context, Browse::always));
-  CO_TRY(cluster.all());
-  CO_TRY(include_moved_workers(*context, cluster));
-  std::erase_if(cluster.boards, [](const Board& board) { return board.is_removed; });
-  const Authorities authorities = CO_TRY(co_await find_authorities(context, &cluster));
-  Site site{.virtual_ip = cluster.virtual_ip, .server = context->admin.server};
-  std::vector<Change> changes;
-  for (const Board& board : cluster.boards) {
-    Change change = CO_TRY(co_await draft_change(context, board));
-    const node::Config config = CO_TRY(change.next.config());
-    if (!cluster.has_quorum() && site.virtual_ip.empty())
-      site.virtual_ip = join(config.balancer.virtual_ip, ", ");
-    site.profiles.push_back(change.next);
-    changes.push_back(std::move(change));
-  }
-  CO_TRY(relocate(*context, site, authorities, "existing", request.address, request.network));
-  std::string plan = "All boards restart at once, with their data. The API moves to " + site.server;
-  std::vector<NewWorker> workers;
-  for (std::size_t i = 0; i < changes.size(); ++i) {
-    const Board& board = changes[i].board;
-    changes[i].next = site.profiles[i];
-    changes[i].is_move = true;
-    const std::string address = site.profiles[i].config()->address();
-    // A worker that an interrupted move has left unregistered is at its new address already.
-    const protocol::BoardRecord own{board.name, board.role, board.address};
-    if (board.is_worker() && address != board.address && cluster.has_quorum() &&
-        !std::ranges::contains(cluster.records, own)) {
-      co_return refuse(
-          "the worker {0} at {1} has been replaced. Start its successor, or keep this one: tripod "
-          "board replace {0}",
-          board.name, board.address);
-    }
-    if (!board.is_card() && board.prefix_of(address).empty())
-      co_return refuse("{} does not have {}; change the machine's own network settings first",
-                       board.name, address);
-    CO_TRY(co_await check_address_free(context, address, {board}));
-    CO_TRY(co_await check_change(context, changes[i]));
-    if (board.is_worker()) workers.push_back({{.name = board.name, .address = address}, board});
-    plan += std::format("\n  {}: {} -> {}", board.name, board.address, address);
-  }
-  CO_TRY(co_await check_virtual_ip_free(context, request.network.virtual_ip.value_or(""),
-                                        cluster.boards));
-  CO_TRY(co_await context->confirm(plan));
-  const Cluster moved = CO_TRY(co_await start_together(context, std::move(changes)));
-  CO_TRY(co_await announce(context, &moved, &site));
-  CO_TRY(co_await register_workers(context, &moved, std::move(workers)));
-  co_return Output{std::format("The cluster is ready at {}, and {} names it.\n", site.server,
-                               context->admin.server_file),
-                   json::Object{{"server", site.server}}};
 }
 
 }  // namespace tripod::operations

@@ -1,5 +1,6 @@
 #include "firmware/operations/status/cluster_facts.h"
 
+#include "firmware/health/survival.h"
 #include "firmware/health/volume_view.h"
 #include "platform/pki/authority.h"
 
@@ -13,6 +14,19 @@ health::Absence absence_of(const Cluster& cluster, const Board& board) {
     return Absence::original_worker;
   if (std::ranges::contains(cluster.spares, board.address, &Board::host)) return Absence::blank;
   return board.refuses_caller ? Absence::refuses : Absence::silent;
+}
+
+bool is_cordoned(const health::ClusterFacts& facts, const Board& board) {
+  return facts.nodes() != nullptr &&
+         std::ranges::any_of(*facts.nodes(), [&](const protocol::NodeReport& node) {
+           return node.name == board.name && node.is_cordoned;
+         });
+}
+
+bool has_next_authority(const Board& board) {
+  return !board.is_worker() && !board.is_removed &&
+         std::ranges::contains(board.status.certificates, "next-ca",
+                               &protocol::CertificateStatus::name);
 }
 
 bool is_at_its_address(const Board& board) {
@@ -78,6 +92,8 @@ StatusReport status_report(const Context& context, const Cluster& cluster,
                       {"virtualIP", shared},
                       {"holder", ""},
                       {"lastBackup", facts.last_backup(now).time},
+                      {"survival", json::write_fields(health::assess_survival(facts))},
+                      {"rotationBegun", std::ranges::any_of(cluster.boards, has_next_authority)},
                       {"problems", health::to_json(problems)}};
   json::Array boards;
   for (const Board& board : cluster.boards) {
@@ -86,6 +102,7 @@ StatusReport status_report(const Context& context, const Cluster& cluster,
     json::merge_over(shown, json::Object{{"name", board.label()},
                                          {"address", board.address},
                                          {"role", name_of_role(board.role)},
+                                         {"cordoned", is_cordoned(facts, board)},
                                          {"clockOffsetSeconds", board.clock_offset_s}});
     json::erase(shown, {"etcd", "volumes"});
     json::erase(shown, {"etcd", "records"});

@@ -52,7 +52,7 @@ json::Object summarize_item(std::string_view kind, const json::Value& item) {
 
 Task<Result<Board>> named_board(Context* context, std::string name) {
   const Cluster cluster = CO_TRY(co_await observe_cluster(context));
-  co_return cluster.find(name);
+  co_return explain({.field = "BOARD"}, cluster.find(name));
 }
 
 std::string last_lines(std::string_view text, std::size_t count) {
@@ -126,7 +126,8 @@ Task<Result<json::Value>> summarize(Session session, std::string kind) {
 Command logs(Context* context, protocol::ShowLogs request) {
   const bool previous = request.previous;
   if (request.changes + previous + request.follow > 1 || (request.changes && request.kernel))
-    co_return refuse("--changes stands alone, and --previous cannot be followed");
+    co_return refuse({.field = "changes", .reason = "Choose one kind of log."},
+                     "--changes stands alone, and --previous cannot be followed");
   const auto tail =
       static_cast<std::size_t>(std::min(request.tail.value_or(log_lines_max), log_lines_max));
   const char* source = request.changes  ? "changes"
@@ -157,8 +158,9 @@ Command logs(Context* context, protocol::ShowLogs request) {
 
 Command disk_usage(Context* context, protocol::ShowDiskUsage request) {
   const Board board = CO_TRY(co_await named_board(context, request.board));
-  const json::Value usage =
-      CO_TRY(co_await call(context, board, "GET " + disk_query(request.path.value_or(""))));
+  const json::Value usage = CO_TRY(
+      explain({.field = "PATH"},
+              co_await call(context, board, "GET " + disk_query(request.path.value_or("")))));
   Table table = {{"SIZE", "PATH"}};
   for (const json::Value& entry : json::items_of(usage, "entries"))
     table.push_back(
@@ -169,11 +171,18 @@ Command disk_usage(Context* context, protocol::ShowDiskUsage request) {
 Command disk_remove(Context* context, protocol::RemoveFromDisk request) {
   const std::string& path = request.path;
   const Cluster cluster = CO_TRY(co_await find_cluster(context));
-  const Board board = CO_TRY(cluster.find(request.board));
+  const Board board = CO_TRY(explain({.field = "BOARD"}, cluster.find(request.board)));
   const std::string claims = co_await name_claims_below(context, cluster, board.name, path);
   CO_TRY(co_await context->confirm(
       std::format("This deletes {} on {} for good.{}", path, board.label(), claims)));
-  CO_TRY(co_await call(context, board, "DELETE " + disk_query(path)));
+  context->begin_step("Deleting the data");
+  const auto removed = co_await call(context, board, "DELETE " + disk_query(path));
+  if (!removed && removed.error() == ErrorCode::invalid)
+    co_return explain({.field = "PATH",
+                       .reason = "That cannot be deleted. Choose something inside the folders of "
+                                 "volumes or pods, or an old copy of data."},
+                      removed.error());
+  CO_TRY(removed);
   co_return Output{std::format("{}: removed {}\n", board.label(), path)};
 }
 
@@ -191,6 +200,7 @@ Command support(Context* context, protocol::SaveSupportArchive request) {
   std::set<std::string> secrets;
   for (const Board& board : cluster.boards) {
     if (!board.answers()) continue;
+    context->begin_step("Collecting the logs of " + board.label());
     context->progress(board.label() + ": collecting settings and logs");
     const auto profile = co_await fetch_profile(context, board);
     parts[board.label() + "/settings.txt"] =
@@ -218,7 +228,8 @@ Command support(Context* context, protocol::SaveSupportArchive request) {
   const Bytes tar = CO_TRY(archive::write_tar(files, now));
   CO_TRY(context->world.storage.replace_file(file, archive::gzip(tar), 0600));
   co_return Output{
-      file + ": saved. It has names, addresses and event messages: look before you publish it.\n",
+      context->words(file + ": saved", "The archive is ready") +
+          ". It has names, addresses and event messages: look before you publish it.\n",
       json::Object{{"file", file}}};
 }
 

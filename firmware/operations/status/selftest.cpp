@@ -14,13 +14,34 @@ using protocol::ResetTest;
 using protocol::SelftestReport;
 using Verdict = Finding::Verdict;
 
+/// What a job saves before a reset, because it may run on the board under test.
+struct PendingReset {
+  std::string name = {};  // of the test; empty if none is pending
+  std::string run = {};
+  SelftestReport report = {};
+  std::vector<Finding> findings = {};
+
+  static void fields(auto& self, auto visit) {
+    visit("name", self.name);
+    visit("run", self.run);
+    visit("report", self.report);
+    visit("findings", self.findings);
+  }
+};
+
 struct Selftest {
   Context* context;
   const protocol::RunSelftest* request;
   Board board;
   SelftestReport report;
-  std::string file;
+  std::string file;  // empty for a job, whose page shows the findings
   std::vector<Finding> findings = {};
+  std::string resumed_test = {};  // whose reset has interrupted this job
+
+  void add(Finding finding) {
+    if (!context->console.is_page()) finding.message += finding.hint;
+    findings.push_back(std::move(finding));
+  }
 };
 
 Task<Result<SelftestReport>> fetch_measurements(Context* context, Board board, bool with_disk) {
@@ -44,6 +65,7 @@ std::string describe_findings(const std::vector<Finding>& findings) {
 /// It has no keys or objects of the cluster. Another system's kernel may know secrets, so only a
 /// card's is quoted.
 Result<> write_report(const Selftest& test) {
+  if (test.file.empty()) return {};
   const protocol::Status& status = test.board.status;
   return test.context->world.storage.replace_file(
       test.file,
@@ -66,9 +88,8 @@ Finding judge_reset(PowerAction action, const SelftestReport& before, const Self
             "it did not reset the board, so a board that hangs needs its plug pulled"};
   }
   if (after.reset_test != ResetTest::fallback_started)
-    return {
-        "fallback", Verdict::unfit,
-        "the other slot did not start, so updates will fail; see `tripod logs BOARD --previous`"};
+    return {"fallback", Verdict::unfit, "the other slot did not start, so updates will fail",
+            "; see `tripod logs BOARD --previous`"};
   if (after.slot != before.slot)
     return {"fallback", Verdict::unfit, "the board has stayed in the slot that panicked"};
   return {
@@ -76,36 +97,61 @@ Finding judge_reset(PowerAction action, const SelftestReport& before, const Self
       "the other slot started, its kernel panicked, and the board came back in slot " + after.slot};
 }
 
+/// Returns the board once it is back.
+Task<Result<Board>> reset_under_test(Selftest* test, std::string name, PowerAction action) {
+  Context* context = test->context;
+  if (name == test->resumed_test) {
+    if (test->board.is_ready())
+      CO_TRY(co_await uncordon(context, test->board, test->request->drain));
+    co_return test->board;
+  }
+  context->begin_step("Testing the " + name);
+  CO_TRY(context->checkpoint.save(
+      "selftest", json::write_fields(
+                      PendingReset{name, test->board.status.run, test->report, test->findings})));
+  co_return co_await restart_board(context, test->board, action, test->request->drain,
+                                   test->request->overrides);
+}
+
+std::string reason_for(const Context& context, const ExplanationScope& explanations,
+                       const Error& error) {
+  return context.words(error.message, explanations.find(error).reason);
+}
+
 /// False if no further restart is to be tried.
 Task<bool> test_reset(Selftest* test, std::string name, PowerAction action) {
   Context* context = test->context;
   context->progress(std::format("{}: testing the {}", test->board.label(), name));
-  const auto back = co_await restart_board(context, test->board, action, test->request->drain,
-                                           test->request->overrides);
+  ExplanationScope explanations;
+  const auto back = co_await reset_under_test(test, name, action);
   if (!back) {
     const bool is_gone = !(co_await inspect(context, test->board.host)).answers();
-    test->findings.push_back(
-        {name, is_gone ? Verdict::unfit : Verdict::not_tried,
-         is_gone ? "the board has not come back; switch it off and on" : back.error().message});
+    test->add({name, is_gone ? Verdict::unfit : Verdict::not_tried,
+               is_gone ? "the board has not come back; switch it off and on"
+                       : reason_for(*context, explanations, back.error())});
     co_return false;
   }
   test->board = *back;
   const auto after = co_await fetch_measurements(context, test->board, false);
-  test->findings.push_back(after ? judge_reset(action, test->report, *after)
-                                 : Finding{name, Verdict::not_tried, after.error().message});
+  test->add(after ? judge_reset(action, test->report, *after)
+                  : Finding{name, Verdict::not_tried, after.error().message});
   co_return after.has_value();
 }
 
 Task<Result<>> prepare_restarts(Selftest* test) {
   Context* context = test->context;
   if (!test->board.is_card()) co_return refuse("its own operating system is in charge of that");
-  if (test->request->no_reboot) co_return refuse("--no-reboot was given");
-  if (!co_await context->confirm(std::format("{}\nThe tests of watchdog and fallback drain {} and "
-                                             "reset it twice. If one fails, you may have to "
-                                             "switch the board off and on.",
-                                             describe_findings(test->findings),
-                                             test->board.label())))
-    co_return refuse("they reset the board; answer yes, or add --yes");
+  if (test->request->no_reboot)
+    co_return refuse({.reason = "you chose not to reset the board"}, "--no-reboot was given");
+  const std::string question =
+      context->words(describe_findings(test->findings) + "\n", "") +
+      std::format(
+          "The tests of watchdog and fallback drain {} and reset it twice. If one fails, you may "
+          "have to switch the board off and on.",
+          test->board.label());
+  if (test->resumed_test.empty() && !co_await context->confirm(question))
+    co_return refuse({.reason = "you chose not to reset the board"},
+                     "they reset the board; answer yes, or add --yes");
   const Cluster cluster = CO_TRY(co_await lock_cluster(context));
   test->board = CO_TRY(cluster.find(test->request->board));
   co_return Result<>{};
@@ -113,44 +159,78 @@ Task<Result<>> prepare_restarts(Selftest* test) {
 
 Task<void> test_resets(Selftest* test) {
   const SelftestReport& report = test->report;
+  ExplanationScope explanations;
   Result<> may_restart = co_await prepare_restarts(test);
   for (const auto& [name, action] : {std::pair("watchdog", PowerAction::test_watchdog),
                                      std::pair("fallback", PowerAction::test_fallback)}) {
+    if (std::ranges::contains(test->findings, name, &Finding::test)) continue;
     if (test->board.is_card() && action == PowerAction::test_watchdog && report.watchdog.empty()) {
-      test->findings.push_back(
-          {name, Verdict::warning,
-           "the board has none, or it is off; a board that hangs needs its plug pulled"});
+      test->add({name, Verdict::warning,
+                 "the board has none, or it is off; a board that hangs needs its plug pulled"});
     } else if (action == PowerAction::test_fallback && !report.slot_problem.empty()) {
-      test->findings.push_back(
-          {name, Verdict::unfit, "it takes no updates: " + report.slot_problem});
+      test->add({name, Verdict::unfit, "it takes no updates: " + report.slot_problem});
     } else if (!may_restart) {
-      test->findings.push_back({name, Verdict::not_tried, may_restart.error().message});
+      test->add({name, Verdict::not_tried,
+                 reason_for(*test->context, explanations, may_restart.error())});
     } else if (!co_await test_reset(test, name, action)) {
       may_restart = refuse("the test before it has not ended");
     }
   }
 }
 
+Task<Result<std::string>> choose_report_file(Context* context, std::optional<std::string> named,
+                                             std::string board) {
+  if (context->checkpoint.is_on_board()) co_return "";
+  std::string file = named.value_or(std::format("tripod-selftest-{}.txt", board));
+  if (context->world.storage.list(file))
+    co_return refuse("{} is a folder; expected the name of a file", file);
+  CO_TRY(context->world.storage.list(management::folder_of(file)));
+  if (named && context->world.storage.exists(file))
+    CO_TRY(co_await context->confirm("This overwrites " + file + "."));
+  co_return file;
+}
+
+/// After any other interruption than its own reset, a job begins anew.
+Task<Result<>> measure_or_recall(Selftest* test) {
+  Context* context = test->context;
+  PendingReset pending;
+  json::read_fields(context->checkpoint.recall("selftest"), pending);
+  if (context->checkpoint.has_requested_restart() && !pending.name.empty() &&
+      pending.run != test->board.status.run) {
+    test->resumed_test = pending.name;
+    test->report = std::move(pending.report);
+    test->findings = std::move(pending.findings);
+    co_return Result<>{};
+  }
+  context->begin_step("Measuring disk, network, clock and sensors");
+  context->progress(test->board.label() + ": measuring");
+  test->report = CO_TRY(co_await fetch_measurements(context, test->board, true));
+  const std::string reference_clock = context->words("yours", "that of the console's board");
+  for (Finding& finding : judge_measurements(test->board, test->report, reference_clock))
+    test->add(std::move(finding));
+  co_return Result<>{};
+}
+
 }  // namespace
 
 Command selftest(Context* context, protocol::RunSelftest request) {
   const Cluster cluster = CO_TRY(co_await find_cluster(context));
-  const Board board = CO_TRY(cluster.find(request.board));
+  const Board board = CO_TRY(explain({.field = "BOARD"}, cluster.find(request.board)));
   const std::string file =
-      request.file.value_or(std::format("tripod-selftest-{}.txt", board.label()));
-  if (context->world.storage.list(file))
-    co_return refuse("{} is a folder; expected the name of a file", file);
-  CO_TRY(context->world.storage.list(management::folder_of(file)));
-  if (request.file && context->world.storage.exists(file))
-    CO_TRY(co_await context->confirm("This overwrites " + file + "."));
-  context->progress(board.label() + ": measuring");
-  Selftest test{context, &request, board, CO_TRY(co_await fetch_measurements(context, board, true)),
-                file};
-  test.findings = judge_measurements(board, test.report);
+      CO_TRY(co_await choose_report_file(context, request.file, board.label()));
+  Selftest test{context, &request, board, {}, file};
+  CO_TRY(co_await measure_or_recall(&test));
   CO_TRY(write_report(test));  // before a restart, too
   co_await test_resets(&test);
   CO_TRY(write_report(test));
   const bool is_unfit = std::ranges::contains(test.findings, Verdict::unfit, &Finding::verdict);
+  if (context->checkpoint.is_on_board()) {
+    co_return Output{
+        board.label() + (is_unfit ? " is not fit for the cluster." : " has failed no test."),
+        json::Object{{"board", board.name},
+                     {"fit", !is_unfit},
+                     {"findings", json::write_fields(test.findings)}}};
+  }
   co_return Output{
       std::format("{}\nThe report is {}. It may have addresses and serial numbers, but has no keys "
                   "or passwords.\n",

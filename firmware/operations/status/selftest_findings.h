@@ -12,6 +12,7 @@ struct Finding {
   std::string test;
   Verdict verdict = Verdict::ok;
   std::string message;
+  std::string hint = {};  // follows the message on the command line
 
   static void fields(auto& self, auto visit) {
     visit("test", self.test);
@@ -23,7 +24,8 @@ constexpr std::array<std::string_view, 4> names_of(Finding::Verdict) {
   return {"ok", "not tried", "warning", "UNFIT"};
 }
 
-/// Of disk, network, clock and sensors.
-std::vector<Finding> judge_measurements(const Board& board, const protocol::SelftestReport& report);
+/// Of disk, network, clock and sensors. `reference_clock` names the clock of whoever has asked.
+std::vector<Finding> judge_measurements(const Board& board, const protocol::SelftestReport& report,
+                                        std::string_view reference_clock = "yours");
 
 }  // namespace tripod::operations

@@ -164,6 +164,7 @@ Command status(Context* context, protocol::ShowStatus) {
   if (const Volumes volumes = parse_volumes(report); !volumes.empty())
     output.text += "\n" + format_table(volume_table(volumes));
   if (!inventory.entries.empty()) output.text += "\n" + format_table(claim_table(inventory));
+  output.text += "\n" + text_at(report, "survival", "sentence") + "\n";
   output.text += health::to_text(problems);
   co_return output;
 }

@@ -49,8 +49,9 @@ struct RotateCertificates {
 
   static void fields(auto& self, auto visit) {
     visit.flag("finish", &self.finish,
-               "Take the second step, after which certificates of the old CAs stop working.");
-    visit.flag("force", &self.overrides.force, help::force_restart);
+               "Take the second step, after which certificates of the old CAs stop working.",
+               trait::console);
+    visit.flag("force", &self.overrides.force, help::force_restart, trait::console);
     CommonOptions::fields(self.common, visit,
                           with::management | with::dir | with::yes | with::timeout);
   }

@@ -128,7 +128,7 @@ struct SetAddress {
   static void fields(auto& self, auto visit) {
     visit.argument("IP", &self.addresses,
                    "Serve the API at these addresses. The members do not restart.",
-                   trait::required);
+                   trait::console | trait::required);
     CommonOptions::fields(self.common, visit, with::kubeconfig);
   }
 };

@@ -161,14 +161,14 @@ struct RunSelftest {
   CommonOptions common = {};
 
   static void fields(auto& self, auto visit) {
-    visit.argument("BOARD", &self.board, help::board);
+    visit.argument("BOARD", &self.board, help::board, trait::console);
     visit.argument("FILE", &self.file,
                    "Write the report to this file. The default is tripod-selftest-BOARD.txt.",
                    trait::file);
     visit.flag("no-reboot", &self.no_reboot,
-               "Skip the tests of watchdog and fallback, which reset the board.");
-    visit.flag("no-drain", &self.drain, help::no_drain);
-    visit.flag("force", &self.overrides.force, help::force_stop);
+               "Skip the tests of watchdog and fallback, which reset the board.", trait::console);
+    visit.flag("no-drain", &self.drain, help::no_drain, trait::console);
+    visit.flag("force", &self.overrides.force, help::force_stop, trait::console);
     CommonOptions::fields(self.common, visit, with::management | with::yes | with::timeout);
   }
 };

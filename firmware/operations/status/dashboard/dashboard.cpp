@@ -16,8 +16,8 @@ namespace {
 
 class Dashboard final : public http::Handler {
  public:
-  Dashboard(Context& context, Cluster cluster, std::string token)
-      : data_(context, std::move(cluster)), token_(std::move(token)) {}
+  Dashboard(Context& context, ClusterPoller& poller, Cluster cluster, std::string token)
+      : data_(context, poller, std::move(cluster)), token_(std::move(token)) {}
 
   Task<void> handle(std::unique_ptr<http::Exchange> exchange) override {
     http::Response response = co_await answer(exchange->request());
@@ -59,7 +59,8 @@ Command dashboard(Context* context, protocol::ShowDashboard request) {
   Cluster cluster = CO_TRY(co_await observe_cluster(context));
   const std::string token =
       std::format("{:016x}{:016x}", world.entropy.next(), world.entropy.next());
-  Dashboard handler(*context, std::move(cluster), token);
+  ClusterPoller poller(world);
+  Dashboard handler(*context, poller, std::move(cluster), token);
   http::Server server(world.executor, world.clock, handler, {}, Logger(world.log, "dashboard"), {},
                       {.without_certificate = quota::Caller::user});
   const auto bound = server.listen(world.network, {"127.0.0.1", static_cast<std::uint16_t>(port)});
@@ -76,6 +77,7 @@ Command dashboard(Context* context, protocol::ShowDashboard request) {
     std::ignore = co_await never.wait();
   }
   co_await server.drain(world.clock.now());
+  co_await poller.close();
   CO_TRY(bound);
   co_return Output{};
 }

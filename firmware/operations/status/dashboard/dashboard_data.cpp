@@ -1,16 +1,15 @@
 #include "firmware/operations/status/dashboard/dashboard_data.h"
 
-#include "firmware/operations/backup/inventory.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/settings/listing.h"
 #include "firmware/operations/status/cluster_facts.h"
 #include "firmware/operations/status/dashboard/history.h"
+#include "firmware/protocol/trends_report.h"
 #include "platform/async/sync.h"
 
 namespace tripod::operations {
 namespace {
 
-constexpr Duration server_probe_interval = std::chrono::seconds(15);
 constexpr const char* content_policy =
     "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; "
     "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for "
@@ -41,19 +40,35 @@ Task<Result<json::Value>> DashboardData::fetch(std::string path) {
   }
   if (path.starts_with(history_path)) co_return co_await load_history(&context_, cluster_, path);
   if (path == "/api/settings") co_return co_await list_settings(&context_, cluster_.boards);
+  if (const std::string_view prefix = "/api/trends/"; path.starts_with(prefix))
+    co_return co_await trends(path.substr(prefix.size()));
   if (path != "/api/pods" && path != "/api/events")
     co_return fail(ErrorCode::not_found, "not found");
   const Session session = CO_TRY(cluster_.api(context_));
   co_return co_await summarize(session, path.substr(path.rfind('/') + 1));
 }
 
+Task<Result<json::Value>> DashboardData::trends(std::string name) {
+  name = CO_TRY(http::percent_decode(name, false));
+  const Board board = CO_TRY(cluster_.find(name));
+  const auto answer = co_await call(&context_, board, "GET /v1/trends", nullptr, status_timeout);
+  if (!answer && answer.error() == ErrorCode::not_found)
+    co_return fail(ErrorCode::unsupported, name + " has an older release, which keeps no trends");
+  // Only numbers are passed on: a worker is not trusted.
+  protocol::TrendsReport report;
+  json::read_fields(CO_TRY(answer), report);
+  co_return json::write_fields(report);
+}
+
 Task<Result<json::Value>> DashboardData::refresh() {
   std::vector<std::string> hosts;
   std::ranges::transform(cluster_.boards, std::back_inserter(hosts), &Board::host);
-  Cluster now = co_await survey(&context_, Browse::never, hosts);
-  co_await add_claim_folders(&context_, &now);
-  if ((co_await async::current_scope()).cancelled())
-    co_return fail(ErrorCode::cancelled, "cancelled");
+  Cluster now = CO_TRY(co_await poller_.survey(&context_, std::move(hosts)));
+  std::vector<std::string> late;
+  for (const Board& board : now.boards) {
+    if (board.answers() && poller_.is_late(board.host)) late.push_back(board.label());
+  }
+  const std::string server_error = CO_TRY(co_await poller_.add_details(&context_, &now));
   // Only boards that vote know the others, so without one the last list has to stay.
   if (std::ranges::all_of(now.boards, &Board::is_worker)) {
     const char* error = now.boards.empty() ? "nor does any other" : "nor does any member";
@@ -66,12 +81,11 @@ Task<Result<json::Value>> DashboardData::refresh() {
                             .role = old.role});
     }
   }
-  if (context_.world.clock.now() >= next_server_probe_ || !server_error_.empty()) {
-    next_server_probe_ = context_.world.clock.now() + server_probe_interval;
-    server_error_ = co_await probe_server(&context_, &now);
-  }
   cluster_ = std::move(now);
-  co_return status_report(context_, cluster_, server_error_).json;
+  json::Value report = status_report(context_, cluster_, server_error).json;
+  for (json::Value& board : json::ensure_array(report, {"boards"}))
+    json::set(board, {"late"}, std::ranges::contains(late, text_at(board, "name")));
+  co_return report;
 }
 
 }  // namespace tripod::operations

@@ -1,7 +1,7 @@
 #pragma once
 // What the dashboard's page loads, for `tripod dashboard` and the web console. Loop thread only.
 
-#include "firmware/operations/client/inventory.h"
+#include "firmware/operations/status/dashboard/cluster_poller.h"
 
 namespace tripod::operations {
 
@@ -10,10 +10,11 @@ void add_page_headers(http::Headers& headers);
 
 class DashboardData {
  public:
-  DashboardData(Context& context, Cluster cluster)
-      : context_(context), cluster_(std::move(cluster)) {}
+  /// `context` and `poller` outlive it.
+  DashboardData(Context& context, ClusterPoller& poller, Cluster cluster)
+      : context_(context), poller_(poller), cluster_(std::move(cluster)) {}
 
-  /// `path`: /api/status, /api/pods, /api/events or /api/logs/BOARD.
+  /// `path`: /api/status, /api/pods, /api/events, /api/trends/BOARD or /api/logs/BOARD.
   Task<Result<json::Value>> load(std::string path);
   /// As of the last status. It changes while the caller is suspended.
   const Cluster& cluster() const { return cluster_; }
@@ -21,11 +22,11 @@ class DashboardData {
  private:
   Task<Result<json::Value>> fetch(std::string path);
   Task<Result<json::Value>> refresh();
+  Task<Result<json::Value>> trends(std::string name);
 
   Context& context_;
+  ClusterPoller& poller_;
   Cluster cluster_;
-  std::string server_error_;
-  MonotonicTime next_server_probe_ = {};
 };
 
 }  // namespace tripod::operations

@@ -1,0 +1,201 @@
+// `tripod move`: all boards get new addresses.
+
+#include <algorithm>
+
+#include "firmware/operations/cluster/address.h"
+#include "firmware/operations/cluster/console_access.h"
+#include "firmware/operations/cluster/workers.h"
+#include "firmware/operations/operations.h"
+#include "platform/base/text.h"
+#include "platform/boards/net/network_plan.h"
+
+namespace tripod::operations {
+namespace {
+
+/// Where the cluster goes. A job keeps it for the time after its board's reboot.
+struct Destination {
+  std::string server = {};
+  std::string virtual_ip = {};
+  std::vector<protocol::BoardRecord> boards = {};  // with their new addresses
+
+  static void fields(auto& self, auto visit) {
+    visit("server", self.server);
+    visit("virtualIP", self.virtual_ip);
+    visit("boards", self.boards);
+  }
+};
+
+struct MovePlan {
+  Destination destination = {};
+  std::vector<Change> changes = {};  // in the order of its boards
+};
+
+Explanation replaced_worker(const Board& board) {
+  return {
+      .reason = std::format(
+          "The worker {} is not at the address that the cluster knows. Replace or remove it first.",
+          board.name)};
+}
+
+/// After an interrupted move, a worker has its new address while the cluster still records the old
+/// one. It then looks like a worker that was replaced.
+Result<> include_moved_workers(const Context& context, Cluster& cluster) {
+  auto in_folder = recorded_boards(context);
+  for (Board& board : cluster.boards) {
+    if (!board.is_removed) continue;
+    const auto record =
+        std::ranges::find(cluster.records, board.name, &protocol::BoardRecord::name);
+    const auto is_successor = [&](const Board& other) {
+      return other.name == board.name && !other.is_removed;
+    };
+    if (!board.is_worker() || record == cluster.records.end() ||
+        std::ranges::any_of(cluster.boards, is_successor)) {
+      context.warn(std::format("{} is no longer in the cluster, and is left out", describe(board)));
+      continue;
+    }
+    const auto network = boards::parse_prefix(board.prefix_of(board.address));
+    const auto recorded = boards::parse_ip(record->address);
+    const bool has_left_network = network && recorded && !boards::holds(*network, *recorded);
+    if (in_folder[board.name] != board.address && !has_left_network) {
+      return refuse(
+          replaced_worker(board),
+          "the cluster has the worker {0} at {1}, but it answers at {2}. Start the board at {1}, "
+          "or keep this one: tripod board replace {0}",
+          board.name, record->address, board.address);
+    }
+    board.is_removed = false;
+  }
+  return {};
+}
+
+Task<Result<>> check_move_of(Context* context, const Cluster* cluster, Board board,
+                             std::string address) {
+  // A worker that an interrupted move has left unregistered is at its new address already.
+  const protocol::BoardRecord own{board.name, board.role, board.address};
+  if (board.is_worker() && address != board.address && cluster->has_quorum() &&
+      !std::ranges::contains(cluster->records, own)) {
+    co_return refuse(
+        replaced_worker(board),
+        "the worker {0} at {1} has been replaced. Start its successor, or keep this one: tripod "
+        "board replace {0}",
+        board.name, board.address);
+  }
+  if (!board.is_card() && board.prefix_of(address).empty())
+    co_return refuse({.field = "address"},
+                     "{} does not have {}; change the machine's own network settings first",
+                     board.name, address);
+  co_return explain({.field = "address"}, co_await check_address_free(context, address, {board}));
+}
+
+Task<Result<MovePlan>> plan_move(Context* context, const protocol::MoveCluster* request) {
+  Cluster cluster = CO_TRY(co_await lock_cluster(context, Browse::always));
+  CO_TRY(explain({.reason = "All boards must answer, or one would be left behind. Start or remove "
+                            "those that are off."},
+                 cluster.all()));
+  CO_TRY(include_moved_workers(*context, cluster));
+  std::erase_if(cluster.boards, [](const Board& board) { return board.is_removed; });
+  const Authorities authorities = CO_TRY(co_await find_authorities(context, &cluster));
+  Site site{.virtual_ip = cluster.virtual_ip, .server = context->admin.server};
+  MovePlan plan;
+  for (const Board& board : cluster.boards) {
+    Change change = CO_TRY(co_await draft_change(context, board));
+    const node::Config config = CO_TRY(change.next.config());
+    if (!cluster.has_quorum() && site.virtual_ip.empty())
+      site.virtual_ip = join(config.balancer.virtual_ip, ", ");
+    site.profiles.push_back(change.next);
+    plan.changes.push_back(std::move(change));
+  }
+  CO_TRY(relocate(*context, site, authorities, "existing", request->address, request->network));
+  plan.destination = {site.server, site.virtual_ip};
+  for (std::size_t i = 0; i < plan.changes.size(); ++i) {
+    Change& change = plan.changes[i];
+    change.next = site.profiles[i];
+    change.is_move = true;
+    const std::string address = change.next.config()->address();
+    CO_TRY(co_await check_move_of(context, &cluster, change.board, address));
+    CO_TRY(co_await check_change(context, change));
+    plan.destination.boards.push_back({change.board.name, change.board.role, address});
+  }
+  const Result<> is_free = co_await check_virtual_ip_free(
+      context, request->network.virtual_ip.value_or(""), cluster.boards);
+  CO_TRY(explain({.field = "virtual-ip"}, is_free));
+  co_return plan;
+}
+
+std::string describe_move(const Context& context, const MovePlan& plan) {
+  const Destination& to = plan.destination;
+  // A card in the old network cannot see who has an address of the new one.
+  std::string text =
+      "All boards restart at once, with their data. " +
+      context.words("The API moves to " + to.server,
+                    "They do not go back by themselves, so make sure that these addresses belong "
+                    "to the new network, and that the router gives them to no other device:");
+  for (std::size_t i = 0; i < to.boards.size(); ++i)
+    text += std::format("\n  {}: {} -> {}", to.boards[i].name, plan.changes[i].board.address,
+                        to.boards[i].address);
+  return text +
+         console_notice(context, node::parse_endpoint(to.server).value_or(node::EtcdServer()).host);
+}
+
+/// Checks, asks, and restarts the boards. On a card, a job does not return from here.
+Task<Result<Cluster>> begin_move(Context* context, const protocol::MoveCluster* request,
+                                 Destination* to) {
+  context->begin_step("Checking the boards");
+  context->console.expect_steps(2);
+  MovePlan plan = CO_TRY(co_await plan_move(context, request));
+  CO_TRY(co_await context->confirm(describe_move(*context, plan)));
+  *to = plan.destination;
+  CO_TRY(context->checkpoint.save("move", json::write_fields(*to)));
+  context->begin_step("Restarting the boards at their new addresses");
+  if (context->checkpoint.is_on_board()) {
+    // The page may be on the first board that restarts.
+    CO_TRY(use_server(*context, to->server));
+    co_await context->console.announce_move(context->admin.host,
+                                            context->admin.certificate_authority_data);
+  }
+  co_return co_await start_together(context, std::move(plan.changes));
+}
+
+/// The job's own board was the last to get its change, so all have theirs.
+Task<Result<Cluster>> resume_move(Context* context, Destination* to) {
+  json::read_fields(context->checkpoint.recall("move"), *to);
+  CO_TRY(context->log_in());
+  CO_TRY(use_server(*context, to->server));
+  std::vector<Board> moved;
+  for (const protocol::BoardRecord& each : to->boards) {
+    moved.push_back({.host = each.address, .name = each.name, .role = each.role});
+    context->board_addresses.push_back(each.address);
+  }
+  Cluster cluster = CO_TRY(co_await wait_for_members(context, std::move(moved)));
+  co_return co_await lock_boards(context, std::move(cluster), Browse::never);
+}
+
+}  // namespace
+
+Command move_cluster(Context* context, protocol::MoveCluster request) {
+  if (!request.address)
+    co_return refuse(
+        {.field = "address",
+         .reason = "Enter the first board's new address, for example 192.168.1.11/24."},
+        "--address: expected the first board's new address, with its prefix");
+  Destination to;
+  auto moving = boards_of_own_change(*context).empty() ? begin_move(context, &request, &to)
+                                                       : resume_move(context, &to);
+  const Cluster moved = CO_TRY(co_await std::move(moving));
+  context->begin_step("Announcing the new addresses");
+  const Site site{.virtual_ip = to.virtual_ip, .server = to.server};
+  CO_TRY(co_await announce(context, &moved, &site));
+  std::vector<NewWorker> workers;
+  for (const protocol::BoardRecord& each : to.boards) {
+    if (each.role == BoardRole::worker)
+      workers.push_back({.planned = {.name = each.name, .address = each.address}});
+  }
+  CO_TRY(co_await register_workers(context, &moved, std::move(workers)));
+  co_return Output{
+      context->words(std::format("The cluster is ready at {}, and {} names it.\n", to.server,
+                                 context->admin.server_file),
+                     "The cluster has moved. Download a new kubeconfig, and make a backup."),
+      json::Object{{"server", to.server}}};
+}
+
+}  // namespace tripod::operations

@@ -1,0 +1,217 @@
+// `tripod certs rotate`. Until it is finished, the new CAs are in pki/next-* of the context's home.
+// The home of a console's job does not last, so a job also gives those files to the boards that
+// sign. Any board can then take the second step, or go on after an interruption.
+
+#include <algorithm>
+
+#include "firmware/node/provisioning/certificates.h"
+#include "firmware/operations/client/steps.h"
+#include "firmware/operations/cluster/address.h"
+#include "firmware/operations/cluster/certs.h"
+#include "firmware/operations/operations.h"
+#include "platform/base/text.h"
+
+namespace tripod::operations {
+namespace {
+
+/// ca.crt is the last: it says that the others are there.
+constexpr std::array authority_file_names = {"etcd-ca.key", "etcd-ca.crt", "ca.key", "ca.crt"};
+
+std::string next_file(const std::string& folder, const char* name) {
+  return folder + "/pki/next-" + name;
+}
+
+/// It begins when the old one did, which no board's clock is before.
+Result<pki::Authority> successor_of(os::World world, const pki::Authority& old,
+                                    std::string_view name) {
+  const WallTime begin =
+      TRY(pki::describe(old.pair().certificate_pem)).not_before + std::chrono::hours(1);
+  const auto age = std::chrono::ceil<std::chrono::days>(world.clock.wall_now() - begin);
+  return pki::Authority::create(std::format("{}-{:08x}", name, world.entropy.next() >> 32),
+                                age + std::chrono::days(3650), begin, world.entropy);
+}
+
+enum class Rotation : std::uint8_t { trust_both, sign_with_new, trust_new_only };
+
+/// A board signs with the first certificate of its file.
+std::string rotated_bundle(std::string bundle, const std::string& next, Rotation step) {
+  if (step == Rotation::trust_new_only) return next;
+  if (!bundle.contains(next)) bundle = std::string(trim(bundle)) + "\n" + next;
+  if (step == Rotation::trust_both) return bundle;
+  return next + bundle.erase(bundle.find(next), next.size());
+}
+
+Result<> rotate_profile(os::World world, Profile& profile, const Authorities& next, Rotation step) {
+  const node::Config config = TRY(profile.config());
+  for (const auto& [signer, key_file, authority] :
+       {std::tuple(node::Signer::kubernetes, config.ca_key_file, &next.kubernetes),
+        std::tuple(node::Signer::etcd, config.etcd_ca_key_file, &next.etcd)}) {
+    for (const std::string& file : node::authority_files(config, signer))
+      profile.files[file] =
+          rotated_bundle(profile.text_of(file), authority->pair().certificate_pem, step);
+    if (step != Rotation::trust_both && !key_file.empty())
+      profile.files[key_file] = authority->pair().key_pem;
+  }
+  const bool reissued = pki::is_signed_by(profile.text_of(config.identity_files().certificate),
+                                          next.kubernetes.pair().certificate_pem);
+  return step == Rotation::sign_with_new && !reissued ? reissue(world, profile, next) : Result<>();
+}
+
+/// A change cannot delete files, so the last step empties them.
+Result<> store_next_authorities(const Context& context, Change& change, Rotation step) {
+  Profile& profile = change.next;
+  const bool signs = !change.board.is_worker() && Authorities::of(context.world, profile);
+  for (const char* name : authority_file_names) {
+    const std::string path = next_file(profile.data_dir, name);
+    if (step == Rotation::trust_new_only) {
+      if (profile.files.contains(path)) profile.files[path].clear();
+    } else if (signs && context.checkpoint.is_on_board()) {
+      profile.files[path] = TRY(context.world.storage.read_file(
+          next_file(context.home(), name), management::profile_file_bytes_max));
+    }
+  }
+  return {};
+}
+
+/// Copies the CAs of an earlier job into this one's home. Their board must still trust them.
+Task<Result<>> recall_next_authorities(Context* context, std::vector<Board> boards) {
+  os::Storage& storage = context->world.storage;
+  for (const Board& board : boards) {
+    if (board.is_worker() || storage.exists(next_file(context->home(), "ca.crt"))) continue;
+    const Profile profile = CO_TRY(co_await fetch_profile(context, board));
+    const auto own = Authorities::of(context->world, profile);
+    const std::string next = profile.text_of(next_file(profile.data_dir, "ca.crt"));
+    if (next.empty() || !own || !own->kubernetes.pair().certificate_pem.contains(next)) continue;
+    for (const char* name : authority_file_names)
+      CO_TRY(management::write_private(storage, next_file(context->home(), name),
+                                       profile.text_of(next_file(profile.data_dir, name))));
+  }
+  co_return Result<>{};
+}
+
+Task<Result<>> rotate_boards(Context* context, const Authorities* next, Rotation step,
+                             Overrides overrides) {
+  const Cluster cluster = CO_TRY(co_await find_cluster(context));
+  const auto boards = CO_TRY(cluster.all());
+  std::vector<Change> changes;
+  for (const Board& board : boards) {
+    Change change = CO_TRY(co_await draft_change(context, board));
+    change.on_trial = true;
+    CO_TRY(rotate_profile(context->world, change.next, *next, step));
+    CO_TRY(store_next_authorities(*context, change, step));
+    changes.push_back(std::move(change));
+  }
+  CO_TRY(co_await roll_out(context, std::move(changes), {.overrides = overrides}));
+  co_return Result<>{};
+}
+
+/// Kept in pki/next-* until the rotation is finished.
+Result<Authorities> next_authorities(const Context& context) {
+  const std::string prefix = context.home() + "/pki/next-";
+  if (context.world.storage.exists(prefix + "ca.crt"))
+    return Authorities::read(context.world, prefix);
+  const Authorities old = TRY(local_authorities(context));
+
+  pki::Authority kubernetes = TRY(successor_of(context.world, old.kubernetes, "tripod"));
+  pki::Authority etcd = TRY(successor_of(context.world, old.etcd, "tripod-etcd"));
+  Authorities next{std::move(kubernetes), std::move(etcd)};
+  TRY(next.write(context.world, prefix));
+  return next;
+}
+
+/// All that would stop a rotation halfway.
+Task<Result<>> check_rotation(Context* context, const Cluster* cluster,
+                              const protocol::RotateCertificates* request) {
+  if (context->checkpoint.is_on_board()) {
+    const auto all = CO_TRY(explain({.reason = "All boards must answer, or one would be locked "
+                                               "out. Start or remove those that are off."},
+                                    cluster->all()));
+    CO_TRY(co_await recall_next_authorities(context, all));
+  }
+  const std::string next = context->home() + "/pki/next-";
+  const bool has_begun = context->world.storage.exists(next + "ca.crt");
+  if (request->finish && !has_begun)
+    co_return refuse({.field = "finish",
+                      .reason = "The boards have no new certificate authorities yet. Take the "
+                                "first step before this one."},
+                     "no rotation has begun in {}; run it without --finish first", context->home());
+  // An interrupted --finish may have replaced only some of the folder's files.
+  const auto begun = Authorities::read(context->world, next);
+  if (!begun || !pki::is_signed_by(begun->kubernetes.pair().certificate_pem,
+                                   context->admin.certificate_authority_data))
+    CO_TRY(local_authorities(*context));
+  CO_TRY(check_kubeconfig_is_editable(*context));
+  const auto boards = CO_TRY(cluster->all());
+  for (const Board& board : boards) {
+    CO_TRY(cluster->check_spare_vote(board.name, request->overrides));
+    const Change change = CO_TRY(co_await draft_change(context, board));
+    if (!CO_TRY(change.base.config()).has(node::Role::etcd) && !board.is_worker())
+      co_return refuse("{} has no etcd member of its own", board.name);
+    CO_TRY(co_await check_change(context, change));
+  }
+  co_return Result<>{};
+}
+
+std::string describe_rotation(const Context& context, bool finish) {
+  if (!finish)
+    return context.words(
+        "Each board restarts its server, and then also trusts two new CAs.",
+        "Each board restarts its server, and then also trusts new certificate authorities. All "
+        "that works now keeps working until you take the second step.");
+  return context.words(
+      "All certificates of the old CAs stop working, those of other kubeconfigs and of nodes that "
+      "joined by kubeadm too. Each board restarts its server twice.",
+      "Every kubeconfig and recovery kit that was saved before stops working, and so do nodes that "
+      "are no boards. Each board restarts its server twice. Your browser warns of this page until "
+      "you import the new certificate authority.");
+}
+
+}  // namespace
+
+Command certs_rotate(Context* context, protocol::RotateCertificates request) {
+  context->begin_step("Checking the boards");
+  const Cluster cluster = CO_TRY(co_await lock_cluster(context));
+  CO_TRY(co_await check_rotation(context, &cluster, &request));
+  const bool finish = request.finish;
+  CO_TRY(co_await context->confirm(describe_rotation(*context, finish)));
+  const Authorities next = CO_TRY(next_authorities(*context));
+  const std::string& certificate = next.kubernetes.pair().certificate_pem;
+  const std::string both =
+      rotated_bundle(context->admin.certificate_authority_data, certificate, Rotation::trust_both);
+  CO_TRY(update_kubeconfig(*context, both, nullptr));
+  CO_TRY(co_await rotate_boards(context, &next, Rotation::trust_both, request.overrides));
+  if (!finish && context->console.is_page()) {
+    co_return Output{
+        "The boards trust the old and the new certificate authorities. Reboot all boards, so that "
+        "the applications learn of both. Then take the second step.",
+        json::Object{{"authority", certificate}}};
+  }
+  if (!finish) {
+    co_return Output{
+        "The boards trust the old and the new CAs. Restart the pods that use the "
+        "Kubernetes API,\nso that they read both. Then run `tripod certs rotate --finish`.\n"};
+  }
+  co_await context->console.announce_move(context->admin.host, certificate);
+  CO_TRY(update_kubeconfig(*context, both, &next.kubernetes));
+  CO_TRY(next.write(context->world, context->home() + "/pki/"));
+  CO_TRY(renew_client_files(*context, next));
+  context->begin_step("Issuing new certificates");
+  CO_TRY(co_await rotate_boards(context, &next, Rotation::sign_with_new, request.overrides));
+  context->begin_step("Retiring the old certificate authorities");
+  CO_TRY(co_await rotate_boards(context, &next, Rotation::trust_new_only, request.overrides));
+  CO_TRY(update_kubeconfig(*context, certificate, nullptr));
+  const Session session = CO_TRY(cluster.api(*context));
+  CO_TRY(co_await publish_server(session, context->admin.server, !cluster.virtual_ip.empty()));
+  // A job keeps the files until its home is deleted, because it may be resumed until then.
+  if (context->checkpoint.is_on_board()) {
+    co_return Output{
+        "The certificate authorities are replaced. Save a new recovery kit and a new kubeconfig, "
+        "and make a backup.",
+        json::Object{{"authority", certificate}}};
+  }
+  for (const char* name : {"ca.crt", "ca.key", "etcd-ca.crt", "etcd-ca.key"})
+    CO_TRY(context->world.storage.remove_file(next_file(context->home(), name)));
+  co_return Output{"The CAs are replaced. Make a new backup: older ones have the old keys.\n"};
+}
+
+}  // namespace tripod::operations

@@ -1,0 +1,78 @@
+"""What the console says about a cluster's health, and how soon. The tests build on each other."""
+
+import os
+import signal
+import time
+
+from console_client import Console
+from console_cluster import adopt, plain, refused_field
+from harness import wait_for
+from managed_lab import Place
+
+PLACE, CLUSTER, LONG = Place(4, ("crun",)), False, True
+
+
+def prompt_status(console: Console) -> dict:
+    began = time.monotonic()
+    status = console.get("status")
+    assert time.monotonic() - began < 5, f"the status took {time.monotonic() - began:.1f} s"
+    return status
+
+
+def states(status: dict) -> list[str]:
+    return [each["state"] for each in status["boards"]]
+
+
+def test_a_healthy_cluster_would_survive(t) -> None:
+    lab = t.cluster
+    lab.console = adopt(lab)
+    lab.until("it would survive", lambda: lab.console.get("status")["survival"]["level"] == "good")
+    assert "would survive the failure of any one board" in lab.tripod("status").out
+
+
+def test_the_remedy_of_a_cordon_ends_it(t) -> None:
+    lab, console = t.cluster, t.cluster.console
+    lab.kubectl("cordon", "board-4")
+    [problem] = lab.until("the problem", lambda: [each for each in console.get("status")["problems"] if each["id"] == "NodeCordoned"])
+    assert problem["title"].startswith("board-4 ") and [each["cordoned"] for each in console.get("status")["boards"]] == [False] * 3 + [True]
+    plain(console.run(problem["remedies"][0]["command"], *problem["remedies"][0]["arguments"]))
+    assert "SchedulingDisabled" not in lab.kubectl("get", "nodes").out
+    assert refused_field(console, "board uncordon", "board-9") == "BOARD"
+
+
+def test_a_worker_has_trends_and_a_selftest(t) -> None:
+    lab, console = t.cluster, t.cluster.console
+    job = plain(console.run("selftest", "board-4"))
+    verdicts = {each["test"]: each["verdict"] for each in job["result"]["findings"]}
+    assert verdicts["disk"] == verdicts["network"] == "ok" and verdicts["watchdog"] == "not tried" and not job["download"], job
+    assert 0 < lab.until("a sample", lambda: console.get("trends/board-4")["memoryPercent"])[0] < 100
+    assert console.get("trends/board-4")["syncMilliseconds"][0] is None and console.request("GET", "/api/trends/board-9")[0] == 404
+
+
+def test_slow_boards_are_not_dead(t) -> None:
+    lab, console = t.cluster, t.cluster.console
+    assert states(console.get("status")) == ["ready"] * 4
+    for board in lab.boards[2:]:
+        os.kill(board.pid(), signal.SIGSTOP)  # the supervisor, but not its server
+        t.cleanups.callback(os.kill, board.pid(), signal.SIGCONT)
+    began = time.monotonic()
+
+    def has_lasted() -> bool:
+        status = prompt_status(console)
+        assert states(status) == ["ready"] * 4 and [each["late"] for each in status["boards"][2:]] == [True] * 2, status
+        return time.monotonic() - began > 6
+    wait_for("they have been slow for a while", has_lasted, lab.timeout, 1)
+
+
+def test_boards_whose_packets_are_dropped_are_soon_dead(t) -> None:
+    lab, console = t.cluster, t.cluster.console
+    lab.network.isolate(1)
+    lab.network.isolate(2)
+
+    def is_down() -> bool:
+        status = prompt_status(console)
+        return not status["quorum"] and states(status)[:3] == ["not ready", "unreachable", "unreachable"]
+    wait_for("the loss is shown", is_down, 12, 0.5)
+    assert prompt_status(console)["survival"]["level"] == "error"
+    # This console has not run before.
+    assert states(prompt_status(console.at(2)))[::2] == ["unreachable"] * 2
