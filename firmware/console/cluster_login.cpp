@@ -43,6 +43,8 @@ void add_board_folder(const std::string& name, const management::Profile& profil
     if (!path.starts_with(profile.data_dir + "/pki/") || path.contains("/.") ||
         path == management::ConsolePaths{profile.data_dir}.credentials())
       continue;
+    // A kit from before the end of a rotation must not outlast it.
+    if (path.starts_with(profile.data_dir + "/pki/next-")) continue;
     files[name + path.substr(profile.data_dir.size())] = content;
   }
 }

@@ -123,6 +123,16 @@ Sentence find_doubt(const ClusterFacts& facts, const Redundancy& found) {
   };
   if (std::ranges::none_of(facts.boards, holds_address))
     return unknown + "no board holds its virtual IP.";
+  // A volume of another class may be on a server in a pod, or in a folder of any one board.
+  std::vector<std::string> unplaced;
+  for (const protocol::Claim& claim : facts.claims()->claims) {
+    if (!found.copies.contains(claim.claim)) unplaced.push_back(claim.claim);
+  }
+  if (!unplaced.empty())
+    return std::format(
+        "The cluster would survive the failure of a board, but it is not known whether the data of "
+        "{} would.",
+        name_claims(unplaced));
   return std::nullopt;
 }
 

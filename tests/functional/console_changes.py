@@ -1,9 +1,11 @@
 """The console's jobs that change the addresses or the keys of the board that runs them. The tests build on each other."""
 
 import io
+import socket
+import ssl
 import tarfile
 
-from console_client import Console
+from console_client import PORT, Console
 from console_cluster import adopt, plain, refused_field
 from harness import wait_for
 from managed_lab import Machines, Place
@@ -22,6 +24,16 @@ def check_access(lab: Machines, host: str) -> None:
     lab.check_data()
     verified = Console(lab, host, lab.console.token, (lab.pki / "ca.crt").read_text())
     lab.until("all boards are ready", lambda: [each["state"] for each in verified.get("status")["boards"]] == ["ready"] * 4)
+    if host != lab.address(1):
+        check_shared_certificate(lab, host)
+
+
+def check_shared_certificate(lab: Machines, host: str) -> None:
+    def subject() -> tuple:
+        with socket.create_connection((host, PORT), 5) as lower:
+            with ssl.create_default_context(cafile=lab.pki / "ca.crt").wrap_socket(lower, server_hostname=host) as session:
+                return session.getpeercert()["subject"]
+    lab.until("the virtual IP shows the shared certificate", lambda: "tripod console" in str(subject()))
 
 
 def begin_and_agree(console: Console, *words: str, **how: dict) -> dict:
@@ -49,6 +61,9 @@ def test_a_rotation_outlasts_a_stop_and_a_power_cut(t) -> None:
     assert refused_field(console, "certs rotate", **finish) == "finish"
     authority = plain(console.run("certs rotate"))["result"]["authority"]
     assert console.get("status")["rotationBegun"] and not list(lab.boards[3].data.glob("pki/next-*"))
+
+    with tarfile.open(fileobj=io.BytesIO(console.post("kit"))) as kit:
+        assert not [name for name in kit.getnames() if "next-" in name]
 
     def bundles() -> list[str]:
         return [(board.data / "pki/ca.crt").read_text() for board in lab.boards]
@@ -104,3 +119,20 @@ def test_a_recovery_without_spare_boards_succeeds(t) -> None:
     job = plain(console.run("recover"))
     assert sorted(job["result"]["missing"]) == ["board-2", "board-3"] and "board-2" in job["warnings"][0], job
     lab.write_data()
+
+
+def test_a_restore_names_the_field_at_fault(t) -> None:
+    lab = t.cluster
+    lab.tripod("backup", lab.folder / "saved", "--passphrase-file", t.write("secret", "a long passphrase"))
+    lab.cut_power(1, 4)
+    lab.insert_blank(1)
+    console = Console(lab, lab.address(1))
+    lab.until("the page is there", lambda: console.get("info"))
+    console.claim()
+    saved = {"saved": (lab.folder / "saved").read_bytes()}
+    assert refused_field(console, "restore", "saved", files=saved) == "passphrase-file"
+    assert refused_field(console, "restore", "saved", flags={"passphrase-file": "p"}, files=saved | {"p": b"not the passphrase"}) == "passphrase-file"
+    assert refused_field(console, "restore", "photo", files={"photo": b"JFIF" * 999}) == "FILE|TARGET"
+    flags = {"s3-endpoint": f"http://{lab.address(2)}:9000", "s3-credentials-file": "keys"}
+    keys = b"[default]\naws_access_key_id = a\naws_secret_access_key = b\n"
+    assert refused_field(console, "restore", "s3://bucket/lab", flags=flags, files={"keys": keys}) in ("FILE|TARGET", "s3-endpoint")

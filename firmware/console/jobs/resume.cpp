@@ -30,13 +30,25 @@ Task<Result<>> resume_job(Context* context, const LocalBoard* board,
   if (!board->world.storage.exists(context->home() + "/admin.conf")) co_return Result<>{};
   CO_TRY(context->log_in());
   const node::Config config = CO_TRY(own_profile(*board).config());
-  const Result<> finished = co_await operations::finish_own_change(context, config.address());
+  const operations::Board own{.host = config.address(), .name = config.name};
+  const auto changed = operations::boards_of_own_change(*context);
+  Result<> finished;
+  // A move that has not reached this board has nothing to finish here, and begins anew.
+  if (!request->is<protocol::MoveCluster>() ||
+      (!changed.empty() && changed.back().host == own.host)) {
+    finished = co_await operations::finish_own_change(context, own.host);
+  } else {
+    // A card needs a moment for its address. A machine may no longer have it.
+    const auto timeout = std::exchange(context->timeout, std::chrono::seconds(30));
+    std::ignore =
+        co_await operations::wait_until(context, own, "answers", &operations::Board::answers);
+    context->timeout = timeout;
+  }
   // A power cut rolls back the change on trial, which a rotation then makes again.
   if (!finished && !request->is<protocol::RotateCertificates>()) co_return finished;
   // The operation decides what to do about a board that does not become ready.
   if (!request->is<protocol::Recover>() && !request->is<protocol::MoveCluster>())
-    std::ignore =
-        co_await operations::wait_ready(context, {.host = config.address(), .name = config.name});
+    std::ignore = co_await operations::wait_ready(context, own);
   // The home is about to get a new kubeconfig, with which the operation must log in.
   if (!finishes_setup) context->admin = {};
   co_return context->checkpoint.note_no_restart();

@@ -4,7 +4,6 @@
 #include <ranges>
 
 #include "firmware/etcd/server/origin/bootstrap.h"
-#include "firmware/node/config/plausible.h"
 #include "firmware/operations/backup/backup_file.h"
 #include "firmware/operations/backup/restore_folders.h"
 #include "firmware/operations/client/steps.h"
@@ -12,6 +11,7 @@
 #include "firmware/operations/cluster/tokens.h"
 #include "firmware/operations/cluster/workers.h"
 #include "firmware/operations/operations.h"
+#include "firmware/operations/settings/problems.h"
 #include "firmware/operations/setup/pki.h"
 #include "firmware/operations/volumes/volume.h"
 #include "platform/base/text.h"
@@ -385,8 +385,7 @@ Task<Result<RestorePlan>> agree_on_targets(Context* context, const protocol::Res
   std::vector<std::string> addresses;
   for (Profile profile : backup->site.profiles) {
     CO_TRY(assign_all(*context, profile, request->settings));
-    const node::Config config = CO_TRY(profile.config());
-    CO_TRY(node::check_plausible(config));
+    const node::Config config = CO_TRY(checked_config(profile));
     addresses.push_back(config.address());
     wanted.push_back(
         {.name = config.name, .address = addresses.back(), .role = config.board_role()});

@@ -278,6 +278,10 @@ Command finish_change(Context* context, Cluster with_workers, std::string told) 
   context->begin_step("Telling all boards");
   const std::string redirected =
       CO_TRY(co_await redirect_workers(context, std::move(with_workers)));
+  // This command also serves boards without the management API.
+  const Board entry = co_await inspect(context, context->admin.host);
+  if (entry.status.console && !entry.status.console->password_id.empty())
+    warn_unless_recorded(*context, co_await record_console_server(context));
   const std::string& server = context->admin.server;
   co_return Output{
       context->words(
@@ -305,6 +309,13 @@ Result<> use_server(Context& context, const std::string& url) {
   context.admin.host = server.host;
   context.admin.port = server.port;
   return {};
+}
+
+void warn_unless_recorded(const Context& context, const Result<>& recorded) {
+  if (recorded) return;
+  context.warn(
+      "a console may hand out kubeconfigs with the old address: " + recorded.error().message,
+      "The console of one board may hand out kubeconfigs with the old address.");
 }
 
 Command address_show(Context* context, protocol::ShowAddress) {

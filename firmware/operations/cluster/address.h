@@ -13,5 +13,7 @@ namespace tripod::operations {
 Task<Result<>> publish_server(Session session, std::string url, bool shared);
 /// Makes `url` the server of the context's login. No file changes.
 Result<> use_server(Context& context, const std::string& url);
+/// For the outcome of telling the consoles the new server. The change itself has succeeded.
+void warn_unless_recorded(const Context& context, const Result<>& recorded);
 
 }  // namespace tripod::operations

@@ -97,11 +97,9 @@ Command certs_renew(Context* context, protocol::RenewCertificates request) {
   std::vector<Change> changes;
   std::vector<Change> expired;
   for (const Board& board : cluster->boards) {
-    if (!board.answers() && context->console.is_page()) {
-      context->warn(board.label() + " does not answer, and is left out.");
-    } else if (!board.answers()) {
-      context->progress(board.label() + ": does not answer; left out");
-    }
+    if (!board.answers())
+      context->note(board.label() + ": does not answer; left out",
+                    board.label() + " does not answer, and is left out.");
     const bool due = named.empty() ? request.all || has_due_certificate(board, now)
                                    : std::ranges::contains(named, board.name);
     if (!board.answers() || !due || (board.is_removed && named.empty())) continue;

@@ -156,10 +156,19 @@ Task<Result<Cluster>> begin_move(Context* context, const protocol::MoveCluster* 
   co_return co_await start_together(context, std::move(plan.changes));
 }
 
+/// The home of a resumed job has the settings that its board has now.
+Result<bool> has_own_board_moved(Context& context) {
+  const std::vector<Board> changed = boards_of_own_change(context);
+  if (changed.empty()) return false;
+  TRY(context.log_in());
+  return std::ranges::any_of(recorded_boards(context), [&](const auto& board) {
+    return board.second == changed.back().host;
+  });
+}
+
 /// The job's own board was the last to get its change, so all have theirs.
 Task<Result<Cluster>> resume_move(Context* context, Destination* to) {
   json::read_fields(context->checkpoint.recall("move"), *to);
-  CO_TRY(context->log_in());
   CO_TRY(use_server(*context, to->server));
   std::vector<Board> moved;
   for (const protocol::BoardRecord& each : to->boards) {
@@ -178,9 +187,9 @@ Command move_cluster(Context* context, protocol::MoveCluster request) {
         {.field = "address",
          .reason = "Enter the first board's new address, for example 192.168.1.11/24."},
         "--address: expected the first board's new address, with its prefix");
+  const bool is_resumed = CO_TRY(has_own_board_moved(*context));
   Destination to;
-  auto moving = boards_of_own_change(*context).empty() ? begin_move(context, &request, &to)
-                                                       : resume_move(context, &to);
+  auto moving = is_resumed ? resume_move(context, &to) : begin_move(context, &request, &to);
   const Cluster moved = CO_TRY(co_await std::move(moving));
   context->begin_step("Announcing the new addresses");
   const Site site{.virtual_ip = to.virtual_ip, .server = to.server};
@@ -191,6 +200,8 @@ Command move_cluster(Context* context, protocol::MoveCluster request) {
       workers.push_back({.planned = {.name = each.name, .address = each.address}});
   }
   CO_TRY(co_await register_workers(context, &moved, std::move(workers)));
+  warn_unless_recorded(*context, co_await update_consoles(context, updatable_consoles(moved),
+                                                          {.server = to.server}));
   co_return Output{
       context->words(std::format("The cluster is ready at {}, and {} names it.\n", to.server,
                                  context->admin.server_file),

@@ -46,7 +46,7 @@ TEST(Survival, is_never_too_hopeful) {
     {good, "any one board", [](Scene& s) { s.make_witness(3); }},
     {good, "any one board", [](Scene& s) { s.add_healthy_volume(); }},
     {good, "any one board", [](Scene& s) { s.add_member(); s.add_member(); s.stop(2); }},
-    {good, "any one board", [](Scene& s) { s.server().claims->claims.push_back({"shop/nfs"}); }},
+    {warning, "nfs would", [](Scene& s) { s.server().claims->claims.push_back({"shop/nfs"}); }},
     {warning, "2 of its 3", [](Scene& s) { s.stop(3); }},
     {warning, "2 of its 3", [](Scene& s) { s.etcd().members[2].connected = false; }},
     {warning, "2 of its 3", [](Scene& s) { s.add_member(true); s.stop(3); }},
