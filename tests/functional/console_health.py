@@ -66,6 +66,7 @@ def test_slow_boards_are_not_dead(t) -> None:
 
 def test_boards_whose_packets_are_dropped_are_soon_dead(t) -> None:
     lab, console = t.cluster, t.cluster.console
+    t.cleanups.callback(lab.cut_power, 1, 2, 3, 4)  # without a quorum, an orderly stop is slow
     lab.network.isolate(1)
     lab.network.isolate(2)
 
