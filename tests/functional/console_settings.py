@@ -134,6 +134,13 @@ def test_a_target_that_fails_is_not_saved(t: Any) -> None:
         begin_change(console, [f"backup.target={target}", f"backup.s3-endpoint=http://{server}:9000"], files | other_files, "test")
         check_failure(console, f"backup.{field}", words)
     assert values_of(console, "backup.target") == {} and store.files == repository and not bucket.objects
+    bucket.modes = {"no-listing"}
+    begin_change(console, [f"backup.target=restic:s3:http://{server}:9000/bucket"], files, "test")
+    check_failure(console, "backup.s3-credentials-file", "may not list")
     (folder := lab.boards[0].root / "backups").mkdir()
+    begin_change(console, ["backup.target=/backups"], {}, "test")
+    check_failure(console, "backup.target", "It works on board-1, but not on board-2.")
+    for board in lab.boards[1:]:
+        (board.root / "backups").mkdir()
     begin_change(console, ["backup.target=restic:/backups"], REST_FILES, "test", "dry-run")
     assert console.finish()["result"]["tested"] == ["backup"] and not list(folder.iterdir())

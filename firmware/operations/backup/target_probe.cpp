@@ -28,8 +28,9 @@ class ProbeFile {
   virtual Task<Result<>> write(Bytes content) = 0;
   virtual Task<Result<Bytes>> read() = 0;
   virtual Task<Result<>> remove() = 0;
-  /// Whether backups could be checked without read().
-  virtual Task<bool> is_listed(std::int64_t /*size_bytes*/) { co_return false; }
+  /// Whether the server's listing lacks the file, or is forbidden. A REST server has no separate
+  /// right to list.
+  virtual Task<bool> is_unlisted(std::int64_t /*size_bytes*/) { co_return false; }
 };
 
 class StoreProbeFile final : public ProbeFile {
@@ -49,9 +50,9 @@ class StoreProbeFile final : public ProbeFile {
     co_return std::move(file.content);
   }
   Task<Result<>> remove() override { return store_.remove(name_); }
-  Task<bool> is_listed(std::int64_t size_bytes) override {
+  Task<bool> is_unlisted(std::int64_t size_bytes) override {
     const auto listed = co_await store_.list(name_);
-    co_return listed&& std::ranges::contains(*listed, size_bytes, &StoredFile::size_bytes);
+    co_return !listed || !std::ranges::contains(*listed, size_bytes, &StoredFile::size_bytes);
   }
 
  private:
@@ -98,12 +99,12 @@ class RestProbeFile final : public ProbeFile {
 class TargetProbe {
  public:
   TargetProbe(Context& context, const Profile& profile, node::BackupSection settings,
-              node::BackupTarget target, TextList& warnings)
+              node::BackupTarget target, TargetFindings& found)
       : context_(context),
         profile_(profile),
         settings_(std::move(settings)),
         target_(std::move(target)),
-        warnings_(warnings) {}
+        found_(found) {}
 
   Task<Result<>> run() {
     CO_TRY(
@@ -228,7 +229,7 @@ class TargetProbe {
       co_return explain(describe_unwritten(written.error()), written.error());
     Result<> verified = co_await verify(file, content);
     if (!co_await file->remove() && verified)
-      warnings_.emplace_back(
+      found_.warnings.emplace_back(
           "the server does not let tripod delete, so old backups and a small test file will stay "
           "there");
     co_return verified;
@@ -236,12 +237,21 @@ class TargetProbe {
 
   Task<Result<>> verify(ProbeFile* file, Bytes content) {
     const auto read = co_await file->read();
-    if (read && *read == content) co_return Result<>{};
+    const bool is_unlisted = co_await file->is_unlisted(std::ssize(content));
+    if (read && *read == content) {
+      if (is_unlisted && target_.is_restic)
+        co_return refuse({.field = login_key()},
+                         "this login may not list the files, which these backups need");
+      if (is_unlisted)
+        found_.warnings.emplace_back(
+            "this login may not list the files, so backups are neither shown nor removed");
+      co_return Result<>{};
+    }
     if (read)
       co_return refuse({.field = address_key()}, "the server returns other data than it was sent");
     const bool is_denied = read.error() == ErrorCode::denied;
-    if (is_denied && !target_.is_restic && co_await file->is_listed(std::ssize(content))) {
-      warnings_.emplace_back(
+    if (is_denied && !target_.is_restic && !is_unlisted) {
+      found_.warnings.emplace_back(
           "this login may not read, so it can neither verify nor restore a backup");
       co_return Result<>{};
     }
@@ -250,9 +260,10 @@ class TargetProbe {
                       read.error());
   }
 
-  static Task<Result<>> try_passphrase(const Restic* restic) {
+  Task<Result<>> try_passphrase(const Restic* restic) {
     const auto config = co_await restic->read({"cat", "config"});
-    if (config || config.error() == ErrorCode::not_found) co_return Result<>{};
+    found_.lacks_repository = !config && config.error() == ErrorCode::not_found;
+    if (config || found_.lacks_repository) co_return Result<>{};
     co_return std::unexpected(config.error());
   }
 
@@ -260,16 +271,16 @@ class TargetProbe {
   const Profile& profile_;
   node::BackupSection settings_;
   node::BackupTarget target_;
-  TextList& warnings_;
+  TargetFindings& found_;
   std::optional<Restic> restic_;
 };
 
 }  // namespace
 
-Task<Result<>> probe_target(Context* context, const Profile* profile, TextList* warnings) {
+Task<Result<>> probe_target(Context* context, const Profile* profile, TargetFindings* found) {
   const node::BackupSection settings = CO_TRY(profile->config()).backup;
   const node::BackupTarget target = CO_TRY(node::parse_backup_target(settings.target));
-  TargetProbe probe(*context, *profile, settings, target, *warnings);
+  TargetProbe probe(*context, *profile, settings, target, *found);
   ExplanationScope explanations;
   const Result<> probed = co_await probe.run();
   if (probed) co_return Result<>{};

@@ -6,8 +6,17 @@
 
 namespace tripod::operations {
 
-/// An error is explained at its SECTION.KEY. What backups can
-/// do without, such as deleting, is only a warning. It may mount a share for this thread.
-Task<Result<>> probe_target(Context* context, const Profile* profile, TextList* warnings);
+struct TargetFindings {
+  TextList warnings = {};  // about what backups can do without, such as deleting
+  bool lacks_repository = false;
+
+  static void fields(auto& self, auto visit) {
+    visit("warnings", self.warnings);
+    visit("lacksRepository", self.lacks_repository);
+  }
+};
+
+/// An error is explained at its SECTION.KEY. It may mount a share for this thread.
+Task<Result<>> probe_target(Context* context, const Profile* profile, TargetFindings* found);
 
 }  // namespace tripod::operations

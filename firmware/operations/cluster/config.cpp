@@ -204,7 +204,7 @@ Command config_set(Context* context, protocol::SetConfig request) {
   context->begin_step("Checking the settings");
   Cluster cluster = CO_TRY(co_await cluster_to_change(context, request.change));
   const std::vector<Board> absent = take_absent_boards(cluster, selection);
-  auto changes = CO_TRY(co_await draft_selected(context, std::move(cluster), selection));
+  auto changes = CO_TRY(co_await draft_selected(context, cluster, selection));
   for (const std::string& assignment : request.settings) {
     bool changed = false;
     for (Change& change : changes) {
@@ -220,7 +220,8 @@ Command config_set(Context* context, protocol::SetConfig request) {
   CO_TRY(co_await check_changes(context, &changes, request.change));
   CO_TRY(check_none_absent(*context, absent, request));
   std::vector<Probe> passed;
-  if (request.test) passed = CO_TRY(co_await run_probes(context, &changes, request.settings));
+  if (request.test)
+    passed = CO_TRY(co_await run_probes(context, &cluster, &changes, request.settings));
   Output output = CO_TRY(co_await apply_checked(context, std::move(changes), request.change));
   output.text.insert(0, describe_passed(passed));
   if (request.test) json::set(output.json, {"tested"}, json::write_fields(passed));

@@ -4,6 +4,7 @@
 
 #include "firmware/alerts/delivery.h"
 #include "firmware/management/changes/probe_runner.h"
+#include "firmware/operations/backup/target_access.h"
 #include "firmware/operations/backup/target_probe.h"
 #include "firmware/operations/settings/problems.h"
 #include "platform/base/encoding/utf8.h"
@@ -37,12 +38,12 @@ ProbeWords words_of(Probe probe) {
 struct ProbeOutcome {
   std::optional<Explanation> failure = {};
   std::string error = {};  // the same for the command line
-  TextList warnings = {};
+  TargetFindings target = {};
 
   static void fields(auto& self, auto visit) {
     visit("failure", self.failure);
     visit("error", self.error);
-    visit("warnings", self.warnings);
+    visit("target", self.target);
   }
 };
 
@@ -68,7 +69,7 @@ Task<Result<>> probe_alerts(Context* context, const Profile* profile, Probe prob
                     sent.error());
 }
 
-Task<Result<>> perform_probe(Context* context, TextList* warnings) {
+Task<Result<>> perform_probe(Context* context, TargetFindings* found) {
   const Bytes input = CO_TRY(boards::read_text("/proc/self/fd/0", management::message_bytes_max));
   const json::Value request = CO_TRY(json::parse(input));
   Probe probe = Probe::unknown;
@@ -82,7 +83,7 @@ Task<Result<>> perform_probe(Context* context, TextList* warnings) {
     if (auto content = context->world.storage.read_file(path, management::profile_file_bytes_max))
       profile.files.try_emplace(path, std::move(*content));
   }
-  if (probe == Probe::backup) co_return co_await probe_target(context, &profile, warnings);
+  if (probe == Probe::backup) co_return co_await probe_target(context, &profile, found);
   co_return co_await probe_alerts(context, &profile, probe);
 }
 
@@ -116,25 +117,71 @@ Result<> check_not_on_card(const Change& change) {
                 "backup.target: a folder on a card is lost with it; expected a server");
 }
 
-Task<Result<>> run_probe(Context* context, std::vector<const Change*> candidates, Probe probe) {
+/// The schedule makes no new repository in place of one that it has used.
+bool has_lost_repository(const Change& change, const TargetFindings& found) {
+  const auto next = change.next.config();
+  const protocol::Status& status = change.board.status;
+  const auto& last =
+      status.last_scheduled_backup ? status.last_scheduled_backup : status.last_backup;
+  return found.lacks_repository && next && last && last->target == next->backup.target;
+}
+
+/// Returns the boards on which it has passed.
+Task<Result<TextList>> run_probe(Context* context, std::vector<const Change*> candidates,
+                                 Probe probe) {
   const ProbeWords words = words_of(probe);
   context->begin_step(words.step);
+  TextList passed;
+  std::set<std::string> warnings;
   for (const Change* change : candidates) {
+    // Each member may make a backup, and saves its own claims. One test message is enough.
+    if (!passed.empty() && (probe != Probe::backup || change->board.role != BoardRole::member))
+      break;
     if (probe == Probe::backup) CO_TRY(check_not_on_card(*change));
-    context->progress(std::format("{}: {}", change->board.label(), lower(words.step)));
+    const std::string& board = change->board.label();
+    context->progress(std::format("{}: {}", board, lower(words.step)));
     const auto answer = co_await ask_for_probe(context, change, probe);
     if (!answer && answer.error() == ErrorCode::not_found) continue;
     const ProbeOutcome outcome = CO_TRY(answer);
-    for (const std::string& warning : outcome.warnings)
-      context->warn(warning, as_sentence(warning));
-    if (!outcome.failure) co_return Result<>{};
-    Explanation failure = *outcome.failure;
-    if (failure.field.empty()) failure.field = words.setting;
-    co_return refuse(failure, "{}: {}: {}; nothing was changed", change->board.label(),
-                     failure.field, outcome.error);
+    if (outcome.failure) {
+      Explanation failure = *outcome.failure;
+      if (failure.field.empty()) failure.field = words.setting;
+      if (!passed.empty())
+        failure.reason.insert(
+            0, std::format("It works on {}, but not on {}. ", join(passed, ", "), board));
+      co_return refuse(failure, "{}: {}: {}; nothing was changed", board, failure.field,
+                       outcome.error);
+    }
+    warnings.insert(outcome.target.warnings.begin(), outcome.target.warnings.end());
+    if (has_lost_repository(*change, outcome.target)) {
+      co_return refuse({words.setting,
+                        "The earlier backups are gone from this target. Check the server's disk. "
+                        "To start anew there, make a backup now."},
+                       "{}: {}: the repository is gone. If its disk is mounted, `tripod backup "
+                       "--now` makes a new one",
+                       board, words.setting);
+    }
+    passed.push_back(board);
   }
+  for (const std::string& warning : warnings) context->warn(warning, as_sentence(warning));
+  if (!passed.empty()) co_return passed;
   co_return refuse({"test", "These boards cannot test settings yet. Update them first."},
                    "--test: the boards have an older release; update them first");
+}
+
+/// A worker must not get the settings of a member, so it cannot try them.
+void warn_of_untested(const Context& context, const Cluster& cluster, const TextList& tested) {
+  TextList untested;
+  for (const Board& board : cluster.boards) {
+    if (board.role != BoardRole::witness && !board.is_removed &&
+        !std::ranges::contains(tested, board.label()))
+      untested.push_back(board.label());
+  }
+  if (untested.empty()) return;
+  const std::string text =
+      std::format("the target was not tested from {}; each board with claims must reach it",
+                  join(untested, ", "));
+  context.warn(text, as_sentence(text));
 }
 
 }  // namespace
@@ -152,7 +199,8 @@ std::vector<Probe> probes_for(const TextList& assignments, const node::Config& n
   return probes;
 }
 
-Task<Result<std::vector<Probe>>> run_probes(Context* context, const std::vector<Change>* changes,
+Task<Result<std::vector<Probe>>> run_probes(Context* context, const Cluster* cluster,
+                                            const std::vector<Change>* changes,
                                             TextList assignments) {
   // After an interrupted change, only some boards may have a target.
   std::map<Probe, std::vector<const Change*>> candidates;
@@ -171,7 +219,9 @@ Task<Result<std::vector<Probe>>> run_probes(Context* context, const std::vector<
     std::ranges::sort(boards, {}, [](const Change* each) {
       return std::tie(each->board.role, each->board.name);
     });
-    CO_TRY(co_await run_probe(context, boards, probe));
+    const TextList tested = CO_TRY(co_await run_probe(context, boards, probe));
+    if (probe == Probe::backup && repository_access_of(boards.front()->next))
+      warn_of_untested(*context, *cluster, tested);
     passed.push_back(probe);
   }
   co_return passed;
@@ -189,7 +239,7 @@ Command probe_job(Context* context, protocol::RunProbeJob) {
   };
   ExplanationScope explanations;
   ProbeOutcome outcome;
-  if (const Result<> probed = co_await perform_probe(context, &outcome.warnings); !probed) {
+  if (const Result<> probed = co_await perform_probe(context, &outcome.target); !probed) {
     const Explanation failure = explanations.find(probed.error());
     outcome.failure = Explanation{failure.field, as_sentence(bounded(failure.reason))};
     outcome.error = bounded(probed.error().message);

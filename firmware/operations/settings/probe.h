@@ -5,6 +5,7 @@
 // files that change. The job's last line is its outcome as JSON.
 
 #include "firmware/operations/client/changes.h"
+#include "firmware/operations/client/inventory.h"
 #include "firmware/protocol/requests/programs.h"
 
 namespace tripod::operations {
@@ -16,9 +17,10 @@ constexpr std::array<std::string_view, 4> names_of(Probe) {
 
 /// The probes of what these assignments concern, and what is switched on in `next`. Pure.
 std::vector<Probe> probes_for(const TextList& assignments, const node::Config& next);
-/// Runs those on one board, and returns them. Fails at the first that fails, and if there is none.
-/// The boards have accepted the changes.
-Task<Result<std::vector<Probe>>> run_probes(Context* context, const std::vector<Change>* changes,
+/// Runs those, and returns them: the target on each member, the others on one. Fails at the first
+/// that fails, and if there is none. The boards have accepted the changes.
+Task<Result<std::vector<Probe>>> run_probes(Context* context, const Cluster* cluster,
+                                            const std::vector<Change>* changes,
                                             TextList assignments);
 /// A line for each.
 std::string describe_passed(const std::vector<Probe>& probes);
