@@ -5,11 +5,16 @@ namespace {
 
 Result<> check_restore_flags(protocol::Restore request) {
   if (!request.name_space) {
-    if (request.new_name) return refuse("--as: only with --namespace");
-    if (request.skip) return refuse("--skip: only with --namespace");
+    if (request.new_name)
+      return refuse({.field = "namespace", .reason = "Choose a namespace."},
+                    "--as: only with --namespace");
+    if (request.skip)
+      return refuse({.field = "namespace", .reason = "Choose a namespace."},
+                    "--skip: only with --namespace");
     if (request.common.kubeconfig) return refuse("--kubeconfig: only with --namespace");
     if (request.source.empty())
-      return refuse("too few arguments; expected FILE|TARGET, or --namespace");
+      return refuse({.field = "FILE|TARGET", .reason = "Choose a backup."},
+                    "too few arguments; expected FILE|TARGET, or --namespace");
     return {};
   }
   protocol::Restore honoured{.source = request.source,
@@ -24,7 +29,9 @@ Result<> check_restore_flags(protocol::Restore request) {
   const protocol::RequestFields taken = protocol::fields_of(honoured);
   for (std::size_t i = 0; i < given.size(); ++i) {
     if (given[i].texts() == taken[i].texts()) continue;
-    return refuse("{}: only for a whole cluster, and not with --namespace",
+    return refuse({.field = std::string(given[i].name),
+                   .reason = "This applies only to the restore of a whole cluster."},
+                  "{}: only for a whole cluster, and not with --namespace",
                   given[i].is_argument() ? std::string(given[i].placeholder)
                                          : std::format("--{}", given[i].name));
   }

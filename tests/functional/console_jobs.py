@@ -72,7 +72,7 @@ def test_a_mistake_in_an_operation_stands_at_its_field(t):
     for field, *words in [("BOARD", "reboot", "board-9"), ("BOARD", "board reset"), ("NAME", "board replace", "board-9"),
                           ("NAME", "board remove", "board-9"), ("NAMESPACE/CLAIM", "volume repair", "a/b"),
                           ("NAMESPACE/CLAIM", "volume promote", "a/b"), ("FILE|FOLDER|URL", "update", "file:///boot"),
-                          ("FILE|TARGET", "volume restore", "a/b", f"restic:rest:http://ada:{SECRET}@{lab.subnet}.1:1/lab")]:
+                          ("backup.target", "config set", f"backup.target=ftp://ada:{SECRET}@{lab.subnet}.1/lab")]:
         assert (failure := failure_of(console, *words)).get("field") == field, (words, failure)
     assert (failure := failure_of(console, "reboot", "board-2")).get("override") == "force", failure
 

@@ -24,10 +24,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     CHECK(management::ConsoleCredentials::parse(stored->serialize())->id() == stored->id());
   const auto request = json::parse(text).and_then(console::parse_command_request);
   if (!request) return 0;
+  CHECK(request->without_secrets(text).size() <= text.size());
   CHECK(request->entry != nullptr && !request->title.contains('\n'));
   CHECK(!request->typed.common().dir && !request->typed.common().yes);
   for (const auto& [name, value] : request->line.flags)
     CHECK(!name.ends_with("-file") || !value.contains('/'));
+  for (const std::string& name : request->reusable_files) CHECK(request->files.contains(name));
   for (const auto& [name, id] : request->files)
     CHECK(!(name + id).contains('/') && name[0] != '.' && id[0] != '.');
   return 0;

@@ -137,6 +137,20 @@ Result<> add_flag(const std::string& name, const json::Value& value, CommandRequ
                  field->parse(text));
 }
 
+/// Empty if it has none.
+std::string_view secret_of(std::string_view argument) {
+  const std::size_t equals = argument.find('=');
+  const auto is_public = [name = lower(argument.substr(0, equals))](const ini::Setting& each) {
+    return each.kind != ini::Kind::secret && name == std::format("{}.{}", each.section, each.key);
+  };
+  if (equals != std::string_view::npos && std::ranges::none_of(node::config_keys(), is_public))
+    return trim(argument.substr(equals + 1));
+  const std::size_t slashes = argument.find("//");
+  const std::size_t at = argument.rfind('@');
+  if (at == std::string_view::npos || slashes > at) return "";
+  return argument.substr(slashes + 2, at - slashes - 2);
+}
+
 Result<> check_shape(const json::Value& body) {
   if (!body.is_object()) return refuse("expected an object");
   for (const auto& [key, value] : body.get_object()) {
@@ -149,6 +163,18 @@ Result<> check_shape(const json::Value& body) {
 }
 
 }  // namespace
+
+std::string CommandRequest::without_secrets(std::string text) const {
+  constexpr std::string_view mask = "***";
+  const auto hide = [&](std::string_view secret) {
+    if (secret.size() <= mask.size()) return;
+    for (auto at = text.find(secret); at != std::string::npos; at = text.find(secret, at))
+      text.replace(at, secret.size(), mask);
+  };
+  for (const std::string& argument : line.arguments) hide(secret_of(argument));
+  for (const auto& [name, value] : line.flags) hide(secret_of(value));
+  return text;
+}
 
 ConsoleUse CommandRequest::use() const {
   const bool is_partial = typed.is<protocol::Restore>() && shown_flags.contains("namespace");

@@ -26,6 +26,8 @@ struct CommandRequest {
 
   /// `restore` sets up a cluster, unless it brings back one namespace.
   ConsoleUse use() const;
+  /// An error may quote a secret setting, one with a misspelt name, or the login in a URL.
+  std::string without_secrets(std::string text) const;
 };
 
 inline constexpr std::size_t uploads_max = 32;

@@ -13,9 +13,13 @@ constexpr std::int64_t job_starts_max = 5;
 constexpr std::chrono::hours job_duration_max{48};
 
 /// A full disk must not keep a job from ending.
-void remember(const LocalBoard& board, JobRecord record) {
+void remember(const LocalBoard& board, const CommandRequest& request, JobRecord record) {
   // The page runs it only to show the backups.
-  if (record.command == protocol::ListBackups::command) return;
+  if (request.typed.is<protocol::ListBackups>()) return;
+  for (std::string& line : record.lines) line = request.without_secrets(line);
+  for (std::string& warning : record.warnings) warning = request.without_secrets(warning);
+  record.message = request.without_secrets(record.message);
+  if (record.failure) record.failure->reason = record.message;
   record.may_retry = false;
   record.download.clear();
   const Result<> added =
@@ -109,16 +113,18 @@ void JobRunner::finish(JobRecord record, const std::string& failure) {
   const bool has_cluster = board_.state().mode == ConsoleMode::cluster;
   record.may_retry =
       has_cluster && record.outcome != JobOutcome::succeeded && storage.exists(paths.setup());
-  if (!record.may_retry) {
-    if (record.outcome != JobOutcome::succeeded) kept_uploads_.take_from_job();
-    std::ignore = remove_job_files(has_cluster);
-  }
   if (record.outcome == JobOutcome::none)
     record.set_failure({.reason = std::format("The operation has ended early: {}.", failure)});
   record.ended = to_rfc3339(board_.world.clock.wall_now());
   record.is_running = false;
   record.question_id.clear();
-  remember(board_, record);
+  const auto request =
+      parse_command_request(management::read_record(storage, paths.job("request.json")));
+  if (request) remember(board_, *request, record);
+  if (!record.may_retry) {
+    if (request && record.outcome == JobOutcome::failed) kept_uploads_.take_from_job(*request);
+    std::ignore = remove_job_files(has_cluster);
+  }
   if (!record.write(board_)) return;
   board_.audit(std::format("console: `{}` {}", record.title,
                            json::as_string(json::write_fields(record.outcome))));

@@ -1,11 +1,9 @@
 #include "firmware/console/jobs/uploads.h"
 
-#include "firmware/console/jobs/command_request.h"
 #include "platform/async/sync.h"
 #include "platform/base/human_size.h"
 #include "platform/base/text.h"
 #include "platform/boards/containers/pod_ground.h"
-#include "platform/linux/files/file_reader.h"
 
 namespace tripod::console {
 namespace {
@@ -71,34 +69,27 @@ void remove_uploads(const LocalBoard& board) {
   std::ignore = boards::PodGround().remove_tree(board.paths.uploads());
 }
 
-void KeptUploads::take_from_job() {
+void KeptUploads::take_from_job(const CommandRequest& request) {
   os::Storage& storage = board_.world.storage;
-  const auto request =
-      parse_command_request(management::read_record(storage, board_.paths.job("request.json")));
-  if (!request) return;
-  for (const std::string& name : request->reusable_files) {
-    const std::string& id = request->files.at(name);
+  for (const std::string& name : request.reusable_files) {
+    const std::string& id = request.files.at(name);
     if (storage.make_directories(board_.paths.uploads(), 0700) &&
         storage.rename_file(board_.paths.job("files/" + name), path_of(id)))
       keep(id);
   }
 }
 
-std::uint64_t KeptUploads::keep_only(const std::vector<std::string>& wanted) {
+void KeptUploads::keep_only(const std::vector<std::string>& wanted) {
   os::Storage& storage = board_.world.storage;
   ids_.clear();
-  std::uint64_t bytes = 0;
   for (const std::string& id :
        storage.list(board_.paths.uploads()).value_or(std::vector<std::string>())) {
-    const auto file = linux_os::open_file(path_of(id));
-    if (file && std::ranges::contains(wanted, id)) {
-      bytes += (*file)->size_bytes();
+    if (std::ranges::contains(wanted, id)) {
       keep(id);
     } else {
       std::ignore = storage.remove_file(path_of(id));
     }
   }
-  return bytes;
 }
 
 void KeptUploads::poll() {

@@ -2,6 +2,7 @@
 // Files that the page sends for its next job. They share the disk with etcd and the volumes, so
 // they leave a part of it free. Loop thread only.
 
+#include "firmware/console/jobs/command_request.h"
 #include "firmware/console/local_board.h"
 
 namespace tripod::console {
@@ -19,9 +20,9 @@ class KeptUploads {
   explicit KeptUploads(const LocalBoard& board) : board_(board) {}
 
   /// Moves the backup or the update out of the last job's folder.
-  void take_from_job();
-  /// Removes all other uploads. Returns the bytes of those that are left.
-  std::uint64_t keep_only(const std::vector<std::string>& wanted);
+  void take_from_job(const CommandRequest& request);
+  /// Removes all other uploads.
+  void keep_only(const std::vector<std::string>& wanted);
   /// Removes them once their time is up, or the disk runs short.
   void poll();
   void remove();

@@ -20,9 +20,8 @@ Handler::Answer Handler::post_upload_plan(Request* request) {
   std::vector<std::string> wanted;
   if (keep != nullptr) json::read_fields(*keep, wanted);
   CO_TRY(jobs_.check_idle());
-  const auto all_bytes = static_cast<std::uint64_t>(*bytes);
-  const std::uint64_t kept_bytes = jobs_.kept_uploads().keep_only(wanted);
-  CO_TRY(check_room(board_, all_bytes - std::min(all_bytes, kept_bytes)));
+  jobs_.kept_uploads().keep_only(wanted);
+  CO_TRY(check_room(board_, static_cast<std::uint64_t>(*bytes)));
   co_return json::Object{{"kept", json::write_fields(jobs_.kept_uploads().ids())}};
 }
 

@@ -5,26 +5,23 @@
 #include "firmware/management/identity.h"
 #include "firmware/management/protocol.h"
 #include "firmware/operations/cluster/address.h"
+#include "firmware/operations/settings/problems.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
 
 namespace tripod::operations {
 namespace {
 
-Explanation explain_shortage(const Cluster& cluster, std::ptrdiff_t missing,
-                             const std::vector<Board>& left) {
-  if (!std::ranges::all_of(left, &Board::is_card))
+Explanation explain_shortage(std::ptrdiff_t needed, std::ptrdiff_t found) {
+  if (found >= needed)
     return {.field = "address",
             .reason =
                 "A Debian machine cannot be given an address here. Enter the one that it has, or "
                 "change its own network settings first."};
-  std::string reason = std::format(
-      "Too few blank boards were found: this needs {} more. A new card takes a minute for its "
-      "first start.",
-      missing - std::ssize(left));
-  if (!std::ranges::all_of(cluster.spares, &Board::is_card))
-    reason += " A Debian machine counts only if it has the board's address already.";
-  return {.field = "with", .reason = std::move(reason)};
+  return {.field = "with",
+          .reason = std::format("Too few blank boards were found: this needs {} more. A new card "
+                                "takes a minute for its first start.",
+                                needed - found)};
 }
 
 }  // namespace
@@ -88,11 +85,12 @@ Result<std::vector<Board>> assign_boards(const SpareChoice& choice, const Cluste
       spares.erase(there);
     }
   }
+  const auto unassigned = std::ssize(spares);
   if (!choice.with) std::erase_if(spares, std::not_fn(&Board::is_card));
   const auto missing = std::ranges::count(boards, false, &Board::answers);
   if (missing > std::ssize(spares) ||
       (missing > 0 && !std::ranges::all_of(spares, &Board::is_card))) {
-    return refuse(explain_shortage(cluster, missing, spares),
+    return refuse(explain_shortage(missing, unassigned),
                   "{} blank card(s) needed, {} found; see `tripod discover`. A machine with the "
                   "package counts only if its own network settings give it the board's address{}{}",
                   missing, std::ranges::count_if(spares, &Board::is_card), choice.shortage_hint,
@@ -213,7 +211,8 @@ Task<Result<Change>> prepare_board(Context* context, Board board, Profile profil
   CO_TRY(fit_to(profile, change.next));
   change.next = std::move(profile);
   change.data = std::move(data);
-  CO_TRY(co_await check_change(context, change));
+  const auto checked = co_await check_change(context, change);
+  if (!checked) co_return explain_refusal(*context, change, checked.error());
   co_return change;
 }
 

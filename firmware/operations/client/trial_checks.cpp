@@ -48,8 +48,8 @@ Task<Abilities> measure_abilities(Context* context, const Change* change) {
   if (found || found.error() != ErrorCode::not_found) {
     abilities.unreadable_objects = found ? json::get_int(*found, "objects") : 0;
   } else {
-    context->progress(
-        std::format("warning: the release of {} cannot check that the new keys decrypt all objects",
+    context->warn(
+        std::format("the release of {} cannot check that the new keys decrypt all objects",
                     change->board.label()));
   }
   co_return abilities;

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 
-#include "firmware/node/config/plausible.h"
 #include "firmware/operations/client/steps.h"
 #include "firmware/operations/cluster/console_access.h"
 #include "firmware/operations/cluster/workers.h"
 #include "firmware/operations/operations.h"
+#include "firmware/operations/settings/problems.h"
 #include "firmware/operations/setup/adoption_plan.h"
 #include "firmware/operations/setup/init.h"
 #include "platform/base/text.h"
@@ -71,7 +71,7 @@ Result<std::vector<PlannedBoard>> plan_addresses_of(const protocol::Adopt& reque
   auto planned =
       plan_boards(request.address.value_or(join(current, ",")), blank.size(), boards_max);
   if (!planned) {
-    return explain({.field = "address", .reason = planned.error().message},
+    return explain({.field = "address", .reason = as_sentence(planned.error().message)},
                    wrap("--address", planned.error()).error());
   }
   return planned;
@@ -106,8 +106,7 @@ Result<> check_assignments(const Context& context, const TextList& settings,
     Profile profile{.settings_file = "tripod.ini", .data_dir = management::data_folder};
     profile.settings = board_ini(plan, i);
     TRY(assign_all(context, profile, settings));
-    const node::Config config = TRY(profile.config());
-    TRY(node::check_plausible(config));
+    TRY(checked_config(profile));
   }
   return {};
 }
@@ -125,7 +124,7 @@ Result<std::vector<Profile>> plan_workers(const Context& context, const TextList
   for (const Member& worker : workers) {
     TRY(check_worker_address(member, worker.address));
     profiles.push_back(TRY(derive_worker_profile(model, worker, server)));
-    TRY(profiles.back().config().and_then(node::check_plausible));
+    TRY(checked_config(profiles.back()));
   }
   return profiles;
 }
@@ -211,6 +210,7 @@ Task<Result<>> check_keys_unused(const Context* context) {
 }
 
 Task<Result<Adoption>> plan_new_cluster(Context* context, const protocol::Adopt* request) {
+  CO_TRY(check_server_names(*context, request->names));
   CO_TRY(co_await check_keys_unused(context));
   const Cluster found = co_await survey(context, Browse::always);
   auto blank = CO_TRY(chosen_spares({request->with}, found));

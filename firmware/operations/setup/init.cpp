@@ -6,9 +6,8 @@
 #include <optional>
 
 #include "firmware/node/config/config.h"
-#include "firmware/node/config/plausible.h"
 #include "firmware/node/provisioning/certificates.h"
-#include "firmware/operations/explanation.h"
+#include "firmware/operations/settings/problems.h"
 #include "firmware/operations/setup/pki.h"
 #include "platform/base/text.h"
 #include "platform/boards/net/network_plan.h"
@@ -356,8 +355,9 @@ std::string board_ini(const ClusterPlan& plan, std::size_t index) {
 Result<> check_plan(const ClusterPlan& plan) {
   for (std::size_t i = 0; i < plan.boards.size(); ++i) {
     const std::string file = std::format("tripod.ini of {}", plan.boards[i].name);
-    auto config = TRY(node::load_config(board_ini(plan, i), file, {}));
-    TRY(node::check_plausible(config));
+    Profile profile{.settings_file = file, .data_dir = management::data_folder};
+    profile.settings = board_ini(plan, i);
+    TRY(checked_config(profile));
   }
   return {};
 }

@@ -50,11 +50,9 @@ Command volume_restore(Context* context, protocol::RestoreVolume request) {
     co_return report_not_lost(volume.claim, volume.name, volume.primary());
   if (request.if_lost) CO_TRY(check_lost(volume));
   CO_TRY(check_unmounted(volume));
-  const std::string passphrase =
-      CO_TRY(read_passphrase(context->world, request.target.passphrase_file.value_or("")));
   const BackupSource source =
       CO_TRY(co_await open_source(context, target, &cluster, &request.target, request.backup));
-  BackupReader reader(source.path, passphrase);
+  BackupReader reader(source.path, source.passphrase);
   context->begin_step("Checking the backup");
   context->progress("checking " + source.label);
   const WallTime time = CO_TRY(reader.read_cluster(context->world)).time;
@@ -68,7 +66,7 @@ Command volume_restore(Context* context, protocol::RestoreVolume request) {
         saved.size_bytes, volume.claim, volume.size_bytes);
   CO_TRY(co_await context->confirm(
       std::format("This replaces all data of {} by those that {} had at {}.", volume.claim,
-                  saved.claim, to_rfc3339(time))));
+                  saved.claim, describe_backup_time(*context, to_rfc3339(time)))));
   // While a large file was checked, the boards may have taken this command for dead.
   CO_TRY(co_await renew_lock(context));
   const std::string board =

@@ -54,13 +54,7 @@ Task<Result<Board>> find_repairing_board(Context* context, const Cluster* cluste
                       .reason = std::format("{} is being repaired already.", volume.claim)},
                      "{} is being repaired; `tripod volume list` shows that until it has ended",
                      volume.claim);
-  if (volume.mounted)
-    co_return refuse(
-        {.field = "NAMESPACE/CLAIM",
-         .reason =
-             std::format("{} is in use. Stop the application that uses it first.", volume.claim)},
-        "{} is mounted; stop its pods first, for example by `kubectl scale --replicas=0`",
-        volume.claim);
+  CO_TRY(check_unmounted(volume));
   co_return board;
 }
 

@@ -11,8 +11,10 @@ namespace tripod::operations {
 inline constexpr std::string_view volumes_path = "/tripod/v1/volumes";
 
 inline std::unexpected<Error> refuse_mounted(std::string_view claim) {
-  return refuse("{} is mounted; stop its pods first, for example by `kubectl scale --replicas=0`",
-                claim);
+  return refuse(
+      {.field = "NAMESPACE/CLAIM",
+       .reason = std::format("{} is in use. Stop the application that uses it first.", claim)},
+      "{} is mounted; stop its pods first, for example by `kubectl scale --replicas=0`", claim);
 }
 
 using protocol::parse_volumes;
@@ -27,6 +29,9 @@ inline Result<> check_unmounted(const Volume& volume) {
 inline Result<> check_lost(const Volume& volume) {
   if (volume.state == "Lost") return {};
   return refuse(
+      {.field = "if-lost",
+       .reason = std::format("{} is {}, so a copy may have survived with newer data.", volume.claim,
+                             volume.state)},
       "{} is {}, so a copy may have survived with newer data. To give that up, leave out --if-lost",
       volume.claim, volume.state);
 }

@@ -99,5 +99,13 @@ TEST(CommandRequest, keeps_values_out_of_the_title) {
   EXPECT_EQ(request->typed.as<protocol::SetConfig>().settings.at(0), "alerts.webhook=secret");
 }
 
+TEST(CommandRequest, hides_its_secrets_in_a_text) {
+  const auto request = parse_text(R"({"command":"config set","arguments":["alerts.webhook=first",
+      "alerts.webhok=second", "backup.target=s3://ada:third@nas", "node.log-level=debug"]})");
+  ASSERT_TRUE(request);
+  EXPECT_EQ(request->without_secrets("first second s3://ada:third@nas debug first"),
+            "*** *** s3://***@nas debug ***");
+}
+
 }  // namespace
 }  // namespace tripod::console
