@@ -18,7 +18,7 @@ constexpr std::size_t assignments_max = 100;
 constexpr std::string_view expected_target =
     "expected a backup target, for example restic:nfs://192.168.1.5/export/lab";
 
-bool is_file_name(std::string_view name) {
+bool is_plain_name(std::string_view name) {
   const auto is_plain = [](unsigned char c) {
     return std::isalnum(c) != 0 || c == '.' || c == '-' || c == '_';
   };
@@ -44,7 +44,7 @@ Result<> add_files(const json::Object& files, CommandRequest& request) {
     return refuse({.field = "files"}, "expected at most {} files", uploads_max);
   for (const auto& [key, id] : files) {
     const std::string name(key);
-    if (!is_file_name(name) || !is_file_name(json::as_string(id)) || name == request.output_file)
+    if (!is_plain_name(name) || !is_plain_name(json::as_string(id)) || name == request.output_file)
       return refuse(
           {.field = "files",
            .reason = "A file's name may have only letters, digits, dots, hyphens and underscores."},
@@ -86,7 +86,9 @@ Result<> add_argument(const json::Value& value, CommandRequest& request) {
   const std::size_t equals = text.find('=');
   std::string shown = text.substr(0, equals);
   if (field->has(trait::assignment)) {
-    if (equals == std::string::npos && !field->has(trait::allows_removal))
+    const bool is_removal = field->has(trait::allows_removal) && text.ends_with('-');
+    // The name is recorded, so no part of a value may pass for it.
+    if (!is_plain_name(shown) || (equals == std::string::npos && !is_removal))
       return refuse({.reason = "A setting needs a name and a value."},
                     "\"{}\": expected SECTION.KEY=VALUE", text);
     if (equals != std::string::npos && text[equals + 1] == '@')

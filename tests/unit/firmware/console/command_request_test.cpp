@@ -97,6 +97,8 @@ TEST(CommandRequest, keeps_values_out_of_the_title) {
   ASSERT_TRUE(request);
   EXPECT_EQ(request->title, "config set alerts.webhook --board b");
   EXPECT_EQ(request->typed.as<protocol::SetConfig>().settings.at(0), "alerts.webhook=secret");
+  for (const char* text : {"secret", "alerts.webhook https://a/secret-", "https://a/secret?b=c"})
+    EXPECT_FALSE(parse_text(std::format(R"({{"command":"config set","arguments":["{}"]}})", text)));
 }
 
 TEST(CommandRequest, hides_its_secrets_in_a_text) {
