@@ -14,15 +14,32 @@ constexpr std::chrono::seconds claim_hold_write_timeout{15};
 /// The scheduler may place one successor before it has seen the hold.
 constexpr int pod_deletion_rounds_max = 3;
 
+/// A Job counts a deleted pod as failed.
+bool gets_successor(const json::Value& pod) {
+  return std::ranges::any_of(
+      json::items_of(pod, "metadata", "ownerReferences"), [](const json::Value& owner) {
+        return json::get_bool(owner, "controller") && json::get_string(owner, "kind") != "Job";
+      });
+}
+
 /// An empty `until` removes the hold.
 Task<Result<json::Value>> write_claim_hold(Session session, std::string path, std::string until) {
-  json::Value claim = CO_TRY(co_await ask(session, "GET", path, {}));
+  auto found = co_await ask(session, "GET", path, {});
+  if (!found && found.error() == ErrorCode::not_found) co_return json::Value();
+  json::Value claim = CO_TRY(std::move(found));
   json::erase(claim, {"metadata", "annotations", kube::held_until_annotation});
   if (!until.empty()) kube::set_annotation(claim, kube::held_until_annotation, until);
   co_return co_await ask(session, "PUT", path, std::move(claim));
 }
 
 }  // namespace
+
+ClaimPause::ClaimPause(Context* context, const Cluster* cluster, std::string claim, bool is_wanted)
+    : context_(context),
+      cluster_(cluster),
+      claim_(std::move(claim)),
+      // A volume that has outlived its claim has no pods.
+      is_wanted_(is_wanted && claim_.contains('/') && !claim_.starts_with('.')) {}
 
 std::string ClaimPause::path_of(std::string_view resource) const {
   return std::format("/api/v1/namespaces/{}/{}", claim_.substr(0, claim_.find('/')), resource);
@@ -40,9 +57,10 @@ Task<Result<json::Array>> ClaimPause::list_pods() const {
     if (node.empty() || !cluster_->find(node) || kube::is_pod_finished(pod) ||
         std::ranges::none_of(json::items_of(pod, "spec", "volumes"), is_claim))
       continue;
-    if (kube::controller_uid(pod).empty() && !kube::is_deleting(pod))
-      co_return refuse("the pod {} uses {}, and nothing would start it again; delete it first",
-                       kube::name_of(pod), claim_);
+    if (!gets_successor(pod) && !kube::is_deleting(pod))
+      co_return refuse(
+          "the pod {} uses {}, and might not start again; wait until it has ended, or delete it",
+          kube::name_of(pod), claim_);
     pods.push_back(pod);
   }
   co_return pods;
@@ -54,6 +72,11 @@ Task<Result<std::string>> ClaimPause::describe() const {
   std::vector<std::string_view> names;
   for (const json::Value& pod : pods) names.push_back(kube::name_of(pod));
   if (names.empty()) co_return "";
+  for (const Board& board : cluster_->boards) {
+    // Release 0.3.0 reports no alerts, and its scheduler knows no hold.
+    if (board.answers() && board.role == BoardRole::member && !board.status.alerts)
+      co_return refuse("{} runs a release that cannot hold pods back; update it first", board.name);
+  }
   co_return std::format("\nIts pods are stopped meanwhile: {}.", join(names, ", "));
 }
 

@@ -1,7 +1,8 @@
 #pragma once
 // Keeps a claim's pods stopped for some work. It deletes them, and holds the claim
 // (kube/claim_hold.h), so that their successors wait. No workload is changed, and the hold ends by
-// itself if the operation dies. Loop thread only.
+// itself if the operation dies. So the work must still refuse a claim that is mounted.
+// Loop thread only.
 
 #include "firmware/operations/client/inventory.h"
 #include "firmware/operations/client/jobs.h"
@@ -11,8 +12,9 @@ namespace tripod::operations {
 class ClaimPause {
  public:
   /// `claim` is "namespace/name". Unless `is_wanted`, this stops nothing.
-  ClaimPause(Context* context, const Cluster* cluster, std::string claim, bool is_wanted)
-      : context_(context), cluster_(cluster), claim_(std::move(claim)), is_wanted_(is_wanted) {}
+  ClaimPause(Context* context, const Cluster* cluster, std::string claim, bool is_wanted);
+
+  bool is_wanted() const { return is_wanted_; }
 
   /// A line for the operation's question; empty if no pod would stop. Fails if nothing would start
   /// one of them again.

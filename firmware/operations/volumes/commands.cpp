@@ -49,7 +49,9 @@ Command volume_restore(Context* context, protocol::RestoreVolume request) {
   if (request.if_lost && !volume.is_offline() && volume.state != "Recovering")
     co_return report_not_lost(volume.claim, volume.name, volume.primary());
   if (request.if_lost) CO_TRY(check_lost(volume));
-  CO_TRY(check_unmounted(volume));
+  const ClaimPause pause(context, &cluster, volume.claim, request.stop_pods);
+  if (!pause.is_wanted()) CO_TRY(check_unmounted(volume));
+  const std::string stopped = CO_TRY(co_await pause.describe());
   const BackupSource source =
       CO_TRY(co_await open_source(context, target, &cluster, &request.target, request.backup));
   BackupReader reader(source.path, source.passphrase);
@@ -65,12 +67,12 @@ Command volume_restore(Context* context, protocol::RestoreVolume request) {
         "the saved volume has {} bytes, and {} only {}; raise the claim's storage request",
         saved.size_bytes, volume.claim, volume.size_bytes);
   CO_TRY(co_await context->confirm(
-      std::format("This replaces all data of {} by those that {} had at {}.", volume.claim,
-                  saved.claim, describe_backup_time(*context, to_rfc3339(time)))));
+      std::format("This replaces all data of {} by those that {} had at {}.{}", volume.claim,
+                  saved.claim, describe_backup_time(*context, to_rfc3339(time)), stopped)));
   // While a large file was checked, the boards may have taken this command for dead.
   CO_TRY(co_await renew_lock(context));
   const std::string board =
-      CO_TRY(co_await import_volume(context, &listing, volume, &reader, saved));
+      CO_TRY(co_await pause.during(import_volume(context, &listing, volume, &reader, saved)));
   co_return Output{std::format("{} is restored on {}\n", volume.claim, board),
                    json::Object{{"claim", volume.claim}, {"name", volume.name}, {"board", board}}};
 }

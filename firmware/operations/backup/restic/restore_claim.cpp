@@ -2,6 +2,7 @@
 
 #include "firmware/operations/backup/restic/restore_files.h"
 #include "firmware/operations/client/lock.h"
+#include "firmware/operations/volumes/claim_pause.h"
 #include "platform/base/human_size.h"
 
 namespace tripod::operations {
@@ -15,6 +16,7 @@ struct ClaimRestore {
   const RepositorySource* source;
   Claim saved;
   bool if_lost;
+  ClaimPause pause;
 };
 
 Result<InventoryEntry> find_restorable_claim(const Inventory& inventory, std::string_view wanted) {
@@ -57,6 +59,7 @@ Task<Result<>> confirm_claim_restore(const ClaimRestore* restore, Board board,
     restore->context->progress("the board will read " + access.target);
   if (const std::string caveat = backup.caveat(saved); !caveat.empty())
     remarks += "\nwarning: " + caveat;
+  remarks += CO_TRY(co_await restore->pause.describe());
   const RepositorySnapshot* files =
       find_snapshot(backup.snapshots, backup.name, saved.snapshot_path());
   CO_TRY(co_await restore->context->confirm(std::format(
@@ -87,15 +90,15 @@ Command restore_replicated_claim(const ClaimRestore* restore) {
   const VolumeListing listing = CO_TRY(co_await list_volumes(restore->context, restore->cluster));
   const Volume volume = CO_TRY(find_volume(listing.volumes, claim.volume));
   if (restore->if_lost) CO_TRY(check_lost(volume));
-  CO_TRY(check_unmounted(volume));
+  if (!restore->pause.is_wanted()) CO_TRY(check_unmounted(volume));
   if (restore->saved.used_bytes > volume.size_bytes)
     co_return refuse(
         "the saved files take {} bytes, and {} has only {}; raise the claim's storage request",
         restore->saved.used_bytes, claim.claim, volume.size_bytes);
   CO_TRY(co_await confirm_claim_restore(restore, *restore->cluster->ready_board(), ""));
-  co_return report_restored(*restore,
-                            CO_TRY(co_await import_claim_files(restore->context, &listing, volume,
-                                                               restore->source, restore->saved)));
+  co_return report_restored(
+      *restore, CO_TRY(co_await restore->pause.during(import_claim_files(
+                    restore->context, &listing, volume, restore->source, restore->saved))));
 }
 
 /// A claim moves only if its folder is out of reach.
@@ -143,9 +146,9 @@ Command restore_into_folder(const ClaimRestore* restore) {
   CO_TRY(co_await confirm_claim_restore(restore, board, remarks));
   if (moves && health::find_folder(board.folders, claim.path) != nullptr)
     CO_TRY(co_await set_folder_aside(context, board, claim));
-  const bool is_restored = CO_TRY(co_await restore_claim_folder(
+  const bool is_restored = CO_TRY(co_await restore->pause.during(restore_claim_folder(
       context, board, claim, restore->source, restore->saved,
-      restore->if_lost || moves ? ExistingFolder::keep : ExistingFolder::replace));
+      restore->if_lost || moves ? ExistingFolder::keep : ExistingFolder::replace)));
   if (!is_restored && moves)
     co_return refuse("{} has a folder {} of unknown origin", board.name, claim.path);
   if (!is_restored) co_return report_not_lost(claim.claim, claim.volume, board.name);
@@ -185,7 +188,8 @@ Command restore_one_claim(Context* context, Cluster cluster,
       entry,
       source.repository.get(),
       CO_TRY(explain({.field = "backup"}, backup.find(has_volume ? wanted.volume : wanted.claim))),
-      request->if_lost};
+      request->if_lost,
+      ClaimPause(context, &cluster, entry.claim.claim, request->stop_pods)};
   if (restore.saved.is_excluded && !request->if_lost)
     co_return refuse("the backup has no files of {}, because of its annotation {}",
                      restore.saved.claim, backup_annotation);
