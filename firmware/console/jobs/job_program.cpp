@@ -56,7 +56,7 @@ operations::Command perform_job(const LocalBoard* board, JobRecord* record) {
   if (typed.is<protocol::Restore>())
     typed.as<protocol::Restore>().console_credentials_file = paths.setup_credentials();
   if (typed.is<protocol::Shutdown>() && context.checkpoint.has_requested_restart())
-    co_return operations::Output{"All boards took the request to power off. This one runs again."};
+    co_return operations::Output{"The request to power off was taken. This board runs again."};
   if (record->starts > 1) CO_TRY(co_await resume_job(&context, board, &typed));
   if (!is_setup) CO_TRY(co_await prepare_home(&context, board));
   co_return co_await operations::execute(&context, request.entry->operation(&context, typed));

@@ -38,10 +38,10 @@ struct Shutdown {
   CommonOptions common = {};
 
   static void fields(auto& self, auto visit) {
-    visit.argument("BOARD", &self.board, help::board);
+    visit.argument("BOARD", &self.board, help::board, trait::console);
     visit.flag("all", &self.all, "Power off all boards at once, without a drain.", trait::console);
-    visit.flag("no-drain", &self.drain, help::no_drain);
-    visit.flag("force", &self.overrides.force, help::force_stop);
+    visit.flag("no-drain", &self.drain, help::no_drain, trait::console);
+    visit.flag("force", &self.overrides.force, help::force_stop, trait::console);
     CommonOptions::fields(self.common, visit, with::management | with::yes | with::timeout);
   }
 };

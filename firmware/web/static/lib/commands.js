@@ -19,7 +19,7 @@ async function uploadAll(files, onProgress) {
   const contents = files.map(([, content]) => content);
   const total = new Blob(contents).size;
   const {kept = []} = await call("uploads", {
-    bytes: new Blob(contents.filter((content) => !earlierId(content))).size,
+    bytes: total,
     keep: contents.map(earlierId).filter(Boolean),
   });
   const ids = /** @type {Record<string, string>} */ ({});

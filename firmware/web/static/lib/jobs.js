@@ -6,6 +6,10 @@ import {pathOf} from "./router.js";
 import {isReadOnly} from "./session.js";
 import {boards, invalidateAll} from "./store.js";
 
+const FORGOTTEN = {
+  running: false, question: "", outcome: "", message: "Its board has no record of it any more.",
+};
+
 /** One operation, as this page knows it. */
 export class Operation {
   /** @type {Job | undefined} */
@@ -14,6 +18,8 @@ export class Operation {
   error = "";
   /** Whether the owner has seen how it ended. */
   isSeen = false;
+  /** Whether this page has seen it run. */
+  wasRunning = false;
 
   /**
    * @param {string} board Empty during the set-up.
@@ -36,8 +42,11 @@ export class Operation {
   async #load() {
     const last = isReadOnly() ? undefined : await call(onBoard("job", this.board));
     if (last?.id === this.id) return last;
+    const past = await call(this.path.slice(1)).catch((error) => error.status === 404
+      ? {title: "Operation", lines: [], ...this.job, ...FORGOTTEN}
+      : Promise.reject(error));
     // Only a board's last operation has a file, and can be resumed.
-    return {...await call(this.path.slice(1)), download: "", mayRetry: false};
+    return {...past, download: "", mayRetry: false};
   }
 
   async #refresh() {
@@ -48,6 +57,7 @@ export class Operation {
       job.declined ??= job.lines.at(-1) === "no";
       job.confirmed ??= job.lines.includes("yes");
       if (this.job === before) this.job = job;
+      this.wasRunning ||= job.running;
       this.error = "";
     } catch (error) {
       this.error = error.message;
@@ -80,7 +90,8 @@ export function operationOf(board, id) {
 }
 
 /** @type {(job: Job) => boolean} */
-export const needsOwner = (job) => job.running || (job.download !== "" && !job.downloaded);
+export const needsOwner = ({id, running}) =>
+  running || boards().some(({console: state}) => state?.jobID === id && state.unsavedFile);
 
 /** Those that run, wait for the owner or have ended unseen, whichever browser began them. */
 export function openOperations() {

@@ -136,7 +136,9 @@ export function recover() {
       callout("warning", "Do this only if the other boards are lost for good. If they are merely " +
         "off, switch them on, and the cluster goes on by itself."),
       paragraph("One board goes on alone. Blank boards that run now take the other places."),
-      select("board", "The board whose data are kept", survivors.map(({name}) => name)),
+      select("board", "The board whose data are kept",
+        [...survivors.length > 1 ? [["", "Choose one"]] : [], ...survivors.map(({name}) => name)],
+        {required: true}),
       more("More options", input("with", "Addresses of the blank boards",
         {hint: "Separate them by commas. By default, any blank boards are taken."}))],
     verb: "Recover it", style: "danger",

@@ -57,6 +57,7 @@ export function stateOf(job) {
   if (job.question) return ["warning", "Needs your answer"];
   if (job.running) return ["busy", "Running"];
   if (job.declined) return ["neutral", "Cancelled"];
+  if (!job.outcome) return ["neutral", "Not known"];
   if (job.result?.fit === false) return ["warning", "Done"];
   return job.outcome === "succeeded" ? ["good", "Done"] : ["error", "Failed"];
 }

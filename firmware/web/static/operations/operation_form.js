@@ -30,14 +30,20 @@ const RISKS = {
   "force": "This turns the safety checks off. The cluster may stop, and data may be lost.",
   "no-drain": "The board's pods are stopped without being moved to other boards first.",
   "if-lost": "Data that are only on a board that does not answer are given up.",
+  "no-rollback": "The change is kept even if the board does not work with it.",
+  "no-volumes": "The data of the volumes are left out.",
 };
+
+/** @type {(failures: Failure[]) => Promise<boolean>} */
+export const confirmOverride = (failures) => confirm("Go on anyway?",
+  failures.map(({message, override}) => paragraph(sentence(message), " ", RISKS[override])),
+  "Go on anyway", "danger");
 
 /** @type {(job: Job, repeatWith: (flag: string) => void) => Child} */
 function afterFailure(job, repeatWith) {
   const flag = job.failure?.override;
   const override = async () => {
-    const text = [paragraph(sentence(failureOf(job))), paragraph(RISKS[flag])];
-    if (await confirm("Go on anyway?", text, "Go on anyway", "danger")) repeatWith(flag);
+    if (await confirmOverride([job.failure])) repeatWith(flag);
   };
   return [
     flag && buttons(button("Go on anyway…", override, "danger")),
@@ -83,10 +89,15 @@ export function operationForm({fields, verb, command: commandOf, style, next, cl
       inputs.requestSubmit();
     }));
     if (!job.declined) throw new FormError(failureOf(job), job.failure?.field);
+    if (hasInput) inputs.querySelector("button").focus();
+    else close?.();
   }
 
   const otherButtons = close && button("Cancel", close);
   const inputs = form({fields, verb, style, submit, otherButtons});
+  const hasInput = inputs.querySelector("[data-errors]") !== null;
+  // A second Enter must not start what the first has only asked about.
+  if (otherButtons) otherButtons.autofocus = !hasInput;
   inputs.addEventListener("input", () => {
     overrides = {};
     fill(below);

@@ -46,15 +46,24 @@ function question(operation) {
 }
 
 /** @param {Job} job */
-function nextAddress({nextURL, nextAuthority}) {
+function nextAddress({nextURL, nextAuthority: pem}) {
   return callout("notice",
     paragraph(strong("The console moves to "), link(nextURL)),
     paragraph("The boards go on by themselves. Wait about a minute, open the console there, and " +
       "log in with your password. The browser warns once more; choose Advanced, and go on."),
     buttons(
       element("a", {href: nextURL, target: "_blank", class: "button primary"}, "Open the console"),
-      nextAuthority &&
-        button("Download the CA certificate", () => save("tripod-ca.crt", nextAuthority))));
+      pem && button("Download the CA certificate", () => save("tripod-ca.crt", pem))));
+}
+
+/** @param {Job} job */
+function nextAuthority(job) {
+  const pem = job.nextAuthority || job.result?.authority;
+  return pem && callout("notice",
+    paragraph("When the old keys are retired, this page loses its connection. Reload it then. " +
+      "The browser warns, unless you import the new CA."),
+    buttons(button("Download the new CA certificate", () => save("tripod-new-ca.crt", pem)),
+      job.nextAuthority && button("Reload the page", () => location.reload())));
 }
 
 /** @param {Operation} operation */
@@ -136,9 +145,9 @@ function render(operation) {
     return operation.error ? callout("warning", sentence(operation.error)) : waiting("Starting…");
   }
   operation.isSeen = !job.running;
-  const mayBeLeftBehind = !operation.board ||
-    (!["adopt", "restore"].includes(job.command) && job.nextURL !== location.origin);
-  const moves = job.nextURL && job.outcome !== "failed" && mayBeLeftBehind;
+  const isLeftBehind = !operation.board || (operation.wasRunning &&
+    !["adopt", "restore", "certs rotate"].includes(job.command) && job.nextURL !== location.origin);
+  const moves = job.nextURL && job.outcome !== "failed" && isLeftBehind;
   return element("div", {class: "job stack", "data-path": operation.path},
     element("div", {class: "spread", role: "status"}, strong(titleOf(job)), stateBadge(job)),
     box("stack", stepList(job)),
@@ -146,6 +155,7 @@ function render(operation) {
       job.warnings?.map((text) => callout("warning", box("lines", sentence(text)))),
       job.question && question(operation),
       job.running ? !job.question && !moves && whileRunning(operation) : outcome(operation),
+      job.command === "certs rotate" && operation.wasRunning && nextAuthority(job),
       moves && nextAddress(job)),
     more("Technical log", logView("Log of the operation", job.lines.join("\n"))));
 }

@@ -21,8 +21,12 @@ function settingButton([assignment], {command, advice, flags, needsInput}) {
   if (name === "backup.target") return actionLink("/backups/server", "Set up backups");
   if (name === "alerts.webhook") return pageLink("Open the alerts", "alerts");
   if (command === "config get") return pageLink(capitalized(advice), "settings", name);
-  return action(`${capitalized(advice)}…`,
-    () => changeSetting(name, flags.board, needsInput ? undefined : value.join("=")));
+  /** @param {string} present */
+  const propose = (present) => {
+    if (name === "board.kernel-arguments") return `${present} ${value.join("=")}`.trim();
+    return needsInput ? present : value.join("=");
+  };
+  return action(`${capitalized(advice)}…`, () => changeSetting(name, flags.board, propose));
 }
 
 /** @type {Record<string, (args: string[], remedy: Remedy) => Child>} */

@@ -2,12 +2,13 @@
 
 import {confirm} from "../components/dialog.js";
 import {input, secret, select, textarea} from "../components/fields.js";
-import {callout, code, paragraph, table} from "../components/layout.js";
+import {box, callout, code, paragraph, table} from "../components/layout.js";
 import {FormError, call} from "../lib/api.js";
 import {query} from "../lib/commands.js";
+import {fill} from "../lib/dom.js";
 import {listOf, sentence} from "../lib/format.js";
 import {isSet, settingOf, settings, valueOf} from "../lib/store.js";
-import {operationDialog} from "./operation_form.js";
+import {confirmOverride, operationDialog} from "./operation_form.js";
 
 /**
  * Settings with an empty value stay as they are. Only `remove` removes one.
@@ -75,12 +76,14 @@ export async function commandForChange({set = {}, files = {}, remove = [], board
   };
   /** @type {Preview} */
   const preview = await call("settings/preview", change);
-  if (preview.errors.length) throw new AggregateError(preview.errors);
-  if (check === "preview" && !preview.changes.length) {
-    throw new FormError("That is how it is set already.");
+  const {errors} = preview;
+  if (errors.some(({override}) => !override)) throw new AggregateError(errors);
+  if (errors.length > 0) {
+    if (!await confirmOverride(errors)) throw new AggregateError(errors);
+  } else if (check === "preview" || preview.warnings.length > 0) {
+    if (!preview.changes.length) throw new FormError("That is how it is set already.");
+    if (!await confirm("Apply this change?", describe(preview), "Apply")) return undefined;
   }
-  const asks = check === "preview" || preview.warnings.length > 0;
-  if (asks && !await confirm("Apply this change?", describe(preview), "Apply")) return undefined;
   const changed = [...new Set(preview.changes.map(({board}) => board))];
   return {
     command: "config set",
@@ -90,7 +93,11 @@ export async function commandForChange({set = {}, files = {}, remove = [], board
       ...change.remove.map((name) => `${name}-`),
     ],
     files,
-    flags: {test: check === "test", board: (preview.absent.length ? changed : boards)?.join()},
+    flags: {
+      ...Object.fromEntries(errors.map(({override}) => [override, true])),
+      test: check === "test",
+      board: (boards ?? (preview.absent.length ? changed : [])).join(),
+    },
   };
 }
 
@@ -108,19 +115,31 @@ function valueField({name, kind, choices, accepts, secret: isSecret}, value) {
 /** @type {(setting: Setting, names: string[], chosen?: string) => HTMLElement} */
 function boardField({perBoard, values}, names, chosen) {
   // Such as a board's name, which no other may have.
-  const isIndividual = perBoard && new Set(Object.values(values)).size > 1;
+  const isIndividual = perBoard && new Set(names.map((name) => values[name])).size > 1;
   return select("board", "On", [["", isIndividual ? "Choose a board" : "All boards"], ...names],
     {value: chosen, required: isIndividual, errors: "boards"});
 }
 
-/** @type {(name: string, board?: string, proposal?: string) => Promise<void>} */
-export async function changeSetting(name, board, proposal) {
+/**
+ * @param {string} name
+ * @param {string} [board]
+ * @param {(present: string) => string} [propose] Makes the value that the form begins with.
+ */
+export async function changeSetting(name, board, propose = (present) => present) {
   const {boards} = settings.value && !settings.isStale ? settings.value : await settings.load();
   const setting = settingOf(name);
-  const present = board ? setting.values[board] ?? setting.default : valueOf(name);
+  const [field, chooser] = [box("stack"), boardField(setting, boards, board)];
+  const list = chooser.querySelector("select");
+  function showPresent() {
+    const present = list.value ? setting.values[list.value] ?? setting.default : valueOf(name);
+    const isKnown = list.value || !list.required;
+    fill(field, valueField(setting, propose(isKnown ? present : "")));
+  }
+  showPresent();
+  list.addEventListener("change", showPresent);
+  field.addEventListener("input", () => list.removeEventListener("change", showPresent));
   operationDialog(`Change ${name}`, {
-    fields: [paragraph(setting.meaning), valueField(setting, proposal ?? present),
-      boardField(setting, boards, board)],
+    fields: [paragraph(setting.meaning), list.required ? [chooser, field] : [field, chooser]],
     verb: "Preview the change",
     command: ({value, file, board: chosen}) => commandForChange(
       {set: {[name]: value}, files: {[name]: file}, boards: chosen ? [chosen] : undefined},
@@ -146,7 +165,7 @@ export const removeSettings = (title, consequence, names) => operationDialog(tit
 });
 
 /**
- * For settings that a board cannot read any more.
+ * For settings that a board cannot read any more, and for several that depend on each other.
  * @param {string} board
  */
 export async function editSettingsAsText(board) {

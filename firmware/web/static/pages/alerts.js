@@ -1,7 +1,7 @@
 // Where the boards send their problems, and the heartbeat.
 
 import {action} from "../components/dialog.js";
-import {alternatives, input, secret} from "../components/fields.js";
+import {alternatives, checkbox, input, secret} from "../components/fields.js";
 import {badge, buttons, card, facts, more, pageHeader, paragraph, view}
   from "../components/layout.js";
 import {live} from "../lib/dom.js";
@@ -9,6 +9,8 @@ import {isSet, settings, status, valueOf} from "../lib/store.js";
 import {operationDialog, runOperation} from "../operations/operation_form.js";
 import {commandForChange, removeSettings} from "../operations/settings.js";
 import {problemCard} from "../views/problems.js";
+
+const CA_FILE = "alerts.webhook-ca-file";
 
 /** @type {(label: string, hint: string, value?: string) => HTMLElement} */
 const urlField = (label, hint, value) =>
@@ -73,14 +75,17 @@ const chooseService = () => operationDialog("Where alerts go", {
     alternatives("format", "Service",
       Object.entries(SERVICES).map(([value, {text, fields}]) => ({value, text, fields: fields()})),
       isSet("alerts.webhook") ? valueOf("alerts.format") : "ntfy"),
+    isSet(CA_FILE) && checkbox("keepsCA", "Keep trusting the CA certificate that I gave before",
+      {checked: true, errors: CA_FILE, hint: "A public service works only without it."}),
     more("More options", input("ca", "CA certificate of the server", {
-      type: "file", errors: "alerts.webhook-ca-file",
+      type: "file", errors: CA_FILE,
       hint: "It is needed only if browsers do not trust the server.",
     }))],
   verb: "Send a test and save",
   command: (values) => commandForChange({
     set: {"alerts.format": values.format, "alerts.webhook": SERVICES[values.format].url(values)},
-    files: {"alerts.webhook-ca-file": values.ca},
+    files: {[CA_FILE]: values.ca},
+    remove: values.ca || values.keepsCA ? [] : [CA_FILE],
   }, "test"),
   next: paragraph("The service has accepted a test. Check that it has reached your phone."),
 });

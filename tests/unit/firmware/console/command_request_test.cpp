@@ -55,12 +55,12 @@ TEST(CommandRequest, offers_only_these_commands_and_fields) {
       "recover: SURVIVOR with",
       "restore: FILE|TARGET* no-volumes keep-folders with address backup namespace as skip" +
           target.substr(target.find(" passphrase")) + network,
-      "shutdown: all",
+      "shutdown: BOARD all no-drain force",
       "support:",
       "update: FILE|FOLDER|URL* force",
       "volume promote: NAMESPACE/CLAIM",
       "volume repair: NAMESPACE/CLAIM passphrase-file*",
-      "volume restore: NAMESPACE/CLAIM FILE|TARGET* from if-lost" + target};
+      "volume restore: NAMESPACE/CLAIM FILE|TARGET* from if-lost stop-pods" + target};
   std::set<std::string> offered;
   for (const operations::CatalogEntry& entry : operations::catalog()) {
     if (entry.console_use == ConsoleUse::none) continue;

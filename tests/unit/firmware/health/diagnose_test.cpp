@@ -85,15 +85,12 @@ TEST(EveryCheck, has_a_section_in_the_manual) {
 }
 
 TEST(EveryCheck, has_a_button_for_each_command_that_the_console_can_run) {
-  const std::string script = file_text("firmware/console/page/actions.js");
-  const std::vector<std::string> only_in_a_terminal = {"certs rotate", "console disable", "move",
-                                                       "volume list"};
+  const std::string script = file_text("firmware/web/static/operations/remedies.js");
   for (const Check& check : checks()) {
     const Problems problems = diagnose(example_of(check.id), example_time);
     for (const Remedy& remedy : problems.at(0).remedies) {
-      if (!remedy.command || std::ranges::contains(only_in_a_terminal, remedy.command->command))
-        continue;
-      EXPECT_TRUE(script.contains(std::format("case \"{}\":", remedy.command->command)))
+      if (!remedy.command || remedy.command->command == "console disable") continue;
+      EXPECT_TRUE(script.contains(std::format("\n  \"{}\":", remedy.command->command)))
           << remedy.text;
     }
   }

@@ -1,9 +1,10 @@
 // Brings a namespace or one claim back, from a backup on the server or from a file.
 
-import {button} from "../../components/dialog.js";
+import {button, confirm} from "../../components/dialog.js";
 import {alternatives, input, secret, select} from "../../components/fields.js";
 import {badge, box, buttons, callout, card, muted, pageHeader, paragraph, table, waiting,
   whenLoaded} from "../../components/layout.js";
+import {call} from "../../lib/api.js";
 import {fill} from "../../lib/dom.js";
 import {dateAndTime, sentence, size} from "../../lib/format.js";
 import {openOperations, startOperation} from "../../lib/jobs.js";
@@ -17,14 +18,16 @@ const CLAIM_STATES = {saved: "", empty: ", empty", inconsistent: ", changed whil
 const SYSTEM_NAMESPACES = ["kube-node-lease", "kube-public", "kube-system"];
 
 /** @param {Backup} backup */
-const describe = ({time, foreign}) => dateAndTime(time) + (foreign ? ", of another cluster" : "");
+const describe = ({time, foreign}) =>
+  dateAndTime(time) + (foreign ? ", of an earlier or another cluster" : "");
 
 /** @type {(namespace: string, backups: Backup[]) => unknown} */
 const restoreNamespace = (namespace, backups) => operationDialog(`Restore ${namespace}`, {
   fields: [
     paragraph("What is missing in this namespace comes back, with its volumes. Nothing that " +
       "exists is overwritten. You see the plan before anything changes."),
-    select("backup", "From the backup of", backups.map((each) => [each.name, describe(each)])),
+    select("backup", "Backup",
+      [["", "The newest good one"], ...backups.map((each) => [each.name, describe(each)])]),
     input("as", "Under another name", {hint: "Fill it in only to get a copy beside the original."}),
     input("skip", "Leave out", {hint: "Usually nothing. For example Ingress, or Service/web."})],
   verb: "Restore it",
@@ -46,7 +49,7 @@ function restoreClaim(claim, backups) {
     fields: [
       paragraph("The volume's present data are replaced by those in the backup. Its application " +
         "is stopped meanwhile."),
-      select("backup", "From the backup of", choices, {value: good?.name})],
+      select("backup", "Backup", choices, {value: good?.name})],
     verb: "Restore it", style: "danger",
     command: (flags) =>
       ({command: "volume restore", args: [claim], flags: {...flags, "stop-pods": true}}),
@@ -90,6 +93,10 @@ function contents(all, onlyClaim) {
 /** @returns {Promise<Backup[]>} */
 async function listBackups() {
   const command = "backup list";
+  const mayBegin = !(await call("job")).mayRetry || await confirm("The set-up is not complete",
+    paragraph("The overview offers to try its rest again. Listing the backups ends that offer."),
+    "List them anyway", "danger");
+  if (!mayBegin) throw new Error("Finish the set-up first; see the overview.");
   const running = openOperations().find(({job}) => job.command === command && job.running);
   const job = await (running ?? await startOperation({command})).ended;
   if (job.outcome !== "succeeded") throw new Error(failureOf(job));

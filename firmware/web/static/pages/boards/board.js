@@ -9,6 +9,7 @@ import {pathOf} from "../../lib/router.js";
 import {answers, resource, status} from "../../lib/store.js";
 import {eraseBoard, powerOffBoard, rebootBoard, removeBoard, replaceBoard, testBoard, uncordonBoard}
   from "../../operations/boards.js";
+import {editSettingsAsText} from "../../operations/settings.js";
 import {healthOf} from "../../views/board_tiles.js";
 import {problemCard} from "../../views/problems.js";
 
@@ -72,6 +73,7 @@ function actions(board) {
     board.cordoned && action("Let it take pods", () => uncordonBoard(name), "primary"),
     link(pathOf("boards", name, "logs", "server"), "Logs", "button"),
     action("Self-test…", () => testBoard(name)),
+    action("Settings as text…", () => editSettingsAsText(name)),
     action("Reboot…", () => rebootBoard(name)),
     action("Power off…", () => powerOffBoard(name)),
     replace,

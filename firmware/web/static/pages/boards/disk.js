@@ -30,6 +30,7 @@ export function diskPage(board) {
       muted(entries.length
         ? "Only data of pods, logs, snapshots and what tripod has set aside can be deleted."
         : "This folder is empty."));
+    if (document.activeElement === document.body) root.querySelector("button")?.focus();
   }
   /** @param {Error} error */
   const showError = ({message}) => fill(root, callout("warning", sentence(message)));
