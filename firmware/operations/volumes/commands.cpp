@@ -6,6 +6,7 @@
 #include "firmware/operations/backup/source.h"
 #include "firmware/operations/backup/target_access.h"
 #include "firmware/operations/operations.h"
+#include "firmware/operations/volumes/claim_pause.h"
 #include "firmware/operations/volumes/transfer.h"
 
 namespace tripod::operations {

@@ -70,7 +70,6 @@ Task<Result<>> confirm_claim_restore(const ClaimRestore* restore, Board board,
       : files->quality == SnapshotQuality::empty ? "no data, because it was empty"
                                                  : human_size(saved.used_bytes),
       remarks)));
-  restore->context->begin_step("Restoring the files of " + restore->entry.claim.claim);
   co_return co_await renew_lock(restore->context);
 }
 

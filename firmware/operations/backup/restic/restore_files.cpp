@@ -87,6 +87,7 @@ Task<Result<std::string>> import_claim_files(Context* context, const VolumeListi
 Task<Result<bool>> restore_claim_folder(Context* context, Board board, Claim claim,
                                         const RepositorySource* source, Claim saved,
                                         ExistingFolder existing) {
+  context->begin_step("Restoring " + claim.claim);
   context->progress(std::format(
       "{}: restoring {} onto {}{}", claim.claim, human_size(saved.used_bytes), board.name,
       existing == ExistingFolder::keep ? ", unless its folder is there" : ""));
