@@ -43,6 +43,8 @@ interface Board {
   address: string;
   role: string;
   state: string;
+  /** This is its previous status, because it is slow to answer. */
+  late?: boolean;
   cordoned?: boolean;
   /** Empty for a Debian machine. */
   model?: string;
@@ -168,6 +170,7 @@ interface Setting {
   meaning: string;
   secret: boolean;
   perBoard: boolean;
+  workers: boolean;
   /** By the boards that set it. */
   values: Record<string, string>;
 }

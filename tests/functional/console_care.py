@@ -34,7 +34,8 @@ def start_servers(lab):
 
 
 def deploy_notes(lab):
-    lab.import_image(pod_lab.busybox_image(), pod_lab.IMAGE)
+    for machine in lab.boards:
+        lab.import_image(pod_lab.busybox_image(), pod_lab.IMAGE, machine)
     spec = pod_lab.pod("notes", "trap exit TERM; sleep 9d & wait", volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}],
                        container={"volumeMounts": [{"name": "data", "mountPath": "/data"}]},
                        nodeSelector={"kubernetes.io/hostname": f"board-{lab.node.number}"})["spec"]

@@ -196,20 +196,31 @@ def test_the_cluster_moves_to_other_addresses(t):
     check_data(lab)
 
 
-def test_all_cards_are_lost_and_restored(t):
+def test_a_volume_in_use_is_restored_from_a_file(t):
     lab, owner = t.cluster.lab, t.cluster.lab.owner
     owner.press("Backups", "Back up to a file…")
     owner.fill("Passphrase", "a long passphrase")
     owner.fill("The same again", "a long passphrase" + browser.ENTER)
     assert "1 replicated volume" in owner.wait_job()
-    backup = owner.download("Download the file", "tripod-*.backup")
+    lab.backup = owner.download("Download the file", "tripod-*.backup")
     owner.press("I have saved it")
     lab.until("the backup counts", lambda: status(lab)["lastBackup"])
+    in_volume(lab, "echo spoilt > file; sync")
+    owner.press("Close", "Restore", "From a file…")
+    owner.fill("Backup file", str(lab.backup))
+    owner.fill("Its passphrase", "a long passphrase" + browser.ENTER)
+    assert "Its pods are stopped meanwhile" in owner.agree()
+    owner.finish()
+    check_data(lab)
+
+
+def test_all_cards_are_lost_and_restored(t):
+    lab = t.cluster.lab
     lab.insert_blank(1, 2, 3)
     owner = open_setup(lab, "another password", 3)
     owner.choose("I want to", "Restore")
     owner.choose("The backup is", "In a file")
-    owner.fill("Backup file", str(backup))
+    owner.fill("Backup file", str(lab.backup))
     owner.fill("The backup's passphrase", "a wrong passphrase" + browser.ENTER)
     owner.error_at("The backup's passphrase")
     owner.fill("The backup's passphrase", "a long passphrase" + browser.ENTER)

@@ -72,7 +72,7 @@ Problem problem_of(const std::string& board, const protocol::FaultReport& fault)
   }
   const Check* check = find_check(fault.id);
   CHECK(check != nullptr, fault.id);
-  return with_detail("the board reports this until the cause is gone",
+  return with_detail("the technical details name the cause",
                      {check->id,
                       {board},
                       std::format("it {}: {}{}", check->summary,

@@ -8,6 +8,17 @@
 #include "platform/linux/files/file_reader.h"
 
 namespace tripod::management {
+namespace {
+
+bool is_removable(std::string_view path) {
+  constexpr std::string_view removable[] = {
+      "host/",      "volumes/",       "kubelet/pods/",      "log/",
+      "snapshots/", "etcd-replaced-", "replicated-orphans/"};
+  return !path.contains('\0') &&
+         std::ranges::any_of(removable, [&](auto prefix) { return path.starts_with(prefix); });
+}
+
+}  // namespace
 
 Result<json::Value> disk_usage(const Layout& layout, const std::string& path) {
   constexpr std::size_t entries_max = 50;
@@ -30,16 +41,15 @@ Result<json::Value> disk_usage(const Layout& layout, const std::string& path) {
   sizes.resize(std::min(sizes.size(), entries_max));
   json::Array entries;
   for (const auto& [bytes, name] : sizes)
-    entries.push_back(json::Object{{"path", to_utf8(name)}, {"bytes", bytes}});
+    entries.push_back(json::Object{{"path", to_utf8(name)},
+                                   {"bytes", bytes},
+                                   {"folder", ground.kind_of(root + "/" + name) == "directory"},
+                                   {"removable", is_removable(name)}});
   return json::Object{{"entries", std::move(entries)}};
 }
 
 Result<> remove_from_disk(const Layout& layout, const std::string& path) {
-  constexpr std::string_view removable[] = {
-      "host/",      "volumes/",       "kubelet/pods/",      "log/",
-      "snapshots/", "etcd-replaced-", "replicated-orphans/"};
-  if (path.contains('\0') ||
-      std::ranges::none_of(removable, [&](auto prefix) { return path.starts_with(prefix); })) {
+  if (!is_removable(path)) {
     return fail(ErrorCode::invalid,
                 path +
                     ": expected etcd-replaced-*, or a path inside host, volumes, kubelet/pods, "

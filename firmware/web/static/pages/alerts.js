@@ -28,7 +28,7 @@ const SERVICES = {
   ntfy: {
     text: "ntfy",
     fields: () => [
-      urlField("Server", "This is the public one, which needs no account.", "https://ntfy.sh"),
+      urlField("Server", "The public server ntfy.sh needs no account.", "https://ntfy.sh"),
       input("topic", "Topic", {
         required: true, value: `tripod-${crypto.randomUUID().slice(-12)}`,
         hint: "Install the app ntfy on your phone, and subscribe to this topic first. " +

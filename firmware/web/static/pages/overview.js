@@ -73,8 +73,8 @@ function health(cluster) {
       element("div", {}, element("h2", {}, sentence),
         paragraph(count ? `${countOf(count, "problem")} to look at.` : "There are no problems."))),
     problemCard(problems),
-    boardTiles(cluster.boards),
     tasks,
+    boardTiles(cluster.boards),
   ];
 }
 

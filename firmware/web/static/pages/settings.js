@@ -7,31 +7,36 @@ import {box, callout, card, code, facts, muted, pageHeader, row, rows, strong, v
 import {element, live, redraw} from "../lib/dom.js";
 import {listOf} from "../lib/format.js";
 import {pathOf} from "../lib/router.js";
-import {isSet, settings} from "../lib/store.js";
+import {answers, boards, isSet, settings} from "../lib/store.js";
 import {changeSetting, resetSetting} from "../operations/settings.js";
 
 /** A section that is in no topic belongs to the last. */
 const TOPICS = [
-  {id: "boards", title: "Boards", sections: ["board", "node"]},
-  {id: "network", title: "Network", sections: ["services", "network", "outgoing", "balancer"]},
-  {id: "pods", title: "Pods and images", sections: ["registries", "kubelet", "scheduler"]},
-  {id: "data", title: "Volumes and backups", sections: ["storage", "backup"]},
+  {id: "data", title: "Backups and volumes", sections: ["backup", "storage"]},
   {id: "alerts", title: "Alerts and updates", sections: ["alerts", "update", "metrics"]},
+  {id: "network", title: "Network", sections: ["services", "network", "outgoing", "balancer"]},
+  {id: "pods", title: "Images and pods", sections: ["registries", "kubelet", "scheduler"]},
+  {id: "boards", title: "Boards", sections: ["board", "node"]},
   {id: "database", title: "Database", sections: ["etcd"]},
   {id: "kubernetes", title: "Kubernetes", sections: ["apiserver", "controller-manager"]},
 ];
 
 /** @param {Setting} setting */
-const topicOf = ({name}) =>
-  TOPICS.find(({sections}) => sections.includes(name.split(".")[0])) ?? TOPICS.at(-1);
+const sectionOf = ({name}) => name.split(".")[0];
+/** @param {Setting} setting */
+const topicOf = (setting) =>
+  TOPICS.find(({sections}) => sections.includes(sectionOf(setting))) ?? TOPICS.at(-1);
+/** @param {Setting} setting */
+const rankOf = (setting) => TOPICS.flatMap(({sections}) => sections).indexOf(sectionOf(setting));
 
 /** @param {Setting} setting */
-function presentValues({values, kind, secret}) {
+function presentValues({values, kind, secret, workers}) {
+  const concerned = boards().filter((each) => answers(each) && (workers || each.role !== "worker"));
   const hidden = kind === "file" ? "a file" : secret ? "a secret" : "empty";
   return [...new Set(Object.values(values))].map((value) => {
     const holders = Object.keys(values).filter((board) => values[board] === value);
     return element("div", {}, value ? code(value) : hidden,
-      holders.length < settings.value.boards.length && ` on ${listOf(holders)}`);
+      holders.length < concerned.length && ` on ${listOf(holders)}`);
   });
 }
 
@@ -74,6 +79,7 @@ export function settingsPage(wanted = TOPICS[0].id) {
     const found = all.filter((setting) => shownTopic()
       ? topicOf(setting) === topic
       : matches(setting, search.value) && (!onlySet.checked || isSet(setting.name)));
+    found.sort((a, b) => rankOf(a) - rankOf(b));
     return [
       absent.length > 0 && callout("warning", `The values of ${listOf(absent)} are not known.`),
       found.length === 0 && muted("No setting matches."),

@@ -10,6 +10,7 @@ import {answers} from "../lib/store.js";
 /** @type {(board: Board) => [Tone, string]} */
 export function healthOf(board) {
   if (!answers(board)) return ["error", "No answer"];
+  if (board.late) return ["neutral", "Slow to answer"];
   if (board.state !== "ready") return ["warning", capitalized(board.state)];
   return board.cordoned ? ["warning", "Takes no pods"] : ["good", "Ready"];
 }

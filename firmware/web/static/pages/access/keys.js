@@ -1,7 +1,7 @@
 // The rotation of the cluster's CAs.
 
 import {button} from "../../components/dialog.js";
-import {card, link, muted, numbered, pageHeader, paragraph, row, rows, strong, view}
+import {callout, card, link, muted, numbered, pageHeader, paragraph, row, rows, strong, view}
   from "../../components/layout.js";
 import {status} from "../../lib/store.js";
 import {rebootAll} from "../../operations/boards.js";
@@ -32,6 +32,8 @@ const steps = ({rotationBegun}) => rows(
 export const keysPage = () => [
   pageHeader("Replace the cluster's keys",
     "Do this after a theft, or when its certificate authorities (CAs) are about to expire."),
+  callout("notice", "After a theft, first keep the thief out of your network, and take all steps " +
+    "without a break. Until the last one, the old keys can read the new ones."),
   card("Steps", view(status, steps)),
   card("Afterwards", numbered(
     "Reload the page. The browser warns once more.",
