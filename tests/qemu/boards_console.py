@@ -162,7 +162,7 @@ def test_an_update_goes_on_without_the_page(t):
     owner.read("Update the boards", ".job")
     owner.look("updating")
     text = owner.wait_job(timeout=3000)
-    assert "this board has restarted, and goes on" in text and "all 4 boards run" in text.lower(), text
+    assert "this board has restarted, and goes on" in text and "The update is installed" in text, text
     assert all(time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(build)) in each["version"] for each in status(lab)["boards"])
     check_data(lab)
 

@@ -29,7 +29,6 @@ const SHOWN_UPLOAD_BYTES_MIN = 1 << 20;
 const RISKS = {
   "force": "This turns the safety checks off. The cluster may stop, and data may be lost.",
   "no-drain": "The board's pods are stopped without being moved to other boards first.",
-  "if-lost": "Data that are only on a board that does not answer are given up.",
   "no-rollback": "The change is kept even if the board does not work with it.",
   "no-volumes": "The data of the volumes are left out.",
 };

@@ -2,7 +2,7 @@
 
 import {button, confirm} from "../../components/dialog.js";
 import {alternatives, input, secret, select} from "../../components/fields.js";
-import {badge, box, buttons, callout, card, muted, pageHeader, paragraph, table, waiting,
+import {badge, box, buttons, callout, card, more, muted, pageHeader, paragraph, table, waiting,
   whenLoaded} from "../../components/layout.js";
 import {call} from "../../lib/api.js";
 import {fill} from "../../lib/dom.js";
@@ -14,6 +14,7 @@ import {operationDialog} from "../../operations/operation_form.js";
 
 /** @type {Record<string, string>} */
 const CLAIM_STATES = {saved: "", empty: ", empty", inconsistent: ", changed while it was saved"};
+const NEWEST_GOOD = ["", "The newest good one"];
 /** Kubernetes makes these by itself. */
 const SYSTEM_NAMESPACES = ["kube-node-lease", "kube-public", "kube-system"];
 
@@ -21,15 +22,18 @@ const SYSTEM_NAMESPACES = ["kube-node-lease", "kube-public", "kube-system"];
 const describe = ({time, foreign}) =>
   dateAndTime(time) + (foreign ? ", of an earlier or another cluster" : "");
 
+const namespaceOptions = () => more("More options",
+  input("as", "Under another name", {hint: "Fill it in to get a copy beside the original."}),
+  input("skip", "Leave out", {hint: "For example Ingress, or Service/web."}));
+
 /** @type {(namespace: string, backups: Backup[]) => unknown} */
 const restoreNamespace = (namespace, backups) => operationDialog(`Restore ${namespace}`, {
   fields: [
     paragraph("What is missing in this namespace comes back, with its volumes. Nothing that " +
       "exists is overwritten. You see the plan before anything changes."),
     select("backup", "Backup",
-      [["", "The newest good one"], ...backups.map((each) => [each.name, describe(each)])]),
-    input("as", "Under another name", {hint: "Fill it in only to get a copy beside the original."}),
-    input("skip", "Leave out", {hint: "Usually nothing. For example Ingress, or Service/web."})],
+      [NEWEST_GOOD, ...backups.map((each) => [each.name, describe(each)])]),
+    namespaceOptions()],
   verb: "Restore it",
   command: (flags) => ({command: "restore", flags: {...flags, namespace}}),
 });
@@ -44,12 +48,11 @@ function restoreClaim(claim, backups) {
     const {state, bytes} = snapshotIn(backup, claim);
     return [backup.name, `${describe(backup)}, ${size(bytes)}${CLAIM_STATES[state]}`];
   });
-  const good = backups.find((each) => !each.foreign && snapshotIn(each, claim).state === "saved");
   return operationDialog(`Restore ${claim}`, {
     fields: [
       paragraph("The volume's present data are replaced by those in the backup. Its application " +
         "is stopped meanwhile."),
-      select("backup", "Backup", choices, {value: good?.name})],
+      select("backup", "Backup", [NEWEST_GOOD, ...choices])],
     verb: "Restore it", style: "danger",
     command: (flags) =>
       ({command: "volume restore", args: [claim], flags: {...flags, "stop-pods": true}}),
@@ -122,7 +125,7 @@ const fromFile = (chosen) => operationDialog("Restore from a file", {
     secret("passphrase-file", "Its passphrase"),
     alternatives("", "What to restore", [
       {value: "namespace", text: "An application that was deleted",
-        fields: input("namespace", "Its namespace", {required: true})},
+        fields: [input("namespace", "Its namespace", {required: true}), namespaceOptions()]},
       {value: "claim", text: "The data of one volume",
         fields: select("claim", "Volume", (status.value?.claims ?? []).map(({claim}) => claim),
           {value: chosen, required: true, errors: "NAMESPACE/CLAIM"})}], chosen && "claim")],
