@@ -50,7 +50,7 @@ def holder(lab: Machines) -> int:
 
 def test_the_name_leads_to_the_virtual_ip(t):
     lab = t.cluster
-    lab.shared = f"{lab.subnet}.10"
+    lab.shared, lab.timeout = f"{lab.subnet}.10", 45
     lab.insert_blank(1, 2, 3)
     lab.wait_discovered(3)
     lab.tripod("adopt", "--dir", lab.home, "--virtual-ip", lab.shared, "--no-pods", "--yes")

@@ -16,9 +16,9 @@ StoredConsole read_stored_console(os::Storage& storage, const Layout& layout) {
   const protocol::ConsoleStatus status = read_console_status(storage, layout);
   StoredConsole stored{read_console_state(storage, layout).mode, status.job_is_running};
   if (stored.mode != ConsoleMode::cluster) return stored;
-  // Boards know each other by either id: one may have missed a new password, or be new.
+  // Boards know each other by any of these: one may have missed a new password, or be new.
   stored.claim = {.number = status.name_number, .groups = {status.password_id}};
-  if (const auto id = storage.read_file(layout.state("cluster-id"), 64); id && !id->empty())
+  if (const auto id = storage.read_file(layout.state("cluster-id"), 48); id && !id->empty())
     stored.claim.groups.push_back(*id);
   const auto load = [&](const std::string& file) {
     return node::load_config(storage.read_file(file, ini::file_bytes_max).value_or(""),
@@ -29,6 +29,8 @@ StoredConsole read_stored_console(os::Storage& storage, const Layout& layout) {
   stored.may_run_pods = !config || config->has(node::Role::kubelet);
   if (!config) return stored;
   stored.claim.virtual_ips = node::shared_names(*config);
+  if (!stored.claim.virtual_ips.empty())
+    stored.claim.groups.push_back(stored.claim.virtual_ips.front());
   stored.claim.address = config->address();
   return stored;
 }

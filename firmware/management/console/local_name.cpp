@@ -14,6 +14,7 @@ using boards::OwnAddress;
 
 constexpr Duration address_poll_interval = std::chrono::seconds(3);
 constexpr std::size_t announced_addresses_max = 8;
+constexpr std::size_t groups_max = 5;  // of 48 bytes each, they fit into one TXT string
 
 enum class NamePriority : std::uint8_t { running = 1, ready, holds_virtual_ip };
 
@@ -58,6 +59,11 @@ std::optional<OwnAddress> choose_own_address(std::span<const OwnAddress> own,
 void LocalName::claim(Claim claim) {
   if (claim.number > claim_.number) responder_.reset();
   claim.number = std::max(claim.number, claim_.number);
+  // A restore gives one board after the other new ids, and they must not become strangers by that.
+  for (const std::string& former : claim_.groups) {
+    if (!std::ranges::contains(claim.groups, former)) claim.groups.push_back(former);
+  }
+  claim.groups.resize(std::min(claim.groups.size(), groups_max));
   claim_ = std::move(claim);
   poll();
 }
