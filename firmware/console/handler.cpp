@@ -14,6 +14,7 @@ namespace {
 
 constexpr std::size_t request_bytes_max = 64 << 10;
 constexpr Duration console_idle_timeout = std::chrono::minutes(1);
+constexpr Duration redirect_idle_timeout = std::chrono::seconds(5);
 constexpr Duration forward_timeout = std::chrono::seconds(20);
 constexpr Duration cluster_login_lifetime = std::chrono::minutes(5);
 
@@ -143,7 +144,9 @@ Handler::Handler(const LocalBoard& board, JobRunner& jobs, bool is_plain)
       last_request_(board.world.clock.now()) {}
 
 bool Handler::is_idle() {
-  return open_requests_ == 0 && board_.world.clock.now() - last_request_ > console_idle_timeout &&
+  return open_requests_ == 0 &&
+         board_.world.clock.now() - last_request_ >
+             (is_plain_ ? redirect_idle_timeout : console_idle_timeout) &&
          authenticator_.is_idle() && jobs_.kept_uploads().ids().empty();
 }
 

@@ -1,8 +1,10 @@
 """The console stays within reach: its name in .local, port 80, and its shared certificate. The tests build on each other."""
 
 import contextlib
+import errno
 import socket
 import struct
+import time
 
 from console_client import PASSWORD, PORT, Console, plain_request, verified_certificate
 from harness import peer, run
@@ -92,6 +94,34 @@ def test_port_80_leads_to_the_console_while_nobody_else_wants_it(t):
     with listen(80) as program:
         lab.until("the program gets its connections", lambda: reaches(program))
     lab.until("port 80 redirects again", redirects)
+    # A client that the router has forwarded.
+    ip("address", "add", "10.198.0.1/32", "dev", "lo")
+    ip("-n", namespace, "route", "add", "10.198.0.1", "via", f"{lab.subnet}.1")
+    with socket.socket() as visitor:
+        visitor.bind(("10.198.0.1", 0))
+        assert visitor.connect_ex((lab.shared, 80)) == errno.ECONNREFUSED
+
+
+def test_an_answer_that_a_cache_repeats_is_no_conflict(t):
+    lab = t.cluster
+    answer = struct.pack("!6H", 0, 0x8400, 0, 1, 0, 0) + b"\6tripod\5local\0" + struct.pack("!HHIH", 1, 1, 120, 4) + socket.inet_aton(lab.shared)
+    standby = holder(lab) % 3 + 1
+    with socket.socket(type=socket.SOCK_DGRAM) as cache:
+        cache.setsockopt(socket.SOL_SOCKET, socket.SO_BINDTODEVICE, lab.network.tag.encode())
+        cache.bind(("", 5353))
+        # The restarted board hears only the cache.
+        ports = [f"{name}o" for name in lab.network.names]
+        for port in ports:
+            ip("link", "set", port, "type", "bridge_slave", "isolated", "on")
+        lab.cut_power(standby)
+        lab.power_on(standby)
+        for _ in range(50):
+            cache.sendto(answer, ("224.0.0.251", 5353))
+            time.sleep(0.1)
+    for port in ports:
+        ip("link", "set", port, "type", "bridge_slave", "isolated", "off")
+    lab.wait_healthy()
+    assert consoles(lab, "nameNumber") == [1] * 3
 
 
 def test_a_second_cluster_takes_the_next_name(t):

@@ -44,10 +44,13 @@ Task<std::string> Handler::authenticate(const http::RequestHead* head) {
   const auto view = co_await cluster_view();
   if ((co_await async::current_scope()).cancelled()) co_return "";
   if (view) {
-    for (const operations::Board& board : (*view)->data->cluster().boards) {
+    const std::vector<operations::Board>& boards = (*view)->data->cluster().boards;
+    for (const operations::Board& board : boards) {
       if (board.status.console) authenticator_.add_ended(board.status.console->ended_sessions);
     }
-    has_asked_for_logouts_ = true;
+    has_asked_for_logouts_ = std::ranges::all_of(boards, [](const operations::Board& board) {
+      return board.answers() || board.is_worker();
+    });
   }
   co_return authenticator_.session_of(*head).value_or("");
 }

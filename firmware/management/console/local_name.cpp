@@ -87,8 +87,13 @@ void LocalName::poll() {
   }
   announce();
   const bool redirects = responder_ && claim_.redirect_port != 0;
-  const Result<> updated =
-      redirect_.update(redirects ? announced_ : std::vector<Ip>(), claim_.redirect_port);
+  std::vector<boards::IpPrefix> networks;
+  for (const auto& [address, link] : own_) {
+    if (link.index == link_ && address.bits < (address.ip.v6 ? 128 : 32))
+      networks.push_back(address);
+  }
+  const Result<> updated = redirect_.update(redirects ? announced_ : std::vector<Ip>(),
+                                            std::move(networks), claim_.redirect_port);
   if (!updated)
     log_.warn("port 80 does not lead to the console", LogField("error", updated.error().message));
 }
@@ -110,6 +115,9 @@ void LocalName::announce() {
   NamePriority priority = claim_.is_ready ? NamePriority::ready : NamePriority::running;
   if (std::ranges::contains(claim_.virtual_ips, std::optional(ip_of(*chosen)), boards::parse_ip))
     priority = NamePriority::holds_virtual_ip;
+  for (const std::string& text : claim_.virtual_ips) {
+    if (const auto ip = boards::parse_ip(text)) responder_->add_peer_address(*ip);
+  }
   announced_ = with_ipv6_of_link(*chosen, own_);
   responder_->announce(announced_, boards::MdnsOwner{std::to_underlying(priority), claim_.groups});
 }

@@ -22,12 +22,21 @@ bool may_translate(std::uint16_t port) {
          can_bind(AF_INET6, sockaddr_in6{.sin6_family = AF_INET6, .sin6_port = htons(port)});
 }
 
-os::filter::Rule port_translation(const Ip& address, std::uint16_t from, std::uint16_t to) {
+os::filter::InRange comes_from(const IpPrefix& network) {
+  Ip last = network.ip;
+  const auto bits = static_cast<unsigned>(network.bits);
+  for (unsigned bit = bits; bit < 8 * last.octets.size(); ++bit)
+    last.octets[bit / 8] |= static_cast<std::uint8_t>(0x80U >> (bit % 8));
+  return {os::filter::Field::source, os::filter::masked(network.ip.bytes(), bits), last.bytes()};
+}
+
+os::filter::Rule port_translation(const IpPrefix& source, const Ip& address, std::uint16_t from,
+                                  std::uint16_t to) {
   using os::filter::Field;
   const auto equals = [](Field field, const Bytes& value) {
     return os::filter::InRange{field, value, value};
   };
-  return {equals(Field::destination, address.bytes()),
+  return {equals(Field::destination, address.bytes()), comes_from(source),
           equals(Field::protocol, Bytes(1, IPPROTO_TCP)),
           equals(Field::port, os::filter::port_bytes(from)),
           os::filter::Translate{address.bytes(), to}};
@@ -35,18 +44,22 @@ os::filter::Rule port_translation(const Ip& address, std::uint16_t from, std::ui
 
 }  // namespace
 
-Result<> PortFallback::update(std::vector<Ip> addresses, std::uint16_t target_port) {
+Result<> PortFallback::update(std::vector<Ip> addresses, std::vector<IpPrefix> sources,
+                              std::uint16_t target_port) {
   using os::filter::Family;
   if (!addresses.empty() && !may_translate(port_)) addresses.clear();
-  if (addresses == addresses_ && target_port == target_port_) return {};
+  if (addresses == addresses_ && sources == sources_ && target_port == target_port_) return {};
   addresses_ = std::move(addresses);
+  sources_ = std::move(sources);
   target_port_ = target_port;
   filter_.emplace(table_, /*is_fallback=*/true);
   for (const Family family : {Family::ipv4, Family::ipv6}) {
     os::filter::Chain chain{os::filter::Hook::translate_arriving};
     for (const Ip& address : addresses_) {
-      if (address.v6 == (family == Family::ipv6))
-        chain.rules.push_back(port_translation(address, port_, target_port));
+      for (const IpPrefix& source : sources_) {
+        if (address.v6 == (family == Family::ipv6) && source.ip.v6 == address.v6)
+          chain.rules.push_back(port_translation(source, address, port_, target_port));
+      }
     }
     if (chain.rules.empty()) continue;
     const os::filter::Change change{

@@ -14,12 +14,15 @@ class PortFallback {
 
   /// To be called every few seconds. It does nothing on a machine that has not loaded conntrack,
   /// which would cost memory. A failure is returned once, and tried again with other arguments.
-  Result<> update(std::vector<Ip> addresses, std::uint16_t target_port);
+  /// Only clients in the networks of `sources` are served, since a router may forward the port.
+  Result<> update(std::vector<Ip> addresses, std::vector<IpPrefix> sources,
+                  std::uint16_t target_port);
 
  private:
   std::string table_;
   std::uint16_t port_;
   std::vector<Ip> addresses_;
+  std::vector<IpPrefix> sources_;
   std::uint16_t target_port_ = 0;
   std::optional<Nftables> filter_;
 };

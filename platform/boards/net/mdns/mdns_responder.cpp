@@ -99,10 +99,20 @@ Result<std::unique_ptr<MdnsResponder>> MdnsResponder::open(Options options, linu
 
 void MdnsResponder::announce(std::vector<Ip> addresses, std::optional<MdnsOwner> owner) {
   if (addresses == answers_.addresses() && owner == answers_.owner()) return;
+  if (owner) {
+    for (const Ip& address : addresses) add_peer_address(address);
+  }
   answers_.set_addresses(std::move(addresses));
   answers_.set_owner(std::move(owner));
   probe_.restart(loop_.now() + std::chrono::milliseconds(options_.draw() % 250));
   schedule();
+}
+
+void MdnsResponder::add_peer_address(const Ip& address) {
+  constexpr std::size_t peer_addresses_max = 64;
+  std::erase(peer_addresses_, address);
+  if (peer_addresses_.size() == peer_addresses_max) peer_addresses_.erase(peer_addresses_.begin());
+  peer_addresses_.push_back(address);
 }
 
 void MdnsResponder::multicast(BytesView message) {
@@ -126,8 +136,14 @@ void MdnsResponder::check_claims(const MdnsMessage& message) {
   std::vector<Ip> claimed = answers_.conflicts(message);
   if (std::ranges::none_of(claimed, options_.conflict)) return;
   MdnsRival rival;
-  if (answers_.owner() && message.owners.contains(answers_.name()))
+  if (answers_.owner() && message.owners.contains(answers_.name())) {
     rival = MdnsRival::of(*answers_.owner(), message.owners.at(answers_.name()));
+  } else if (std::ranges::find_first_of(claimed, peer_addresses_) != claimed.end()) {
+    return;
+  }
+  if (rival.is_peer) {
+    for (const Ip& address : claimed) add_peer_address(address);
+  }
   if (message.response) {
     probe_.on_conflict(loop_.now(), rival);
   } else {

@@ -31,6 +31,9 @@ class MdnsResponder {
 
   /// What to answer once no other host has the name.
   void announce(std::vector<Ip> addresses, std::optional<MdnsOwner> owner = {});
+  /// A cache or gateway may repeat an answer without its owner. With such an address, or with one
+  /// that this host or a peer has announced, that is no conflict.
+  void add_peer_address(const Ip& address);
   MdnsHolder holder() const { return probe_.holder(); }
 
  private:
@@ -46,6 +49,7 @@ class MdnsResponder {
   Descriptor ipv6_;  // closed on a link without IPv6
   MdnsAnswers answers_;
   std::list<PacketWatch> watches_;
+  std::vector<Ip> peer_addresses_;  // the latest last
   MdnsProbe probe_;
   std::unique_ptr<os::Operation> timer_;
 };
