@@ -186,6 +186,16 @@ def test_a_restore_keeps_the_name_and_its_new_key_outdates_the_kit(t):
     assert consoles(lab, "kitSaved") == [False] * 3 and consoles(lab, "localName") == ["tripod.local"] * 3
 
 
+def test_name_and_certificate_follow_a_new_virtual_ip(t):
+    lab = t.cluster
+    lab.shared, lab.timeout = f"{lab.subnet}.9", 75  # a round of the monitor may take a minute
+    lab.tripod("address", "set", f"{lab.shared}/24")
+    wait_name(lab, lab.shared)
+    authority = (lab.pki / "ca.crt").read_text()
+    lab.until("the shared certificate has it",
+              lambda: ("IP Address", lab.shared) in verified_certificate(lab.shared, "tripod.local", authority)["subjectAltName"])
+
+
 def test_the_name_answers_behind_a_new_router(t):
     lab = t.cluster
     # Cards keep their addresses, and only the owner's machine gets a new one.

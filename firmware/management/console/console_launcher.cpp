@@ -90,6 +90,7 @@ void ConsoleLauncher::claim_name(LocalName::Claim claim, bool has_http_port) {
   } else if (redirect_.open()) {
     claim.redirect_port = redirect_.port();
   }
+  claim.virtual_ips = virtual_ips_.value_or(claim.virtual_ips);
   addresses_ = claim.virtual_ips;
   addresses_.push_back(claim.address);
   if (!name_) {
@@ -106,6 +107,12 @@ std::vector<std::string> ConsoleLauncher::hosts() const {
   hosts.insert(hosts.begin(), name_->held());
   std::erase(hosts, "");
   return hosts;
+}
+
+Task<void> ConsoleLauncher::set_virtual_ips(std::vector<std::string> ips) {
+  if (virtual_ips_ == ips) co_return;
+  virtual_ips_ = std::move(ips);
+  if (name_) co_await refresh();
 }
 
 Task<void> ConsoleLauncher::learn(std::vector<protocol::ConsoleStatus> others) {

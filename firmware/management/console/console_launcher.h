@@ -26,6 +26,8 @@ class ConsoleLauncher {
   Task<protocol::ConsoleStatus> status();
   /// Stores what is news in the statuses of other boards.
   Task<void> learn(std::vector<protocol::ConsoleStatus> others);
+  /// Those that the cluster reports. Until the first call, those of the settings count.
+  Task<void> set_virtual_ips(std::vector<std::string> ips);
   /// Where a browser finds the cluster's console, the best first. Empty if the board has none.
   std::vector<std::string> hosts() const;
   const Layout& layout() const { return layout_; }
@@ -49,6 +51,7 @@ class ConsoleLauncher {
   ActivatedService redirect_;  // elsewhere: the same at any port, for LocalName
   std::optional<LocalName> name_;
   std::vector<std::string> addresses_;
+  std::optional<std::vector<std::string>> virtual_ips_;
   std::string problem_;
   bool has_started_ = false;
 };

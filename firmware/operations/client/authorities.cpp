@@ -98,10 +98,10 @@ Result<Authorities> local_authorities(const Context& context) {
                                  context.admin.certificate_authority_data)) {
     return found;
   }
-  return refuse(
-      "{}/pki has no keys of this cluster's CAs; name the folder of `tripod adopt` "
-      "or `tripod init` by --dir",
-      context.home());
+  return refuse({.reason = "No board that answers has the keys of this cluster."},
+                "{}/pki has no keys of this cluster's CAs; name the folder of `tripod adopt` "
+                "or `tripod init` by --dir",
+                context.home());
 }
 
 Task<Result<Authorities>> find_authorities(Context* context, const Cluster* cluster) {

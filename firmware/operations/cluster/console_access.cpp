@@ -220,7 +220,8 @@ Command console_enable(Context* context, protocol::EnableConsole request) {
   ConsoleCredentials credentials =
       CO_TRY(co_await make_console_credentials(context->world, password));
   add_keys(*context, credentials);
-  NameSet names = {host};
+  NameSet names = virtual_ips_of(cluster);
+  names.insert(host);
   // A restore makes a new key for updates, so the folder's may be out of date.
   std::vector<ConsoleCredentials> candidates = {credentials};
   std::set<std::string> trusted_keys;

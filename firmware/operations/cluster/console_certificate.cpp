@@ -36,6 +36,13 @@ NameSet console_names(const Profile& profile) {
   return names;
 }
 
+NameSet virtual_ips_of(const Cluster& cluster) {
+  NameSet ips;
+  for (const std::string& prefix : ini::split_list(cluster.virtual_ip))
+    ips.insert(pki::comparable(prefix.substr(0, prefix.find('/'))));
+  return ips;
+}
+
 bool is_console_certificate_due(const std::string& certificate, const std::string& authority,
                                 const NameSet& names, WallTime now) {
   const auto facts = pki::describe(certificate);
@@ -72,7 +79,7 @@ Task<Result<>> renew_console_certificate(Context* context, const Cluster* cluste
   std::ranges::stable_partition(boards, [](const Board& board) {
     return board.status.server && board.status.server->holds_virtual_ip;
   });
-  NameSet names;
+  NameSet names = virtual_ips_of(*cluster);
   std::vector<ConsoleCredentials> usable;
   for (const Board& board : boards) {
     const Profile profile = CO_TRY(co_await fetch_profile(context, board));

@@ -15,6 +15,8 @@ using NameSet = std::set<std::string>;
 NameSet console_names(const std::string& api_certificate);
 /// The same for a board, with its virtual IPs.
 NameSet console_names(const Profile& profile);
+/// The virtual IPs in force. `tripod address set` stores them in etcd, and in no profile.
+NameSet virtual_ips_of(const Cluster& cluster);
 /// Whether it lacks a name, is of another CA, or is not valid from now until three months ahead.
 bool is_console_certificate_due(const std::string& certificate, const std::string& authority,
                                 const NameSet& names, WallTime now);

@@ -19,6 +19,10 @@ bool takes_part_in_operation(const Board& board) {
 
 Task<void> ConsoleSync::on_survey(const Context* context, const Cluster* cluster,
                                   std::string own_name) {
+  if (cluster->has_quorum()) {
+    const NameSet ips = virtual_ips_of(*cluster);
+    co_await console_.set_virtual_ips(std::vector<std::string>(ips.begin(), ips.end()));
+  }
   const std::vector<Board> boards = updatable_consoles(*cluster);
   if (boards.empty()) co_return;
   std::vector<protocol::ConsoleStatus> statuses;
@@ -58,9 +62,11 @@ Task<Result<>> ConsoleSync::check_certificate(Context context, const Cluster* cl
   });
   const auto credentials = console_credentials_in(profile);
   if (!credentials) co_return Result<>{};
-  if (boards_agree && !is_console_certificate_due(
-                          credentials->certificate, context.admin.certificate_authority_data,
-                          console_names(profile), context.world.clock.wall_now()))
+  NameSet names = console_names(profile);
+  names.merge(virtual_ips_of(*cluster));
+  if (boards_agree && !is_console_certificate_due(credentials->certificate,
+                                                  context.admin.certificate_authority_data, names,
+                                                  context.world.clock.wall_now()))
     co_return Result<>{};
   // The monitor's certificate, and so its connections, may only read the status.
   context.pool = nullptr;
