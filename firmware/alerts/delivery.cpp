@@ -32,7 +32,10 @@ std::string reason_of(const http::Response& answer, const std::vector<std::strin
 
 Task<Result<Bytes>> deliver(os::World world, WebRequest request, https::Outgoing outgoing) {
   const https::Url& url = request.url;
-  auto options = CO_TRY(co_await https::prepare_route(world, std::move(outgoing), url));
+  auto route = co_await https::prepare_route(world, std::move(outgoing), url);
+  // Here it is a file with CAs that is missing, and not the server's name.
+  if (!route && route.error() == ErrorCode::not_found) route.error().code = ErrorCode::denied;
+  auto options = CO_TRY(std::move(route));
   options.connect_timeout = delivery_timeout / 2;
   request.headers.add("user-agent", "tripod");
   http::NetworkTransport server(world.executor, world.clock, world.network, std::move(options));

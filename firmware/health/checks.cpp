@@ -152,7 +152,7 @@ constexpr Check check_table[] = {
     {CheckId::garbage_not_collected, "GarbageNotCollected", Severity::warning, Needs::ready_board,
      Delay::slow, "cannot collect the garbage of some kinds"},
     {CheckId::images_not_prefetched, "ImagesNotPrefetched", Severity::warning, Needs::ready_board,
-     Delay::slow, "lacks an image that a failover would need"},
+     Delay::slow, "lacks an application's image that a failover would need"},
     {CheckId::issuer_unusable, "IssuerUnusable", Severity::warning, Needs::ready_board,
      Delay::normal, "cannot use the OIDC issuer"},
     {CheckId::no_time_server, "NoTimeServer", Severity::warning, Needs::board, Delay::day,

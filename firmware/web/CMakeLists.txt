@@ -3,6 +3,7 @@ set(files
   components/dialog.js components/fields.js components/form.js components/icons.js components/layout.js
   components/plot.js
   lib/api.js lib/commands.js lib/dom.js lib/format.js lib/jobs.js lib/kit.js lib/router.js lib/session.js lib/store.js
+  lib/urls.js
   operations/access.js operations/backups.js operations/boards.js operations/labels.js operations/operation_form.js
   operations/progress.js operations/remedies.js operations/results.js operations/settings.js
   pages/access/credentials.js pages/access/keys.js pages/alerts.js pages/backups/restore.js pages/backups/server.js

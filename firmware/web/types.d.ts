@@ -45,6 +45,7 @@ interface Board {
   state: string;
   /** This is its previous status, because it is slow to answer. */
   late?: boolean;
+  locked?: boolean;
   cordoned?: boolean;
   /** Empty for a Debian machine. */
   model?: string;

@@ -11,7 +11,7 @@ PLACE, CLUSTER, LONG, SECONDS_MAX = Place(4, ("crun",)), False, True, 600
 def test_the_virtual_ip_is_removed_and_set(t) -> None:
     lab = t.cluster
     console = lab.console = adopt(lab)
-    for wrong in ("router", "192.0.2.1", lab.address(2), f"{lab.subnet}.1"):
+    for wrong in ("router", "192.0.2.1", lab.address(2), *(f"{lab.subnet}.{last}" for last in (0, 1, 255))):
         assert refused_field(console, "address set", wrong) == "IP" and not console.get("job")["nextURL"]
     assert plain(console.run("address remove"))["nextURL"] == f"https://{lab.address(1)}:6446"
     check_access(lab, lab.address(1))

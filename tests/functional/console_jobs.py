@@ -44,6 +44,7 @@ def test_a_mistake_in_the_set_up_stands_at_its_field(t):
     console = lab.console = lab.until("the page is there", Console(lab, lab.address(1)).claim)
     for field, value in [
         ("address", f"{net}.21"), ("address", f"{net}.0/24"), ("address", f"{net}.41/24"),
+        ("virtual-ip", f"{net}.255"),
         ("virtual-ip", "cluster"), ("virtual-ip", "192.0.2.10"), ("virtual-ip", f"{net}.1"), ("virtual-ip", lab.address(2)),
         ("gateway", "router"), ("gateway", "192.0.2.1"), ("nameservers", "dns.example"), ("ntp-servers", "time.example"),
         ("load-balancer-pool", "many"), ("load-balancer-pool", f"{net}.0/24"), ("names", "https://lab.example"), ("names", "a\nb"),

@@ -33,7 +33,8 @@ constexpr FaultRule fault_rules[] = {
      "repair or delete the add-on whose API does not answer"},
     {faults::history_conflict, "replace the board whose data you do not want; this names both",
      remedy::show_log},
-    {faults::image_prefetch, "check the registry, and the free space", remedy::show_disk},
+    {faults::image_prefetch, "check its connection to the image's registry, and its free space",
+     remedy::show_disk},
     {faults::kubelet, "mend the cause, then", remedy::reboot},
     {faults::oidc_issuer, "start the issuer, or",
      [](const std::string&) {

@@ -8,6 +8,7 @@
 #include "firmware/operations/settings/problems.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
+#include "platform/boards/net/network_plan.h"
 
 namespace tripod::operations {
 namespace {
@@ -125,8 +126,31 @@ Result<std::vector<Board>> assign_boards(const SpareChoice& choice, const Cluste
   return boards;
 }
 
+Result<> check_host_address(const Context& context, std::string_view address,
+                            const std::vector<Board>& boards) {
+  const auto ip = boards::parse_ip(address.substr(0, address.find('/')));
+  if (!ip || ip->v6) return {};
+  std::uint32_t number = 0;
+  for (std::size_t i = 0; i < 4; ++i) number = number << 8U | ip->octets[i];
+  const auto is_at_an_end = [&](const std::string& text) {
+    const auto network = boards::parse_prefix(text);
+    if (!network || network->bits > 30 || !boards::holds(*network, *ip)) return false;
+    const std::uint32_t host_mask = UINT32_MAX >> network->bits;
+    return (number & host_mask) == 0 || (number & host_mask) == host_mask;
+  };
+  const auto reserves_it = [&](const Board& board) {
+    return std::ranges::any_of(board.status.network.addresses, is_at_an_end);
+  };
+  if (std::ranges::none_of(boards, reserves_it)) return {};
+  const std::string text = std::format("{} stands for the whole network; choose another", address);
+  if (context.console.is_page()) return refuse({.field = "address"}, "{}", text);
+  context.warn(text);
+  return {};
+}
+
 Task<Result<>> check_address_free(Context* context, std::string address,
                                   std::vector<Board> boards) {
+  CO_TRY(check_host_address(*context, address, boards));
   for (const Board& board : boards) {
     if (!board.prefix_of(address).empty()) co_return Result<>{};
   }

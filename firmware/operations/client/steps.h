@@ -19,6 +19,10 @@ Result<std::vector<Board>> chosen_spares(const SpareChoice& choice, const Cluste
 /// A board for each of `wanted`: the one of that name if it answers, else a blank one.
 Result<std::vector<Board>> assign_boards(const SpareChoice& choice, const Cluster& cluster,
                                          const std::vector<Member>& wanted);
+/// Fails for the first and the last address of a board's IPv4 network. The command line, which has
+/// always taken those, gets a warning.
+Result<> check_host_address(const Context& context, std::string_view address,
+                            const std::vector<Board>& boards);
 /// Fails if a machine that is none of `boards` has that address.
 Task<Result<>> check_address_free(Context* context, std::string address, std::vector<Board> boards);
 /// The same for each address in a value of [balancer] virtual-ip.

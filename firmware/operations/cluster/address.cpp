@@ -4,6 +4,7 @@
 #include <format>
 #include <functional>
 
+#include "firmware/controllers/addresses/address_pool.h"
 #include "firmware/kube/bootstrap/board_services.h"
 #include "firmware/kube/client/config/cluster_info.h"
 #include "firmware/operations/client/session.h"
@@ -244,6 +245,9 @@ Task<Result<>> check_new_address(Context* context, const Cluster* cluster, std::
     if (board.address == host)
       co_return refuse({.field = "IP"}, "That is the address of {}. Choose an unused one.",
                        board.name);
+    const auto pool = controllers::AddressPool::parse(board.status.load_balancer_pool);
+    if (const auto wanted = kube::parse_ip(host); pool && wanted && pool->contains(*wanted))
+      co_return refuse({.field = "IP"}, "That is one of the addresses for applications.");
     for (const std::string& each : board.status.network.addresses) {
       const auto network = boards::parse_prefix(each);
       is_on_link = is_on_link || (network && boards::holds(*network, *ip));
@@ -251,9 +255,8 @@ Task<Result<>> check_new_address(Context* context, const Cluster* cluster, std::
   }
   if (!is_on_link) co_return refuse({.field = "IP"}, "Choose an address in the boards' network.");
   if (ip->is_loopback()) co_return Result<>{};  // every machine has all of those
-  co_return explain(
-      {.field = "IP", .reason = "Another device has that address. Choose an unused one."},
-      co_await check_virtual_ip_free(context, host, cluster->boards));
+  co_return explain({.field = "IP"},
+                    co_await check_virtual_ip_free(context, host, cluster->boards));
 }
 
 /// The page may lose its address, so it is asked, and told the next one.

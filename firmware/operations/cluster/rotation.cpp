@@ -161,9 +161,11 @@ std::string describe_rotation(const Context& context, bool finish) {
   return context.words(
       "All certificates of the old CAs stop working, those of other kubeconfigs and of nodes that "
       "joined by kubeadm too. Each board restarts its server twice.",
-      "Every kubeconfig and recovery kit that was saved before stops working, and so do nodes that "
-      "are no boards. Each board restarts its server twice. Your browser warns of this page until "
-      "you import the new certificate authority.");
+      "Every kubeconfig and recovery kit that was saved before stops working, and so do "
+      "applications that use Kubernetes' API and have not restarted since the first step. Nodes "
+      "that do not run tripod must join again. Make a new backup afterwards. Each board restarts "
+      "its server twice. Your browser warns of this page until you import "
+      "the new certificate authority.");
 }
 
 }  // namespace

@@ -239,7 +239,9 @@ Task<Result<Adoption>> plan_new_cluster(Context* context, const protocol::Adopt*
   if (plan.has_witness) wanted[members - 1].role = BoardRole::witness;
   const auto workers =
       CO_TRY(plan_workers(*context, request->settings, plan, std::span(wanted).subspan(members)));
-  CO_TRY(co_await check_virtual_ip_free(context, request->network.virtual_ip.value_or(""), {}));
+  const std::string virtual_ip = request->network.virtual_ip.value_or("");
+  CO_TRY(explain({.field = "virtual-ip"}, check_host_address(*context, virtual_ip, blank)));
+  CO_TRY(co_await check_virtual_ip_free(context, virtual_ip, {}));
   if (members < 3)
     context->warn("with fewer than three boards that vote, the loss of one stops the cluster",
                   "With fewer than three boards that vote, the loss of one stops the cluster.");

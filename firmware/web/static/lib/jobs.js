@@ -20,6 +20,7 @@ export class Operation {
   isSeen = false;
   /** Whether this page has seen it run. */
   wasRunning = false;
+  #answered = "";
 
   /**
    * @param {string} board Empty during the set-up.
@@ -32,9 +33,16 @@ export class Operation {
     this.ended = this.#follow();
   }
 
-  /** @type {(action: string, body?: object) => Promise<void>} */
-  async post(action, body = {id: this.id}) {
-    await call(onBoard(`job/${action}`, this.board), body);
+  /** @param {string} action */
+  async post(action) {
+    await call(onBoard(`job/${action}`, this.board), {id: this.id});
+    await this.#refresh();
+  }
+
+  /** @type {(question: string, yes: boolean) => Promise<void>} */
+  async answer(question, yes) {
+    await call(onBoard("job/answer", this.board), {question, yes});
+    this.#answered = question;
     await this.#refresh();
   }
 
@@ -42,9 +50,10 @@ export class Operation {
   async #load() {
     const last = isReadOnly() ? undefined : await call(onBoard("job", this.board));
     if (last?.id === this.id) return last;
-    const past = await call(this.path.slice(1)).catch((error) => error.status === 404
-      ? {title: "Operation", lines: [], ...this.job, ...FORGOTTEN}
-      : Promise.reject(error));
+    const past = await call(this.path.slice(1)).catch((error) => {
+      if (error.status !== 404) throw error;
+      return {title: "Operation", lines: [""], ...this.job, ...FORGOTTEN};
+    });
     // Only a board's last operation has a file, and can be resumed.
     return {...past, download: "", mayRetry: false};
   }
@@ -56,6 +65,7 @@ export class Operation {
       // A board of release 0.3.0 has the answers only in its lines.
       job.declined ??= job.lines.at(-1) === "no";
       job.confirmed ??= job.lines.includes("yes");
+      if (job.question === this.#answered) job.question = "";
       if (this.job === before) this.job = job;
       this.wasRunning ||= job.running;
       this.error = "";

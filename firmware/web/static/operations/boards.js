@@ -36,7 +36,8 @@ function blankBoardField() {
     }
   }
   search();
-  return [numbered("Write tripod's image to a new card.",
+  return [numbered(
+    "Write tripod to a new card as you did at first, for example with Raspberry Pi Imager.",
     "Start a board with it in this network. It appears here after about a minute."), root];
 }
 

@@ -54,8 +54,11 @@ function afterFailure(job, repeatWith) {
 /** @param {Options} options */
 export function operationForm({fields, verb, command: commandOf, style, next, close}) {
   const below = element("div", {class: "stack", tabindex: -1});
-  /** The switches that the owner has agreed to since the last change of the input. */
-  let overrides = {};
+  /**
+   * The failed command with a switch that the owner has agreed to, for the next submit.
+   * @type {Command | undefined}
+   */
+  let overridden;
 
   /** @type {(done: number, total: number) => void} */
   function showUpload(done, total) {
@@ -67,10 +70,10 @@ export function operationForm({fields, verb, command: commandOf, style, next, cl
   /** @param {Values} values */
   async function submit(values) {
     fill(below);
-    const command = await commandOf(values);
+    const command = overridden ?? await commandOf(values);
+    overridden = undefined;
     if (!command) return;
-    const request = await encodeCommand({...command, flags: {...command.flags, ...overrides}},
-      showUpload).finally(() => fill(below));
+    const request = await encodeCommand(command, showUpload).finally(() => fill(below));
     if (!below.isConnected) return;
     const operation = await startOperation(request, command.runOn);
     const footer = box("stack");
@@ -80,11 +83,9 @@ export function operationForm({fields, verb, command: commandOf, style, next, cl
     const job = await operation.ended;
     if (job.outcome === "succeeded") return fill(footer, next);
     if (job.download || job.mayRetry) return;
-    const agreed = overrides;
-    overrides = {};
     inputs.hidden = false;
     fill(below, !job.declined && afterFailure(job, (flag) => {
-      overrides = {...agreed, [flag]: true};
+      overridden = {...command, flags: {...command.flags, [flag]: true}};
       inputs.requestSubmit();
     }));
     if (!job.declined) throw new FormError(failureOf(job), job.failure?.field);
@@ -97,10 +98,7 @@ export function operationForm({fields, verb, command: commandOf, style, next, cl
   const hasInput = inputs.querySelector("[data-errors]") !== null;
   // A second Enter must not start what the first has only asked about.
   if (otherButtons) otherButtons.autofocus = !hasInput;
-  inputs.addEventListener("input", () => {
-    overrides = {};
-    fill(below);
-  });
+  inputs.addEventListener("input", () => fill(below));
   return box("stack", inputs, below);
 }
 

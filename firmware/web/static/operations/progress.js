@@ -9,6 +9,7 @@ import {element, live, redraw} from "../lib/dom.js";
 import {sentence, size} from "../lib/format.js";
 import {operationOf} from "../lib/jobs.js";
 import {navigate} from "../lib/router.js";
+import {trustAdvice} from "../views/trust.js";
 import {failureOf, stateBadge, stateOf, titleOf} from "./labels.js";
 import {detailsOfResult} from "./results.js";
 
@@ -40,7 +41,7 @@ function stepList(job) {
 function question(operation) {
   const {job} = operation;
   /** @type {(yes: boolean) => () => Promise<void>} */
-  const answer = (yes) => () => operation.post("answer", {question: job.question, yes});
+  const answer = (yes) => () => operation.answer(job.question, yes);
   return callout("warning", box("lines", job.lines.at(-1)),
     buttons(action("Yes, go on", answer(true), "primary"), action("No", answer(false))));
 }
@@ -52,16 +53,16 @@ function nextAddress({nextURL, nextAuthority: pem}) {
     paragraph("The boards go on by themselves. Wait about a minute, open the console there, and " +
       "log in with your password. The browser warns once more; choose Advanced, and go on."),
     buttons(
-      element("a", {href: nextURL, target: "_blank", class: "button primary"}, "Open the console"),
-      pem && button("Download the CA certificate", () => save("tripod-ca.crt", pem))));
+      element("a", {href: nextURL, target: "_blank", class: "button primary"}, "Open the console")),
+    pem && more("Avoid that warning", trustAdvice(pem)));
 }
 
 /** @param {Job} job */
 function nextAuthority(job) {
   const pem = job.nextAuthority || job.result?.authority;
   return pem && callout("notice",
-    paragraph("When the old keys are retired, this page loses its connection. Reload it then. " +
-      "The browser warns, unless you import the new CA."),
+    paragraph("While the old keys are retired, and up to a minute later, this page may lose its " +
+      "connection. Reload it each time. The browser warns, unless you import the new CA."),
     buttons(button("Download the new CA certificate", () => save("tripod-new-ca.crt", pem)),
       job.nextAuthority && button("Reload the page", () => location.reload())));
 }

@@ -84,7 +84,6 @@ export async function commandForChange({set = {}, files = {}, remove = [], board
     if (!preview.changes.length) throw new FormError("That is how it is set already.");
     if (!await confirm("Apply this change?", describe(preview), "Apply")) return undefined;
   }
-  const changed = [...new Set(preview.changes.map(({board}) => board))];
   return {
     command: "config set",
     args: [
@@ -94,9 +93,11 @@ export async function commandForChange({set = {}, files = {}, remove = [], board
     ],
     files,
     flags: {
+      // The preview has warned of a pause. A reboot has further risks, and the board asks again.
+      force: preview.absent.length > 0 && preview.reboots.length === 0,
       ...Object.fromEntries(errors.map(({override}) => [override, true])),
       test: check === "test",
-      board: (boards ?? (preview.absent.length ? changed : [])).join(),
+      board: boards?.join(),
     },
   };
 }

@@ -6,6 +6,7 @@ import {badge, buttons, card, facts, more, pageHeader, paragraph, view}
   from "../components/layout.js";
 import {live} from "../lib/dom.js";
 import {isSet, settings, status, valueOf} from "../lib/store.js";
+import {webURL} from "../lib/urls.js";
 import {operationDialog, runOperation} from "../operations/operation_form.js";
 import {commandForChange, removeSettings} from "../operations/settings.js";
 import {problemCard} from "../views/problems.js";
@@ -16,11 +17,9 @@ const CA_FILE = "alerts.webhook-ca-file";
 const urlField = (label, hint, value) =>
   input("url", label, {required: true, errors: "alerts.webhook", hint, value});
 /** @type {(url: string) => string} */
-const withScheme = (url) => url.includes("://") ? url : `https://${url}`;
-/** @type {(url: string) => string} */
-const baseOf = (url) => withScheme(url).replace(/\/+$/, "");
+const baseOf = (url) => webURL(url, "url").replace(/\/+$/, "");
 /** @type {(values: Values) => string} */
-const wholeURL = ({url}) => withScheme(url);
+const wholeURL = ({url}) => webURL(url, "url");
 const escaped = encodeURIComponent;
 
 /** @type {Record<string, {text: string, fields: () => Child, url: (values: Values) => string}>} */
@@ -120,7 +119,8 @@ const heartbeat = () => isSet("alerts.heartbeat-url")
 
 /** @type {Page} */
 export const alertsPage = () => [
-  pageHeader("Alerts", "The boards tell you of a problem, and again when it is over."),
+  pageHeader("Alerts",
+    "The boards tell you of a problem that has lasted some minutes, and again when it is over."),
   live(() => problemCard((status.read()?.problems ?? [])
     .filter(({id}) => id === "AlertsUndelivered" || id === "HeartbeatUndelivered"))),
   card("Messages to your phone", view(settings, messages)),

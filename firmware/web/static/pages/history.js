@@ -11,7 +11,7 @@ import {operationView} from "../operations/progress.js";
 /** @type {(jobs: Job[], countMax?: number) => HTMLElement} */
 export function jobRows(jobs, countMax) {
   const newest = [...jobs].sort((a, b) => b.id.localeCompare(a.id)).slice(0, countMax);
-  if (!newest.length) return muted("Nothing has been done in the console yet.");
+  if (!newest.length) return muted("The boards that answer have run no operation yet.");
   return rows(newest.map((job) => row({key: job.id},
     [link(pathOf("history", job.board, job.id), titleOf(job)), muted(dateAndTime(job.id))],
     stateBadge(job))));

@@ -20,7 +20,7 @@ const hasSchedule = () => boards().some((board) => board.backupSeconds);
 const tasksOf = (cluster) => [
   {
     title: "Save the recovery kit",
-    reason: "It is the only way in if you lose the password.",
+    reason: "It is the only way in if you lose the password. New keys need a new kit.",
     isDone: isKitSaved() || !boards().some((board) => board.console?.passwordID),
     control: action("Save the recovery kit", saveKit),
   },
@@ -65,7 +65,9 @@ function taskCard(cluster) {
 /** @param {Status} cluster */
 function health(cluster) {
   const tasks = taskCard(cluster);
-  const problems = cluster.problems.filter(({id}) => id !== "NoBackup" || !tasks);
+  // An operation changes one board after another, so they differ meanwhile.
+  const hidden = [tasks && "NoBackup", boards().some(({locked}) => locked) && "SettingsDiffer"];
+  const problems = cluster.problems.filter(({id}) => !hidden.includes(id));
   const {level, sentence} = cluster.survival;
   const count = problems.length;
   return [
@@ -100,5 +102,7 @@ export const overviewPage = () => [
   view(status, health),
   live(() => box("columns",
     card("This cluster", loaded(status, essentials)),
-    card("Latest operations", loaded(pastJobs, ({jobs}) => jobRows(jobs, 3))))),
+    card("Latest operations", loaded(pastJobs,
+      // A mistake in a form has changed nothing, and the owner has seen it there.
+      ({jobs}) => jobRows(jobs.filter(({failure}) => !failure?.field), 3))))),
 ];

@@ -12,8 +12,8 @@ import {operationOf} from "../lib/jobs.js";
 import {ROLES, describeBlank} from "../operations/boards.js";
 import {operationForm} from "../operations/operation_form.js";
 import {operationView} from "../operations/progress.js";
-import {addressFields, addressFlags, gatewayField, poolField, serverFields}
-  from "../views/addresses.js";
+import {KEEP_FREE, addressFlags, clusterAddressField, firstAddressField, gatewayField, networkOf,
+  poolField, serverFields} from "../views/addresses.js";
 import {targetFields, targetOptions} from "../views/backup_server.js";
 import {showAlone} from "../views/shell.js";
 
@@ -35,7 +35,7 @@ function boardFields(found, roles, surplusRole) {
       // The board that shows the page makes the keys, so it has to be one that keeps them.
       board.own ? roles.slice(0, 2) : [...roles, UNUSED], {
         value: chosen[ROLE_PREFIX + board.address] ?? (index < 3 ? "member" : surplusRole),
-        hint: `Fingerprint ${board.fingerprint}`,
+        hint: `Fingerprint ${board.fingerprint} (a screen on that board shows the same)`,
       })));
   }
   show(found);
@@ -78,12 +78,14 @@ function adoptCommand(values) {
 
 /** @param {BlankBoards} found */
 const adoptForm = (found) => operationForm({
-  fields: [boardFields(found, ROLES, "worker"), addressFields(found.proposal),
+  fields: [boardFields(found, ROLES, "worker"),
+    clusterAddressField(found.proposal?.virtualIP, networkOf(found.boards[0]?.address)),
+    found.proposal && firstAddressField(found.proposal.address),
     callout("notice", paragraph(found.proposal
       ? "Nothing answers at the proposed addresses now. "
-      : "Leave the second field empty, and the boards keep their addresses. ",
-    "Your router must not hand them out to other devices: look for its DHCP range.")),
-    more("More options", otherNetworkFields(), input("names", "DNS names of the cluster"),
+      : "The boards keep their present addresses. ", KEEP_FREE)),
+    more("More options", !found.proposal && firstAddressField(),
+      otherNetworkFields(), input("names", "DNS names of the cluster"),
       checkbox("encrypt-secrets", "Encrypt Secrets in the database"),
       checkbox("no-pods", "The members run no pods"),
       textarea("settings", "Settings", {
@@ -121,7 +123,7 @@ const restoreForm = (found) => operationForm({
       input("backup", "Name of the backup on the server", {hint: "The default is the newest."}),
       checkbox("no-volumes", "Leave the volumes out"),
       paragraph("The boards get the addresses of the backup unless you name others."),
-      addressFields(), otherNetworkFields())],
+      clusterAddressField(), firstAddressField(), otherNetworkFields())],
   verb: "Restore the cluster", command: restoreCommand,
 });
 

@@ -5,16 +5,35 @@ import {input} from "../components/fields.js";
 const FLAGS =
   ["address", "virtual-ip", "gateway", "nameservers", "ntp-servers", "load-balancer-pool"];
 
-/** @type {(proposal?: BlankBoards["proposal"], required?: boolean) => Child} */
-export const addressFields = (proposal, required) => [
+export const KEEP_FREE = "Choose addresses that your router does not hand out to other devices. " +
+  "Its settings show those as the DHCP range.";
+
+/**
+ * The first three numbers of an IPv4 address, for examples.
+ * @type {(address?: string) => string}
+ */
+export const networkOf = (address) => /^(\d+\.){3}/.exec(address)?.[0] ?? "192.168.1.";
+/**
+ * Without the blanks and typographic dashes that a phone or a document adds.
+ * @type {(text?: string) => string | undefined}
+ */
+export const tidied = (text) => text?.replace(/[–—]/g, "-").replace(/\s*([,/-])\s*/g, "$1");
+
+/** @type {(value?: string, network?: string) => HTMLElement} */
+export const clusterAddressField = (value, network = networkOf()) =>
   input("virtual-ip", "Address of the cluster", {
-    value: proposal?.virtualIP, errors: "balancer.virtual-ip",
-    hint: "The console is there. When a board dies, another one takes this address over.",
-  }),
+    value, errors: "balancer.virtual-ip",
+    hint: `An unused one, for example ${network}10. The console is there, and when a board dies, ` +
+      "another one takes this address over.",
+  });
+
+/** @type {(value?: string, required?: boolean) => HTMLElement} */
+export const firstAddressField = (value, required) =>
   input("address", "Address of the first board", {
-    value: proposal?.address, errors: "board.address", required,
-    hint: "For example 192.168.1.11/24. The other boards get the addresses after it.",
-  })];
+    value, errors: "board.address", required,
+    hint: "For example 192.168.1.11/24, where /24 is the size of most home networks. The other " +
+      "boards get the addresses after it.",
+  });
 
 /** @param {string} hint */
 export const gatewayField = (hint) =>
@@ -30,4 +49,4 @@ export const serverFields = () => [
 
 /** @type {(values: Values) => Values} */
 export const addressFlags = (values) => Object.fromEntries(
-  FLAGS.map((name) => [name, values[name]?.replace(/\s*([,/-])\s*/g, "$1")]));
+  FLAGS.map((name) => [name, tidied(values[name])]));

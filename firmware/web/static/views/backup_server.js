@@ -3,6 +3,7 @@
 import {alternatives, checkbox, input, secret} from "../components/fields.js";
 import {more} from "../components/layout.js";
 import {FormError} from "../lib/api.js";
+import {webURL} from "../lib/urls.js";
 
 /**
  * @typedef {object} Target
@@ -96,14 +97,15 @@ export const targetFields = (offersFolder, present) => alternatives("kind", "Kin
  * @type {(values: Values) => {target: string, endpoint?: string}}
  */
 function urlOf({kind, server = "", path: folder, wholeFiles}) {
-  const [, scheme, host, start] = /^(?:(\w+):\/\/)?([^/]*?):?(\/.*|)$/.exec(trimmed(server));
   const isWeb = kind === "s3" || kind === "rest";
+  const address = trimmed(isWeb ? webURL(server, "server") : server);
+  const [, scheme, host, start] = /^(?:(\w+):\/\/)?([^/]*?):?(\/.*|)$/.exec(address);
   if (scheme && !(isWeb ? ["http", "https"] : [kind]).includes(scheme)) {
     throw new FormError("This address belongs to another kind of server.", "server");
   }
   const path = trimmed(`${start}/${trimmed(folder)}`);
   if (!path && kind !== "rest") throw new FormError("Fill this in.", "path");
-  const [prefix, origin] = [wholeFiles ? "" : "restic:", `${scheme ?? "https"}://${host}`];
+  const [prefix, origin] = [wholeFiles ? "" : "restic:", `${scheme}://${host}`];
   if (kind === "s3" && wholeFiles) return {target: `s3://${path}`, endpoint: origin};
   if (isWeb) return {target: `${prefix}${kind}:${origin}/${path}`};
   if (kind === "folder") return {target: `${prefix}/${path}`};

@@ -7,7 +7,7 @@ import {element, fill, live, redraw} from "../lib/dom.js";
 import {consoleURL, sentence} from "../lib/format.js";
 import {needsOwner, openOperations} from "../lib/jobs.js";
 import {isReadOnly} from "../lib/session.js";
-import {boards, localName, status} from "../lib/store.js";
+import {boards, status} from "../lib/store.js";
 import {logOut} from "../operations/access.js";
 import {stateBadge, stateOf, titleOf} from "../operations/labels.js";
 
@@ -35,17 +35,18 @@ function summary() {
 }
 
 function staleNotice() {
-  const hosts = [localName(),
-    ...boards().filter(({role}) => role !== "worker").map(({address}) => address)];
-  const others = hosts.filter((host) => host && consoleURL(host) !== location.origin);
+  const others = boards()
+    .filter(({role, address}) => role !== "worker" && consoleURL(address) !== location.origin);
   return status.isStale && callout("warning",
     paragraph(strong("This page is not current. "),
       `It shows the cluster as of ${new Date(status.loadedAt).toLocaleTimeString()}, and keeps ` +
       `trying. ${sentence(status.error)}`),
-    !isReadOnly() && others.length > 0 && paragraph("The console is also at ",
-      others.map((host, index) => [index > 0 && ", ", link(consoleURL(host), host)]), "."),
-    // A browser refuses a new certificate silently, until the page is loaded again.
-    buttons(button("Reload the page", () => location.reload())));
+    !isReadOnly() && [
+      others.length > 0 && paragraph("If this lasts, open the console of a board that still runs."),
+      buttons(others.map(({name, address}) =>
+        element("a", {href: consoleURL(address), target: "_blank", class: "button"}, name))),
+      // A browser refuses a new certificate silently, until the page is loaded again.
+      paragraph("After an update, new keys or a new address, reload the page instead.")]);
 }
 
 /** @type {(operation: import("../lib/jobs.js").Operation) => Child} */

@@ -4,12 +4,13 @@ import {button} from "../components/dialog.js";
 import {buttons, callout, facts, paragraph} from "../components/layout.js";
 import {call, save} from "../lib/api.js";
 
-export const trustAdvice = () => [
+/** @param {string} [pem] The CA, if it is not that of this page. */
+export const trustAdvice = (pem) => [
   paragraph("The connection is encrypted, but its certificate comes from the cluster's own " +
     "certificate authority (CA), which your browser does not know. Import that to end the " +
     "warning. Some browsers save passwords only then."),
   buttons(button("Download the CA certificate",
-    async () => save("tripod-ca.crt", (await call("info")).authority))),
+    async () => save("tripod-ca.crt", pem ?? (await call("info")).authority))),
   facts({
     "Windows": "Open the file, choose Install Certificate, and place it in Trusted Root " +
       "Certification Authorities.",

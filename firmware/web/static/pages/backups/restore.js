@@ -7,7 +7,7 @@ import {badge, box, buttons, callout, card, more, muted, pageHeader, paragraph, 
 import {call} from "../../lib/api.js";
 import {fill} from "../../lib/dom.js";
 import {dateAndTime, sentence, size} from "../../lib/format.js";
-import {openOperations, startOperation} from "../../lib/jobs.js";
+import {operationOf, startOperation} from "../../lib/jobs.js";
 import {status} from "../../lib/store.js";
 import {failureOf} from "../../operations/labels.js";
 import {operationDialog} from "../../operations/operation_form.js";
@@ -70,7 +70,7 @@ const restorable = (title, names, backupsOf, restore) =>
     [title]: (name) => name,
     "Newest backup": (name) => describe(backupsOf(name)[0]),
     "Action": (name) => button(`Restore ${name}…`, () => restore(name, backupsOf(name))),
-  }, "No backup has one.");
+  }, `There is no ${title.toLowerCase()} to restore.`);
 
 /** @type {(all: Backup[], onlyClaim?: string) => Child} */
 function contents(all, onlyClaim) {
@@ -83,7 +83,8 @@ function contents(all, onlyClaim) {
       restorable("Namespace", namespaces,
         (name) => backups.filter((each) => each.namespaces?.includes(name)), restoreNamespace)),
     card("The data of one volume", restorable("Volume", claims,
-      (claim) => backups.filter((each) => snapshotIn(each, claim)), restoreClaim)),
+      (claim) => backups.filter((each) => snapshotIn(each, claim)), restoreClaim),
+    muted("A volume that was deleted comes back with its namespace.")),
     card("Backups on the server", table(backups, {
       "Made": describe,
       "State": ({complete, contentsError}) => contentsError
@@ -95,13 +96,14 @@ function contents(all, onlyClaim) {
 
 /** @returns {Promise<Backup[]>} */
 async function listBackups() {
-  const command = "backup list";
-  const mayBegin = !(await call("job")).mayRetry || await confirm("The set-up is not complete",
+  /** @type {Job} */
+  const last = await call("job");
+  const mayBegin = !last.mayRetry || await confirm("The set-up is not complete",
     paragraph("The overview offers to try its rest again. Listing the backups ends that offer."),
     "List them anyway", "danger");
   if (!mayBegin) throw new Error("Finish the set-up first; see the overview.");
-  const running = openOperations().find(({job}) => job.command === command && job.running);
-  const job = await (running ?? await startOperation({command})).ended;
+  if (last.running) await operationOf(last.board, last.id).ended;
+  const job = await (await startOperation({command: "backup list"})).ended;
   if (job.outcome !== "succeeded") throw new Error(failureOf(job));
   return job.result.backups;
 }

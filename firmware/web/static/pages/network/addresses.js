@@ -8,30 +8,29 @@ import {consoleURL} from "../../lib/format.js";
 import {boards, localName, status} from "../../lib/store.js";
 import {operationDialog, runOperation} from "../../operations/operation_form.js";
 import {commandForChange} from "../../operations/settings.js";
+import {KEEP_FREE, networkOf, tidied} from "../../views/addresses.js";
 
 const POOL = "services.load-balancer-pool";
-const UNUSED = "Your router must not hand it out to other devices: look for its DHCP range.";
 
 const presentPool = () =>
   boards().find((board) => board.loadBalancerPool?.length)?.loadBalancerPool.join(", ");
 
 function choosePool() {
-  const network = /^(\d+\.){3}/.exec(boards()[0].address)?.[0] ?? "192.168.1.";
+  const network = networkOf(boards()[0].address);
   operationDialog("Addresses for applications", {
     fields: input(POOL, "Range of addresses", {
       required: true, value: presentPool(),
-      hint: `For example ${network}240-${network}249. ${UNUSED}`,
+      hint: `For example ${network}240-${network}249. ${KEEP_FREE}`,
     }),
     verb: "Preview the change",
-    command: (values) =>
-      commandForChange({set: {[POOL]: values[POOL].replace(/\s*-\s*/g, "-")}}, "preview"),
+    command: (values) => commandForChange({set: {[POOL]: tidied(values[POOL])}}, "preview"),
   });
 }
 
 /** @param {string} present */
 const changeAddress = (present) => operationDialog("Address of the cluster", {
   fields: input("IP", "New address",
-    {required: true, value: present, errors: "virtual-ip balancer.virtual-ip", hint: UNUSED}),
+    {required: true, value: present, errors: "virtual-ip balancer.virtual-ip", hint: KEEP_FREE}),
   verb: "Change it",
   command: ({IP}) => ({command: "address set", args: [IP]}),
 });

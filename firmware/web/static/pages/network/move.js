@@ -5,8 +5,8 @@ import {box, card, more, muted, numbered, pageHeader, paragraph, strong, view}
 import {consoleURL} from "../../lib/format.js";
 import {status} from "../../lib/store.js";
 import {operationForm} from "../../operations/operation_form.js";
-import {addressFields, addressFlags, gatewayField, poolField, serverFields}
-  from "../../views/addresses.js";
+import {addressFlags, clusterAddressField, firstAddressField, gatewayField, networkOf, poolField,
+  serverFields} from "../../views/addresses.js";
 
 /** @param {Status} cluster */
 function wayIn({boards, virtualIP}) {
@@ -15,14 +15,13 @@ function wayIn({boards, virtualIP}) {
       "Open the console at the new address of any machine that votes, with the port 6446.",
       "Enter the new addresses on this page.");
   }
-  const network = /^(\d+\.){3}/.exec(boards[0].address)?.[0];
   return [
     paragraph(strong("If the old router still works,"), " move the cluster first, and then swap " +
       "the routers. No move is needed if you give the new router the old one's address."),
     paragraph(strong("If the old router is gone,"), " reach this page as follows."),
     numbered("Connect your computer to the same router or switch as the boards.",
-      ["In its network settings, give it an unused address of the old network by hand",
-        network && `, for example ${network}250 with the mask 255.255.255.0`, "."],
+      "In its network settings, give it an unused address of the old network by hand, for " +
+        `example ${networkOf(boards[0].address)}250 with the mask 255.255.255.0.`,
       `Open ${consoleURL(virtualIP || boards[0].address)}, and move the cluster.`,
       "Set your computer back to an automatic address (DHCP)."),
     muted("Print this page, and keep it with the boards.")];
@@ -34,8 +33,9 @@ export const movePage = () => [
     "All boards restart with new addresses, so your applications pause."),
   box("columns",
     card("The new addresses", operationForm({
-      fields: [addressFields(undefined, true), gatewayField("For example 192.168.1.1."),
-        poolField(), more("More options", serverFields())],
+      fields: [clusterAddressField(), firstAddressField("", true),
+        gatewayField("For example 192.168.1.1."), poolField(),
+        more("More options", serverFields())],
       verb: "Move the cluster",
       command: (values) => ({command: "move", flags: addressFlags(values)}),
     })),
