@@ -46,6 +46,7 @@ interface Board {
   /** This is its previous status, because it is slow to answer. */
   late?: boolean;
   locked?: boolean;
+  recovering?: boolean;
   cordoned?: boolean;
   /** Empty for a Debian machine. */
   model?: string;

@@ -134,9 +134,12 @@ export function recover() {
   const survivors = boards().filter((board) => answers(board) && board.role !== "worker");
   operationDialog("Recover the cluster", {
     fields: [
-      callout("warning", "Do this only if the other boards are lost for good. If they are merely " +
-        "off, switch them on, and the cluster goes on by itself."),
-      paragraph("One board goes on alone. Blank boards that run now take the other places."),
+      survivors.some((board) => board.recovering)
+        ? paragraph("This finishes the recovery. The old boards cannot simply come back any more.")
+        : callout("warning", "Do this only if the other boards are lost for good. If they are " +
+          "merely off, switch them on, and the cluster goes on by itself."),
+      paragraph("One board goes on alone. If a blank board runs for each lost one, they take " +
+        "those places. Otherwise, finish the recovery when you have enough of them."),
       select("board", "The board whose data are kept",
         [...survivors.length > 1 ? [["", "Choose one"]] : [], ...survivors.map(({name}) => name)],
         {required: true}),

@@ -82,7 +82,9 @@ function whileRunning(operation) {
     }
   };
   return [
-    operation.error && waiting(`Waiting for ${job.board || "the board"}, which may be restarting.`),
+    operation.error && waiting(
+      `Waiting for ${job.board || "the board"}, which may be restarting. ` +
+      "If this lasts, reload the page; the browser may warn again."),
     box("spread", muted("It goes on if you leave this page."), action("Stop…", stop)),
   ];
 }
