@@ -15,7 +15,7 @@
 #include "firmware/appliance/upkeep.h"
 #include "firmware/management/agent.h"
 #include "firmware/operations/backup/job.h"
-#include "firmware/operations/cluster/console_access.h"
+#include "firmware/operations/cluster/console/console_access.h"
 #include "firmware/operations/status/health_monitor.h"
 #include "firmware/protocol/faults.h"
 #include "platform/base/text.h"

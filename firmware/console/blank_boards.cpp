@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "firmware/operations/client/steps.h"
-#include "firmware/operations/cluster/console_access.h"
+#include "firmware/operations/cluster/console/console_access.h"
 #include "platform/async/child_scope.h"
 
 namespace tripod::console {

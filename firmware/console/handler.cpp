@@ -5,7 +5,7 @@
 #include "firmware/console/pages.h"
 #include "firmware/management/console/shared_facts.h"
 #include "firmware/management/identity.h"
-#include "firmware/operations/cluster/console_access.h"
+#include "firmware/operations/cluster/console/console_access.h"
 #include "platform/boards/net/route/own_addresses.h"
 #include "platform/pki/authority.h"
 

@@ -1,9 +1,10 @@
 tripod_library(operations COLD
   SOURCES
     catalog.cpp checkpoint.cpp context.cpp explanation.cpp operations.cpp
-    backup/backup.cpp backup/backup_file.cpp backup/job.cpp backup/lease.cpp backup/restore.cpp backup/s3_client.cpp
-    backup/s3_store.cpp backup/sink.cpp backup/source.cpp backup/targets.cpp
-    backup/restore_volumes.cpp backup/stored_backup.cpp backup/target_access.cpp
+    backup/backup.cpp backup/backup_file.cpp backup/job.cpp backup/lease.cpp backup/restore.cpp
+    backup/targets/s3_client.cpp
+    backup/targets/s3_store.cpp backup/sink.cpp backup/source.cpp backup/targets/targets.cpp
+    backup/restore_volumes.cpp backup/stored_backup.cpp backup/targets/target_access.cpp
     backup/inventory.cpp backup/restore_folders.cpp
     backup/restic/restore_claim.cpp backup/restic/retention.cpp backup/restic/sparse_files.cpp
     backup/restic/catalog.cpp backup/restic/claim_job.cpp backup/restic/output.cpp
@@ -14,7 +15,8 @@ tripod_library(operations COLD
     client/connection_pool.cpp client/identity.cpp client/jobs.cpp
     client/inventory.cpp client/lock.cpp client/profiles.cpp client/session.cpp client/steps.cpp client/trial_checks.cpp
     cluster/address.cpp cluster/certs.cpp cluster/config.cpp cluster/image_send.cpp cluster/membership.cpp
-    cluster/config_checks.cpp cluster/console_access.cpp cluster/power.cpp cluster/tokens.cpp cluster/workers.cpp
+    cluster/config_checks.cpp cluster/console/console_access.cpp cluster/power.cpp cluster/tokens.cpp
+    cluster/workers.cpp
     setup/adopt.cpp setup/adoption_plan.cpp setup/init.cpp setup/pki.cpp
     status/dashboard/dashboard.cpp status/diagnostics.cpp status/selftest.cpp status/selftest_findings.cpp
     status/dashboard/dashboard_data.cpp status/dashboard/history.cpp status/status.cpp
@@ -26,10 +28,10 @@ tripod_library(operations COLD
     volumes/claim_pause.cpp
     objects/addresses.cpp objects/clean.cpp objects/create.cpp objects/object_api.cpp objects/plan.cpp
     objects/rename.cpp
-    cluster/console_certificate.cpp cluster/console_sync.cpp
+    cluster/console/console_certificate.cpp cluster/console/console_sync.cpp
     backup/namespaces/choose_backup.cpp backup/namespaces/claim_plan.cpp backup/namespaces/claim_steps.cpp
     backup/namespaces/namespace_plan.cpp backup/namespaces/report.cpp backup/namespaces/restore_namespace.cpp
-    backup/namespaces/saved_namespace.cpp backup/list.cpp backup/target_probe.cpp
+    backup/namespaces/saved_namespace.cpp backup/list.cpp backup/targets/target_probe.cpp
   DEPS
     tripod_management tripod_node tripod_alerts tripod_update tripod_etcd_backup tripod_kube_client tripod_archive
     tripod_linux tripod_boards_replication

@@ -4,7 +4,7 @@
 #include "firmware/console/access/request_origin.h"
 #include "firmware/console/access/session_token.h"
 #include "firmware/console/jobs/command_request.h"
-#include "firmware/operations/cluster/console_access.h"
+#include "firmware/operations/cluster/console/console_access.h"
 #include "platform/base/text.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -1,6 +1,6 @@
 #include "firmware/console/jobs/job_console.h"
 
-#include "firmware/operations/cluster/console_access.h"
+#include "firmware/operations/cluster/console/console_access.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
 

@@ -7,7 +7,7 @@
 #include "firmware/management/console/local_name.h"
 #include "firmware/management/identity.h"
 #include "firmware/operations/client/authorities.h"
-#include "firmware/operations/cluster/console_access.h"
+#include "firmware/operations/cluster/console/console_access.h"
 #include "firmware/operations/operations.h"
 #include "platform/boards/system/host.h"
 

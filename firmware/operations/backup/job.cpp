@@ -9,7 +9,7 @@
 #include "firmware/operations/backup/lease.h"
 #include "firmware/operations/backup/restic/claim_job.h"
 #include "firmware/operations/backup/restic/save.h"
-#include "firmware/operations/backup/targets.h"
+#include "firmware/operations/backup/targets/targets.h"
 #include "firmware/operations/client/jobs.h"
 #include "firmware/operations/operations.h"
 #include "platform/base/human_size.h"

@@ -7,7 +7,7 @@
 #include "firmware/operations/backup/backup_file.h"
 #include "firmware/operations/backup/restore_folders.h"
 #include "firmware/operations/client/steps.h"
-#include "firmware/operations/cluster/console_access.h"
+#include "firmware/operations/cluster/console/console_access.h"
 #include "firmware/operations/cluster/tokens.h"
 #include "firmware/operations/cluster/workers.h"
 #include "firmware/operations/operations.h"

@@ -3,7 +3,7 @@
 
 #include "firmware/operations/backup/restic/repository_backup.h"
 #include "firmware/operations/backup/stored_backup.h"
-#include "firmware/operations/backup/target_access.h"
+#include "firmware/operations/backup/targets/target_access.h"
 
 namespace tripod::operations {
 

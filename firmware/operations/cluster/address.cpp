@@ -8,7 +8,7 @@
 #include "firmware/kube/bootstrap/board_services.h"
 #include "firmware/kube/client/config/cluster_info.h"
 #include "firmware/operations/client/session.h"
-#include "firmware/operations/cluster/console_access.h"
+#include "firmware/operations/cluster/console/console_access.h"
 #include "firmware/operations/cluster/workers.h"
 #include "firmware/operations/operations.h"
 #include "platform/async/sync.h"

@@ -5,7 +5,7 @@
 #include "firmware/management/backups/claim_folders.h"
 #include "firmware/management/identity.h"
 #include "firmware/operations/backup/inventory.h"
-#include "firmware/operations/backup/target_access.h"
+#include "firmware/operations/backup/targets/target_access.h"
 #include "firmware/operations/client/inventory.h"
 #include "firmware/operations/client/profiles.h"
 #include "firmware/operations/settings/problems.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "firmware/operations/cluster/address.h"
-#include "firmware/operations/cluster/console_access.h"
+#include "firmware/operations/cluster/console/console_access.h"
 #include "firmware/operations/cluster/workers.h"
 #include "firmware/operations/operations.h"
 #include "platform/base/text.h"

@@ -4,8 +4,8 @@
 
 #include "firmware/alerts/delivery.h"
 #include "firmware/management/changes/probe_runner.h"
-#include "firmware/operations/backup/target_access.h"
-#include "firmware/operations/backup/target_probe.h"
+#include "firmware/operations/backup/targets/target_access.h"
+#include "firmware/operations/backup/targets/target_probe.h"
 #include "firmware/operations/settings/problems.h"
 #include "platform/base/encoding/utf8.h"
 #include "platform/base/text.h"

@@ -3,7 +3,7 @@
 #include "firmware/management/diagnostics/status.h"
 #include "firmware/operations/backup/inventory.h"
 #include "firmware/operations/client/connection_pool.h"
-#include "firmware/operations/cluster/console_sync.h"
+#include "firmware/operations/cluster/console/console_sync.h"
 #include "firmware/operations/status/cluster_facts.h"
 #include "platform/os/text_file.h"
 

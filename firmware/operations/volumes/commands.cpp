@@ -4,7 +4,7 @@
 
 #include "firmware/operations/backup/restic/restore_claim.h"
 #include "firmware/operations/backup/source.h"
-#include "firmware/operations/backup/target_access.h"
+#include "firmware/operations/backup/targets/target_access.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/volumes/claim_pause.h"
 #include "firmware/operations/volumes/transfer.h"

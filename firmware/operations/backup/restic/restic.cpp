@@ -1,7 +1,7 @@
 #include "firmware/operations/backup/restic/restic.h"
 
 #include "firmware/operations/backup/restic/output.h"
-#include "firmware/operations/backup/targets.h"
+#include "firmware/operations/backup/targets/targets.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
 #include "platform/boards/backup/sandbox.h"

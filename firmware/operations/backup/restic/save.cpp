@@ -8,7 +8,7 @@
 #include "firmware/operations/backup/restic/repository_backup.h"
 #include "firmware/operations/backup/restic/retention.h"
 #include "firmware/operations/backup/restic/verify.h"
-#include "firmware/operations/backup/targets.h"
+#include "firmware/operations/backup/targets/targets.h"
 #include "firmware/operations/client/jobs.h"
 #include "firmware/operations/status/cluster_facts.h"
 #include "firmware/operations/volumes/transfer.h"

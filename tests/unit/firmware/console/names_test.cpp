@@ -5,7 +5,7 @@
 #include "firmware/console/access/client_hello.h"
 #include "firmware/management/console/local_name.h"
 #include "firmware/management/console/shared_facts.h"
-#include "firmware/operations/cluster/console_certificate.h"
+#include "firmware/operations/cluster/console/console_certificate.h"
 
 namespace tripod::console {
 namespace {

@@ -6,7 +6,7 @@
 #include <filesystem>
 
 #include "firmware/management/changes/journal.h"
-#include "firmware/operations/backup/targets.h"
+#include "firmware/operations/backup/targets/targets.h"
 #include "firmware/operations/client/profiles.h"
 #include "platform/https/s3_signature.h"
 #include "platform/ini/edit.h"

@@ -1,10 +1,10 @@
-#include "firmware/operations/backup/targets.h"
+#include "firmware/operations/backup/targets/targets.h"
 
 #include <algorithm>
 
 #include "firmware/kubelet/volumes/nfs.h"
 #include "firmware/node/config/smb.h"
-#include "firmware/operations/backup/s3_store.h"
+#include "firmware/operations/backup/targets/s3_store.h"
 #include "firmware/operations/settings/problems.h"
 #include "platform/async/sync.h"
 #include "platform/base/hash/sha256.h"

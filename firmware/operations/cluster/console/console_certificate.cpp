@@ -1,10 +1,10 @@
-#include "firmware/operations/cluster/console_certificate.h"
+#include "firmware/operations/cluster/console/console_certificate.h"
 
 #include <algorithm>
 
 #include "firmware/management/console/shared_facts.h"
 #include "firmware/node/provisioning/certificates.h"
-#include "firmware/operations/cluster/console_access.h"
+#include "firmware/operations/cluster/console/console_access.h"
 #include "platform/boards/net/ip.h"
 
 namespace tripod::operations {

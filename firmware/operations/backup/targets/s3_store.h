@@ -2,8 +2,8 @@
 // Backups in an S3 bucket. One that is larger than a part is sent by multipart upload
 // (https://docs.aws.amazon.com/AmazonS3/latest/userguide/qfacts.html has its limits).
 
-#include "firmware/operations/backup/s3_client.h"
 #include "firmware/operations/backup/sink.h"
+#include "firmware/operations/backup/targets/s3_client.h"
 
 namespace tripod::operations {
 

@@ -1,9 +1,9 @@
-#include "firmware/operations/cluster/console_sync.h"
+#include "firmware/operations/cluster/console/console_sync.h"
 
 #include <algorithm>
 
-#include "firmware/operations/cluster/console_access.h"
-#include "firmware/operations/cluster/console_certificate.h"
+#include "firmware/operations/cluster/console/console_access.h"
+#include "firmware/operations/cluster/console/console_certificate.h"
 
 namespace tripod::operations {
 namespace {

@@ -1,4 +1,4 @@
-#include "firmware/operations/backup/s3_store.h"
+#include "firmware/operations/backup/targets/s3_store.h"
 
 #include <algorithm>
 

@@ -1,8 +1,8 @@
-#include "firmware/operations/cluster/console_access.h"
+#include "firmware/operations/cluster/console/console_access.h"
 
 #include <algorithm>
 
-#include "firmware/operations/cluster/console_certificate.h"
+#include "firmware/operations/cluster/console/console_certificate.h"
 #include "firmware/operations/operations.h"
 #include "platform/async/sync.h"
 #include "platform/base/encoding/utf8.h"

@@ -1,9 +1,9 @@
-#include "firmware/operations/backup/target_probe.h"
+#include "firmware/operations/backup/targets/target_probe.h"
 
 #include <algorithm>
 
 #include "firmware/management/changes/probe_runner.h"
-#include "firmware/operations/backup/target_access.h"
+#include "firmware/operations/backup/targets/target_access.h"
 #include "firmware/operations/settings/problems.h"
 #include "platform/async/sync.h"
 #include "platform/base/encoding/base64.h"

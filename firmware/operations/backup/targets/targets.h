@@ -1,8 +1,8 @@
 #pragma once
 // The stores of scheduled backups: a folder, NFS, SMB or S3.
 
-#include "firmware/operations/backup/s3_client.h"
 #include "firmware/operations/backup/sink.h"
+#include "firmware/operations/backup/targets/s3_client.h"
 #include "firmware/operations/client/inventory.h"
 
 namespace tripod::operations {

@@ -1,4 +1,4 @@
-#include "firmware/operations/backup/s3_client.h"
+#include "firmware/operations/backup/targets/s3_client.h"
 
 #include "firmware/node/config/backup.h"
 #include "firmware/operations/context.h"

@@ -2,7 +2,7 @@
 // Where a target is and how it is opened, by the flags of a command and the cluster's settings.
 
 #include "firmware/operations/backup/restic/restic.h"
-#include "firmware/operations/backup/targets.h"
+#include "firmware/operations/backup/targets/targets.h"
 
 namespace tripod::operations {
 

@@ -1,4 +1,4 @@
-#include "firmware/operations/backup/target_access.h"
+#include "firmware/operations/backup/targets/target_access.h"
 
 #include "firmware/node/config/smb.h"
 #include "firmware/operations/backup/backup_file.h"
