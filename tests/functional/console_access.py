@@ -158,16 +158,23 @@ def test_guessing_is_slowed(t):
     assert f"a wrong password from {lab.subnet}.1" in lab.tripod("logs", "board-1").out
 
 
-def test_an_unused_console_has_no_process(t):
+def test_an_unused_console_has_no_process_and_writes_nothing(t):
     lab, console = t.cluster, t.cluster.console.at(2)
 
     def runs():
         return run(["pgrep", "-P", lab.boards[1].pid(), "-f", "console-server"], check=False).out
+
+    def write_times():
+        data = lab.boards[1].data
+        return {path: path.stat().st_mtime_ns for path in (data / "pki/console.json", *data.glob("board/console/**/*"))}
     assert console.get("info")["mode"] == "cluster" and runs()
+    before = write_times()
     lab.until("the process has ended", lambda: not runs())
+    # The console's code and pages take the rest of 1 MiB.
+    lab.until("the supervisor has given its free memory back", lambda: supervisor_kib(lab.boards[1]) - lab.kib_without_console < 450)
     kib = supervisor_kib(lab.boards[1])
     print(f"         the supervisor has {kib} KiB, and had {lab.kib_without_console} without a console")
-    assert kib - lab.kib_without_console < 700  # the console's code takes the rest of 1 MiB
+    assert write_times() == before
     assert console.get("info")["mode"] == "cluster"
     lab.tripod("console", "disable")
     lab.until("the ports are closed", lambda: all(console.at(number).is_closed() for number in (1, 2, 3)))
