@@ -6,6 +6,7 @@ import {countOf} from "../lib/format.js";
 /** @type {(names: string[], flags: Record<string, string>) => string} */
 function titleOfChange(names, flags) {
   const verb = flags["dry-run"] ? "Check" : "Change";
+  if (names.join() === "services.load-balancer-pool") return `${verb} the applications' addresses`;
   if (names.length === 1) {
     return names[0].endsWith("-") ? `Reset ${names[0].slice(0, -1)}` : `${verb} ${names[0]}`;
   }
