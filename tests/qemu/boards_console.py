@@ -12,7 +12,7 @@ import browser
 import image_command
 import pod_lab
 import release_command
-from console_client import PASSWORD, Console
+from console_client import PASSWORD, Console, plain_request
 from console_page import PEERS, Owner
 from emulated_boards import Options
 from harness import wait_for
@@ -226,3 +226,8 @@ def test_all_cards_are_lost_and_restored(t):
     owner.fill("The backup's passphrase", "a long passphrase" + browser.ENTER)
     assert "default/data" in owner.follow_move("Restore the cluster", "another password", lab.home)[1]
     check_data(lab)
+
+
+def test_the_name_alone_leads_to_the_console(t):
+    lab = t.cluster.lab
+    lab.until("port 80 redirects", lambda: plain_request(resolve(lab), 80, Host="tripod.local") == (307, "https://tripod.local:6446/"))

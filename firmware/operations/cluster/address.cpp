@@ -340,9 +340,7 @@ Command address_set(Context* context, protocol::SetAddress request) {
       CO_TRY(co_await check_new_address(context, &found, each));
     const std::string host = addresses[0].substr(0, addresses[0].find('/'));
     CO_TRY(co_await confirm_new_host(
-        context,
-        std::format("{} becomes the virtual IP. The router must not give it to another device.",
-                    host),
+        context, std::format("{} becomes the cluster's address. No other device may get it.", host),
         host));
   }
   context->begin_step("Changing the virtual IP");
