@@ -5,6 +5,7 @@
 #include "firmware/console/handler.h"
 #include "firmware/console/jobs/command_request.h"
 #include "firmware/console/routes/query.h"
+#include "firmware/operations/client/authorities.h"
 #include "firmware/operations/cluster/console/console_access.h"
 
 namespace tripod::console {

@@ -13,7 +13,7 @@ using management::JobHistory;
 
 class JobFiles : public testing::Test, public operations::Console {
  protected:
-  ~JobFiles() override { std::filesystem::remove_all(directory); }
+  void TearDown() override { std::filesystem::remove_all(directory); }
 
   void progress(std::string_view) override {}
   void write(std::string_view) override {}
