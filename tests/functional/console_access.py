@@ -167,13 +167,17 @@ def test_an_unused_console_has_no_process_and_writes_nothing(t):
     def write_times():
         data = lab.boards[1].data
         return {path: path.stat().st_mtime_ns for path in (data / "pki/console.json", *data.glob("board/console/**/*"))}
+
+    def is_quiet_for_a_round():
+        before = write_times()
+        time.sleep(65)  # the boards compare what their consoles know once a minute
+        return write_times() == before
     assert console.get("info")["mode"] == "cluster" and runs()
-    before = write_times()
     lab.until("the process has ended", lambda: not runs())
     kib = supervisor_kib(lab.boards[1])
     print(f"         the supervisor has {kib} KiB, and had {lab.kib_without_console} without a console")
     assert kib - lab.kib_without_console < 700  # it varies widely after the tests above
-    assert write_times() == before
+    assert is_quiet_for_a_round() or is_quiet_for_a_round()  # one round may still store the logouts of the tests above
     assert console.get("info")["mode"] == "cluster"
     lab.tripod("console", "disable")
     lab.until("the ports are closed", lambda: all(console.at(number).is_closed() for number in (1, 2, 3)))
