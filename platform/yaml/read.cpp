@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <format>
 #include <map>
+#include <optional>
+#include <utility>
 
 #include "platform/base/check.h"
 #include "platform/yaml/resolve.h"
@@ -64,15 +66,19 @@ class Reader {
   Reader& operator=(const Reader&) = delete;
   ~Reader() { yaml_parser_delete(&parser_); }
 
-  Result<Document> document() {
-    for (;;) {  // the starts of the stream and of the document
+  /// Without a value at the end of the text.
+  Result<std::optional<Document>> document() {
+    for (;;) {  // the starts of the stream and of the document, and the end of the one before
       Event event;
       TRY(next(event));
-      if (event.raw.type == YAML_STREAM_END_EVENT) return Document();
+      if (event.raw.type == YAML_STREAM_END_EVENT) return std::nullopt;
       if (event.raw.type != YAML_STREAM_START_EVENT &&
-          event.raw.type != YAML_DOCUMENT_START_EVENT) {
+          event.raw.type != YAML_DOCUMENT_START_EVENT &&
+          event.raw.type != YAML_DOCUMENT_END_EVENT) {
+        anchors_.clear();
+        duplicate_count_ = 0;
         auto root = TRY(node(event, 1));
-        return Document{std::move(root.value), std::move(duplicates_)};
+        return Document{std::move(root.value), std::exchange(duplicates_, {})};
       }
     }
   }
@@ -234,7 +240,20 @@ class Reader {
 Result<Document> parse(BytesView text, const Limits& limits, Scalars scalars) {
   if (text.size() > limits.bytes_max)
     return fail(ErrorCode::too_large, std::format("limit is {}", limits.bytes_max));
-  return Reader(text, limits, scalars).document();
+  std::optional<Document> first = TRY(Reader(text, limits, scalars).document());
+  return std::move(first).value_or(Document());
+}
+
+Result<std::vector<Document>> parse_all(BytesView text, const Limits& limits) {
+  if (text.size() > limits.bytes_max)
+    return fail(ErrorCode::too_large, std::format("limit is {}", limits.bytes_max));
+  Reader reader(text, limits, Scalars::typed);
+  std::vector<Document> documents;
+  for (;;) {
+    std::optional<Document> document = TRY(reader.document());
+    if (!document) return documents;
+    documents.push_back(std::move(*document));
+  }
 }
 
 }  // namespace tripod::yaml

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "platform/base/bytes.h"
 #include "platform/base/result.h"
@@ -36,6 +37,9 @@ enum class Scalars : std::uint8_t {
 /// mark. Errors: too_large, exhausted (a limit), invalid
 /// ("yaml: line 3: mapping values are not allowed in this context").
 Result<Document> parse(BytesView text, const Limits& limits = {}, Scalars scalars = Scalars::typed);
+
+/// All documents, also the empty ones. The limits hold for them together.
+Result<std::vector<Document>> parse_all(BytesView text, const Limits& limits = {});
 
 /// Block style with sorted keys and a line end behind it, as `kubectl get -o yaml` prints.
 std::string serialize(const json::Value& value);
