@@ -18,6 +18,11 @@ namespace tripod::controllers {
 
 class CertificateSigner;  // credentials/certificates.h
 
+struct IngressConfig {
+  bool is_enabled = false;       // the boards apply the shipped ingress controller
+  bool has_local_names = false;  // hosts in .local and home.arpa get names and certificates
+};
+
 struct Config {
   election::Config leader_election;  // name and identity are filled in when empty
   std::chrono::milliseconds node_monitor_period{5'000};
@@ -35,6 +40,7 @@ struct Config {
   int node_cidr_mask_size_ipv6 = 64;
   /// For Services of type LoadBalancer (addresses/address_pool.h); none: they stay pending.
   std::vector<std::string> load_balancer_pool;
+  IngressConfig ingress;
   /// Where nodes keep the volumes of the StorageClass local-path; empty: there is no such class.
   std::string local_volume_dir = "/var/lib/tripod/volumes";
   bool migrates_storage = false;             // the API server serves StorageVersionMigrations

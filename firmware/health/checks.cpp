@@ -153,6 +153,8 @@ constexpr Check check_table[] = {
      Delay::slow, "cannot collect the garbage of some kinds"},
     {CheckId::images_not_prefetched, "ImagesNotPrefetched", Severity::warning, Needs::ready_board,
      Delay::slow, "lacks an application's image that a failover would need"},
+    {CheckId::ingress_not_serving, "IngressNotServing", Severity::warning, Needs::ready_board,
+     Delay::slow, "cannot run the ingress as the settings ask"},
     {CheckId::issuer_unusable, "IssuerUnusable", Severity::warning, Needs::ready_board,
      Delay::normal, "cannot use the OIDC issuer"},
     {CheckId::no_time_server, "NoTimeServer", Severity::warning, Needs::board, Delay::day,

@@ -88,6 +88,7 @@ enum class CheckId : std::uint8_t {
   file_system_errors,
   garbage_not_collected,
   images_not_prefetched,
+  ingress_not_serving,
   issuer_unusable,
   no_time_server,
   no_watchdog,

@@ -15,6 +15,7 @@ inline constexpr FaultId file_system{"FileSystemErrors"};
 inline constexpr FaultId garbage_collection{"GarbageNotCollected"};
 inline constexpr FaultId history_conflict{"DifferentHistories"};
 inline constexpr FaultId image_prefetch{"ImagesNotPrefetched"};
+inline constexpr FaultId ingress{"IngressNotServing"};
 inline constexpr FaultId kubelet{"PodsCannotRun"};
 inline constexpr FaultId oidc_issuer{"IssuerUnusable"};
 inline constexpr FaultId plugin{"PluginNotRegistered"};

@@ -35,6 +35,8 @@ constexpr FaultRule fault_rules[] = {
      remedy::show_log},
     {faults::image_prefetch, "check its connection to the image's registry, and its free space",
      remedy::show_disk},
+    {faults::ingress, "mend that cause; `kubectl get events -n ingress` has the details", nullptr,
+     "mend that cause; the events of the application traefik have the details"},
     {faults::kubelet, "mend the cause, then", remedy::reboot},
     {faults::oidc_issuer, "start the issuer, or",
      [](const std::string&) {

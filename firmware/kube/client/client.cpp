@@ -271,6 +271,16 @@ Task<ApiResult<json::Value>> Client::patch(Resource resource, std::string ns, st
                            .body = std::move(body)});
 }
 
+Task<ApiResult<json::Value>> Client::apply(Resource resource, json::Value object,
+                                           std::string manager) {
+  std::string path = path_of(resource, namespace_of(object), name_of(object), {});
+  co_return co_await send({.method = "PATCH",
+                           .path = std::move(path),
+                           .query = "force=true&fieldManager=" + manager,
+                           .content_type = "application/apply-patch+yaml",
+                           .body = std::move(object)});
+}
+
 Task<ApiResult<json::Value>> Client::remove(Resource resource, std::string ns, std::string name,
                                             DeleteOptions options) {
   if (name.empty()) co_return std::unexpected(nameless());

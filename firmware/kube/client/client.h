@@ -120,6 +120,8 @@ class Client {
   Task<ApiResult<json::Value>> patch(Resource resource, std::string ns, std::string name,
                                      PatchType type, json::Value body,
                                      std::string subresource = {});
+  /// Server-side apply, which takes over fields that other managers have set differently.
+  Task<ApiResult<json::Value>> apply(Resource resource, json::Value object, std::string manager);
   /// The object in its last state, or a Status object.
   Task<ApiResult<json::Value>> remove(Resource resource, std::string ns, std::string name,
                                       DeleteOptions options = {});

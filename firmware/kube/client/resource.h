@@ -65,6 +65,9 @@ inline constexpr Resource autoscalers{"autoscaling", "v2", "horizontalpodautosca
 inline constexpr Resource leases{"coordination.k8s.io", "v1", "leases", "Lease"};
 inline constexpr Resource endpoint_slices{"discovery.k8s.io", "v1", "endpointslices",
                                           "EndpointSlice"};
+inline constexpr Resource ingresses{"networking.k8s.io", "v1", "ingresses", "Ingress"};
+inline constexpr Resource ingress_classes{"networking.k8s.io", "v1", "ingressclasses",
+                                          "IngressClass", false};
 }  // namespace resources
 
 }  // namespace tripod::kube

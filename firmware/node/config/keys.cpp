@@ -311,6 +311,10 @@ constexpr ini::Setting keys[] = {
 
     {"services", "load-balancer-pool", AT(controller_manager.load_balancer_pool), Kind::list, ""},
 
+    {"ingress", "enabled", AT(controller_manager.ingress.is_enabled), Kind::boolean, "false"},
+    {"ingress", "local-names", AT(controller_manager.ingress.has_local_names), Kind::boolean,
+     "false"},
+
     {"metrics", "listen", AT(metrics.listen), Kind::address, "127.0.0.1:10249"},
 
     {"alerts", "webhook", AT(alerts.webhook), Kind::secret, ""},

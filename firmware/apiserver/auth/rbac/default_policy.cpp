@@ -443,7 +443,7 @@ get post; url; /tripod/v1/workers/*
 bind tripod:workers tripod:workers group:system:nodes
 role tripod:controllers
 read patch update delete deletecollection; *; *
-create; core; configmaps endpoints endpoints/restricted events persistentvolumeclaims persistentvolumes pods pods/binding pods/eviction secrets serviceaccounts serviceaccounts/token services
+create; core; configmaps endpoints endpoints/restricted events namespaces persistentvolumeclaims persistentvolumes pods pods/binding pods/eviction secrets serviceaccounts serviceaccounts/token services
 create; apps; controllerrevisions replicasets
 create; authentication.k8s.io authorization.k8s.io; subjectaccessreviews tokenreviews
 create; batch; jobs
@@ -453,6 +453,7 @@ create; events.k8s.io; events
 create; networking.k8s.io; ipaddresses
 create; resource.k8s.io; resourceclaims
 create; storage.k8s.io; csidrivers storageclasses volumeattachments
+create; apps networking.k8s.io rbac.authorization.k8s.io; clusterrolebindings clusterroles daemonsets ingressclasses; traefik
 approve sign; certificates.k8s.io; signers
 bind tripod:controllers tripod:controllers user:system:kube-controller-manager
 role tripod:node-network
