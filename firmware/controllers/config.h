@@ -19,8 +19,8 @@ namespace tripod::controllers {
 class CertificateSigner;  // credentials/certificates.h
 
 struct IngressConfig {
-  bool is_enabled = false;       // the boards apply the shipped ingress controller
-  bool has_local_names = false;  // hosts in .local and home.arpa get names and certificates
+  std::string controller = "manual";  // or "traefik" or "none" (ingress/traefik.h)
+  bool has_local_names = false;       // hosts in .local and home.arpa get names and certificates
 };
 
 struct Config {

@@ -320,8 +320,8 @@ class Checker {
     const std::vector<std::string>& entries = config_.controller_manager.load_balancer_pool;
     const auto pool = controllers::AddressPool::parse(entries);
     if (!pool) return wrong(&entries, pool.error().message);
-    if (entries.empty() && config_.controller_manager.ingress.is_enabled)
-      wrong(&config_.controller_manager.ingress.is_enabled,
+    if (entries.empty() && config_.controller_manager.ingress.controller == "traefik")
+      wrong(&config_.controller_manager.ingress.controller,
             "needs an address for the ingress; set [services] load-balancer-pool, too");
     const auto keep_out = [&](const std::vector<std::string>& addresses, std::string_view whose) {
       for (const std::string& text : addresses) {

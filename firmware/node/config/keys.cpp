@@ -311,7 +311,8 @@ constexpr ini::Setting keys[] = {
 
     {"services", "load-balancer-pool", AT(controller_manager.load_balancer_pool), Kind::list, ""},
 
-    {"ingress", "enabled", AT(controller_manager.ingress.is_enabled), Kind::boolean, "false"},
+    {"ingress", "controller", AT(controller_manager.ingress.controller), Kind::text, "manual", 0, 0,
+     "manual|traefik|none"},
     {"ingress", "local-names", AT(controller_manager.ingress.has_local_names), Kind::boolean,
      "false"},
 
