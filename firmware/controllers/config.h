@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,8 @@ class CertificateSigner;  // credentials/certificates.h
 struct IngressConfig {
   std::string controller = "manual";  // or "traefik" or "none" (ingress/traefik.h)
   bool has_local_names = false;       // hosts in .local and home.arpa get names and certificates
+  /// The hosts of etcd's members and of the API, which no Ingress may have. Outlives its user.
+  const std::function<std::vector<std::string>()>* reserved_hosts = nullptr;
 };
 
 struct Config {

@@ -90,6 +90,8 @@ enum class CheckId : std::uint8_t {
   images_not_prefetched,
   ingress_not_serving,
   issuer_unusable,
+  local_name_conflict,
+  local_name_not_served,
   no_time_server,
   no_watchdog,
   object_quarantined,

@@ -77,7 +77,8 @@ tripod_library(cel COLD
 
 tripod_library(kube
   SELDOM
-    bootstrap/ defaults/groups openapi/ patch/json_patch schema/descriptions structural/definition structural/formats
+    bootstrap/ defaults/groups local_hosts
+    openapi/ patch/json_patch schema/descriptions structural/definition structural/formats
     validation/core validation/groups/ validation/network validation/pods/annotations validation/pods/demands
     validation/pods/downward validation/pods/mounts validation/pods/probes validation/pods/security
     validation/pods/subresources validation/pods/volumes validation/resources validation/scheduling validation/status
@@ -104,7 +105,7 @@ tripod_library(kube
     structural/definition.cpp structural/shape.cpp structural/values.cpp
     protobuf/encode.cpp protobuf/envelope.cpp protobuf/protobuf.cpp protobuf/well_known.cpp protobuf/wire.cpp
     api_approval.cpp zpages.cpp object.cpp schema/descriptions.cpp schema/schema.cpp shared_claims.cpp status.cpp
-    pod_references.cpp validation/groups/device_status.cpp
+    local_hosts.cpp pod_references.cpp validation/groups/device_status.cpp
     match/field_selector.cpp match/labels.cpp match/node_fit.cpp match/selector.cpp match/selector_parser.cpp
     values/cron.cpp values/json_path.cpp
   DEPS tripod_cel tripod_kube_values tripod_json tripod_regex tripod_os tripod_base)

@@ -17,6 +17,8 @@ inline constexpr FaultId history_conflict{"DifferentHistories"};
 inline constexpr FaultId image_prefetch{"ImagesNotPrefetched"};
 inline constexpr FaultId ingress{"IngressNotServing"};
 inline constexpr FaultId kubelet{"PodsCannotRun"};
+inline constexpr FaultId local_name_conflict{"LocalNameConflict"};
+inline constexpr FaultId local_name_service{"LocalNameNotServed"};
 inline constexpr FaultId oidc_issuer{"IssuerUnusable"};
 inline constexpr FaultId plugin{"PluginNotRegistered"};
 inline constexpr FaultId pod_network{"PodNetworkFails"};

@@ -44,6 +44,7 @@ class Plugins {
   EventLimits& event_limits() const { return *event_limits_; }
   const Exemptions& exemptions() const { return exemptions_; }
   DefaultTolerations tolerations() const { return tolerations_; }
+  bool has_local_names() const { return has_local_names_; }
   bool has(std::size_t row) const { return chosen_.test(row); }
   Expressions* expressions() const { return expressions_.get(); }
 
@@ -52,6 +53,7 @@ class Plugins {
   std::bitset<64> chosen_;
   Exemptions exemptions_;
   DefaultTolerations tolerations_;
+  bool has_local_names_ = false;
   std::shared_ptr<Expressions> expressions_;
 };
 

@@ -42,6 +42,7 @@ struct Options {
   Exemptions pod_security_exemptions = {};
   std::vector<EventLimit> event_limits = {};
   DefaultTolerations tolerations = {};
+  bool has_local_names = false;  // [ingress] local-names
 };
 
 /// Reads the file that admission-control-config-file names, and those that it names. Errors say

@@ -107,6 +107,7 @@ struct Write {
   Expressions* expressions = nullptr;  // those of policies, compiled
   Replays* replays = nullptr;
   DefaultTolerations tolerations = {};
+  bool has_local_names = false;
 
   /// It is about such an object as a whole, not about one of its subresources.
   bool is_of(const kube::GroupResource& resource) const {

@@ -38,6 +38,11 @@ constexpr FaultRule fault_rules[] = {
     {faults::ingress, "mend that cause; `kubectl get events -n ingress` has the details", nullptr,
      "mend that cause; the events of the application traefik have the details"},
     {faults::kubelet, "mend the cause, then", remedy::reboot},
+    {faults::local_name_conflict, "give that Ingress another host, or rename what has the name",
+     nullptr, "give the application another name, or rename what has that name"},
+    {faults::local_name_service,
+     "free that port, or give the ingress controller its own address of the load balancer pool",
+     nullptr, "stop what uses that port, or give the ingress an address of its own"},
     {faults::oidc_issuer, "start the issuer, or",
      [](const std::string&) {
        return remedy::choose_setting("apiserver.oidc-issuer-url", "URL", "name another issuer");

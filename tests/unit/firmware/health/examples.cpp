@@ -99,7 +99,7 @@ void Example::spoil(CheckId id, const std::string& name) {
     case audit_events_lost: case balancer_without_backends: case certificates_not_loaded:
     case different_histories: case etcd_upkeep_fails: case file_system_errors: case ca_unusable:
     case garbage_not_collected: case images_not_prefetched: case issuer_unusable:
-    case ingress_not_serving:
+    case local_name_conflict: case local_name_not_served: case ingress_not_serving:
     case no_watchdog: case object_quarantined: case objects_undecodable: case pod_network_fails:
     case pods_cannot_run: case static_pod_invalid: case no_time_server: case webhook_skipped:
     case plugin_not_registered: status.server->faults.push_back({name, "", "the reason"});
