@@ -123,6 +123,8 @@ constexpr Check check_table[] = {
      Delay::normal, "has changed while it was backed up"},
     {CheckId::claim_annotation_invalid, "ClaimAnnotationInvalid", Severity::warning, Needs::claims,
      Delay::normal, "A claim has an invalid annotation for backups"},
+    {CheckId::claim_not_replicated, "ClaimNotReplicated", Severity::warning, Needs::claims,
+     Delay::normal, "was to become replicated, but is still on one board"},
     {CheckId::volume_degraded, "VolumeDegraded", Severity::warning, Needs::volumes, Delay::slow,
      "has only one current copy"},
     {CheckId::volume_unavailable, "VolumeUnavailable", Severity::error, Needs::volumes,

@@ -71,6 +71,7 @@ enum class CheckId : std::uint8_t {
   claim_emptied,
   claim_not_consistent,
   claim_annotation_invalid,
+  claim_not_replicated,
   // Replicated volumes
   volume_degraded,
   volume_unavailable,

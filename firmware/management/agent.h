@@ -80,6 +80,7 @@ class Agent final : public http::Handler {
   Answer get_trends(Request* request);
   Answer get_profile(Request* request);
   Answer get_claim_folders(Request* request);
+  Answer get_claim_folder_size(Request* request);
   Answer post_claim_folder_aside(Request* request);
   Answer get_disk(Request* request);
   Answer delete_disk(Request* request);

@@ -87,17 +87,49 @@ constexpr std::array<std::string_view, 3> names_of(Claim::Kind) {
   return {"other", "local", "replicated"};
 }
 
+/// A change of a claim's class to `replicated` that has not succeeded yet.
+struct ClassChange {
+  std::string claim = {};
+  bool is_running = false;
+  std::string failure = {};  // unless it is running
+
+  static void fields(auto& self, auto visit) {
+    visit("claim", self.claim);
+    visit("running", self.is_running);
+    visit("failure", self.failure);
+  }
+};
+
+/// The folder that a claim had before it changed its class.
+struct OldData {
+  std::string claim = {};
+  std::string volume = {};
+  std::string board = {};
+  std::string path = {};
+
+  static void fields(auto& self, auto visit) {
+    visit("claim", self.claim);
+    visit("volume", self.volume);
+    visit("board", self.board);
+    visit("path", self.path);
+  }
+};
+
 struct ClaimListing {
   std::vector<Claim> claims = {};                     // those with a volume, ordered by claim
   std::vector<std::string> invalid_annotations = {};  // a sentence for each
   std::vector<std::string> unclaimed_paths = {};      // of the other PersistentVolumes
   std::vector<std::string> absent_nodes = {};         // that claims lie on, and that have no Node
+  std::vector<ClassChange> class_changes = {};
+  std::vector<OldData> old_data = {};
 
   static void fields(auto& self, auto visit) {
     visit("claims", self.claims);
     visit("invalidAnnotations", self.invalid_annotations);
     visit("unclaimedPaths", self.unclaimed_paths);
     visit("absentNodes", self.absent_nodes);
+    visit("classChanges", self.class_changes);
+    visit("oldData", self.old_data);
   }
 };
 

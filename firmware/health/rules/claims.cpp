@@ -188,6 +188,15 @@ void check_claims(const ClusterFacts& facts, WallTime now, Problems& found) {
                      sentence,
                      {remedy::advice("correct it by `kubectl annotate --overwrite`",
                                      "ask whoever manages the application to correct it")}});
+  for (const protocol::ClassChange& change : listing->class_changes) {
+    if (change.is_running) continue;
+    found.push_back(
+        {CheckId::claim_not_replicated,
+         {"", change.claim},
+         "it is still on one board, because its change to replicated has failed: " + change.failure,
+         {remedy::replicate_claim(change.claim),
+          remedy::cancel_class_change(change.claim).after("if you no longer want that")}});
+  }
   if (const auto scope = scope_of_backups(facts, now))
     std::ranges::move(diagnose_backup_scope(*listing, *scope), std::back_inserter(found));
 }

@@ -166,6 +166,15 @@ Remedy restore_lost_claim(const std::string& claim, const std::string& backup) {
       "restore " + claim);
 }
 
+Remedy replicate_claim(const std::string& claim) {
+  return ready_to_run(protocol::ReplicateVolume{.claim = claim}, "replicate it");
+}
+
+Remedy cancel_class_change(const std::string& claim) {
+  return ready_to_run(protocol::ReplicateVolume{.claim = claim, .cancel = true},
+                      "leave it on one board");
+}
+
 Remedy promote_volume(const std::string& claim) {
   return ready_to_run(protocol::PromoteVolume{.claim = claim}, "use the stale copy");
 }

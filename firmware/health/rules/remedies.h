@@ -49,5 +49,7 @@ Remedy restore_claim(const std::string& claim, const std::string& backup);
 Remedy restore_lost_claim(const std::string& claim, const std::string& backup);
 Remedy promote_volume(const std::string& claim);
 Remedy repair_volume(const std::string& claim);
+Remedy replicate_claim(const std::string& claim);
+Remedy cancel_class_change(const std::string& claim);
 
 }  // namespace tripod::health::remedy

@@ -3,6 +3,7 @@
 
 #include "firmware/protocol/requests/backups.h"
 #include "firmware/protocol/requests/boards.h"
+#include "firmware/protocol/requests/class_change.h"
 #include "firmware/protocol/requests/command_line.h"
 #include "firmware/protocol/requests/images.h"
 #include "firmware/protocol/requests/keys.h"

@@ -22,6 +22,7 @@ struct Example {
 
   void spoil(CheckId id, const std::string& name);
   void spoil_release(CheckId id);
+  void spoil_claim(CheckId id);
 };
 
 void Example::spoil_release(CheckId id) {
@@ -31,6 +32,16 @@ void Example::spoil_release(CheckId id) {
       .is_newer_offered = id == CheckId::update_available,
       .checked = now,
       .failure = id == CheckId::channel_unusable ? "it expired" : ""};
+}
+
+void Example::spoil_claim(CheckId id) {
+  using enum CheckId;
+  if (id == claim_folder_missing) worker.folders.directories[0].folders.clear();
+  if (id == claim_folder_foreign) folder.origin = {.version = {"b"}, .cluster_id = "copy"};
+  if (id == claim_emptied) saved.outcome = protocol::ClaimBackup::Outcome::emptied;
+  if (id == claim_not_consistent) saved.outcome = protocol::ClaimBackup::Outcome::inconsistent;
+  if (id == claim_annotation_invalid) leader.claims->invalid_annotations = {"it is wrong"};
+  if (id == claim_not_replicated) leader.claims->class_changes = {{"a/b", false, "no room"}};
 }
 
 // clang-format off
@@ -88,11 +99,9 @@ void Example::spoil(CheckId id, const std::string& name) {
     case backup_incomplete: status.last_backup->missing = "shop/db"; break;
     case backup_skips_claims: leader.claims->claims.push_back({"shop/nfs"}); break;
     case backup_warning: status.last_backup->warning = "old ones stay"; break;
-    case claim_folder_missing: worker.folders.directories[0].folders.clear(); break;
-    case claim_folder_foreign: folder.origin = {.version = {"b"}, .cluster_id = "copy"}; break;
-    case claim_emptied: saved.outcome = protocol::ClaimBackup::Outcome::emptied; break;
-    case claim_not_consistent: saved.outcome = protocol::ClaimBackup::Outcome::inconsistent; break;
-    case claim_annotation_invalid: leader.claims->invalid_annotations = {"it is wrong"}; break;
+    case claim_folder_missing: case claim_folder_foreign: case claim_annotation_invalid:
+    case claim_emptied: case claim_not_consistent: case claim_not_replicated:
+      spoil_claim(id); break;
     case volume_degraded: case volume_unavailable: case volume_lost: case volume_damaged:
     case volume_recovering: set_volume(facts, name.substr(std::strlen("Volume")).c_str()); break;
     case volume_warning: etcd.volumes = *json::parse(full_volume); break;
