@@ -14,6 +14,8 @@ namespace tripod::pki {
 struct KeyPair {
   std::string certificate_pem;
   std::string key_pem;  // "EC PRIVATE KEY"
+
+  friend bool operator==(const KeyPair&, const KeyPair&) = default;
 };
 
 struct CertificateRequest {
@@ -30,11 +32,18 @@ struct CertificateRequest {
   bool any_key = false;
 };
 
+/// What may stand below an authority.
+struct AuthorityLimits {
+  int intermediates_max = 0;
+  /// The value of that extension in DER. An authority that has one signs only for servers.
+  std::string name_constraints = {};
+};
+
 class Authority {
  public:
   /// A new authority that signs itself.
   static Result<Authority> create(std::string common_name, std::chrono::days lifetime, WallTime now,
-                                  os::Entropy& entropy);
+                                  os::Entropy& entropy, const AuthorityLimits& limits = {});
   /// One made before. Fails with `invalid` when the two do not belong together, `unsupported` when
   /// it is named in a way that certificates of ours could not repeat.
   static Result<Authority> open(KeyPair pair, os::Entropy& entropy);
@@ -49,6 +58,10 @@ class Authority {
   /// as slow to check, as whoever asks likes.
   Result<std::string> sign(const std::string& request_pem, const CertificateRequest& request,
                            WallTime now, os::Entropy& entropy) const;
+  /// A certificate for the name and key of `other`, which a server may send as an intermediate.
+  /// Its name constraints are not critical, because mbedTLS would end the handshake.
+  Result<std::string> cross_sign(const Authority& other, const AuthorityLimits& limits,
+                                 WallTime not_after, os::Entropy& entropy) const;
   const KeyPair& pair() const { return pair_; }
 
  private:
@@ -86,6 +99,11 @@ std::string comparable(std::string_view name);
 
 /// That authority signed it, whatever the time is now.
 bool is_signed_by(const std::string& certificate_pem, const std::string& authority_pem);
+
+/// Whether it has a subject without this text. It also reads certificates that describe() refuses.
+bool has_other_subject(const std::string& certificate_pem, std::string_view common_name);
+/// Whether both can be read, and belong together.
+bool is_matching_pair(const KeyPair& pair, os::Entropy& entropy);
 
 /// A new key, "EC PRIVATE KEY".
 Result<std::string> make_key(os::Entropy& entropy);

@@ -19,6 +19,8 @@ class NameConstraints {
   /// A name that cannot be parsed is not permitted, whichever kinds are constrained.
   bool permits(const GeneralName& name) const;
 
+  friend bool operator==(const NameConstraints&, const NameConstraints&) = default;
+
  private:
   /// False if they are malformed.
   bool read_subtrees(BytesView subtrees, std::vector<GeneralName>& out);
