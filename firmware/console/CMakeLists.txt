@@ -1,6 +1,6 @@
 tripod_library(console COLD
   SOURCES
-    access/client_hello.cpp
+    access/client_hello.cpp access/local_certificates.cpp
     access/authenticator.cpp access/login_throttle.cpp access/request_origin.cpp access/session_token.cpp
     jobs/command_request.cpp jobs/job_program.cpp jobs/job_runner.cpp jobs/uploads.cpp
     jobs/job_console.cpp jobs/resume.cpp

@@ -1,5 +1,6 @@
 #include "firmware/console/cluster_login.h"
 
+#include "firmware/management/console/local_ca.h"
 #include "firmware/operations/cluster/address.h"
 #include "firmware/operations/cluster/workers.h"
 #include "platform/base/text.h"
@@ -113,6 +114,7 @@ Task<Result<archive::Files>> owner_files(Context* context, const LocalBoard* boa
   const node::Config config = CO_TRY(profile.config());
   const Authorities authorities = CO_TRY(Authorities::of(board->world, profile));
   const management::ConsoleCredentials credentials = board->state().credentials;
+  const pki::KeyPair local_ca = management::local_ca_in(profile);
   const bool is_kit = purpose == OwnerFiles::recovery_kit;
   const std::string kubeconfig =
       CO_TRY(admin_kubeconfig(*context, *board, is_kit ? "kubernetes-admin" : "console"));
@@ -123,6 +125,8 @@ Task<Result<archive::Files>> owner_files(Context* context, const LocalBoard* boa
                           {"pki/ca.key", authorities.kubernetes.pair().key_pem},
                           {"pki/etcd-ca.crt", authorities.etcd.pair().certificate_pem},
                           {"pki/etcd-ca.key", authorities.etcd.pair().key_pem},
+                          {"pki/local-ca.crt", local_ca.certificate_pem},
+                          {"pki/local-ca.key", local_ca.key_pem},
                           {"pki/update.key", credentials.update_key},
                           {"pki/update.pub", credentials.update_public_key}};
   std::erase_if(files, [](const auto& file) { return file.second.empty(); });

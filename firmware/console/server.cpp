@@ -3,6 +3,7 @@
 #include "platform/http/server.h"
 
 #include "firmware/console/access/client_hello.h"
+#include "firmware/console/access/local_certificates.h"
 #include "firmware/console/handler.h"
 #include "firmware/console/jobs/uploads.h"
 #include "firmware/console/programs.h"
@@ -58,6 +59,9 @@ class TlsAcceptor {
     if (state.mode != ConsoleMode::cluster) return first_;
     Identity own = board_identity();
     const management::ConsoleCredentials& shared = state.credentials;
+    if (auto pair = local_.find(shared, own, server_name, local_ip))
+      return {.certificate_pem = std::move(pair->certificate_pem),
+              .key_pem = std::move(pair->key_pem)};
     const auto facts = pki::describe(shared.certificate);
     if (!facts || facts->not_after < board_.world.clock.wall_now()) return own;
     if (!has_name(facts, server_name) &&
@@ -76,6 +80,7 @@ class TlsAcceptor {
   http::Server& plain_;
   quota::Door handshakes_;
   Identity first_;
+  LocalCertificates local_{board_};
   std::map<std::string, std::shared_ptr<const tls::Context>> contexts_;  // by certificate
   std::string verified_pair_;
   bool is_shared_valid_ = false;

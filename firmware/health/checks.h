@@ -25,6 +25,7 @@ enum class CheckId : std::uint8_t {
   node_not_ready,
   node_cordoned,
   authority_ends,
+  local_ca_missing,
   console_passwords_differ,
   // The observer and the alerts
   facts_missing,
@@ -84,6 +85,8 @@ enum class CheckId : std::uint8_t {
   balancer_without_backends,
   ca_unusable,
   certificates_not_loaded,
+  console_certificate_not_renewed,
+  local_certificates_fail,
   different_histories,
   etcd_upkeep_fails,
   file_system_errors,

@@ -5,6 +5,7 @@
 
 #include "firmware/management/backups/claim_folders.h"
 #include "firmware/management/console/job_history.h"
+#include "firmware/management/console/local_ca.h"
 #include "firmware/management/diagnostics/disk.h"
 #include "firmware/management/diagnostics/selftest.h"
 #include "firmware/management/diagnostics/status.h"
@@ -269,6 +270,7 @@ Agent::Answer Agent::route(http::Exchange* exchange) {
       {"POST /v1/selftest", &Agent::post_selftest},
       {"POST /v1/console", &Agent::post_console},
       {"POST /v1/console/update", &Agent::post_console_update},
+      {"POST /v1/local-ca", &Agent::post_local_ca},
       {"POST /v1/alerts/test", &Agent::post_alerts_test}};
   const http::RequestHead& head = exchange->request();
   Request request{.exchange = exchange};
@@ -556,11 +558,26 @@ Agent::Answer Agent::post_console_update(Request* request) {
   CO_TRY(co_await async::run_on(world_.storage_lane, [&]() -> Result<> {
     const Identity pair{.certificate_pem = update.certificate, .key_pem = update.certificate_key};
     if (!update.certificate.empty()) TRY(pair.open(world_.entropy));
+    const Identity local{.certificate_pem = update.local_certificate, .key_pem = update.local_key};
+    if (!update.local_certificate.empty()) TRY(local.open(world_.entropy));
     return update_console(world_.storage, options_.layout, update);
   }));
   if (!update.certificate.empty())
     co_await log_.audit(options_.layout, request->user + ": renewed the console's certificate");
   co_return json::write_fields(co_await console_.status());
+}
+
+Agent::Answer Agent::post_local_ca(Request* request) {
+  const pki::KeyPair pair{std::string(json::get_string(request->body, "certificate")),
+                          std::string(json::get_string(request->body, "key"))};
+  // A rollback would bring the old files back.
+  if (changes_.phase() != protocol::ChangePhase::none)
+    co_return fail(ErrorCode::conflict, "another change is under way");
+  CO_TRY(co_await async::run_on(world_.storage_lane,
+                                [&] { return store_local_ca(world_, options_.layout, pair); }));
+  co_await log_.audit(options_.layout, request->user + ": stored the local CA");
+  reload();
+  co_return json::Object();
 }
 
 Agent::Answer Agent::post_console(Request* request) {

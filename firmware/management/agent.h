@@ -99,6 +99,7 @@ class Agent final : public http::Handler {
   Answer post_claim(Request* request);
   Answer post_console(Request* request);
   Answer post_console_update(Request* request);
+  Answer post_local_ca(Request* request);
   Answer post_alerts_test(Request* request);
 
   Options options_;

@@ -29,6 +29,7 @@ tripod_library(operations COLD
     objects/addresses.cpp objects/clean.cpp objects/create.cpp objects/object_api.cpp objects/plan.cpp
     objects/rename.cpp
     cluster/console/console_certificate.cpp cluster/console/console_sync.cpp
+    cluster/local_ca/command.cpp cluster/local_ca/distribution.cpp
     backup/namespaces/choose_backup.cpp backup/namespaces/claim_plan.cpp backup/namespaces/claim_steps.cpp
     backup/namespaces/namespace_plan.cpp backup/namespaces/report.cpp backup/namespaces/restore_namespace.cpp
     backup/namespaces/saved_namespace.cpp backup/list.cpp backup/targets/target_probe.cpp

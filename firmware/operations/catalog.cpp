@@ -1,5 +1,6 @@
 #include "firmware/operations/catalog.h"
 
+#include "firmware/operations/cluster/local_ca/command.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/settings/probe.h"
 
@@ -60,6 +61,7 @@ constexpr CatalogEntry catalog_entries[] = {
     catalog_entry<certs_check>(Topic::keys),
     catalog_entry<certs_renew>(Topic::keys, ConsoleUse::job),
     catalog_entry<certs_rotate>(Topic::keys, ConsoleUse::job),
+    catalog_entry<certs_local_ca>(Topic::keys, ConsoleUse::job),
     catalog_entry<kubeconfig>(Topic::keys),
     catalog_entry<secrets_rewrite>(Topic::keys),
 };

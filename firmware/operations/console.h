@@ -36,6 +36,7 @@ class Console {
   /// Waits for the answer to what progress() has just shown. True: yes.
   virtual Task<bool> ask() = 0;
   /// The board that runs the operation is about to get another address. The cluster is at `host`.
+  /// An empty `authority_pem` means that the board keeps its CAs.
   virtual Task<void> announce_move(std::string /*host*/, std::string /*authority_pem*/) {
     co_return;
   }

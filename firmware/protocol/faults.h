@@ -10,6 +10,8 @@ inline constexpr FaultId audit_log{"AuditEventsLost"};
 inline constexpr FaultId balancer{"BalancerWithoutBackends"};
 inline constexpr FaultId ca_file{"CaUnusable"};
 inline constexpr FaultId certificate_reload{"CertificatesNotLoaded"};
+inline constexpr FaultId console_certificate{"ConsoleCertificateNotRenewed"};
+inline constexpr FaultId local_certificates{"LocalCertificatesFail"};
 inline constexpr FaultId etcd_upkeep{"EtcdUpkeepFails"};
 inline constexpr FaultId file_system{"FileSystemErrors"};
 inline constexpr FaultId garbage_collection{"GarbageNotCollected"};

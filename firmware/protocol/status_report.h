@@ -171,6 +171,7 @@ struct ConsoleStatus {
   bool is_kit_saved = false;
   std::string certificate_id = {};  // of the shared certificate; release 0.3.0 reports none
   std::vector<std::string> ended_sessions = {};
+  bool uses_local_ca = false;
 
   static void fields(auto& self, auto visit) {
     visit("passwordID", self.password_id);
@@ -184,6 +185,24 @@ struct ConsoleStatus {
     visit("kitSaved", self.is_kit_saved);
     visit("certificateID", self.certificate_id, json::Empty::omitted);
     visit("endedSessions", self.ended_sessions, json::Empty::omitted);
+    visit("usesLocalCA", self.uses_local_ca);
+  }
+};
+
+/// The name of the local CA among a board's certificates.
+inline constexpr std::string_view local_ca_name = "local-ca";
+
+struct LocalCaStatus {
+  std::string id = {};     // of its certificate and key; empty if one of them is missing
+  bool signs = false;      // the board has the keys of the cluster's other CAs
+  bool is_needed = false;  // by [ingress] local-names
+
+  /// Whether the board gets the CA, if the cluster has one.
+  bool is_holder() const { return signs || is_needed || !id.empty(); }
+  static void fields(auto& self, auto visit) {
+    visit("id", self.id);
+    visit("signs", self.signs);
+    visit("needed", self.is_needed);
   }
 };
 
@@ -257,6 +276,7 @@ struct Status {
   std::optional<ServerReport> server = {};
   std::optional<AlertsReport> alerts = {};
   ReleaseReport release = {};
+  std::optional<LocalCaStatus> local_ca = {};  // none from a worker
 
   static void fields(auto& self, auto visit) {
     visit("name", self.name);
@@ -316,6 +336,7 @@ struct Status {
     visit("server", self.server, json::Empty::omitted);
     visit("alerts", self.alerts, json::Empty::omitted);
     visit("release", self.release);
+    visit("localCA", self.local_ca, json::Empty::omitted);
   }
 };
 

@@ -15,7 +15,8 @@ def test_a_rotation_outlasts_a_stop_and_a_power_cut(t) -> None:
     lab, finish = t.cluster, {"flags": {"finish": "true"}}
     console = lab.console = adopt(lab)
     assert refused_field(console, "certs rotate", **finish) == "finish"
-    authority = plain(console.run("certs rotate"))["result"]["authority"]
+    plain(console.run("certs rotate"))
+    authority, stolen = (lab.boards[0].data / "pki/next-ca.crt").read_text(), console.get("info")["authority"]
     assert console.get("status")["rotationBegun"] and not list(lab.boards[3].data.glob("pki/next-*"))
 
     with tarfile.open(fileobj=io.BytesIO(console.post("kit"))) as kit:
@@ -32,7 +33,7 @@ def test_a_rotation_outlasts_a_stop_and_a_power_cut(t) -> None:
     lab.cut_power(3)
     lab.power_on(3)
     job = plain(console.at(3).finish())
-    assert job["starts"] == 2 and job["nextAuthority"] == authority and bundles() == [authority] * 4, job
+    assert job["starts"] == 2 and job["nextAuthority"] == console.get("info")["authority"] != stolen and bundles() == [authority] * 4, job
     assert not console.get("status")["rotationBegun"] and not any(key.read_text() for each in lab.boards for key in each.data.glob("pki/next-*"))
     assert lab.kubectl("get", "nodes", check=False).code != 0
     check_access(lab, f"{lab.subnet}.10")

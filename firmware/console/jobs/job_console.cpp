@@ -1,6 +1,8 @@
 #include "firmware/console/jobs/job_console.h"
 
+#include "firmware/console/cluster_login.h"
 #include "firmware/operations/cluster/console/console_access.h"
+#include "firmware/operations/cluster/console/console_certificate.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
 
@@ -84,6 +86,9 @@ Task<bool> JobConsole::ask() {
 
 Task<void> JobConsole::announce_move(std::string host, std::string authority_pem) {
   record_.next_url = operations::console_url(host);
+  if (authority_pem.empty())
+    authority_pem = operations::console_authority(own_profile(board_), host);
+  record_.is_next_authority_local = pki::is_local_authority(authority_pem);
   record_.next_authority = std::move(authority_pem);
   save();
   // The page asks once a second.

@@ -43,6 +43,7 @@ struct JobRecord {
   bool is_declined = false;      // it was no, and nothing has happened since
   std::string next_url = {};     // of the console, if this board changes its address
   std::string next_authority = {};
+  bool is_next_authority_local = false;
   JobOutcome outcome = {};
   std::string message = {};
   std::optional<Explanation> failure = {};
@@ -94,6 +95,7 @@ struct JobRecord {
     visit("declined", self.is_declined);
     visit("nextURL", self.next_url);
     visit("nextAuthority", self.next_authority);
+    visit("nextAuthorityIsLocal", self.is_next_authority_local);
     visit("outcome", self.outcome);
     visit("message", self.message);
     visit("failure", self.failure, json::Empty::omitted);

@@ -1,13 +1,16 @@
 // The routes of sessions, passwords and keys. Handler::route() has checked the caller.
 
+#include "firmware/console/access/request_origin.h"
 #include "firmware/console/cluster_login.h"
 #include "firmware/console/handler.h"
 #include "firmware/console/pages.h"
 #include "firmware/console/routes/query.h"
+#include "firmware/management/console/local_ca.h"
 #include "firmware/management/console/local_name.h"
 #include "firmware/management/identity.h"
 #include "firmware/operations/client/authorities.h"
 #include "firmware/operations/cluster/console/console_access.h"
+#include "firmware/operations/cluster/console/console_certificate.h"
 #include "firmware/operations/operations.h"
 #include "platform/boards/system/host.h"
 
@@ -30,6 +33,13 @@ Task<Result<operations::Board>> inspect_own_board(Context* context, const LocalB
   if (own.status.run != board->run || !own.status.console)
     co_return fail(ErrorCode::unavailable, "This board is too busy. Try again in a minute.");
   co_return own;
+}
+
+json::Value describe_for_import(std::string_view kind, const std::string& pem, bool signs_console) {
+  return json::Object{{"kind", kind},
+                      {"certificate", pem},
+                      {"fingerprint", pki::certificate_fingerprint(pem)},
+                      {"signsConsole", signs_console}};
 }
 
 }  // namespace
@@ -67,13 +77,23 @@ Task<std::string> Handler::local_name() {
   co_return local_name_;
 }
 
-Handler::Answer Handler::get_info(Request*) {
+Handler::Answer Handler::get_info(Request* request) {
   const std::string name = co_await local_name();
   const auto identity = management::Identity::from_json(
       management::read_record(board_.world.storage, board_.layout.state("identity.json")));
+  const management::Profile profile = own_profile(board_);
+  const std::string host = host_of_authority(request->exchange->request().authority);
+  const std::string local = management::local_ca_in(profile).certificate_pem;
+  const bool has_local = pki::is_local_authority(local);
+  const bool shows_local = has_local && operations::console_authority(profile, host) == local;
+  json::Array authorities;
+  if (has_local) authorities.push_back(describe_for_import("local", local, shows_local));
+  if (!shows_local && identity.claimed())
+    authorities.push_back(describe_for_import("cluster", identity.authority_pem, true));
   co_return json::Object{{"mode", json::write_fields(board_.state().mode)},
                          {"localName", name},
-                         {"authority", identity.authority_pem},
+                         {"authority", shows_local ? local : identity.authority_pem},
+                         {"authorities", std::move(authorities)},
                          {"fingerprint", management::fingerprint_of(identity.certificate_pem)}};
 }
 

@@ -1,6 +1,9 @@
 // The certificates of boards, authorities and the user.
 
+#include <set>
+
 #include "firmware/health/rules/rules.h"
+#include "platform/base/text.h"
 
 namespace tripod::health {
 namespace {
@@ -14,6 +17,11 @@ void keep_first_to_end(std::optional<CertificateStatus>& first, const Certificat
   if (!first || other.not_after < first->not_after) first = other;
 }
 
+Remedy remedy_for_end(const CertificateStatus& certificate) {
+  if (certificate.name == protocol::local_ca_name) return remedy::replace_local_ca();
+  return certificate.authority ? remedy::rotate_authorities() : remedy::renew_certificates();
+}
+
 void check_end(const std::optional<CertificateStatus>& certificate, CheckId id, Subject subject,
                WallTime now, Problems& found) {
   if (!certificate) return;
@@ -23,13 +31,32 @@ void check_end(const std::optional<CertificateStatus>& certificate, CheckId id, 
       begin && id == CheckId::certificate_ends)
     left_min = std::min(left_min, (end - *begin) / certificate_lifetime_parts);
   if (end - now >= left_min) return;
-  found.push_back(
-      {id,
-       std::move(subject),
-       std::format("the certificate {} {} on {}", certificate->name,
-                   end < now ? "expired" : "expires", certificate->not_after),
-       {certificate->authority ? remedy::rotate_authorities() : remedy::renew_certificates()},
-       error_if(end < now)});
+  found.push_back({id,
+                   std::move(subject),
+                   std::format("the certificate {} {} on {}", certificate->name,
+                               end < now ? "expired" : "expires", certificate->not_after),
+                   {remedy_for_end(*certificate)},
+                   error_if(end < now)});
+}
+
+void check_local_ca(const ClusterFacts& facts, Problems& found) {
+  std::set<std::string> ids;
+  std::vector<std::string> lacking;
+  bool is_needed = false;
+  for (const BoardFacts& board : facts.boards) {
+    const auto& local = board.status.local_ca;
+    if (board.is_removed || !local || !local->is_holder()) continue;
+    if (local->is_needed || (board.status.console && board.status.console->uses_local_ca))
+      is_needed = true;
+    if (local->id.empty()) lacking.push_back(board.name);
+    ids.insert(local->id);
+  }
+  if (!is_needed || (lacking.empty() && ids.size() == 1)) return;
+  found.push_back({CheckId::local_ca_missing,
+                   {},
+                   lacking.empty() ? "the boards do not have the same local CA"
+                                   : "the local CA is missing or damaged on " + join(lacking, ", "),
+                   {remedy::repair_local_ca()}});
 }
 
 }  // namespace
@@ -46,6 +73,7 @@ void check_certificates(const ClusterFacts& facts, WallTime now, Problems& found
     check_end(own, CheckId::certificate_ends, {board.name}, now, found);
   }
   check_end(authority, CheckId::authority_ends, {}, now, found);
+  check_local_ca(facts, found);
   if (facts.kubeconfig)
     check_end(facts.kubeconfig->certificate, CheckId::kubeconfig_ends, {"kubeconfig"}, now, found);
 }

@@ -134,6 +134,16 @@ Remedy renew_certificates() {
   return ready_to_run(protocol::RenewCertificates{}, "renew the certificates");
 }
 
+Remedy repair_local_ca() {
+  return ready_to_run(protocol::ManageLocalCa{.repair = true},
+                      "repair the local certificate authority");
+}
+
+Remedy replace_local_ca() {
+  return ready_to_run(protocol::ManageLocalCa{.replace = true},
+                      "replace the local certificate authority");
+}
+
 Remedy rotate_authorities() {
   return ready_to_run(protocol::RotateCertificates{}, "replace the certificate authorities");
 }

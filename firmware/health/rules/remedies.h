@@ -38,6 +38,8 @@ Remedy choose_setting(const std::string& name, const std::string& placeholder, s
 Remedy enable_console();
 Remedy disable_console();
 Remedy renew_certificates();
+Remedy repair_local_ca();
+Remedy replace_local_ca();
 Remedy rotate_authorities();
 
 Remedy back_up_now();

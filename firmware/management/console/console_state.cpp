@@ -7,6 +7,7 @@
 #include "platform/base/text.h"
 #include "platform/boards/containers/pod_ground.h"
 #include "platform/boards/system/host.h"
+#include "platform/pki/local_authority.h"
 
 namespace tripod::management {
 namespace {
@@ -31,7 +32,8 @@ std::string kit_id_of(os::Storage& storage, const Layout& layout,
   // During a rotation there are two CAs, and the first one signs.
   const std::string signer =
       identity.authority_pem.substr(0, identity.authority_pem.find("-----END"));
-  return to_hex(hmac_sha256(trim(signer), credentials.update_public_key)).substr(0, 16);
+  const Bytes local = content_of(storage, layout.data_dir + "/pki/" + pki::local_certificate_file);
+  return to_hex(hmac_sha256(trim(signer), credentials.update_public_key + local)).substr(0, 16);
 }
 
 protocol::ConsoleStatus cluster_console_status(os::Storage& storage, const Layout& layout,
@@ -47,7 +49,8 @@ protocol::ConsoleStatus cluster_console_status(os::Storage& storage, const Layou
           .kit_id = kit_id,
           .is_kit_saved = facts.saved_kit_id == kit_id,
           .certificate_id = credentials.certificate_id(),
-          .ended_sessions = std::move(facts.ended_sessions)};
+          .ended_sessions = std::move(facts.ended_sessions),
+          .uses_local_ca = credentials.uses_local_ca()};
 }
 
 }  // namespace
@@ -69,7 +72,7 @@ std::string ConsoleCredentials::id() const {
 }
 
 std::string ConsoleCredentials::certificate_id() const {
-  return to_hex(hmac_sha256("id", certificate)).substr(0, 16);
+  return to_hex(hmac_sha256("id", certificate + local_certificate)).substr(0, 16);
 }
 
 ConsoleState read_console_state(os::Storage& storage, const Layout& layout) {
@@ -134,6 +137,8 @@ Result<> update_console(os::Storage& storage, const Layout& layout, const Consol
   if (!update.certificate.empty()) {
     credentials.certificate = update.certificate;
     credentials.certificate_key = update.certificate_key;
+    credentials.local_certificate = update.local_certificate;
+    credentials.local_key = update.local_key;
   }
   if (!update.server.empty()) credentials.server = update.server;
   return write_console_credentials(storage, layout, json::write_fields(credentials));

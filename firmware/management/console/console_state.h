@@ -21,6 +21,9 @@ struct ConsoleCredentials {
   std::string certificate = {};
   std::string certificate_key = {};
   std::string server = {};  // of the owner's kubeconfig
+  /// The same as `certificate`, from the local CA and with the names that this permits.
+  std::string local_certificate = {};
+  std::string local_key = {};
 
   /// Without a value unless it has a password and a session key.
   static std::optional<ConsoleCredentials> parse(BytesView text);
@@ -28,6 +31,7 @@ struct ConsoleCredentials {
   /// Changes with each new password, and is no secret.
   std::string id() const;
   std::string certificate_id() const;
+  bool uses_local_ca() const { return !local_certificate.empty(); }
 
   static void fields(auto& self, auto visit) {
     visit("passwordHash", self.password_hash);
@@ -37,6 +41,8 @@ struct ConsoleCredentials {
     visit("certificate", self.certificate);
     visit("certificateKey", self.certificate_key);
     visit("server", self.server);
+    visit("localCertificate", self.local_certificate, json::Empty::omitted);
+    visit("localKey", self.local_key, json::Empty::omitted);
   }
 };
 
@@ -46,12 +52,16 @@ struct ConsoleUpdate {
   std::string certificate_key = {};
   std::string server = {};
   std::string saved_kit_id = {};
+  std::string local_certificate = {};  // these two are set with `certificate`, even if empty
+  std::string local_key = {};
 
   static void fields(auto& self, auto visit) {
     visit("certificate", self.certificate);
     visit("certificateKey", self.certificate_key);
     visit("server", self.server);
     visit("savedKitID", self.saved_kit_id);
+    visit("localCertificate", self.local_certificate, json::Empty::omitted);
+    visit("localKey", self.local_key, json::Empty::omitted);
   }
 };
 
@@ -66,6 +76,7 @@ struct ConsolePaths {
   std::string setup_home() const { return setup() + "/home"; }
   std::string ended_sessions() const { return folder() + "/ended-sessions"; }
   std::string shared_facts() const { return folder() + "/shared.json"; }
+  std::string host_certificates() const { return folder() + "/certificates.json"; }
   std::string uploads() const { return folder() + "/uploads"; }
   std::string job_record() const { return folder() + "/job.json"; }
   /// Its content lasts only until the job has ended.

@@ -2,6 +2,7 @@
 
 #include "firmware/management/backups/claim_folders.h"
 #include "firmware/management/commit.h"
+#include "firmware/management/console/local_ca.h"
 #include "firmware/management/diagnostics/shared_settings.h"
 #include "firmware/management/healing/second_copies.h"
 #include "firmware/management/profile.h"
@@ -83,6 +84,7 @@ std::vector<protocol::CertificateStatus> certificate_status(const Profile& profi
   std::map<std::string, std::string> paths = {{"ca", config.identity_files().authority},
                                               {"etcd-ca", config.etcd.peer_files.authority}};
   paths.emplace("next-ca", profile.data_dir + "/pki/next-ca.crt");  // during a rotation
+  paths.emplace(protocol::local_ca_name, profile.data_dir + "/pki/" + pki::local_certificate_file);
   for (const node::CertificateFiles& files : node::certificate_files(config))
     paths.emplace(files.use->name, files.certificate);
   std::vector<protocol::CertificateStatus> certificates;
@@ -122,6 +124,7 @@ std::optional<os::Address> add_settings(protocol::Status& status, os::Storage& s
   status.recovering = status.forced && profile.is_recovering();
   status.joins = config->joins();
   status.certificates = certificate_status(profile, *config);
+  status.local_ca = local_ca_status(profile, *config);
   status.backup_scope = backup_scope_of(*config);
   if (status.backup_scope) status.backup_interval_s = config->backup.interval.count();
   if (status.settings_problem.empty() &&

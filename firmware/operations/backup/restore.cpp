@@ -8,6 +8,7 @@
 #include "firmware/operations/backup/restore_folders.h"
 #include "firmware/operations/client/steps.h"
 #include "firmware/operations/cluster/console/console_access.h"
+#include "firmware/operations/cluster/local_ca/distribution.h"
 #include "firmware/operations/cluster/tokens.h"
 #include "firmware/operations/cluster/workers.h"
 #include "firmware/operations/operations.h"
@@ -459,6 +460,10 @@ Task<Result<Cluster>> restore_members(Context* context, const protocol::Restore*
   const os::World& world = context->world;
   const std::string home = context->home();
   CO_TRY(backup->authorities.write(world, home + "/pki/"));
+  Profile first = backup->site.profiles.front();
+  CO_TRY(assign_all(*context, first, request->settings));
+  const bool has_local_names = CO_TRY(first.config()).controller_manager.ingress.has_local_names;
+  CO_TRY(restore_local_ca(*context, backup->site.profiles, has_local_names));
   if (!world.storage.exists(home + "/pki/update.pub"))
     CO_TRY(make_update_key(world, home + "/pki"));
   const Bytes update_key = CO_TRY(world.storage.read_file(home + "/pki/update.pub", 4096));
@@ -572,6 +577,7 @@ Command restore(Context* context, protocol::Restore request) {
   };
   if (request.keys_only) {
     CO_TRY(backup.authorities.write(world, home + "/pki/"));
+    CO_TRY(restore_local_ca(*context, site.profiles, /*must_exist=*/false));
     CO_TRY(write_kubeconfig(*context, kubeconfig));
     const char* verdict = request.no_volumes ? "" : "The backup is whole. ";
     co_return Output{verdict + home + " has its CAs and a new admin.conf.\n", result()};

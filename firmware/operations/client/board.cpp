@@ -90,6 +90,7 @@ void forget_control_plane(protocol::Status& status) {
   status.role = BoardRole::worker;
   status.etcd.reset();
   status.console.reset();
+  status.local_ca.reset();
   status.initial_cluster.clear();
   status.forced = status.recovering = status.joins = false;
   status.last_backup.reset();

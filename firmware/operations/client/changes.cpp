@@ -2,6 +2,7 @@
 
 #include "firmware/operations/client/lock.h"
 #include "firmware/operations/client/trial_checks.h"
+#include "firmware/operations/cluster/console/console_certificate.h"
 #include "platform/base/hash/sha256.h"
 #include "platform/base/human_size.h"
 #include "platform/json/items.h"
@@ -166,8 +167,8 @@ Task<Result<>> prepare_own_change(Context* context, StartedChange* own,
       .before = own->before};
   for (const StartedChange& each : *all) saved.addresses.push_back(address_after(each.change));
   if (own->change.board.address != saved.addresses.back())
-    co_await context->console.announce_move(context->admin.host,
-                                            context->admin.certificate_authority_data);
+    co_await context->console.announce_move(
+        context->admin.host, console_authority(own->change.next, context->admin.host));
   co_return context->checkpoint.save("change", json::write_fields(saved));
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "firmware/management/console/local_ca.h"
 #include "firmware/management/protocol.h"
 #include "firmware/node/config/problems.h"
 #include "firmware/node/provisioning/certificates.h"
@@ -356,6 +357,7 @@ Result<> load_folder(const Context& context, const std::string& path, Profile& p
   os::Storage& storage = context.world.storage;
   profile.settings =
       TRY(storage.read_file(storage.list(path) ? path + "/tripod.ini" : path, ini::file_bytes_max));
+  const pki::KeyPair local_ca = management::local_ca_in(profile);
   for (const std::string& file : management::files_below(storage, path + "/pki")) {
     if (file.ends_with("/admin.key") || file.ends_with("/update.key"))
       return refuse("{} belongs on no board; expected the folder of one board", file);
@@ -363,6 +365,8 @@ Result<> load_folder(const Context& context, const std::string& path, Profile& p
     Bytes content = TRY(storage.read_file(file, management::profile_file_bytes_max));
     profile.files[profile.data_dir + file.substr(path.size())] = std::move(content);
   }
+  // The folder may be older than the replacement of the local CA.
+  if (!management::local_ca_id(local_ca).empty()) management::set_local_ca(profile, local_ca);
   return {};
 }
 

@@ -263,7 +263,7 @@ Task<Result<>> check_new_address(Context* context, const Cluster* cluster, std::
 Task<Result<>> confirm_new_host(Context* context, std::string effect, std::string host) {
   CO_TRY(co_await context->confirm(std::format(
       "{} The console is then at {}, and you need a new kubeconfig.", effect, console_url(host))));
-  co_await context->console.announce_move(host, context->admin.certificate_authority_data);
+  co_await context->console.announce_move(host, "");
   co_return Result<>{};
 }
 

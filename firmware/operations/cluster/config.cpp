@@ -8,6 +8,7 @@
 #include "firmware/node/config/problems.h"
 #include "firmware/operations/client/steps.h"
 #include "firmware/operations/cluster/config_checks.h"
+#include "firmware/operations/cluster/local_ca/distribution.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/settings/probe.h"
 #include "firmware/operations/settings/problems.h"
@@ -86,6 +87,7 @@ std::string describe_rollout(const Context& context, const std::vector<std::stri
 
 Command apply_checked(Context* context, std::vector<Change> changes,
                       protocol::ChangeOptions options) {
+  if (!options.dry_run) CO_TRY(co_await provide_local_ca(context, &changes));
   const auto names = CO_TRY(co_await roll_out(context, std::move(changes), options));
   co_return Output{describe_rollout(*context, names, options.dry_run),
                    json::Object{{"changed", json::Array(names.begin(), names.end())},

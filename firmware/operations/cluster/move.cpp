@@ -150,8 +150,7 @@ Task<Result<Cluster>> begin_move(Context* context, const protocol::MoveCluster* 
   if (context->checkpoint.is_on_board()) {
     // The page may be on the first board that restarts.
     CO_TRY(use_server(*context, to->server));
-    co_await context->console.announce_move(context->admin.host,
-                                            context->admin.certificate_authority_data);
+    co_await context->console.announce_move(context->admin.host, "");
   }
   co_return co_await start_together(context, std::move(plan.changes));
 }

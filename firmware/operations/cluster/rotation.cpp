@@ -8,6 +8,8 @@
 #include "firmware/operations/client/steps.h"
 #include "firmware/operations/cluster/address.h"
 #include "firmware/operations/cluster/certs.h"
+#include "firmware/operations/cluster/console/console_certificate.h"
+#include "firmware/operations/cluster/local_ca/distribution.h"
 #include "firmware/operations/operations.h"
 #include "platform/base/text.h"
 
@@ -23,12 +25,13 @@ std::string next_file(const std::string& folder, const char* name) {
 
 /// It begins when the old one did, which no board's clock is before.
 Result<pki::Authority> successor_of(os::World world, const pki::Authority& old,
-                                    std::string_view name) {
+                                    std::string_view name,
+                                    const pki::AuthorityLimits& limits = {}) {
   const WallTime begin =
       TRY(pki::describe(old.pair().certificate_pem)).not_before + std::chrono::hours(1);
   const auto age = std::chrono::ceil<std::chrono::days>(world.clock.wall_now() - begin);
   return pki::Authority::create(std::format("{}-{:08x}", name, world.entropy.next() >> 32),
-                                age + std::chrono::days(3650), begin, world.entropy);
+                                age + std::chrono::days(3650), begin, world.entropy, limits);
 }
 
 enum class Rotation : std::uint8_t { trust_both, sign_with_new, trust_new_only };
@@ -112,11 +115,46 @@ Result<Authorities> next_authorities(const Context& context) {
     return Authorities::read(context.world, prefix);
   const Authorities old = TRY(local_authorities(context));
 
-  pki::Authority kubernetes = TRY(successor_of(context.world, old.kubernetes, "tripod"));
+  pki::Authority kubernetes =
+      TRY(successor_of(context.world, old.kubernetes, "tripod", {.intermediates_max = 1}));
   pki::Authority etcd = TRY(successor_of(context.world, old.etcd, "tripod-etcd"));
   Authorities next{std::move(kubernetes), std::move(etcd)};
   TRY(next.write(context.world, prefix));
   return next;
+}
+
+/// Whoever has stolen the other keys has that of the local CA, too. Its successor stays in the home
+/// until no old certificate can read it from a board. Without a value if the cluster has none.
+Task<Result<LocalCa>> next_local_ca(Context* context, const Cluster* cluster) {
+  const os::World& world = context->world;
+  LocalCa old = CO_TRY(co_await fetch_local_ca(context, cluster));
+  if (!old) old = local_ca_at_home(*context);
+  if (!old) co_return old;
+  const auto read = [&](const char* name) {
+    return world.storage
+        .read_file(next_file(context->home(), name), management::profile_file_bytes_max)
+        .value_or("");
+  };
+  const pki::KeyPair kept{read(pki::local_certificate_file), read(pki::local_key_file)};
+  LocalCa next = pki::newest_local_authority({kept, old->pair()}, world.entropy);
+  if (next->pair().key_pem != kept.key_pem) next = CO_TRY(make_local_ca(*context, old));
+  CO_TRY(write_local_ca(world, context->home() + "/pki/next-", *next));
+  co_return next;
+}
+
+Task<Result<>> install_next_local_ca(Context* context, pki::Authority next) {
+  const Cluster cluster = CO_TRY(co_await find_cluster(context));
+  CO_TRY(keep_local_ca_at_home(*context, next));
+  CO_TRY(co_await send_local_ca(context, &cluster, next));
+  context->note(
+      "note: the local CA is new, too. In each browser, import what `tripod certs local-ca` "
+      "prints, and remove the old one",
+      "The certificate authority for local names is new, too. Import it into each browser, and "
+      "remove the old one.");
+  if (context->checkpoint.is_on_board()) co_return Result<>{};
+  for (const char* name : {pki::local_certificate_file, pki::local_key_file})
+    CO_TRY(context->world.storage.remove_file(next_file(context->home(), name)));
+  co_return Result<>{};
 }
 
 /// All that would stop a rotation halfway.
@@ -160,7 +198,8 @@ std::string describe_rotation(const Context& context, bool finish) {
         "that works now keeps working until you take the second step.");
   return context.words(
       "All certificates of the old CAs stop working, those of other kubeconfigs and of nodes that "
-      "joined by kubeadm too. Each board restarts its server twice.",
+      "joined by kubeadm too. Browsers must import the new CA. Each board restarts its server "
+      "twice.",
       "Every kubeconfig and recovery kit that was saved before stops working, and so do "
       "applications that use Kubernetes' API and have not restarted since the first step. Nodes "
       "that do not run tripod must join again. Make a new backup afterwards. Each board restarts "
@@ -182,18 +221,23 @@ Command certs_rotate(Context* context, protocol::RotateCertificates request) {
       rotated_bundle(context->admin.certificate_authority_data, certificate, Rotation::trust_both);
   CO_TRY(update_kubeconfig(*context, both, nullptr));
   CO_TRY(co_await rotate_boards(context, &next, Rotation::trust_both, request.overrides));
+  const bool shows_local_ca =
+      consoles_use_local_ca(cluster) && pki::is_local_name(context->admin.host);
   if (!finish && context->console.is_page()) {
     co_return Output{
         "The boards trust the old and the new certificate authorities. Reboot all boards, so that "
         "the applications learn of both. Then take the second step.",
-        json::Object{{"authority", certificate}}};
+        shows_local_ca ? json::Object() : json::Object{{"authority", certificate}}};
   }
   if (!finish) {
     co_return Output{
         "The boards trust the old and the new CAs. Restart the pods that use the "
         "Kubernetes API,\nso that they read both. Then run `tripod certs rotate --finish`.\n"};
   }
-  co_await context->console.announce_move(context->admin.host, certificate);
+  const LocalCa local = CO_TRY(co_await next_local_ca(context, &cluster));
+  const std::string& for_browsers =
+      local && shows_local_ca ? local->pair().certificate_pem : certificate;
+  co_await context->console.announce_move(context->admin.host, for_browsers);
   CO_TRY(update_kubeconfig(*context, both, &next.kubernetes));
   CO_TRY(next.write(context->world, context->home() + "/pki/"));
   CO_TRY(renew_client_files(*context, next));
@@ -202,6 +246,7 @@ Command certs_rotate(Context* context, protocol::RotateCertificates request) {
   context->begin_step("Retiring the old certificate authorities");
   CO_TRY(co_await rotate_boards(context, &next, Rotation::trust_new_only, request.overrides));
   CO_TRY(update_kubeconfig(*context, certificate, nullptr));
+  if (local) CO_TRY(co_await install_next_local_ca(context, *local));
   const Session session = CO_TRY(cluster.api(*context));
   CO_TRY(co_await publish_server(session, context->admin.server, !cluster.virtual_ip.empty()));
   // A job keeps the files until its home is deleted, because it may be resumed until then.
@@ -209,7 +254,7 @@ Command certs_rotate(Context* context, protocol::RotateCertificates request) {
     co_return Output{
         "The certificate authorities are replaced. Save a new recovery kit and a new kubeconfig, "
         "and make a backup.",
-        json::Object{{"authority", certificate}}};
+        json::Object{{"authority", for_browsers}}};
   }
   for (const char* name : {"ca.crt", "ca.key", "etcd-ca.crt", "etcd-ca.key"})
     CO_TRY(context->world.storage.remove_file(next_file(context->home(), name)));

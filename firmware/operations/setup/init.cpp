@@ -13,6 +13,7 @@
 #include "platform/boards/net/network_plan.h"
 #include "platform/ini/schema.h"
 #include "platform/os/text_file.h"
+#include "platform/pki/local_authority.h"
 
 namespace tripod::operations {
 namespace {
@@ -178,6 +179,8 @@ Result<> write_board(Copies& files, const ClusterPlan& plan, std::size_t index) 
   TRY(files.make(std::format("{0}/pki/{0}", name)));
   std::vector<std::string> pairs = {"ca.crt", "etcd-ca.crt", "update.pub"};
   if (index < plan.signers) pairs.insert(pairs.end(), {"ca.key", "etcd-ca.key"});
+  if (index < plan.signers && files.read(pki::local_key_file))
+    pairs.insert(pairs.end(), {pki::local_certificate_file, pki::local_key_file});
   if (plan.encrypts) pairs.emplace_back(encryption_name);
   for (const node::CertificateUse& use : node::certificate_uses()) {
     for (const char* half : {"crt", "key"}) {

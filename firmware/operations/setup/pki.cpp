@@ -8,6 +8,7 @@
 #include "platform/ini/schema.h"
 #include "platform/os/text_file.h"
 #include "platform/pki/authority.h"
+#include "platform/pki/local_authority.h"
 #include "platform/pki/signature.h"
 
 namespace tripod::operations {
@@ -57,7 +58,8 @@ class Folder {
   Folder(os::World world, std::string path, std::chrono::seconds lifetime)
       : world_(world), path_(std::move(path)), lifetime_(lifetime) {}
 
-  Result<pki::Authority> authority(const std::string& name, const std::string& common_name) {
+  Result<pki::Authority> authority(const std::string& name, const std::string& common_name,
+                                   const pki::AuthorityLimits& limits = {}) {
     if (has(name)) {
       auto pair = TRY(read(name));
       auto opened = pki::Authority::open(std::move(pair), world_.entropy);
@@ -65,10 +67,16 @@ class Folder {
       return opened;
     }
     auto made = pki::Authority::create(common_name, authority_lifetime, world_.clock.wall_now(),
-                                       world_.entropy);
+                                       world_.entropy, limits);
     if (!made) return made;
     TRY(keep(name, made->pair()));
     return made;
+  }
+
+  Result<> add_local_authority() {
+    if (has("local-ca")) return {};
+    const WallTime now = world_.clock.wall_now();
+    return keep("local-ca", TRY(pki::create_local_authority(now, now, world_.entropy)).pair());
   }
 
   Result<> issue(const pki::Authority& authority, const std::string& name,
@@ -192,9 +200,12 @@ Result<int> make_pki(os::World world, const PkiPlan& plan) {
   for (const BoardName& board : plan.boards) {
     TRY(folder.make(board.name));
   }
+  if (plan.adds_local_ca || !world.storage.exists(plan.folder + "/ca.crt"))
+    TRY(folder.add_local_authority());
   // Firefox blocks a site whose CA has the name of another CA that it knows.
   const std::string suffix = std::format("-{:08x}", world.entropy.next() >> 32);
-  auto kubernetes = TRY(folder.authority("ca", "tripod" + suffix));
+  // The one intermediate is the cross-certificate that the console sends.
+  auto kubernetes = TRY(folder.authority("ca", "tripod" + suffix, {.intermediates_max = 1}));
   auto etcd = TRY(folder.authority("etcd-ca", "tripod-etcd" + suffix));
   for (const auto& [signer, authority] :
        {std::pair(node::Signer::kubernetes, &kubernetes), std::pair(node::Signer::etcd, &etcd)}) {
@@ -217,7 +228,8 @@ Result<std::string> pki_init(os::World world, const protocol::InitPki& request) 
                .boards = std::move(boards),
                .service_cidr = request.service_cidr.value_or(std::string(default_service_cidr)),
                .names = request.names,
-               .lifetime = std::chrono::duration_cast<std::chrono::seconds>(lifetime)};
+               .lifetime = std::chrono::duration_cast<std::chrono::seconds>(lifetime),
+               .adds_local_ca = true};
   auto made = TRY(make_pki(world, plan));
   return std::format("{}: {} certificates made\n", plan.folder, made);
 }

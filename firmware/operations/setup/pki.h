@@ -29,6 +29,8 @@ struct PkiPlan {
   std::vector<std::string> names = {};
   /// Of certificates; authorities have ten years.
   std::chrono::seconds lifetime = std::chrono::days(365);
+  /// Also beside the CAs of an earlier release, whose boards may have got a local CA since.
+  bool adds_local_ca = false;
 };
 
 /// Makes what is missing below the plan's folder and keeps what is there; returns how many pairs it

@@ -179,8 +179,9 @@ Command certs_check(Context* context, protocol::CheckCertificates) {
     const std::int64_t days = *json::get_int(each, "daysLeft");
     table.push_back({text_at(each, "holder"), text_at(each, "name"), text_at(each, "notAfter"),
                      days < 0 ? "expired" : std::to_string(days)});
-    const auto line = std::format("Run `tripod certs {}`.\n",
-                                  json::get_bool(each, "authority") ? "rotate" : "renew");
+    const char* command = json::get_bool(each, "authority") ? "rotate" : "renew";
+    if (text_at(each, "name") == protocol::local_ca_name) command = "local-ca --replace";
+    const auto line = std::format("Run `tripod certs {}`.\n", command);
     if (days < warning_days && !advice.contains(line)) advice += line;
   }
   co_return Output{format_table(table) + advice, json::Object{{"certificates", certificates}},

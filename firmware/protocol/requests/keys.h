@@ -57,6 +57,30 @@ struct RotateCertificates {
   }
 };
 
+struct ManageLocalCa {
+  static constexpr std::string_view command = "certs local-ca";
+  static constexpr std::string_view summary = "Print the CA that browsers import, or change it.";
+  static constexpr std::string_view example = "tripod certs local-ca --console local";
+
+  bool repair = {};
+  bool replace = {};
+  std::optional<std::string> console = {};
+  CommonOptions common = {};
+
+  static void fields(auto& self, auto visit) {
+    visit.flag("repair", &self.repair,
+               "Give it to the boards that lack it. If no board has it, take it from your folder, "
+               "or make one.",
+               trait::console);
+    visit.flag("replace", &self.replace, "Make a new one, which all browsers must import.",
+               trait::console);
+    visit.flag("console", "local|cluster", &self.console,
+               "Let the local CA or the cluster's CA sign for the console.", trait::console);
+    CommonOptions::fields(self.common, visit,
+                          with::management | with::dir | with::yes | with::timeout);
+  }
+};
+
 struct MakeKubeconfig {
   static constexpr std::string_view command = "kubeconfig";
   static constexpr std::string_view summary = "Print a kubeconfig for another user.";

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "firmware/management/console/local_ca.h"
 #include "firmware/management/console/shared_facts.h"
 #include "firmware/node/provisioning/certificates.h"
 #include "firmware/operations/cluster/console/console_access.h"
@@ -12,6 +13,18 @@ namespace {
 
 constexpr std::chrono::days shared_certificate_lifetime{800};
 constexpr std::chrono::days shared_certificate_left_min{90};
+
+NameSet only_local_names(NameSet names) {
+  std::erase_if(names, [](const std::string& name) { return !pki::is_local_name(name); });
+  return names;
+}
+
+pki::CertificateRequest console_request(const NameSet& names) {
+  return {.common_name = "tripod console",
+          .names = {names.begin(), names.end()},
+          .server = true,
+          .lifetime = shared_certificate_lifetime};
+}
 
 }  // namespace
 
@@ -58,20 +71,65 @@ bool is_console_certificate_due(const std::string& certificate, const std::strin
          !std::ranges::all_of(names, is_named) || !pki::is_signed_by(certificate, authority);
 }
 
+bool is_local_console_certificate_due(const std::string& chain, const std::string& authority,
+                                      const std::string& local_authority, const NameSet& names,
+                                      WallTime now) {
+  return is_console_certificate_due(chain, local_authority, only_local_names(names), now) ||
+         (pki::can_cross_sign(authority) && !pki::is_signed_by(chain, authority));
+}
+
+bool are_console_certificates_due(const management::ConsoleCredentials& credentials,
+                                  const std::string& authority, const std::string& local_authority,
+                                  const NameSet& names, WallTime now) {
+  if (is_console_certificate_due(credentials.certificate, authority, names, now)) return true;
+  if (local_authority.empty()) return credentials.uses_local_ca();
+  return is_local_console_certificate_due(credentials.local_certificate, authority, local_authority,
+                                          names, now);
+}
+
+Result<pki::KeyPair> issue_local_console_certificate(os::World world,
+                                                     const pki::Authority& cluster_ca,
+                                                     const pki::Authority& local,
+                                                     const NameSet& names) {
+  pki::KeyPair pair = TRY(issue(world, local, console_request(only_local_names(names))));
+  if (pki::can_cross_sign(cluster_ca.pair().certificate_pem))
+    pair.certificate_pem +=
+        TRY(pki::cross_certificate(cluster_ca, local, pair.certificate_pem, world.entropy));
+  return pair;
+}
+
 Result<> issue_console_certificate(os::World world, const Authorities& authorities,
-                                   const NameSet& names,
+                                   const LocalCa& local, const NameSet& names,
                                    management::ConsoleCredentials& credentials) {
-  pki::KeyPair pair = TRY(issue(world, authorities.kubernetes,
-                                {.common_name = "tripod console",
-                                 .names = {names.begin(), names.end()},
-                                 .server = true,
-                                 .lifetime = shared_certificate_lifetime}));
+  pki::KeyPair pair = TRY(issue(world, authorities.kubernetes, console_request(names)));
+  pki::KeyPair local_pair;
+  if (local)
+    local_pair = TRY(issue_local_console_certificate(world, authorities.kubernetes, *local, names));
   credentials.certificate = std::move(pair.certificate_pem);
   credentials.certificate_key = std::move(pair.key_pem);
+  credentials.local_certificate = std::move(local_pair.certificate_pem);
+  credentials.local_key = std::move(local_pair.key_pem);
   return {};
 }
 
-Task<Result<>> renew_console_certificate(Context* context, const Cluster* cluster) {
+bool consoles_use_local_ca(const Cluster& cluster) {
+  return std::ranges::any_of(cluster.boards, [](const Board& board) {
+    return !board.is_removed && board.status.console && board.status.console->uses_local_ca;
+  });
+}
+
+std::string console_authority(const Profile& profile, const std::string& host) {
+  const auto credentials = console_credentials_in(profile);
+  std::string local = management::local_ca_in(profile).certificate_pem;
+  if (credentials && credentials->uses_local_ca() && pki::is_local_name(host) &&
+      pki::is_local_authority(local))
+    return local;
+  const auto config = profile.config();
+  return config ? profile.text_of(config->identity_files().authority) : "";
+}
+
+Task<Result<>> renew_console_certificate(Context* context, const Cluster* cluster,
+                                         ConsoleSigner signer) {
   using management::ConsoleCredentials;
   std::vector<Board> boards = updatable_consoles(*cluster);
   if (boards.empty()) co_return Result<>{};
@@ -81,26 +139,38 @@ Task<Result<>> renew_console_certificate(Context* context, const Cluster* cluste
   });
   NameSet names = virtual_ips_of(*cluster);
   std::vector<ConsoleCredentials> usable;
+  std::vector<pki::KeyPair> local_pairs;
   for (const Board& board : boards) {
     const Profile profile = CO_TRY(co_await fetch_profile(context, board));
     names.merge(console_names(profile));
+    local_pairs.push_back(management::local_ca_in(profile));
     if (auto credentials = console_credentials_in(profile))
       usable.push_back(std::move(*credentials));
   }
   const Authorities authorities = CO_TRY(co_await find_authorities(context, cluster));
+  LocalCa local;
+  if (signer == ConsoleSigner::local_ca ||
+      (signer == ConsoleSigner::unchanged && consoles_use_local_ca(*cluster))) {
+    local = pki::newest_local_authority(std::move(local_pairs), context->world.entropy);
+    if (!local) co_return refuse("no board has the local CA");
+  }
   std::erase_if(usable, [&](const ConsoleCredentials& each) {
-    return is_console_certificate_due(each.certificate,
-                                      authorities.kubernetes.pair().certificate_pem, names,
-                                      context->world.clock.wall_now());
+    return are_console_certificates_due(each, authorities.kubernetes.pair().certificate_pem,
+                                        local ? local->pair().certificate_pem : "", names,
+                                        context->world.clock.wall_now());
   });
   if (usable.empty())
-    CO_TRY(issue_console_certificate(context->world, authorities, names, usable.emplace_back()));
+    CO_TRY(issue_console_certificate(context->world, authorities, local, names,
+                                     usable.emplace_back()));
   const ConsoleCredentials& chosen = usable.front();
   std::erase_if(boards, [&](const Board& board) {
     return board.status.console->certificate_id == chosen.certificate_id();
   });
   co_return co_await update_consoles(context, std::move(boards),
-                                     {chosen.certificate, chosen.certificate_key});
+                                     {.certificate = chosen.certificate,
+                                      .certificate_key = chosen.certificate_key,
+                                      .local_certificate = chosen.local_certificate,
+                                      .local_key = chosen.local_key});
 }
 
 }  // namespace tripod::operations

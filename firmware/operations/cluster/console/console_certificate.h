@@ -6,6 +6,7 @@
 
 #include "firmware/management/console/console_state.h"
 #include "firmware/operations/client/authorities.h"
+#include "firmware/operations/cluster/local_ca/distribution.h"
 
 namespace tripod::operations {
 
@@ -20,11 +21,33 @@ NameSet virtual_ips_of(const Cluster& cluster);
 /// Whether it lacks a name, is of another CA, or is not valid from now until three months ahead.
 bool is_console_certificate_due(const std::string& certificate, const std::string& authority,
                                 const NameSet& names, WallTime now);
+/// The same for both shared certificates. `local_authority` is empty if it is not in use.
+bool are_console_certificates_due(const management::ConsoleCredentials& credentials,
+                                  const std::string& authority, const std::string& local_authority,
+                                  const NameSet& names, WallTime now);
+/// For those of `names` that the local CA permits. A cross-certificate follows it, if `cluster_ca`
+/// can sign one.
+Result<pki::KeyPair> issue_local_console_certificate(os::World world,
+                                                     const pki::Authority& cluster_ca,
+                                                     const pki::Authority& local,
+                                                     const NameSet& names);
+/// is_console_certificate_due() for such a chain.
+bool is_local_console_certificate_due(const std::string& chain, const std::string& authority,
+                                      const std::string& local_authority, const NameSet& names,
+                                      WallTime now);
+/// Without `local`, the console uses only the cluster's CA.
 Result<> issue_console_certificate(os::World world, const Authorities& authorities,
-                                   const NameSet& names,
+                                   const LocalCa& local, const NameSet& names,
                                    management::ConsoleCredentials& credentials);
+
+bool consoles_use_local_ca(const Cluster& cluster);
+/// The CA that a browser needs for this board's console at `host`.
+std::string console_authority(const Profile& profile, const std::string& host);
+
+enum class ConsoleSigner : std::uint8_t { unchanged, local_ca, cluster_ca };
 /// Afterwards the consoles that answer have one certificate that is not due. Passwords and
 /// sessions stay. It needs an administrator's login, and no quorum.
-Task<Result<>> renew_console_certificate(Context* context, const Cluster* cluster);
+Task<Result<>> renew_console_certificate(Context* context, const Cluster* cluster,
+                                         ConsoleSigner signer = ConsoleSigner::unchanged);
 
 }  // namespace tripod::operations

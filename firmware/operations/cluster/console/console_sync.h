@@ -1,6 +1,7 @@
 #pragma once
 // Keeps the consoles of a cluster alike, after each survey of a supervisor's monitor. Every board
-// takes over the shared facts, and the first one renews the shared certificate. Loop thread only.
+// takes over the shared facts, and the first one passes on the local CA and renews the shared
+// certificate. Loop thread only.
 
 #include "firmware/management/console/console_launcher.h"
 #include "firmware/operations/client/inventory.h"
@@ -14,6 +15,8 @@ class ConsoleSync {
   Task<void> on_survey(const Context* context, const Cluster* cluster, std::string own_name);
 
  private:
+  Task<Result<>> sync_consoles(const Context* context, const Cluster* cluster,
+                               std::string own_name);
   Task<Result<>> check_certificate(Context context, const Cluster* cluster, bool boards_agree);
 
   management::ConsoleLauncher& console_;

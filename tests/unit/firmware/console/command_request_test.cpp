@@ -42,6 +42,7 @@ TEST(CommandRequest, offers_only_these_commands_and_fields) {
       "address remove:",
       "address set: IP",
       "certs rotate: finish force",
+      "certs local-ca: repair replace console",
       "move: address" + network,
       "selftest: BOARD no-reboot no-drain force",
       "certs renew: force",

@@ -21,6 +21,7 @@ struct Example {
   std::string soon = to_rfc3339(example_time + std::chrono::days(29));
 
   void spoil(CheckId id, const std::string& name);
+  void spoil_keys(CheckId id, const std::string& name);
   void spoil_release(CheckId id);
   void spoil_claim(CheckId id);
 };
@@ -44,6 +45,20 @@ void Example::spoil_claim(CheckId id) {
   if (id == claim_not_replicated) leader.claims->class_changes = {{"a/b", false, "no room"}};
 }
 
+void Example::spoil_keys(CheckId id, const std::string& name) {
+  if (id == CheckId::authority_ends) {
+    status.certificates.push_back({"ca", true, soon});
+  } else if (id == CheckId::certificate_ends) {
+    status.certificates.push_back({"board", false, soon});
+  } else if (id == CheckId::kubeconfig_ends) {
+    facts.kubeconfig->certificate = {"ada", false, soon};
+  } else if (id == CheckId::local_ca_missing) {
+    status.local_ca = {.is_needed = true};
+  } else {
+    status.faults.push_back({name, "", "the reason"});
+  }
+}
+
 // clang-format off
 /// The compiler refuses a check without a case.
 void Example::spoil(CheckId id, const std::string& name) {
@@ -62,12 +77,12 @@ void Example::spoil(CheckId id, const std::string& name) {
     case pool_outside_network: status.load_balancer_pool = {"10.9.0.1-10.9.0.9"}; break;
     case node_not_ready: leader.nodes->push_back({"attic"}); break;
     case node_cordoned: leader.nodes->push_back({"board-2", true, true, true}); break;
-    case authority_ends: status.certificates.push_back({"ca", true, soon}); break;
+    case authority_ends: case certificate_ends: case kubeconfig_ends: case local_ca_missing:
+    case console_certificate_not_renewed: case local_certificates_fail: spoil_keys(id, name); break;
     case console_passwords_differ: status.console->password_id = "other"; break;
     case facts_missing: status.server.reset(); break;
     case alerts_undelivered: status.alerts->failure = "403"; break;
     case heartbeat_undelivered: status.alerts->heartbeat_failure = "404"; break;
-    case kubeconfig_ends: facts.kubeconfig->certificate = {"ada", false, soon}; break;
     case kubeconfig_server_down: facts.kubeconfig->server_error = "refused"; break;
     case board_gone: worker.status = {}; break;
     case worker_stranded: worker = {.name = "board-4", .absence = Absence::stranded_worker}; break;
@@ -83,7 +98,6 @@ void Example::spoil(CheckId id, const std::string& name) {
     case disk_nearly_full: worker.status.disk.free_bytes = 2ULL << 30; break;
     case disk_not_flushed: status.disk.unflushed_usb_device = "1234:5678"; break;
     case data_without_claim: status.disk.orphaned_copies = {"replicated-orphans/pvc-1"}; break;
-    case certificate_ends: status.certificates.push_back({"board", false, soon}); break;
     case hardware_problem: worker.status.hardware_problem = "85 C"; break;
     case clock_off: worker.clock_offset_s = -6; break;
     case update_undone: status.update_rollback = "0.5.0: it hung"; break;
