@@ -11,6 +11,7 @@ tripod_library(controllers COLD
     limits/disruption_budget.cpp limits/resource_quota.cpp manager.cpp migration/decisions.cpp migration/migrator.cpp
     nodes/failover.cpp nodes/fenced_nodes.cpp nodes/node_health.cpp
     nodes/cache_ttl.cpp nodes/node_lifecycle.cpp nodes/pod_ranges.cpp nodes/zones.cpp
+    ingress/certificates/controller.cpp ingress/certificates/host_certificate.cpp ingress/certificates/plan.cpp
     ownership/adoption.cpp ownership/names.cpp queue_keys.cpp shell/controller.cpp shell/decision.cpp
     shell/discovery.cpp shell/hub.cpp shell/numbers.cpp shell/pod_memory.cpp
     storage/attachments.cpp storage/binding.cpp storage/local_volumes.cpp storage/protection.cpp storage/volumes.cpp
@@ -22,6 +23,6 @@ tripod_library(controllers COLD
     workloads/jobs/job.cpp workloads/jobs/managing.cpp
     workloads/pod_ranking.cpp workloads/pods.cpp workloads/replica_set.cpp workloads/revisions.cpp
     workloads/stateful_set/claims.cpp workloads/stateful_set/stateful_set.cpp
-  DEPS tripod_election tripod_kube_client tripod_kube tripod_async tripod_json tripod_base)
+  DEPS tripod_election tripod_kube_client tripod_kube tripod_async tripod_json tripod_pki tripod_base)
 # Apart from its callers: tests/functional/faulty_board has the linker wrap a function of it.
 set_source_files_properties(shell/decision.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -54,6 +54,7 @@ struct Config {
   int burst = 200;
   std::string
       root_ca_pem;  // published as ConfigMap kube-root-ca.crt in each namespace, unless empty
+  std::vector<std::string> local_ca_folders;  // the first that has the local CA counts
   CertificateSigner* signer = nullptr;  // outlives the manager; null on a board without the key
   const kube::Quarantine* quarantine = nullptr;  // of the board; outlives its user
   int default_toleration_seconds = 300;  // of an unreachable node, as the API server gives it

@@ -16,6 +16,7 @@
 #include "firmware/controllers/garbage/garbage_collector.h"
 #include "firmware/controllers/garbage/namespace.h"
 #include "firmware/controllers/garbage/pod_gc.h"
+#include "firmware/controllers/ingress/certificates/controller.h"
 #include "firmware/controllers/limits/disruption_budget.h"
 #include "firmware/controllers/limits/resource_quota.h"
 #include "firmware/controllers/migration/migrator.h"
@@ -64,7 +65,7 @@ constexpr std::size_t pod_documents_max = 1000;
 /// Everything of one term of leadership.
 class ControllerManager::Session {
  public:
-  Session(Hub::Parts parts, const Config& config, os::Lane& crypto_lane) : hub_(std::move(parts)) {
+  Session(Hub::Parts parts, const Config& config, os::World world) : hub_(std::move(parts)) {
     hub_.informer(kube::resources::pods, {.ns = {},
                                           .label_selector = {},
                                           .field_selector = {},
@@ -102,7 +103,8 @@ class ControllerManager::Session {
     add<SharedClaimController>();
     if (config.migrates_storage) add<StorageVersionMigrator>();
     add<PolicyTypeController>();
-    add<CertificateController>(config.signer, crypto_lane);
+    add<CertificateController>(config.signer, world.crypto_lane);
+    add_local_certificates(config, world);
     add<NamespaceController>();
     add<ServiceAccountController>(config.root_ca_pem);
     add<BootstrapTokenController>();
@@ -153,6 +155,12 @@ class ControllerManager::Session {
     if (config.load_balancer_pool.empty()) add<MissingPoolController>();
   }
 
+  void add_local_certificates(const Config& config, os::World world) {
+    if (!config.ingress.has_local_names) return;
+    add<LocalCertificateController>(
+        world, LocalCertificateController::reader_of(world.storage, config.local_ca_folders));
+  }
+
   Task<void> start(Scope* scope) {
     hub_.start(*scope);
     std::ignore =
@@ -184,7 +192,7 @@ struct ControllerManager::Parts final : election::Elected {
 
   Task<void> lead() override {
     Session session({component.client(), component.events(), world.entropy, logger, metrics},
-                    config, world.crypto_lane);
+                    config, world);
     co_await session.run();
   }
 

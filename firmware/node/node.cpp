@@ -525,6 +525,8 @@ Task<Result<>> Node::start_components() {
     options.leader_election.server_delay = &p.renewal_delay;
     options.default_toleration_seconds =
         p.config.apiserver.options.admission.tolerations.unreachable_seconds;
+    const std::string& ca_file = p.config.apiserver.files.authority;
+    options.local_ca_folders = {p.config.data_dir + "/pki", ca_file.substr(0, ca_file.rfind('/'))};
     if (const pki::Authority* authority = p.authorities.get(Signer::kubernetes)) {
       p.request_signer = std::make_unique<RequestSigner>(*authority, p.world.entropy);
       options.signer = p.request_signer.get();

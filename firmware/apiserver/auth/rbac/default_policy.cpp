@@ -467,6 +467,9 @@ role kube-system/tripod:leader-locking
 create get update; core; endpoints
 delete unsafe-delete-ignore-read-errors; core coordination.k8s.io; endpoints leases
 bind kube-system/tripod:leader-locking tripod:leader-locking user:system:kube-controller-manager user:system:kube-scheduler
+role kube-system/tripod:local-certificates
+create; networking.k8s.io; ingresses
+bind kube-system/tripod:local-certificates tripod:local-certificates user:system:kube-controller-manager
 role kubeadm:get-nodes
 get; core; nodes
 bind kubeadm:get-nodes kubeadm:get-nodes group:system:bootstrappers:kubeadm:default-node-token

@@ -12,3 +12,6 @@ tripod_test(controllers_test LABEL unit
           workloads/jobs/job_test.cpp workloads/pods_test.cpp workloads/replica_set_test.cpp
           workloads/stateful_set/stateful_set_test.cpp
   DEPS tripod_controllers tripod_scheduler tripod_test_support)
+tripod_test(local_certificates_test LABEL unit
+  SOURCES ingress/certificates_test.cpp
+  DEPS tripod_controllers tripod_test_support)
