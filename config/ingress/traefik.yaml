@@ -1,4 +1,5 @@
 # Traefik on every board, as the default IngressClass, at one address of [services] load-balancer-pool. See docs/ingress.md.
+# With [ingress] controller = traefik, the boards apply this themselves.
 apiVersion: v1
 kind: Namespace
 metadata:

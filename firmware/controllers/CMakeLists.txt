@@ -1,7 +1,7 @@
 tripod_library(controllers COLD
   SOURCES
     addresses/address_pool.cpp addresses/dns_service.cpp addresses/load_balancers.cpp addresses/service_ranges.cpp
-    addresses/metallb.cpp
+    addresses/metallb.cpp ingress/traefik.cpp
     admission/policy_types.cpp
     autoscaling/autoscaler.cpp autoscaling/behavior.cpp autoscaling/metrics.cpp autoscaling/replicas.cpp
     credentials/bootstrap_tokens.cpp credentials/certificates.cpp credentials/legacy_tokens.cpp
@@ -23,6 +23,13 @@ tripod_library(controllers COLD
     workloads/jobs/job.cpp workloads/jobs/managing.cpp
     workloads/pod_ranking.cpp workloads/pods.cpp workloads/replica_set.cpp workloads/revisions.cpp
     workloads/stateful_set/claims.cpp workloads/stateful_set/stateful_set.cpp
-  DEPS tripod_election tripod_kube_client tripod_kube tripod_async tripod_json tripod_pki tripod_base)
+  DEPS tripod_election tripod_kube_client tripod_kube tripod_async tripod_json tripod_pki tripod_yaml tripod_base)
 # Apart from its callers: tests/functional/faulty_board has the linker wrap a function of it.
 set_source_files_properties(shell/decision.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+
+file(READ ${CMAKE_SOURCE_DIR}/config/ingress/traefik.yaml traefik_manifest)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/config/ingress/traefik.yaml)
+configure_file(ingress/traefik_manifest.h.in
+  ${CMAKE_BINARY_DIR}/generated/firmware/controllers/ingress/traefik_manifest.h @ONLY)
+set_source_files_properties(ingress/traefik.cpp PROPERTIES
+  INCLUDE_DIRECTORIES ${CMAKE_BINARY_DIR}/generated SKIP_UNITY_BUILD_INCLUSION ON)

@@ -17,6 +17,7 @@
 #include "firmware/controllers/garbage/namespace.h"
 #include "firmware/controllers/garbage/pod_gc.h"
 #include "firmware/controllers/ingress/certificates/controller.h"
+#include "firmware/controllers/ingress/traefik.h"
 #include "firmware/controllers/limits/disruption_budget.h"
 #include "firmware/controllers/limits/resource_quota.h"
 #include "firmware/controllers/migration/migrator.h"
@@ -149,6 +150,10 @@ class ControllerManager::Session {
   void add_service_controllers(const Config& config) {
     add<ServiceRangeController>();
     add<DnsServiceController>();
+    if (config.ingress.controller == "traefik")
+      add<TraefikController>(TraefikController::Goal::installed);
+    if (config.ingress.controller == "none")
+      add<TraefikController>(TraefikController::Goal::removed);
     const auto pool = AddressPool::parse(config.load_balancer_pool);
     CHECK(pool.has_value(), pool.error().message);  // looked at before the start
     if (!config.load_balancer_pool.empty()) add<LoadBalancerController>(*pool);

@@ -37,6 +37,7 @@ constexpr auto key_formats = std::to_array<KeyFormat>({
     {"endpoint", "", resources::services},
     {"endpoint_slice_mirroring", "", resources::endpoints},
     {"dns_service", "", resources::services},
+    {"traefik", "", resources::daemon_sets},
     {"service", "", resources::services},
     {"service_cidr", "range/", service_cidrs},
     {"service_cidr", "", ip_addresses},

@@ -5,7 +5,7 @@ tripod_test(controllers_test LABEL unit
           endpoints/endpoints_test.cpp
           garbage/garbage_test.cpp hostile_test.cpp limits/disruption_budget_test.cpp limits/resource_quota_test.cpp
           migration/migrator_test.cpp nodes/failover_test.cpp
-          nodes/fenced_nodes_test.cpp
+          ingress/traefik_test.cpp nodes/fenced_nodes_test.cpp
           nodes/node_test.cpp nodes/pod_ranges_test.cpp storage/attachments_test.cpp storage/local_volumes_test.cpp
           storage/volumes_test.cpp workloads/daemon_set/daemon_set_test.cpp
           workloads/deployment/deployment_test.cpp workloads/jobs/cron_job_test.cpp workloads/jobs/indexes_test.cpp
