@@ -110,6 +110,7 @@ const Handler::Route* Handler::find_route(const http::RequestHead& head) {
       {"GET /api/events", Access::session, &Handler::get_dashboard},
       {"GET /api/trends/", Access::session, &Handler::get_dashboard},
       {"GET /api/logs/", Access::session, &Handler::get_dashboard},
+      {"GET /api/pods/", Access::session, &Handler::get_dashboard},
       {"GET /api/blank", Access::session, &Handler::get_blank},
       {"GET /api/settings", Access::session, &Handler::get_settings},
       {"POST /api/settings/preview", Access::session, &Handler::post_settings_preview},

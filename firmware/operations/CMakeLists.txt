@@ -17,6 +17,7 @@ tripod_library(operations COLD
     cluster/address.cpp cluster/certs.cpp cluster/config.cpp cluster/image_send.cpp cluster/membership.cpp
     cluster/config_checks.cpp cluster/console/console_access.cpp cluster/power.cpp cluster/tokens.cpp
     cluster/workers.cpp
+    deploy/deploy.cpp deploy/manifest.cpp status/dashboard/pod_details.cpp status/summary.cpp
     setup/adopt.cpp setup/adoption_plan.cpp setup/init.cpp setup/pki.cpp
     status/dashboard/dashboard.cpp status/diagnostics.cpp status/selftest.cpp status/selftest_findings.cpp
     status/dashboard/dashboard_data.cpp status/dashboard/history.cpp status/status.cpp
@@ -36,7 +37,7 @@ tripod_library(operations COLD
   DEPS
     tripod_management tripod_node tripod_alerts tripod_update tripod_etcd_backup tripod_kube_client tripod_archive
     tripod_linux tripod_boards_replication
-    tripod_protocol tripod_pki tripod_ini tripod_async tripod_web)
+    tripod_protocol tripod_pki tripod_ini tripod_async tripod_web tripod_yaml)
 target_include_directories(tripod_operations PRIVATE ${CMAKE_BINARY_DIR}/generated)
 
 # The console describes each setting by the same comment as docs/settings.md does.

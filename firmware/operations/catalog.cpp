@@ -1,6 +1,7 @@
 #include "firmware/operations/catalog.h"
 
 #include "firmware/operations/cluster/local_ca/command.h"
+#include "firmware/operations/deploy/deploy.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/settings/probe.h"
 
@@ -10,6 +11,7 @@ namespace {
 constexpr CatalogEntry catalog_entries[] = {
     catalog_entry<discover>(Topic::installing),
     catalog_entry<adopt>(Topic::installing, ConsoleUse::setup_job),
+    catalog_entry<deploy>(Topic::installing, ConsoleUse::job),
 
     catalog_entry<status>(Topic::troubleshooting),
     catalog_entry<dashboard>(Topic::troubleshooting),

@@ -15,8 +15,6 @@ Command certs_check(Context* context, protocol::CheckCertificates request);
 Command test_alerts(Context* context, protocol::TestAlerts request);
 
 // diagnostics.cpp
-/// `kind`: pods, events or nodes. A few fields of each, and nothing of a pod's spec but its node.
-Task<Result<json::Value>> summarize(Session session, std::string kind);
 Command logs(Context* context, protocol::ShowLogs request);
 Command disk_usage(Context* context, protocol::ShowDiskUsage request);
 Command disk_remove(Context* context, protocol::RemoveFromDisk request);

@@ -8,9 +8,6 @@
 namespace tripod::operations::objects {
 namespace {
 
-/// Every cluster has this namespace, and it rarely has quotas or policies of its own.
-constexpr std::string_view dry_run_namespace = "kube-public";
-
 std::string as_unfinished(const std::string& path) {
   return std::format("{}?fieldManager={}", path, unfinished_manager);
 }
@@ -73,9 +70,9 @@ Task<Result<>> try_objects(ObjectApi* api, const Destination* destination,
         object);
     if (answer) {
       // A definition that has changed may drop fields.
-      if (planned.stage == Stage::extensions && !api->warning().empty() &&
+      if (planned.stage == Stage::extensions && !api->warnings().empty() &&
           kind_name(object) != "Endpoints")
-        planned.notes.push_back("the server warns: " + api->warning());
+        planned.notes.push_back("the server warns: " + api->warnings().front());
     } else if (answer.error() == ErrorCode::cancelled) {
       co_return std::unexpected(answer.error());
     } else if (answer.error() == ErrorCode::unavailable) {

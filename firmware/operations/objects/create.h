@@ -5,6 +5,9 @@
 
 namespace tripod::operations::objects {
 
+/// Every cluster has this namespace, and it rarely has quotas or policies of its own.
+inline constexpr std::string_view dry_run_namespace = "kube-public";
+
 /// Tries each new object by a dry run, and marks those that the cluster refuses. An object whose
 /// namespace does not exist yet is tried in kube-public.
 Task<Result<>> try_objects(ObjectApi* api, const Destination* destination,

@@ -13,6 +13,12 @@ std::string version_path(const std::string& api_version) {
   return (api_version.contains('/') ? "/apis/" : "/api/") + api_version;
 }
 
+/// The header has the form `299 - "text"`.
+std::string text_of_warning(std::string_view header) {
+  const auto quoted = json::parse(header.substr(std::min(header.find('"'), header.size())));
+  return std::string(quoted ? json::as_string(*quoted) : header);
+}
+
 }  // namespace
 
 std::string object_path(const ServedKind& kind, std::string_view name_space,
@@ -30,12 +36,17 @@ std::string object_path(const PlannedObject& planned) {
 
 Task<Result<json::Value>> ObjectApi::send_once(std::string request, json::Value body) {
   Bytes text = body.is_null() ? Bytes() : json::serialize(body);
+  http::RequestHead head = request_head(request);
+  if (head.method == "PATCH") head.headers.set("content-type", "application/apply-patch+yaml");
   const auto response =
-      co_await connection_.send(request_head(request), std::move(text), object_request_timeout);
+      co_await connection_.send(std::move(head), std::move(text), object_request_timeout);
   if (!response && response.error() == ErrorCode::cancelled)
     co_return std::unexpected(response.error());
   if (!response) co_return fail(ErrorCode::unavailable, response.error().message);
-  warning_ = response->head.headers.get("warning");
+  warnings_.clear();
+  for (const auto& [name, value] : response->head.headers) {
+    if (name == "warning") warnings_.push_back(text_of_warning(value));
+  }
   Result<json::Value> document = document_of(*response);
   if (response->head.status >= 500) document.error().code = ErrorCode::unavailable;
   co_return document;

@@ -19,7 +19,7 @@ class ObjectApi {
       : context_(context), connection_(session) {}
 
   /// `request`: "GET /api/v1/nodes". Fails with `unavailable` if the server or a webhook has given
-  /// no verdict.
+  /// no verdict. A PATCH is a server-side apply.
   Task<Result<json::Value>> send_once(std::string request, json::Value body = nullptr);
   /// Repeats it in that case, for at most the context's timeout.
   Task<Result<json::Value>> send(std::string request, json::Value body = nullptr);
@@ -33,8 +33,8 @@ class ObjectApi {
   /// Leaves the pool of load balancers empty, because the API does not show it.
   Task<Result<Destination>> read_destination(const std::vector<json::Value>* saved);
 
-  /// The first warning of the last answer.
-  const std::string& warning() const { return warning_; }
+  /// Those of the last answer.
+  const std::vector<std::string>& warnings() const { return warnings_; }
   Task<void> close() { return connection_.close(); }
 
  private:
@@ -43,7 +43,7 @@ class ObjectApi {
   const Context& context_;
   Connection connection_;
   std::map<std::string, json::Value> discovery_;  // by apiVersion
-  std::string warning_;
+  std::vector<std::string> warnings_;
 };
 
 }  // namespace tripod::operations::objects

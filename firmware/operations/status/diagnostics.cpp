@@ -6,6 +6,7 @@
 #include "firmware/operations/backup/inventory.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/status/cluster_facts.h"
+#include "firmware/operations/status/summary.h"
 #include "platform/archive/small_tar.h"
 #include "platform/base/human_size.h"
 #include "platform/base/text.h"
@@ -16,39 +17,7 @@
 namespace tripod::operations {
 namespace {
 
-constexpr std::size_t summary_items_max = 2000;
 constexpr std::int64_t log_lines_max = 1'000'000;
-
-json::Object summarize_item(std::string_view kind, const json::Value& item) {
-  json::Object row{{"namespace", text_at(item, "metadata", "namespace")},
-                   {"name", text_at(item, "metadata", "name")}};
-  if (kind == "events") {
-    row["name"] = text_at(item, "involvedObject", "name");
-    row["time"] =
-        std::max(text_at(item, "lastTimestamp"), text_at(item, "metadata", "creationTimestamp"));
-    for (const char* field : {"type", "reason", "message"}) row[field] = text_at(item, field);
-    return row;
-  }
-  row["ready"] = std::ranges::any_of(
-      json::items_of(item, "status", "conditions"), [](const json::Value& each) {
-        return text_at(each, "type") == "Ready" && text_at(each, "status") == "True";
-      });
-  if (kind == "nodes") {
-    row["cordoned"] = json::get_bool(item, "spec", "unschedulable");
-    return row;
-  }
-  std::int64_t restarts = 0;
-  row["status"] = text_at(item, "status", "phase");
-  for (const json::Value& container : json::items_of(item, "status", "containerStatuses")) {
-    restarts += json::get_int(container, "restartCount").value_or(0);
-    if (const auto why = text_at(container, "state", "waiting", "reason"); !why.empty())
-      row["status"] = why;
-  }
-  if (json::find(item, "metadata", "deletionTimestamp") != nullptr) row["status"] = "Terminating";
-  row["restarts"] = restarts;
-  row["node"] = text_at(item, "spec", "nodeName");
-  return row;
-}
 
 Task<Result<Board>> named_board(Context* context, std::string name) {
   const Cluster cluster = CO_TRY(co_await observe_cluster(context));
@@ -108,20 +77,6 @@ void redact_strings(json::Value& value, const std::set<std::string>& secrets) {
 }
 
 }  // namespace
-
-Task<Result<json::Value>> summarize(Session session, std::string kind) {
-  json::Array rows;
-  std::string next;
-  do {
-    const json::Value page = CO_TRY(co_await ask(
-        session, "GET",
-        std::format("/api/v1/{}?limit=250&continue={}", kind, http::percent_encode(next)), {}));
-    for (const json::Value& item : json::items_of(page, "items"))
-      rows.push_back(summarize_item(kind, item));
-    next = text_at(page, "metadata", "continue");
-  } while (!next.empty() && rows.size() < summary_items_max);
-  co_return json::Object{{"items", std::move(rows)}, {"truncated", !next.empty()}};
-}
 
 Command logs(Context* context, protocol::ShowLogs request) {
   const bool previous = request.previous;

@@ -6,6 +6,7 @@
 #include "firmware/operations/backup/inventory.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/status/cluster_facts.h"
+#include "firmware/operations/status/summary.h"
 #include "firmware/operations/volumes/volume.h"
 #include "platform/base/human_size.h"
 #include "platform/base/text.h"

@@ -4,6 +4,8 @@
 #include "firmware/operations/settings/listing.h"
 #include "firmware/operations/status/cluster_facts.h"
 #include "firmware/operations/status/dashboard/history.h"
+#include "firmware/operations/status/dashboard/pod_details.h"
+#include "firmware/operations/status/summary.h"
 #include "firmware/protocol/trends_report.h"
 #include "platform/async/sync.h"
 
@@ -37,6 +39,10 @@ Task<Result<json::Value>> DashboardData::fetch(std::string path) {
     const Board board = CO_TRY(cluster_.find(name));
     co_return co_await call(&context_, board,
                             "GET /v1/logs?source=server&after=1&run=" + board.status.run);
+  }
+  if (path.starts_with(pod_details_path)) {
+    const Session session = CO_TRY(cluster_.api(context_));
+    co_return co_await load_pod_details(session, path);
   }
   if (path.starts_with(history_path)) co_return co_await load_history(&context_, cluster_, path);
   if (path == "/api/settings") co_return co_await list_settings(&context_, cluster_.boards);

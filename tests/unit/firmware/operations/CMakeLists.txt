@@ -3,5 +3,5 @@ tripod_test(firmware_operations_test LABEL unit
     claim_retention_test.cpp release_test.cpp restic_test.cpp volume_test.cpp workers_test.cpp
   DEPS tripod_cli tripod_node_config dep_lzma)
 
-tripod_test(firmware_objects_test LABEL unit SOURCES objects_test.cpp DEPS tripod_operations)
+tripod_test(firmware_objects_test LABEL unit SOURCES manifest_test.cpp objects_test.cpp DEPS tripod_operations)
 tripod_test(firmware_settings_test LABEL unit SOURCES settings_test.cpp DEPS tripod_operations)

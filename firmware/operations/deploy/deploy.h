@@ -1,0 +1,11 @@
+#pragma once
+// `tripod deploy`: applies or deletes a manifest's objects, once a dry run of each has passed.
+
+#include "firmware/operations/context.h"
+#include "firmware/protocol/requests/deploy.h"
+
+namespace tripod::operations {
+
+Command deploy(Context* context, protocol::Deploy request);
+
+}  // namespace tripod::operations

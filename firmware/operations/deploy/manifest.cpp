@@ -1,0 +1,73 @@
+#include "firmware/operations/deploy/manifest.h"
+
+#include <algorithm>
+#include <cctype>
+
+#include "firmware/kube/object.h"
+#include "firmware/operations/explanation.h"
+#include "platform/json/items.h"
+#include "platform/yaml/yaml.h"
+
+namespace tripod::operations {
+namespace {
+
+constexpr std::size_t manifest_objects_max = 500;
+
+/// It becomes a part of a request's path.
+bool is_api_version(std::string_view text) {
+  const auto is_allowed = [](unsigned char c) {
+    return std::isalnum(c) != 0 || c == '.' || c == '-' || c == '/';
+  };
+  return std::ranges::all_of(text, is_allowed) && std::ranges::count(text, '/') <= 1;
+}
+
+Result<> add_manifest_object(json::Value object, std::vector<json::Value>& objects) {
+  const std::size_t number = objects.size() + 1;
+  const std::string kind(json::get_string(object, "kind"));
+  const std::string_view version = json::get_string(object, "apiVersion");
+  if (kind.empty() || version.empty())
+    return refuse(
+        "object {} needs an apiVersion and a kind; a Compose file or the values of a "
+        "chart are no manifest",
+        number);
+  if (!is_api_version(version))
+    return refuse("object {} has the apiVersion \"{}\"; expected one such as apps/v1", number,
+                  version);
+  if (kind.ends_with("List") && json::get_array(object, "items") != nullptr) {
+    for (const json::Value& item : json::items_of(object, "items"))
+      TRY(add_manifest_object(item, objects));
+    return {};
+  }
+  if (kube::name_of(object).empty())
+    return refuse("object {} ({}) needs a text as metadata.name", number, kind);
+  const json::Value* name_space = json::find(object, "metadata", "namespace");
+  if (name_space != nullptr && !name_space->is_string() && !name_space->is_null())
+    return refuse("object {} ({}) needs a text as metadata.namespace", number, kind);
+  if (number > manifest_objects_max)
+    return refuse("the manifest has more than {} objects", manifest_objects_max);
+  for (const char* field :
+       {"uid", "resourceVersion", "generation", "creationTimestamp", "managedFields"})
+    json::erase(object, {"metadata", field});
+  objects.push_back(std::move(object));
+  return {};
+}
+
+}  // namespace
+
+Result<std::vector<json::Value>> read_manifest(std::string_view text) {
+  auto documents = yaml::parse_all(text, {.bytes_max = manifest_bytes_max});
+  if (!documents) return wrap("the manifest cannot be read", documents.error());
+  std::vector<json::Value> objects;
+  for (yaml::Document& document : *documents) {
+    if (!document.duplicates.empty())
+      return refuse(
+          "a key stands twice; a line of three hyphens may be missing between two "
+          "objects: {}",
+          document.duplicates);
+    if (!document.value.is_null()) TRY(add_manifest_object(std::move(document.value), objects));
+  }
+  if (objects.empty()) return refuse("the manifest has no objects");
+  return objects;
+}
+
+}  // namespace tripod::operations
