@@ -8,12 +8,13 @@ namespace tripod::web {
 namespace {
 
 /// The first segments of the addresses in static/page.js.
-constexpr std::string_view page_sections[] = {"/",        "/access",   "/alerts",  "/backups",
-                                              "/boards",  "/history",  "/network", "/settings",
-                                              "/updates", "/workloads"};
+constexpr std::string_view page_sections[] = {"/",         "/access",  "/alerts",   "/applications",
+                                              "/backups",  "/boards",  "/history",  "/network",
+                                              "/settings", "/updates", "/workloads"};
 
 std::string content_type_of(std::string_view name) {
   if (name.ends_with(".js")) return "text/javascript; charset=utf-8";
+  if (name.ends_with(".yaml")) return "text/plain; charset=utf-8";
   return name.ends_with(".css") ? "text/css; charset=utf-8" : "text/html; charset=utf-8";
 }
 

@@ -23,6 +23,13 @@ interface Info {
   fingerprint: string;
 }
 
+interface Authority {
+  kind: "local" | "cluster";
+  certificate: string;
+  signsConsole: boolean;
+  fingerprint?: string;
+}
+
 interface Status {
   quorum: boolean;
   survival: {level: Tone, sentence: string};
@@ -75,6 +82,7 @@ interface ConsoleState {
   unsavedFile: boolean;
   kitSaved?: boolean;
   localName?: string;
+  usesLocalCA?: boolean;
 }
 
 interface Release {
@@ -146,8 +154,44 @@ interface Backup {
 
 type Pod = Record<"namespace" | "name" | "status" | "node", string> &
   {ready: boolean, restarts: number};
-type ClusterEvent = Record<"time" | "name" | "type" | "reason" | "message", string>;
+type ClusterEvent = Record<"time" | "namespace" | "name" | "type" | "reason" | "message", string>;
 type Finding = Record<"test" | "verdict" | "message", string>;
+
+interface ContainerState {
+  running?: object;
+  waiting?: {reason: string, message?: string};
+  terminated?: {exitCode: number, reason: string, message?: string};
+}
+
+interface Container {
+  name: string;
+  image: string;
+  init: boolean;
+  ready?: boolean;
+  restartCount?: number;
+  state?: ContainerState;
+  lastState?: ContainerState;
+}
+
+type PodDetails = Pod & {containers: Container[], events: ClusterEvent[]};
+type AppBackup = {state: string, time?: string};
+type BoardFailure = Record<"board" | "verdict" | "cause" | "reason" | "advice" | "claim", string>;
+
+interface App {
+  namespace: string;
+  kind: string;
+  name: string;
+  ready: number;
+  wanted: number;
+  addresses: string[];
+  pods: {name: string, board: string, ready: boolean, status: string}[];
+  claims: {name: string, class: string, boards: string[], backup: AppBackup}[];
+  backup: AppBackup;
+  verdict: string;
+  accepted: boolean;
+  warning?: string;
+  failures: BoardFailure[];
+}
 
 interface BlankBoard {
   address: string;
@@ -221,6 +265,7 @@ interface Job {
   mayRetry: boolean;
   download: string;
   downloaded: boolean;
+  nextAuthorityIsLocal?: boolean;
   confirmed?: boolean;
   declined?: boolean;
   command?: string;

@@ -74,7 +74,8 @@ class Answers(http.server.BaseHTTPRequestHandler):
         content = self.server.blobs.get(self.path.partition("?")[0].rpartition("/")[2])
         kind = "application/octet-stream"
         if "/manifests/" in self.path:
-            content, kind = self.server.others.get(self.path.split("/")[2], self.server.image).manifest, image_files.MANIFEST
+            repository = self.path.removeprefix("/v2/").partition("/manifests/")[0]
+            content, kind = self.server.others.get(repository, self.server.image).manifest, image_files.MANIFEST
         self.send_response(404 if content is None else 200)
         self.send_header("Content-Type", kind)
         self.send_header("Content-Length", len(content or b""))

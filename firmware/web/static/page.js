@@ -10,6 +10,10 @@ import {beginSession, info, isReadOnly, sessionEvents, token} from "./lib/sessio
 import {credentialsPage} from "./pages/access/credentials.js";
 import {keysPage} from "./pages/access/keys.js";
 import {alertsPage} from "./pages/alerts.js";
+import {applicationPage} from "./pages/applications/application.js";
+import {deployPage} from "./pages/applications/deploy.js";
+import {applicationsPage} from "./pages/applications/list.js";
+import {podPage} from "./pages/applications/pod.js";
 import {restorePage} from "./pages/backups/restore.js";
 import {backupServerPage} from "./pages/backups/server.js";
 import {backupsPage} from "./pages/backups/summary.js";
@@ -37,7 +41,11 @@ const PAGES = {
   "/boards": boardsPage,
   "/boards/*": boardPage,
   "/boards/*/logs/*": logsPage,
+  "/applications": applicationsPage,
+  "/applications/*/*/*": applicationPage,
   "/workloads": workloadsPage,
+  "/workloads/*/*": podPage,
+  "/workloads/*/*/*/*": podPage,
   "/backups": backupsPage,
   "/alerts": alertsPage,
   "/network": addressesPage,
@@ -53,6 +61,7 @@ const PAGES = {
  * @type {Record<string, Page>}
  */
 const CONSOLE_PAGES = {
+  "/applications/deploy": deployPage,
   "/boards/*/disk": diskPage,
   "/backups/server": backupServerPage,
   "/backups/restore": restorePage,

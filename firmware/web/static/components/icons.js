@@ -6,6 +6,7 @@ const RING = "M12 3a9 9 0 1 0 0 18 9 9 0 0 0 0-18";
 const PATHS = {
   logo: "M12 5 4 19h16zM12 3a2 2 0 1 0 .01 0M4 17a2 2 0 1 0 .01 0M20 17a2 2 0 1 0 .01 0",
   overview: "M3 11l9-8 9 8M5 10v10h5v-6h4v6h5V10",
+  applications: "M4 4h6v6H4zM14 4h6v6h-6zM4 14h6v6H4zM14 14h6v6h-6z",
   boards: "M6 6h12v12H6zM10 10h4v4h-4zM9 3v3m6-3v3M9 18v3m6-3v3M3 9h3m-3 6h3m12-6h3m-3 6h3",
   workloads: "M12 3l8 4.5v9L12 21l-8-4.5v-9zM4 7.5l8 4.5 8-4.5M12 12v9",
   backups: "M3 4h18v5H3zM5 9v11h14V9M10 13h4",

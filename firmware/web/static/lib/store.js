@@ -75,6 +75,10 @@ export const status = resource("status", 2);
 export const settings = resource("settings", 30);
 /** @type {Resource<{jobs: Job[], absent: string[]}>} */
 export const pastJobs = resource("history", 15);
+/** @type {Resource<{apps: App[]}>} */
+export const applications = resource("apps", 5);
+/** @type {Resource<{items: ClusterEvent[]}>} */
+export const events = resource("events", 3);
 
 export const boards = () => status.value?.boards ?? [];
 export const localName = () => boards().map((board) => board.console?.localName).find(Boolean);

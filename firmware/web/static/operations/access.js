@@ -8,7 +8,7 @@ import {call, download} from "../lib/api.js";
 import {listOf} from "../lib/format.js";
 import {beginSession, forgetSession} from "../lib/session.js";
 import {answers, boards, invalidateAll} from "../lib/store.js";
-import {operationDialog} from "./operation_form.js";
+import {operationDialog, runOperation} from "./operation_form.js";
 
 export const KIT_FILE = "tripod-recovery-kit.tar.gz";
 
@@ -57,3 +57,10 @@ export const renewCertificates = () => operationDialog("Renew the certificates",
   fields: paragraph("Each board gets new certificates. The browser may warn once more."),
   verb: "Renew them", command: () => ({command: "certs renew"}),
 });
+
+export const repairLocalCA = () =>
+  runOperation("Repair the CA for local names", {command: "certs local-ca", flags: {repair: true}});
+export const replaceLocalCA = () => runOperation("Replace the CA for local names",
+  {command: "certs local-ca", flags: {replace: true}});
+export const useLocalCA = () =>
+  runOperation("Change the console's CA", {command: "certs local-ca", flags: {console: "local"}});

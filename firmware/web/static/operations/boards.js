@@ -8,6 +8,7 @@ import {fill} from "../lib/dom.js";
 import {sentence, size} from "../lib/format.js";
 import {otherConsole} from "../lib/jobs.js";
 import {answers, boards} from "../lib/store.js";
+import {pauseNotice} from "../views/pauses.js";
 import {operationDialog, runOperation} from "./operation_form.js";
 
 export const ROLES = [
@@ -98,7 +99,8 @@ export const eraseBoard = (name) => operationDialog(`Erase ${name}`, {
 
 /** @param {string} name */
 export const rebootBoard = (name) => operationDialog(`Reboot ${name}`, {
-  fields: paragraph("Its pods move to other boards first, as far as they can."),
+  fields: [paragraph("Its pods move to other boards first, as far as they can."),
+    pauseNotice("drain", name)],
   verb: "Reboot it", command: commandFor("reboot", name),
 });
 
@@ -123,7 +125,8 @@ export const testBoard = (name) => operationDialog(`Test ${name}`, {
 });
 
 export const rebootAll = () => operationDialog("Reboot all boards", {
-  fields: paragraph("One board after another reboots, and its pods move to the others."),
+  fields: [paragraph("One board after another reboots, and its pods move to the others."),
+    pauseNotice("drain")],
   verb: "Reboot them", command: () => ({command: "reboot", flags: {all: true}}),
 });
 

@@ -7,6 +7,7 @@ import {countOf} from "../lib/format.js";
 function titleOfChange(names, flags) {
   const verb = flags["dry-run"] ? "Check" : "Change";
   if (names.join() === "services.load-balancer-pool") return `${verb} the applications' addresses`;
+  if (names.includes("ingress.local-names")) return `${verb} the names for applications`;
   if (names.length === 1) {
     return names[0].endsWith("-") ? `Reset ${names[0].slice(0, -1)}` : `${verb} ${names[0]}`;
   }
@@ -21,6 +22,8 @@ const TITLES = {
   "address set": () => "Change the cluster's address",
   "adopt": () => "Make the cluster",
   "alerts test": () => "Send a test alert",
+  "apps accept": ([app, risk]) =>
+    risk === "none" ? `Warn of ${app} again` : `Accept the risk of ${app}`,
   "backup": (_, {now}) => now ? "Back up" : "Back up to a file",
   "backup list": () => "List the backups",
   "board add": () => "Add a board",
@@ -28,10 +31,14 @@ const TITLES = {
   "board replace": ([board]) => `Replace ${board}`,
   "board reset": ([board]) => `Erase ${board}`,
   "board uncordon": ([board]) => `Let ${board} take pods`,
+  "certs local-ca": (_, flags) => flags.console
+    ? "Change the console's CA"
+    : `${flags.replace ? "Replace" : "Repair"} the CA for local names`,
   "certs renew": () => "Renew the certificates",
   "certs rotate": (_, {finish}) => `Replace the cluster's keys, step ${finish ? 2 : 1}`,
   "config apply": ([board]) => `Edit the settings of ${board}`,
   "config set": titleOfChange,
+  "deploy": (_, {remove}) => remove ? "Remove an application" : "Deploy an application",
   "disk remove": ([board]) => `Delete files on ${board}`,
   "move": () => "Move to another network",
   "reboot": ([board = "all boards"]) => `Reboot ${board}`,
@@ -42,7 +49,10 @@ const TITLES = {
   "support": () => "Make a support archive",
   "update": () => "Update the boards",
   "volume promote": ([claim]) => `Use the older copy of ${claim}`,
+  "volume remove-old": ([claim]) => `Delete the old data of ${claim}`,
   "volume repair": ([claim]) => `Repair ${claim}`,
+  "volume replicate": ([claim], {cancel}) =>
+    cancel ? `Leave ${claim} on one board` : `Keep ${claim} on two boards`,
   "volume restore": ([claim]) => `Restore ${claim}`,
 };
 

@@ -28,6 +28,7 @@ const SHOWN_UPLOAD_BYTES_MIN = 1 << 20;
 /** @type {Record<string, string>} */
 const RISKS = {
   "force": "This turns the safety checks off. The cluster may stop, and data may be lost.",
+  "force-conflicts": "Another tool has set these fields, and may change them back.",
   "no-drain": "The board's pods are stopped without being moved to other boards first.",
   "no-rollback": "The change is kept even if the board does not work with it.",
   "no-volumes": "The data of the volumes are left out.",

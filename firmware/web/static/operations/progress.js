@@ -47,14 +47,16 @@ function question(operation) {
 }
 
 /** @param {Job} job */
-function nextAddress({nextURL, nextAuthority: pem}) {
+function nextAddress({nextURL, nextAuthority: certificate, nextAuthorityIsLocal}) {
+  const kind = nextAuthorityIsLocal ? "local" : "cluster";
   return callout("notice",
     paragraph(strong("The console moves to "), link(nextURL)),
     paragraph("The boards go on by themselves. Wait about a minute, open the console there, and " +
       "log in with your password. The browser warns once more; choose Advanced, and go on."),
     buttons(
       element("a", {href: nextURL, target: "_blank", class: "button primary"}, "Open the console")),
-    pem && more("Avoid that warning", trustAdvice(pem)));
+    certificate &&
+      more("Avoid that warning", trustAdvice({kind, certificate, signsConsole: true})));
 }
 
 /** @param {Job} job */

@@ -5,7 +5,8 @@ import {link} from "../components/layout.js";
 import {capitalized} from "../lib/format.js";
 import {otherConsole} from "../lib/jobs.js";
 import {pathOf} from "../lib/router.js";
-import {changePassword, renewCertificates} from "./access.js";
+import {changePassword, renewCertificates, repairLocalCA, replaceLocalCA} from "./access.js";
+import {cancelReplication, replicateClaim} from "./applications.js";
 import {backUpNow, backUpToFile, promoteVolume, repairVolume, restoreAsAdvised} from "./backups.js";
 import {addBoard, eraseBoard, rebootBoard, recover, removeBoard, replaceBoard, uncordonBoard}
   from "./boards.js";
@@ -39,6 +40,9 @@ const BUTTONS = {
   "board replace": ([name]) => action(`Replace ${name}…`, () => replaceBoard(name)),
   "board reset": ([name]) => action(`Erase ${name}…`, () => eraseBoard(name)),
   "board uncordon": ([name]) => action("Let it take pods", () => uncordonBoard(name)),
+  "certs local-ca": (_, {flags}) => flags.replace
+    ? action("Replace that CA…", replaceLocalCA)
+    : action("Repair that CA", repairLocalCA),
   "certs renew": () => action("Renew the certificates…", renewCertificates),
   "certs rotate": () => actionLink("/access/keys", "Replace the cluster's keys"),
   "config edit": ([name]) => action("Edit its settings…", () => editSettingsAsText(name)),
@@ -57,6 +61,9 @@ const BUTTONS = {
   "volume list": () => pageLink("See the volumes", "workloads"),
   "volume promote": ([claim]) => action("Use the older copy…", () => promoteVolume(claim)),
   "volume repair": ([claim]) => action("Repair it…", () => repairVolume(claim)),
+  "volume replicate": ([claim], {flags}) => flags.cancel
+    ? action("Leave it on one board…", () => cancelReplication(claim))
+    : action("Try it again…", () => replicateClaim(claim)),
   "volume restore": ([claim], {flags, needsInput}) => needsInput
     ? actionLink(pathOf("backups", "restore", claim), "Restore it")
     : action("Restore it…", () => restoreAsAdvised(claim, flags)),

@@ -2,16 +2,17 @@
 
 import {action, actionLink} from "../components/dialog.js";
 import {icon} from "../components/icons.js";
-import {box, callout, card, facts, link, loaded, muted, pageHeader, paragraph, row, rows, strong,
-  view} from "../components/layout.js";
+import {box, buttons, callout, card, facts, link, loaded, muted, pageHeader, paragraph, row, rows,
+  strong, table, view} from "../components/layout.js";
 import {element, live} from "../lib/dom.js";
 import {ago, countOf} from "../lib/format.js";
 import {pathOf} from "../lib/router.js";
 import {isReadOnly} from "../lib/session.js";
-import {answers, boards, localName, pastJobs, status} from "../lib/store.js";
+import {Resource, answers, boards, localName, pastJobs, status} from "../lib/store.js";
 import {isKitSaved, saveKit} from "../operations/access.js";
 import {boardTiles} from "../views/board_tiles.js";
 import {problemCard} from "../views/problems.js";
+import {appLink, hasRisk, verdictBadge} from "../views/verdicts.js";
 import {jobRows} from "./history.js";
 
 const hasSchedule = () => boards().some((board) => board.backupSeconds);
@@ -80,6 +81,18 @@ function health(cluster) {
   ];
 }
 
+/** @param {typeof import("../lib/store.js").applications} verdicts */
+function applicationRisks(verdicts) {
+  const apps = verdicts.read()?.apps;
+  if (apps?.length === 0) {
+    return card("Applications", muted("There is no application yet."),
+      buttons(actionLink("/applications/deploy", "Deploy an application")));
+  }
+  const risky = apps?.filter((app) => hasRisk(app) && !app.accepted);
+  return risky?.length > 0 && card("Applications at risk", loaded(verdicts,
+    () => table(risky, {"Application": appLink, "If a board dies": verdictBadge})));
+}
+
 function unfinishedSetup() {
   const job = pastJobs.read()?.jobs.find(({id, mayRetry}) =>
     mayRetry && boards().some((board) => board.console?.jobID === id));
@@ -100,6 +113,8 @@ export const overviewPage = () => [
   pageHeader("Overview", ""),
   live(unfinishedSetup),
   view(status, health),
+  // Verdicts cost the board more than its status, and this page often stays open.
+  live(applicationRisks.bind(null, new Resource("apps", 30))),
   live(() => box("columns",
     card("This cluster", loaded(status, essentials)),
     card("Latest operations", loaded(pastJobs,

@@ -14,7 +14,8 @@ import {changeSetting, resetSetting} from "../operations/settings.js";
 const TOPICS = [
   {id: "data", title: "Backups and volumes", sections: ["backup", "storage"]},
   {id: "alerts", title: "Alerts and updates", sections: ["alerts", "update", "metrics"]},
-  {id: "network", title: "Network", sections: ["services", "ingress", "network", "outgoing", "balancer"]},
+  {id: "network", title: "Network",
+    sections: ["services", "ingress", "network", "outgoing", "balancer"]},
   {id: "pods", title: "Images and pods", sections: ["registries", "kubelet", "scheduler"]},
   {id: "boards", title: "Boards", sections: ["board", "node"]},
   {id: "database", title: "Database", sections: ["etcd"]},

@@ -11,6 +11,7 @@ import {answers, boards, settings, status, valueOf} from "../lib/store.js";
 import {operationDialog} from "../operations/operation_form.js";
 import {changeSetting} from "../operations/settings.js";
 import {versionOf} from "../views/board_tiles.js";
+import {pauseNotice} from "../views/pauses.js";
 
 const PROCEDURE = "One board after another restarts with the new release, and goes back by " +
   "itself if that does not work.";
@@ -31,7 +32,7 @@ function commandForFiles(files) {
 }
 
 const updateFromFiles = () => operationDialog("Update from files", {
-  fields: [paragraph(PROCEDURE), input("files", "Files of the release", {
+  fields: [paragraph(PROCEDURE), pauseNotice("restart"), input("files", "Files of the release", {
     type: "file", multiple: true, required: true,
     hint: "Choose the .img.xz and the .manifest for each kind of board, and SHA256SUMS. Take " +
       "them from a source that you trust.",
@@ -41,7 +42,8 @@ const updateFromFiles = () => operationDialog("Update from files", {
 
 /** @param {Release["offered"]} offered */
 const updateTo = ({channel, version}) => operationDialog(`Update to ${version}`, {
-  fields: paragraph(`The release is downloaded, and its signature is verified. ${PROCEDURE}`),
+  fields: [paragraph(`The release is downloaded, and its signature is verified. ${PROCEDURE}`),
+    pauseNotice("restart")],
   verb: "Update", command: () => ({command: "update", args: [channel]}),
 });
 

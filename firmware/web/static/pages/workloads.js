@@ -1,10 +1,9 @@
 // The pods, their replicated volumes, and the events of Kubernetes.
 
 import {badge, card, muted, pageHeader, table, view} from "../components/layout.js";
-import {ago, listOf, sentence, size} from "../lib/format.js";
-import {resource, status} from "../lib/store.js";
-
-const EVENTS_MAX = 50;
+import {listOf, sentence, size} from "../lib/format.js";
+import {events, resource, status} from "../lib/store.js";
+import {eventTable, podLink, podState} from "../views/pods.js";
 
 /** @type {Record<string, Tone>} */
 const VOLUME_TONES = {Healthy: "good", Degraded: "warning", Recovering: "warning", Full: "error",
@@ -13,9 +12,8 @@ const VOLUME_TONES = {Healthy: "good", Degraded: "warning", Recovering: "warning
 /** @param {{items: Pod[], truncated: boolean}} list */
 const pods = ({items, truncated}) => [
   table(items, {
-    "Pod": ({namespace, name}) => `${namespace}/${name}`,
-    "State": (pod) => badge(pod.ready || pod.status === "Succeeded" ? "good" : "warning",
-      pod.status === "Running" && !pod.ready ? "Not ready" : pod.status),
+    "Pod": ({namespace, name}) => podLink(namespace, name, `${namespace}/${name}`),
+    "State": (pod) => podState(pod),
     "Restarts": ({restarts}) => restarts,
     "Board": ({node}) => node,
   }, "There are no pods yet."),
@@ -33,19 +31,10 @@ const volumes = (cluster) => table(cluster.volumes, {
   "Mounted": ({mounted}) => mounted ? "Yes" : "No",
 }, "No application has a replicated volume.");
 
-/** @param {{items: ClusterEvent[]}} list */
-const events = ({items}) =>
-  table([...items].sort((a, b) => b.time.localeCompare(a.time)).slice(0, EVENTS_MAX), {
-    "Object": ({name}) => name,
-    "When": ({time}) => time && ago(time),
-    "Event": ({type, reason}) => badge(type === "Warning" ? "warning" : "neutral", reason),
-    "Message": ({message}) => message,
-  }, "There are no recent events.");
-
 /** @type {Page} */
 export const workloadsPage = () => [
-  pageHeader("Workloads", "What runs on the cluster."),
+  pageHeader("Workloads", "The pods, volumes and events of all applications."),
   card("Pods", view(resource("pods", 3), pods)),
   card("Replicated volumes", view(status, volumes)),
-  card("Latest events", view(resource("events", 3), events)),
+  card("Latest events", view(events, ({items}) => eventTable(items))),
 ];

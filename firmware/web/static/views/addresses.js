@@ -1,6 +1,9 @@
 // The fields that give a cluster its addresses, by the names of their flags.
 
 import {input} from "../components/fields.js";
+import {boards} from "../lib/store.js";
+
+export const POOL = "services.load-balancer-pool";
 
 const FLAGS =
   ["address", "virtual-ip", "gateway", "nameservers", "ntp-servers", "load-balancer-pool"];
@@ -40,7 +43,19 @@ export const gatewayField = (hint) =>
   input("gateway", "Address of the router", {errors: "board.gateway", hint});
 
 export const poolField = () => input("load-balancer-pool", "Addresses for applications",
-  {errors: "services.load-balancer-pool", hint: "For example 192.168.1.20-192.168.1.29."});
+  {errors: POOL, hint: "For example 192.168.1.20-192.168.1.29."});
+
+export const presentPool = () =>
+  boards().find((board) => board.loadBalancerPool?.length)?.loadBalancerPool.join(", ");
+
+/** The pool of a cluster that runs. */
+export function rangeField() {
+  const network = networkOf(boards()[0]?.address);
+  return input(POOL, "Range of addresses", {
+    required: true, value: presentPool(),
+    hint: `For example ${network}240-${network}249. ${KEEP_FREE}`,
+  });
+}
 
 export const serverFields = () => [
   input("nameservers", "Name servers",

@@ -14,8 +14,8 @@ import {stateBadge, stateOf, titleOf} from "../operations/labels.js";
 const frame = document.getElementById("frame");
 
 /** @type {import("../components/icons.js").IconName[]} */
-const SECTIONS = ["overview", "boards", "workloads", "backups", "alerts", "network", "access",
-  "settings", "updates", "history"];
+const SECTIONS = ["overview", "applications", "boards", "workloads", "backups", "alerts", "network",
+  "access", "settings", "updates", "history"];
 
 /** @param {import("../components/icons.js").IconName} section */
 function sectionLink(section) {

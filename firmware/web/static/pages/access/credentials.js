@@ -7,7 +7,8 @@ import {badge, box, buttons, card, link, more, numbered, pageHeader, paragraph, 
 import {download} from "../../lib/api.js";
 import {element} from "../../lib/dom.js";
 import {status} from "../../lib/store.js";
-import {changePassword, isKitSaved, renewCertificates, saveKit} from "../../operations/access.js";
+import {changePassword, isKitSaved, renewCertificates, saveKit, useLocalCA}
+  from "../../operations/access.js";
 import {trustAdvice} from "../../views/trust.js";
 
 /** @type {(...lines: string[]) => HTMLElement} */
@@ -70,5 +71,8 @@ export const credentialsPage = () => [
       "if a card, a kubeconfig or a recovery kit was stolen."),
     buttons(button("Renew the certificates…", renewCertificates),
       link("/access/keys", "Replace the cluster's keys", "button")),
+    view(status, ({boards}) => !boards.some((board) => board.console?.usesLocalCA) && [
+      paragraph("The console can use a CA that is valid only for local names, and so is safe to " +
+        "import."), buttons(button("Use that CA…", useLocalCA))]),
     more("End the browser's warning", trustAdvice())),
 ];

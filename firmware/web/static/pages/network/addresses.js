@@ -5,27 +5,16 @@ import {input} from "../../components/fields.js";
 import {badge, buttons, card, facts, link, pageHeader, paragraph, table, view}
   from "../../components/layout.js";
 import {consoleURL} from "../../lib/format.js";
-import {boards, localName, status} from "../../lib/store.js";
+import {localName, status} from "../../lib/store.js";
 import {operationDialog, runOperation} from "../../operations/operation_form.js";
 import {commandForChange} from "../../operations/settings.js";
-import {KEEP_FREE, networkOf, tidied} from "../../views/addresses.js";
+import {KEEP_FREE, POOL, presentPool, rangeField, tidied} from "../../views/addresses.js";
 
-const POOL = "services.load-balancer-pool";
-
-const presentPool = () =>
-  boards().find((board) => board.loadBalancerPool?.length)?.loadBalancerPool.join(", ");
-
-function choosePool() {
-  const network = networkOf(boards()[0].address);
-  operationDialog("Addresses for applications", {
-    fields: input(POOL, "Range of addresses", {
-      required: true, value: presentPool(),
-      hint: `For example ${network}240-${network}249. ${KEEP_FREE}`,
-    }),
-    verb: "Preview the change",
-    command: (values) => commandForChange({set: {[POOL]: tidied(values[POOL])}}, "preview"),
-  });
-}
+const choosePool = () => operationDialog("Addresses for applications", {
+  fields: rangeField(),
+  verb: "Preview the change",
+  command: (values) => commandForChange({set: {[POOL]: tidied(values[POOL])}}, "preview"),
+});
 
 /** @param {string} present */
 const changeAddress = (present) => operationDialog("Address of the cluster", {

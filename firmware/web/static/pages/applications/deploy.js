@@ -1,0 +1,53 @@
+// Deploys the example or a pasted manifest, or removes it again. The operation tries it first.
+
+import {action, button, confirm} from "../../components/dialog.js";
+import {checkbox, input, textarea} from "../../components/fields.js";
+import {buttons, callout, card, link, more, pageHeader, paragraph}
+  from "../../components/layout.js";
+import {live} from "../../lib/dom.js";
+import {settings} from "../../lib/store.js";
+import {hasLocalNames, runsTraefik, setUpIngress} from "../../operations/applications.js";
+import {operationForm} from "../../operations/operation_form.js";
+
+/** @param {HTMLTextAreaElement} field */
+async function insertExample(field) {
+  const example = await (await fetch("/examples/notes.yaml")).text();
+  const isFree = !field.value.trim() || field.value === example || await confirm(
+    "Replace the manifest?", paragraph("The example takes the place of your text."), "Replace it");
+  if (!isFree) return;
+  field.value = example;
+  field.dispatchEvent(new Event("input", {bubbles: true}));
+}
+
+const namesNotice = () => settings.read() && !runsTraefik() && !hasLocalNames() && callout("notice",
+  paragraph("Names for applications are off, so the example would not be at notes.local."),
+  buttons(action("Turn on names…", setUpIngress)));
+
+/** @type {Page} */
+export function deployPage() {
+  const manifest = textarea("manifest", "Manifest", {
+    required: true, rows: 16, wrap: "off", errors: "FILE",
+    hint: "Kubernetes objects as YAML. They get all rights that they ask for, so take them only " +
+      "from a source that you trust. Keep a copy, to change or remove them later.",
+  });
+  return [
+    pageHeader("Deploy an application", link("/applications", "Back to all applications")),
+    live(namesNotice),
+    card("What to deploy", operationForm({
+      fields: [
+        paragraph("Paste a manifest, or try the example: a page of notes that survives the loss " +
+          "of a board. Nothing changes until you have seen the result of a dry run."),
+        buttons(button("Use the example", () => insertExample(manifest.querySelector("textarea")))),
+        manifest,
+        input("namespace", "Namespace",
+          {hint: "It is created if need be. Without one, the manifest decides."}),
+        more("Remove an application", checkbox("remove", "Delete the manifest's objects instead",
+          {hint: "Claims and their data stay."}))],
+      verb: "Start the dry run",
+      command: ({manifest: text, namespace, remove}) => ({
+        command: "deploy", args: ["manifest"], files: {manifest: text}, flags: {namespace, remove},
+      }),
+      next: buttons(link("/applications", "See the applications", "button primary")),
+    })),
+  ];
+}

@@ -1,0 +1,76 @@
+// What happens to an application if a board dies, and what the owner can do about it.
+
+import {action} from "../components/dialog.js";
+import {badge, link, muted, paragraph, row, rows, strong} from "../components/layout.js";
+import {element} from "../lib/dom.js";
+import {ago} from "../lib/format.js";
+import {pathOf} from "../lib/router.js";
+import {replicateClaim} from "../operations/applications.js";
+
+const ALTERNATIVES = new Intl.ListFormat("en-GB", {type: "disjunction"});
+
+/** @type {Record<string, [Tone, string]>} */
+const VERDICTS = {
+  "idle": ["neutral", "Not running"],
+  "keeps-serving": ["good", "Keeps serving"],
+  "restarts-elsewhere": ["good", "Restarts elsewhere"],
+  "unknown": ["notice", "Not known"],
+  "stops": ["warning", "Stops"],
+  "loses-data": ["error", "Loses data"],
+};
+
+/** @type {Record<string, [Tone, string]>} */
+const BACKUP_STATES = {
+  "outdated": ["warning", "Outdated"],
+  "excluded": ["neutral", "Left out"],
+  "unknown": ["notice", "Not known"],
+  "missing": ["warning", "None"],
+};
+
+/** @type {(app: App) => boolean} */
+export const hasRisk = ({verdict}) => ["unknown", "stops", "loses-data"].includes(verdict);
+/** @type {(app: App) => HTMLElement} */
+export const appLink = ({namespace, kind, name}) =>
+  link(pathOf("applications", namespace, kind, name), name);
+
+/** @param {App} app */
+export function verdictBadge({verdict, accepted}) {
+  const [tone, text] = VERDICTS[verdict];
+  return accepted ? badge("neutral", `${text} (accepted)`) : badge(tone, text);
+}
+
+/** @type {(app: App) => HTMLElement} */
+export const readiness = ({ready, wanted}) =>
+  badge(ready < wanted ? "warning" : wanted ? "good" : "neutral", `${ready} of ${wanted} ready`);
+
+/** @param {AppBackup} backup */
+export function lastBackup({state, time}) {
+  if (state === "no-data") return "It has no data";
+  return [BACKUP_STATES[state] && badge(...BACKUP_STATES[state]), time && ` ${ago(time)}`];
+}
+
+/** @type {(app: App) => Child} */
+export const addressesOf = ({addresses}) => addresses.length === 0
+  ? "None"
+  : addresses.map((address) => paragraph(/^https?:\/\/[^*]+$/.test(address)
+    ? element("a", {href: address, target: "_blank", rel: "noreferrer"}, address)
+    : address));
+
+/**
+ * Boards whose loss has the same effect share a row.
+ * @param {App} app
+ */
+export function failureRows({failures}) {
+  /** @type {(failure: BoardFailure) => string} */
+  const keyOf = ({verdict, reason}) => `${verdict} ${reason}`;
+  return rows([...new Set(failures.map(keyOf))].map((key) => {
+    const alike = failures.filter((each) => keyOf(each) === key);
+    const {verdict, reason, advice, cause, claim} = alike[0];
+    const [tone, text] = VERDICTS[verdict];
+    return row({key, tone},
+      [strong(`Without ${ALTERNATIVES.format(alike.map(({board}) => board))}: ` +
+        text.toLowerCase()), paragraph(reason), advice && muted(advice)],
+      cause === "local-path" &&
+        action("Keep its data on two boards…", () => replicateClaim(claim), "primary"));
+  }));
+}
