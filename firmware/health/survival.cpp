@@ -31,10 +31,11 @@ bool is_working(const ClusterFacts& facts, const std::string& name) {
 }
 
 /// A vote counts if both the observer and the leader reach its board.
-void count_votes(const ClusterFacts& facts, Redundancy& found) {
+void count_votes(const ClusterFacts& facts, Redundancy& found, std::string_view except = {}) {
   for (const protocol::PeerReport& peer : found.leader->members) {
     if (peer.learner) continue;
     ++found.voters;
+    if (peer.name == except) continue;
     const BoardFacts* board = facts.find(peer.name);
     if (board == nullptr || !peer.connected || !is_working(facts, peer.name)) continue;
     ++found.working_voters;
@@ -44,14 +45,7 @@ void count_votes(const ClusterFacts& facts, Redundancy& found) {
 
 void count_copies(const ClusterFacts& facts, Redundancy& found) {
   for (const protocol::Volume& volume : protocol::parse_volumes(observed_volumes(facts))) {
-    if (!volume.has_data()) continue;
-    std::vector<std::string>& boards = found.copies[volume.claim];
-    const bool is_redundant = volume.state == "Healthy" || volume.state == "Full";
-    if (!is_redundant && volume.state != "Degraded") continue;
-    for (const protocol::Volume::Copy& copy : volume.copies) {
-      if (copy.current && is_working(facts, copy.board) && (is_redundant || boards.empty()))
-        boards.push_back(copy.board);
-    }
+    if (volume.has_data()) found.copies[volume.claim] = usable_copies(facts, volume);
   }
   if (facts.claims() == nullptr) return;
   // The time matters only for the entries' backups.
@@ -138,6 +132,25 @@ Sentence find_doubt(const ClusterFacts& facts, const Redundancy& found) {
 
 }  // namespace
 
+std::vector<std::string> usable_copies(const ClusterFacts& facts, const protocol::Volume& volume) {
+  std::vector<std::string> boards;
+  const bool is_redundant = volume.state == "Healthy" || volume.state == "Full";
+  if (!is_redundant && volume.state != "Degraded") return boards;
+  for (const protocol::Volume::Copy& copy : volume.copies) {
+    if (copy.current && is_working(facts, copy.board) && (is_redundant || boards.empty()))
+      boards.push_back(copy.board);
+  }
+  return boards;
+}
+
+bool has_control_plane_without(const ClusterFacts& facts, std::string_view board) {
+  const auto leader = std::ranges::find_if(facts.boards, &BoardFacts::leads);
+  if (!facts.has_quorum || leader == facts.boards.end()) return false;
+  Redundancy found{.leader = &*leader->status.etcd};
+  count_votes(facts, found, board);
+  return !find_outage(found);
+}
+
 Survival assess_survival(const ClusterFacts& facts) {
   using enum Survival::Level;
   if (!facts.has_quorum) return {error, "The cluster is down: its boards have no leader."};
@@ -150,7 +163,9 @@ Survival assess_survival(const ClusterFacts& facts) {
   if (const Sentence outage = find_outage(found)) return {error, *outage};
   if (const Sentence weakness = find_single_point_of_failure(found)) return {warning, *weakness};
   if (const Sentence doubt = find_doubt(facts, found)) return {warning, *doubt};
-  return {good, "The cluster and its data would survive the failure of any one board."};
+  return {good,
+          "The cluster and its claims would survive the failure of any one board. Each application "
+          "has its own verdict."};
 }
 
 }  // namespace tripod::health

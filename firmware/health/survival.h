@@ -3,6 +3,7 @@
 // address that clients know, and the data of its claims. Applications are not judged. Pure.
 
 #include "firmware/health/facts.h"
+#include "firmware/protocol/volume_report.h"
 
 namespace tripod::health {
 
@@ -23,5 +24,10 @@ constexpr std::array<std::string_view, 3> names_of(Survival::Level) {
 }
 
 Survival assess_survival(const ClusterFacts& facts);
+
+/// Whether the other boards have a quorum, serve the API and take changes.
+bool has_control_plane_without(const ClusterFacts& facts, std::string_view board);
+/// The working boards that can serve the volume's current data.
+std::vector<std::string> usable_copies(const ClusterFacts& facts, const protocol::Volume& volume);
 
 }  // namespace tripod::health

@@ -48,6 +48,17 @@ Answer ask_with_nominated(const NodeInfo& node, const PodInfo& pod, const Neighb
 
 }  // namespace
 
+std::vector<const NodeInfo*> feasible_nodes(const Nodes& nodes, const PodInfo& pod,
+                                            const Around& around) {
+  const Neighbours neighbours(nodes, pod, around.namespaces, *around.profile);
+  std::vector<const NodeInfo*> feasible;
+  for (const auto& [name, node] : nodes) {
+    if (!node.name.empty() && ask_with_nominated(node, pod, neighbours, around).reasons.empty())
+      feasible.push_back(&node);
+  }
+  return feasible;
+}
+
 Placement place(const Nodes& nodes, const PodInfo& pod, std::uint64_t seed, const Around& around) {
   Placement result;
   std::vector<const NodeInfo*> feasible;

@@ -45,6 +45,10 @@ struct Placement {
 Placement place(const Nodes& nodes, const PodInfo& pod, std::uint64_t seed,
                 const Around& around = {});
 
+/// All nodes that pass the filters, so all that place() may choose.
+std::vector<const NodeInfo*> feasible_nodes(const Nodes& nodes, const PodInfo& pod,
+                                            const Around& around);
+
 /// Makes room for an important pod: the pods that have to go, on the node where that hurts least.
 struct Preemption {
   std::string node;  // empty: nowhere

@@ -6,6 +6,7 @@
 #include "firmware/scheduler/devices/reserve.h"
 #include "firmware/scheduler/nomination.h"
 #include "firmware/scheduler/place.h"
+#include "firmware/scheduler/plugins/inputs.h"
 #include "firmware/scheduler/plugins/volumes.h"
 #include "firmware/scheduler/queue.h"
 #include "firmware/scheduler/series.h"
@@ -172,7 +173,6 @@ class Scheduler::Session {
   Task<void> evict(kube::ObjectPtr pod, PodPtr victim, std::string node);
   Around around(const PodInfo& pod, const Profile& profile, DeviceSearch& devices);
   Placement find_place(const PodInfo& pod, const Profile& profile, DeviceSearch& devices);
-  std::vector<Budget> budgets();
   std::string make_room(Scope& scope, const kube::ObjectPtr& pod, const PodPtr& info,
                         const Placement& placement, DeviceSearch& devices);
   std::string why_not_eligible(const PodInfo& pod) const;
@@ -203,12 +203,7 @@ class Scheduler::Session {
             parts_.world.clock.wall_now(),
             profile.device_binding_timeout};
   }
-  NamespaceLabels namespace_labels() {
-    return [this, object = kube::ObjectPtr()](std::string_view ns) mutable {
-      object = namespaces_.store().get(ns);
-      return object ? kube::labels_of(*object) : nullptr;
-    };
-  }
+  NamespaceLabels namespace_labels() { return labels_in(namespaces_.store()); }
   Volumes volumes(const Profile& profile) const {
     return {claims_.store(),
             volumes_.store(),
@@ -290,12 +285,7 @@ void Scheduler::Session::on_node(const kube::Change& change) {
 }
 
 const Profile* Scheduler::Session::profile_of(const json::Value& pod) const {
-  std::string_view name = json::get_string(pod, "spec", "schedulerName");
-  if (name.empty()) name = default_profile().name;
-  const auto& profiles = parts_.config.profiles;
-  const auto found =
-      std::ranges::find_if(profiles, [name](const ProfilePtr& each) { return each->name == name; });
-  return found == profiles.end() ? nullptr : found->get();
+  return find_profile(parts_.config.profiles, json::get_string(pod, "spec", "schedulerName"));
 }
 
 bool Scheduler::Session::is_ours(const json::Value& pod) const {
@@ -490,17 +480,7 @@ void Scheduler::Session::wait_for_volumes(PodInfo info, const Profile& profile, 
 
 Around Scheduler::Session::around(const PodInfo& pod, const Profile& profile,
                                   DeviceSearch& devices) {
-  Around around;
-  around.profile = &profile;
-  around.namespaces = namespace_labels();
-  if (!pod.claims.empty() || !pod.disks.empty()) {
-    around.volumes = [this, &pod, &profile](const NodeInfo& node) {
-      return refuse_volumes(volumes(profile), pod, node);
-    };
-    around.data_locality = [this, &pod, &profile](const NodeInfo& node) {
-      return data_locality(volumes(profile), pod, node);
-    };
-  }
+  Around around = around_of(volumes(profile), pod, namespace_labels());
   if (wants_devices(pod) && profile.may_refuse(Plugin::dynamic_resources)) {
     around.devices = [&devices](const NodeInfo& node) { return devices.refuse(node); };
     around.device_preference = [&devices](const NodeInfo& node) {
@@ -534,19 +514,6 @@ Placement Scheduler::Session::find_place(const PodInfo& pod, const Profile& prof
   nowhere.nodes = static_cast<int>(
       std::ranges::count_if(nodes_, [](const auto& each) { return !each.second.name.empty(); }));
   return nowhere;
-}
-
-std::vector<Budget> Scheduler::Session::budgets() {
-  std::vector<Budget> budgets;
-  for (const kube::ObjectPtr& each : budgets_.store().list()) {
-    const auto selector = kube::LabelSelector::from_object(json::find(*each, "spec", "selector"));
-    if (!selector) continue;
-    budgets.push_back(
-        {.ns = std::string(kube::namespace_of(*each)),
-         .pods = *selector,
-         .allowed = json::get_int(*each, "status", "disruptionsAllowed").value_or(0)});
-  }
-  return budgets;
 }
 
 /// Pods make room once; whoever waits for them to leave does not drive out more.
@@ -584,7 +551,8 @@ std::string Scheduler::Session::make_room(Scope& scope, const kube::ObjectPtr& p
     if (info->preempts) also_wait_for(Plugins(Plugin::default_preemption));
     return why;
   }
-  Preemption found = preempt(nodes_, *info, placement, budgets(), around(*info, profile, devices));
+  Preemption found = preempt(nodes_, *info, placement, budgets_in(budgets_.store()),
+                             around(*info, profile, devices));
   nominate(info->key, info, found.node);
   if (found.node.empty()) {
     also_wait_for(found.rejected_by);

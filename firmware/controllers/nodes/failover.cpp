@@ -12,16 +12,13 @@ namespace {
 
 constexpr std::string_view private_volume_kinds[] = {"emptyDir",    "configMap", "secret",
                                                      "downwardAPI", "projected", "image"};
-/// Host paths that every node has, and that hold no data of an application.
 constexpr std::string_view system_paths[] = {"/dev/",         "/etc/localtime/", "/etc/timezone/",
                                              "/lib/modules/", "/proc/",          "/run/",
                                              "/sys/",         "/var/run/"};
 
 std::string volume_obstacle(const FailoverView& view, const json::Value& volume) {
   const std::string_view name = json::get_string(volume, "name");
-  if (std::ranges::any_of(private_volume_kinds,
-                          [&](auto kind) { return json::find(volume, kind) != nullptr; }))
-    return {};
+  if (is_private_volume(volume)) return {};
   const std::string claim =
       json::find(volume, "ephemeral")
           ? std::format("{}-{}", kube::name_of(view.pod), name)
@@ -30,9 +27,7 @@ std::string volume_obstacle(const FailoverView& view, const json::Value& volume)
   if (!claim.empty() && (!persistent || !kube::replicated::volume_of(*persistent).empty()))
     return {};
   const json::Value& source = persistent ? *json::find(*persistent, "spec") : volume;
-  const std::string path = std::string(json::get_string(source, "hostPath", "path")) + "/";
-  if (std::ranges::any_of(system_paths, [&](auto prefix) { return path.starts_with(prefix); }))
-    return {};
+  if (is_system_path(json::get_string(source, "hostPath", "path"))) return {};
   if (json::find(source, "local") || json::find(source, "hostPath"))
     return std::format("the data of volume {} are on that node", name);
   if (!kube::writes_to_volume(view.pod, name) ||
@@ -62,6 +57,25 @@ bool has_own_toleration(const FailoverView& view) {
 }
 
 }  // namespace
+
+bool is_private_volume(const json::Value& volume) {
+  return std::ranges::any_of(private_volume_kinds,
+                             [&](auto kind) { return json::find(volume, kind) != nullptr; });
+}
+
+bool is_system_path(std::string_view path) {
+  const std::string folder = std::string(path) + "/";
+  return std::ranges::any_of(system_paths, [&](auto prefix) { return folder.starts_with(prefix); });
+}
+
+bool belongs_to_node(const json::Value& pod) {
+  const auto owner = kube::controller_of(pod);
+  return owner && (owner->kind == "DaemonSet" || owner->kind == "Node");
+}
+
+bool is_drained(const json::Value& pod) {
+  return !kube::is_pod_finished(pod) && kube::controller_of(pod) && !belongs_to_node(pod);
+}
 
 std::string failover_obstacle(const FailoverView& view) {
   const std::string_view choice = kube::annotation(view.pod, failover_annotation);

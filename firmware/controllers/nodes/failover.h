@@ -17,6 +17,15 @@ struct FailoverView {
   int default_toleration_seconds = 300;
 };
 
+/// One of spec.volumes that the kubelet makes for this pod alone.
+bool is_private_volume(const json::Value& volume);
+/// Every node has this host path, and it holds no data of an application.
+bool is_system_path(std::string_view path);
+/// It is a DaemonSet's or a static pod.
+bool belongs_to_node(const json::Value& pod);
+/// Whether a drain evicts it. Pods without a controller stay: nothing would make them again.
+bool is_drained(const json::Value& pod);
+
 /// Why the pod is not deleted now; empty: it is.
 std::string failover_obstacle(const FailoverView& view);
 

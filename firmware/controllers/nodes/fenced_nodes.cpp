@@ -123,9 +123,7 @@ Task<kube::ApiResult<json::Value>> FencedNodeController::read_controller(kube::O
 Task<kube::ApiResult<>> FencedNodeController::fail_over(kube::ObjectPtr cached, std::string node) {
   Fenced& fenced = fenced_.at(node);
   const std::string uid(kube::uid_of(*cached));
-  const auto owner = kube::controller_of(*cached);
-  const bool belongs_there = (owner && (owner->kind == "DaemonSet" || owner->kind == "Node")) ||
-                             fenced.later_pods.contains(uid);
+  const bool belongs_there = belongs_to_node(*cached) || fenced.later_pods.contains(uid);
   if (!kube::is_deleting(*cached) && (belongs_there || kube::is_pod_finished(*cached)))
     co_return kube::ApiResult<>();
   if (fenced.staying[uid] == kube::resource_version_of(*cached)) co_return kube::ApiResult<>();

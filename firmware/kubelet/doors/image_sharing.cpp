@@ -2,6 +2,7 @@
 
 #include <format>
 
+#include "firmware/kube/node_images.h"
 #include "platform/async/child_scope.h"
 #include "platform/base/encoding/base64.h"
 #include "platform/base/text.h"
@@ -10,7 +11,7 @@
 namespace tripod::kubelet {
 namespace {
 
-constexpr std::string_view peer_annotation = "tripod.dev/image-peer";
+constexpr std::string_view peer_annotation = kube::image_peer_annotation;
 constexpr Duration catalog_poll_period = std::chrono::seconds(5);
 /// After its last pod, so that a CronJob does not change the Node with each run.
 constexpr Duration image_use_lasts = std::chrono::minutes(15);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/kube/node_images.h"
 #include "firmware/kube/object.h"
 #include "firmware/kube/values/quantity.h"
 #include "firmware/kubelet/making/resources.h"
@@ -10,7 +11,6 @@
 namespace tripod::kubelet {
 namespace {
 
-constexpr std::size_t images_max = 50;
 constexpr std::size_t names_max = 5;  // of one image
 
 struct Condition {
@@ -89,7 +89,7 @@ json::Array make_images(const std::vector<Image>& images) {
   std::ranges::sort(largest, std::greater(), &Image::size_bytes);
   json::Array out;
   for (const Image* image : largest) {
-    if (out.size() == images_max) break;
+    if (out.size() == kube::node_images_max) break;
     json::Array names;
     for (const auto* all : {&image->digests, &image->tags}) {
       for (const std::string& name : *all)

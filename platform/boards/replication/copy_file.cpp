@@ -19,9 +19,6 @@
 namespace tripod::boards::replication {
 namespace {
 
-/// With less free space, the kubelet deletes images and then evicts pods.
-constexpr std::uint64_t free_percent_min = 15;
-
 std::string data_dir(const Layout& layout) {
   return layout.disk_root.substr(0, layout.disk_root.rfind('/'));
 }
