@@ -1,6 +1,6 @@
 """The dependency diagram of the house: who may include and link whom.
 
-cli, main -> appliance, console -> operations -> management -> node -> update, balancer, alerts, fencing, storage, kubelet, network, scheduler,
+cli, main -> appliance, console -> operations -> management -> node -> apps, update, balancer, alerts, fencing, storage, kubelet, network, scheduler,
 controllers -> election, apiserver -> kube, etcd -> platform
 """
 
@@ -61,6 +61,8 @@ FIRMWARE = {
     "firmware/kubelet": PLAIN | {"firmware/kube", "firmware/network"},
 }
 FIRMWARE["firmware/update"] = PLAIN | {"platform/boards", "firmware/kube", "firmware/apiserver"}
+FIRMWARE["firmware/apps"] = PLAIN | {"firmware/protocol", "firmware/health", "firmware/kube", "firmware/apiserver", "firmware/controllers",
+                                     "firmware/scheduler", "firmware/kubelet"}
 COMPOSED = set(PLATFORM) | set(FIRMWARE)
 FIRMWARE |= {
     "firmware/node": COMPOSED,

@@ -1,0 +1,73 @@
+#pragma once
+// The causes of verdicts, and their wording. Pure.
+
+#include "firmware/apps/report.h"
+
+namespace tripod::apps {
+
+enum class Cause : std::uint8_t {
+  none,
+  other_pods,
+  replica_lost,
+  unmanaged,
+  failover,
+  no_fencing,
+  slow_failover,
+  not_ready,
+  foreign_controller,
+  foreign_scheduler,
+  external_volume,
+  new_volume,
+  volume_state,
+  volume_room,
+  shared_claim,
+  registry,
+  privileged,
+  device_claim,
+  rollout,
+  order,
+  tolerates_taints,
+  service_selector,
+  foreign_address,
+  no_virtual_ip,
+  no_quorum,
+  no_place,
+  contested_room,
+  preempted,
+  no_controller,
+  bound_to_node,
+  not_evicted,
+  needs_fencing,
+  ordered_start,
+  job_fails,
+  device,
+  host_files,
+  image,
+  absent_source,
+  refused,
+  quota,
+  webhook,
+  ingress,
+  load_balancer,
+  local_path,
+  worker_data,
+  host_data,
+  sole_copy,
+};
+
+struct Finding {
+  /// With the verdict that this cause usually has.
+  explicit Finding(Cause why = Cause::none, std::string what = {});
+  Finding with_verdict(Verdict other) const;
+  /// Becomes `other` if that is worse.
+  void raise_to(const Finding& other);
+  bool is_better_than(const Finding& other) const;
+  Failure describe(std::string board) const;
+
+  Cause cause;
+  Verdict verdict;
+  std::string subject;  // fills the gap in its sentences
+  std::int64_t delay_s = 0;
+};
+
+}  // namespace tripod::apps

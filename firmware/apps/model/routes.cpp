@@ -1,0 +1,156 @@
+#include "firmware/apps/model/routes.h"
+
+#include "firmware/kube/address_leases.h"
+#include "firmware/kube/local_hosts.h"
+
+namespace tripod::apps {
+namespace {
+
+std::string bracketed(std::string_view host) {
+  return host.contains(':') ? std::format("[{}]", host) : std::string(host);
+}
+
+std::string host_and_port(std::string_view host, std::int64_t port) {
+  return std::format("{}:{}", bracketed(host), port);
+}
+
+/// Of a Service or an Ingress.
+std::vector<std::string> published_hosts(const json::Value& object) {
+  std::vector<std::string> hosts;
+  for (const json::Value& entry : json::items_of(object, "status", "loadBalancer", "ingress"))
+    hosts.emplace_back(json::get_string(entry, json::find(entry, "ip") ? "ip" : "hostname"));
+  return hosts;
+}
+
+Service parse_service(const json::Value& object) {
+  Service service{.key = kube::key_of(object),
+                  .selector = kube::LabelSelector::from_map(json::find(object, "spec", "selector")),
+                  .balancer_ips = published_hosts(object),
+                  .is_local = json::get_string(object, "spec", "externalTrafficPolicy") == "Local"};
+  if (service.selector.everything()) service.selector = kube::LabelSelector::nothing();
+  std::vector<std::string> hosts = service.balancer_ips;
+  for (const json::Value& ip : json::items_of(object, "spec", "externalIPs"))
+    hosts.emplace_back(json::as_string(ip));
+  if (!hosts.empty() && kube::pool_addresses_of(object).empty()) service.foreign_address = hosts[0];
+  const std::string_view cluster_ip = json::get_string(object, "spec", "clusterIP");
+  for (const json::Value& entry : json::items_of(object, "spec", "ports")) {
+    const std::int64_t port = json::get_int(entry, "port").value_or(0);
+    service.serves_web |= port == 80 || port == 443;
+    for (const std::string& host : hosts) service.addresses.push_back(host_and_port(host, port));
+    if (const auto node_port = json::get_int(entry, "nodePort"); node_port && hosts.empty())
+      service.node_ports.push_back(*node_port);
+    if (!cluster_ip.empty() && cluster_ip != "None")
+      service.inner_addresses.push_back(host_and_port(cluster_ip, port));
+  }
+  return service;
+}
+
+void select_pods(Service& service, const std::vector<Workload>& workloads) {
+  const auto namespace_of = [](const Workload& each) -> std::string_view {
+    return each.summary.name_space;
+  };
+  for (const Workload& workload :
+       std::ranges::equal_range(workloads, kube::split_key(service.key).first, {}, namespace_of)) {
+    if (service.selects(workload.template_labels)) service.workloads.insert(&workload);
+    for (const Pod& pod : workload.pods) {
+      if (!service.selects(pod.info->labels)) continue;
+      service.pods.push_back(&pod);
+      service.workloads.insert(&workload);
+    }
+  }
+}
+
+bool has_tls(const Snapshot& snapshot, const json::Value& ingress, std::string_view host) {
+  if (snapshot.local_hosts.is_owner(kube::namespace_of(ingress), host) &&
+      kube::annotation(ingress, "tripod.dev/local-certificate") != "false")
+    return true;
+  return std::ranges::any_of(
+      json::items_of(ingress, "spec", "tls"), [host](const json::Value& entry) {
+        const auto hosts = json::items_of(entry, "hosts");
+        return hosts.empty() || std::ranges::any_of(hosts, [host](const json::Value& each) {
+                 return kube::hosts_overlap(json::as_string(each), host);
+               });
+      });
+}
+
+/// Its controller is behind the Service that has the address in its status.
+void add_ingress(const Snapshot& snapshot, Services& services, const json::Value& ingress) {
+  const std::vector<std::string> published = published_hosts(ingress);
+  if (published.empty()) return;  // no controller serves it
+  const auto controller = std::ranges::find_if(services, [&](const auto& each) {
+    return each.second.serves_web && std::ranges::contains(each.second.balancer_ips, published[0]);
+  });
+  const auto add = [&](const json::Value* backend, std::string_view host, std::string_view path) {
+    if (backend == nullptr) return;
+    const auto found = services.find(
+        kube::make_key(kube::namespace_of(ingress), json::get_string(*backend, "service", "name")));
+    if (found == services.end()) return;
+    Service& service = found->second;
+    service.addresses.push_back(std::format("{}://{}{}",
+                                            has_tls(snapshot, ingress, host) ? "https" : "http",
+                                            bracketed(host.empty() ? published[0] : host),
+                                            path.size() > 1 && path.starts_with('/') ? path : ""));
+    if (controller == services.end()) {
+      service.foreign_address = published[0];
+    } else {
+      service.ingress_controllers.insert(controller->first);
+    }
+  };
+  add(json::find(ingress, "spec", "defaultBackend"), "", "");
+  for (const json::Value& rule : json::items_of(ingress, "spec", "rules")) {
+    for (const json::Value& path : json::items_of(rule, "http", "paths"))
+      add(json::find(path, "backend"), json::get_string(rule, "host"),
+          json::get_string(path, "path"));
+  }
+}
+
+std::string address_of_node(const Snapshot& snapshot, const std::string& name) {
+  if (const kube::ObjectPtr node = snapshot[kube::resources::nodes].get(name)) {
+    for (const json::Value& entry : json::items_of(*node, "status", "addresses")) {
+      if (json::get_string(entry, "type") == "InternalIP")
+        return std::string(json::get_string(entry, "address"));
+    }
+  }
+  return name;
+}
+
+}  // namespace
+
+Services read_services(const Snapshot& snapshot, const std::vector<Workload>& workloads) {
+  Services services;
+  for (const std::string& key : snapshot[kube::resources::services].keys()) {
+    services[key] = parse_service(*snapshot[kube::resources::services].get(key));
+    select_pods(services[key], workloads);
+  }
+  for (const std::string& key : snapshot[kube::resources::ingresses].keys())
+    add_ingress(snapshot, services, *snapshot[kube::resources::ingresses].get(key));
+  return services;
+}
+
+std::vector<std::string> addresses_of(const Snapshot& snapshot, const Services& services,
+                                      const Workload& workload) {
+  std::set<std::string> outer;
+  std::set<std::string> inner;
+  const auto add_port = [&](const Pod& pod, std::int64_t port) {
+    if (pod.is_ready)
+      outer.insert(host_and_port(address_of_node(snapshot, pod.info->node_name), port));
+  };
+  for (const auto& [key, service] : services) {
+    if (!service.workloads.contains(&workload)) continue;
+    outer.insert(service.addresses.begin(), service.addresses.end());
+    inner.insert(service.inner_addresses.begin(), service.inner_addresses.end());
+    for (const std::int64_t port : service.node_ports) {
+      for (const Pod* pod : service.pods) add_port(*pod, port);
+    }
+  }
+  for (const Pod& pod : workload.pods) {
+    for (const scheduler::HostPort& each : pod.info->host_ports) add_port(pod, each.port);
+  }
+  if (outer.empty()) return {inner.begin(), inner.end()};
+  std::vector<std::string> addresses(outer.begin(), outer.end());
+  std::ranges::stable_partition(addresses,
+                                [](const std::string& each) { return each.contains("://"); });
+  return addresses;
+}
+
+}  // namespace tripod::apps

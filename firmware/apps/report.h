@@ -1,0 +1,157 @@
+#pragma once
+// What is said about an application. `tripod apps -o json` prints these names.
+
+#include <array>
+
+#include "platform/json/fields.h"
+
+namespace tripod::apps {
+
+/// On a workload: the worst verdict that its owner accepts.
+inline constexpr std::string_view accept_annotation = "tripod.dev/accept-risk";
+
+/// From the best to the worst (docs/applications.md).
+enum class Verdict : std::uint8_t {
+  idle,
+  keeps_serving,
+  restarts_elsewhere,
+  unknown,
+  stops,
+  loses_data
+};
+constexpr std::array<std::string_view, 6> names_of(Verdict) {
+  return {"idle", "keeps-serving", "restarts-elsewhere", "unknown", "stops", "loses-data"};
+}
+constexpr bool is_risk(Verdict verdict) {
+  return verdict >= Verdict::unknown;
+}
+/// Nothing unless `name` is that of a risk.
+std::optional<Verdict> parse_risk(std::string_view name);
+
+/// What happens to an application if one board dies.
+struct Failure {
+  std::string board = {};
+  Verdict verdict = {};
+  std::string cause = {};    // a constant of finding.cpp
+  std::string reason = {};   // for the command line and the page
+  std::string remedy = {};   // for the command line
+  std::string advice = {};   // for the page
+  std::string claim = {};    // "namespace/name"
+  std::int64_t delay_s = 0;  // for which its pod tolerates the dead node
+
+  static void fields(auto& self, auto visit) {
+    visit("board", self.board);
+    visit("verdict", self.verdict);
+    visit("cause", self.cause);
+    visit("reason", self.reason);
+    visit("remedy", self.remedy);
+    visit("advice", self.advice);
+    visit("claim", self.claim, json::Empty::omitted);
+    visit("delaySeconds", self.delay_s);
+  }
+};
+
+struct Backup {
+  /// From the best to the worst. `outdated`: the newest backup has no good copy, but an older has.
+  enum class State : std::uint8_t { no_data, good, outdated, excluded, unknown, missing };
+
+  State state = {};
+  std::string time = {};
+
+  static void fields(auto& self, auto visit) {
+    visit("state", self.state);
+    visit("time", self.time, json::Empty::omitted);
+  }
+};
+constexpr std::array<std::string_view, 6> names_of(Backup::State) {
+  return {"no-data", "good", "outdated", "excluded", "unknown", "missing"};
+}
+
+struct PodSummary {
+  std::string name = {};
+  std::string board = {};
+  bool is_ready = false;
+  std::string status = {};
+
+  static void fields(auto& self, auto visit) {
+    visit("name", self.name);
+    visit("board", self.board);
+    visit("ready", self.is_ready);
+    visit("status", self.status);
+  }
+};
+
+struct ClaimSummary {
+  std::string name = {};
+  std::string storage_class = {};
+  std::vector<std::string> boards = {};  // with its current data
+  Backup backup = {};
+
+  static void fields(auto& self, auto visit) {
+    visit("name", self.name);
+    visit("class", self.storage_class);
+    visit("boards", self.boards);
+    visit("backup", self.backup);
+  }
+};
+
+struct App {
+  std::string name_space = {};
+  std::string kind = {};
+  std::string name = {};
+  std::int64_t ready = 0;
+  std::int64_t wanted = 0;
+  std::vector<std::string> addresses = {};
+  std::vector<PodSummary> pods = {};
+  std::vector<ClaimSummary> claims = {};
+  Backup backup = {};    // the worst of its data
+  Verdict verdict = {};  // the worst of all boards
+  bool is_accepted = false;
+  std::optional<Verdict> accepted_risk = {};
+  std::string warning = {};            // about an invalid annotation
+  std::vector<Failure> failures = {};  // of the boards that matter to it, the worst first
+
+  Verdict verdict_without(std::string_view board) const {
+    const auto found = std::ranges::find(failures, board, &Failure::board);
+    if (found != failures.end()) return found->verdict;
+    return ready == 0 ? Verdict::idle : Verdict::keeps_serving;
+  }
+  static void fields(auto& self, auto visit) {
+    visit("namespace", self.name_space);
+    visit("kind", self.kind);
+    visit("name", self.name);
+    visit("ready", self.ready);
+    visit("wanted", self.wanted);
+    visit("addresses", self.addresses);
+    visit("pods", self.pods);
+    visit("claims", self.claims);
+    visit("backup", self.backup);
+    visit("verdict", self.verdict);
+    visit("accepted", self.is_accepted);
+    visit("acceptedRisk", self.accepted_risk, json::Empty::omitted);
+    visit("warning", self.warning, json::Empty::omitted);
+    visit("failures", self.failures);
+  }
+};
+
+/// An application that does not serve throughout a planned restart.
+struct Pause {
+  enum class Length : std::uint8_t { possible, until_moved, until_back };
+
+  std::string name_space = {};
+  std::string kind = {};
+  std::string name = {};
+  Length length = {};
+
+  static void fields(auto& self, auto visit) {
+    visit("namespace", self.name_space);
+    visit("kind", self.kind);
+    visit("name", self.name);
+    visit("pause", self.length);
+  }
+};
+constexpr std::array<std::string_view, 3> names_of(Pause::Length) {
+  return {"possible", "until-moved", "until-back"};
+}
+
+}  // namespace tripod::apps
