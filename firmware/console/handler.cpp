@@ -106,6 +106,8 @@ const Handler::Route* Handler::find_route(const http::RequestHead& head) {
       {"POST /api/logout", Access::session, &Handler::post_logout},
       {"POST /api/password", Access::session, &Handler::post_password},
       {"GET /api/status", Access::session, &Handler::get_dashboard},
+      {"GET /api/apps", Access::session, &Handler::get_dashboard},
+      {"GET /api/pauses/", Access::session, &Handler::get_dashboard},
       {"GET /api/pods", Access::session, &Handler::get_dashboard},
       {"GET /api/events", Access::session, &Handler::get_dashboard},
       {"GET /api/trends/", Access::session, &Handler::get_dashboard},

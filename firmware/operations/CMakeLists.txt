@@ -1,6 +1,7 @@
 tripod_library(operations COLD
   SOURCES
     catalog.cpp checkpoint.cpp context.cpp explanation.cpp operations.cpp
+    apps/app_table.cpp apps/apps.cpp apps/pauses.cpp apps/snapshot_reader.cpp
     backup/backup.cpp backup/backup_file.cpp backup/job.cpp backup/lease.cpp backup/restore.cpp
     backup/targets/s3_client.cpp
     backup/targets/s3_store.cpp backup/sink.cpp backup/source.cpp backup/targets/targets.cpp
@@ -36,7 +37,7 @@ tripod_library(operations COLD
     backup/namespaces/saved_namespace.cpp backup/list.cpp backup/targets/target_probe.cpp
   DEPS
     tripod_management tripod_node tripod_alerts tripod_update tripod_etcd_backup tripod_kube_client tripod_archive
-    tripod_linux tripod_boards_replication
+    tripod_apps tripod_linux tripod_boards_replication
     tripod_protocol tripod_pki tripod_ini tripod_async tripod_web tripod_yaml)
 target_include_directories(tripod_operations PRIVATE ${CMAKE_BINARY_DIR}/generated)
 

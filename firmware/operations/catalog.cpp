@@ -1,5 +1,6 @@
 #include "firmware/operations/catalog.h"
 
+#include "firmware/operations/apps/apps.h"
 #include "firmware/operations/cluster/local_ca/command.h"
 #include "firmware/operations/deploy/deploy.h"
 #include "firmware/operations/operations.h"
@@ -14,6 +15,8 @@ constexpr CatalogEntry catalog_entries[] = {
     catalog_entry<deploy>(Topic::installing, ConsoleUse::job),
 
     catalog_entry<status>(Topic::troubleshooting),
+    catalog_entry<show_apps>(Topic::troubleshooting),
+    catalog_entry<accept_risk>(Topic::troubleshooting, ConsoleUse::job),
     catalog_entry<dashboard>(Topic::troubleshooting),
     catalog_entry<test_alerts>(Topic::troubleshooting, ConsoleUse::job),
     catalog_entry<console_enable>(Topic::troubleshooting),

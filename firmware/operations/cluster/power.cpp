@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "firmware/controllers/nodes/failover.h"
+#include "firmware/operations/apps/apps.h"
 #include "firmware/operations/backup/inventory.h"
 #include "firmware/operations/client/steps.h"
 #include "firmware/operations/cluster/tokens.h"
@@ -27,17 +29,6 @@ Task<Result<json::Value>> set_cordon(Session session, std::string name, bool cor
   co_return co_await ask(session, "PUT", path, std::move(node));
 }
 
-/// Pods without a controller stay: nothing would make them again.
-bool is_evictable(const json::Value& pod) {
-  const std::string phase = text_at(pod, "status", "phase");
-  return phase != "Succeeded" && phase != "Failed" &&
-         std::ranges::any_of(
-             json::items_of(pod, "metadata", "ownerReferences"), [](const json::Value& owner) {
-               return json::get_bool(owner, "controller") &&
-                      text_at(owner, "kind") != "DaemonSet" && text_at(owner, "kind") != "Node";
-             });
-}
-
 /// Fails while pods are left. `total`: the most that any attempt has found.
 Task<Result<json::Value>> evict_pods(Context* context, Session session, std::string node,
                                      std::uint64_t* total) {
@@ -46,7 +37,7 @@ Task<Result<json::Value>> evict_pods(Context* context, Session session, std::str
   std::string left;
   std::vector<std::string> names;
   for (const json::Value& pod : json::items_of(pods, "items")) {
-    if (!is_evictable(pod)) continue;
+    if (!controllers::is_drained(pod)) continue;
     const std::string space = text_at(pod, "metadata", "namespace");
     const std::string name = text_at(pod, "metadata", "name");
     names.push_back(std::format("{}/{}", space, name));
@@ -128,6 +119,13 @@ Task<Result<>> check_dispensable(Context* context, std::string name, Overrides o
   co_return (co_await survey(context, Browse::if_missing)).check_spare_vote(name, overrides);
 }
 
+Task<Result<Cluster>> cluster_to_stop(Context* context, bool dry_run) {
+  if (!dry_run) co_return co_await lock_cluster(context);
+  Result<Cluster> cluster = co_await find_cluster(context);
+  context->confirmed_id.clear();  // the owner's folder stays as it is, too
+  co_return cluster;
+}
+
 std::string drain_title(const Board& board, Drain mode) {
   return (mode == Drain::skip ? "Preparing " : "Moving applications off ") + board.label();
 }
@@ -201,8 +199,18 @@ Task<Result<Board>> restart_board(Context* context, Board board, management::Pow
 
 Command reboot(Context* context, protocol::Reboot request) {
   context->begin_step("Checking the boards");
-  const Cluster cluster = CO_TRY(co_await lock_cluster(context));
+  const Cluster cluster = CO_TRY(co_await cluster_to_stop(context, request.dry_run));
   const auto boards = CO_TRY(chosen_boards(*context, cluster, request.boards, request.all));
+  std::vector<std::string> remaining;
+  for (const Board& board : boards) {
+    if (request.dry_run) CO_TRY(cluster.check_spare_vote(board.name, request.overrides));
+    if (!was_restarted(*context, board)) remaining.push_back(board.name);
+  }
+  if (remaining.size() == boards.size()) {
+    const PauseNotice notice = co_await foresee_pauses(context, &cluster, remaining, request.drain);
+    if (request.dry_run) co_return notice.as_dry_run();
+    notice.announce(*context);
+  }
   context->console.expect_steps(2 * boards.size());
   std::vector<std::string> names;
   for (const Board& board : boards) {
@@ -221,7 +229,7 @@ Command reboot(Context* context, protocol::Reboot request) {
 
 Command shutdown(Context* context, protocol::Shutdown request) {
   context->begin_step("Checking the boards");
-  const Cluster cluster = CO_TRY(co_await lock_cluster(context));
+  const Cluster cluster = CO_TRY(co_await cluster_to_stop(context, request.dry_run));
   auto boards = CO_TRY(chosen_boards(
       *context, cluster, request.board ? TextList{*request.board} : TextList(), request.all));
   const auto own = std::ranges::find_if(
@@ -231,10 +239,15 @@ Command shutdown(Context* context, protocol::Shutdown request) {
   const bool all = request.all;
   if (!all) CO_TRY(cluster.check_spare_vote(boards[0].name, request.overrides));
   const std::string subject = all ? "all boards" : boards[0].label();
+  PauseNotice notice{"All applications stop.", nullptr};
+  if (!all)
+    notice = co_await foresee_pauses(context, &cluster, TextList(1, boards[0].name), request.drain);
+  if (request.dry_run) co_return notice.as_dry_run();
   CO_TRY(co_await context->confirm(
       "This powers off " + subject +
       context->words(". No command switches a board on again.",
-                     ". To start a board again, unplug its power and plug it in.")));
+                     ". To start a board again, unplug its power and plug it in.") +
+      "\n" + notice.text));
   if (all) context->begin_step("Switching off all boards");
   for (const Board& board : boards) {
     if (all) CO_TRY(co_await request_power(context, board, "shutdown"));

@@ -4,6 +4,7 @@
 #include <list>
 
 #include "firmware/node/config/update_channel.h"
+#include "firmware/operations/apps/apps.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/updates/signed_release.h"
 #include "firmware/operations/updates/update_file.h"
@@ -260,6 +261,23 @@ Task<Result<bool>> roll_out_update(Context* context, const Cluster* cluster, con
   co_return has_sent;
 }
 
+/// An update does not drain.
+Task<PauseNotice> foresee_update(Context* context, const Cluster* cluster,
+                                 const std::vector<os::Address>& servers) {
+  std::vector<std::string> names;
+  for (const Board& board : cluster->boards) {
+    if (std::ranges::contains(servers, board.address, &os::Address::ip) ||
+        std::ranges::contains(servers, board.host, &os::Address::ip))
+      names.push_back(board.name);
+  }
+  // Behind forwarded ports, it is not known which boards are meant.
+  if (names.size() < servers.size()) {
+    names.clear();
+    std::ranges::transform(cluster->boards, std::back_inserter(names), &Board::name);
+  }
+  return foresee_pauses(context, cluster, std::move(names), Drain::skip);
+}
+
 /// Each board reboots, also while the boards that are not updated are down.
 Result<> check_spare_votes(Overrides overrides, const Cluster& cluster,
                            const std::vector<os::Address>& servers) {
@@ -304,7 +322,7 @@ Command update_status(Context* context, protocol::ShowUpdateStatus request) {
 
 Command update_boards(Context* context, protocol::Update request) {
   const std::string& path = request.path;
-  if (path == "status" && !request.key)  // behind a flag
+  if (path == "status" && !request.key && !request.dry_run)  // behind a flag
     co_return co_await update_status(context, {.overrides = request.overrides});
   context->begin_step("Checking the update");
   const bool is_url = path.contains("://");
@@ -333,6 +351,11 @@ Command update_boards(Context* context, protocol::Update request) {
       co_return refuse("{} has the same CAs, but belongs to another cluster", copy.host);
   }
   CO_TRY(check_spare_votes(request.overrides, cluster, servers));
+  if (context->checkpoint.recall("update").is_null()) {
+    const PauseNotice notice = co_await foresee_update(context, &cluster, servers);
+    if (request.dry_run) co_return notice.as_dry_run();
+    notice.announce(*context);
+  }
   Targets targets;
   CO_TRY(targets.open(*context, servers));
   const Result<bool> done =

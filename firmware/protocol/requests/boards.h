@@ -14,6 +14,7 @@ struct Reboot {
   bool all = {};
   Drain drain = {};
   Overrides overrides = {};
+  bool dry_run = {};
   CommonOptions common = {};
 
   static void fields(auto& self, auto visit) {
@@ -22,6 +23,7 @@ struct Reboot {
     visit.flag("all", &self.all, "Reboot all boards that answer.", trait::console);
     visit.flag("no-drain", &self.drain, help::no_drain, trait::console);
     visit.flag("force", &self.overrides.force, help::force_stop, trait::console);
+    visit.flag("dry-run", &self.dry_run, "Only say which applications would pause.");
     CommonOptions::fields(self.common, visit, with::management | with::timeout);
   }
 };
@@ -35,6 +37,7 @@ struct Shutdown {
   bool all = {};
   Drain drain = {};
   Overrides overrides = {};
+  bool dry_run = {};
   CommonOptions common = {};
 
   static void fields(auto& self, auto visit) {
@@ -42,6 +45,7 @@ struct Shutdown {
     visit.flag("all", &self.all, "Power off all boards at once, without a drain.", trait::console);
     visit.flag("no-drain", &self.drain, help::no_drain, trait::console);
     visit.flag("force", &self.overrides.force, help::force_stop, trait::console);
+    visit.flag("dry-run", &self.dry_run, "Only say which applications would pause.");
     CommonOptions::fields(self.common, visit, with::management | with::yes | with::timeout);
   }
 };

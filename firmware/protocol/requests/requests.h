@@ -1,6 +1,7 @@
 #pragma once
 // The requests of all commands.
 
+#include "firmware/protocol/requests/apps.h"
 #include "firmware/protocol/requests/backups.h"
 #include "firmware/protocol/requests/boards.h"
 #include "firmware/protocol/requests/class_change.h"

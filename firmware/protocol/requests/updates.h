@@ -13,6 +13,7 @@ struct Update {
   std::string path = {};
   std::optional<std::string> key = {};
   Overrides overrides = {};
+  bool dry_run = {};
   CommonOptions common = {};
 
   static void fields(auto& self, auto visit) {
@@ -28,6 +29,7 @@ struct Update {
     visit.flag("force", &self.overrides.force,
                "Do not wait for volumes to resync, and go on even if a reboot costs the quorum.",
                trait::console);
+    visit.flag("dry-run", &self.dry_run, "Only say which applications would pause.");
     CommonOptions::fields(self.common, visit, with::kubeconfig | with::dir | with::timeout);
   }
 };

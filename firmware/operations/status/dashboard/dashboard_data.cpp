@@ -1,5 +1,6 @@
 #include "firmware/operations/status/dashboard/dashboard_data.h"
 
+#include "firmware/operations/apps/apps.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/settings/listing.h"
 #include "firmware/operations/status/cluster_facts.h"
@@ -34,6 +35,11 @@ Task<Result<json::Value>> DashboardData::load(std::string path) {
 Task<Result<json::Value>> DashboardData::fetch(std::string path) {
   constexpr std::string_view logs_prefix = "/api/logs/";
   if (path == "/api/status") co_return co_await refresh();
+  if (path == "/api/apps" || path.starts_with(pauses_path)) {
+    CO_TRY(co_await refresh());  // an old status would count on boards that are off
+    if (path == "/api/apps") co_return co_await load_apps(&context_, cluster_);
+    co_return co_await load_pauses(&context_, cluster_, path);
+  }
   if (path.starts_with(logs_prefix)) {
     const std::string name = CO_TRY(http::percent_decode(path.substr(logs_prefix.size()), false));
     const Board board = CO_TRY(cluster_.find(name));

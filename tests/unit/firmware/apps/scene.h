@@ -15,7 +15,7 @@ class Scene {
 
   /// Creates the object, or merges `fields` into it.
   void set(std::string_view kind, const std::string& name, const std::string& fields);
-  /// A workload with a ready pod NAME-0, NAME-1, ... on each of those boards. Board 0: it is pending.
+  /// A workload with a ready pod NAME-0, NAME-1, ... on each of those boards. 0 means pending.
   void run(std::string_view kind, const std::string& name, const std::vector<int>& boards,
            const std::string& spec = "");
   void web(const std::string& spec = "") { run("ReplicaSet", "web", {1}, spec); }

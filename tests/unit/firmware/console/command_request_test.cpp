@@ -33,6 +33,7 @@ TEST(CommandRequest, offers_only_these_commands_and_fields) {
           network,
       "backup: now passphrase-file* no-volumes",
       "alerts test:",
+      "apps accept: APP VERDICT",
       "backup list:",
       "board add: role name with address force",
       "board remove: NAME force",

@@ -1,0 +1,30 @@
+#pragma once
+// `tripod apps` and its page, and what the commands that stop boards say about applications.
+
+#include "firmware/operations/client/inventory.h"
+#include "firmware/protocol/requests/apps.h"
+
+namespace tripod::operations {
+
+Command show_apps(Context* context, protocol::ShowApps request);
+Command accept_risk(Context* context, protocol::AcceptRisk request);
+/// GET /api/apps
+Task<Result<json::Value>> load_apps(Context* context, Cluster cluster);
+
+struct PauseNotice {
+  std::string text;    // whole sentences, one a line
+  json::Value pauses;  // null if they are not known
+
+  Output as_dry_run() const;
+  /// On the page it is a warning, unless nothing pauses.
+  void announce(const Context& context) const;
+};
+/// For those boards going down in turn. If the API does not answer within seconds, it says so.
+Task<PauseNotice> foresee_pauses(Context* context, const Cluster* cluster,
+                                 std::vector<std::string> boards, Drain mode);
+
+/// Followed by drain/BOARD or restart/BOARD. Without BOARD, all boards are meant.
+inline constexpr std::string_view pauses_path = "/api/pauses/";
+Task<Result<json::Value>> load_pauses(Context* context, Cluster cluster, std::string path);
+
+}  // namespace tripod::operations
