@@ -24,6 +24,7 @@ tripod_library(boards COLD
           update/boot_choice.cpp update/slot_device.cpp update/trial.cpp update/update_file.cpp
           update/release_index.cpp
           update/systemd_boot.cpp update/update_record.cpp net/mdns/service_discovery.cpp system/host.cpp
+          net/mdns/held_names.cpp
   DEPS tripod_base tripod_os tripod_async tripod_dns tripod_linux)
 
 tripod_library(boards_replication COLD

@@ -352,6 +352,19 @@ Bytes soa_data(std::string_view server, std::string_view mailbox, std::uint32_t 
   return out;
 }
 
+Bytes nsec_data(std::string_view next_name, const std::vector<Type>& types) {
+  CHECK(!types.empty());
+  Bytes bitmap(std::to_underlying(std::ranges::max(types)) / 8U + 1, '\0');
+  CHECK(bitmap.size() <= 32);
+  for (const Type type : types) {
+    char& bits = bitmap[std::to_underlying(type) / 8U];
+    bits = static_cast<char>(bits | 0x80 >> std::to_underlying(type) % 8U);
+  }
+  Bytes out = name_data(next_name);
+  put_16(out, bitmap.size());  // window 0, and its length
+  return out + bitmap;
+}
+
 std::uint32_t negative_ttl_s(const Record& soa) {
   if (soa.data.size() < 4) return 0;
   Reader minimum(BytesView(soa.data).substr(soa.data.size() - 4));

@@ -32,6 +32,7 @@ enum class Type : std::uint16_t {
   aaaa = 28,
   srv = 33,
   opt = 41,
+  nsec = 47,
   ixfr = 251,
   axfr = 252,
   any = 255,
@@ -115,6 +116,8 @@ Bytes service_data(std::uint16_t priority, std::uint16_t weight, std::uint16_t s
                    std::string_view target);
 Bytes soa_data(std::string_view server, std::string_view mailbox, std::uint32_t serial,
                std::uint32_t negative_ttl_s);
+/// At least one type, and each below 256 (RFC 4034, section 4.1).
+Bytes nsec_data(std::string_view next_name, const std::vector<Type>& types);
 /// How long the absence of a name may be cached (RFC 2308, section 5).
 std::uint32_t negative_ttl_s(const Record& soa);
 

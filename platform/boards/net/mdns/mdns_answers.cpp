@@ -7,7 +7,11 @@ namespace tripod::boards {
 std::optional<Bytes> MdnsAnswers::announcement(MonotonicTime now) {
   if (addresses_.empty()) return std::nullopt;
   told_at_ = now;
-  return encode_mdns({.name = name_, .addresses = addresses_, .legacy_id = {}, .owner = owner_});
+  return encode_mdns({.name = name_,
+                      .addresses = addresses_,
+                      .legacy_id = {},
+                      .owner = owner_,
+                      .denies_other_types = denies_other_types_});
 }
 
 std::optional<MdnsAnswers::Answer> MdnsAnswers::answer(const MdnsMessage& question, bool plain,
@@ -18,7 +22,8 @@ std::optional<MdnsAnswers::Answer> MdnsAnswers::answer(const MdnsMessage& questi
     return Answer{.message = encode_mdns({.name = name_,
                                           .addresses = addresses_,
                                           .legacy_id = question.id,
-                                          .legacy_type = asked->type}),
+                                          .legacy_type = asked->type,
+                                          .denies_other_types = denies_other_types_}),
                   .to_everyone = false};
   }
   const Duration least = question.proposed.empty() ? pause : pause / 4;  // a probe cannot wait

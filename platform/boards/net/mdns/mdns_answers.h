@@ -14,7 +14,8 @@ class MdnsAnswers {
   static constexpr Duration pause = std::chrono::seconds(1);  // RFC 6762, section 6
 
   /// `name`: "board-1.local", in lower case.
-  explicit MdnsAnswers(std::string name) : name_(std::move(name)) {}
+  explicit MdnsAnswers(std::string name, bool denies_other_types = false)
+      : name_(std::move(name)), denies_other_types_(denies_other_types) {}
 
   const std::string& name() const { return name_; }
   void set_addresses(std::vector<Ip> addresses) { addresses_ = std::move(addresses); }
@@ -35,6 +36,7 @@ class MdnsAnswers {
 
  private:
   std::string name_;
+  bool denies_other_types_;
   std::vector<Ip> addresses_;
   std::optional<MdnsOwner> owner_;
   std::optional<MonotonicTime> told_at_;  // everybody

@@ -33,6 +33,10 @@ std::vector<MdnsMessage::Record> address_records(const std::vector<dns::Record>&
   return found;
 }
 
+DnsType address_type_of(const Ip& ip) {
+  return ip.v6 ? DnsType::aaaa : DnsType::a;
+}
+
 dns::Record owner_record(const std::string& name, const MdnsOwner& owner) {
   std::string text = std::string(owner_key) + std::to_string(owner.priority);
   for (const std::string& group : owner.groups) text += "," + group;
@@ -79,10 +83,8 @@ Bytes encode_mdns_probe(const std::string& name, const std::vector<Ip>& addresse
   // Not "by unicast": pods may share the port, and only one socket would get the answer (15.1).
   message.questions = {{.name = name, .type = DnsType::any}};
   for (const Ip& ip : addresses) {
-    message.authorities.push_back({.name = name,
-                                   .type = ip.v6 ? DnsType::aaaa : DnsType::a,
-                                   .ttl_s = ttl_s,
-                                   .data = ip.bytes()});
+    message.authorities.push_back(
+        {.name = name, .type = address_type_of(ip), .ttl_s = ttl_s, .data = ip.bytes()});
   }
   if (owner) message.authorities.push_back(owner_record(name, *owner));
   return dns::encode(message);
@@ -95,19 +97,40 @@ Bytes encode_mdns(const MdnsAnswer& answer) {
   message.authoritative = true;
   if (!dns::is_valid_name(answer.name)) return dns::encode(message);
   if (answer.legacy_id) message.questions = {{.name = answer.name, .type = answer.legacy_type}};
+  const auto record = [&answer](DnsType type, Bytes data) {
+    return dns::Record{.name = answer.name,
+                       .type = type,
+                       .klass = answer.legacy_id ? dns::class_internet
+                                                 : std::uint16_t{dns::class_internet | top_bit},
+                       .ttl_s = answer.legacy_id ? ttl_legacy_s : ttl_s,
+                       .data = std::move(data)};
+  };
+  std::vector<DnsType> types;
   for (const Ip& ip : answer.addresses) {
-    message.answers.push_back({.name = answer.name,
-                               .type = ip.v6 ? DnsType::aaaa : DnsType::a,
-                               .klass = answer.legacy_id
-                                            ? dns::class_internet
-                                            : std::uint16_t{dns::class_internet | top_bit},
-                               .ttl_s = answer.legacy_id ? ttl_legacy_s : ttl_s,
-                               .data = ip.bytes()});
+    types.push_back(address_type_of(ip));
+    message.answers.push_back(record(types.back(), ip.bytes()));
+  }
+  if (answer.owner) types.push_back(DnsType::txt);
+  if (answer.denies_other_types && !types.empty()) {
+    message.additionals.push_back(record(DnsType::nsec, dns::nsec_data(answer.name, types)));
+    if (answer.legacy_id && answer.legacy_type != DnsType::any) {
+      std::erase_if(message.answers,
+                    [&](const dns::Record& each) { return each.type != answer.legacy_type; });
+    }
   }
   if (answer.owner) {
     message.additionals.push_back(owner_record(answer.name, *answer.owner));
     message.additionals.back().klass |= top_bit;
   }
+  return dns::encode(message);
+}
+
+Bytes encode_mdns_goodbye(const std::string& name, const std::vector<Ip>& addresses) {
+  dns::Message message{.response = true, .authoritative = true};
+  if (!dns::is_valid_name(name)) return dns::encode(message);
+  // The cache-flush bit would also remove what the name's next holder has announced.
+  for (const Ip& ip : addresses)
+    message.answers.push_back({.name = name, .type = address_type_of(ip), .data = ip.bytes()});
   return dns::encode(message);
 }
 

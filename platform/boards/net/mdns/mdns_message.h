@@ -53,8 +53,13 @@ struct MdnsAnswer {
   std::optional<std::uint16_t> legacy_id;
   DnsType legacy_type = DnsType::a;
   std::optional<MdnsOwner> owner = {};
+  /// An NSEC record says that the name has no other types, so that no client waits for an address
+  /// of the other family (section 6.1).
+  bool denies_other_types = false;
 };
 Bytes encode_mdns(const MdnsAnswer& answer);
+/// Tells caches to drop these records (section 10.1).
+Bytes encode_mdns_goodbye(const std::string& name, const std::vector<Ip>& addresses);
 Bytes encode_mdns_probe(const std::string& name, const std::vector<Ip>& addresses,
                         const std::optional<MdnsOwner>& owner = {});
 

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <set>
 
 #include "platform/base/text.h"
 
@@ -77,13 +78,20 @@ Descriptor open_mdns_ipv6(int link) {
 
 }  // namespace
 
+void RecentAddresses::add(const Ip& address) {
+  constexpr std::size_t addresses_max = 64;
+  std::erase(addresses_, address);
+  if (addresses_.size() == addresses_max) addresses_.erase(addresses_.begin());
+  addresses_.push_back(address);
+}
+
+bool RecentAddresses::contains(const Ip& address) const {
+  return std::ranges::contains(addresses_, address);
+}
+
 MdnsResponder::MdnsResponder(Options options, linux_os::Loop& loop, Descriptor ipv4,
                              Descriptor ipv6)
-    : options_(std::move(options)),
-      loop_(loop),
-      ipv4_(std::move(ipv4)),
-      ipv6_(std::move(ipv6)),
-      answers_(lower(options_.hostname) + ".local") {
+    : options_(std::move(options)), loop_(loop), ipv4_(std::move(ipv4)), ipv6_(std::move(ipv6)) {
   for (const int socket : {ipv4_.get(), ipv6_.get()}) {
     if (socket >= 0)
       watches_.emplace_back(loop_, socket, [this, socket] { return receive(socket); });
@@ -98,21 +106,35 @@ Result<std::unique_ptr<MdnsResponder>> MdnsResponder::open(Options options, linu
 }
 
 void MdnsResponder::announce(std::vector<Ip> addresses, std::optional<MdnsOwner> owner) {
-  if (addresses == answers_.addresses() && owner == answers_.owner()) return;
+  announce_name(lower(options_.hostname) + ".local", std::move(addresses), std::move(owner));
+}
+
+MdnsHolder MdnsResponder::holder() const {
+  return holder_of(lower(options_.hostname) + ".local");
+}
+
+MdnsHolder MdnsResponder::holder_of(const std::string& name) const {
+  const auto found = names_.find(name);
+  return found == names_.end() ? MdnsHolder::unknown : found->second.probe.holder();
+}
+
+void MdnsResponder::announce_name(const std::string& name, std::vector<Ip> addresses,
+                                  std::optional<MdnsOwner> owner) {
+  Name& own =
+      names_.try_emplace(name, Name{MdnsAnswers(name, options_.denies_other_types)}).first->second;
+  if (addresses == own.answers.addresses() && owner == own.answers.owner()) return;
   if (owner) {
     for (const Ip& address : addresses) add_peer_address(address);
   }
-  answers_.set_addresses(std::move(addresses));
-  answers_.set_owner(std::move(owner));
-  probe_.restart(loop_.now() + std::chrono::milliseconds(options_.draw() % 250));
-  schedule();
+  own.answers.set_addresses(std::move(addresses));
+  own.answers.set_owner(std::move(owner));
+  own.probe.restart(loop_.now() + std::chrono::milliseconds(options_.draw() % 250));
+  schedule(own);
 }
 
-void MdnsResponder::add_peer_address(const Ip& address) {
-  constexpr std::size_t peer_addresses_max = 64;
-  std::erase(peer_addresses_, address);
-  if (peer_addresses_.size() == peer_addresses_max) peer_addresses_.erase(peer_addresses_.begin());
-  peer_addresses_.push_back(address);
+void MdnsResponder::send_goodbye(const std::string& name) {
+  if (holder_of(name) == MdnsHolder::self)
+    multicast(encode_mdns_goodbye(name, names_.at(name).answers.addresses()));
 }
 
 void MdnsResponder::multicast(BytesView message) {
@@ -120,36 +142,46 @@ void MdnsResponder::multicast(BytesView message) {
   if (ipv6_) send_packet(ipv6_.get(), message, mdns_ipv6_group(options_.link));
 }
 
-void MdnsResponder::schedule() {
-  timer_.reset();
-  if (!probe_.wake() || answers_.addresses().empty()) return;
-  timer_ = loop_.call_at(*probe_.wake(), [this] {
-    const bool probes = probe_.on_time(loop_.now()) == MdnsProbe::Step::probe;
-    multicast(probes ? encode_mdns_probe(answers_.name(), answers_.addresses(), answers_.owner())
-                     : *answers_.announcement(loop_.now()));
-    schedule();
+void MdnsResponder::schedule(Name& name) {
+  name.timer.reset();
+  if (!name.probe.wake() || name.answers.addresses().empty()) return;
+  name.timer = loop_.call_at(*name.probe.wake(), [this, &name] {
+    const bool probes = name.probe.on_time(loop_.now()) == MdnsProbe::Step::probe;
+    multicast(probes ? encode_mdns_probe(name.answers.name(), name.answers.addresses(),
+                                         name.answers.owner())
+                     : *name.answers.announcement(loop_.now()));
+    schedule(name);
   });
 }
 
 void MdnsResponder::check_claims(const MdnsMessage& message) {
-  if (!message.response && message.proposed.empty()) return;  // known answers claim nothing
-  std::vector<Ip> claimed = answers_.conflicts(message);
+  // The known answers of a query claim nothing.
+  std::set<std::string> claimed;
+  for (const MdnsMessage::Record& record : message.response ? message.records : message.proposed) {
+    if (names_.contains(record.name)) claimed.insert(record.name);
+  }
+  for (const std::string& name : claimed) check_claims(names_.at(name), message);
+}
+
+void MdnsResponder::check_claims(Name& name, const MdnsMessage& message) {
+  std::vector<Ip> claimed = name.answers.conflicts(message);
   if (std::ranges::none_of(claimed, options_.conflict)) return;
   MdnsRival rival;
-  if (answers_.owner() && message.owners.contains(answers_.name())) {
-    rival = MdnsRival::of(*answers_.owner(), message.owners.at(answers_.name()));
-  } else if (std::ranges::find_first_of(claimed, peer_addresses_) != claimed.end()) {
+  if (name.answers.owner() && message.owners.contains(name.answers.name())) {
+    rival = MdnsRival::of(*name.answers.owner(), message.owners.at(name.answers.name()));
+  } else if (std::ranges::any_of(claimed,
+                                 [this](const Ip& ip) { return peer_addresses_.contains(ip); })) {
     return;
   }
   if (rival.is_peer) {
     for (const Ip& address : claimed) add_peer_address(address);
   }
   if (message.response) {
-    probe_.on_conflict(loop_.now(), rival);
+    name.probe.on_conflict(loop_.now(), rival);
   } else {
-    probe_.on_other_probe(answers_.addresses(), std::move(claimed), loop_.now(), rival);
+    name.probe.on_other_probe(name.answers.addresses(), std::move(claimed), loop_.now(), rival);
   }
-  schedule();
+  schedule(name);
 }
 
 bool MdnsResponder::receive(int socket) {
@@ -164,14 +196,18 @@ bool MdnsResponder::receive(int socket) {
   if (!message) return true;
   const bool plain = from.sin6_port != htons(mdns_port);
   if (!plain) check_claims(*message);
-  if (message->response ||
-      !std::ranges::contains(message->questions, answers_.name(), &MdnsMessage::Question::name))
-    return true;
-  if (!probe_.owns_name()) {
-    if (message->proposed.empty()) probe_.on_query(loop_.now());
-    schedule();
-  } else if (const auto answer = answers_.answer(*message, plain, loop_.now())) {
-    answer->to_everyone ? multicast(answer->message) : send_packet(socket, answer->message, from);
+  if (message->response) return true;
+  for (const MdnsMessage::Question& question : message->questions) {
+    const auto found = names_.find(question.name);
+    if (found == names_.end()) continue;
+    Name& name = found->second;
+    if (!name.probe.owns_name()) {
+      if (message->proposed.empty()) name.probe.on_query(loop_.now());
+      schedule(name);
+    } else if (const auto answer = name.answers.answer(*message, plain, loop_.now())) {
+      answer->to_everyone ? multicast(answer->message) : send_packet(socket, answer->message, from);
+    }
+    if (plain) break;  // a plain resolver takes one answer
   }
   return true;
 }

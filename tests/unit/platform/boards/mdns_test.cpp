@@ -43,6 +43,24 @@ TEST(Mdns, reads_its_own_answers) {
   EXPECT_TRUE(read->questions.empty());
 }
 
+TEST(Mdns, denies_a_missing_family) {
+  MdnsAnswer answer{
+      .name = "b.local", .addresses = {*parse_ip("10.0.0.1")}, .denies_other_types = true};
+  const auto nsec = [&] { return dns::decode(encode_mdns(answer))->additionals.at(0).data; };
+  EXPECT_EQ(nsec(), dns::name_data("b.local") + Bytes("\0\1\x40", 3));
+  answer.legacy_id = 7;
+  answer.legacy_type = DnsType::aaaa;
+  EXPECT_TRUE(dns::decode(encode_mdns(answer))->answers.empty());
+  answer.addresses.push_back(*parse_ip("fd00::1"));
+  EXPECT_EQ(nsec(), dns::name_data("b.local") + Bytes("\0\4\x40\0\0\x08", 6));
+}
+
+TEST(Mdns, a_goodbye_claims_nothing_and_flushes_nothing) {
+  const Bytes goodbye = encode_mdns_goodbye("b.local", {*parse_ip("10.0.0.1")});
+  EXPECT_EQ(dns::decode(goodbye)->answers.at(0).klass, dns::class_internet);
+  EXPECT_TRUE(decode_mdns(goodbye)->records.empty());
+}
+
 TEST(Mdns, a_plain_resolver_gets_its_question_back) {
   Bytes answer = encode_mdns({.name = "b.local",
                               .addresses = {*parse_ip("10.0.0.1")},
