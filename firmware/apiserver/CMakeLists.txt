@@ -1,6 +1,6 @@
 tripod_library(admission COLD
   SOURCES
-    admission/plugins/events.cpp
+    admission/plugins/events.cpp admission/plugins/local_names.cpp
     admission/plugins/certificates.cpp admission/plugins/limits.cpp admission/plugins/namespace.cpp
     admission/plugins/node_references.cpp
     admission/plugins/node_restriction.cpp admission/plugins/pods.cpp admission/plugins/quota.cpp

@@ -17,6 +17,7 @@
 #include "firmware/controllers/garbage/namespace.h"
 #include "firmware/controllers/garbage/pod_gc.h"
 #include "firmware/controllers/ingress/certificates/controller.h"
+#include "firmware/controllers/ingress/local_names.h"
 #include "firmware/controllers/ingress/traefik.h"
 #include "firmware/controllers/limits/disruption_budget.h"
 #include "firmware/controllers/limits/resource_quota.h"
@@ -154,6 +155,8 @@ class ControllerManager::Session {
       add<TraefikController>(TraefikController::Goal::installed);
     if (config.ingress.controller == "none")
       add<TraefikController>(TraefikController::Goal::removed);
+    if (config.ingress.has_local_names) add<LocalNameController>(config);
+    if (!config.ingress.has_local_names) add<LocalNameRemover>();
     const auto pool = AddressPool::parse(config.load_balancer_pool);
     CHECK(pool.has_value(), pool.error().message);  // looked at before the start
     if (!config.load_balancer_pool.empty()) add<LoadBalancerController>(*pool);

@@ -38,6 +38,7 @@ constexpr auto key_formats = std::to_array<KeyFormat>({
     {"endpoint_slice_mirroring", "", resources::endpoints},
     {"dns_service", "", resources::services},
     {"traefik", "", resources::daemon_sets},
+    {"local_names", "", resources::config_maps},
     {"service", "", resources::services},
     {"service_cidr", "range/", service_cidrs},
     {"service_cidr", "", ip_addresses},

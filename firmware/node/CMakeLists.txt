@@ -17,7 +17,7 @@ tripod_library(node COLD
     credentials.cpp local_http.cpp node.cpp pod_role.cpp probes.cpp settings.cpp shares.cpp vitals.cpp
     worker_link.cpp provisioning/board_records.cpp provisioning/service_workers.cpp
     provisioning/authorities.cpp provisioning/certificates.cpp provisioning/join.cpp
-    provisioning/names.cpp provisioning/renewal.cpp provisioning/requests.cpp
+    provisioning/names.cpp provisioning/renewal.cpp provisioning/requests.cpp provisioning/reserved_hosts.cpp
     provisioning/renewing_transport.cpp provisioning/request_signer.cpp provisioning/service.cpp
   DEPS tripod_node_config tripod_alerts tripod_apiserver tripod_balancer tripod_balancer_address tripod_controllers
        tripod_etcd tripod_etcd_remote tripod_etcd_rpc tripod_http tripod_kube_client tripod_kubelet tripod_network

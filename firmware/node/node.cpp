@@ -24,6 +24,7 @@
 #include "firmware/node/provisioning/board_records.h"
 #include "firmware/node/provisioning/renewal.h"
 #include "firmware/node/provisioning/request_signer.h"
+#include "firmware/node/provisioning/reserved_hosts.h"
 #include "firmware/node/provisioning/service.h"
 #include "firmware/node/role_label.h"
 #include "firmware/node/settings.h"
@@ -149,6 +150,10 @@ struct Node::Parts {
   std::list<http::InProcessTransport> transports;
   kube::SharedTexts texts;  // of `api`
   std::function<Duration()> renewal_delay;
+  std::function<std::vector<std::string>()> own_hosts = [this] {
+    return reserved_hosts(config, member.get(),
+                          credentials.apiserver->now->options().certificate_pem);
+  };
   std::unique_ptr<RequestSigner> request_signer;
   std::unique_ptr<controllers::ControllerManager> controller_manager;
   std::unique_ptr<scheduler::Scheduler> scheduler;
@@ -520,6 +525,7 @@ Task<Result<>> Node::start_components() {
   if (p.config.has(Role::controller_manager)) {
     controllers::Config options = controller_options(
         p.config, p.world.entropy, p.credentials.apiserver->now->options().authority_pem);
+    options.ingress.reserved_hosts = &p.own_hosts;
     options.texts = &p.texts;
     options.quarantine = p.quarantine();
     options.leader_election.server_delay = &p.renewal_delay;

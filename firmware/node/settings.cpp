@@ -79,6 +79,7 @@ Result<apiserver::Options> apiserver_options(const Config& config, os::World wor
   apiserver::Options options = section.options;
   options.root_ca_pem = std::move(root_ca_pem);
   options.flags = section_values(config, "apiserver");
+  options.admission.has_local_names = config.controller_manager.ingress.has_local_names;
   // No Lease states these times, so the server cannot see that the owner has shortened them.
   options.lease_renewal_delay_max = std::min<Milliseconds>(
       {options.lease_renewal_delay_max,

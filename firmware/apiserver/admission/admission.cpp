@@ -53,6 +53,7 @@ constexpr Plugin rows[] = {
     {.name = "CertificateSigning", .validate = check_signer},
     {.name = "CertificateSubjectRestriction", .validate = check_subject},
     {.name = "DefaultIngressClass", .mutate = set_ingress_class},
+    {.name = "LocalNames", .validate = check_local_names},
     {.name = "PodTopologyLabels", .mutate = label_with_topology},
     {.name = "DeviceAdminAccess", .validate = check_admin_access},
     {.name = "DeviceStatus",
@@ -130,6 +131,7 @@ Result<Plugins> Plugins::choose(const Options& options) {
   plugins.chosen_ = (plugins.chosen_ | enabled) & ~disabled;
   plugins.exemptions_ = options.pod_security_exemptions;
   plugins.tolerations_ = options.tolerations;
+  plugins.has_local_names_ = options.has_local_names;
   plugins.expressions_ = std::make_shared<Expressions>();
   return plugins;
 }
@@ -138,6 +140,7 @@ Task<kube::Outcome<>> admit(const Plugins* plugins, Known* known, Write* write,
                             const Question* question, Moment moment) {
   write->expressions = plugins->expressions();
   write->tolerations = plugins->tolerations();
+  write->has_local_names = plugins->has_local_names();
   write->request = question->request;
   Hooks* hooks = question->hooks;
   const Asked asked{*write, *question};

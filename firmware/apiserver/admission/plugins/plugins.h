@@ -67,6 +67,9 @@ kube::Outcome<> check_claim_growth(Write& write);
 kube::Outcome<> warn_of_dropped_source(Write& write);
 kube::Outcome<> warn_of_shared_claims(Write& write);
 
+// LocalNames, which is tripod's own
+kube::Outcome<> check_local_names(Write& write);
+
 // CertificateApproval, CertificateSigning, CertificateSubjectRestriction
 kube::Outcome<> check_approver(Write& write);
 kube::Outcome<> check_signer(Write& write);

@@ -460,6 +460,7 @@ role tripod:node-network
 list watch; core; namespaces nodes pods services
 list watch; discovery.k8s.io; endpointslices
 list watch; networking.k8s.io; networkpolicies servicecidrs
+list watch; core; configmaps; tripod-local-names
 bind tripod:node-network tripod:node-network group:tripod:node-network
 role tripod:metrics-reader to:view
 read; metrics.k8s.io; nodes pods

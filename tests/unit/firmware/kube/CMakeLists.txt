@@ -6,6 +6,8 @@ tripod_test(firmware_kube_test LABEL unit
           validation_test.cpp warnings_test.cpp zpages_test.cpp
   DEPS tripod_kube tripod_kube_client)
 
+tripod_test(local_hosts_test LABEL unit SOURCES local_hosts_test.cpp DEPS tripod_kube tripod_management)
+
 tripod_test(firmware_cel_test LABEL unit
   SOURCES cel/bounds_test.cpp cel/costs_test.cpp cel/language_test.cpp cel/rules_test.cpp
   DEPS tripod_cel)

@@ -1,0 +1,137 @@
+// LocalNames. An ingress controller routes whatever is stored, so a host that belongs to another
+// namespace, a board or the console is refused here (firmware/kube/local_hosts.h).
+
+#include <algorithm>
+#include <format>
+
+#include "firmware/apiserver/admission/plugins/plugins.h"
+#include "firmware/kube/local_hosts.h"
+#include "firmware/kube/object.h"
+#include "platform/base/text.h"
+#include "platform/json/items.h"
+
+namespace tripod::apiserver::admission {
+namespace {
+
+constexpr kube::GroupResource ingress_resource{"networking.k8s.io", "ingresses"};
+constexpr std::size_t host_warnings_max = 8;
+
+bool is_gateway_route(const Write& write) {
+  constexpr std::string_view routes[] = {"httproutes", "grpcroutes", "tlsroutes"};
+  return std::ranges::any_of(routes, [&](std::string_view resource) {
+    return write.is_of({"gateway.networking.k8s.io", resource});
+  });
+}
+
+/// Sorted.
+std::vector<std::string> routed_hosts(const Write& write, const json::Value& object) {
+  if (write.is_of(ingress_resource)) return kube::ingress_hosts(object);
+  std::vector<std::string> hosts;
+  for (const json::Value& host : json::items_of(object, "spec", "hostnames"))
+    hosts.push_back(lower(json::as_string(host)));
+  std::ranges::sort(hosts);
+  return hosts;
+}
+
+/// Traefik prefers the longer rule, unless an annotation sets the priority. With either annotation
+/// below, a rule without a host can take every request of the rules that have one.
+std::string why_it_outranks_hosts(const json::Value& ingress) {
+  constexpr std::string_view priority = "traefik.ingress.kubernetes.io/router.priority";
+  constexpr std::string_view matcher = "traefik.ingress.kubernetes.io/router.pathmatcher";
+  constexpr auto shortest_rule = std::ssize(std::string_view("Host(`a.local`)"));
+  const auto has_host = [](const json::Value& rule) {
+    return !json::get_string(rule, "host").empty();
+  };
+  if (std::ranges::all_of(json::items_of(ingress, "spec", "rules"), has_host)) return "";
+  bool may_outrank = false;
+  // Traefik reads the names of its annotations in any case.
+  if (const json::Object* annotations = json::get_object(ingress, "metadata", "annotations")) {
+    for (const auto& each : *annotations) {
+      const std::string key = lower(each.key());
+      const std::string_view value = json::as_string(each.value());
+      if (key == priority)
+        may_outrank |= to_number<std::int64_t>(value).value_or(shortest_rule) >= shortest_rule;
+      if (key == matcher) may_outrank |= value != "Path" && value != "PathPrefix";
+    }
+  }
+  if (!may_outrank) return "";
+  return std::format(
+      "a rule without a host can take the requests for the local names of other namespaces if "
+      "Traefik's router.priority is above {} or its router.pathmatcher is a pattern",
+      shortest_rule - 1);
+}
+
+/// The published table, with the Ingresses that the controller has not seen yet.
+kube::LocalHostTable current_host_table(Cluster& cluster) {
+  const json::Value* stored =
+      cluster.expect({"", "configmaps"}, kube::local_hosts_namespace, kube::local_hosts_name);
+  const auto published =
+      stored ? kube::LocalHostTable::from_config_map(*stored) : kube::LocalHostTable();
+  std::vector<kube::LocalHost> claims;
+  for (const json::Value* ingress : cluster.list(ingress_resource, {}))
+    kube::add_host_claims(*ingress, claims);
+  return kube::assign_local_hosts(std::move(claims), published.reserved, published);
+}
+
+kube::Outcome<> check_host_owners(Write& write, std::vector<std::string> hosts,
+                                  std::vector<std::string>& warnings) {
+  std::erase_if(hosts, [](const std::string& host) {
+    return kube::local_zone_of(host) == kube::LocalZone::none;
+  });
+  if (hosts.empty()) return {};
+  const auto before = write.old ? routed_hosts(write, *write.old) : std::vector<std::string>();
+  if (hosts.size() > std::max(kube::local_hosts_per_namespace_max, before.size())) {
+    return write.refuse(std::format("it has {} local names, and a namespace may have {}",
+                                    hosts.size(), kube::local_hosts_per_namespace_max));
+  }
+  const kube::LocalHostTable table = current_host_table(write.cluster);
+  for (const std::string& host : hosts) {
+    std::string objection = table.objection(write.name_space, host);
+    if (objection.empty()) {
+      if (is_gateway_route(write) && table.match(host) == nullptr)
+        warnings.push_back(std::format("the host {} is announced only if an Ingress has it", host));
+    } else if (std::ranges::binary_search(before, host)) {
+      warnings.push_back(std::move(objection));
+    } else {
+      // The cache may still have an Ingress that was deleted through another server.
+      const kube::LocalHost* rival = table.rival_of(write.name_space, host);
+      if (rival && !write.cluster.is_confirmed(ingress_resource, rival->ingress_reference()))
+        return {};
+      return write.refuse(objection + "; choose another host");
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+kube::Outcome<> check_local_names(Write& write) {
+  const bool is_ingress = write.is_of(ingress_resource);
+  if (write.operation == Operation::remove || !(is_ingress || is_gateway_route(write))) return {};
+  std::vector<std::string> hosts = routed_hosts(write, write.object);
+  std::vector<std::string> warnings;
+  for (const std::string& host : hosts) {
+    if (!is_ingress || !host.ends_with(".local")) continue;
+    if (kube::local_zone_of(host) == kube::LocalZone::none) {
+      warnings.push_back(std::format(
+          "the host {} is not announced, because only names of the form NAME.local are", host));
+    } else if (!write.has_local_names) {
+      warnings.push_back(std::format(
+          "the host {} is not announced, because the setting ingress.local-names is off", host));
+    }
+  }
+  if (write.has_local_names) {
+    if (std::string why = is_ingress ? why_it_outranks_hosts(write.object) : ""; !why.empty()) {
+      if (!write.old || why_it_outranks_hosts(*write.old).empty())
+        return write.refuse(why + "; give the rule a host");
+      warnings.push_back(std::move(why));
+    }
+    TRY(check_host_owners(write, std::move(hosts), warnings));
+  }
+  if (write.cluster.lacks()) return {};
+  warnings.resize(std::min(warnings.size(), host_warnings_max));
+  std::ranges::move(warnings, std::back_inserter(write.warnings));
+  return {};
+}
+
+}  // namespace tripod::apiserver::admission
