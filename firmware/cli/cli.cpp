@@ -29,6 +29,7 @@
 #include "platform/boards/containers/pod_ground.h"
 #include "platform/boards/containers/volume_processes.h"
 #include "platform/boards/net/address/held_addresses.h"
+#include "platform/boards/net/mdns/held_names.h"
 #include "platform/boards/pod_network/nftables.h"
 #include "platform/boards/pod_network/pod_links.h"
 #include "platform/boards/replication/jobs.h"
@@ -72,7 +73,8 @@ struct Pods {
         filter("tripod-" + node::pod_network_tag(config)),
         udp(machine.loop()),
         replicas(machine.loop(), {"/proc/self/exe", std::string(replica_command)}, config.data_dir,
-                 node::pod_run_folder(config)) {}
+                 node::pod_run_folder(config)),
+        names(machine.loop(), machine.world().entropy) {}
 
   static constexpr int background_nice = 5;
   linux_os::WorkerLane lane;
@@ -87,13 +89,14 @@ struct Pods {
   linux_os::Udp udp;
   boards::replication::Replicas replicas;
   boards::HeldAddresses addresses;  // of load balancers
+  boards::HeldNames names;
   node::PodMachine machine{containers,
                            ground,
                            volume_helper,
                            lane,
                            trees,
                            image_lane,
-                           {links, filter, network_lane, udp, addresses},
+                           {links, filter, network_lane, udp, addresses, &names},
                            linux_os::open_file,
                            &replicas};
 };

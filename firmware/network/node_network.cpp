@@ -80,6 +80,9 @@ NodeNetwork::NodeNetwork(http::Transport& api, http::Transport& node_api, os::Wo
                       {node_api_, services_.store(), slices_.store(), nodes_.store(),
                        [this] { return is_synced_; }},
                       world, machine.addresses, machine.datagrams, metrics),
+      local_names_({api_, events_, services_.store(), machine.names,
+                    [this] { touch(&Pending::node_rules); }},
+                   world),
       policies_(api_, world.entropy, log_, [this] { touch(&Pending::policies); }),
       peers_(world.clock, machine.links, log_),
       health_checks_(world, options_.node_ips, log_),
@@ -109,6 +112,9 @@ void NodeNetwork::watch() {
                             });
   nodes_.store().add_handler([this](const kube::Change& change) { on_node(change); });
   peers_.observe([this](const std::string& node) { on_peer(node); });
+  address_holder_.observe(
+      [this](const std::string& ip, bool is_held) { local_names_.set_held(ip, is_held); });
+  dns_.set_local_hosts(local_names_.table());
   if (!options_.services) return;
   services_.store().add_handler(
       [this](const kube::Change& change) { touch_service(kube::key_of(change.latest())); });
@@ -447,6 +453,21 @@ void NodeNetwork::sync_dns(const NodeRulesInput& node, Tables::Update& update) {
   dns_.listen_at(std::move(addresses), dns_listen_port());
 }
 
+/// As at a gateway, port 53 is translated and not bound.
+void NodeNetwork::sync_lan_dns(Tables::Update& update) {
+  std::vector<Frontend>& frontends = update.frontends["local names"];
+  for (const std::string& text : local_names_.held_addresses()) {
+    const auto ip = kube::parse_ip(text);
+    if (!ip) continue;
+    for (const std::uint8_t protocol : {tcp, udp}) {
+      frontends.push_back({{family_of(*ip), Clients::all, bytes_of(*ip), protocol, dns::port},
+                           {.endpoints = {{bytes_of(*ip), gateway_dns_port}}},
+                           Origin::local_names});
+    }
+  }
+  dns_.listen_for_lan(local_names_.held_addresses(), gateway_dns_port);
+}
+
 Task<Result<>> NodeNetwork::sync(Pending* work) {
   if (work->routes || work->check) co_await sync_routes();
   // Half of the policies' peers would cut connections that the kernel's rules allow now.
@@ -468,6 +489,7 @@ Task<Result<>> NodeNetwork::sync(Pending* work) {
     if (const auto address = kube::parse_cidr(network.address)) own.push_back(bytes_of(*address));
   keep_own_host_ports(update.frontends, own);
   if (update.node) sync_dns(*update.node, update);
+  if (update.node) sync_lan_dns(update);
   co_await add_services(work, &update);
   std::vector<kube::ObjectPtr> large_policies;
   const Result<> applied = co_await async::run_on(machine_.lane, [&] {
@@ -542,6 +564,7 @@ Task<void> NodeNetwork::run() {
   scope.spawn(events_.run());
   scope.spawn(dns_.run());
   scope.spawn(address_holder_.run());
+  scope.spawn(local_names_.run());
   scope.spawn(peers_.run());
   scope.spawn(health_checks_.run());
   scope.spawn(keep_kernel());

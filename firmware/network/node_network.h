@@ -11,6 +11,7 @@
 #include "firmware/kube/client/event_recorder.h"
 #include "firmware/network/dns/server.h"
 #include "firmware/network/load_balancer/address_holder.h"
+#include "firmware/network/load_balancer/local_names.h"
 #include "firmware/network/peers.h"
 #include "firmware/network/pod_network.h"
 #include "firmware/network/pods/addresses.h"
@@ -27,6 +28,7 @@ struct NetworkMachine {
   os::Lane& lane;  // of both
   os::Datagrams& datagrams;
   os::Addresses& addresses;
+  os::MulticastNames* names = nullptr;
 };
 
 class NodeNetwork final : public PodNetwork {
@@ -91,6 +93,7 @@ class NodeNetwork final : public PodNetwork {
   std::vector<kube::Cidr> dns_addresses() const;
   std::uint16_t dns_listen_port() const;
   void sync_dns(const NodeRulesInput& node, Tables::Update& update);
+  void sync_lan_dns(Tables::Update& update);
   /// Logs a failure when it begins, changes and ends.
   void report(std::string_view what, const Result<>& outcome, std::string& last);
 
@@ -109,6 +112,7 @@ class NodeNetwork final : public PodNetwork {
   kube::Client events_api_;  // its own, so that events never delay the leases of addresses
   kube::EventRecorder events_;
   AddressHolder address_holder_;
+  LocalNames local_names_;
   PolicySources policies_;
   Peers peers_;
   HealthChecks health_checks_;

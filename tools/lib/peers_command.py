@@ -116,6 +116,33 @@ class Program:
             raise absence_in(self.suite)(f"{self.name} does not start: {self.path}")
 
 
+@dataclass(frozen=True)
+class Packages:
+    """Several of Debian's packages, unpacked over each other. Installing them would start a service on this machine."""
+    name: str
+    suite: str
+    packages: tuple[str, ...]
+
+    @property
+    def path(self) -> Path:
+        return HERE / self.name
+
+    @property
+    def stamp(self) -> str:
+        return " ".join((self.suite, *self.packages))
+
+    def is_here(self) -> bool:
+        return (self.path / STAMP).exists() and (self.path / STAMP).read_text().strip() == self.stamp
+
+    def bring(self) -> None:
+        apt = apt_with(self.suite, *self.packages)
+        say(f"  {self.name}: {self.stamp}")
+        apt.unpack_all(self.packages, apt.folder / "unpacked")
+        shutil.rmtree(self.path, ignore_errors=True)
+        (apt.folder / "unpacked").rename(self.path)
+        (self.path / STAMP).write_text(f"{self.stamp}\n")
+
+
 class Kubectl:
     """Within one minor version of the server, from the most stable suite that has one; else Debian 13's, with a warning."""
     name, path = "kubectl", BIN / "kubectl"
@@ -359,6 +386,7 @@ PEERS = {peer.name: peer for peer in [
     *[CondaProgram(f"kube-{name}", "kubernetes-server", "1.34.3") for name in ("apiserver", "controller-manager", "scheduler")],
     HostPackage("dig", "bind9-dnsutils", "/usr/bin/dig"),
     HostPackage("dnsmasq", "dnsmasq-base", "/usr/sbin/dnsmasq"),
+    Packages("avahi", "bookworm", ("avahi-daemon", "libavahi-common3", "libavahi-core7", "libdaemon0", "libdbus-1-3", "libnss-mdns")),
     HostPackage("dnsperf", "dnsperf", "/usr/bin/dnsperf"),
     CondaProgram("coredns", "coredns", "1.8.4"),
     CondaProgram("rclone", "rclone", "1.73.3"),

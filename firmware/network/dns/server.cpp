@@ -4,6 +4,7 @@
 
 #include "firmware/protocol/faults.h"
 #include "platform/async/child_scope.h"
+#include "platform/base/check.h"
 #include "platform/dns/framed_stream.h"
 
 namespace tripod::network {
@@ -15,6 +16,7 @@ using dns::Type;
 
 constexpr Duration idle_timeout = std::chrono::seconds(10);  // of a TCP connection
 constexpr Duration listen_again_interval = std::chrono::seconds(1);
+constexpr int lan_queries_per_second = 500;  // of one client, which is usually a cache
 // What costs about as much processor time as a plain query does.
 constexpr std::size_t endpoints_per_query = 8;
 constexpr std::size_t records_per_query = 8;
@@ -49,7 +51,6 @@ Message empty_reply_to(const Message& query) {
   reply.response = true;
   reply.opcode = query.opcode;
   reply.recursion_desired = query.recursion_desired;
-  reply.recursion_available = true;
   reply.checking_disabled = query.checking_disabled;
   reply.rcode = check_query(query);
   if (query.questions.size() == 1) reply.questions = query.questions;
@@ -70,10 +71,19 @@ void rotate_addresses(std::vector<dns::Record>& records, std::size_t by) {
 
 struct DnsServer::Reply {
   Message message;
+  QueryLimits* limits;  // that the answer counts against
   Source source = Source::cluster;
   std::size_t udp_bytes_max = dns::plain_udp_bytes_max;
   bool wants_authentic_data = false;
   std::optional<Message> to_forward = {};  // the query whose answer is still missing
+
+  void take(ZoneAnswer own) {
+    message.authoritative = own.rcode != Rcode::refused;
+    message.rcode = own.rcode;
+    message.answers = std::move(own.answers);
+    message.authorities = std::move(own.authorities);
+    message.additionals = std::move(own.additionals);
+  }
 
   /// Adds the answer of another server.
   void complete(Message answer, Source from) {
@@ -108,16 +118,30 @@ DnsServer::DnsServer(const Options& options, Cluster cluster, os::World world,
       logger_(world.log, "network.dns"),
       has_synced_(std::move(cluster.has_synced)),
       zone_(options.cluster_domain, cluster.services, cluster.slices, cluster.namespaces),
-      limits_(options.queries_per_second),
+      pods_{.limits = QueryLimits(options.queries_per_second), .connections = {16, 128}},
+      lan_{.is_for_lan = true,
+           .limits = QueryLimits(lan_queries_per_second),
+           .connections = {16, 64}},
       forwarder_(options.resolv_conf, world, datagrams, metrics),
       dropped_strangers_(dropped(metrics, "stranger")),
       dropped_over_limit_(dropped(metrics, "limit")) {}
 
 void DnsServer::listen_at(std::vector<std::string> ips, std::uint16_t port) {
-  if (ips == wanted_ && port == port_) return;
-  if (std::exchange(port_, port) != port) sockets_.clear();
-  forwarder_.set_own_addresses(ips);
-  wanted_ = std::move(ips);
+  if (ips != pods_.wanted) forwarder_.set_own_addresses(ips);
+  move_listeners(pods_, std::move(ips), port);
+}
+
+void DnsServer::listen_for_lan(std::vector<std::string> ips, std::uint16_t port) {
+  CHECK(local_hosts_ != nullptr);
+  move_listeners(lan_, std::move(ips), port);
+}
+
+void DnsServer::move_listeners(Listeners& listeners, std::vector<std::string> ips,
+                               std::uint16_t port) {
+  if (ips == listeners.wanted && port == listeners.port) return;
+  if (port != listeners.port) listeners.sockets.clear();
+  listeners.port = port;
+  listeners.wanted = std::move(ips);
   wanted_changed_.notify();
 }
 
@@ -125,19 +149,23 @@ Task<void> DnsServer::run() {
   async::ChildScope scope(co_await async::current_scope());
   scope_ = &scope;
   while (!scope.cancelled()) {
-    if (open_sockets()) {
+    const bool serves_pods = open_sockets(pods_);
+    const bool serves_lan = open_sockets(lan_);
+    if (serves_pods && serves_lan) {
       std::ignore = co_await wanted_changed_.wait();
     } else {
       std::ignore =
           co_await async::with_timeout(world_.clock, listen_again_interval, wanted_changed_.wait());
     }
   }
-  sockets_.clear();
+  pods_.sockets.clear();
+  lan_.sockets.clear();
   co_await scope.join();
   scope_ = nullptr;
 }
 
-bool DnsServer::is_client(const std::string& ip) const {
+bool DnsServer::is_client(const Listeners& listeners, const std::string& ip) const {
+  if (listeners.is_for_lan) return true;
   const auto address = kube::parse_ip(ip);
   return address && std::ranges::any_of(clients_, [&](const kube::Cidr& range) {
            return range.contains(*address);
@@ -145,17 +173,20 @@ bool DnsServer::is_client(const std::string& ip) const {
 }
 
 /// False: not all of them are open.
-bool DnsServer::open_sockets() {
-  std::erase_if(sockets_,
-                [&](const auto& each) { return !std::ranges::contains(wanted_, each.first); });
+bool DnsServer::open_sockets(Listeners& listeners) {
+  const FaultId fault =
+      listeners.is_for_lan ? protocol::faults::local_name_service : protocol::faults::pod_network;
+  std::erase_if(listeners.sockets, [&](const auto& each) {
+    return !std::ranges::contains(listeners.wanted, each.first);
+  });
   bool all_open = true;
-  logger_.set_fault(protocol::faults::pod_network, "", "DNS");
-  for (const std::string& ip : wanted_) {
-    Sockets& sockets = sockets_[ip];
-    const Result<> opened = open(ip, sockets);
+  logger_.set_fault(fault, "", "DNS");
+  for (const std::string& ip : listeners.wanted) {
+    Sockets& sockets = listeners.sockets[ip];
+    const Result<> opened = open(listeners, ip, sockets);
     if (opened) continue;
     all_open = false;
-    logger_.set_fault(protocol::faults::pod_network, opened.error().message, "DNS");
+    logger_.set_fault(fault, opened.error().message, "DNS");
     if (std::exchange(sockets.trouble, opened.error().message) == opened.error().message) continue;
     logger_.warn("the cluster's DNS cannot listen, and tries again",
                  LogField("why", sockets.trouble));
@@ -163,24 +194,26 @@ bool DnsServer::open_sockets() {
   return all_open;
 }
 
-Result<> DnsServer::open(const std::string& ip, Sockets& sockets) {
-  const os::Address address{ip, port_};
+Result<> DnsServer::open(Listeners& listeners, const std::string& ip, Sockets& sockets) {
+  const os::Address address{ip, listeners.port};
   if (!sockets.udp) {
-    sockets.udp =
-        TRY(datagrams_.listen(address, [this, &sockets](const os::Address& from, BytesView bytes) {
-          on_datagram(sockets, from, bytes);
+    sockets.udp = TRY(datagrams_.listen(
+        address, [this, &listeners, &sockets](const os::Address& from, BytesView bytes) {
+          on_datagram(listeners, sockets, from, bytes);
         }));
   }
   if (!sockets.tcp) {
-    sockets.tcp = TRY(world_.network.listen(address, [this](std::unique_ptr<os::Stream> stream) {
-      scope_->spawn(serve(std::move(stream)));
-    }));
+    sockets.tcp =
+        TRY(world_.network.listen(address, [this, &listeners](std::unique_ptr<os::Stream> stream) {
+          scope_->spawn(serve(&listeners, std::move(stream)));
+        }));
   }
   return {};
 }
 
-void DnsServer::on_datagram(const Sockets& sockets, const os::Address& from, BytesView bytes) {
-  auto reply = begin(from.ip, bytes);
+void DnsServer::on_datagram(Listeners& listeners, const Sockets& sockets, const os::Address& from,
+                            BytesView bytes) {
+  auto reply = begin(listeners, from.ip, bytes);
   if (!reply) return;
   if (reply->to_forward) return scope_->spawn(answer_later(sockets.udp, from, std::move(*reply)));
   sockets.udp->send(from, finish(from.ip, *reply, reply->udp_bytes_max));
@@ -192,41 +225,48 @@ Task<void> DnsServer::answer_later(std::weak_ptr<os::DatagramSocket> socket, os:
   if (const auto open = socket.lock()) open->send(to, finish(to.ip, reply, reply.udp_bytes_max));
 }
 
-Task<void> DnsServer::serve(std::unique_ptr<os::Stream> stream) {
+Task<void> DnsServer::serve(Listeners* listeners, std::unique_ptr<os::Stream> stream) {
   const std::string client = stream->remote().ip;
-  if (!is_client(client)) co_return dropped_strangers_.add();
-  if (!connections_.take(client)) co_return dropped_over_limit_.add();
+  if (!is_client(*listeners, client)) co_return dropped_strangers_.add();
+  if (!listeners->connections.take(client)) co_return dropped_over_limit_.add();
   dns::FramedStream framed(std::move(stream));
   while (true) {
     const auto bytes =
         co_await async::with_timeout(world_.clock, idle_timeout, framed.receive(query_bytes_max));
-    auto reply = bytes ? begin(client, *bytes) : std::nullopt;
+    auto reply = bytes ? begin(*listeners, client, *bytes) : std::nullopt;
     if (!reply) break;
     if (reply->to_forward) co_await forward(client, &*reply);
     framed.send(finish(client, *reply, dns::message_bytes_max));
   }
-  connections_.give_back(client);
+  listeners->connections.give_back(client);
 }
 
-std::optional<DnsServer::Reply> DnsServer::begin(const std::string& client, BytesView bytes) {
-  if (!is_client(client)) {
+std::optional<DnsServer::Reply> DnsServer::begin(Listeners& listeners, const std::string& client,
+                                                 BytesView bytes) {
+  if (!is_client(listeners, client)) {
     dropped_strangers_.add();
     return std::nullopt;
   }
-  if (!limits_.admit(client, world_.clock.now())) {
+  if (!listeners.limits.admit(client, world_.clock.now())) {
     dropped_over_limit_.add();
     return std::nullopt;
   }
   auto query = bytes.size() <= query_bytes_max ? dns::decode(bytes) : std::nullopt;
   if (!query) query = dns::decode_header(bytes);  // without a question: a format error
   if (!query || query->response) return std::nullopt;
-  Reply reply{.message = empty_reply_to(*query)};
+  Reply reply{.message = empty_reply_to(*query), .limits = &listeners.limits};
+  reply.message.recursion_available = !listeners.is_for_lan;
   if (query->edns) {
     reply.udp_bytes_max = std::clamp<std::size_t>(query->edns->udp_bytes, dns::plain_udp_bytes_max,
                                                   dns::udp_bytes_max);
   }
   reply.wants_authentic_data = query->authentic_data || (query->edns && query->edns->dnssec_ok);
-  if (reply.message.rcode == Rcode::no_error) look_up(client, reply);
+  if (reply.message.rcode != Rcode::no_error) return reply;
+  if (listeners.is_for_lan) {
+    reply.take(answer_home_arpa(*local_hosts_, query->questions.front()));
+  } else {
+    look_up(client, reply);
+  }
   return reply;
 }
 
@@ -238,20 +278,24 @@ void DnsServer::look_up(const std::string& client, Reply& reply) {
     return;
   }
   auto own = zone_.answer(question);
+  if (!own && local_hosts_ != nullptr) own = answer_local_host(*local_hosts_, question);
   if (!own || !own->continues_at.empty()) {
     reply.to_forward = message;
     if (own) reply.to_forward->questions.front().name = std::move(own->continues_at);
   }
   if (own) {
-    limits_.charge(client, own->endpoints / endpoints_per_query, world_.clock.now());
-    message.authoritative = true;
-    message.rcode = own->rcode;
-    message.answers = std::move(own->answers);
-    message.authorities = std::move(own->authorities);
-    message.additionals = std::move(own->additionals);
+    reply.limits->charge(client, own->endpoints / endpoints_per_query, world_.clock.now());
+    reply.take(std::move(*own));
     rotate_addresses(message.answers, message.id);
   }
   if (!reply.to_forward) return;
+  if (own && local_hosts_ != nullptr) {  // an ExternalName may point to a local host
+    if (auto target = answer_local_host(*local_hosts_, reply.to_forward->questions.front())) {
+      return reply.complete(
+          {.answers = std::move(target->answers), .authorities = std::move(target->authorities)},
+          Source::cluster);
+    }
+  }
   if (auto cached = forwarder_.cached(*reply.to_forward)) {
     reply.complete(std::move(*cached), Source::cache);
   }
@@ -261,7 +305,7 @@ Task<void> DnsServer::forward(std::string client, Reply* reply) {
   reply->source = Source::forwarded;
   reply->message.rcode = Rcode::server_failure;
   if (!forwarding_.take(client)) co_return;
-  limits_.charge(client, queries_per_forward, world_.clock.now());
+  reply->limits->charge(client, queries_per_forward, world_.clock.now());
   auto answer = co_await forwarder_.ask(*reply->to_forward);
   forwarding_.give_back(client);
   if (answer) reply->complete(std::move(*answer), Source::forwarded);
@@ -271,7 +315,7 @@ Bytes DnsServer::finish(const std::string& client, const Reply& reply, std::size
   const Message& message = reply.message;
   const std::size_t records =
       message.answers.size() + message.authorities.size() + message.additionals.size();
-  limits_.charge(client, records / records_per_query, world_.clock.now());
+  reply.limits->charge(client, records / records_per_query, world_.clock.now());
   metrics::Counter*& counter = responses_[{reply.source, message.rcode}];
   if (counter == nullptr) {
     constexpr const char* sources[] = {"cluster", "cache", "forwarded"};

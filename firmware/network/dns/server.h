@@ -3,6 +3,9 @@
 // cluster come from the informers' stores, also while the API is away; all others from the board's
 // name servers. Strangers, and clients over their limit, get no answer at all.
 //
+// It also has listeners for the LAN, with limits of their own. Those answer everybody, but only for
+// home.arpa, and never ask another server.
+//
 // Loop thread only. Outlives the scope that run() runs in; what it is given outlives it.
 
 #include <functional>
@@ -11,6 +14,7 @@
 
 #include "firmware/kube/values/cidr.h"
 #include "firmware/network/dns/forwarder.h"
+#include "firmware/network/dns/local_zone.h"
 #include "firmware/network/dns/query_limits.h"
 #include "firmware/network/dns/zone.h"
 
@@ -42,6 +46,10 @@ class DnsServer {
   /// Only addresses in these ranges are answered. A machine on the LAN can route packets to any
   /// address of the node, and must not find an open resolver there.
   void set_clients(std::vector<kube::Cidr> ranges) { clients_ = std::move(ranges); }
+  /// The same as listen_at(), for the listeners of the LAN.
+  void listen_for_lan(std::vector<std::string> ips, std::uint16_t port);
+  /// `table` may change, and lives as long as run() runs.
+  void set_local_hosts(const kube::LocalHostTable& table) { local_hosts_ = &table; }
   /// Until its scope is cancelled.
   Task<void> run();
 
@@ -64,17 +72,28 @@ class DnsServer {
     std::unique_ptr<os::Listener> tcp;
     std::string trouble;  // as last logged
   };
+  /// The listeners for pods or for the LAN, and the limits of their clients.
+  struct Listeners {
+    bool is_for_lan = false;
+    QueryLimits limits;
+    Slots connections;
+    std::vector<std::string> wanted = {};
+    std::uint16_t port = dns::port;
+    std::map<std::string, Sockets> sockets = {};
+  };
   enum class Source : std::uint8_t { cluster, cache, forwarded };
   struct Reply;
 
-  bool is_client(const std::string& ip) const;
-  bool open_sockets();
-  Result<> open(const std::string& ip, Sockets& sockets);
-  void on_datagram(const Sockets& sockets, const os::Address& from, BytesView bytes);
+  void move_listeners(Listeners& listeners, std::vector<std::string> ips, std::uint16_t port);
+  bool is_client(const Listeners& listeners, const std::string& ip) const;
+  bool open_sockets(Listeners& listeners);
+  Result<> open(Listeners& listeners, const std::string& ip, Sockets& sockets);
+  void on_datagram(Listeners& listeners, const Sockets& sockets, const os::Address& from,
+                   BytesView bytes);
   Task<void> answer_later(std::weak_ptr<os::DatagramSocket> socket, os::Address to, Reply reply);
-  Task<void> serve(std::unique_ptr<os::Stream> stream);
+  Task<void> serve(Listeners* listeners, std::unique_ptr<os::Stream> stream);
   /// All that can be done without waiting. Nullopt: the client gets no answer.
-  std::optional<Reply> begin(const std::string& client, BytesView bytes);
+  std::optional<Reply> begin(Listeners& listeners, const std::string& client, BytesView bytes);
   void look_up(const std::string& client, Reply& reply);
   Task<void> forward(std::string client, Reply* reply);
   Bytes finish(const std::string& client, const Reply& reply, std::size_t bytes_max);
@@ -86,14 +105,12 @@ class DnsServer {
   std::function<bool()> has_synced_;
   ClusterZone zone_;
   std::vector<kube::Cidr> clients_;
-  QueryLimits limits_;
+  const kube::LocalHostTable* local_hosts_ = nullptr;
+  Listeners pods_;
+  Listeners lan_;
   Forwarder forwarder_;
-  Slots connections_{16, 128};
   Slots forwarding_{64, 256};
-  std::vector<std::string> wanted_;
-  std::uint16_t port_ = dns::port;
   async::Signal wanted_changed_;
-  std::map<std::string, Sockets> sockets_;
   Scope* scope_ = nullptr;  // while it runs
   std::map<std::pair<Source, dns::Rcode>, metrics::Counter*> responses_;
   metrics::Counter& dropped_strangers_;

@@ -263,6 +263,7 @@ void AddressHolder::hold_or_release(Place& place) {
   if (!held) return place.contest.cannot(now);
   if (!std::exchange(place.held_until, now + times.lifetime)) {
     held_.add(1);
+    if (observer_) observer_(place.ip, true);
     place.announcements = announcements;
     logger_.info("this node takes the address", LogField("address", place.ip));
   }
@@ -277,6 +278,7 @@ void AddressHolder::release(Place& place) {
   if (!std::exchange(place.held_until, std::nullopt)) return;
   addresses_.release(place.address);
   held_.add(-1);
+  if (observer_) observer_(place.ip, false);
   logger_.info("this node has given the address up", LogField("address", place.ip));
 }
 

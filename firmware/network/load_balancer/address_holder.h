@@ -36,6 +36,9 @@ class AddressHolder {
 
   /// Until its scope is cancelled. Then the addresses leave the interface, and others claim them.
   Task<void> run();
+  /// `observer` is called when this node has taken an address, or has given it up.
+  using Observer = std::function<void(const std::string& ip, bool is_held)>;
+  void observe(Observer observer) { observer_ = std::move(observer); }
 
  private:
   /// One address.
@@ -79,6 +82,7 @@ class AddressHolder {
   bool roll_call_failed_ = false;
   MonotonicTime looked_at_;  // with success
   bool cluster_changed_ = true;
+  Observer observer_;
   async::Signal changed_;
   async::Signal has_places_;
 };

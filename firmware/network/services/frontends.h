@@ -51,6 +51,7 @@ enum class Origin : std::uint8_t {
   api_server,     // cluster IPs and node ports
   load_balancer,  // status.loadBalancer
   user,           // external IPs and host ports
+  local_names,    // DNS at the address of an Ingress
 };
 
 struct Frontend {

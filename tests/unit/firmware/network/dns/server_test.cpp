@@ -66,7 +66,7 @@ struct DnsServerTest : testing::Test, DnsStores {
     const auto socket = *datagrams.listen({client, 0}, [&](const os::Address&, BytesView bytes) {
       answers.push_back(*dns::decode(bytes));
     });
-    for (const Bytes& query : queries) socket->send({gateway, 53}, query);
+    for (const Bytes& query : queries) socket->send({gateway, port}, query);
     simulation.run_until([&] { return answers.size() == queries.size(); }, 5s);
     return answers;
   }
@@ -104,6 +104,9 @@ struct DnsServerTest : testing::Test, DnsStores {
   sim::SimHost router_host{fabric, node.queue(), router};
   metrics::Registry metrics;
   bool synced = true;
+  std::uint16_t port = 53;  // that send() asks
+  kube::LocalHostTable local_hosts{
+      .hosts = {{.host = "notes.home.arpa", .addresses = {"1.2.3.4"}}}};
   DnsServer server{{.queries_per_second = 1000},
                    {services, slices, namespaces, [this] { return synced; }},
                    node.world(),
@@ -152,6 +155,31 @@ TEST_F(DnsServerTest, only_this_node_and_its_pods_are_answered) {
   scope.spawn(ask_by_tcp(&router_host, {query_for(web)}, &answers));
   simulation.run_for(1s);
   EXPECT_TRUE(answers.empty());
+}
+
+TEST_F(DnsServerTest, pods_get_local_hosts_and_the_router_s_other_names) {
+  server.set_local_hosts(local_hosts);
+  external("alias", "notes.home.arpa");
+  EXPECT_EQ(addresses("notes.home.arpa"), "1.2.3.4");
+  EXPECT_EQ(ask(query_for("alias.shop.svc.cluster.local")).answers.at(1).data, "\1\2\3\4");
+  EXPECT_TRUE(asked.empty());
+  EXPECT_EQ(addresses("printer.home.arpa"), "1.2.3.1");
+}
+
+TEST_F(DnsServerTest, the_lan_gets_no_recursion_and_has_its_own_limits) {
+  port = 10053;
+  server.set_local_hosts(local_hosts);
+  server.listen_for_lan({gateway}, port);
+  simulation.run_for(1s);
+  const Bytes query = dns::encode(query_for("notes.home.arpa"));
+  const Message answer = send({query}, router).at(0);
+  EXPECT_TRUE(answer.authoritative && !answer.recursion_available);
+  EXPECT_EQ(text_of(answer.answers), "1.2.3.4");
+  EXPECT_EQ(ask(query_for("printer.home.arpa")).rcode, Rcode::name_error);
+  for (const char* name : {web, "example.org"})
+    EXPECT_EQ(ask(query_for(name)).rcode, Rcode::refused);
+  EXPECT_TRUE(asked.empty());
+  EXPECT_LT(send(std::vector(900, query), router).size(), 600U);
 }
 
 TEST_F(DnsServerTest, answers_are_cached_for_as_long_as_they_say) {

@@ -1,0 +1,16 @@
+#pragma once
+// DNS answers for the local hosts of Ingresses (firmware/kube/local_hosts.h). Pure.
+
+#include "firmware/kube/local_hosts.h"
+#include "firmware/network/dns/zone.h"
+
+namespace tripod::network {
+
+/// For pods. Nullopt unless an Ingress has the name and an address: the router knows the others.
+std::optional<ZoneAnswer> answer_local_host(const kube::LocalHostTable& table,
+                                            const dns::Question& question);
+
+/// For the LAN, as the authority of home.arpa. It refuses names outside that zone.
+ZoneAnswer answer_home_arpa(const kube::LocalHostTable& table, const dns::Question& question);
+
+}  // namespace tripod::network
