@@ -1,6 +1,8 @@
 // The part of PodGround that copies the folder of a persistent volume. Containers may write the
 // source meanwhile, so no link in it is followed, and a copy counts only if nothing has changed.
 
+#include "platform/boards/containers/volume_clone.h"
+
 #include <dirent.h>
 #include <fcntl.h>
 #include <linux/limits.h>
@@ -66,18 +68,27 @@ Result<> copy_content(const std::string& source, const std::string& target, off_
   return {};
 }
 
-Result<> copy_extended_attributes(const std::string& source, const std::string& target) {
+Result<std::map<std::string, Bytes>> extended_attributes_of(const std::string& path) {
   std::string names(XATTR_LIST_MAX, '\0');
-  const ssize_t size = ::listxattr(source.c_str(), names.data(), names.size());
-  if (size < 0 && errno != ENOTSUP) return os_failure("listing the attributes for " + target);
+  const ssize_t size = ::listxattr(path.c_str(), names.data(), names.size());
+  if (size < 0 && errno != ENOTSUP) return os_failure("listing the attributes of a file");
   names.resize(static_cast<std::size_t>(std::max<ssize_t>(size, 0)));
+  std::map<std::string, Bytes> attributes;
   for (const std::string_view each : split(names, '\0')) {
     if (each.empty()) continue;
     const std::string name(each);
     std::string value(XATTR_SIZE_MAX, '\0');
-    const ssize_t bytes = ::getxattr(source.c_str(), name.c_str(), value.data(), value.size());
-    if (bytes < 0 || ::lsetxattr(target.c_str(), name.c_str(), value.data(),
-                                 static_cast<std::size_t>(bytes), 0) != 0)
+    const ssize_t bytes = ::getxattr(path.c_str(), name.c_str(), value.data(), value.size());
+    if (bytes < 0) return os_failure("reading the attribute " + name);
+    attributes[name] = value.substr(0, static_cast<std::size_t>(bytes));
+  }
+  return attributes;
+}
+
+Result<> copy_extended_attributes(const std::string& source, const std::string& target) {
+  const auto attributes = TRY(extended_attributes_of(source));
+  for (const auto& [name, value] : attributes) {
+    if (::lsetxattr(target.c_str(), name.c_str(), value.data(), value.size(), 0) != 0)
       return os_failure(std::format("copying the attribute {} to {}", name, target));
   }
   return {};
@@ -155,6 +166,88 @@ class TreeWalk {
   std::map<std::pair<dev_t, ino_t>, std::string> linked_;  // the first copy of each
 };
 
+/// It skips what is a hole in both.
+Result<bool> have_same_content(const Descriptor& one, const Descriptor& other, off_t size) {
+  const Descriptor left = TRY(open_file(path_of_descriptor(one), O_RDONLY | O_NOATIME));
+  const Descriptor right = TRY(open_file(path_of_descriptor(other), O_RDONLY | O_NOATIME));
+  for (off_t at = 0; at < size; at += clone_piece_bytes) {
+    off_t next = size;
+    for (const int file : {left.get(), right.get()}) {
+      const off_t data = ::lseek(file, at, SEEK_DATA);
+      if (data < 0 && errno != ENXIO) return os_failure("reading a file of the volume");
+      if (data >= 0) next = std::min(next, data);
+    }
+    at = next;
+    const auto offset = static_cast<std::uint64_t>(at);
+    const auto bytes = static_cast<std::size_t>(std::min(size - at, clone_piece_bytes));
+    const Bytes expected = TRY(read_at(left.get(), offset, bytes));
+    const Bytes found = TRY(read_at(right.get(), offset, bytes));
+    if (expected != found) return false;
+  }
+  return true;
+}
+
+class TreeComparison {
+ public:
+  Result<> visit(const Descriptor& one, const Descriptor& other, const std::string& path,
+                 int depth) {
+    if (depth > clone_depth_max) return fail(ErrorCode::too_large, "its folders are too deep");
+    const Entry expected = TRY(read_entry(one, path));
+    const Entry found = TRY(read_entry(other, path));
+    bool is_same = expected == found;
+    if (is_same && expected.size > 0 && expected.first_name == path)
+      is_same = TRY(have_same_content(one, other, expected.size));
+    if (!is_same)
+      return fail(ErrorCode::corrupt, std::format("the copy of {} differs from it", path));
+    for (const std::string& name : expected.names) {
+      const Descriptor left(::openat(one.get(), name.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
+      const Descriptor right(::openat(other.get(), name.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
+      if (!left || !right) return os_failure("opening " + name);
+      TRY(visit(left, right, std::format("{}/{}", path, name), depth + 1));
+    }
+    return {};
+  }
+
+ private:
+  struct Entry {
+    std::tuple<mode_t, uid_t, gid_t, dev_t, time_t, long> status;
+    off_t size = 0;          // of a regular file
+    std::string first_name;  // of its hard links
+    std::string target = {};
+    std::vector<std::string> names = {};
+    std::map<std::string, Bytes> attributes = {};
+
+    bool operator==(const Entry&) const = default;
+  };
+
+  Result<Entry> read_entry(const Descriptor& file, const std::string& path) {
+    struct stat status{};
+    if (::fstat(file.get(), &status) != 0) return os_failure("reading " + path);
+    Entry entry{{status.st_mode, status.st_uid, status.st_gid, status.st_rdev,
+                 status.st_mtim.tv_sec, status.st_mtim.tv_nsec},
+                S_ISREG(status.st_mode) ? status.st_size : 0,
+                path};
+    if (S_ISDIR(status.st_mode)) {
+      entry.names = TRY(all_names_in(path_of_descriptor(file)));
+    } else if (status.st_nlink > 1) {
+      entry.first_name =
+          first_names_.try_emplace({status.st_dev, status.st_ino}, path).first->second;
+    }
+    if (S_ISLNK(status.st_mode)) {
+      char link[PATH_MAX + 1] = {};
+      if (::readlinkat(file.get(), "", link, PATH_MAX) < 0) return os_failure("reading " + path);
+      entry.target = link;
+    } else {
+      entry.attributes = TRY(extended_attributes_of(path_of_descriptor(file)));
+    }
+    return entry;
+  }
+
+  std::map<std::pair<dev_t, ino_t>, std::string> first_names_;
+};
+
+}  // namespace
+
 Result<> copy_unchanged(const std::string& source, const std::string& target) {
   const Descriptor top = TRY(open_file(source, O_PATH | O_DIRECTORY));
   const Result<Bytes> copied = TreeWalk::run(top, target);
@@ -168,7 +261,11 @@ Result<> copy_unchanged(const std::string& source, const std::string& target) {
   return {};
 }
 
-}  // namespace
+Result<> compare_trees(const std::string& source, const std::string& copy) {
+  const Descriptor one = TRY(open_file(source, O_PATH | O_DIRECTORY));
+  const Descriptor other = TRY(open_file(copy, O_PATH | O_DIRECTORY));
+  return TreeComparison().visit(one, other, ".", 0);
+}
 
 Result<> PodGround::clone_volume(const std::string& source, const std::string& path) {
   const std::string parent = path.substr(0, path.rfind('/'));

@@ -28,8 +28,8 @@ Result<std::uint64_t> spare_bytes(const Layout& layout) {
   if (::statvfs(layout.disk_root.c_str(), &disk) != 0 &&
       ::statvfs(data_dir(layout).c_str(), &disk) != 0)
     return os_failure("asking for the free space");
-  const std::uint64_t kept = std::uint64_t{disk.f_blocks} * free_percent_min / 100;
-  return disk.f_bavail > kept ? (disk.f_bavail - kept) * disk.f_frsize : 0;
+  return room_for_copies(std::uint64_t{disk.f_blocks} * disk.f_frsize,
+                         std::uint64_t{disk.f_bavail} * disk.f_frsize);
 }
 
 /// In the form of `drbdmeta dump-md`: consistent, up to date, and with no block out of sync.

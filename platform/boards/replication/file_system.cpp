@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <linux/ext4.h>
-#include <sched.h>
 #include <signal.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
@@ -16,7 +15,7 @@
 #include <format>
 
 #include "platform/base/text.h"
-#include "platform/boards/backup/local_folder.h"
+#include "platform/boards/containers/volume_clone.h"
 #include "platform/boards/disk/little_endian.h"
 #include "platform/boards/replication/copy_file.h"
 #include "platform/boards/system/command.h"
@@ -99,6 +98,20 @@ Result<> shut_down_ext4(const std::string& point) {
   return fail(ErrorCode::timeout, point + " does not shut down");
 }
 
+/// The comparison has a mount of its own, so that it reads the disk and not the page cache.
+Result<> fill_from(const Layout& layout, const std::string& source) {
+  for (const auto step : {copy_unchanged, compare_trees}) {
+    TRY(mount_file_system(layout));
+    const Result<> done = step(source, layout.mount_point() + "/data");
+    TRY(unmount_file_system(layout));
+    // `no_space` would mean the board's disk.
+    if (!done && done.error() == ErrorCode::no_space)
+      return fail(ErrorCode::too_large, "the files do not fit into a volume of that size");
+    TRY(done);
+  }
+  return {};
+}
+
 }  // namespace
 
 bool is_mounted(const Layout& layout) {
@@ -146,18 +159,14 @@ Result<> format_file_system(const Layout& layout, const std::string& source) {
   const std::string data = layout.run_path("contents/data");
   TRY(make_folders(data, 0755));
   if (::chmod(data.c_str(), 0777) != 0) return os_failure("setting the mode of " + data);
-  if (!source.empty()) {
-    if (::unshare(CLONE_NEWNS) != 0 ||
-        ::mount(nullptr, "/", nullptr, MS_REC | MS_SLAVE, nullptr) != 0)
-      return os_failure("making a mount namespace");
-    TRY(bind_for_reading(source, data));
-  }
+  if (is_mounted(layout)) TRY(unmount_file_system(layout));  // by a job that was killed
   const bool is_zeros =
       open_file(layout.folder() + "/format-began", O_WRONLY | O_CREAT | O_EXCL).has_value();
   TRY(flush(layout.folder()));
   std::vector<std::string> command = format_command(layout.device(), is_zeros);
-  command.insert(command.end() - 1, {"-d", layout.run_path("contents")});
+  if (source.empty()) command.insert(command.end() - 1, {"-d", layout.run_path("contents")});
   TRY(run_tool(std::move(command), whole_volume_timeout));
+  if (!source.empty()) TRY(fill_from(layout, source));
   return layout.set_marker("formatted", "yes");
 }
 

@@ -14,7 +14,7 @@ std::uint64_t device_bytes(const Layout& layout);
 
 /// `is_zeros`: the device has nothing else.
 std::vector<std::string> format_command(const std::string& device, bool is_zeros);
-/// Gives the calling process mounts of its own.
+/// Copies the folder `source` into it, if there is one, and compares the two.
 Result<> format_file_system(const Layout& layout, const std::string& source);
 Result<> mount_file_system(const Layout& layout);
 /// Returns what it has changed, once a further check has found nothing.

@@ -16,6 +16,13 @@ inline constexpr std::int64_t metadata_bytes = 128 << 20;
 /// With less free space, the kubelet deletes images and then evicts pods.
 inline constexpr std::uint64_t free_percent_min = 15;
 
+/// What copies may still take of a disk. With less than 15 % free, the kubelet deletes images and
+/// then evicts pods.
+constexpr std::uint64_t room_for_copies(std::uint64_t total_bytes, std::uint64_t free_bytes) {
+  const std::uint64_t kept_bytes = total_bytes / 100 * 15;
+  return free_bytes > kept_bytes ? free_bytes - kept_bytes : 0;
+}
+
 struct Layout {
   std::string disk_root;
   std::string run_root;

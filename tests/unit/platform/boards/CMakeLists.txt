@@ -11,3 +11,4 @@ set_source_files_properties(containers/log_lines_test.cpp PROPERTIES SKIP_UNITY_
 tripod_test(platform_snapshot_test LABEL unit
   SOURCES backup/freezer_test.cpp backup/snapshot_test.cpp
   DEPS tripod_boards)
+tripod_test(platform_volume_clone_test LABEL unit SOURCES containers/volume_clone_test.cpp DEPS tripod_boards)
