@@ -67,6 +67,9 @@ Failover::Failover(const Config& config, Dependencies dependencies, os::World wo
                    std::bind_front(&kubelet::Kubelet::evict_pod, &kubelet),
                    [&kubelet](std::uint64_t bytes) {
                      return kubelet.commons().images.make_room({.bytes = bytes});
+                   },
+                   [&kubelet](const std::string& path) {
+                     return kubelet.commons().volume_users.contains(path);
                    }}},
       world);
   kubelet.commons().replicated = this;

@@ -34,7 +34,8 @@ Agent::Agent(Options options, Dependencies dependencies, os::World world)
       context_{std::move(options),     world,
                dependencies_.replicas, records_,
                dependencies_.pods,     Logger(world.log, "storage")},
-      routes_(context_, dependencies_.api) {
+      class_changes_(context_, dependencies_.api),
+      routes_(context_, dependencies_.api, class_changes_) {
   // At once, so that the kubelet can release what pods of an earlier server hold.
   for (const std::string& name : context_.replicas.volumes())
     context_.volumes[name] = std::make_shared<Volume>(context_, name);
@@ -58,11 +59,12 @@ Task<void> Agent::run() {
 }
 
 Task<void> Agent::serve() {
-  Provisioner provisioner(context_, dependencies_.api);
+  Provisioner provisioner(context_, dependencies_.api, class_changes_);
   async::ChildScope scope(co_await async::current_scope());
   workers_ = &scope;
   for (const auto& [name, volume] : context_.volumes) scope.spawn(run_volume(name));
   scope.spawn(records_.run());
+  scope.spawn(class_changes_.run());
   if (problem_ == "") scope.spawn(provisioner.run());
   std::string seen;
   while (co_await async::sleep_for(context_.world.clock,

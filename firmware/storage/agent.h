@@ -63,6 +63,7 @@ class Agent {
   Dependencies dependencies_;
   RecordStore records_;
   Context context_;
+  ClassChanges class_changes_;
   Routes routes_;
   std::map<std::string, NodeFacts> nodes_;
   std::optional<std::string> problem_;  // of this board, once it is probed; empty: none

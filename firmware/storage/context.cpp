@@ -1,5 +1,7 @@
 #include "firmware/storage/context.h"
 
+#include <format>
+
 #include "platform/base/text.h"
 
 namespace tripod::storage {
@@ -7,6 +9,15 @@ namespace tripod::storage {
 std::shared_ptr<Volume> Context::find(std::string_view name) const {
   const auto found = volumes.find(name);
   return found == volumes.end() ? nullptr : found->second;
+}
+
+Record Context::new_record(std::string claim, std::string source, std::uint64_t size_bytes) const {
+  return {.claim = std::move(claim),
+          .source = std::move(source),
+          .secret = std::format("{:016x}{:016x}", world.entropy.next(), world.entropy.next()),
+          .size_bytes = size_bytes,
+          .primary = {.board = options.board, .id = new_generation(world.entropy)},
+          .history = history};
 }
 
 void Context::report_failure(const std::string& volume, std::string message) {

@@ -23,6 +23,8 @@ struct PodHooks {
   std::function<void(const std::string&, std::string message)> evict;
   /// Removes unused images until `bytes` more leave 15 % of the disk free. False: they do not.
   std::function<Task<bool>(std::uint64_t bytes)> make_room = {};
+  /// Whether a pod has that folder of a local volume, even one that the API no longer knows.
+  std::function<bool(const std::string&)> uses_folder = {};
 };
 
 struct Context {
@@ -42,6 +44,8 @@ struct Context {
   /// By volume: failures that have passed, until they are reported as events.
   std::map<std::string, std::string> incidents = {};
 
+  /// With its primary here. `source`: the folder to fill it from, if any.
+  Record new_record(std::string claim, std::string source, std::uint64_t size_bytes) const;
   void report_failure(const std::string& volume, std::string message);
   /// Null: it has neither a record nor a copy here.
   std::shared_ptr<Volume> find(std::string_view name) const;

@@ -1,4 +1,6 @@
 #include "firmware/apiserver/kinds/strategies.h"
+#include "firmware/apiserver/request/identity.h"
+#include "firmware/kube/class_change.h"
 #include "firmware/kube/validation/warnings.h"
 
 namespace tripod::apiserver::kinds {
@@ -31,7 +33,10 @@ void create_claim(json::Value& claim, const WriteContext&) {
   settle_source(claim, false);
 }
 
-void update_claim(json::Value& claim, const json::Value& old, const WriteContext&) {
+void update_claim(json::Value& claim, const json::Value& old, const WriteContext& context) {
+  // Without the annotation, validation refuses it. Others could take any volume in this way.
+  if (kube::class_change::is_rebinding(claim, old) && !context.user.in_group(masters_group))
+    json::erase(claim, {"metadata", "annotations", kube::class_change::target_annotation});
   settle_source(claim, json::find(old, "spec", "dataSourceRef") != nullptr);
 }
 

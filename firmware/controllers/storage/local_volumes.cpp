@@ -1,6 +1,7 @@
 #include "firmware/controllers/storage/local_volumes.h"
 
 #include "firmware/controllers/storage/binding.h"
+#include "firmware/kube/class_change.h"
 #include "firmware/kube/ignored_class_settings.h"
 #include "firmware/kube/local_volume_jobs.h"
 #include "firmware/kube/storage_class.h"
@@ -369,7 +370,7 @@ Decision provide_volume(const LocalView& view, std::string_view directory) {
     return decision;
   }
   remove_makers(view, decision);
-  if (own == nullptr) return decision;
+  if (own == nullptr || kube::class_change::has_other_volume(*view.claim, *own)) return decision;
   if (kube::annotation(*own, reclaimed_by).empty() ||
       kube::annotation(*own, claimed_as) == kube::uid_of(*own)) {
     grow(*view.claim, *own, decision);

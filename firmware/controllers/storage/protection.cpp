@@ -2,6 +2,7 @@
 
 #include "firmware/controllers/ownership/adoption.h"
 #include "firmware/kube/claim_hold.h"
+#include "firmware/kube/class_change.h"
 
 namespace tripod::controllers {
 namespace {
@@ -44,14 +45,15 @@ Decision expire_hold(const json::Value& claim, WallTime now) {
   constexpr std::chrono::minutes hold_max{10};  // a later end comes from a wrong clock
   Decision decision;
   const std::string_view until = kube::annotation(claim, kube::held_until_annotation);
-  if (until.empty()) return decision;
+  if (until.empty() && kube::annotation(claim, kube::class_change::target_annotation).empty())
+    return decision;
   const Duration left = time_until(parse_rfc3339(until).value_or(now), now);
   if (left > Duration::zero() && left <= hold_max) {
     decision.look_again_in(left);
     return decision;
   }
   json::Value released = claim;
-  json::erase(released, {"metadata", "annotations", kube::held_until_annotation});
+  kube::class_change::release(released, kube::class_change::interrupted);
   decision.writes.push_back(update(kube::resources::claims, std::move(released)));
   return decision;
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/kube/class_change.h"
 #include "firmware/kube/match/node_fit.h"
 #include "firmware/kube/replicated_volumes.h"
 #include "firmware/kube/values/quantity.h"
@@ -372,6 +373,10 @@ Task<Result<>> PodVolumes::find_claimed(kube::ObjectPtr pod, std::string name, s
       is_ephemeral && (!owner || owner->uid != kube::uid_of(*pod)))
     co_return fail(ErrorCode::denied,
                    std::format("claim \"{}\" was not created for this pod", claim));
+  if (!kube::class_change::pending_volume(*found).empty() &&
+      !co_await commons_.on_lane([&] { return has_sandbox(commons_, *pod); }))
+    co_return fail(ErrorCode::unavailable,
+                   std::format("claim \"{}\" is being copied to a replicated volume", claim));
   claims_[name] = claim;
   const std::string volume(json::get_string(*found, "spec", "volumeName"));
   if (volume.empty() || json::get_string(*found, "status", "phase") != "Bound")

@@ -3,9 +3,11 @@
 #include <map>
 #include <set>
 
+#include "firmware/kube/class_change.h"
 #include "firmware/kube/local_volume_jobs.h"
 #include "firmware/kube/object.h"
 #include "firmware/kube/replicated_volumes.h"
+#include "platform/base/encoding/utf8.h"
 #include "platform/ini/schema.h"
 
 namespace tripod::node {
@@ -67,6 +69,30 @@ void read_annotations(const json::Value& object, Claim& claim, std::vector<std::
   claim.pause_ms_max = pause->count();
 }
 
+void note_class_change(const json::Value& claim, ClaimListing& listing) {
+  constexpr std::size_t failure_bytes_max = 400;  // users can write the annotation
+  const bool is_running = !kube::class_change::pending_volume(claim).empty();
+  std::string failure = to_utf8(
+      kube::annotation(claim, kube::class_change::failure_annotation).substr(0, failure_bytes_max));
+  std::ranges::replace_if(failure, [](unsigned char each) { return each < ' '; }, ' ');
+  if (is_running || !failure.empty())
+    listing.class_changes.push_back({kube::key_of(claim), is_running, std::move(failure)});
+}
+
+void note_old_data(const json::Value& volume, const Claim& found, ClaimListing& listing) {
+  const bool is_local = found.kind == Claim::Kind::local;
+  // The copy of a change that has failed goes by itself.
+  if (!is_local && json::get_string(volume, "spec", "persistentVolumeReclaimPolicy") == "Delete")
+    return;
+  listing.old_data.push_back(
+      {std::format("{}/{}", json::get_string(volume, "spec", "claimRef", "namespace"),
+                   json::get_string(volume, "spec", "claimRef", "name")),
+       std::string(kube::name_of(volume)),
+       is_local ? found.node
+                : std::string(kube::annotation(volume, kube::replicated::primary_annotation)),
+       found.path});
+}
+
 }  // namespace
 
 ClaimListing parse_claims(const json::Value& claims, const json::Value& volumes,
@@ -83,12 +109,16 @@ ClaimListing parse_claims(const json::Value& claims, const json::Value& volumes,
     Claim claim = claim_of_volume(
         is_bound ? kube::key_of(*owner->second) : retained_key(kube::name_of(volume)), volume);
     seen.insert(claim.volume);
-    if (!is_bound &&
-        (claim.kind == Claim::Kind::other ||
-         json::get_string(volume, "spec", "persistentVolumeReclaimPolicy") == "Delete")) {
+    const bool is_replaced = kube::class_change::is_replaced(volume);
+    if (is_replaced) note_old_data(volume, claim, listing);
+    const bool is_kept =
+        !is_replaced && claim.kind != Claim::Kind::other &&
+        json::get_string(volume, "spec", "persistentVolumeReclaimPolicy") != "Delete";
+    if (is_bound ? kube::class_change::has_other_volume(*owner->second, volume) : !is_kept) {
       if (!claim.path.empty()) listing.unclaimed_paths.push_back(claim.path);
       continue;
     }
+    if (is_bound && claim.kind == Claim::Kind::local) note_class_change(*owner->second, listing);
     read_annotations(is_bound ? *owner->second : volume, claim, listing.invalid_annotations);
     listing.claims.push_back(std::move(claim));
   }

@@ -269,7 +269,7 @@ std::string missing_claims(const Volumes& stores, const PodInfo& pod) {
     if (kube::is_deleting(*claim))
       return std::format("persistentvolumeclaim \"{}\" is being deleted", name);
     if (!kube::annotation(*claim, kube::held_until_annotation).empty())
-      return std::format("persistentvolumeclaim \"{}\" is held for a restore", name);
+      return std::format("persistentvolumeclaim \"{}\" is held for a restore or a copy", name);
     if (json::get_string(*claim, "status", "phase") == "Lost") {
       return std::format(
           "persistentvolumeclaim \"{}\" bound to non-existent persistentvolume "

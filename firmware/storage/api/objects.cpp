@@ -2,13 +2,70 @@
 
 #include <format>
 
+#include "firmware/kube/class_change.h"
 #include "firmware/kube/ignored_class_settings.h"
+#include "firmware/kube/local_volume_jobs.h"
 #include "firmware/kube/quota/amounts.h"
 #include "firmware/kube/replicated_volumes.h"
 #include "platform/base/time.h"
 #include "platform/json/items.h"
 
 namespace tripod::storage {
+
+std::optional<LocalFolder> local_folder_of(const json::Value& persistent) {
+  const std::string_view path = json::get_string(persistent, "spec", "local", "path");
+  for (const json::Value& term :
+       json::items_of(persistent, "spec", "nodeAffinity", "required", "nodeSelectorTerms")) {
+    for (const json::Value& expression : json::items_of(term, "matchExpressions")) {
+      const auto boards = json::items_of(expression, "values");
+      if (!path.empty() && boards.size() == 1 &&
+          json::get_string(expression, "key") == "kubernetes.io/hostname" &&
+          json::get_string(expression, "operator") == "In")
+        return LocalFolder{std::string(json::as_string(boards[0])), std::string(path)};
+    }
+  }
+  return std::nullopt;
+}
+
+Result<LocalFolder> movable_folder(const json::Value& claim, const json::Value& persistent) {
+  const auto refuse = [&](std::string_view why) {
+    return fail(ErrorCode::invalid, std::format("{} {}", kube::key_of(claim), why));
+  };
+  if (kube::is_deleting(claim) || kube::is_deleting(persistent))
+    return refuse("or its volume is being deleted");
+  if (json::get_string(claim, "status", "phase") != "Bound" ||
+      kube::class_change::has_other_volume(claim, persistent) ||
+      json::get_string(persistent, "spec", "claimRef", "uid") != kube::uid_of(claim))
+    return refuse("is not bound");
+  if (std::ranges::contains(kube::owners_of(claim), "Pod", &kube::OwnerReference::kind))
+    return refuse("belongs to a pod, and would be deleted with it");
+  std::optional<LocalFolder> folder = local_folder_of(persistent);
+  if (!folder || kube::annotation(persistent, "pv.kubernetes.io/provisioned-by") !=
+                     kube::local_volume_jobs::provisioner)
+    return refuse("is not a local-path claim");
+  return std::move(*folder);
+}
+
+json::Value rebound_claim(json::Value claim, std::string_view volume, std::uint64_t size_bytes) {
+  json::set(claim, {"spec", "volumeName"}, json::Value(volume));
+  json::set(claim, {"spec", "storageClassName"}, json::Value(replicated_class));
+  if (requested_bytes(claim).value_or(0) != size_bytes)
+    json::set(claim, {"spec", "resources", "requests", "storage"}, size_quantity(size_bytes));
+  for (const auto& [name, value] :
+       {std::pair("volume.beta.kubernetes.io/storage-class", replicated_class),
+        std::pair("volume.beta.kubernetes.io/storage-provisioner", kube::replicated::driver),
+        std::pair("volume.kubernetes.io/storage-provisioner", kube::replicated::driver)}) {
+    if (!kube::annotation(claim, name).empty()) kube::set_annotation(claim, name, value);
+  }
+  kube::set_annotation(claim, kube::class_change::target_annotation, volume);
+  json::erase(claim, {"metadata", "annotations", kube::held_until_annotation});
+  return claim;
+}
+
+bool may_have_been_used(const Record& record) {
+  return record.restored_session > 0 && !record.source.empty() && record.phase == Phase::ready &&
+         !record.primary_lost;
+}
 
 std::string volume_name_of(const json::Value& claim) {
   return std::format("pvc-{}", kube::uid_of(claim));
@@ -21,7 +78,7 @@ Result<std::uint64_t> requested_bytes(const json::Value& claim) {
   if (asked > kube::Quantity::from_int(size_bytes_max))
     return fail(ErrorCode::too_large,
                 std::format("a replicated volume has at most {}Gi", size_bytes_max >> 30));
-  return std::max(16 * mebibyte,
+  return std::max(size_bytes_min,
                   (static_cast<std::uint64_t>(asked.value()) + mebibyte - 1) / mebibyte * mebibyte);
 }
 

@@ -8,6 +8,22 @@ namespace tripod::storage {
 
 /// What DRBD's metadata have room for.
 inline constexpr std::uint64_t size_bytes_max = std::uint64_t{4000} << 30;
+inline constexpr std::uint64_t size_bytes_min = 16 << 20;
+/// The class that a claim gets by a change of class.
+inline constexpr std::string_view replicated_class = "replicated";
+
+struct LocalFolder {
+  std::string board;
+  std::string path;
+};
+/// Nothing unless the PersistentVolume is a folder on one board.
+std::optional<LocalFolder> local_folder_of(const json::Value& persistent);
+/// Fails with why the claim, which has that volume, cannot change its class.
+Result<LocalFolder> movable_folder(const json::Value& claim, const json::Value& persistent);
+/// The claim as the commit of a change of class writes it.
+json::Value rebound_claim(json::Value claim, std::string_view volume, std::uint64_t size_bytes);
+/// A complete copy of a folder, from before a restore of etcd. Its claim may have had it since.
+bool may_have_been_used(const Record& record);
 
 /// "pvc-UID".
 std::string volume_name_of(const json::Value& claim);

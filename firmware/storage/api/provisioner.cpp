@@ -2,6 +2,7 @@
 
 #include <format>
 
+#include "firmware/kube/class_change.h"
 #include "firmware/kube/ignored_class_settings.h"
 #include "firmware/kube/replicated_volumes.h"
 #include "firmware/kube/storage_class.h"
@@ -44,15 +45,17 @@ bool is_reclaimable(const json::Value& persistent) {
 
 }  // namespace
 
-Provisioner::Provisioner(Context& context, kube::Client& api)
+Provisioner::Provisioner(Context& context, kube::Client& api, ClassChanges& class_changes)
     : context_(context),
       api_(api),
+      class_changes_(class_changes),
       events_(api, context.log.named("events"), std::string(kube::replicated::driver),
               context.options.board),
       claims_(api, context.world.entropy, context.log, resources::claims, {.documents_max = 16}),
       volumes_(api, context.world.entropy, context.log, resources::volumes, {.documents_max = 16}) {
   claims_.store().add_index(own_index, [](const json::Value& claim, std::vector<std::string>& out) {
     if (is_pending(claim)) out.emplace_back("pending");
+    if (!kube::class_change::pending_volume(claim).empty()) out.emplace_back("moving");
   });
   volumes_.store().add_index(
       own_index, [](const json::Value& volume, std::vector<std::string>& out) {
@@ -79,7 +82,16 @@ Task<void> Provisioner::run() {
   co_await scope.join();
 }
 
+Task<void> Provisioner::end_interrupted_changes() {
+  for (const kube::ObjectPtr& claim : claims_.store().by_index(own_index, "moving")) {
+    const kube::ObjectPtr old = volumes_.store().get(kube::class_change::bound_volume(*claim));
+    if (old && local_folder_of(*old).value_or(LocalFolder()).board == context_.options.board)
+      std::ignore = co_await class_changes_.end_if_interrupted(claim);
+  }
+}
+
 Task<void> Provisioner::sync_all() {
+  co_await end_interrupted_changes();
   for (const auto& [name, entry] : RecordStore::Entries(context_.records.entries())) {
     const std::optional<Record>& record = entry.record;
     if (!record || record->history != context_.history || record->phase == Phase::deleting)
@@ -98,6 +110,9 @@ Task<void> Provisioner::sync_all() {
   }
   if (!is_responsible({})) co_return;
   for (const auto& [name, count] : volumes_.store().count_index(own_index)) {
+    if (const kube::ObjectPtr copy = volumes_.store().get(name);
+        copy && !kube::annotation(*copy, kube::class_change::source_annotation).empty())
+      std::ignore = co_await class_changes_.release_unused(copy);
     const auto [version, record] = context_.records.get(name);
     if (version != 0 && (!record || record->phase != Phase::deleting)) continue;
     for (const kube::ObjectPtr& persistent : volumes_.store().by_index(own_index, name)) {
@@ -112,7 +127,7 @@ Task<void> Provisioner::sync_all() {
 Task<Result<>> Provisioner::provision(kube::ObjectPtr claim) {
   const std::string& self = context_.options.board;
   const std::string_view selected = kube::annotation(*claim, selected_node);
-  const Result<Source> source = find_source(*claim);
+  const Result<LocalFolder> source = find_source(*claim);
   if (!is_responsible({source ? source->board : "", selected}) ||
       paused_.contains(volume_name_of(*claim)))
     co_return Result<>();
@@ -129,16 +144,9 @@ Task<Result<>> Provisioner::provision(kube::ObjectPtr claim) {
         std::format("the claim to copy is on {}, which is down or cannot hold replicated volumes",
                     source->board));
   CO_TRY(co_await check_source_is_unused(claim));
-  os::Entropy& entropy = context_.world.entropy;
   const std::uint64_t size_bytes = CO_TRY(requested_bytes(*claim));
   co_return co_await context_.records.create(
-      volume_name_of(*claim),
-      {.claim = kube::key_of(*claim),
-       .source = source->path,
-       .secret = std::format("{:016x}{:016x}", entropy.next(), entropy.next()),
-       .size_bytes = size_bytes,
-       .primary = {.board = self, .id = new_generation(entropy)},
-       .history = context_.history});
+      volume_name_of(*claim), context_.new_record(kube::key_of(*claim), source->path, size_bytes));
 }
 
 Task<Result<>> Provisioner::finish(kube::ObjectPtr claim, RecordStore::Entry entry) {
@@ -164,7 +172,7 @@ Task<Result<>> Provisioner::finish(kube::ObjectPtr claim, RecordStore::Entry ent
                    health_of(record, context_.boards, context_.history).message);
   if (!record.replica_current) co_return Result<>();
   // The source may have changed while it was copied.
-  Result<> intact = find_source(*claim).transform([](const Source&) {});
+  Result<> intact = find_source(*claim).transform([](const LocalFolder&) {});
   if (intact) intact = co_await check_source_is_unused(claim);
   if (!intact && intact.error() == ErrorCode::invalid && record.volume_uid.empty())
     CO_TRY(co_await delete_volume(name, entry));
@@ -185,12 +193,13 @@ Task<Result<>> Provisioner::sync_volume(std::string name, RecordStore::Entry ent
   Record record = *entry.record;
   const std::vector<kube::ObjectPtr> found = volumes_.store().by_index(own_index, name);
   if (found.empty()) {
-    if (!record.volume_uid.empty()) co_return Result<>();
+    if (!record.volume_uid.empty() || may_have_been_used(record)) co_return Result<>();
     // No pod has had it. It goes with its claim, and the caches may be behind.
     const auto [name_space, claim_name] = kube::split_key(record.claim);
     const auto claim =
         co_await api_.get(resources::claims, std::string(name_space), std::string(claim_name));
-    if (claim ? volume_name_of(*claim) == name : !claim.error().is_not_found())
+    if (claim ? volume_name_of(*claim) == name || kube::class_change::pending_volume(*claim) == name
+              : !claim.error().is_not_found())
       co_return Result<>();
     const auto persistent = co_await api_.get(resources::volumes, {}, name);
     if (!persistent && persistent.error().is_not_found())
@@ -273,9 +282,9 @@ Task<Result<json::Value>> Provisioner::class_of(kube::ObjectPtr claim) {
                                         std::string(kube::storage_class_of(*claim))));
 }
 
-Result<Provisioner::Source> Provisioner::find_source(const json::Value& claim) const {
+Result<LocalFolder> Provisioner::find_source(const json::Value& claim) const {
   const std::string_view name = json::get_string(claim, "spec", "dataSource", "name");
-  if (name.empty()) return Source();
+  if (name.empty()) return LocalFolder();
   const kube::ObjectPtr source =
       claims_.store().get(kube::make_key(kube::namespace_of(claim), name));
   const kube::ObjectPtr persistent =
@@ -284,17 +293,7 @@ Result<Provisioner::Source> Provisioner::find_source(const json::Value& claim) c
       json::get_string(*persistent, "spec", "claimRef", "uid") != kube::uid_of(*source))
     return fail(ErrorCode::invalid,
                 std::format("the claim to copy, {}, does not exist or is not bound", name));
-  const std::string_view path = json::get_string(*persistent, "spec", "local", "path");
-  for (const json::Value& term :
-       json::items_of(*persistent, "spec", "nodeAffinity", "required", "nodeSelectorTerms")) {
-    for (const json::Value& expression : json::items_of(term, "matchExpressions")) {
-      const auto boards = json::items_of(expression, "values");
-      if (!path.empty() && boards.size() == 1 &&
-          json::get_string(expression, "key") == "kubernetes.io/hostname" &&
-          json::get_string(expression, "operator") == "In")
-        return Source{std::string(json::as_string(boards[0])), std::string(path)};
-    }
-  }
+  if (std::optional<LocalFolder> folder = local_folder_of(*persistent)) return std::move(*folder);
   return fail(ErrorCode::invalid,
               std::format("the claim to copy, {}, is not a local-path claim", name));
 }
@@ -306,14 +305,9 @@ Task<Result<>> Provisioner::check_source_is_unused(kube::ObjectPtr claim) {
       to_result(co_await api_.list(resources::pods, std::string(kube::namespace_of(*claim)),
                                    {.field_selector = "spec.nodeName=" + context_.options.board})));
   for (const json::Value& pod : json::items_of(pods, "items")) {
-    for (const json::Value& volume : json::items_of(pod, "spec", "volumes")) {
-      if (kube::is_pod_finished(pod) ||
-          json::get_string(volume, "persistentVolumeClaim", "claimName") != source)
-        continue;
-      co_return fail(
-          ErrorCode::invalid,
-          std::format("the claim to copy, {}, is in use: stop pod {}", source, kube::name_of(pod)));
-    }
+    if (!kube::is_user_of_claim(pod, source)) continue;
+    co_return fail(ErrorCode::invalid, std::format("the claim to copy, {}, is in use: stop pod {}",
+                                                   source, kube::name_of(pod)));
   }
   co_return Result<>();
 }

@@ -5,24 +5,20 @@
 
 #include "firmware/kube/client/event_recorder.h"
 #include "firmware/kube/client/informer.h"
+#include "firmware/storage/api/class_changes.h"
 #include "firmware/storage/context.h"
 
 namespace tripod::storage {
 
 class Provisioner {
  public:
-  Provisioner(Context& context, kube::Client& api);
+  Provisioner(Context& context, kube::Client& api, ClassChanges& class_changes);
   /// Until its scope is cancelled.
   Task<void> run();
 
  private:
-  /// The local volume that a claim is filled from.
-  struct Source {
-    std::string board;
-    std::string path;
-  };
-
   Task<void> sync_all();
+  Task<void> end_interrupted_changes();
   Task<Result<>> provision(kube::ObjectPtr claim);
   /// Publishes its PersistentVolume, once both copies are there.
   Task<Result<>> finish(kube::ObjectPtr claim, RecordStore::Entry entry);
@@ -30,7 +26,8 @@ class Provisioner {
   Task<Result<>> publish(kube::ObjectPtr persistent, kube::ObjectPtr claim, Record record);
   Task<Result<>> delete_volume(std::string name, RecordStore::Entry entry);
   Task<Result<json::Value>> class_of(kube::ObjectPtr claim);
-  Result<Source> find_source(const json::Value& claim) const;
+  /// The local volume that the claim is filled from; empty if there is none.
+  Result<LocalFolder> find_source(const json::Value& claim) const;
   Task<Result<>> check_source_is_unused(kube::ObjectPtr claim);
   Task<Result<>> reschedule(kube::ObjectPtr claim);
   /// This is the first of these boards that is up, or else the first of all.
@@ -42,6 +39,7 @@ class Provisioner {
 
   Context& context_;
   kube::Client& api_;
+  ClassChanges& class_changes_;
   kube::EventRecorder events_;
   kube::Informer claims_;
   kube::Informer volumes_;

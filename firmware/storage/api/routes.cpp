@@ -14,14 +14,22 @@ namespace {
 
 constexpr Duration transfer_timeout = std::chrono::minutes(2);
 
+Result<std::uint64_t> size_in(const json::Value& body) {
+  const auto size = static_cast<std::uint64_t>(json::get_int(body, "sizeBytes").value_or(0));
+  if (size == 0 || size > size_bytes_max || size % (1 << 20) != 0)
+    return fail(ErrorCode::invalid, "sizeBytes: expected the size of a volume, in whole MiB");
+  return size;
+}
+
 }  // namespace
 
 Task<Result<Routes::Reply>> Routes::handle(std::string method, std::string path, Bytes body) {
   const std::vector<std::string_view> parts = split(path, '/');
   const std::string name(parts[0]);
-  const RecordStore::Entry entry = CO_TRY(ready_entry(name));
   const std::string route =
       std::format("{} {}/{}", method, parts.size() > 1 ? parts[1] : "", parts.size());
+  if (route == "POST replicate/2") co_return co_await replicate(name, std::move(body));
+  const RecordStore::Entry entry = CO_TRY(ready_entry(name));
   if (route == "DELETE /1") co_return co_await remove(name, entry);
   if (route == "POST promote/2" || route == "GET promote/2")
     co_return co_await promote(name, entry, method == "GET");
@@ -109,10 +117,7 @@ Task<Result<Routes::Reply>> Routes::begin_snapshot(std::string name, Record reco
 }
 
 Task<Result<Routes::Reply>> Routes::begin_import(std::string name, Record record, Bytes body) {
-  const auto size = static_cast<std::uint64_t>(
-      json::get_int(json::parse(body).value_or(nullptr), "sizeBytes").value_or(0));
-  if (size == 0 || size > size_bytes_max || size % (1 << 20) != 0)
-    co_return fail(ErrorCode::invalid, "sizeBytes: expected the size of a volume, in whole MiB");
+  const std::uint64_t size = CO_TRY(size_in(json::parse(body).value_or(nullptr)));
   CO_TRY(check_unmounted(record));
   co_return co_await begin(name,
                            {.kind = "import", .size_bytes = std::max(size, record.size_bytes)},
@@ -204,6 +209,14 @@ Result<Routes::Reply> Routes::repair(const std::string& name, const Record& reco
   }
   return Reply{json::Object{{"state", states[std::to_underlying(volume->repair().state)]},
                             {"output", to_utf8(volume->repair().output)}}};
+}
+
+Task<Result<Routes::Reply>> Routes::replicate(std::string name, Bytes body) {
+  const json::Value request = json::parse(body).value_or(nullptr);
+  const std::uint64_t size = CO_TRY(size_in(request));
+  CO_TRY(co_await class_changes_.begin(name, std::string(json::get_string(request, "claim")),
+                                       std::max(size, size_bytes_min)));
+  co_return Reply();
 }
 
 Task<Result<Routes::Reply>> Routes::remove(std::string name, RecordStore::Entry entry) {

@@ -2,6 +2,7 @@
 // What administrators do to a volume's data (README.md). Loop thread only.
 
 #include "firmware/kube/client/client.h"
+#include "firmware/storage/api/class_changes.h"
 #include "firmware/storage/context.h"
 
 namespace tripod::storage {
@@ -13,7 +14,8 @@ class Routes {
     Bytes binary = {};
   };
 
-  Routes(Context& context, kube::Client& api) : context_(context), api_(api) {}
+  Routes(Context& context, kube::Client& api, ClassChanges& class_changes)
+      : context_(context), api_(api), class_changes_(class_changes) {}
 
   /// `path`: "NAME/...". The caller is authorized.
   Task<Result<Reply>> handle(std::string method, std::string path, Bytes body);
@@ -39,6 +41,7 @@ class Routes {
   /// With a complete copy of this board as the primary.
   Task<Result<Record>> with_own_copy_promoted(std::string name, Record record);
   Result<Reply> repair(const std::string& name, const Record& record, bool begins);
+  Task<Result<Reply>> replicate(std::string name, Bytes body);
   Task<Result<Reply>> remove(std::string name, RecordStore::Entry entry);
   Result<RecordStore::Entry> ready_entry(const std::string& name) const;
   Result<> check_unmounted(const Record& record) const;
@@ -46,6 +49,7 @@ class Routes {
 
   Context& context_;
   kube::Client& api_;
+  ClassChanges& class_changes_;
   std::map<std::string, Transfer> transfers_;  // by volume
 };
 

@@ -4,3 +4,6 @@ tripod_library(failover_sim_cluster
 tripod_test(failover_sim_test LABEL sim
   SOURCES failover_sim_test.cpp scenarios_test.cpp
   DEPS tripod_failover_sim_cluster)
+tripod_test(class_change_sim_test LABEL sim
+  SOURCES class_change_test.cpp
+  DEPS tripod_controllers tripod_failover_sim_cluster)

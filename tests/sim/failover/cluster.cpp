@@ -142,6 +142,7 @@ void Cluster::start_server(Board& board) {
        .etcd = etcd_,
        .api = api_,
        .pod = pod_,
+       .folder_in_use = folder_in_use,
        .connectivity = {[this, &board] { return has_quorum(board); },
                         [this] { return anybody_has_quorum(); },
                         [this] { return draw_delay(Milliseconds(50), std::chrono::seconds(10)); }},

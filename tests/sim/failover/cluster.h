@@ -83,6 +83,7 @@ class Cluster {
 
   bool stalls = false;  // some steps take very long
   bool pod_writes = true;
+  bool folder_in_use = false;  // of a local-path claim
   bool file_system_damaged = false;
   int failovers = 0;
   int lost_cards = 0;

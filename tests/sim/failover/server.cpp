@@ -22,7 +22,9 @@ Server::Server(Setup setup)
            .metrics = metrics_,
            .membership = [this] { return Membership{setup_.etcd.history, {"a", "b", "c"}}; },
            .pods = {[](const std::string&) {},
-                    [this](const std::string& uid, const std::string&) { evicted_.insert(uid); }}},
+                    [this](const std::string& uid, const std::string&) { evicted_.insert(uid); },
+                    {},
+                    [this](const std::string&) { return setup_.folder_in_use; }}},
           world()),
       asked_(setup_.kernel.users) {
   scope_.spawn(nodes_.run());

@@ -26,6 +26,7 @@ class Server {
     KeyStore& etcd;
     http::Transport& api;
     Pod& pod;
+    const bool& folder_in_use;
     Connectivity connectivity;
     SimReplicas::Hooks hooks;
     std::function<bool(std::string_view board)> pings;

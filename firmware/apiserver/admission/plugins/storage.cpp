@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "firmware/apiserver/admission/plugins/plugins.h"
+#include "firmware/kube/class_change.h"
 #include "firmware/kube/object.h"
 #include "firmware/kube/shared_claims.h"
 #include "firmware/kube/storage_class.h"
@@ -115,6 +116,7 @@ kube::Outcome<> protect_storage(Write& write) {
 kube::Outcome<> check_claim_growth(Write& write) {
   if (!write.old || !write.is_of(volume_claims) || size_of(write.object) <= size_of(*write.old))
     return {};
+  if (kube::class_change::is_rebinding(write.object, *write.old)) return {};
   if (json::get_string(*write.old, "status", "phase") != "Bound")
     return write.refuse("Only bound persistent volume claims can be expanded");
   const std::string_view name = kube::storage_class_of(write.object);

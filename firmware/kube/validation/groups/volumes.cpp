@@ -2,6 +2,7 @@
 
 #include <format>
 
+#include "firmware/kube/class_change.h"
 #include "firmware/kube/validation/pods/pods.h"
 #include "firmware/kube/validation/rules.h"
 #include "firmware/kube/validation/scheduling.h"
@@ -164,8 +165,9 @@ json::Value fixed_spec(const json::Value& claim, bool is_bound, bool had_volume,
 
 void check_claim_update(const Scope& claim, const json::Value& old) {
   const bool is_bound = json::get_string(claim.value, "status", "phase") == "Bound";
-  const bool had_volume = !json::get_string(old, "spec", "volumeName").empty();
-  const bool had_class = json::find(old, "spec", "storageClassName") != nullptr;
+  const bool rebinds = class_change::is_rebinding(claim.value, old);
+  const bool had_volume = !rebinds && !json::get_string(old, "spec", "volumeName").empty();
+  const bool had_class = !rebinds && json::find(old, "spec", "storageClassName") != nullptr;
   const json::Value now = fixed_spec(claim.value, is_bound, had_volume, had_class);
   const json::Value then = fixed_spec(old, is_bound, had_volume, had_class);
   if (!json::equal_semantic(&now, &then)) {
@@ -175,7 +177,7 @@ void check_claim_update(const Scope& claim, const json::Value& old) {
   }
   const json::Path path = {"spec", "resources", "requests", "storage"};
   const Quantity size = quantity_at(claim.value, path);
-  if (size < quantity_at(old, path) &&
+  if (!rebinds && size < quantity_at(old, path) &&
       size <= quantity_at(old, {"status", "capacity", "storage"})) {
     claim.add(
         forbidden("spec.resources.requests.storage", "field can not be less than status.capacity"));

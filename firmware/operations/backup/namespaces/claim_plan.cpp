@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "firmware/kube/class_change.h"
 #include "firmware/kube/quota/amounts.h"
 #include "firmware/kube/replicated_volumes.h"
 #include "firmware/kube/storage_class.h"
@@ -25,7 +26,9 @@ const InventoryEntry* find_by_volume(const Inventory& inventory, std::string_vie
 void find_saved_volume(PlannedClaim& claim, const SavedNamespace& saved) {
   const json::Value& object = claim.object->saved;
   for (const auto& [name, volume] : saved.volumes) {
-    if (text_at(volume, "spec", "claimRef", "uid") != kube::uid_of(object)) continue;
+    if (text_at(volume, "spec", "claimRef", "uid") != kube::uid_of(object) ||
+        kube::class_change::has_other_volume(object, volume))
+      continue;
     const auto listed = [](const json::Value& item) {
       return json::Object{{"items", json::Array(1, item)}};
     };

@@ -101,7 +101,8 @@ Task<Result<std::optional<ClaimResult>>> save_claim(const RepositoryJob* job, Cl
 }
 
 /// Fills in the claims of the index. Returns the record with what the backup does not have.
-Task<Result<protocol::BackupRecord>> save_claims(RepositoryJob* job) {
+/// `earlier`: the claims before the cluster's state was read.
+Task<Result<protocol::BackupRecord>> save_claims(RepositoryJob* job, ClaimListing earlier) {
   protocol::BackupRecord made{.target = job->settings.target};
   if (!job->settings.volumes) co_return made;
   ClaimListing listing = CO_TRY(co_await list_claims(job->context, job->cluster));
@@ -111,7 +112,10 @@ Task<Result<protocol::BackupRecord>> save_claims(RepositoryJob* job) {
       if (!claim.is_excluded) unsupported.push_back(claim.claim);
       continue;
     }
-    if (!claim.is_excluded) {
+    const auto before = std::ranges::find(earlier.claims, claim.claim, &Claim::claim);
+    if (!claim.is_excluded && before != earlier.claims.end() && before->kind != claim.kind) {
+      claim.error = "it has changed its class during this backup";  // the state may have either
+    } else if (!claim.is_excluded) {
       const auto saved = co_await save_claim(job, claim);
       if (saved && !*saved) continue;
       const ClaimResult result = saved ? **saved : ClaimResult{.error = saved.error().message};
@@ -298,10 +302,12 @@ Task<Result<protocol::BackupRecord>> save_to_repository(Context* context, const 
   // A backup's name has whole seconds, and must not be that of the one before.
   if (job.last_name.ends_with(https::compact_time(context->world.clock.wall_now())))
     CO_TRY(co_await context->pause());
+  ClaimListing earlier;
+  if (settings.volumes) earlier = CO_TRY(co_await list_claims(context, cluster));
   Backup state = CO_TRY(co_await gather_contents(context, cluster, false, "")).cluster;
   job.namespace_flags = (co_await make_namespace_flags(context, cluster)).value_or(TextList());
   job.backup = parse_backup_name(job.backup.prefix + https::compact_time(state.time)).value();
-  protocol::BackupRecord made = CO_TRY(co_await save_claims(&job));
+  protocol::BackupRecord made = CO_TRY(co_await save_claims(&job, std::move(earlier)));
   std::string unremoved;  // if a snapshot cannot be read, the retention cannot tell what it needs
   const RepositorySnapshots snapshots = CO_TRY(co_await list_snapshots(&job.restic, &unremoved));
   made.missing = first_and_count(note_missing_claims(job, snapshots));
