@@ -110,6 +110,7 @@ const Handler::Route* Handler::find_route(const http::RequestHead& head) {
       {"GET /api/pauses/", Access::session, &Handler::get_dashboard},
       {"GET /api/pods", Access::session, &Handler::get_dashboard},
       {"GET /api/events", Access::session, &Handler::get_dashboard},
+      {"GET /api/class-changes", Access::session, &Handler::get_dashboard},
       {"GET /api/trends/", Access::session, &Handler::get_dashboard},
       {"GET /api/logs/", Access::session, &Handler::get_dashboard},
       {"GET /api/pods/", Access::session, &Handler::get_dashboard},

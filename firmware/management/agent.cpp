@@ -254,6 +254,7 @@ Agent::Answer Agent::route(http::Exchange* exchange) {
       {"GET /v1/disk", &Agent::get_disk},
       {"DELETE /v1/disk", &Agent::delete_disk},
       {"GET /v1/claim-folders", &Agent::get_claim_folders},
+      {"GET /v1/claim-folders/size", &Agent::get_claim_folder_size},
       {"POST /v1/claim-folders/aside", &Agent::post_claim_folder_aside},
       {"PUT /v1/snapshot", &Agent::put_snapshot},
       {"POST /v1/change", &Agent::post_change},
@@ -378,6 +379,12 @@ Agent::Answer Agent::get_claim_folders(Request* request) {
   // Other codes would look like the answer of an older release.
   if (!report) co_return fail(ErrorCode::io, report.error().message);
   co_return json::write_fields(*report);
+}
+
+Agent::Answer Agent::get_claim_folder_size(Request* request) {
+  return async::run_on(disk_lane_, [this, path = request->query["path"]] {
+    return measure_claim_folder(options_.layout, path);
+  });
 }
 
 Agent::Answer Agent::post_claim_folder_aside(Request* request) {

@@ -28,6 +28,7 @@ tripod_library(operations COLD
     updates/release.cpp updates/signed_release.cpp updates/update.cpp updates/update_file.cpp
     volumes/commands.cpp volumes/repair.cpp volumes/transfer.cpp volumes/volume.cpp volumes/volume_api.cpp
     volumes/claim_pause.cpp
+    volumes/class_change/old_data.cpp volumes/class_change/plan.cpp volumes/class_change/replicate.cpp
     objects/addresses.cpp objects/clean.cpp objects/create.cpp objects/object_api.cpp objects/plan.cpp
     objects/rename.cpp
     cluster/console/console_certificate.cpp cluster/console/console_sync.cpp

@@ -5,6 +5,7 @@
 #include "firmware/operations/deploy/deploy.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/settings/probe.h"
+#include "firmware/operations/volumes/class_change/commands.h"
 
 namespace tripod::operations {
 namespace {
@@ -62,6 +63,8 @@ constexpr CatalogEntry catalog_entries[] = {
     catalog_entry<volume_restore>(Topic::backups, ConsoleUse::job),
     catalog_entry<volume_promote>(Topic::backups, ConsoleUse::job),
     catalog_entry<volume_repair>(Topic::backups, ConsoleUse::job, "before-repair.backup"),
+    catalog_entry<volume_replicate>(Topic::backups, ConsoleUse::job),
+    catalog_entry<volume_remove_old>(Topic::backups, ConsoleUse::job),
 
     catalog_entry<certs_check>(Topic::keys),
     catalog_entry<certs_renew>(Topic::keys, ConsoleUse::job),

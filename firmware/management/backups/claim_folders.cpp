@@ -67,6 +67,17 @@ Result<protocol::FolderReport> list_claim_folders(const Layout& layout,
   return report;
 }
 
+Result<json::Value> measure_claim_folder(const Layout& layout, const std::string& path) {
+  if (protocol::directory_of_folder(path).empty() || path.contains('\0'))
+    return fail(ErrorCode::invalid, path + " is not the folder of a local volume");
+  boards::PodGround ground;
+  if (boards::is_root_in_memory())
+    TRY(ground.persist_host_path(path, layout.data_dir + "/host", ""));
+  if (ground.kind_of(path) != "directory") return fail(ErrorCode::io, "the claim's folder is gone");
+  const os::FolderUse use = ground.folder_use(path);
+  return json::Object{{"bytes", use.bytes}, {"files", use.inodes}};
+}
+
 Result<std::string> set_claim_folder_aside(const std::string& path, std::uint32_t unique) {
   if (protocol::directory_of_folder(path).empty() || path.contains('\0'))
     return fail(ErrorCode::invalid, path + " is not the folder of a local volume");

@@ -9,6 +9,8 @@ namespace tripod::management {
 /// `directories` has a path on each line. The default directory is always listed.
 Result<protocol::FolderReport> list_claim_folders(const Layout& layout,
                                                   std::string_view directories);
+/// Its `bytes` on the disk, and the number of its `files`. Reads all its folders.
+Result<json::Value> measure_claim_folder(const Layout& layout, const std::string& path);
 /// Gives a claim's folder a name that no claim uses, and returns the new path.
 Result<std::string> set_claim_folder_aside(const std::string& path, std::uint32_t unique);
 

@@ -9,18 +9,9 @@
 namespace tripod::operations {
 namespace {
 
-constexpr std::chrono::minutes claim_hold_duration{2};
 constexpr std::chrono::seconds claim_hold_write_timeout{15};
 /// The scheduler may place one successor before it has seen the hold.
 constexpr int pod_deletion_rounds_max = 3;
-
-/// A Job counts a deleted pod as failed.
-bool gets_successor(const json::Value& pod) {
-  return std::ranges::any_of(
-      json::items_of(pod, "metadata", "ownerReferences"), [](const json::Value& owner) {
-        return json::get_bool(owner, "controller") && json::get_string(owner, "kind") != "Job";
-      });
-}
 
 /// An empty `until` removes the hold.
 Task<Result<json::Value>> write_claim_hold(Session session, std::string path, std::string until) {
@@ -33,6 +24,15 @@ Task<Result<json::Value>> write_claim_hold(Session session, std::string path, st
 }
 
 }  // namespace
+
+Result<> check_holds_are_known(const Cluster& cluster) {
+  for (const Board& board : cluster.boards) {
+    // Release 0.3.0 reports no alerts, and its scheduler knows no hold.
+    if (board.answers() && board.role == BoardRole::member && !board.status.alerts)
+      return refuse("{} runs a release that cannot hold pods back; update it first", board.name);
+  }
+  return {};
+}
 
 ClaimPause::ClaimPause(Context* context, const Cluster* cluster, std::string claim, bool is_wanted)
     : context_(context),
@@ -48,16 +48,12 @@ std::string ClaimPause::path_of(std::string_view resource) const {
 Task<Result<json::Array>> ClaimPause::list_pods() const {
   const Session session = CO_TRY(cluster_->api(*context_));
   const json::Value all = CO_TRY(co_await ask(session, "GET", path_of("pods"), {}));
-  const auto is_claim = [&](const json::Value& volume) {
-    return claim_.ends_with("/" + text_at(volume, "persistentVolumeClaim", "claimName"));
-  };
+  const std::string name = claim_.substr(claim_.find('/') + 1);
   json::Array pods;
   for (const json::Value& pod : json::items_of(all, "items")) {
     const std::string node = text_at(pod, "spec", "nodeName");
-    if (node.empty() || !cluster_->find(node) || kube::is_pod_finished(pod) ||
-        std::ranges::none_of(json::items_of(pod, "spec", "volumes"), is_claim))
-      continue;
-    if (!gets_successor(pod) && !kube::is_deleting(pod))
+    if (node.empty() || !cluster_->find(node) || !kube::is_user_of_claim(pod, name)) continue;
+    if (!kube::may_delete_for_hold(pod))
       co_return refuse(
           "the pod {} uses {}, and might not start again; wait until it has ended, or delete it",
           kube::name_of(pod), claim_);
@@ -72,11 +68,7 @@ Task<Result<std::string>> ClaimPause::describe() const {
   std::vector<std::string_view> names;
   for (const json::Value& pod : pods) names.push_back(kube::name_of(pod));
   if (names.empty()) co_return "";
-  for (const Board& board : cluster_->boards) {
-    // Release 0.3.0 reports no alerts, and its scheduler knows no hold.
-    if (board.answers() && board.role == BoardRole::member && !board.status.alerts)
-      co_return refuse("{} runs a release that cannot hold pods back; update it first", board.name);
-  }
+  CO_TRY(check_holds_are_known(*cluster_));
   co_return std::format("\nIts pods are stopped meanwhile: {}.", join(names, ", "));
 }
 
@@ -90,7 +82,7 @@ Task<Result<>> ClaimPause::set_hold(bool is_held) const {
   const Session session = CO_TRY(cluster_->api(*context_));
   const WallTime boards_time = context_->world.clock.wall_now() +
                                std::chrono::seconds(cluster_->ready_board()->clock_offset_s);
-  const std::string until = is_held ? to_rfc3339(boards_time + claim_hold_duration) : "";
+  const std::string until = is_held ? to_rfc3339(boards_time + kube::claim_hold_duration) : "";
   const std::string path = path_of("persistentvolumeclaims") + claim_.substr(claim_.find('/'));
   CO_TRY(co_await retry(context_, claim_hold_write_timeout,
                         [&] { return write_claim_hold(session, path, until); }));
@@ -129,7 +121,7 @@ Task<Result<>> ClaimPause::stop_pods() const {
 Task<void> ClaimPause::release() const {
   if (!co_await set_hold(false))
     context_->warn(std::format("the pods of {} start again only after {} minutes", claim_,
-                               claim_hold_duration.count()));
+                               kube::claim_hold_duration.count()));
 }
 
 }  // namespace tripod::operations

@@ -9,6 +9,9 @@
 
 namespace tripod::operations {
 
+/// Fails if a board runs a release whose scheduler would ignore a hold.
+Result<> check_holds_are_known(const Cluster& cluster);
+
 class ClaimPause {
  public:
   /// `claim` is "namespace/name". Unless `is_wanted`, this stops nothing.

@@ -1,5 +1,7 @@
 // `tripod volume list`, `restore` and `promote`.
 
+#include "firmware/operations/volumes/class_change/commands.h"
+
 #include <algorithm>
 
 #include "firmware/operations/backup/restic/restore_claim.h"
@@ -36,12 +38,15 @@ Command volume_list(Context* context, protocol::ListVolumes) {
   }
   const std::string table =
       volumes.empty() ? "no replicated volumes\n" : format_table(volume_table(volumes));
-  co_return Output{table + (notes.empty() ? "" : "\n" + notes), std::move(list)};
+  Output output{table + (notes.empty() ? "" : "\n" + notes), std::move(list)};
+  if (const Result<> added = co_await add_class_changes(context, &cluster, &output); !added)
+    context->warn("the old data of claims cannot be listed: " + added.error().message);
+  co_return output;
 }
 
 Command volume_restore(Context* context, protocol::RestoreVolume request) {
   const Cluster cluster = CO_TRY(co_await lock_cluster(context));
-  CO_TRY(cluster.api(*context));
+  CO_TRY(co_await check_no_class_change(context, &cluster, request.claim));
   const std::string target = request.source.value_or("");
   if (CO_TRY(co_await means_repository(context, target, &cluster, &request.target)))
     co_return co_await restore_one_claim(context, cluster, &request);

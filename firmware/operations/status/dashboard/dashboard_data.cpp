@@ -7,6 +7,7 @@
 #include "firmware/operations/status/dashboard/history.h"
 #include "firmware/operations/status/dashboard/pod_details.h"
 #include "firmware/operations/status/summary.h"
+#include "firmware/operations/volumes/class_change/commands.h"
 #include "firmware/protocol/trends_report.h"
 #include "platform/async/sync.h"
 
@@ -50,6 +51,7 @@ Task<Result<json::Value>> DashboardData::fetch(std::string path) {
     const Session session = CO_TRY(cluster_.api(context_));
     co_return co_await load_pod_details(session, path);
   }
+  if (path == "/api/class-changes") co_return co_await list_class_changes(&context_, cluster_);
   if (path.starts_with(history_path)) co_return co_await load_history(&context_, cluster_, path);
   if (path == "/api/settings") co_return co_await list_settings(&context_, cluster_.boards);
   if (const std::string_view prefix = "/api/trends/"; path.starts_with(prefix))

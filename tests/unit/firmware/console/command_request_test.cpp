@@ -62,6 +62,8 @@ TEST(CommandRequest, offers_only_these_commands_and_fields) {
       "support:",
       "update: FILE|FOLDER|URL* force",
       "volume promote: NAMESPACE/CLAIM",
+      "volume remove-old: NAMESPACE/CLAIM",
+      "volume replicate: NAMESPACE/CLAIM size dry-run cancel",
       "volume repair: NAMESPACE/CLAIM passphrase-file*",
       "volume restore: NAMESPACE/CLAIM FILE|TARGET* from if-lost stop-pods" + target};
   std::set<std::string> offered;

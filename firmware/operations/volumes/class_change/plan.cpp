@@ -1,0 +1,168 @@
+#include "firmware/operations/volumes/class_change/plan.h"
+
+#include <algorithm>
+#include <format>
+
+#include "firmware/kube/claim_hold.h"
+#include "firmware/kube/match/node_fit.h"
+#include "firmware/kube/storage_class.h"
+#include "firmware/kube/values/quantity.h"
+#include "firmware/operations/explanation.h"
+#include "firmware/operations/settings/problems.h"
+#include "firmware/storage/api/objects.h"
+#include "platform/base/text.h"
+#include "platform/json/items.h"
+
+namespace tripod::operations {
+namespace {
+
+bool can_schedule_on(const ClassChangeFacts& facts, const json::Value& pod,
+                     std::string_view board) {
+  const auto found = std::ranges::find(facts.nodes, board, kube::name_of);
+  return found != facts.nodes.end() && !json::get_bool(*found, "spec", "unschedulable") &&
+         kube::selects_node(pod, *found) &&
+         kube::untolerated_taint(*found, pod, {"NoSchedule", "NoExecute"}) == nullptr;
+}
+
+Result<std::uint64_t> choose_volume_size(const ClassChangeFacts& facts,
+                                         std::optional<std::uint64_t> given) {
+  const std::uint64_t least = smallest_volume_for(facts.used_bytes, facts.files);
+  if (given && *given < least)
+    return refuse({.field = "size"}, "its {} files take {} MiB, and need a size of at least {}",
+                  facts.files, facts.used_bytes >> 20, volume_size_text(least));
+  const std::uint64_t size = given.value_or(
+      std::max(least, storage::requested_bytes(facts.claim).value_or(storage::size_bytes_max)));
+  const std::uint64_t own = facts.spare_bytes.at(facts.board);
+  std::uint64_t other = 0;
+  for (const auto& [board, bytes] : facts.spare_bytes) {
+    if (board != facts.board) other = std::max(other, bytes);
+  }
+  const std::uint64_t most = std::min({own, other, storage::size_bytes_max}) >> 20 << 20;
+  if (size <= most) return size;
+  const std::string lack = std::format(
+      "a volume of {} does not fit on {}, where volumes may take {} MiB more",
+      volume_size_text(size), own <= other ? facts.board : "a second board", most >> 20);
+  if (least > most) return refuse("{}; free space there, for example of unused images", lack);
+  const std::string range =
+      std::format("from {} to {}", volume_size_text(least), volume_size_text(most));
+  return refuse({.field = "size", .reason = as_sentence(lack + "; choose a size " + range)},
+                "{}; expected --size {}", lack, range);
+}
+
+struct ClaimTemplate {
+  const json::Value* set = nullptr;
+  const json::Value* pattern = nullptr;
+};
+
+ClaimTemplate template_of_claim(const json::Value& claim, const json::Value& stateful_sets) {
+  const std::string_view name = kube::name_of(claim);
+  for (const json::Value& set : json::items_of(stateful_sets, "items")) {
+    for (const json::Value& pattern : json::items_of(set, "spec", "volumeClaimTemplates")) {
+      const std::string prefix = std::format("{}-{}-", kube::name_of(pattern), kube::name_of(set));
+      if (name.starts_with(prefix) && to_number<std::uint32_t>(name.substr(prefix.size())))
+        return {&set, &pattern};
+    }
+  }
+  return {};
+}
+
+/// Where the object is defined, and what to set there.
+std::string definition_change(const json::Value& object, std::string_view size) {
+  if (const auto release = kube::annotation(object, "meta.helm.sh/release-name"); !release.empty())
+    return std::format(
+        "in the values of the Helm release {}, set the storage class to replicated and the size to "
+        "{} "
+        "(in most charts persistence.storageClass and persistence.size)",
+        release, size);
+  if (const auto owner = kube::controller_of(object))
+    return std::format("in the {} {}, set the storage class to replicated and the size to {}",
+                       owner->kind, owner->name, size);
+  return std::format("in the manifest of {}, set storageClassName to replicated and storage to {}",
+                     kube::name_of(object), size);
+}
+
+}  // namespace
+
+std::string volume_size_text(std::uint64_t bytes) {
+  return std::string(json::as_string(storage::size_quantity(bytes)));
+}
+
+Result<std::uint64_t> parse_volume_size(const std::string& text) {
+  const Result<kube::Quantity> size = kube::Quantity::parse(text);
+  if (!size || std::cmp_less(size->value(), storage::size_bytes_min) ||
+      std::cmp_greater(size->value(), storage::size_bytes_max))
+    return refuse({.field = "size"}, "expected a size from {} to {}, for example 5Gi",
+                  volume_size_text(storage::size_bytes_min),
+                  volume_size_text(storage::size_bytes_max));
+  return (static_cast<std::uint64_t>(size->value()) + (1 << 20) - 1) >> 20 << 20;
+}
+
+std::uint64_t smallest_volume_for(std::uint64_t used_bytes, std::uint64_t files) {
+  constexpr std::uint64_t journal_bytes = 16 << 20;
+  constexpr std::uint64_t bytes_per_inode = 16 << 10;  // the default of mke2fs
+  constexpr std::uint64_t step_bytes = 16 << 20;
+  // A quarter more is for ext4's tables, a larger journal, and the tenth that stays free.
+  const std::uint64_t bytes = std::max(used_bytes + journal_bytes, files * bytes_per_inode) / 4 * 5;
+  return (bytes + step_bytes - 1) / step_bytes * step_bytes;
+}
+
+Result<ClassChangePlan> plan_class_change(const ClassChangeFacts& facts,
+                                          std::optional<std::uint64_t> size_bytes) {
+  CHECK(facts.spare_bytes.contains(facts.board));
+  if (facts.spare_bytes.size() < 2)
+    return fail(ErrorCode::unavailable, std::format("a replicated volume needs two boards that can "
+                                                    "hold a copy, and only {} is ready for that",
+                                                    facts.board));
+  ClassChangePlan plan{TRY(choose_volume_size(facts, size_bytes))};
+  for (const json::Value& pod : facts.pods) {
+    const std::string_view name = kube::name_of(pod);
+    if (!json::get_string(pod, "spec", "nodeName").empty() && !kube::may_delete_for_hold(pod))
+      return refuse(
+          "the pod {} uses {}, and might not start again; wait until it has ended, or delete it",
+          name, kube::key_of(facts.claim));
+    // If the change fails, that is the only board with its data.
+    if (!can_schedule_on(facts, pod, facts.board))
+      return fail(ErrorCode::unavailable,
+                  std::format("the pod {} could not start again on {}, which is cordoned or "
+                              "tainted, or does not match its node selector",
+                              name, facts.board));
+    const auto takes_over = [&](const auto& board) {
+      return board.first != facts.board && board.second >= plan.size_bytes &&
+             can_schedule_on(facts, pod, board.first);
+    };
+    if (std::ranges::none_of(facts.spare_bytes, takes_over))
+      plan.warnings.push_back(
+          std::format("The pod {} may run on no other board with room for a copy. Its data will "
+                      "outlive {}, but it will not fail over.",
+                      name, facts.board));
+  }
+  return plan;
+}
+
+std::vector<std::string> manifest_advice(const json::Value& claim, const json::Value& stateful_sets,
+                                         bool is_for_page) {
+  const std::string_view size = json::get_string(claim, "spec", "resources", "requests", "storage");
+  const auto [set, pattern] = template_of_claim(claim, stateful_sets);
+  if (set == nullptr) {
+    std::vector<std::string> advice{
+        std::format("Before the next upgrade: {}.", definition_change(claim, size)),
+        "An upgrade that names the old class or a smaller size is refused. Do not force it, "
+        "because that may delete the claim."};
+    if (const auto flux = kube::label(claim, "kustomize.toolkit.fluxcd.io/name"); !flux.empty())
+      advice.push_back(std::format(
+          "Keep Flux's Kustomization {} suspended until it has the new manifest.", flux));
+    return advice;
+  }
+  if (kube::storage_class_of(*pattern) == storage::replicated_class) return {};
+  const std::string removal =
+      is_for_page ? "have the StatefulSet deleted without its pods"
+                  : std::format("run `kubectl delete statefulset -n {} {} --cascade=orphan`",
+                                kube::namespace_of(claim), kube::name_of(*set));
+  return {std::format("The StatefulSet {} needs no change, and its upgrades work as before.",
+                      kube::name_of(*set)),
+          std::format("Its new claims still follow its template, which cannot be edited. To change "
+                      "that, {}; then, {}, and upgrade.",
+                      removal, definition_change(*set, size))};
+}
+
+}  // namespace tripod::operations

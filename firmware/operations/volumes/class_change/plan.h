@@ -1,0 +1,43 @@
+#pragma once
+// Whether a claim can change from local-path to replicated, and what its owner has to know. Pure.
+
+#include <map>
+
+#include "platform/base/result.h"
+#include "platform/json/json.h"
+
+namespace tripod::operations {
+
+struct ClassChangeFacts {
+  json::Value claim = {};
+  std::string board = {};  // that has its folder
+  std::uint64_t used_bytes = 0;
+  std::uint64_t files = 0;
+  /// Of the boards that are ready and can hold copies: what volumes may still take.
+  std::map<std::string, std::uint64_t> spare_bytes = {};
+  json::Array pods = {};  // that use it
+  json::Array nodes = {};
+};
+
+struct ClassChangePlan {
+  std::uint64_t size_bytes = 0;
+  std::vector<std::string> warnings = {};
+};
+
+/// "5Gi".
+std::string volume_size_text(std::uint64_t bytes);
+/// Rounded up to a size that a volume can have.
+Result<std::uint64_t> parse_volume_size(const std::string& text);
+/// A volume of this size takes the files, and is then less than 90 % full.
+std::uint64_t smallest_volume_for(std::uint64_t used_bytes, std::uint64_t files);
+
+/// Fails with `unavailable` for what a board that has just started may mend.
+Result<ClassChangePlan> plan_class_change(const ClassChangeFacts& facts,
+                                          std::optional<std::uint64_t> size_bytes);
+
+/// What to change in the chart or manifest of a claim, which is given as it is after the change.
+/// `stateful_sets`: the list of its namespace.
+std::vector<std::string> manifest_advice(const json::Value& claim, const json::Value& stateful_sets,
+                                         bool is_for_page);
+
+}  // namespace tripod::operations
