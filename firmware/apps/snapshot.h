@@ -44,6 +44,8 @@ class Snapshot {
   scheduler::Config scheduler;
   int default_toleration_seconds = 300;
   kube::LocalHostTable local_hosts;
+  /// The boards that alone run the controller manager or the scheduler.
+  std::set<std::string> indispensable_boards;
   /// By board: what further copies of replicated volumes may take.
   std::map<std::string, std::int64_t> spare_bytes;
   /// When the backup of that name was made, in RFC 3339; empty if the name does not say.

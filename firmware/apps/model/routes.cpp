@@ -1,5 +1,6 @@
 #include "firmware/apps/model/routes.h"
 
+#include "firmware/controllers/ingress/certificates/host_certificate.h"
 #include "firmware/kube/address_leases.h"
 #include "firmware/kube/local_hosts.h"
 
@@ -62,7 +63,7 @@ void select_pods(Service& service, const std::vector<Workload>& workloads) {
 
 bool has_tls(const Snapshot& snapshot, const json::Value& ingress, std::string_view host) {
   if (snapshot.local_hosts.is_owner(kube::namespace_of(ingress), host) &&
-      kube::annotation(ingress, "tripod.dev/local-certificate") != "false")
+      kube::annotation(ingress, controllers::local_certificate_mark) != "false")
     return true;
   return std::ranges::any_of(
       json::items_of(ingress, "spec", "tls"), [host](const json::Value& entry) {

@@ -203,7 +203,8 @@ Scenario simulate(const Model& model, const std::string& board, Outage outage) {
   Scenario scenario{model,
                     board,
                     outage,
-                    health::has_control_plane_without(model.snapshot.facts, board),
+                    health::has_control_plane_without(model.snapshot.facts, board) &&
+                        !model.snapshot.indispensable_boards.contains(board),
                     {board}};
   const LostNodes lost = read_nodes(scenario);
   std::vector<const Pod*> waiting;

@@ -4,6 +4,7 @@
 #include "firmware/operations/client/connection.h"
 #include "firmware/operations/status/cluster_facts.h"
 #include "firmware/scheduler/configuration.h"
+#include "platform/async/sync.h"
 #include "platform/boards/replication/layout.h"
 
 namespace tripod::operations {
@@ -44,12 +45,29 @@ Task<Result<>> list_into_snapshot(Connection* api, apps::Snapshot* snapshot) {
   co_return Result<>{};
 }
 
-Result<> read_scheduling_settings(const Profile& profile, apps::Snapshot& snapshot) {
-  const node::Config config = TRY(profile.config());
-  snapshot.default_toleration_seconds =
-      config.apiserver.options.admission.tolerations.unreachable_seconds;
-  if (config.scheduler_file.empty()) return {};
-  return scheduler::read_configuration(profile.text_of(config.scheduler_file), snapshot.scheduler);
+/// Any member may come to lead. `tripod status` warns if their settings differ.
+Task<Result<>> read_members_settings(Context* context, const Cluster* cluster,
+                                     apps::Snapshot* snapshot) {
+  std::map<node::Role, std::vector<std::string>> holders;
+  for (const Board& board : cluster->boards) {
+    if (!board.is_ready() || board.is_removed || board.role != BoardRole::member) continue;
+    const Profile profile = CO_TRY(co_await async::with_timeout(
+        context->world.clock, status_timeout, fetch_profile(context, board)));
+    const node::Config config = CO_TRY(profile.config());
+    for (const node::Role role : {node::Role::controller_manager, node::Role::scheduler}) {
+      if (config.has(role)) holders[role].push_back(board.name);
+    }
+    snapshot->default_toleration_seconds =
+        config.apiserver.options.admission.tolerations.unreachable_seconds;
+    if (config.has(node::Role::scheduler) && !config.scheduler_file.empty() &&
+        snapshot->scheduler.profiles.empty())
+      CO_TRY(scheduler::read_configuration(profile.text_of(config.scheduler_file),
+                                           snapshot->scheduler));
+  }
+  for (const auto& [role, names] : holders) {
+    if (names.size() == 1) snapshot->indispensable_boards.insert(names[0]);
+  }
+  co_return Result<>{};
 }
 
 /// Less the metadata that a copy of every volume would take.
@@ -79,8 +97,7 @@ Task<Result<apps::Snapshot>> read_app_snapshot(Context* context, const Cluster* 
   snapshot.time_of_backup = time_in_backup_name;
   for (const Board& board : cluster->boards)
     snapshot.spare_bytes[board.name] = room_for_copies(board);
-  const Profile profile = CO_TRY(co_await fetch_profile(context, *cluster->ready_board()));
-  CO_TRY(read_scheduling_settings(profile, snapshot));
+  CO_TRY(co_await read_members_settings(context, cluster, &snapshot));
   Connection api(session);
   const Result<> listed = co_await list_into_snapshot(&api, &snapshot);
   co_await api.close();

@@ -94,6 +94,10 @@ TEST(Verdict, follows_from_fencing_and_quorum) {
          [](Scene& s) { s.web("tolerations: [{operator: Exists, effect: NoSchedule}]"); });
   expect("stops no-quorum", [](Scene& s) {
     s.web();
+    s.snapshot.indispensable_boards.insert("board-1");
+  });
+  expect("stops no-quorum", [](Scene& s) {
+    s.web();
     s.switch_off(3);
   });
   expect("keeps-serving unmanaged", [](Scene& s) {
