@@ -2,6 +2,7 @@
 
 #include "firmware/apps/model/backups.h"
 #include "firmware/apps/outage/scenario.h"
+#include "firmware/scheduler/plugins/inputs.h"
 
 namespace tripod::apps {
 namespace {
@@ -9,20 +10,48 @@ namespace {
 void add_failures(const Scenario& scenario, const Workload& workload, App& app) {
   std::vector<Finding> findings = find_lost_data(scenario, workload);
   const Finding serving = check_serving(scenario, workload);
-  // Replicating its data would not be enough for an application that needs a device.
-  if (findings.empty() || findings[0].is_better_than(serving) || serving.cause == Cause::device)
+  // The remedy for its data would not help against these.
+  const bool is_separate =
+      serving.cause == Cause::device || serving.cause == Cause::no_quorum || serving.is_stranded;
+  if (findings.empty() || findings[0].is_better_than(serving) || is_separate)
     findings.push_back(serving);
+  if (serving.verdict == Verdict::restarts_elsewhere &&
+      has_only_board_addresses(scenario.model.services, workload))
+    findings.emplace_back(Cause::board_address);
   for (const Finding& finding : findings) {
     if (finding.cause != Cause::none) app.failures.push_back(finding.describe(scenario.board));
   }
 }
 
-std::optional<Pause::Length> pause_of(Verdict verdict, bool loses_all_pods) {
-  if (verdict >= Verdict::stops) return Pause::Length::until_back;
-  if (verdict == Verdict::restarts_elsewhere) return Pause::Length::until_moved;
-  // The next board goes down when the last one is ready, which its pods may not be yet.
-  if (verdict == Verdict::unknown || loses_all_pods) return Pause::Length::possible;
-  return std::nullopt;
+bool runs_only_on(const Workload& workload, const std::vector<std::string>& boards) {
+  return std::ranges::all_of(workload.pods, [&](const Pod& pod) {
+    return !pod.is_ready || std::ranges::contains(boards, pod.info->node_name);
+  });
+}
+
+bool is_eviction_refused(const Pod& pod, const std::vector<scheduler::Budget>& budgets) {
+  return pod.is_ready && pod.next && !pod.has_controller(kube::resources::daemon_sets) &&
+         std::ranges::any_of(budgets, [&](const scheduler::Budget& budget) {
+           return budget.allowed <= 0 && budget.ns == pod.info->name_space() &&
+                  budget.pods.matches_by(
+                      [&](std::string_view key) { return pod.info->labels.get(key); });
+         });
+}
+
+std::optional<Pause::Length> pause_of(const Scenario& scenario, const Workload& workload,
+                                      const std::vector<scheduler::Budget>& budgets) {
+  using enum Pause::Length;
+  for (const Pod& pod : workload.pods) {
+    if (scenario.outage == Outage::drain && pod.info->node_name == scenario.board &&
+        is_eviction_refused(pod, budgets))
+      return blocks_drain;
+  }
+  const Finding serving = check_serving(scenario, workload);
+  if (serving.is_stranded) return stranded;
+  if (serving.verdict >= Verdict::stops) return until_back;
+  if (serving.verdict == Verdict::restarts_elsewhere) return until_moved;
+  if (serving.verdict != Verdict::unknown) return std::nullopt;
+  return runs_only_on(workload, {scenario.board}) ? until_back : possible;
 }
 
 }  // namespace
@@ -58,27 +87,23 @@ std::vector<App> assess(const Snapshot& snapshot) {
 std::vector<Pause> predict_pauses(const Snapshot& snapshot, const std::vector<std::string>& boards,
                                   Outage outage) {
   const Model model(snapshot);
-  std::map<const Workload*, Verdict> worst;
-  const auto runs_only_on = [](const Workload& workload, const std::vector<std::string>& names) {
-    return std::ranges::all_of(workload.pods, [&](const Pod& pod) {
-      return !pod.is_ready || std::ranges::contains(names, pod.info->node_name);
-    });
-  };
+  const auto budgets = scheduler::budgets_in(snapshot[kube::resources::disruption_budgets]);
+  std::map<const Workload*, std::optional<Pause::Length>> longest;
+  for (const Workload& workload : model.workloads) {
+    if (workload.summary.ready == 0) continue;
+    // The next board goes down when the last one is ready, which its pods may not be yet.
+    longest[&workload] =
+        runs_only_on(workload, boards) ? std::optional(Pause::Length::possible) : std::nullopt;
+  }
   for (const std::string& board : boards) {
     const Scenario scenario = simulate(model, board, outage);
-    for (const Workload& workload : model.workloads) {
-      if (workload.summary.ready == 0) continue;
-      Verdict verdict = check_serving(scenario, workload).verdict;
-      // It is not known how long it pauses, but that it does.
-      if (verdict == Verdict::unknown && runs_only_on(workload, {board})) verdict = Verdict::stops;
-      worst[&workload] = std::max(worst[&workload], verdict);
-    }
+    for (auto& [workload, length] : longest)
+      length = std::max(length, pause_of(scenario, *workload, budgets));
   }
   std::vector<Pause> pauses;
-  for (const auto& [workload, verdict] : worst) {
+  for (const auto& [workload, length] : longest) {
     const App& app = workload->summary;
-    if (const auto length = pause_of(verdict, runs_only_on(*workload, boards)))
-      pauses.push_back({app.name_space, app.kind, app.name, *length});
+    if (length) pauses.push_back({app.name_space, app.kind, app.name, *length});
   }
   return pauses;
 }

@@ -29,6 +29,9 @@ constexpr Wording wordings[] = {
      "Turn on fencing in the settings.", "tripod config set kubelet.fencing=true"},
     {Cause::slow_failover, "slow-failover", Verdict::restarts_elsewhere,
      "A new pod starts only after {}."},
+    {Cause::board_address, "board-address", Verdict::restarts_elsewhere,
+     "Clients reach it at the address of its board, which does not move with it.",
+     "Give it a LoadBalancer Service or an Ingress."},
     {Cause::not_ready, "not-ready", Verdict::unknown, "It has no ready pod now.",
      "Look at the events and the log of its pods."},
     {Cause::foreign_controller, "foreign-controller", Verdict::unknown,
@@ -76,6 +79,12 @@ constexpr Wording wordings[] = {
     {Cause::foreign_address, "foreign-address", Verdict::unknown,
      "Another program provides its address {}, and may depend on that board.",
      "Test its failover once, and then accept the risk."},
+    {Cause::unknown_ingress, "unknown-ingress", Verdict::unknown,
+     "No ingress controller has given the Ingress {} an address, so the way to it is not known.",
+     "Turn on an ingress controller, or let yours publish its address."},
+    {Cause::unlocated_data, "unlocated-data", Verdict::unknown,
+     "It has no pod now, so it is not known which board has the data in {}.",
+     "Move them to a claim of the class replicated."},
     {Cause::no_virtual_ip, "no-virtual-ip", Verdict::unknown,
      "It needs a worker, and without a virtual IP workers reach the cluster through one board.",
      "Give the cluster a virtual IP.", "tripod address set IP"},
@@ -86,7 +95,7 @@ constexpr Wording wordings[] = {
     {Cause::no_place, "no-place", Verdict::stops, "No other board can take its pod: {}.",
      "Lower what it requests, relax where it may run, or add a board."},
     {Cause::contested_room, "contested-room", Verdict::stops,
-     "The other boards cannot take all pods, and this one can be left out.",
+     "The other boards cannot take all pods, and this one may get no place.",
      "Lower what pods request, give this one a higher priority, or add a board."},
     {Cause::preempted, "preempted", Verdict::stops, "A pod of higher priority can take its place.",
      "Lower what pods request, give this one a higher priority, or add a board."},
@@ -178,14 +187,22 @@ void Finding::raise_to(const Finding& other) {
 
 Failure Finding::describe(std::string board) const {
   const Wording& wording = wordings[std::to_underlying(cause)];
-  return {.board = std::move(board),
-          .verdict = verdict,
-          .cause = std::string(wording.name),
-          .reason = fill_gap(wording.reason, subject),
-          .remedy = fill_gap(wording.command.empty() ? wording.advice : wording.command, subject),
-          .advice = std::string(wording.advice),
-          .claim = cause == Cause::local_path || cause == Cause::sole_copy ? subject : "",
-          .delay_s = delay_s};
+  Failure failure{
+      .board = std::move(board),
+      .verdict = verdict,
+      .cause = std::string(wording.name),
+      .reason = fill_gap(wording.reason, subject),
+      .remedy = fill_gap(wording.command.empty() ? wording.advice : wording.command, subject),
+      .advice = std::string(wording.advice),
+      .claim = cause == Cause::local_path || cause == Cause::sole_copy ? subject : "",
+      .delay_s = delay_s};
+  if (is_stranded) {
+    failure.reason +=
+        " Its pod starts on another board without it, and does not come back by itself.";
+    failure.advice += " A nodeSelector keeps the pod on its board.";
+    failure.remedy = failure.advice;
+  }
+  return failure;
 }
 
 }  // namespace tripod::apps

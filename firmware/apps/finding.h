@@ -13,6 +13,7 @@ enum class Cause : std::uint8_t {
   failover,
   no_fencing,
   slow_failover,
+  board_address,
   not_ready,
   foreign_controller,
   foreign_scheduler,
@@ -29,6 +30,8 @@ enum class Cause : std::uint8_t {
   tolerates_taints,
   service_selector,
   foreign_address,
+  unknown_ingress,
+  unlocated_data,
   no_virtual_ip,
   no_quorum,
   no_place,
@@ -68,6 +71,7 @@ struct Finding {
   Verdict verdict;
   std::string subject;  // fills the gap in its sentences
   std::int64_t delay_s = 0;
+  bool is_stranded = false;  // its pod moves, and leaves behind what it needs
 };
 
 }  // namespace tripod::apps

@@ -52,8 +52,8 @@ struct Failure {
 };
 
 struct Backup {
-  /// From the best to the worst. `outdated`: the newest backup has no good copy, but an older has.
-  enum class State : std::uint8_t { no_data, good, outdated, excluded, unknown, missing };
+  /// Of several claims, the last of these counts. `outdated`: it is old, or a newer one has failed.
+  enum class State : std::uint8_t { no_data, excluded, good, outdated, unknown, missing };
 
   State state = {};
   std::string time = {};
@@ -64,7 +64,7 @@ struct Backup {
   }
 };
 constexpr std::array<std::string_view, 6> names_of(Backup::State) {
-  return {"no-data", "good", "outdated", "excluded", "unknown", "missing"};
+  return {"no-data", "excluded", "good", "outdated", "unknown", "missing"};
 }
 
 struct PodSummary {
@@ -136,7 +136,8 @@ struct App {
 
 /// An application that does not serve throughout a planned restart.
 struct Pause {
-  enum class Length : std::uint8_t { possible, until_moved, until_back };
+  /// `stranded`: it moves away from its host path or device.
+  enum class Length : std::uint8_t { possible, until_moved, until_back, stranded, blocks_drain };
 
   std::string name_space = {};
   std::string kind = {};
@@ -150,8 +151,8 @@ struct Pause {
     visit("pause", self.length);
   }
 };
-constexpr std::array<std::string_view, 3> names_of(Pause::Length) {
-  return {"possible", "until-moved", "until-back"};
+constexpr std::array<std::string_view, 5> names_of(Pause::Length) {
+  return {"possible", "until-moved", "until-back", "stranded", "blocks-drain"};
 }
 
 }  // namespace tripod::apps

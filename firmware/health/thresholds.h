@@ -18,6 +18,7 @@ inline constexpr std::chrono::seconds healed_damage_shown_for = std::chrono::day
 inline constexpr std::chrono::days damage_window{90};
 inline constexpr std::int64_t repeated_occasions_min = 3;
 
+inline constexpr std::chrono::days manual_backup_age_max{30};
 /// One scheduled backup may fail, and the next may take an hour.
 constexpr std::chrono::seconds backup_age_max(std::chrono::seconds interval) {
   return 2 * interval + std::chrono::hours(1);

@@ -24,7 +24,7 @@ from harness import Api  # noqa: E402
 
 CORE, DEPLOYMENTS = "/api/v1/namespaces/default", "/apis/apps/v1/namespaces/default/deployments"
 REPLICAS = (1, 1, 3, 5)
-POD_MIB = 64
+POD_MIB, NODE_PODS_MAX = 64, 250
 
 
 def add_application(api: Api, number: int, replicas: int) -> None:
@@ -85,7 +85,7 @@ def measure(cluster: SupervisedCluster, api: Api, pods: int, rounds: int) -> str
 def run_sizes(cluster: SupervisedCluster, options: argparse.Namespace) -> None:
     most = max(options.pods)
     memory = f"{most * POD_MIB * 100 // options.percent // options.nodes}Mi"
-    cluster.start_nodes(options.nodes, ["--name-prefix", "board-", "--pods-max", str(most), "--memory", memory])
+    cluster.start_nodes(options.nodes, ["--name-prefix", "board-", "--pods-max", str(NODE_PODS_MAX), "--memory", memory])
     api = Api(cluster.tls(), cluster.boards[0].address, tripod_cluster.API_PORT, 30)
     api.must("POST", "/apis/scheduling.k8s.io/v1/priorityclasses", {"metadata": {"name": "high"}, "value": 100})
     api.must("POST", f"{CORE}/configmaps", {"metadata": {"name": "probe"}})
@@ -105,12 +105,14 @@ def run_sizes(cluster: SupervisedCluster, options: argparse.Namespace) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(prog="tools/bench apps", description=__doc__)
     parser.add_argument("--pods", type=int, nargs="+", default=[100, 1000])
-    parser.add_argument("--nodes", type=int, default=3, help="hollow ones; at least 3")
-    parser.add_argument("--percent", type=int, default=80, help="of the nodes' memory that the most pods request")
+    parser.add_argument("--nodes", type=int, default=6, help="hollow ones; at least 3")
+    parser.add_argument("--percent", type=int, default=90, help="of the nodes' memory that the most pods request")
     parser.add_argument("--rounds", type=int, default=7)
     options = parser.parse_args()
     if options.nodes < 3 or min(*options.pods, options.rounds) < 1 or not 1 <= options.percent <= 95:
         parser.error("expected at least 3 nodes, 1 pod and 1 round, and 1 to 95 percent")
+    if max(options.pods) > options.nodes * NODE_PODS_MAX:
+        parser.error(f"a node takes at most {NODE_PODS_MAX} pods")
     with tempfile.TemporaryDirectory() as folder:
         subnet = tripod_cluster.free_subnet()
         cluster = SupervisedCluster(Path(folder, "cluster"), [f"{subnet}{each}" for each in (11, 12, 13)])

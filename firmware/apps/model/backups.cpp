@@ -1,5 +1,6 @@
 #include "firmware/apps/model/backups.h"
 
+#include "firmware/health/thresholds.h"
 #include "firmware/kube/storage_class.h"
 
 namespace tripod::apps {
@@ -28,12 +29,23 @@ std::string BackupIndex::time_of(const std::string& backup) const {
   return time;
 }
 
+bool BackupIndex::is_old(const std::string& time) const {
+  std::chrono::seconds age_max = health::manual_backup_age_max;
+  for (const health::BoardFacts& board : snapshot_.facts.boards) {
+    if (const auto interval_s = board.status.backup_interval_s)
+      age_max = health::backup_age_max(std::chrono::seconds(*interval_s));
+  }
+  const auto made = parse_rfc3339(time);
+  return !made || std::chrono::abs(snapshot_.now - *made) > age_max;
+}
+
 Backup BackupIndex::backup_of(const Mount& mount) const {
   using enum Mount::Kind;
   using State = Backup::State;
   if (mount.kind == host_files || mount.kind == device || mount.kind == unbound ||
       mount.kind == scratch)
     return {};
+  if (mount.kind == remote) return {State::excluded};
   if (mount.is_claim && snapshot_.facts.claims() == nullptr) return {State::unknown};
   const health::InventoryEntry* entry = entry_of(mount);
   if (entry == nullptr) return {State::missing};
@@ -41,7 +53,8 @@ Backup BackupIndex::backup_of(const Mount& mount) const {
   if (!entry->backup || entry->backup->last_good.empty()) return {State::missing};
   const bool is_saved =
       entry->backup->outcome == protocol::ClaimBackup::Outcome::saved && !entry->is_foreign;
-  return {is_saved ? State::good : State::outdated, time_of(entry->backup->last_good)};
+  const std::string time = time_of(entry->backup->last_good);
+  return {is_saved && !is_old(time) ? State::good : State::outdated, time};
 }
 
 void BackupIndex::describe(const Workload& workload, App& app) const {
@@ -50,7 +63,7 @@ void BackupIndex::describe(const Workload& workload, App& app) const {
   for (const Mount& mount : workload.mounts) {
     const Backup backup = backup_of(mount);
     app.backup.state = std::max(app.backup.state, backup.state);
-    if (backup.state != Backup::State::no_data) times.insert(backup.time);
+    if (backup.state > Backup::State::excluded) times.insert(backup.time);
     if (!mount.is_claim) continue;
     ClaimSummary& summary = claims[mount.name];
     summary.name = kube::split_key(mount.name).second;

@@ -16,6 +16,7 @@ class BackupIndex {
  private:
   const health::InventoryEntry* entry_of(const Mount& mount) const;
   Backup backup_of(const Mount& mount) const;
+  bool is_old(const std::string& time) const;
   std::string time_of(const std::string& backup) const;
 
   const Snapshot& snapshot_;

@@ -17,6 +17,11 @@ constexpr std::string_view virtual_devices[] = {"/dev/fuse/",    "/dev/kmsg/",  
 constexpr std::string_view hardware_paths[] = {"/dev/", "/sys/bus/", "/sys/class/",
                                                "/sys/devices/"};
 
+/// What is there describes the node, and is of no use without it.
+constexpr std::string_view node_state_paths[] = {"/etc/cni/", "/opt/cni/", "/var/lib/cni/",
+                                                 "/var/lib/kubelet/", "/var/log/"};
+constexpr std::string_view distribution_paths[] = {"/etc/ssl/certs/", "/usr/share/zoneinfo/"};
+
 /// Nothing if every node has the same there.
 std::optional<Mount::Kind> kind_of_host_path(const json::Value& source, bool is_written) {
   const std::string path(json::get_string(source, "path"));
@@ -25,8 +30,10 @@ std::optional<Mount::Kind> kind_of_host_path(const json::Value& source, bool is_
   const std::string_view type = json::get_string(source, "type");
   if (std::ranges::any_of(hardware_paths, is_below) || type.ends_with("Device"))
     return Mount::Kind::device;
-  if (type == "Socket") return Mount::Kind::host_files;
-  if (controllers::is_system_path(path)) return std::nullopt;
+  if (type == "Socket" || std::ranges::any_of(node_state_paths, is_below))
+    return Mount::Kind::host_files;
+  if (controllers::is_system_path(path) || std::ranges::any_of(distribution_paths, is_below))
+    return std::nullopt;
   return is_written ? Mount::Kind::host_data : Mount::Kind::host_files;
 }
 

@@ -77,9 +77,9 @@ bool has_tls(const Snapshot& snapshot, const json::Value& ingress, std::string_v
 /// Its controller is behind the Service that has the address in its status.
 void add_ingress(const Snapshot& snapshot, Services& services, const json::Value& ingress) {
   const std::vector<std::string> published = published_hosts(ingress);
-  if (published.empty()) return;  // no controller serves it
+  const std::string address = published.empty() ? "" : published[0];
   const auto controller = std::ranges::find_if(services, [&](const auto& each) {
-    return each.second.serves_web && std::ranges::contains(each.second.balancer_ips, published[0]);
+    return each.second.serves_web && std::ranges::contains(each.second.balancer_ips, address);
   });
   const auto add = [&](const json::Value* backend, std::string_view host, std::string_view path) {
     if (backend == nullptr) return;
@@ -87,12 +87,15 @@ void add_ingress(const Snapshot& snapshot, Services& services, const json::Value
         kube::make_key(kube::namespace_of(ingress), json::get_string(*backend, "service", "name")));
     if (found == services.end()) return;
     Service& service = found->second;
-    service.addresses.push_back(std::format("{}://{}{}",
-                                            has_tls(snapshot, ingress, host) ? "https" : "http",
-                                            bracketed(host.empty() ? published[0] : host),
-                                            path.size() > 1 && path.starts_with('/') ? path : ""));
-    if (controller == services.end()) {
-      service.foreign_address = published[0];
+    if (!host.empty() || !address.empty())
+      service.addresses.push_back(
+          std::format("{}://{}{}", has_tls(snapshot, ingress, host) ? "https" : "http",
+                      bracketed(host.empty() ? address : host),
+                      path.size() > 1 && path.starts_with('/') ? path : ""));
+    if (address.empty()) {
+      service.unserved_ingress = kube::key_of(ingress);
+    } else if (controller == services.end()) {
+      service.foreign_address = address;
     } else {
       service.ingress_controllers.insert(controller->first);
     }
@@ -126,6 +129,16 @@ Services read_services(const Snapshot& snapshot, const std::vector<Workload>& wo
   for (const std::string& key : snapshot[kube::resources::ingresses].keys())
     add_ingress(snapshot, services, *snapshot[kube::resources::ingresses].get(key));
   return services;
+}
+
+bool has_only_board_addresses(const Services& services, const Workload& workload) {
+  bool has_one = workload.uses_node_address;
+  for (const auto& [key, service] : services) {
+    if (!service.workloads.contains(&workload)) continue;
+    if (!service.addresses.empty()) return false;
+    has_one |= !service.node_ports.empty();
+  }
+  return has_one;
 }
 
 std::vector<std::string> addresses_of(const Snapshot& snapshot, const Services& services,

@@ -10,6 +10,9 @@ namespace {
 namespace resources = kube::resources;
 using PodKeys = std::vector<std::string>;
 
+/// Of all workloads together. The work grows with its square.
+constexpr std::int64_t missing_pods_max = 300;
+
 std::string status_of_pod(const json::Value& pod) {
   if (kube::is_deleting(pod)) return "Terminating";
   for (const std::string_view list : {"initContainerStatuses", "containerStatuses"}) {
@@ -70,6 +73,8 @@ class WorkloadReader {
                          const json::Value& owner, const PodKeys& keys);
   void add_stateful_claims(Workload& workload, const json::Value& owner);
   void add_loose_pod(const json::Value& object);
+  /// False if the limit is reached.
+  bool count_missing_pod(Workload& workload);
   std::shared_ptr<NewPod> from_template(const kube::Resource& resource, const json::Value& owner,
                                         const json::Value* earlier) const;
   std::shared_ptr<NewPod> unbound_copy_of(json::Value pod) const;
@@ -79,6 +84,7 @@ class WorkloadReader {
   std::map<std::string, PodKeys> unread_pods_;  // by the uid of their controller
   std::map<std::string, Workload*> parents_;    // Deployments and CronJobs, by uid
   std::map<std::array<std::string, 3>, Workload> workloads_;
+  std::int64_t missing_pods_ = 0;
 };
 
 const json::Value* pod_template_of(const json::Value& owner) {
@@ -108,6 +114,11 @@ std::shared_ptr<NewPod> WorkloadReader::unbound_copy_of(json::Value pod) const {
   return copy;
 }
 
+bool WorkloadReader::count_missing_pod(Workload& workload) {
+  workload.has_uncounted_pods = ++missing_pods_ > missing_pods_max;
+  return !workload.has_uncounted_pods;
+}
+
 Pod* WorkloadReader::add_pod(Workload& workload, const json::Value& object,
                              const kube::Resource* controller) {
   Pod pod{.mounts = mounts_of(snapshot_, kube::namespace_of(object), object),
@@ -127,6 +138,8 @@ Pod* WorkloadReader::add_pod(Workload& workload, const json::Value& object,
   pod.info = pod.next
                  ? pod.next->info
                  : std::make_shared<const scheduler::PodInfo>(scheduler::PodInfo::parse(object));
+  workload.uses_node_address |=
+      !pod.info->host_ports.empty() || json::get_bool(object, "spec", "hostNetwork");
   return &workload.pods.emplace_back(std::move(pod));
 }
 
@@ -154,7 +167,7 @@ void WorkloadReader::add_replicas(Workload& workload, const kube::Resource& reso
   }
   if (is_job) return;
   if (!next && missing > 0) next = from_template(resource, owner, nullptr);
-  for (std::int64_t i = 0; i < std::min(missing, controllers::burst_max); ++i)
+  for (std::int64_t i = 0; i < missing && count_missing_pod(workload); ++i)
     add_absent_pod(workload, Pod::State::missing, next);
   if (!next || !is_in_deployment) return;
   const kube::ObjectPtr deployment =
@@ -193,10 +206,10 @@ void WorkloadReader::add_stateful_pods(Workload& workload, const kube::Resource&
     if (!is_same) next.obstacle.raise_to(Finding(Cause::rollout));
     pod->next = std::make_shared<const NewPod>(std::move(next));
   }
-  const std::int64_t count =
-      std::min(replicas_of(owner), std::ssize(present) + controllers::burst_max);
+  const std::int64_t count = replicas_of(owner);
   for (std::int64_t ordinal = plan.start(); ordinal < plan.start() + count; ++ordinal) {
     if (present.contains(ordinal)) continue;
+    if (!count_missing_pod(workload)) break;
     add_absent_pod(workload, Pod::State::missing,
                    std::make_shared<const NewPod>(admit_new_pod(
                        snapshot_, controllers::stateful::pod_at(plan, ordinal), nullptr)));

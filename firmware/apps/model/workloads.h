@@ -42,6 +42,8 @@ struct Workload {
   std::vector<Pod> pods = {};   // ordered by ordinal
   std::set<Mount> mounts = {};  // also those that no pod uses now
   kube::Labels template_labels = {};
+  bool uses_node_address = false;   // by a host port or the host network
+  bool has_uncounted_pods = false;  // too many are missing
 
   /// Finished Jobs and pods are no applications.
   bool is_listed() const {

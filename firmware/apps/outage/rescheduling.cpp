@@ -18,7 +18,10 @@ struct Candidate {
   NodeNames possible = {};
   bool is_left_out = false;  // by the trial
 
-  bool competes() const { return pod->next && pod->state != Pod::State::next_run; }
+  bool competes() const {
+    return pod->next && pod->state != Pod::State::next_run &&
+           pod->next->obstacle.cause != Cause::refused;
+  }
   const PodInfo& info() const { return *pod->next->info; }
   const scheduler::Profile& profile() const {
     return pod->next->profile != nullptr ? *pod->next->profile : scheduler::default_profile();

@@ -74,11 +74,8 @@ std::string find_failover_obstacle(const Snapshot& snapshot, const Pod& pod,
 }
 
 Finding prompt_restart(const Pod& pod) {
-  std::string notes;
-  if (std::ranges::contains(pod.mounts, Mount::Kind::scratch, &Mount::kind))
-    notes += " Its emptyDir volumes begin empty.";
-  if (!pod.info->host_ports.empty()) notes += " Its host ports are then at another address.";
-  return Finding(Cause::failover, std::move(notes));
+  const bool has_scratch = std::ranges::contains(pod.mounts, Mount::Kind::scratch, &Mount::kind);
+  return Finding(Cause::failover, has_scratch ? " Its emptyDir volumes begin empty." : "");
 }
 
 /// Of a pod that fencing does not delete at once.
@@ -229,6 +226,9 @@ Scenario simulate(const Model& model, const std::string& board, Outage outage) {
   }
   if (!scenario.has_control_plane) return scenario;
   scenario.prospects = reschedule(model.snapshot, scenario.nodes, waiting, running);
+  if (std::ranges::any_of(model.workloads, &Workload::has_uncounted_pods)) {
+    for (auto& [pod, prospect] : scenario.prospects) prospect.is_certain = false;
+  }
   apply_prospects(scenario);
   apply_quotas(scenario);
   // The pods of a webhook may wait for their turn, and a turn may wait for a webhook.

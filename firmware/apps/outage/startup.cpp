@@ -58,9 +58,13 @@ Finding check_mount(const Scenario& scenario, const Pod& pod, const Mount& mount
   using enum Mount::Kind;
   if (mount.kind == unbound) return Finding(Cause::new_volume, mount.name);
   if (mount.is_pinned ? scenario.lost.contains(mount.board) : moves) {
-    if (mount.kind == device) return Finding(Cause::device, mount.name);
-    if (mount.kind == local_path || mount.kind == host_data || mount.kind == host_files)
-      return Finding(Cause::host_files, mount.name);
+    Finding finding(mount.kind == device ? Cause::device : Cause::host_files, mount.name);
+    // Other boards may have the same graphics processor.
+    if (mount.name.starts_with("/dev/dri")) return finding.with_verdict(Verdict::unknown);
+    finding.is_stranded = !mount.is_pinned && !nodes.empty();
+    if (mount.kind == device || mount.kind == local_path || mount.kind == host_data ||
+        mount.kind == host_files)
+      return finding;
   }
   if (mount.kind != replicated) return Finding();
   for (const std::string& node : nodes) {

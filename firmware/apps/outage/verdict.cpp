@@ -50,6 +50,8 @@ Finding check_service(const Scenario& scenario, const Service& service) {
   const auto may_hold = [&](const auto& node) { return may_hold_addresses(scenario, node.first); };
   if (has_address && std::ranges::none_of(scenario.nodes, may_hold))
     finding.raise_to(Finding(Cause::load_balancer, service.key));
+  if (!service.unserved_ingress.empty())
+    finding.raise_to(Finding(Cause::unknown_ingress, service.unserved_ingress));
   if (!service.foreign_address.empty())
     finding.raise_to(Finding(Cause::foreign_address, service.foreign_address));
   return finding;
@@ -83,6 +85,11 @@ Finding check_serving(const Scenario& scenario, const Workload& workload) {
   // Its data may be at stake even if its pods are not.
   for (const Mount& mount : workload.mounts) {
     if (scenario.outage != Outage::death) break;
+    const auto locates_it = [&](const Mount& other) {
+      return other.name == mount.name && !other.board.empty();
+    };
+    if (mount.kind == Mount::Kind::host_data && std::ranges::none_of(workload.mounts, locates_it))
+      finding.raise_to(Finding(Cause::unlocated_data, mount.name));
     if (mount.kind == Mount::Kind::external)
       finding.raise_to(Finding(Cause::external_volume, mount.name));
     if (mount.kind == Mount::Kind::replicated && scenario.model.copies_of(mount).empty())

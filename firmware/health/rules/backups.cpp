@@ -3,11 +3,6 @@
 #include "firmware/health/rules/rules.h"
 
 namespace tripod::health {
-namespace {
-
-constexpr std::chrono::days manual_backup_age_max{30};
-
-}  // namespace
 
 void check_backups(const ClusterFacts& facts, WallTime now, Problems& found) {
   std::optional<std::chrono::seconds> interval;

@@ -61,7 +61,8 @@ std::string format_apps(const std::vector<apps::App>& all) {
   for (const apps::App& app : all) {
     std::vector<apps::Failure> shown = app.failures;
     std::erase_if(shown, [&](const apps::Failure& each) {
-      return app.accepted_risk >= each.verdict || (!is_risk(each.verdict) && each.delay_s == 0);
+      return app.accepted_risk >= each.verdict ||
+             (!is_risk(each.verdict) && each.delay_s == 0 && each.remedy.empty());
     });
     text += explain_failures(app, std::move(shown));
     has_risk |= is_risk(app.verdict) && !app.is_accepted;

@@ -16,8 +16,6 @@ struct PauseNotice {
   json::Value pauses;  // null if they are not known
 
   Output as_dry_run() const;
-  /// On the page it is a warning, unless nothing pauses.
-  void announce(const Context& context) const;
 };
 /// For those boards going down in turn. If the API does not answer within seconds, it says so.
 Task<PauseNotice> foresee_pauses(Context* context, const Cluster* cluster,

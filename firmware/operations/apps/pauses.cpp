@@ -16,7 +16,10 @@ std::string describe_pauses(const std::vector<apps::Pause>& pauses) {
   using enum apps::Pause::Length;
   std::vector<std::string> lines;
   for (const auto& [length, what] :
-       {std::pair(until_back, "pause, and may have to wait until the board is back"),
+       {std::pair(blocks_drain, "have a disruption budget that does not let them move now"),
+        std::pair(stranded,
+                  "move away from their device or host path, and do not come back by themselves"),
+        std::pair(until_back, "pause, and may have to wait until the board is back"),
         std::pair(until_moved, "pause while they move to another board"),
         std::pair(possible, "may pause")}) {
     std::vector<std::string> names;
@@ -38,10 +41,6 @@ std::string describe_pauses(const std::vector<apps::Pause>& pauses) {
 Output PauseNotice::as_dry_run() const {
   return {text + "\nNothing was changed.\n",
           json::Object{{"message", text}, {"pauses", pauses}, {"dryRun", true}}};
-}
-
-void PauseNotice::announce(const Context& context) const {
-  json::items_of(pauses).empty() ? context.progress(text) : context.note(text, text);
 }
 
 Task<PauseNotice> foresee_pauses(Context* context, const Cluster* cluster,

@@ -76,8 +76,8 @@ std::int64_t room_for_copies(const Board& board) {
   const protocol::DiskStatus& disk = board.status.disk;
   const std::int64_t volumes =
       board.status.etcd ? std::ssize(json::items_of(board.status.etcd->volumes)) : 0;
-  return static_cast<std::int64_t>(disk.free_bytes) -
-         static_cast<std::int64_t>(disk.total_bytes / 100 * replication::free_percent_min) -
+  return static_cast<std::int64_t>(
+             replication::room_for_copies(disk.total_bytes, disk.free_bytes)) -
          volumes * replication::metadata_bytes;
 }
 

@@ -206,10 +206,10 @@ Command reboot(Context* context, protocol::Reboot request) {
     if (request.dry_run) CO_TRY(cluster.check_spare_vote(board.name, request.overrides));
     if (!was_restarted(*context, board)) remaining.push_back(board.name);
   }
-  if (remaining.size() == boards.size()) {
+  if (request.dry_run || remaining.size() == boards.size()) {
     const PauseNotice notice = co_await foresee_pauses(context, &cluster, remaining, request.drain);
     if (request.dry_run) co_return notice.as_dry_run();
-    notice.announce(*context);
+    context->progress(notice.text);
   }
   context->console.expect_steps(2 * boards.size());
   std::vector<std::string> names;

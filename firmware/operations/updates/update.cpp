@@ -351,10 +351,10 @@ Command update_boards(Context* context, protocol::Update request) {
       co_return refuse("{} has the same CAs, but belongs to another cluster", copy.host);
   }
   CO_TRY(check_spare_votes(request.overrides, cluster, servers));
-  if (context->checkpoint.recall("update").is_null()) {
+  if (request.dry_run || context->checkpoint.recall("update").is_null()) {
     const PauseNotice notice = co_await foresee_update(context, &cluster, servers);
     if (request.dry_run) co_return notice.as_dry_run();
-    notice.announce(*context);
+    context->progress(notice.text);
   }
   Targets targets;
   CO_TRY(targets.open(*context, servers));

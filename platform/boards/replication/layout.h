@@ -13,8 +13,6 @@ namespace tripod::boards::replication {
 
 /// DRBD's fixed size of external metadata. The data follow in the same file.
 inline constexpr std::int64_t metadata_bytes = 128 << 20;
-/// With less free space, the kubelet deletes images and then evicts pods.
-inline constexpr std::uint64_t free_percent_min = 15;
 
 /// What copies may still take of a disk. With less than 15 % free, the kubelet deletes images and
 /// then evicts pods.

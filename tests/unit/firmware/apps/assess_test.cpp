@@ -139,6 +139,11 @@ TEST(Verdict, follows_from_room) {
     s.fill(3, 600);
   });
   expect("unknown order", [](Scene& s) {
+    s.web();
+    s.run("ReplicaSet", "zoo", {}, memory(2000));
+    s.set("ReplicaSet", "zoo", "spec: {replicas: 1000000}");
+  });
+  expect("unknown order", [](Scene& s) {
     s.web(memory(600));
     s.run("ReplicaSet", "zoo", {1}, memory(300));
     s.fill(2, 300);
@@ -217,6 +222,11 @@ TEST(Verdict, follows_from_volumes) {
          [](Scene& s) { s.run("ReplicaSet", "web", {2}, s.claim("csi: {driver: other}")); });
   expect("keeps-serving",
          [](Scene& s) { s.run("ReplicaSet", "web", {2}, s.claim("nfs: {server: 10.0.0.99}")); });
+  expect("keeps-serving other-pods", [](Scene& s) {
+    s.run("DaemonSet", "web", {1, 2}, host_path("/var/lib/kubelet/device-plugins"));
+  });
+  expect("unknown unlocated-data",
+         [](Scene& s) { s.run("ReplicaSet", "web", {}, host_path("/srv")); });
   expect("loses-data host-data", [](Scene& s) { s.web(host_path("/srv")); });
   expect("stops device", [](Scene& s) { s.web(host_path("/dev/ttyUSB0")); });
   expect("restarts-elsewhere failover", [](Scene& s) { s.web(host_path("/dev/net/tun")); });
@@ -268,6 +278,11 @@ TEST(Verdict, follows_from_admission_and_ingress) {
     s.set("ResourceQuota", "q", full_quota);
     s.set("Node", "board-1", "metadata: {annotations: {tripod.dev/fencing: ''}}");
   });
+  expect("unknown unknown-ingress", [](Scene& s) {
+    s.web();
+    s.add_ingress({2, 3});
+    s.set("Ingress", "web", "status: {loadBalancer: {ingress: []}}");
+  });
   expect("stops ingress", [](Scene& s) {
     s.run("ReplicaSet", "web", {2});
     s.add_ingress({1});
@@ -298,12 +313,15 @@ TEST(Acceptance, covers_no_worse_risk) {
 TEST(Backup, is_that_of_the_claims_own_volume) {
   Scene s;
   s.web(s.local_claim());
-  s.snapshot.time_of_backup = [](std::string_view name) { return std::format("at {}", name); };
+  s.snapshot.time_of_backup = [](std::string_view) { return "2024-10-04T03:00:00Z"; };
   const auto backup = [&] { return json::serialize(json::write_fields(s.app().backup)); };
-  EXPECT_EQ(backup(), R"({"state":"good","time":"at first"})");
+  EXPECT_EQ(backup(), R"({"state":"good","time":"2024-10-04T03:00:00Z"})");
+  s.snapshot.now += std::chrono::days(3);
+  EXPECT_EQ(s.app().backup.state, Backup::State::outdated);
+  s.snapshot.now -= std::chrono::days(3);
   protocol::ClaimBackup& saved = s.snapshot.facts.boards[1].status.last_backup->claims[0];
   saved.outcome = protocol::ClaimBackup::Outcome::inconsistent;
-  EXPECT_EQ(backup(), R"({"state":"outdated","time":"at first"})");
+  EXPECT_EQ(backup(), R"({"state":"outdated","time":"2024-10-04T03:00:00Z"})");
   saved.volume = "of-an-earlier-claim";
   EXPECT_EQ(backup(), R"({"state":"missing"})");
   s.snapshot.facts.boards[0].status.server->claims->claims[0].is_excluded = true;
@@ -319,6 +337,14 @@ TEST(Addresses, have_https_for_a_local_name) {
   EXPECT_THAT(s.app().addresses, testing::ElementsAre("http://web.local"));
   s.snapshot.local_hosts.hosts.push_back({"web.local", "shop"});
   EXPECT_THAT(s.app().addresses, testing::ElementsAre("https://web.local"));
+}
+
+TEST(Addresses, of_a_board_do_not_move) {
+  Scene s;
+  s.web(host_port);
+  EXPECT_EQ(s.app().failures.back().cause, "board-address");
+  s.expose("web");
+  EXPECT_EQ(s.app().failures.back().cause, "failover");
 }
 
 TEST(Pauses, depend_on_the_drain) {
@@ -337,6 +363,9 @@ TEST(Pauses, depend_on_the_drain) {
   EXPECT_EQ(pauses({"board-2"}, Outage::drain), "");
   EXPECT_EQ(pauses({"board-1", "board-2"}, Outage::restart),
             "db until-back;pair possible;web until-back;");
+  s.web(host_path("/srv"));
+  s.set("PodDisruptionBudget", "db", "spec: {selector: {matchLabels: {app: db}}}");
+  EXPECT_EQ(pauses({"board-1"}, Outage::drain), "db blocks-drain;web stranded;");
 }
 
 TEST(EveryCause, has_words_for_the_page) {
