@@ -18,6 +18,7 @@ spec:
         command: [httpd, -f, -h, /data]
         readinessProbe:
           tcpSocket: {port: 80}
+          initialDelaySeconds: 2
           periodSeconds: 3
         resources:
           requests: {cpu: 10m, memory: 8Mi}
@@ -67,7 +68,8 @@ data:
     #!/bin/sh -e
     if [ "$REQUEST_METHOD" = POST ]; then
       form=$(head -c "$CONTENT_LENGTH" | cut -c -4000)
-      printf '<li>%s</li>\n' "$(httpd -e "$(httpd -d "${form#note=}")")" >> /data/notes.html
+      note=$(httpd -d "${form#note=}" | sed 's/&/\&amp;/g; s/</\&lt;/g')
+      printf '<li>%s</li>\n' "$note" >> /data/notes.html
       sync -f /data
       printf 'Status: 303 See Other\r\nLocation: /\r\n\r\n'
       exit

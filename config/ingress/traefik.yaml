@@ -89,6 +89,7 @@ spec:
         app.kubernetes.io/name: traefik
     spec:
       serviceAccountName: traefik
+      priorityClassName: system-cluster-critical
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532

@@ -154,7 +154,8 @@ interface Backup {
 
 type Pod = Record<"namespace" | "name" | "status" | "node", string> &
   {ready: boolean, restarts: number};
-type ClusterEvent = Record<"time" | "namespace" | "name" | "type" | "reason" | "message", string>;
+type ClusterEvent =
+  Record<"time" | "namespace" | "kind" | "name" | "type" | "reason" | "message", string>;
 type Finding = Record<"test" | "verdict" | "message", string>;
 
 interface ContainerState {

@@ -68,7 +68,7 @@ def test_the_example_keeps_its_notes_when_it_is_removed(t):
     assert deploy(t, EXAMPLE, claim, flags=["--remove"])["PersistentVolumeClaim"] == "keep"
     lab.until("it is gone", lambda: not names(lab, "statefulsets,pods,ingresses"))
     deploy(t, EXAMPLE.replace("  volumeClaimTemplates:", "  persistentVolumeClaimRetentionPolicy: {whenDeleted: Delete}\n  volumeClaimTemplates:"))
-    assert "<li>milk&#32;&#60;b&#62;</li>" in page("http://127.0.0.1/")
+    assert "<li>milk &lt;b></li>" in page("http://127.0.0.1/")
     lab.refused("whose data would be deleted", "deploy", manifest(t, EXAMPLE), "--remove", "--yes")
 
 

@@ -16,7 +16,7 @@ from managed_cards import Cards
 
 CLUSTER, ON_REQUEST, TEST_SECONDS_MAX = False, True, 2400
 OPTIONS = Options(boards=("qemu-q35",) * 3, memory_mib=1024, firmware=True)
-NOTE = "Buy a spare card"
+NOTE, DIARY = "Buy a spare card", "https://diary.local/"
 
 
 def test_blank_cards_become_a_cluster(t):
@@ -47,6 +47,25 @@ def test_the_example_is_served_without_a_warning(t):
     assert lab.avahi.resolve("notes.local") == [f"{lab.subnet}.240"]
 
 
+def test_a_button_replicates_a_claim_of_the_default_class(t):
+    owner = t.cluster.lab.owner
+    owner.page.open(steps.CONSOLE)
+    steps.deploy_example(owner, "local-path", "diary")
+    steps.write_note(owner, "Dear diary", DIARY)
+    steps.open_application(owner, "diary")
+    owner.read("Loses data")
+    owner.press("Keep its data on two boards…", "Check the room")
+    owner.agree()
+    owner.wait_job()
+    owner.look("replicated")
+    owner.press("Close")
+    owner.read("Restarts elsewhere")
+    owner.press("Applications", "Delete the old data…")
+    owner.agree()
+    owner.finish()
+    steps.wait_page(owner, DIARY, "Dear diary")
+
+
 def test_the_page_returns_with_its_data_when_its_board_dies(t):
     lab, owner = t.cluster.lab, t.cluster.lab.owner
     steps.open_application(owner, "notes")
@@ -63,3 +82,4 @@ def test_the_page_returns_with_its_data_when_its_board_dies(t):
     steps.wait_page(owner, steps.NOTES, NOTE)
     print(f"         the page is back {time.monotonic() - began:.0f} s after board-{number} lost its power")
     steps.write_note(owner, "It has survived")
+    steps.wait_page(owner, DIARY, "Dear diary")

@@ -71,6 +71,12 @@ class Deployer {
  private:
   Task<Result<>> add(json::Value object) {
     const auto kind = CO_TRY(co_await api_.find_kind(object));
+    if (!kind && request_.remove) {
+      context_.warn(printable(std::format("the cluster has no kind {} in {}, so {} is left out",
+                                          text_at(object, "kind"), text_at(object, "apiVersion"),
+                                          kube::name_of(object))));
+      co_return Result<>{};
+    }
     if (!kind || kind->api_version != text_at(object, "apiVersion"))
       co_return refuse({.field = "FILE"},
                        "the cluster has no kind {} in {}; check both words, or deploy the kind's "
@@ -127,6 +133,10 @@ class Deployer {
   Task<Result<DeployAction>> try_apply(DeployedObject each) {
     const std::string label = each.label();
     if (kube::is_deleting(each.stored)) co_return refuse("it is still being deleted");
+    if (each.stored.is_null() && !kube::owners_of(each.object).empty())
+      context_.warn(
+          label +
+          " has ownerReferences; the cluster deletes it unless an owner with that uid exists");
     // A dry run creates nothing that a later object needs.
     if (is_new("Namespace", kube::namespace_of(each.object)))
       json::set(each.object, {"metadata", "namespace"}, json::Value(objects::dry_run_namespace));
@@ -154,6 +164,10 @@ class Deployer {
                          kube::key_of(claim));
     }
     CO_TRY(co_await api_.send_once(request_for(each) + "&dryRun=All"));
+    if (const std::string_view group = kube::kind_of(each.object).group;
+        group.contains('.') && !group.ends_with(".k8s.io"))
+      context_.warn(each.label() +
+                    " belongs to an operator, which may delete claims and their data with it");
     co_return DeployAction::remove;
   }
 
@@ -205,11 +219,9 @@ class Deployer {
     for (const DeployedObject& each : plan_) {
       if (!each.is_written()) continue;
       if (const Result<> written = co_await write_one(&each); !written)
-        co_return wrap(
-            std::format(
-                "{} of {} objects are done, and a second attempt does the rest; {} has failed",
-                done, total, each.label()),
-            written.error());
+        co_return wrap(std::format("{} of {} objects are done; correct this, and try again: {}",
+                                   done, total, each.label()),
+                       written.error());
       ++done;
     }
     co_return Result<>{};

@@ -39,10 +39,10 @@ Result<> add_manifest_object(json::Value object, std::vector<json::Value>& objec
     return {};
   }
   if (kube::name_of(object).empty())
-    return refuse("object {} ({}) needs a text as metadata.name", number, kind);
+    return refuse("object {} ({}) needs a string as metadata.name", number, kind);
   const json::Value* name_space = json::find(object, "metadata", "namespace");
   if (name_space != nullptr && !name_space->is_string() && !name_space->is_null())
-    return refuse("object {} ({}) needs a text as metadata.namespace", number, kind);
+    return refuse("object {} ({}) needs a string as metadata.namespace", number, kind);
   if (number > manifest_objects_max)
     return refuse("the manifest has more than {} objects", manifest_objects_max);
   for (const char* field :
@@ -61,7 +61,7 @@ Result<std::vector<json::Value>> read_manifest(std::string_view text) {
   for (yaml::Document& document : *documents) {
     if (!document.duplicates.empty())
       return refuse(
-          "a key stands twice; a line of three hyphens may be missing between two "
+          "a key appears twice; a line of three hyphens may be missing between two "
           "objects: {}",
           document.duplicates);
     if (!document.value.is_null()) TRY(add_manifest_object(std::move(document.value), objects));

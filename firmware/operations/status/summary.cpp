@@ -38,6 +38,10 @@ json::Object summarize_item(std::string_view kind, const json::Value& item) {
     if (const auto why = text_at(container, "state", "waiting", "reason"); !why.empty())
       row["status"] = why;
   }
+  for (const json::Value& container : json::items_of(item, "status", "initContainerStatuses")) {
+    const std::string why = text_at(container, "state", "waiting", "reason");
+    if (!why.empty() && why != "PodInitializing") row["status"] = "Init:" + why;
+  }
   if (json::find(item, "metadata", "deletionTimestamp") != nullptr) row["status"] = "Terminating";
   row["restarts"] = restarts;
   row["node"] = text_at(item, "spec", "nodeName");

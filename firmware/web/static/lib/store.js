@@ -76,8 +76,8 @@ export const settings = resource("settings", 30);
 /** @type {Resource<{jobs: Job[], absent: string[]}>} */
 export const pastJobs = resource("history", 15);
 /** @type {Resource<{apps: App[]}>} */
-export const applications = resource("apps", 5);
-/** @type {Resource<{items: ClusterEvent[]}>} */
+export const applications = resource("apps", 10);
+/** @type {Resource<{items: ClusterEvent[], truncated: boolean}>} */
 export const events = resource("events", 3);
 
 export const boards = () => status.value?.boards ?? [];

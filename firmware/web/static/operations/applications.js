@@ -1,5 +1,6 @@
 // The operations on applications, their claims and the ingress.
 
+import {confirm} from "../components/dialog.js";
 import {checkbox, input} from "../components/fields.js";
 import {paragraph} from "../components/layout.js";
 import {settings, valueOf} from "../lib/store.js";
@@ -26,11 +27,19 @@ export async function setUpIngress() {
         hint: "An application is then at an address such as https://notes.local.",
       })],
     verb: "Preview the change",
-    command: ({[POOL]: pool, traefik, names}) => commandForChange({set: {
-      [POOL]: tidied(pool),
-      "ingress.controller": traefik ? "traefik" : runsTraefik() && "none",
-      "ingress.local-names": String(names),
-    }}, "preview"),
+    async command({[POOL]: pool, traefik, names}) {
+      const removes = runsTraefik() && !traefik;
+      const consequence = paragraph("No application is then reached by its name. Another " +
+        "application may get the ingress's address.");
+      if (removes && !await confirm("Remove the ingress?", consequence, "Remove it", "danger")) {
+        return undefined;
+      }
+      return commandForChange({set: {
+        [POOL]: tidied(pool),
+        "ingress.controller": traefik ? "traefik" : removes && "none",
+        "ingress.local-names": String(names),
+      }}, "preview");
+    },
   });
 }
 

@@ -9,7 +9,7 @@ import {element, live, redraw} from "../lib/dom.js";
 import {sentence, size} from "../lib/format.js";
 import {operationOf} from "../lib/jobs.js";
 import {navigate} from "../lib/router.js";
-import {trustAdvice} from "../views/trust.js";
+import {authorityOffer, trustAdvice} from "../views/trust.js";
 import {failureOf, stateBadge, stateOf, titleOf} from "./labels.js";
 import {detailsOfResult} from "./results.js";
 
@@ -55,8 +55,8 @@ function nextAddress({nextURL, nextAuthority: certificate, nextAuthorityIsLocal}
       "log in with your password. The browser warns once more; choose Advanced, and go on."),
     buttons(
       element("a", {href: nextURL, target: "_blank", class: "button primary"}, "Open the console")),
-    certificate &&
-      more("Avoid that warning", trustAdvice({kind, certificate, signsConsole: true})));
+    certificate && more("Avoid that warning",
+      trustAdvice(authorityOffer({kind, certificate, signsConsole: true}))));
 }
 
 /** @param {Job} job */
@@ -68,6 +68,13 @@ function nextAuthority(job) {
     buttons(button("Download the new CA certificate", () => save("tripod-new-ca.crt", pem)),
       job.nextAuthority && button("Reload the page", () => location.reload())));
 }
+
+/** @param {Job} job */
+const localAuthority = ({flags, result}) => !flags.repair && callout("notice",
+  paragraph("The console's certificate may change. If this page loses its connection, reload it, " +
+    "accept the warning once, and import the CA that the page Access offers."),
+  result?.authority && buttons(
+    button("Download the new CA certificate", () => save("tripod-new-ca.crt", result.authority))));
 
 /** @param {Operation} operation */
 function whileRunning(operation) {
@@ -161,6 +168,7 @@ function render(operation) {
       job.question && question(operation),
       job.running ? !job.question && !moves && whileRunning(operation) : outcome(operation),
       job.command === "certs rotate" && operation.wasRunning && nextAuthority(job),
+      job.command === "certs local-ca" && !job.declined && localAuthority(job),
       moves && nextAddress(job)),
     more("Technical log", logView("Log of the operation", job.lines.join("\n"))));
 }

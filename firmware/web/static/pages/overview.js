@@ -88,8 +88,9 @@ function applicationRisks(verdicts) {
     return card("Applications", muted("There is no application yet."),
       buttons(actionLink("/applications/deploy", "Deploy an application")));
   }
-  const risky = apps?.filter((app) => hasRisk(app) && !app.accepted);
-  return risky?.length > 0 && card("Applications at risk", loaded(verdicts,
+  if (!apps) return verdicts.error && card("Applications", loaded(verdicts, () => []));
+  const risky = apps.filter((app) => hasRisk(app) && !app.accepted);
+  return risky.length > 0 && card("Applications at risk", loaded(verdicts,
     () => table(risky, {"Application": appLink, "If a board dies": verdictBadge})));
 }
 

@@ -13,19 +13,25 @@ export const authorityOffer = ({kind, certificate, fingerprint, signsConsole}) =
   fingerprint && muted("Its SHA-256 fingerprint is ", code(fingerprint)),
   kind === "local"
     ? callout("good", "This CA is valid only for private addresses, and for names in .local and " +
-      "home.arpa. It cannot pose as a site on the internet.")
+      "home.arpa. It cannot pose as a site on the internet, but whoever has its key can pose as " +
+      "a device of your network.")
     : callout("warning", "With this CA, whoever controls the cluster can pose as any web site to " +
       "this computer. Do not import it if others administer the cluster, too."),
 ];
 
-/** @param {Authority} [authority] If it is not that of this page. */
-export const trustAdvice = (authority) => [
+/** @param {Authority["kind"]} [wanted] By default all that the owner needs. */
+export const presentAuthorities = (wanted) => whenLoaded(resource("info", 60),
+  (/** @type {{authorities: Authority[]}} */ {authorities}) => {
+    const chosen = authorities.filter(({kind}) => kind === (wanted ?? kind));
+    return chosen.length ? chosen.map(authorityOffer) : muted("This board has no such CA yet.");
+  });
+
+/** @param {Child} offers */
+export const trustAdvice = (offers = presentAuthorities()) => [
   paragraph("The connection is encrypted, but its certificate comes from the cluster's own " +
     "certificate authority (CA), which your browser does not know. Import that once on each " +
     "device to end the warning. Some browsers save passwords only then."),
-  authority
-    ? authorityOffer(authority)
-    : whenLoaded(resource("info", 60), ({authorities}) => authorities.map(authorityOffer)),
+  offers,
   facts({
     "Windows": "Open the file, choose Install Certificate, and place it in Trusted Root " +
       "Certification Authorities.",

@@ -49,12 +49,21 @@ export function lastBackup({state, time}) {
   return [BACKUP_STATES[state] && badge(...BACKUP_STATES[state]), time && ` ${ago(time)}`];
 }
 
-/** @type {(app: App) => Child} */
-export const addressesOf = ({addresses}) => addresses.length === 0
-  ? "None"
-  : addresses.map((address) => paragraph(/^https?:\/\/[^*]+$/.test(address)
-    ? element("a", {href: address, target: "_blank", rel: "noreferrer"}, address)
-    : address));
+/** @type {(address: string) => HTMLElement} */
+const addressLine = (address) => paragraph(/^https?:\/\/[^*]+$/.test(address)
+  ? element("a", {href: address, target: "_blank", rel: "noreferrer"}, address)
+  : address);
+
+/**
+ * Names below home.arpa come last, because they work only with a rule in the router.
+ * @param {App} app
+ */
+export function addressesOf({addresses}) {
+  /** @type {(address: string) => number} */
+  const rank = (address) => Number(address.includes(".home.arpa"));
+  const sorted = [...addresses].sort((a, b) => rank(a) - rank(b));
+  return sorted.length ? sorted.map(addressLine) : "None";
+}
 
 /**
  * Boards whose loss has the same effect share a row.

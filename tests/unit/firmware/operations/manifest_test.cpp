@@ -43,8 +43,8 @@ TEST(Manifest, refuses_the_whole_text_for_one_mistake) {
       {good + "services: {web: {image: nginx}}", "object 2 needs an apiVersion and a kind"},
       {good + "https://example.org/app.yaml", "object 2 needs an apiVersion and a kind"},
       {good + "apiVersion: v1/pods?watch=1\nkind: Pod", "expected one such as apps/v1"},
-      {good + secret_manifest("generateName: b-"), "needs a text as metadata.name"},
-      {good + secret_manifest("name: b, namespace: 2027"), "needs a text as metadata.namespace"},
+      {good + secret_manifest("generateName: b-"), "needs a string as metadata.name"},
+      {good + secret_manifest("name: b, namespace: 2027"), "needs a string as metadata.namespace"},
       {good + secret_manifest("name: *name"), "unknown anchor"},
       {good + secret_manifest("name: b") + secret_manifest("name: c"), "line 8: key"},
       {good + "a:\n\tb: 1\n", "line 6"}};

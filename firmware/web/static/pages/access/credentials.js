@@ -72,7 +72,7 @@ export const credentialsPage = () => [
     buttons(button("Renew the certificates…", renewCertificates),
       link("/access/keys", "Replace the cluster's keys", "button")),
     view(status, ({boards}) => !boards.some((board) => board.console?.usesLocalCA) && [
-      paragraph("The console can use a CA that is valid only for local names, and so is safe to " +
-        "import."), buttons(button("Use that CA…", useLocalCA))]),
+      paragraph("The console can use a CA that cannot pose as a site on the internet."),
+      buttons(button("Use that CA…", useLocalCA))]),
     more("End the browser's warning", trustAdvice())),
 ];

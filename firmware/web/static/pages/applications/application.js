@@ -11,12 +11,12 @@ import {addressesOf, failureRows, hasRisk, lastBackup, readiness, verdictBadge}
   from "../../views/verdicts.js";
 
 /**
- * Its ReplicaSets, pods, Services and Ingresses are usually named after it.
+ * A Service or Ingress usually has the application's name, and a ReplicaSet or Job adds a suffix.
  * @type {(app: App, event: ClusterEvent) => boolean}
  */
-const concerns = (app, {namespace, name}) => namespace === app.namespace &&
-  (`${name}-`.startsWith(`${app.name}-`) ||
-    [...app.pods, ...app.claims].some((each) => each.name === name));
+const concerns = (app, {namespace, kind, name}) => namespace === app.namespace &&
+  ([app, ...app.pods, ...app.claims].some((each) => each.name === name) ||
+    (["ReplicaSet", "Job"].includes(kind) && name.replace(/-[^-]*$/, "") === app.name));
 
 /** @param {App} app */
 const details = (app) => [
@@ -44,8 +44,9 @@ const details = (app) => [
     "Boards": ({boards}) => listOf(boards),
     "Last backup": ({backup}) => lastBackup(backup),
   })),
-  card("Latest events",
-    loaded(events, ({items}) => eventTable(items.filter((each) => concerns(app, each))))),
+  card("Latest events", loaded(events, ({items, truncated}) => [
+    eventTable(items.filter((each) => concerns(app, each))),
+    truncated && muted("The cluster has too many events to search them all.")])),
 ];
 
 /** @type {Page} */

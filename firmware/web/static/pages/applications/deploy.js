@@ -6,12 +6,14 @@ import {buttons, callout, card, link, more, pageHeader, paragraph}
   from "../../components/layout.js";
 import {live} from "../../lib/dom.js";
 import {settings} from "../../lib/store.js";
-import {hasLocalNames, runsTraefik, setUpIngress} from "../../operations/applications.js";
+import {hasLocalNames, setUpIngress} from "../../operations/applications.js";
 import {operationForm} from "../../operations/operation_form.js";
 
 /** @param {HTMLTextAreaElement} field */
 async function insertExample(field) {
-  const example = await (await fetch("/examples/notes.yaml")).text();
+  const response = await fetch("/examples/notes.yaml");
+  if (!response.ok) throw new Error("This board does not have the example.");
+  const example = await response.text();
   const isFree = !field.value.trim() || field.value === example || await confirm(
     "Replace the manifest?", paragraph("The example takes the place of your text."), "Replace it");
   if (!isFree) return;
@@ -19,7 +21,7 @@ async function insertExample(field) {
   field.dispatchEvent(new Event("input", {bubbles: true}));
 }
 
-const namesNotice = () => settings.read() && !runsTraefik() && !hasLocalNames() && callout("notice",
+const namesNotice = () => settings.read() && !hasLocalNames() && callout("notice",
   paragraph("Names for applications are off, so the example would not be at notes.local."),
   buttons(action("Turn on names…", setUpIngress)));
 
@@ -42,7 +44,7 @@ export function deployPage() {
         input("namespace", "Namespace",
           {hint: "It is created if need be. Without one, the manifest decides."}),
         more("Remove an application", checkbox("remove", "Delete the manifest's objects instead",
-          {hint: "Claims and their data stay."}))],
+          {hint: "Claims and their data stay, unless an operator deletes them."}))],
       verb: "Start the dry run",
       command: ({manifest: text, namespace, remove}) => ({
         command: "deploy", args: ["manifest"], files: {manifest: text}, flags: {namespace, remove},

@@ -7,7 +7,7 @@ import {live} from "../../lib/dom.js";
 import {applications, resource, settings} from "../../lib/store.js";
 import {hasLocalNames, removeOldData, runsTraefik, setUpIngress}
   from "../../operations/applications.js";
-import {trustAdvice} from "../../views/trust.js";
+import {presentAuthorities, trustAdvice} from "../../views/trust.js";
 import {addressesOf, appLink, lastBackup, readiness, verdictBadge} from "../../views/verdicts.js";
 
 /** @param {{apps: App[]}} list */
@@ -36,7 +36,7 @@ function names() {
     hasLocalNames() && paragraph("Names in .local need nothing else. For names below home.arpa, " +
       `let your router or Pi-hole forward them to ${address ?? "the ingress's address"}.`),
     buttons(action("Change…", setUpIngress), hasLocalNames() && action("End the browser's warning…",
-      () => showDialog("End the browser's warning", trustAdvice())))];
+      () => showDialog("End the browser's warning", trustAdvice(presentAuthorities("local")))))];
 }
 
 function oldData() {

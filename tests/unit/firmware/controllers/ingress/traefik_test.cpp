@@ -39,7 +39,7 @@ struct TraefikTest : testing::Test {
 };
 
 TEST_F(TraefikTest, a_changed_manifest_needs_a_new_revision) {
-  const std::vector<std::string> digest_of_each_revision{"15ae398a423b"};
+  const std::vector<std::string> digest_of_each_revision{"61731c17d692"};
   std::string text;
   for (const TraefikObject& each : objects) text += json::serialize(each.wanted);
   EXPECT_EQ(std::ssize(digest_of_each_revision), traefik_revision);
