@@ -17,6 +17,7 @@ constexpr Duration authority_poll_interval = std::chrono::seconds(5);
 constexpr Duration certificates_resync_interval = std::chrono::minutes(1);
 /// A manifest may have its Secret behind its Ingress.
 constexpr Duration certificates_batch_delay = std::chrono::seconds(1);
+constexpr Duration foreign_secret_grace = std::chrono::minutes(5);
 
 constexpr kube::Resource cert_manager_certificates{"cert-manager.io", "v1", "certificates",
                                                    "Certificate"};
@@ -112,6 +113,7 @@ Task<kube::ApiResult<>> LocalCertificateController::sync(std::string key) {
   std::vector<IngressTls> ingresses = read_ingresses(table);
   ForeignSecrets foreign;
   note_failure("reading Secrets", co_await find_foreign_secrets(&ingresses, &foreign));
+  add_recently_foreign(foreign);
   const CertificatePlan plan = plan_certificates(std::move(ingresses), std::move(foreign), table);
   std::erase_if(verified_, [&](const auto& each) { return !plan.secrets.contains(each.first); });
   for (const auto& [secret, hosts] : plan.secrets) {
@@ -173,6 +175,7 @@ Task<kube::ApiResult<>> LocalCertificateController::find_foreign_secrets(
         outcome = known;
         foreign->try_emplace(entry.secret);
       } else if (secret && !is_issued_secret(*secret)) {
+        last_foreign_[entry.secret] = hub().clock().now();
         (*foreign)[entry.secret] = pki::describe(pair_in_secret(*secret).certificate_pem)
                                        .value_or(pki::CertificateFacts())
                                        .names;
@@ -180,6 +183,13 @@ Task<kube::ApiResult<>> LocalCertificateController::find_foreign_secrets(
     }
   }
   co_return outcome;
+}
+
+void LocalCertificateController::add_recently_foreign(ForeignSecrets& foreign) {
+  const MonotonicTime now = hub().clock().now();
+  std::erase_if(last_foreign_,
+                [&](const auto& each) { return now - each.second > foreign_secret_grace; });
+  for (const auto& [secret, seen] : last_foreign_) foreign.try_emplace(secret);
 }
 
 Task<bool> LocalCertificateController::is_current(kube::ObjectPtr secret, HostSet hosts) {

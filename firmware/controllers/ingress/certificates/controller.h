@@ -32,6 +32,8 @@ class LocalCertificateController final : public Controller {
   /// One that cannot be read counts as foreign, so that it does not hold up the others.
   Task<kube::ApiResult<>> find_foreign_secrets(const std::vector<IngressTls>* ingresses,
                                                ForeignSecrets* foreign);
+  /// People renew a Secret by deleting and creating it, so it stays theirs for a while.
+  void add_recently_foreign(ForeignSecrets& foreign);
   Task<bool> is_current(kube::ObjectPtr secret, HostSet hosts);
   /// `ingress` gets the event.
   Task<kube::ApiResult<>> ensure_secret(std::string key, HostSet hosts, json::Value ingress);
@@ -48,7 +50,8 @@ class LocalCertificateController final : public Controller {
   Result<pki::Authority> authority_;
   /// By Secret: the resourceVersion at which its key and signature were found good.
   std::map<std::string, std::string> verified_;
-  std::map<std::string, std::string> reported_;  // why, by host
+  std::map<std::string, MonotonicTime> last_foreign_;  // by Secret
+  std::map<std::string, std::string> reported_;        // why, by host
 };
 
 }  // namespace tripod::controllers

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "firmware/kube/client/objects.h"
+#include "firmware/kube/values/syntax.h"
 #include "platform/base/check.h"
 #include "platform/base/hash/sha256.h"
 #include "platform/json/items.h"
@@ -58,6 +59,8 @@ IngressTls IngressTls::read(const json::Value& ingress, const kube::LocalHostTab
   for (const std::string& host : all) {
     if (table.is_owner(tls.name_space, host) && !table.is_reserved(host)) tls.hosts.insert(host);
   }
+  const std::string_view annotated = kube::annotation(ingress, "kubernetes.io/ingress.class");
+  if (kube::is_dns1123_label(annotated)) tls.annotated_class = annotated;
   tls.opts_out = kube::annotation(ingress, local_certificate_mark) == "false";
   tls.asks_cert_manager = !kube::annotation(ingress, "cert-manager.io/issuer").empty() ||
                           !kube::annotation(ingress, "cert-manager.io/cluster-issuer").empty() ||
@@ -110,6 +113,7 @@ CertificatePlan plan_certificates(std::vector<IngressTls> ingresses, ForeignSecr
       const std::string name = certificate_object_name(host);
       plan.secrets[kube::make_key(certificates_namespace, name)] = {host};
       plan.by_class[ingress.class_name].insert(name);
+      if (!ingress.annotated_class.empty()) plan.by_class[ingress.annotated_class].insert(name);
     }
   }
   return plan;

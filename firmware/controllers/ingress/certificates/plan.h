@@ -28,6 +28,7 @@ struct IngressTls {
 
   std::string name_space;
   std::string class_name;
+  std::string annotated_class = {};  // by kubernetes.io/ingress.class, which needs no IngressClass
   HostSet hosts = {};
   std::vector<Entry> entries = {};
   bool asks_cert_manager = false;

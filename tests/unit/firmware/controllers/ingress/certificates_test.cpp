@@ -169,6 +169,21 @@ TEST_F(LocalCertificatesTest, fills_no_secret_that_is_meant_for_another_issuer) 
   EXPECT_EQ(api.list("secrets").size(), 1U);
 }
 
+TEST_F(LocalCertificatesTest, leaves_a_user_time_to_create_a_secret_again) {
+  api.put("secrets", kube::make_object({"", "v1", "Secret"}, "a", "tls"));
+  add("a", "notes.local", R"({"secretName":"tls"})");
+  api.remove("secrets", "a/tls");
+  loop.run_for(3min);
+  EXPECT_TRUE(api.list("secrets").empty());
+  loop.run_for(4min);
+  EXPECT_EQ(facts_of("a/tls").names.size(), 1U);
+}
+
+TEST_F(LocalCertificatesTest, lists_a_secret_for_the_class_of_an_annotation) {
+  add("a", "notes.local", "", R"("kubernetes.io/ingress.class":"traefik")");
+  EXPECT_NE(api.find("ingresses", "kube-system/tripod-local.traefik"), nullptr);
+}
+
 TEST_F(LocalCertificatesTest, reports_a_refusal_and_goes_on_with_other_hosts) {
   api.intercept = [](const http::RequestHead& head) {
     return head.path.ends_with("/a/secrets") ? 403 : 0;
