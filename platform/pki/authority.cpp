@@ -204,18 +204,18 @@ Result<> set_extended_usage(Writer& writer, const CertificateRequest& request) {
   return {};
 }
 
-Result<> describe_authority(Writer& writer, const AuthorityLimits& limits, bool is_critical) {
+Result<> describe_authority(Writer& writer, std::string_view names) {
   mbedtls_x509write_cert* out = &writer.context;
-  int code = mbedtls_x509write_crt_set_basic_constraints(out, 1, limits.intermediates_max);
+  int code = mbedtls_x509write_crt_set_basic_constraints(out, 1, 0);
   if (code == 0) {
     code = mbedtls_x509write_crt_set_key_usage(
         out, MBEDTLS_X509_KU_KEY_CERT_SIGN | MBEDTLS_X509_KU_CRL_SIGN);
   }
-  if (const std::string& names = limits.name_constraints; code == 0 && !names.empty()) {
+  if (code == 0 && !names.empty()) {
     TRY(set_extended_usage(writer, {.server = true}));
     code = mbedtls_x509write_crt_set_extension(
         out, MBEDTLS_OID_NAME_CONSTRAINTS, MBEDTLS_OID_SIZE(MBEDTLS_OID_NAME_CONSTRAINTS),
-        is_critical ? 1 : 0, reinterpret_cast<const unsigned char*>(names.data()), names.size());
+        /*critical=*/1, reinterpret_cast<const unsigned char*>(names.data()), names.size());
   }
   if (code != 0) return failed("describing an authority", code);
   return {};
@@ -225,14 +225,14 @@ Result<> describe_authority(Writer& writer, const AuthorityLimits& limits, bool 
 
 Result<Authority> Authority::create(std::string common_name, std::chrono::days lifetime,
                                     WallTime now, os::Entropy& entropy,
-                                    const AuthorityLimits& limits) {
+                                    std::string_view name_constraints) {
   Key key;
   TRY(generate(key, entropy));
   auto name = TRY(distinguished_name(common_name, ""));
   Writer writer;
   Signing signing{name, name, key.context, key.context, now - backdating, now + lifetime};
   TRY(begin(writer, signing, entropy));
-  TRY(describe_authority(writer, limits, /*is_critical=*/true));
+  TRY(describe_authority(writer, name_constraints));
   auto pair = TRY(tripod::pki::sign(writer, key, entropy));
   return Authority(std::move(pair));
 }
@@ -313,26 +313,6 @@ Result<std::string> Authority::sign(const std::string& request_pem,
   TRY(load(pair_, own, own_key, entropy));
   Writer writer;
   TRY(prepare(writer, request, pair_.certificate_pem, own_key, asked.context.pk, now, entropy));
-  return written(writer, entropy);
-}
-
-Result<std::string> Authority::cross_sign(const Authority& other, const AuthorityLimits& limits,
-                                          WallTime not_after, os::Entropy& entropy) const {
-  Certificate own;
-  Key own_key;
-  TRY(load(pair_, own, own_key, entropy));
-  Certificate theirs;
-  TRY(x509::append_certificates(theirs.context, other.pair_.certificate_pem));
-  const CertificateFacts own_facts = TRY(describe(pair_.certificate_pem));
-  const CertificateFacts their_facts = TRY(describe(other.pair_.certificate_pem));
-  const std::string issuer = TRY(distinguished_name(own_facts.common_name, ""));
-  const std::string subject = TRY(distinguished_name(their_facts.common_name, ""));
-  Writer writer;
-  TRY(begin(
-      writer,
-      {subject, issuer, theirs.context.pk, own_key.context, their_facts.not_before, not_after},
-      entropy));
-  TRY(describe_authority(writer, limits, /*is_critical=*/false));
   return written(writer, entropy);
 }
 

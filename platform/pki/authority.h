@@ -32,18 +32,12 @@ struct CertificateRequest {
   bool any_key = false;
 };
 
-/// What may stand below an authority.
-struct AuthorityLimits {
-  int intermediates_max = 0;
-  /// The value of that extension in DER. An authority that has one signs only for servers.
-  std::string name_constraints = {};
-};
-
 class Authority {
  public:
-  /// A new authority that signs itself.
+  /// A new authority that signs itself. `name_constraints` is the value of that extension in DER.
+  /// An authority that has them signs only for servers.
   static Result<Authority> create(std::string common_name, std::chrono::days lifetime, WallTime now,
-                                  os::Entropy& entropy, const AuthorityLimits& limits = {});
+                                  os::Entropy& entropy, std::string_view name_constraints = {});
   /// One made before. Fails with `invalid` when the two do not belong together, `unsupported` when
   /// it is named in a way that certificates of ours could not repeat.
   static Result<Authority> open(KeyPair pair, os::Entropy& entropy);
@@ -58,10 +52,6 @@ class Authority {
   /// as slow to check, as whoever asks likes.
   Result<std::string> sign(const std::string& request_pem, const CertificateRequest& request,
                            WallTime now, os::Entropy& entropy) const;
-  /// A certificate for the name and key of `other`, which a server may send as an intermediate.
-  /// Its name constraints are not critical, because mbedTLS would end the handshake.
-  Result<std::string> cross_sign(const Authority& other, const AuthorityLimits& limits,
-                                 WallTime not_after, os::Entropy& entropy) const;
   const KeyPair& pair() const { return pair_; }
 
  private:

@@ -48,18 +48,14 @@ Bytes address_with_mask(std::string_view network, int prefix_length) {
   return *address + mask;
 }
 
-Bytes encode_constraints(const std::vector<std::string>& domains) {
-  Bytes permitted = domains.empty() ? subtree_of(SubtreeKind::dns, no_domain) : Bytes();
-  for (const std::string& domain : domains) permitted += subtree_of(SubtreeKind::dns, domain);
+/// This is a stored format: the CAs of existing clusters are compared with it.
+Bytes encode_root_constraints() {
+  Bytes permitted =
+      subtree_of(SubtreeKind::dns, "local") + subtree_of(SubtreeKind::dns, "home.arpa");
   for (const auto& [network, length] : private_ranges)
     permitted += subtree_of(SubtreeKind::ip, address_with_mask(network, length));
   permitted += subtree_of(SubtreeKind::email, no_domain) + subtree_of(SubtreeKind::uri, no_domain);
   return der_element(x509::der::sequence, der_element(x509::der::constructed_field, permitted));
-}
-
-/// This is a stored format: the CAs of existing clusters are compared with it.
-Bytes encode_root_constraints() {
-  return encode_constraints({"local", "home.arpa"});
 }
 
 x509::NameConstraints root_constraints() {
@@ -90,7 +86,7 @@ Result<Authority> create_local_authority(WallTime begin, WallTime now, os::Entro
   // Firefox blocks a site whose CA has the name of another CA that it knows.
   return Authority::create(std::format("tripod-local-{:08x}", entropy.next() >> 32U),
                            std::chrono::ceil<std::chrono::days>(end - begin), begin, entropy,
-                           {.name_constraints = encode_root_constraints()});
+                           encode_root_constraints());
 }
 
 Result<Authority> open_local_authority(KeyPair pair, os::Entropy& entropy) {
@@ -117,20 +113,6 @@ KeyPair read_local_authority(os::Storage& storage, const std::string& folder) {
     return os::read_text_file(storage, folder + "/" + name, local_file_bytes_max).value_or("");
   };
   return {read(local_certificate_file), read(local_key_file)};
-}
-
-bool can_cross_sign(const std::string& authority_pem) {
-  const auto first = x509::Certificate::parse(x509::decode_certificates(authority_pem).front());
-  return first && (*first)->intermediates_max.value_or(1) > 0;
-}
-
-Result<std::string> cross_certificate(const Authority& root, const Authority& local,
-                                      const std::string& leaf_pem, os::Entropy& entropy) {
-  CertificateFacts leaf = TRY(describe(leaf_pem));
-  std::erase_if(leaf.names,
-                [](const std::string& name) { return x509::parse_ip(name).has_value(); });
-  return root.cross_sign(local, {.name_constraints = encode_constraints(leaf.names)},
-                         leaf.not_after, entropy);
 }
 
 std::string certificate_fingerprint(const std::string& pem) {

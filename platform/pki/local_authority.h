@@ -27,13 +27,6 @@ std::optional<Authority> newest_local_authority(std::vector<KeyPair> pairs, os::
 /// A file that cannot be read is empty. Blocks.
 KeyPair read_local_authority(os::Storage& storage, const std::string& folder);
 
-/// Whether the path length of the first certificate leaves room for a cross-certificate.
-bool can_cross_sign(const std::string& authority_pem);
-/// With this behind `leaf_pem`, a client that trusts only `root` accepts that certificate of
-/// `local`. It ends with the leaf, and permits only the leaf's DNS names and private addresses.
-Result<std::string> cross_certificate(const Authority& root, const Authority& local,
-                                      const std::string& leaf_pem, os::Entropy& entropy);
-
 /// The SHA-256 of the first certificate as browsers show it: "AB:CD:...".
 std::string certificate_fingerprint(const std::string& pem);
 

@@ -80,7 +80,7 @@ def test_every_route_is_guarded(t):
     lab.refused("one line", "console", "enable", "--password-file", t.write("two", "the first line\nthe second line\n"))
     enabled = lab.tripod("console", "enable", "-o=json").json()
     assert enabled["url"] == f"https://{lab.subnet}.10:{PORT}" and lab.console.request("GET", "/api/status")[0] == 401
-    console = lab.console = Console(lab, f"{lab.subnet}.10", authority=(lab.pki / "ca.crt").read_text()).log_in(enabled["password"])
+    console = lab.console = Console(lab, f"{lab.subnet}.10", authority=(lab.pki / "local-ca.crt").read_text()).log_in(enabled["password"])
     check_routes(console)
     console.refused(409, "has an owner", "claim", password=PASSWORD, time=time.strftime("%FT%TZ", time.gmtime()))
     console.refused(400, "no operation for a board with a cluster", "job", command="adopt")

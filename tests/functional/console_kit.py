@@ -41,12 +41,12 @@ def test_the_setup_ignores_an_inner_network(t):
 
 def test_all_names_verify_at_all_addresses(t):
     lab = t.cluster
-    authority, addresses = (lab.pki / "ca.crt").read_text(), [f"{lab.subnet}.10", *lab.network.addresses]
+    authority, addresses = (lab.pki / "local-ca.crt").read_text(), [f"{lab.subnet}.10", *lab.network.addresses]
     shared = verified_certificate(addresses[0], addresses[0], authority)
     assert re.fullmatch(r"tripod-local-[0-9a-f]{8}", dict(shared["issuer"][0])["commonName"])
     for address in addresses:
         assert [verified_certificate(address, name, authority) for name in ("tripod.local", "lab.home.arpa")] == [shared] * 2
-        assert verified_certificate(address, address, authority) and verified_certificate(address, "lab", authority)
+        assert verified_certificate(address, address, authority) and verified_certificate(address, "lab", (lab.pki / "ca.crt").read_text())
     lab.until("the name is held", lambda: lab.console.get("info")["localName"] == "tripod.local")
     assert lab.console.request("GET", "/", Host="tripod.local:6446", Origin=None)[0] == 200
 

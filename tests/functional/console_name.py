@@ -134,7 +134,7 @@ def test_a_second_cluster_takes_the_next_name(t):
     second.tripod("console", "enable")
     wait_name(lab, lab.address(4), host="tripod-2")
     assert Console(lab, lab.address(4)).get("info")["localName"] == "tripod-2.local"
-    issuers = {verified_certificate(address, name, (home / "pki/ca.crt").read_text())["issuer"]
+    issuers = {verified_certificate(address, name, (home / "pki/local-ca.crt").read_text())["issuer"]
                for address, name, home in ((lab.shared, "tripod.local", lab.home), (lab.address(4), "tripod-2.local", second.home))}
     assert len(issuers) == 2
     # After a power cut, the one that starts first does not take the other's name.
@@ -167,7 +167,7 @@ def test_a_rotation_renews_the_certificate_and_outdates_the_kit(t):
     lab.tripod("certs", "rotate", "--yes")
     assert consoles(lab, "kitSaved") == [True] * 3
     lab.tripod("certs", "rotate", "--finish", "--yes")
-    authority = (lab.pki / "ca.crt").read_text()
+    authority = (lab.pki / "local-ca.crt").read_text()
     lab.until("all boards show one certificate",
               lambda: len({verified_certificate(lab.address(number), "tripod.local", authority)["serialNumber"] for number in (1, 2, 3)}) == 1)
     assert consoles(lab, "kitSaved") == [False] * 3 and console.get("job")
@@ -191,7 +191,7 @@ def test_name_and_certificate_follow_a_new_virtual_ip(t):
     lab.shared, lab.timeout = f"{lab.subnet}.9", 75  # a round of the monitor may take a minute
     lab.tripod("address", "set", f"{lab.shared}/24")
     wait_name(lab, lab.shared)
-    authority = (lab.pki / "ca.crt").read_text()
+    authority = (lab.pki / "local-ca.crt").read_text()
     lab.until("the shared certificate has it",
               lambda: ("IP Address", lab.shared) in verified_certificate(lab.shared, "tripod.local", authority)["subjectAltName"])
 
@@ -202,7 +202,7 @@ def test_the_name_answers_behind_a_new_router(t):
     ip("-4", "address", "flush", "dev", lab.network.tag)
     ip("address", "add", "10.199.0.1/24", "dev", lab.network.tag)
     link_local = lab.until("an answer over IPv6", lambda: resolve(lab, family=socket.AF_INET6))[0][1]
-    assert verified_certificate(f"{link_local}%{lab.network.tag}", "tripod.local", (lab.pki / "ca.crt").read_text())
+    assert verified_certificate(f"{link_local}%{lab.network.tag}", "tripod.local", (lab.pki / "local-ca.crt").read_text())
     # Debian machines get new ones, and lose each other.
     lab.change_subnet("10.199.0")
     wait_name(lab, *map(lab.address, (1, 2, 3)))

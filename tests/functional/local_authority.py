@@ -11,7 +11,7 @@ from managed_lab import Place
 PLACE, CLUSTER, LONG = Place(4), False, True
 
 
-def test_a_new_console_is_trusted_by_either_ca(t):
+def test_a_new_console_uses_it_wherever_it_may(t):
     lab = t.cluster
     lab.timeout, lab.shared = 40, f"{lab.subnet}.10"
     allow_kubelets(lab)
@@ -28,14 +28,14 @@ def test_a_new_console_is_trusted_by_either_ca(t):
     assert lab.tripod("certs", "local-ca").out == lab.console.get("info")["authority"] == offered["certificate"] == local
     assert "local-ca" in lab.tripod("certs", "check").out
     for address in (lab.shared, *map(lab.address, (1, 2, 3))):
-        assert all(is_trusted(address, name, pem) for name in (address, "tripod.local") for pem in (local, cluster))
+        assert all(is_trusted(address, name, local) and not is_trusted(address, name, cluster) for name in (address, "tripod.local"))
         for name in ("lab.example", "board-1"):
             assert is_trusted(address, name, cluster) and not is_trusted(address, name, local)
         assert not is_trusted(address, "notes.local", local)
     assert lab.console.get("job?board=board-2")["board"] == "board-2"
-    for name in ("local-ca.crt", "ca.crt"):  # tripod's own TLS client gets as far as the console's refusal
-        lab.refused("403", "config", "set", f"alerts.webhook=https://{lab.shared}:6446/", f"alerts.webhook-ca-file=@{lab.pki / name}",
-                    "--test", "--dry-run")
+    # tripod's own TLS client gets as far as the console's refusal.
+    lab.refused("403", "config", "set", f"alerts.webhook=https://{lab.shared}:6446/", f"alerts.webhook-ca-file=@{lab.pki}/local-ca.crt",
+                "--test", "--dry-run")
 
 
 def test_a_lost_or_damaged_copy_comes_back(t):
@@ -51,6 +51,8 @@ def test_a_lost_or_damaged_copy_comes_back(t):
         (board.data / "pki/local-ca.key").unlink()
     before = authority(lab)
     assert problems(lab)["LocalCaMissing"] == "tripod certs local-ca --repair"
+    kubeconfig = shutil.copy(lab.home / "admin.conf", lab.folder)  # without the owner's folder
+    lab.refused("local CA is missing", "config", "set", "ingress.local-names=true", "--kubeconfig", kubeconfig)
     lab.tripod("certs", "local-ca", "--repair")
     assert have_it(lab, 1, 2, 3) and authority(lab) == before and "LocalCaMissing" not in problems(lab)
 
@@ -86,3 +88,16 @@ def test_a_restore_brings_back_the_newest_that_it_knows(t):
     lab.tripod("restore", lab.folder / "backup", "--dir", lab.home, "--yes")
     assert have_it(lab, 1, 2, 3) and authority(lab) != lab.stolen
     lab.until("the console uses it", lambda: is_trusted(lab.shared, "tripod.local", authority(lab)))
+
+
+def test_a_repair_prefers_the_newer_one_of_the_folder(t):
+    lab = t.cluster
+    lab.cut_power(1, 2, 3)
+    for board in lab.boards[:3]:
+        for file in lab.folder.glob("keys/pki/local-ca.*"):
+            shutil.copy(file, board.data / "pki")
+    lab.power_on(1, 2, 3)
+    lab.until("all are ready", lambda: all(board["state"] == "ready" for board in lab.status()["boards"][:3]))
+    lab.refused("is newer", "certs", "local-ca", "--repair")
+    lab.tripod("certs", "local-ca", "--repair", "--yes")
+    assert have_it(lab, 1, 2, 3) and authority(lab) != lab.stolen

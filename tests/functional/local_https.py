@@ -104,7 +104,7 @@ def test_browsers_trust_the_ca_only_for_local_names(t):
     accepted, refused = ["https://notes.local/", mock("mock.local"), mock(f"{lab.subnet}.1")], [mock("bank.example.com"), mock(PUBLIC_ADDRESS)]
     console, authority = f"https://{lab.address(1)}:6446/", lab.pki / "local-ca.crt"
     for opening, error in ((browser.open_in_chromium(console, t.folder / "chromium", authority, hosts), "ERR_CERT_"),
-                           (browser.open_in_firefox(console, t.folder / "firefox", authority, hosts), "nssFailure2")):
+                           (browser.open_in_firefox(console, t.folder / "firefox", authority, hosts), "about:certerror")):
         with opening as page:
             assert page.evaluate("document.documentURI").startswith(console)
             for url in accepted:

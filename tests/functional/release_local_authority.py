@@ -5,9 +5,19 @@ import shutil
 import older_release
 from console_client import Console
 from local_ca import FAST_CHECKS, authority, have_it, is_trusted, key_in_kit, problems
-from managed_lab import PlaceWithOldRelease
+from managed_lab import Machines, PlaceWithOldRelease
 
 PLACE, CLUSTER, ON_REQUEST = PlaceWithOldRelease(), False, True
+
+
+def update(lab: Machines, *numbers: int) -> None:
+    for number in numbers:
+        machine = lab.boards[number - 1]
+        machine.stop()
+        (machine.root / "bin/tripod").unlink()
+        shutil.copy(lab.binary, machine.root / "bin/tripod")
+        machine.start()
+    lab.wait_healthy()
 
 
 def test_local_names_bring_one_ca_and_outdate_the_kit(t):
@@ -21,18 +31,16 @@ def test_local_names_bring_one_ca_and_outdate_the_kit(t):
     lab.console = Console(lab, lab.address(1)).log_in(lab.tripod("console", "enable", "-o=json").json()["password"])
     lab.binary = new
     lab.refused("no board can take", "certs", "local-ca", "--repair")
-    for machine in lab.boards:
-        machine.stop()
-        (machine.root / "bin/tripod").unlink()
-        shutil.copy(new, machine.root / "bin/tripod")
-        machine.start()
-    lab.wait_healthy()
+    update(lab, 1, 2)
     lab.console.post("kit/saved")
-    lab.tripod("config", "set", "ingress.local-names=true", "--dry-run")
+    lab.tripod("config", "set", "ingress.local-names=true", "--dry-run", "--board=board-1")
     lab.refused("has a local CA", "certs", "local-ca")
     assert "LocalCaMissing" not in problems(lab)
-    lab.tripod("config", "set", "ingress.local-names=true", FAST_CHECKS, "--board=board-2")
+    lab.tripod("config", "set", "ingress.local-names=true", FAST_CHECKS, "--board=board-1")
     first = authority(lab)
+    lab.refused("needs an update", "certs", "local-ca", "--console=local", "--yes")
+    update(lab, 3)
+    lab.until("the last board gets it after its update", lambda: have_it(lab, 3))
     lab.tripod("config", "set", "ingress.local-names=true", FAST_CHECKS)
     assert have_it(lab, 1, 2, 3) and authority(lab) == first and key_in_kit(lab.console) == (lab.pki / "local-ca.key").read_text()
     assert not any(board["console"]["kitSaved"] for board in lab.status()["boards"])

@@ -38,7 +38,7 @@ class FirstRun:
 
     def console(self):
         address, password = re.search(r"The web console is at https://(\S+):6446 .* Its password is (\w+)", self.printed).groups()
-        return Console(self, address, authority=(self.data / "pki/ca.crt").read_text()).log_in(password)
+        return Console(self, address, authority=(self.data / "pki/local-ca.crt").read_text()).log_in(password)
 
     def supervisor(self, number):
         return int((self.data / f"board-{number}.pid").read_text())

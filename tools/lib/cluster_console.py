@@ -14,7 +14,7 @@ CONSOLE_PORT = 6446
 
 def accepts(cluster: SupervisedCluster, password: str) -> bool:
     board = cluster.boards[0]
-    tls = ssl.create_default_context(cafile=board.pki / "ca.crt")
+    tls = ssl.create_default_context(cadata="".join(file.read_text() for file in (board.pki / "ca.crt", *board.pki.glob("local-ca.crt"))))
     with contextlib.closing(http.client.HTTPSConnection(board.address, CONSOLE_PORT, timeout=30, context=tls)) as connection:
         connection.request("POST", "/api/login", json.dumps({"password": password}), {"Origin": f"https://{board.address}:{CONSOLE_PORT}"})
         return connection.getresponse().status == 200

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "firmware/console/cluster_login.h"
 #include "firmware/operations/cluster/console/console_certificate.h"
 #include "platform/boards/net/ip.h"
 #include "platform/pki/local_authority.h"
@@ -19,10 +18,10 @@ bool names_host(const std::string& certificate, const std::string& host) {
 }
 
 /// It also serves while its renewal is due, and while the board lacks the CA.
-bool is_shared_usable(const std::string& chain, const std::string& local_ca, WallTime now) {
-  const auto facts = pki::describe(chain);
+bool is_shared_usable(const std::string& certificate, const std::string& local_ca, WallTime now) {
+  const auto facts = pki::describe(certificate);
   return facts && now < facts->not_after &&
-         (!pki::is_local_authority(local_ca) || pki::is_signed_by(chain, local_ca));
+         (!pki::is_local_authority(local_ca) || pki::is_signed_by(certificate, local_ca));
 }
 
 }  // namespace
@@ -43,15 +42,20 @@ std::optional<pki::KeyPair> LocalCertificates::find(const management::ConsoleCre
       pki::read_local_authority(world.storage, board_.layout.data_dir + "/pki");
   const WallTime now = world.clock.wall_now();
   std::string inputs = to_rfc3339(std::chrono::floor<std::chrono::days>(now)) +
-                       local_ca.certificate_pem + shared.local_certificate + own.authority_pem;
+                       local_ca.certificate_pem + shared.local_certificate + local_ca.key_pem;
   if (inputs != inputs_) chosen_.clear();
   inputs_ = std::move(inputs);
   if (const auto found = chosen_.find(host); found != chosen_.end()) return found->second;
   Result<pki::KeyPair> pair = pki::KeyPair{shared.local_certificate, shared.local_key};
   if (!is_shared || !is_shared_usable(shared.local_certificate, local_ca.certificate_pem, now))
     pair = load_or_issue(host, own, local_ca);
-  if (!pair) return std::nullopt;  // the problem LocalCaMissing says why
-  return chosen_.emplace(host, std::move(*pair)).first->second;
+  std::optional<pki::KeyPair>& chosen = chosen_[host];
+  if (pair) {
+    chosen = std::move(*pair);
+  } else {
+    board_.print("the local CA does not sign for " + host + ": " + pair.error().message);
+  }
+  return chosen;
 }
 
 Result<pki::KeyPair> LocalCertificates::load_or_issue(const std::string& host,
@@ -63,9 +67,8 @@ Result<pki::KeyPair> LocalCertificates::load_or_issue(const std::string& host,
   pki::KeyPair pair{text_at(stored, host, "certificate"), text_at(stored, host, "key")};
   operations::NameSet names = {host};
   if (pki::is_matching_pair(pair, world.entropy) &&
-      !operations::is_local_console_certificate_due(pair.certificate_pem, own.authority_pem,
-                                                    local_ca.certificate_pem, names,
-                                                    world.clock.wall_now()))
+      !operations::is_console_certificate_due(pair.certificate_pem, local_ca.certificate_pem, names,
+                                              world.clock.wall_now()))
     return pair;
   // Behind a forwarded port, the client knows another address than the board sees.
   const pki::CertificateFacts own_facts = TRY(pki::describe(own.certificate_pem));
@@ -73,9 +76,7 @@ Result<pki::KeyPair> LocalCertificates::load_or_issue(const std::string& host,
     if (boards::parse_ip(host) && boards::parse_ip(name)) names.insert(name);
   }
   const pki::Authority local = TRY(pki::open_local_authority(local_ca, world.entropy));
-  const auto authorities = TRY(operations::Authorities::of(world, own_profile(board_)));
-  pair =
-      TRY(operations::issue_local_console_certificate(world, authorities.kubernetes, local, names));
+  pair = TRY(operations::issue_local_console_certificate(world, local, names));
   if (!stored.is_object() || stored.as_object().size() >= stored_hosts_max) stored = json::Object();
   stored.as_object()[host] =
       json::Object{{"certificate", pair.certificate_pem}, {"key", pair.key_pem}};

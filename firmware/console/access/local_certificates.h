@@ -26,8 +26,8 @@ class LocalCertificates {
                                      const pki::KeyPair& local_ca) const;
 
   const LocalBoard& board_;
-  std::map<std::string, pki::KeyPair> chosen_;  // by host
-  std::string inputs_;                          // all that those choices depend on
+  std::map<std::string, std::optional<pki::KeyPair>> chosen_;  // by host
+  std::string inputs_;                                         // all that those choices depend on
 };
 
 }  // namespace tripod::console

@@ -25,13 +25,12 @@ std::string next_file(const std::string& folder, const char* name) {
 
 /// It begins when the old one did, which no board's clock is before.
 Result<pki::Authority> successor_of(os::World world, const pki::Authority& old,
-                                    std::string_view name,
-                                    const pki::AuthorityLimits& limits = {}) {
+                                    std::string_view name) {
   const WallTime begin =
       TRY(pki::describe(old.pair().certificate_pem)).not_before + std::chrono::hours(1);
   const auto age = std::chrono::ceil<std::chrono::days>(world.clock.wall_now() - begin);
   return pki::Authority::create(std::format("{}-{:08x}", name, world.entropy.next() >> 32),
-                                age + std::chrono::days(3650), begin, world.entropy, limits);
+                                age + std::chrono::days(3650), begin, world.entropy);
 }
 
 enum class Rotation : std::uint8_t { trust_both, sign_with_new, trust_new_only };
@@ -115,8 +114,7 @@ Result<Authorities> next_authorities(const Context& context) {
     return Authorities::read(context.world, prefix);
   const Authorities old = TRY(local_authorities(context));
 
-  pki::Authority kubernetes =
-      TRY(successor_of(context.world, old.kubernetes, "tripod", {.intermediates_max = 1}));
+  pki::Authority kubernetes = TRY(successor_of(context.world, old.kubernetes, "tripod"));
   pki::Authority etcd = TRY(successor_of(context.world, old.etcd, "tripod-etcd"));
   Authorities next{std::move(kubernetes), std::move(etcd)};
   TRY(next.write(context.world, prefix));
@@ -128,7 +126,7 @@ Result<Authorities> next_authorities(const Context& context) {
 Task<Result<LocalCa>> next_local_ca(Context* context, const Cluster* cluster) {
   const os::World& world = context->world;
   LocalCa old = CO_TRY(co_await fetch_local_ca(context, cluster));
-  if (!old) old = local_ca_at_home(*context);
+  if (LocalCa newer = newer_local_ca_at_home(*context, old)) old = std::move(newer);
   if (!old) co_return old;
   const auto read = [&](const char* name) {
     return world.storage

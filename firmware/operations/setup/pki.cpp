@@ -58,8 +58,7 @@ class Folder {
   Folder(os::World world, std::string path, std::chrono::seconds lifetime)
       : world_(world), path_(std::move(path)), lifetime_(lifetime) {}
 
-  Result<pki::Authority> authority(const std::string& name, const std::string& common_name,
-                                   const pki::AuthorityLimits& limits = {}) {
+  Result<pki::Authority> authority(const std::string& name, const std::string& common_name) {
     if (has(name)) {
       auto pair = TRY(read(name));
       auto opened = pki::Authority::open(std::move(pair), world_.entropy);
@@ -67,7 +66,7 @@ class Folder {
       return opened;
     }
     auto made = pki::Authority::create(common_name, authority_lifetime, world_.clock.wall_now(),
-                                       world_.entropy, limits);
+                                       world_.entropy);
     if (!made) return made;
     TRY(keep(name, made->pair()));
     return made;
@@ -204,8 +203,7 @@ Result<int> make_pki(os::World world, const PkiPlan& plan) {
     TRY(folder.add_local_authority());
   // Firefox blocks a site whose CA has the name of another CA that it knows.
   const std::string suffix = std::format("-{:08x}", world.entropy.next() >> 32);
-  // The one intermediate is the cross-certificate that the console sends.
-  auto kubernetes = TRY(folder.authority("ca", "tripod" + suffix, {.intermediates_max = 1}));
+  auto kubernetes = TRY(folder.authority("ca", "tripod" + suffix));
   auto etcd = TRY(folder.authority("etcd-ca", "tripod-etcd" + suffix));
   for (const auto& [signer, authority] :
        {std::pair(node::Signer::kubernetes, &kubernetes), std::pair(node::Signer::etcd, &etcd)}) {
@@ -230,8 +228,13 @@ Result<std::string> pki_init(os::World world, const protocol::InitPki& request) 
                .names = request.names,
                .lifetime = std::chrono::duration_cast<std::chrono::seconds>(lifetime),
                .adds_local_ca = true};
+  const bool lacks_local_ca = world.storage.exists(plan.folder + "/ca.crt") &&
+                              !world.storage.exists(plan.folder + "/" + pki::local_key_file);
   auto made = TRY(make_pki(world, plan));
-  return std::format("{}: {} certificates made\n", plan.folder, made);
+  const char* note =
+      "note: local-ca.crt and local-ca.key are new; delete them if the boards have a local CA "
+      "already\n";
+  return std::format("{}{}: {} certificates made\n", lacks_local_ca ? note : "", plan.folder, made);
 }
 
 Result<bool> make_update_key(os::World world, const std::string& folder) {

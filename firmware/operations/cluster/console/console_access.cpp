@@ -94,19 +94,12 @@ Task<Result<>> send_credentials(Context* context, std::vector<Board> boards,
                    join(failures, "; "));
 }
 
-/// A new console uses the local CA only if clients that trust the cluster's CA accept that, too.
-bool starts_with_local_ca(const Authorities& authorities) {
-  return pki::can_cross_sign(authorities.kubernetes.pair().certificate_pem);
-}
-
 /// A new password does not change which CA signs for the console.
-Task<Result<LocalCa>> local_ca_for_console(Context* context, const Cluster* cluster,
-                                           const Authorities* authorities) {
+Task<Result<LocalCa>> local_ca_for_console(Context* context, const Cluster* cluster) {
   const bool is_on = std::ranges::any_of(cluster->boards, [](const Board& board) {
     return board.status.console && !board.status.console->password_id.empty();
   });
-  if (is_on ? !consoles_use_local_ca(*cluster) : !starts_with_local_ca(*authorities))
-    co_return LocalCa();
+  if (is_on && !consoles_use_local_ca(*cluster)) co_return LocalCa();
   LocalCa local = CO_TRY(co_await fetch_local_ca(context, cluster));
   if (!local && is_on)
     context->warn("No board has the local CA, so the console goes back to the cluster's CA.");
@@ -205,7 +198,7 @@ Result<std::string> console_for_new_cluster(const Context& context, const std::s
   for (const auto& [board, address] : recorded_boards(context))
     names.merge(console_names(key_at_home(context, board + "/apiserver.crt")));
   const auto old = console_credentials_in(backed_up);
-  const bool uses_local_ca = old ? old->uses_local_ca() : starts_with_local_ca(authorities);
+  const bool uses_local_ca = !old || old->uses_local_ca();
   TRY(issue_console_certificate(context.world, authorities,
                                 uses_local_ca ? local_ca_at_home(context) : LocalCa(), names,
                                 *credentials));
@@ -265,7 +258,7 @@ Command console_enable(Context* context, protocol::EnableConsole request) {
     }
   }
   if (credentials.certificate.empty()) {
-    const LocalCa local = CO_TRY(co_await local_ca_for_console(context, &cluster, &authorities));
+    const LocalCa local = CO_TRY(co_await local_ca_for_console(context, &cluster));
     CO_TRY(issue_console_certificate(context->world, authorities, local, names, credentials));
   }
   std::erase_if(candidates, [&](const ConsoleCredentials& each) {

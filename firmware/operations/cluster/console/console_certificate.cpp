@@ -71,31 +71,18 @@ bool is_console_certificate_due(const std::string& certificate, const std::strin
          !std::ranges::all_of(names, is_named) || !pki::is_signed_by(certificate, authority);
 }
 
-bool is_local_console_certificate_due(const std::string& chain, const std::string& authority,
-                                      const std::string& local_authority, const NameSet& names,
-                                      WallTime now) {
-  return is_console_certificate_due(chain, local_authority, only_local_names(names), now) ||
-         (pki::can_cross_sign(authority) && !pki::is_signed_by(chain, authority));
-}
-
 bool are_console_certificates_due(const management::ConsoleCredentials& credentials,
                                   const std::string& authority, const std::string& local_authority,
                                   const NameSet& names, WallTime now) {
   if (is_console_certificate_due(credentials.certificate, authority, names, now)) return true;
   if (local_authority.empty()) return credentials.uses_local_ca();
-  return is_local_console_certificate_due(credentials.local_certificate, authority, local_authority,
-                                          names, now);
+  return is_console_certificate_due(credentials.local_certificate, local_authority,
+                                    only_local_names(names), now);
 }
 
-Result<pki::KeyPair> issue_local_console_certificate(os::World world,
-                                                     const pki::Authority& cluster_ca,
-                                                     const pki::Authority& local,
+Result<pki::KeyPair> issue_local_console_certificate(os::World world, const pki::Authority& local,
                                                      const NameSet& names) {
-  pki::KeyPair pair = TRY(issue(world, local, console_request(only_local_names(names))));
-  if (pki::can_cross_sign(cluster_ca.pair().certificate_pem))
-    pair.certificate_pem +=
-        TRY(pki::cross_certificate(cluster_ca, local, pair.certificate_pem, world.entropy));
-  return pair;
+  return issue(world, local, console_request(only_local_names(names)));
 }
 
 Result<> issue_console_certificate(os::World world, const Authorities& authorities,
@@ -103,8 +90,7 @@ Result<> issue_console_certificate(os::World world, const Authorities& authoriti
                                    management::ConsoleCredentials& credentials) {
   pki::KeyPair pair = TRY(issue(world, authorities.kubernetes, console_request(names)));
   pki::KeyPair local_pair;
-  if (local)
-    local_pair = TRY(issue_local_console_certificate(world, authorities.kubernetes, *local, names));
+  if (local) local_pair = TRY(issue_local_console_certificate(world, *local, names));
   credentials.certificate = std::move(pair.certificate_pem);
   credentials.certificate_key = std::move(pair.key_pem);
   credentials.local_certificate = std::move(local_pair.certificate_pem);

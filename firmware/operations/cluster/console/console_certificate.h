@@ -25,16 +25,9 @@ bool is_console_certificate_due(const std::string& certificate, const std::strin
 bool are_console_certificates_due(const management::ConsoleCredentials& credentials,
                                   const std::string& authority, const std::string& local_authority,
                                   const NameSet& names, WallTime now);
-/// For those of `names` that the local CA permits. A cross-certificate follows it, if `cluster_ca`
-/// can sign one.
-Result<pki::KeyPair> issue_local_console_certificate(os::World world,
-                                                     const pki::Authority& cluster_ca,
-                                                     const pki::Authority& local,
+/// For those of `names` that the local CA permits.
+Result<pki::KeyPair> issue_local_console_certificate(os::World world, const pki::Authority& local,
                                                      const NameSet& names);
-/// is_console_certificate_due() for such a chain.
-bool is_local_console_certificate_due(const std::string& chain, const std::string& authority,
-                                      const std::string& local_authority, const NameSet& names,
-                                      WallTime now);
 /// Without `local`, the console uses only the cluster's CA.
 Result<> issue_console_certificate(os::World world, const Authorities& authorities,
                                    const LocalCa& local, const NameSet& names,

@@ -84,7 +84,13 @@ Command certs_local_ca(Context* context, protocol::ManageLocalCa request) {
                                     context->admin.certificate_authority_data);
   }
   LocalCa local = CO_TRY(co_await fetch_local_ca(context, &cluster));
-  if (!local) local = local_ca_at_home(*context);
+  if (LocalCa kept = newer_local_ca_at_home(*context, local)) {
+    if (local && !request.replace)
+      CO_TRY(co_await context->confirm(
+          "The local CA in your folder is newer than that of the boards, and replaces it. Browsers "
+          "that have imported only the older one will warn."));
+    local = std::move(kept);
+  }
   const bool is_new = !local || request.replace;
   if (const std::string question = local_ca_question(local.has_value(), request); !question.empty())
     CO_TRY(co_await context->confirm(question));

@@ -4,6 +4,7 @@
 
 #include "firmware/management/console/local_ca.h"
 #include "firmware/operations/client/authorities.h"
+#include "firmware/operations/cluster/console/console_certificate.h"
 #include "platform/async/sync.h"
 
 namespace tripod::operations {
@@ -16,6 +17,24 @@ bool holds_local_ca(const Board& board) {
 bool needs_local_ca(const Profile& profile) {
   const auto config = profile.config();
   return config && !config->is_worker() && config->controller_manager.ingress.has_local_names;
+}
+
+/// A second CA would replace the one that browsers have imported.
+Result<> check_never_had_local_ca(const Cluster& cluster) {
+  if (consoles_use_local_ca(cluster))
+    return refuse({.reason = "The local certificate authority is missing. Repair it first, as the "
+                             "overview offers."},
+                  "the local CA is missing; first run `tripod certs local-ca --repair`");
+  for (const Board& board : cluster.boards) {
+    if (board.answers() || board.is_worker() || board.is_removed) continue;
+    return refuse(
+        {.reason = board.label() + " does not answer, and may have the certificate authority for "
+                                   "local names. Start or remove it first."},
+        "{} does not answer, and may have the local CA; start it, or make one by `tripod certs "
+        "local-ca --repair`",
+        board.label());
+  }
+  return {};
 }
 
 }  // namespace
@@ -41,6 +60,13 @@ LocalCa local_ca_at_home(const Context& context) {
       context.world.entropy);
 }
 
+LocalCa newer_local_ca_at_home(const Context& context, const LocalCa& other) {
+  LocalCa kept = local_ca_at_home(context);
+  if (!kept || !other) return kept;
+  kept = pki::newest_local_authority({other->pair(), kept->pair()}, context.world.entropy);
+  return kept->pair() == other->pair() ? LocalCa() : kept;
+}
+
 Result<pki::Authority> make_local_ca(const Context& context, const LocalCa& replaced) {
   // No clock that the cluster works with is before the start of its CA.
   const WallTime begin = TRY(pki::describe(context.admin.certificate_authority_data)).not_before;
@@ -56,7 +82,12 @@ Result<> write_local_ca(os::World world, const std::string& prefix, const pki::A
 
 Result<> keep_local_ca_at_home(const Context& context, const pki::Authority& local) {
   if (!local_authorities(context)) return {};
-  return write_local_ca(context.world, context.home() + "/pki/", local);
+  const std::string folder = context.home() + "/pki/";
+  os::Storage& storage = context.world.storage;
+  TRY(management::back_up(storage, folder + pki::local_key_file, local.pair().key_pem));
+  TRY(management::back_up(storage, folder + pki::local_certificate_file,
+                          local.pair().certificate_pem));
+  return write_local_ca(context.world, folder, local);
 }
 
 Task<Result<>> send_local_ca(Context* context, const Cluster* cluster, pki::Authority local) {
@@ -89,6 +120,7 @@ Task<Result<>> provide_local_ca(Context* context, const std::vector<Change>* cha
   LocalCa local = CO_TRY(co_await fetch_local_ca(context, &cluster));
   if (!local) local = local_ca_at_home(*context);
   if (!local) {
+    CO_TRY(check_never_had_local_ca(cluster));
     local = CO_TRY(make_local_ca(*context, std::nullopt));
     context->note(
         "note: the cluster gets a local CA, which `tripod certs local-ca` prints. Make a new "
@@ -102,8 +134,12 @@ Task<Result<>> provide_local_ca(Context* context, const std::vector<Change>* cha
 Result<> restore_local_ca(const Context& context, std::span<Profile> profiles, bool must_exist) {
   std::vector<pki::KeyPair> pairs;
   std::ranges::transform(profiles, std::back_inserter(pairs), management::local_ca_in);
-  if (const LocalCa kept = local_ca_at_home(context)) pairs.push_back(kept->pair());
   LocalCa local = pki::newest_local_authority(std::move(pairs), context.world.entropy);
+  if (LocalCa kept = newer_local_ca_at_home(context, local)) {
+    if (local)
+      context.warn("The folder's local CA is newer than the backup's, and takes its place.");
+    local = std::move(kept);
+  }
   if (!local && must_exist) local = TRY(make_local_ca(context, std::nullopt));
   if (!local) return {};
   for (Profile& profile : profiles) {

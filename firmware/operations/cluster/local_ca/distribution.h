@@ -16,11 +16,13 @@ using LocalCa = std::optional<pki::Authority>;
 Task<Result<LocalCa>> fetch_local_ca(Context* context, const Cluster* cluster);
 /// That of the context's home, if the home is this cluster's.
 LocalCa local_ca_at_home(const Context& context);
+/// The same, unless `other` is at least as new.
+LocalCa newer_local_ca_at_home(const Context& context, const LocalCa& other);
 /// A new one for the context's cluster.
 Result<pki::Authority> make_local_ca(const Context& context, const LocalCa& replaced);
 /// Writes PREFIXlocal-ca.key and PREFIXlocal-ca.crt.
 Result<> write_local_ca(os::World world, const std::string& prefix, const pki::Authority& local);
-/// Does nothing unless the context's home is this cluster's.
+/// Does nothing unless the context's home is this cluster's. What it replaces stays as NAME.old.
 Result<> keep_local_ca_at_home(const Context& context, const pki::Authority& local);
 /// To the boards that answer and should hold it. Goes on after a failure, and returns the first.
 Task<Result<>> send_local_ca(Context* context, const Cluster* cluster, pki::Authority local);

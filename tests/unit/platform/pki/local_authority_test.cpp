@@ -16,8 +16,7 @@ struct LocalAuthorityTest : testing::Test {
   linux_os::KernelEntropy entropy;
   WallTime start{std::chrono::days(20'000)};
   Authority local = *create_local_authority(start, start, entropy);
-  Authority root =
-      *Authority::create("root", std::chrono::days(9999), start, entropy, {.intermediates_max = 1});
+  Authority root = *Authority::create("root", std::chrono::days(9999), start, entropy);
 };
 
 TEST_F(LocalAuthorityTest, permits_only_local_names_and_private_addresses) {
@@ -32,16 +31,6 @@ TEST_F(LocalAuthorityTest, permits_only_local_names_and_private_addresses) {
     EXPECT_FALSE(is_local_name(name)) << name;
     EXPECT_FALSE(is_signed_by(leaf_for(name), local.pair().certificate_pem)) << name;
   }
-}
-
-TEST_F(LocalAuthorityTest, a_cross_certificate_serves_no_other_name) {
-  const std::string console = leaf_for("tripod.local");
-  const std::string cross = *cross_certificate(root, local, console, entropy);
-  EXPECT_TRUE(is_signed_by(console + cross, root.pair().certificate_pem));
-  EXPECT_FALSE(is_signed_by(console, root.pair().certificate_pem));
-  for (const char* name : {"notes.local", "kubernetes.default.svc.cluster.local"})
-    EXPECT_FALSE(is_signed_by(leaf_for(name) + cross, root.pair().certificate_pem));
-  EXPECT_FALSE(can_cross_sign(local.pair().certificate_pem));
 }
 
 TEST_F(LocalAuthorityTest, a_successor_wins_whatever_its_clock_said) {
