@@ -27,6 +27,23 @@ std::string_view after_first_label(std::string_view host) {
   return host.substr(std::min(host.find('.'), host.size()));
 }
 
+/// The default names of boards. A certificate for one would outlast the arrival of that board.
+bool is_default_board_host(std::string_view host) {
+  constexpr std::string_view prefix = "board-";
+  if (!host.starts_with(prefix)) return false;
+  host.remove_prefix(prefix.size());
+  const bool has_number = take_number<unsigned>(host).has_value();
+  return has_number && (host == ".local" || host == ".home.arpa");
+}
+
+/// With the search domain home.arpa, a pod asks for github.com.home.arpa before github.com.
+bool hides_public_names(std::string_view host) {
+  constexpr std::string_view suffixes[] = {".com.home.arpa", ".io.home.arpa", ".net.home.arpa",
+                                           ".org.home.arpa"};
+  return std::ranges::any_of(suffixes,
+                             [host](std::string_view each) { return host.ends_with(each); });
+}
+
 void sort_distinct_hosts(std::vector<std::string>& hosts) {
   std::ranges::sort(hosts);
   hosts.erase(std::ranges::unique(hosts).begin(), hosts.end());
@@ -124,7 +141,7 @@ bool LocalHostTable::is_owner(std::string_view name_space, std::string_view host
 
 bool LocalHostTable::is_reserved(std::string_view host) const {
   const auto overlaps = [host](std::string_view name) { return hosts_overlap(name, host); };
-  return std::ranges::any_of(always_reserved_hosts, overlaps) ||
+  return is_default_board_host(host) || std::ranges::any_of(always_reserved_hosts, overlaps) ||
          std::ranges::any_of(reserved, overlaps);
 }
 
@@ -150,6 +167,11 @@ std::string LocalHostTable::objection(std::string_view name_space, std::string_v
     return std::format("the host {} {} reserved for a board, the console or the network itself",
                        host, host.starts_with("*.") ? "covers names that are" : "is");
   }
+  if (hides_public_names(host))
+    return std::format("the host {} could hide names of the internet from pods", host);
+  if (std::ranges::any_of(split(host, '.'),
+                          [](std::string_view label) { return label.size() > 63; }))
+    return std::format("the host {} has a label of more than 63 characters", host);
   if (const LocalHost* rival = rival_of(name_space, host)) {
     return std::format("the host {} {}belongs to the namespace {}", host,
                        rival->host == host ? "" : std::format("overlaps {}, which ", rival->host),

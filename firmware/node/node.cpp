@@ -151,8 +151,7 @@ struct Node::Parts {
   kube::SharedTexts texts;  // of `api`
   std::function<Duration()> renewal_delay;
   std::function<std::vector<std::string>()> own_hosts = [this] {
-    return reserved_hosts(config, member.get(),
-                          credentials.apiserver->now->options().certificate_pem);
+    return reserved_hosts(config, credentials, world, member.get());
   };
   std::unique_ptr<RequestSigner> request_signer;
   std::unique_ptr<controllers::ControllerManager> controller_manager;
@@ -522,6 +521,9 @@ Task<Result<>> Node::start_components() {
     return api.text_of(resource.group, resource.version, resource.plural, object);
   };
   p.renewal_delay = [&api = *p.api] { return api.lease_renewal_delay(); };
+  if (p.config.controller_manager.ingress.has_local_names)
+    p.components.spawn(
+        publish_reserved_hosts(&p.config, &p.credentials, p.world, p.board_api.get()));
   if (p.config.has(Role::controller_manager)) {
     controllers::Config options = controller_options(
         p.config, p.world.entropy, p.credentials.apiserver->now->options().authority_pem);

@@ -50,11 +50,15 @@ def test_a_host_belongs_to_the_first_namespace(t):
 
 def test_the_names_of_the_cluster_are_reserved(t):
     name_space, board = t.namespace(), t.cluster.boards[0].name
-    for host in (f"{board}.local", f"{board}.home.arpa", "tripod.local", "cluster.local", "*.local", "*.home.arpa"):
+    for host in (f"{board}.local", f"{board}.home.arpa", "board-17.local", "tripod.local", "cluster.local", "*.local", "*.home.arpa"):
         assert "reserved" in refusal(t, name_space, ingress("new", host))
     assert "NAME.local" in apply(t, name_space, ingress("deep", "a.b.local")).err
+    assert "names of the internet" in refusal(t, name_space, ingress("new", "*.com.home.arpa"))
+    assert "63 characters" in refusal(t, name_space, ingress("new", "n" * 64 + ".local"))
     assert "may have 256" in refusal(t, name_space, ingress("many", *(f"n{n}.local" for n in range(257))))
     apply(t, name_space, ingress("attic", "attic.local"))
+    t.eventually("it has the name", lambda: "attic.local" in owners(t.get(TABLE)))
+    assert "exceeds the limit" in refusal(t, name_space, ingress("many", *(f"n{n}.local" for n in range(256))))
     t.request("POST", "/api/v1/nodes", {"metadata": {"name": "attic"}})
     wait_event(t, name_space, "attic.local is reserved")
     t.eventually("the later node has the name", lambda: "attic.local" not in owners(t.get(TABLE)))
@@ -77,8 +81,10 @@ def test_a_gateway_route_cannot_name_the_host_of_others(t):
                  "versions": [{"name": "v1", "served": True, "storage": True, "schema": schema}]}})
     route = {"apiVersion": f"{group}/v1", "kind": "HTTPRoute", "metadata": {"name": "wiki"}, "spec": {"hostnames": ["wiki.local"]}}
     assert "only if an Ingress has it" in t.eventually("the kind is served", lambda: apply(t, first, route)).err
-    apply(t, first, ingress("wiki", "wiki.local"))
-    assert f"belongs to the namespace {first}" in refusal(t, second, route)
+    apply(t, first, ingress("wiki", "wiki.local", "x.y.wiki.home.arpa"))
+    for host in ("wiki.local", "*.wiki.home.arpa"):
+        assert f"belongs to the namespace {first}" in refusal(t, second, route | {"spec": {"hostnames": [host]}})
+    refusal(t, second, route | {"spec": {"hostnames": ["*.arpa"]}})
 
 
 def test_what_was_stored_with_the_setting_off_stays_editable(t):

@@ -11,7 +11,7 @@ from avahi import Avahi
 from harness import Background, peer, run
 from local_hosts import TABLE, ingress
 from netlab import inside, ip
-from pod_machines import Place
+from pod_machines import BOOT, Place
 from web_lab import service
 
 PLACE = Place(4, peers=("avahi", "dig", "dnsmasq"))
@@ -39,12 +39,13 @@ def namespace_of(lab, number: int) -> str:
     return f"/run/netns/{lab.network.names[number - 1]}"
 
 
-def ask_multicast(lab, label: str) -> str:
+def ask_multicast(lab, label: str, kind: int = 1) -> str:
     """The board that answers a one-shot query, which no cache sees. Empty if none does."""
     with socket.socket(type=socket.SOCK_DGRAM) as asker, contextlib.suppress(TimeoutError):
         asker.settimeout(0.5)
         asker.setsockopt(socket.IPPROTO_IP, socket.IP_MULTICAST_IF, socket.inet_aton(f"{lab.subnet}.1"))
-        asker.sendto(b"\0\7\0\0\0\1" + bytes(6) + bytes([len(label)]) + label.encode() + b"\5local\0\0\1\0\1", ("224.0.0.251", 5353))
+        asker.sendto(b"\0\7\0\0\0\1" + bytes(6) + bytes([len(label)]) + label.encode() + b"\5local\0" + bytes([0, kind, 0, 1]),
+                     ("224.0.0.251", 5353))
         return asker.recvfrom(1500)[1][0]
     return ""
 
@@ -56,6 +57,10 @@ def has_problem(lab, text: str) -> bool:
 def test_avahi_resolves_both_families(t):
     lab = t.cluster
     lab.timeout, lab.ingress = 30, f"{lab.subnet}.40"
+    for machine in lab.boards:
+        script = machine.command.index(BOOT)
+        machine.command[script] = f"hostname pi-{machine.number}\n{BOOT}"  # in its own UTS namespace
+    lab.insert_blank(1, 2, 3, 4)
     lab.wait_discovered(4)
     lab.tripod("adopt", "--dir", lab.home, "--witness", lab.address(3), f"--virtual-ip={lab.subnet}.10", "--names=api.home.arpa", "--yes",
                "ingress.local-names=true", f"services.load-balancer-pool={lab.ingress},{IPV6}")
@@ -72,8 +77,9 @@ def test_avahi_resolves_both_families(t):
         assert laptop.resolve("NOTES.local", 6) == [IPV6]
         assert laptop.resolve("wiki.local") == on_holder.resolve("wiki.local") == [lab.ingress]
         assert laptop.resolve("debian.local")
-    for host in ("board-2.local", "board-3.local", "board-3.home.arpa", "board-4.local", "api.home.arpa"):
-        assert "reserved" in apply(lab, ingress("board", host), check=False).err, host
+    assert ask_multicast(lab, "wiki", kind=65), "a browser's question for an HTTPS record is denied at once"
+    reserved = json.loads(lab.kubectl("get", f"--raw={TABLE}").json()["data"]["table.json"])["reserved"]
+    assert {"board-3.home.arpa", "board-4.local", "api.home.arpa", "pi-1.local", "pi-2.local", "pi-3.local"} <= set(reserved), reserved
 
 
 def test_a_router_forwards_home_arpa(t):
@@ -123,7 +129,7 @@ def test_the_names_follow_the_address_to_the_worker(t):
     print(f"         answered again after {time.monotonic() - cut:.1f} s")
     with Avahi(t.folder) as laptop:
         assert laptop.resolve("notes.local") == [lab.ingress]
-    assert "reserved" in apply(lab, ingress("board", "board-1.local"), check=False).err
+    assert "reserved" in apply(lab, ingress("board", "pi-1.local"), check=False).err
     lab.power_on(1)
     lab.wait_healthy()
     assert lab.kubectl("get", f"--raw={TABLE}").out == table

@@ -4,6 +4,7 @@
 #include <format>
 
 #include "firmware/kube/address_leases.h"
+#include "firmware/kube/host_claims.h"
 #include "firmware/protocol/faults.h"
 #include "platform/base/text.h"
 #include "platform/json/items.h"
@@ -107,6 +108,18 @@ std::vector<std::string> LocalNameController::reserved_hosts() const {
   std::vector<std::string> hosts = member_hosts();
   for (const std::string& node : nodes_.keys())
     std::ranges::move(kube::board_hosts(node), std::back_inserter(hosts));
+  const kube::ObjectPtr stored = published_.get(host_table_key());
+  const json::Object* annotations =
+      stored ? json::get_object(*stored, "metadata", "annotations") : nullptr;
+  if (annotations == nullptr) return hosts;
+  for (const auto& each : *annotations) {
+    const std::string_view key = each.key();
+    if (!key.starts_with(kube::reserved_hosts_prefix)) continue;
+    const std::string_view board = key.substr(kube::reserved_hosts_prefix.size());
+    if (!std::ranges::contains(hosts, kube::board_hosts(board).front())) continue;  // it has left
+    for (const std::string_view host : split(json::as_string(each.value()), ','))
+      hosts.emplace_back(host);
+  }
   return hosts;
 }
 
@@ -115,12 +128,20 @@ bool LocalNameController::is_pool_address(const std::string& ip) const {
          !services_.keys_by_index(services_by_pool_ip, ip).empty();
 }
 
-Decision LocalNameController::reconcile(const std::string& key, WallTime now) {
+std::vector<kube::LocalHost> LocalNameController::claims_of(const std::string& ingress) const {
   std::vector<kube::LocalHost> claims;
-  for (const std::string& ingress : ingresses_.keys())
-    kube::add_host_claims(*ingresses_.get(ingress), claims);
+  kube::add_host_claims(*ingresses_.get(ingress), claims);
   for (kube::LocalHost& claim : claims)
     std::erase_if(claim.addresses, [this](const std::string& ip) { return !is_pool_address(ip); });
+  return claims;
+}
+
+Decision LocalNameController::reconcile(const std::string& key, WallTime) {
+  kube::HostClaims distinct;
+  for (const std::string& ingress : ingresses_.keys()) {
+    for (const kube::LocalHost& claim : claims_of(ingress)) distinct.add(claim);
+  }
+  const std::vector<kube::LocalHost> claims = std::move(distinct).take();
   const kube::ObjectPtr stored = published_.get(key);
   const kube::LocalHostTable table = kube::assign_local_hosts(
       claims, reserved_hosts(),
@@ -138,19 +159,26 @@ Decision LocalNameController::reconcile(const std::string& key, WallTime now) {
     add(conflicts, claim, table.objection(claim.name_space, claim.host));
   report(protocol::faults::local_name_conflict, conflicts);
   Findings unserved;
+  const MonotonicTime now = hub().clock().now();
+  auto known = std::exchange(address_deadlines_, {});
   for (const kube::LocalHost& host : table.hosts) {
-    add(unserved, host, why_not_served(host, now));
-    if (host.addresses.empty()) decision.look_again_in(std::chrono::minutes(1));
+    if (host.addresses.empty()) {
+      const MonotonicTime deadline =
+          known.try_emplace(host.host, now + ingress_address_timeout).first->second;
+      address_deadlines_[host.host] = deadline;
+      if (now < deadline) {
+        decision.look_again_in(deadline - now);
+        continue;
+      }
+    }
+    add(unserved, host, why_not_served(host));
   }
   report(protocol::faults::local_name_service, unserved);
   return decision;
 }
 
-std::string LocalNameController::why_not_served(const kube::LocalHost& host, WallTime now) const {
-  const auto is_too_long = [](std::string_view label) { return label.size() > 63; };
-  if (std::ranges::any_of(split(host.host, '.'), is_too_long))
-    return std::format("the host {} has a label of more than 63 characters", host.host);
-  if (host.addresses.empty() && host.created < to_rfc3339(now - ingress_address_timeout)) {
+std::string LocalNameController::why_not_served(const kube::LocalHost& host) const {
+  if (host.addresses.empty()) {
     return std::format(
         "no ingress controller has given the host {} an address of the load balancer pool",
         host.host);

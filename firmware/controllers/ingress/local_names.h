@@ -31,8 +31,9 @@ class LocalNameController final : public Controller {
   std::vector<std::string> member_hosts() const;
   std::vector<std::string> reserved_hosts() const;
   bool is_pool_address(const std::string& ip) const;
-  /// Why no node answers for the host. Empty if one does, or if it is too early to tell.
-  std::string why_not_served(const kube::LocalHost& host, WallTime now) const;
+  std::vector<kube::LocalHost> claims_of(const std::string& ingress) const;
+  /// Why no node answers for the host. Empty if one does.
+  std::string why_not_served(const kube::LocalHost& host) const;
   void report(FaultId fault, const Findings& findings);
 
   const Config& config_;
@@ -40,6 +41,7 @@ class LocalNameController final : public Controller {
   kube::Store& nodes_;
   kube::Store& services_;
   kube::Store& published_;
+  std::map<std::string, MonotonicTime> address_deadlines_;      // of the hosts without an address
   std::map<std::string_view, std::set<std::string>> reported_;  // by fault: uid and message
 };
 

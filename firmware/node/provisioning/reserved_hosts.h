@@ -1,17 +1,25 @@
 #pragma once
-// The names of the control plane, which no Ingress may have (firmware/kube/local_hosts.h).
+// The names of the control plane, which no Ingress may have (firmware/kube/local_hosts.h). Loop
+// thread only.
 
 #include <string>
 #include <vector>
 
 #include "firmware/etcd/member.h"
+#include "firmware/kube/client/client.h"
 #include "firmware/node/config/config.h"
+#include "firmware/node/credentials.h"
 
 namespace tripod::node {
 
-/// Those of this board and the other members, witnesses included, the cluster's domain, and all
-/// names in the API server's certificate. `member` is null with an external etcd.
-std::vector<std::string> reserved_hosts(const Config& config, const etcd::Member* member,
-                                        const std::string& api_certificate_pem);
+/// Those of this board, with its hostname and the names in its API server's certificate, and those
+/// of the other members, witnesses included. `member` may be null.
+std::vector<std::string> reserved_hosts(const Config& config, const Credentials& credentials,
+                                        os::World world, const etcd::Member* member);
+
+/// Keeps this board's in an annotation of the table, so that they stay reserved while another board
+/// leads or this one is off. Until its scope is cancelled.
+Task<void> publish_reserved_hosts(const Config* config, const Credentials* credentials,
+                                  os::World world, kube::Client* api);
 
 }  // namespace tripod::node

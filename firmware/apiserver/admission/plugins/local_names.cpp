@@ -5,7 +5,7 @@
 #include <format>
 
 #include "firmware/apiserver/admission/plugins/plugins.h"
-#include "firmware/kube/local_hosts.h"
+#include "firmware/kube/host_claims.h"
 #include "firmware/kube/object.h"
 #include "platform/base/text.h"
 #include "platform/json/items.h"
@@ -61,22 +61,43 @@ std::string why_it_outranks_hosts(const json::Value& ingress) {
       shortest_rule - 1);
 }
 
-/// The published table, with the Ingresses that the controller has not seen yet.
-kube::LocalHostTable current_host_table(Cluster& cluster) {
+kube::LocalHostTable published_host_table(Cluster& cluster) {
   const json::Value* stored =
       cluster.expect({"", "configmaps"}, kube::local_hosts_namespace, kube::local_hosts_name);
-  const auto published =
-      stored ? kube::LocalHostTable::from_config_map(*stored) : kube::LocalHostTable();
-  std::vector<kube::LocalHost> claims;
-  for (const json::Value* ingress : cluster.list(ingress_resource, {}))
+  if (stored != nullptr) return kube::LocalHostTable::from_config_map(*stored);
+  kube::LocalHostTable table;  // the leader of the controllers does not have the setting yet
+  for (const json::Value* node : cluster.list(nodes, {}))
+    std::ranges::move(kube::board_hosts(kube::name_of(*node)), std::back_inserter(table.reserved));
+  return table;
+}
+
+/// With the changes that the controller has not seen yet. It reads every Ingress.
+kube::LocalHostTable current_host_table(Cluster& cluster, const kube::LocalHostTable& published) {
+  kube::HostClaims distinct;
+  for (const json::Value* ingress : cluster.list(ingress_resource, {})) {
+    std::vector<kube::LocalHost> claims;
     kube::add_host_claims(*ingress, claims);
-  return kube::assign_local_hosts(std::move(claims), published.reserved, published);
+    for (const kube::LocalHost& claim : claims) distinct.add(claim);
+  }
+  return kube::assign_local_hosts(std::move(distinct).take(), published.reserved, published);
+}
+
+std::string host_objection(const Write& write, const kube::LocalHostTable& table,
+                           std::string_view host) {
+  if (!is_gateway_route(write) || !host.starts_with("*."))
+    return table.objection(write.name_space, host);
+  // A wildcard of Gateway API stands for any number of labels.
+  for (const kube::LocalHost& each : table.hosts) {
+    if (each.name_space != write.name_space && each.host.ends_with(host.substr(1)))
+      return table.objection(write.name_space, each.host);
+  }
+  return table.objection(write.name_space, host == "*.arpa" ? "*.home.arpa" : host);
 }
 
 kube::Outcome<> check_host_owners(Write& write, std::vector<std::string> hosts,
                                   std::vector<std::string>& warnings) {
   std::erase_if(hosts, [](const std::string& host) {
-    return kube::local_zone_of(host) == kube::LocalZone::none;
+    return kube::local_zone_of(host) == kube::LocalZone::none && host != "*.arpa";
   });
   if (hosts.empty()) return {};
   const auto before = write.old ? routed_hosts(write, *write.old) : std::vector<std::string>();
@@ -84,12 +105,20 @@ kube::Outcome<> check_host_owners(Write& write, std::vector<std::string> hosts,
     return write.refuse(std::format("it has {} local names, and a namespace may have {}",
                                     hosts.size(), kube::local_hosts_per_namespace_max));
   }
-  const kube::LocalHostTable table = current_host_table(write.cluster);
+  kube::LocalHostTable table = published_host_table(write.cluster);
+  const auto is_settled = [&](const std::string& host) {
+    return table.is_owner(write.name_space, host) || std::ranges::binary_search(before, host);
+  };
+  if (!std::ranges::all_of(hosts, is_settled)) table = current_host_table(write.cluster, table);
   for (const std::string& host : hosts) {
-    std::string objection = table.objection(write.name_space, host);
+    std::string objection = host_objection(write, table, host);
     if (objection.empty()) {
       if (is_gateway_route(write) && table.match(host) == nullptr)
         warnings.push_back(std::format("the host {} is announced only if an Ingress has it", host));
+      if (table.find(host) != nullptr) continue;
+      // It counts against the limit of the next one.
+      table.hosts.insert(std::ranges::lower_bound(table.hosts, host, {}, &kube::LocalHost::host),
+                         {host, std::string(write.name_space)});
     } else if (std::ranges::binary_search(before, host)) {
       warnings.push_back(std::move(objection));
     } else {

@@ -26,6 +26,14 @@ std::optional<MdnsAnswers::Answer> MdnsAnswers::answer(const MdnsMessage& questi
                                           .denies_other_types = denies_other_types_}),
                   .to_everyone = false};
   }
+  const auto is_known = [&](const Ip& ip) {
+    return std::ranges::any_of(question.records, [&](const MdnsMessage::Record& known) {
+      return known.name == name_ && known.ip == ip;
+    });
+  };
+  // Section 7.1. The peers of a name with an owner would take silence for a failure.
+  if (!owner_ && question.proposed.empty() && std::ranges::all_of(addresses_, is_known))
+    return std::nullopt;
   const Duration least = question.proposed.empty() ? pause : pause / 4;  // a probe cannot wait
   if (told_at_ && now - *told_at_ < least) return std::nullopt;  // who asks has just heard it
   return Answer{.message = *announcement(now), .to_everyone = true};

@@ -58,16 +58,19 @@ std::optional<MdnsOwner> owner_in(const dns::Record& record) {
 
 std::optional<MdnsMessage> decode_mdns(BytesView bytes) {
   if (bytes.size() > mdns_bytes_max) return std::nullopt;
-  const auto whole = dns::decode(bytes);
+  auto whole = dns::decode(bytes);
   if (!whole || whole->opcode != 0) return std::nullopt;
   if (whole->questions.size() > records_max || whole->answers.size() > records_max) {
     return std::nullopt;
   }
   MdnsMessage message{.id = whole->id, .response = whole->response, .questions = {}, .records = {}};
   for (const dns::Question& question : whole->questions) {
-    if (!asks_for_addresses(question)) continue;
-    message.questions.push_back({.name = lower(question.name), .type = question.type});
+    auto& questions = asks_for_addresses(question) ? message.questions : message.other_questions;
+    questions.push_back({.name = lower(question.name), .type = question.type});
   }
+  // A known answer counts only during the first half of its life (section 7.1).
+  if (!whole->response)
+    std::erase_if(whole->answers, [](const dns::Record& known) { return known.ttl_s < ttl_s / 2; });
   message.records = address_records(whole->answers);
   message.proposed = address_records(whole->authorities);
   for (const dns::Record& record : whole->response ? whole->additionals : whole->authorities) {

@@ -1,5 +1,5 @@
 #pragma once
-// Multicast DNS (RFC 6762 on RFC 1035): as much of it as it takes to answer for one name's
+// Multicast DNS (RFC 6762 on RFC 1035): as much of it as it takes to answer for a name's
 // addresses, and to notice that somebody else answers for it, too. Pure.
 
 #include <map>
@@ -30,7 +30,7 @@ struct MdnsMessage {
     std::string name;  // lower case, without the last dot: "board-1.local"
     DnsType type = DnsType::any;
   };
-  std::vector<Question> questions;  // for addresses; others are left out
+  std::vector<Question> questions;  // for addresses
   struct Record {
     std::string name;
     Ip ip;
@@ -38,6 +38,7 @@ struct MdnsMessage {
   std::vector<Record> records;                   // addresses among the answers
   std::vector<Record> proposed;                  // of a probe: those among the authorities
   std::map<std::string, MdnsOwner> owners = {};  // by name
+  std::vector<Question> other_questions = {};
 };
 
 inline constexpr std::size_t mdns_bytes_max = 9000;

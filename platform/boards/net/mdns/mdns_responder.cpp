@@ -128,7 +128,9 @@ void MdnsResponder::announce_name(const std::string& name, std::vector<Ip> addre
   }
   own.answers.set_addresses(std::move(addresses));
   own.answers.set_owner(std::move(owner));
-  own.probe.restart(loop_.now() + std::chrono::milliseconds(options_.draw() % 250));
+  // Many names begin over a longer time, so that their packets do not come in one burst.
+  const std::size_t spread_ms = std::max<std::size_t>(250, 10 * names_.size());
+  own.probe.restart(loop_.now() + std::chrono::milliseconds(options_.draw() % spread_ms));
   schedule(own);
 }
 
@@ -192,11 +194,13 @@ bool MdnsResponder::receive(int socket) {
   const ssize_t size = ::recvfrom(socket, packet.data(), packet.size(), 0,
                                   reinterpret_cast<sockaddr*>(&from), &from_size);
   if (size < 0) return errno == EINTR;
-  const auto message = decode_mdns(BytesView(packet.data(), static_cast<std::size_t>(size)));
+  auto message = decode_mdns(BytesView(packet.data(), static_cast<std::size_t>(size)));
   if (!message) return true;
   const bool plain = from.sin6_port != htons(mdns_port);
   if (!plain) check_claims(*message);
   if (message->response) return true;
+  if (options_.denies_other_types)
+    std::ranges::move(message->other_questions, std::back_inserter(message->questions));
   for (const MdnsMessage::Question& question : message->questions) {
     const auto found = names_.find(question.name);
     if (found == names_.end()) continue;

@@ -4,6 +4,7 @@
 
 #include <format>
 
+#include "firmware/kube/host_claims.h"
 #include "firmware/management/console/shared_facts.h"
 
 namespace tripod::kube {
@@ -50,6 +51,17 @@ TEST(LocalHosts, of_one_namespace_the_ingress_with_an_address_counts) {
   const LocalHostTable table = assign_local_hosts(claims, {}, {});
   ASSERT_EQ(table.hosts.size(), 1U);
   EXPECT_EQ(table.hosts[0].addresses, (std::vector<std::string>{"1.2.3.4", "fd00::1"}));
+}
+
+TEST(LocalHosts, repeated_claims_become_one_with_the_oldest_time) {
+  HostClaims distinct;
+  distinct.add({"notes.local", "shop", "a", "", {"1.2.3.5"}, "2028"});
+  distinct.add({"notes.local", "shop", "b", "", {}, "2026"});
+  distinct.add({"notes.local", "shop", "c", "", {"1.2.3.4"}, "2027"});
+  const std::vector<LocalHost> claims = std::move(distinct).take();
+  ASSERT_EQ(claims.size(), 1U);
+  EXPECT_EQ(claims[0].ingress, "c");
+  EXPECT_EQ(claims[0].created, "2026");
 }
 
 TEST(LocalHosts, one_namespace_cannot_fill_the_table) {

@@ -55,6 +55,17 @@ TEST(Mdns, denies_a_missing_family) {
   EXPECT_EQ(nsec(), dns::name_data("b.local") + Bytes("\0\4\x40\0\0\x08", 6));
 }
 
+TEST(Mdns, a_fresh_known_answer_is_not_repeated) {
+  MdnsAnswers answers("b.local");
+  answers.set_addresses({*parse_ip("1.2.3.4")});
+  for (const std::uint32_t ttl_s : {60U, 59U}) {
+    const Bytes asked =
+        dns::encode({.questions = {{"b.local"}},
+                     .answers = {{.name = "b.local", .ttl_s = ttl_s, .data = "\1\2\3\4"}}});
+    EXPECT_EQ(answers.answer(*decode_mdns(asked), false, {}).has_value(), ttl_s < 60);
+  }
+}
+
 TEST(Mdns, a_goodbye_claims_nothing_and_flushes_nothing) {
   const Bytes goodbye = encode_mdns_goodbye("b.local", {*parse_ip("10.0.0.1")});
   EXPECT_EQ(dns::decode(goodbye)->answers.at(0).klass, dns::class_internet);
