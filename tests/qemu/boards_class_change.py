@@ -2,9 +2,11 @@
 PostgreSQL with a power cut at each step."""
 
 import contextlib
+import re
 import time
 from collections.abc import Callable
 
+import pod_steps
 import postgres
 import volume_lab
 from cluster_checks import cut_power
@@ -33,9 +35,10 @@ class Lab(volume_lab.Lab):
         with contextlib.closing(api.watch(f"{path}?watch=1")) as events:
             assert any(matches(event["object"]) for event in events)
 
-    def wait_copied(self, board, size: int) -> None:
-        self.until("the volume is being filled", lambda: self.volumes()["data"]["mounted"])
-        goal = board.statistics()["written_bytes"] + size
+    def wait_mounts(self, board, count: int, written_bytes: int = 0) -> None:
+        """Since the board has started. A volume is mounted once for the copy, and again for the comparison."""
+        tripod_cluster.wait_for("the volume is mounted", lambda: len(re.findall(r"\(drbd\d+\): mounted", board.console_text())) >= count, 180, 0.1)
+        goal = board.statistics()["written_bytes"] + written_bytes
         tripod_cluster.wait_for("the card has got the data", lambda: board.statistics()["written_bytes"] >= goal, 120, 0.05)
 
 
@@ -101,10 +104,11 @@ def test_postgresql_loses_no_commit_with_a_power_cut_at_each_step(t):
         print(f"         {step}: {len(client.commits)} commits kept, on {storage_class} ({time.monotonic() - began:.0f} s)", flush=True)
 
     for step, reach, victims in [
-        ("the pod is stopping", lambda: lab.watch_for(PODS, lambda pod: "deletionTimestamp" in pod["metadata"]), everybody),
+        ("the pod is stopping", lambda: lab.watch_for(PODS, lambda pod: "deletionTimestamp" in pod["metadata"]), [source]),
         ("the volume is being made", lambda: lab.until("it has a record", lambda: "data" in lab.volumes()), [source]),
-        ("half is copied", lambda: lab.wait_copied(source, size // 2), everybody),
-        ("the copy is compared", lambda: lab.watch_for(VOLUMES, lambda volume: "tripod.dev/copy-of" in volume["metadata"]["annotations"]), everybody),
+        ("the files are being copied", lambda: lab.wait_mounts(source, 1, size // 2), everybody),
+        ("the files are being compared", lambda: lab.wait_mounts(source, 2), [source]),
+        ("the copy is complete", lambda: lab.watch_for(VOLUMES, lambda volume: "tripod.dev/copy-of" in volume["metadata"]["annotations"]), everybody),
     ]:
         began = time.monotonic()
         with lab.replicate("data") as command:
@@ -114,6 +118,7 @@ def test_postgresql_loses_no_commit_with_a_power_cut_at_each_step(t):
         lab.power_on(*victims)
         lab.wait_boards()
         check(step, "local-path", began)
+        lab.until("the pod is ready", lambda: pod_steps.is_ready(lab.request("GET", f"{PODS}/pg-0")))
         lab.wait_problem("its change to replicated has failed")
         lab.until("the copy is gone", lambda: "data" not in lab.volumes() and len(lab.request("GET", VOLUMES)["items"]) == 1)
 
@@ -133,6 +138,8 @@ def test_postgresql_loses_no_commit_with_a_power_cut_at_each_step(t):
     assert [old["board"] for old in console.get("class-changes")["oldData"]] == [source.name]
     console.run("volume remove-old", "default/data")
     assert console.get("class-changes") == {"classChanges": [], "oldData": []}
+    lab.power_cycle(t)
     check("the old data are removed", "replicated", began)
+    lab.wait_boards()
     lab.scale("pg", 0)
     lab.check_copies("data")

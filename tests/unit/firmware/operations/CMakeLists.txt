@@ -5,3 +5,4 @@ tripod_test(firmware_operations_test LABEL unit
 
 tripod_test(firmware_objects_test LABEL unit SOURCES manifest_test.cpp objects_test.cpp DEPS tripod_operations)
 tripod_test(firmware_settings_test LABEL unit SOURCES settings_test.cpp DEPS tripod_operations)
+tripod_test(firmware_class_change_test LABEL unit SOURCES class_change_test.cpp DEPS tripod_operations)

@@ -1,0 +1,81 @@
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <format>
+
+#include "firmware/node/health/claim_listing.h"
+#include "firmware/operations/volumes/class_change/plan.h"
+
+namespace tripod::operations {
+namespace {
+
+using testing::ElementsAre;
+using testing::Field;
+using testing::HasSubstr;
+
+class ClassChangePlanTest : public testing::Test {
+ protected:
+  /// The size, or the refusal.
+  std::string outcome() const {
+    const Result<ClassChangePlan> plan = plan_class_change(facts_, std::nullopt);
+    return plan ? volume_size_text(plan->size_bytes) : plan.error().message;
+  }
+
+  ClassChangeFacts facts_{
+      .claim = *json::parse(R"({"spec":{"resources":{"requests":{"storage":"100Mi"}}}})"),
+      .board = "a",
+      .spare_bytes = {{"a", 1 << 30}, {"b", 1 << 30}},
+      .pods = json::parse(R"([{"metadata":{"name":"db-0"},"spec":{}}])")->as_array(),
+      .nodes = json::parse(R"([{"metadata":{"name":"a","labels":{"stick":"yes"}}},
+                               {"metadata":{"name":"b"}}])")
+                   ->as_array()};
+};
+
+TEST_F(ClassChangePlanTest, the_size_is_the_request_unless_bytes_or_inodes_need_more) {
+  EXPECT_EQ(outcome(), "100Mi");
+  facts_.used_bytes = 112 << 20;
+  EXPECT_EQ(outcome(), "160Mi");
+  facts_.files = 32768;
+  EXPECT_EQ(outcome(), "640Mi");
+}
+
+TEST_F(ClassChangePlanTest, its_own_board_and_one_other_need_room) {
+  facts_.spare_bytes = {{"a", 1 << 30}, {"b", 0}, {"c", 100 << 20}};
+  EXPECT_EQ(outcome(), "100Mi");
+  facts_.spare_bytes["c"] = 99 << 20;
+  EXPECT_THAT(outcome(), HasSubstr("--size from 32Mi to 99Mi"));
+  facts_.spare_bytes["a"] = 0;
+  EXPECT_THAT(outcome(), HasSubstr("does not fit on a, where volumes may take 0 MiB more; free"));
+  facts_.spare_bytes = {{"a", 1 << 30}};
+  EXPECT_THAT(outcome(), HasSubstr("needs two boards"));
+}
+
+TEST_F(ClassChangePlanTest, a_pod_must_be_able_to_return_and_should_be_able_to_fail_over) {
+  EXPECT_THAT(plan_class_change(facts_, {}).value().warnings, ElementsAre());
+  json::set(facts_.pods[0], {"spec", "nodeSelector", "stick"}, "yes");
+  EXPECT_THAT(plan_class_change(facts_, {}).value().warnings,
+              ElementsAre(HasSubstr("will not fail over")));
+  json::set(facts_.nodes[0], {"spec", "unschedulable"}, true);
+  EXPECT_THAT(outcome(), HasSubstr("could not start again on a"));
+}
+
+TEST(ClassChangeListing, a_backup_sees_one_volume_of_the_claim_at_each_step) {
+  for (const auto& [bound, old_uid] : {std::pair("old", "1"), {"new", "1"}, {"new", "replaced"}}) {
+    const auto claims = json::parse(std::format(
+        R"({{"items":[{{"metadata":{{"uid":"1"}},"spec":{{"volumeName":"{}"}}}}]}})", bound));
+    auto volumes = json::parse(R"({"items":[
+      {"metadata":{"name":"old",
+                   "annotations":{"pv.kubernetes.io/provisioned-by":"tripod.dev/local"}},
+       "spec":{"local":{"path":"/old"},"persistentVolumeReclaimPolicy":"Retain"}},
+      {"metadata":{"name":"new"},"spec":{"claimRef":{"uid":"1"},
+       "csi":{"driver":"replicated.tripod.dev","volumeHandle":"new"}}}]})");
+    json::set(json::ensure_array(*volumes, {"items"})[0], {"spec", "claimRef", "uid"}, old_uid);
+    const protocol::ClaimListing listing = node::parse_claims(*claims, *volumes, {});
+    EXPECT_THAT(listing.claims, ElementsAre(Field(&protocol::Claim::volume, bound)));
+    EXPECT_EQ(listing.unclaimed_paths.empty(), std::string_view(bound) == "old");
+    EXPECT_EQ(listing.old_data.empty(), std::string_view(old_uid) == "1");
+  }
+}
+
+}  // namespace
+}  // namespace tripod::operations
