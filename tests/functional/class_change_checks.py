@@ -84,3 +84,16 @@ def test_a_change_whose_board_has_died_ends_as_a_problem_with_a_remedy(t):
     console.run("volume replicate", "default/data-db-0", flags={"cancel": "true"})
     assert console.get("class-changes") == {"classChanges": [], "oldData": []}
     lab.refused("no old data", "volume", "remove-old", "default/data-db-0")
+
+
+def test_old_data_that_may_be_the_only_ones_are_not_deleted_unasked(t):
+    lab, remove = t.cluster, ("volume", "remove-old", "default/again")
+    present = claim_folders.add_claim(lab, "again", lab.boards[0])
+    claim_folders.add_claim(lab, "old", lab.boards[0])
+    lab.kubectl("patch", "pv", "pvc-old", "-p", json.dumps({
+        "metadata": {"annotations": {"tripod.dev/replaced-by": "pvc-gone"}}, "spec": {"claimRef": {"name": "again", "uid": "replaced"}}}))
+    assert "may be the only data" in (listed := lab.tripod("volume", "list").out) and "remove-old" not in listed, listed
+    lab.refused("leave out --yes", *remove, "--yes")
+    assert "may be the only data" in lab.refused("nothing was changed", *remove).err
+    present.rmdir()
+    lab.refused("may still be needed", *remove, stdin="yes\n")

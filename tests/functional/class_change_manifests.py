@@ -105,3 +105,5 @@ def test_only_an_administrator_who_says_so_can_give_a_claim_another_volume(t):
     ada = {"content_type": "application/merge-patch+json", "headers": {"Impersonate-User": "ada"}}
     t.eventually("she may edit it", lambda: release.api.must("PATCH", release.path, {"metadata": {"labels": {"a": "b"}}}, **ada))
     assert release.api.request("PATCH", release.path, release.commit("1Gi"), **ada)[0] == 422
+    changed = release.api.must("PATCH", release.path, {"metadata": release.commit("1Gi")["metadata"]}, **ada)
+    assert "tripod.dev/moving-to" not in changed["metadata"]["annotations"], changed

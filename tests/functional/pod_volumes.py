@@ -1,6 +1,7 @@
 """Modes and owners in volumes, the life of a local volume, and what CSI drivers get beyond mounting. The expected modes are those that
 tests/original/node sees on a kubelet."""
 
+import datetime
 import json
 import os
 import re
@@ -129,6 +130,19 @@ def test_a_claim_needs_no_image_and_its_policy_decides_about_the_data(t):
     assert not folders.pop("deleted").parent.exists() and all((folder / "a/data").exists() for folder in folders.values())
     t.eventually("the helper pods are gone", lambda: not api.must("GET", "/api/v1/namespaces/kube-system/pods")["items"], TIMEOUT)
     assert "Pulling" not in t.kubectl("get", "events", "-n", "kube-system").out
+
+
+def test_no_new_pod_gets_a_claim_that_is_changing_its_class(t):
+    name_space, api = fresh_namespace(t), t.api()
+    source, path = claim(t, name_space, "moving", {"hostPath": {"path": str(t.folder)}}), f"/api/v1/namespaces/{name_space}"
+    until = f"{datetime.datetime.now(datetime.UTC) + datetime.timedelta(minutes=5):%Y-%m-%dT%H:%M:%SZ}"
+    api.must("PATCH", f"{path}/persistentvolumeclaims/moving", {
+        "metadata": {"annotations": {"tripod.dev/moving-to": "pvc-new", "tripod.dev/held-until": until}}})
+    apply(t, name_space, with_volume("late", "true", source, nodeName=api.must("GET", "/api/v1/nodes")["items"][0]["metadata"]["name"]))
+    t.eventually("the pod waits", lambda: "is being copied" in json.dumps(api.must("GET", f"{path}/events")), TIMEOUT)
+    assert status(t, name_space, "late")["phase"] == "Pending"
+    api.must("PATCH", f"{path}/persistentvolumeclaims/moving", {"metadata": {"annotations": {"tripod.dev/held-until": None}}})
+    wait_phase(t, name_space, "late", "Succeeded")
 
 
 def test_an_images_volume_is_writable_and_covers_no_volume_of_the_pod(t):

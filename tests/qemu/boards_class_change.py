@@ -75,21 +75,21 @@ def test_files_arrive_unchanged_and_the_claim_can_go_back(t):
     lab.scale("app", 0)
     lab.request("PATCH", f"{VOLUMES}/{name}", {"spec": {"claimRef": {"uid": None}}})
     lab.request("PATCH", path, {"metadata": {"annotations": {MOVING: name}}, "spec": {"volumeName": name, "storageClassName": "local-path"}})
-    lab.request("PATCH", f"{VOLUMES}/{new['spec']['volumeName']}", {"spec": {
-        "persistentVolumeReclaimPolicy": "Retain", "claimRef": {"uid": "replaced"}}})
+    lab.request("PATCH", f"{VOLUMES}/{new['spec']['volumeName']}", {"spec": {"claimRef": {"uid": "replaced"}}})
     lab.scale("app", 1)
     assert lab.shell("app-0", f"cd /files; {LISTING}") == files
-    lab.tripod("volume", "remove-old", "default/files", "--yes", "--timeout=60s")
+    assert "may be newer" in lab.tripod("volume", "remove-old", "default/files", "--timeout=60s", stdin="yes\n").err
     lab.until("the replicated volume is gone", lambda: not lab.volumes())
 
+    lab.request("PATCH", f"{VOLUMES}/{name}", {"spec": {"persistentVolumeReclaimPolicy": "Delete"}})
     with lab.replicate("files") as command:
         command.wait_for_line("the start", lambda line: "has begun" in line, 60)
     lab.until("the board has finished alone", lambda: lab.tripod("volume", "list", "-o=json").json()["oldData"], 120)
     assert lab.tripod("volume", "remove-old", "default/files", "--yes", "--timeout=60s", "-o=json").json()["removed"] == [name]
     assert lab.shell("app-0", f"cd /files; {LISTING}") == files
     lab.scale("app", 0)
-    lab.request("PATCH", f"{VOLUMES}/{lab.volumes()['files']['name']}", {"spec": {"persistentVolumeReclaimPolicy": "Delete"}})
     lab.request("DELETE", path)
+    lab.until("the volume has gone with its claim", lambda: not lab.volumes(), 60)
 
 
 def test_postgresql_loses_no_commit_with_a_power_cut_at_each_step(t):

@@ -34,9 +34,13 @@ void create_claim(json::Value& claim, const WriteContext&) {
 }
 
 void update_claim(json::Value& claim, const json::Value& old, const WriteContext& context) {
-  // Without the annotation, validation refuses it. Others could take any volume in this way.
-  if (kube::class_change::is_rebinding(claim, old) && !context.user.in_group(masters_group))
-    json::erase(claim, {"metadata", "annotations", kube::class_change::target_annotation});
+  // Others could take any volume by this annotation, or revive a change that has ended. Without
+  // it, validation refuses another volume.
+  constexpr std::string_view target = kube::class_change::target_annotation;
+  if ((kube::class_change::is_rebinding(claim, old) ||
+       kube::annotation(claim, target) != kube::annotation(old, target)) &&
+      !context.user.in_group(masters_group))
+    json::erase(claim, {"metadata", "annotations", target});
   settle_source(claim, json::find(old, "spec", "dataSourceRef") != nullptr);
 }
 

@@ -106,7 +106,9 @@ std::string plan_for_volumes(const Cluster& found, const SavedVolumes& saved) {
   }
   if (unsaved.empty()) return plan;
   return plan + "\nOf these volumes, the cluster forgets those that are newer than the backup: " +
-         join(unsaved, ", ");
+         join(unsaved, ", ") +
+         ". A claim that was local-path then goes back to its old folder, without what it has "
+         "written since it became replicated.";
 }
 
 /// Names the claims of the running cluster that are not replicated, and that the backup lacks.

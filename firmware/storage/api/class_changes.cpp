@@ -222,13 +222,15 @@ Task<Result<>> ClassChanges::publish(Change* change, Record record) {
     json::erase(old_volume, {"metadata", "annotations", by_controller});
     CO_TRY(co_await write(kube::resources::volumes, old_volume));
   }
+  // A tool that still has the old manifest may delete the claim, to get the old class back.
   const json::Value storage_class = json::Object{
-      {"metadata", json::Object{{"name", replicated_class}}},
-      {"reclaimPolicy", json::get_string(old_volume, "spec", "persistentVolumeReclaimPolicy")}};
+      {"metadata", json::Object{{"name", replicated_class}}}, {"reclaimPolicy", "Retain"}};
   json::Value copy = make_persistent_volume(record, change->claim, storage_class);
   json::set(copy, {"metadata", "name"}, json::Value(change->volume));
   json::set(copy, {"spec", "csi", "volumeHandle"}, json::Value(change->volume));
   kube::set_annotation(copy, class_change::source_annotation, old_name);
+  kube::set_annotation(copy, later_policy_annotation,
+                       json::get_string(old_volume, "spec", "persistentVolumeReclaimPolicy"));
   const auto created = co_await api_.create(kube::resources::volumes, {}, std::move(copy));
   if (!created && !created.error().already_exists()) co_return change_error(created.error());
   change->stage = Stage::published;
@@ -260,9 +262,11 @@ Task<Result<>> ClassChanges::release_unused(kube::ObjectPtr copy) {
     co_return co_await release(*copy, keeps ? "Retain" : "Delete");
   }
   if (class_change::bound_volume(claim) == name) {
-    const json::Value old_volume = CO_TRY(co_await read(kube::resources::volumes, old_name));
-    if (json::get_string(old_volume, "spec", "claimRef", "uid") == kube::uid_of(claim))
-      CO_TRY(co_await release(old_volume, "Retain"));
+    json::Value old_volume = CO_TRY(co_await read(kube::resources::volumes, old_name));
+    if (json::get_string(old_volume, "spec", "claimRef", "uid") == kube::uid_of(claim)) {
+      kube::set_annotation(old_volume, successor_annotation, name);
+      CO_TRY(co_await release(std::move(old_volume), "Retain"));
+    }
     CO_TRY(co_await disown_fields(claim));
   }
   json::Value finished = *copy;

@@ -11,6 +11,10 @@ inline constexpr std::uint64_t size_bytes_max = std::uint64_t{4000} << 30;
 inline constexpr std::uint64_t size_bytes_min = 16 << 20;
 /// The class that a claim gets by a change of class.
 inline constexpr std::string_view replicated_class = "replicated";
+/// On its old PersistentVolume: the one that has got all its data.
+inline constexpr std::string_view successor_annotation = "tripod.dev/replaced-by";
+/// On the new one, which has Retain until the old one is removed: the reclaim policy after that.
+inline constexpr std::string_view later_policy_annotation = "tripod.dev/later-reclaim-policy";
 
 struct LocalFolder {
   std::string board;

@@ -213,6 +213,10 @@ TEST(ClassChange, survives_a_board_that_stands_still_after_each_write) {
   interrupt_each_write([](ChangeLab& lab) { lab.cluster.set_frozen(lab.a, true); });
 }
 
+TEST(ClassChange, survives_a_partition_after_each_write) {
+  interrupt_each_write([](ChangeLab& lab) { lab.a.reaches.fill(false); });
+}
+
 TEST(ClassChange, survives_the_loss_of_its_hold_after_each_write) {
   interrupt_each_write([](ChangeLab& lab) {
     lab.api.modify(claims, "shop/db", [](json::Value& claim) {

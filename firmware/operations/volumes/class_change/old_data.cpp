@@ -1,29 +1,69 @@
 // Lists what changes of class have left, and `tripod volume remove-old`.
 
 #include <algorithm>
+#include <map>
 
 #include "firmware/kube/class_change.h"
 #include "firmware/operations/backup/inventory.h"
 #include "firmware/operations/client/lock.h"
 #include "firmware/operations/client/steps.h"
 #include "firmware/operations/volumes/class_change/commands.h"
+#include "firmware/storage/api/objects.h"
 #include "platform/base/text.h"
+#include "platform/json/items.h"
 
 namespace tripod::operations {
 namespace {
 
+struct ChangeListing : ClaimListing {
+  /// By the volume of old data: why the claim may lack what they have. Empty: it has it all.
+  std::map<std::string, std::string> warnings = {};
+};
+
+std::string warning_for(const protocol::OldData& old, const json::Value& volume,
+                        const json::Value& claims) {
+  if (old.path.empty()) return "They may be newer than the data that the claim has now.";
+  const auto all = json::items_of(claims, "items");
+  const auto claim = std::ranges::find(all, old.claim, kube::key_of);
+  const std::string_view successor = kube::annotation(volume, storage::successor_annotation);
+  if (claim == all.end() || kube::is_deleting(*claim) || successor.empty() ||
+      kube::class_change::bound_volume(*claim) != successor)
+    return "The claim was deleted or made anew since, so they may be the only data.";
+  return "";
+}
+
 /// Unlike list_claims(), it asks one board only.
-Task<Result<ClaimListing>> read_claim_listing(Context* context, const Cluster* cluster) {
+Task<Result<ChangeListing>> read_claim_listing(Context* context, const Cluster* cluster) {
   const Session session = CO_TRY(cluster->api(*context));
   const json::Value volumes = CO_TRY(co_await ask(session, "GET", "/api/v1/persistentvolumes", {}));
   const json::Value claims =
       CO_TRY(co_await ask(session, "GET", "/api/v1/persistentvolumeclaims", {}));
-  co_return node::parse_claims(claims, volumes, {});
+  ChangeListing listing{node::parse_claims(claims, volumes, {})};
+  const auto all = json::items_of(volumes, "items");
+  for (const protocol::OldData& old : listing.old_data)
+    listing.warnings[old.volume] =
+        warning_for(old, *std::ranges::find(all, old.volume, kube::name_of), claims);
+  co_return listing;
 }
 
-json::Value class_changes_json(const ClaimListing& listing) {
+json::Value class_changes_json(const ChangeListing& listing) {
+  json::Array kept;
+  for (const protocol::OldData& old : listing.old_data) {
+    kept.push_back(json::write_fields(old));
+    json::set(kept.back(), {"warning"}, json::Value(listing.warnings.at(old.volume)));
+  }
   return json::Object{{"classChanges", json::write_fields(listing.class_changes)},
-                      {"oldData", json::write_fields(listing.old_data)}};
+                      {"oldData", std::move(kept)}};
+}
+
+Task<Result<json::Value>> restore_reclaim_policy(Session session, std::string name) {
+  const std::string path = "/api/v1/persistentvolumes/" + name;
+  json::Value volume = CO_TRY(co_await ask(session, "GET", path, {}));
+  const std::string policy(kube::annotation(volume, storage::later_policy_annotation));
+  if (policy.empty() || text_at(volume, "status", "phase") != "Bound") co_return volume;
+  json::set(volume, {"spec", "persistentVolumeReclaimPolicy"}, json::Value(policy));
+  json::erase(volume, {"metadata", "annotations", storage::later_policy_annotation});
+  co_return co_await ask(session, "PUT", path, std::move(volume));
 }
 
 /// Has its provisioner delete it. Succeeds once it is gone.
@@ -38,12 +78,78 @@ Task<Result<json::Value>> reclaim_old_volume(Session session, std::string name) 
   co_return refuse("{} is not deleted yet; its board goes on with that", name);
 }
 
-/// The old data may be all that is left of a claim whose volume has failed.
-Result<> check_present_volume(const Cluster& cluster, const Claim& claim) {
-  if (claim.kind != Claim::Kind::replicated) return {};
-  const Volume volume = TRY(find_volume(parse_volumes(observed_volumes(cluster)), claim.volume));
-  if (volume.state == "Healthy" || volume.state == "Full" || volume.state == "Degraded") return {};
-  return refuse("{} is {}, so its old data may still be needed", claim.claim, volume.state);
+struct OldDataRemoval {
+  std::vector<protocol::OldData> data = {};
+  std::string successor = {};  // the claim's volume, if it was copied from some of them
+  std::string question = {};
+};
+
+/// Returns sentences for the question. The old data may be all that is left of a failed claim.
+Result<std::string> check_present_data(const Cluster& cluster, const InventoryEntry& entry) {
+  const Claim& claim = entry.claim;
+  const std::string state =
+      find_volume(parse_volumes(observed_volumes(cluster)), claim.volume).value_or(Volume()).state;
+  if (claim.kind != Claim::Kind::other &&
+      (entry.presence != Presence::present || state == "Damaged"))
+    return refuse("the present data of {} are not available, so its old data may still be needed",
+                  claim.claim);
+  return std::format(
+      "{}{}", state == "Degraded" ? " Its present volume has only one current copy." : "",
+      entry.last_good_backup().empty() ? " No backup of its present volume is known." : "");
+}
+
+Task<Result<OldDataRemoval>> plan_old_data_removal(Context* context, Cluster* cluster,
+                                                   std::string claim) {
+  const ChangeListing listing = CO_TRY(co_await read_claim_listing(context, cluster));
+  OldDataRemoval removal;
+  bool has_successor = false;
+  for (const protocol::OldData& old : listing.old_data) {
+    if (old.claim != claim) continue;
+    if (std::ranges::contains(cluster->boards, old.board, &Board::name))
+      CO_TRY(cluster->find(old.board));
+    const std::string& warning = listing.warnings.at(old.volume);
+    if (!warning.empty() && context->options.yes)
+      co_return refuse(
+          "{} has old data. {} To delete them anyway, leave out --yes and answer the question",
+          claim, warning);
+    has_successor = has_successor || warning.empty();
+    removal.question += std::format(
+        "{}This deletes the old data of {} on {}. {}", removal.data.empty() ? "" : "\n", claim,
+        old.board,
+        warning.empty() ? "Its present volume stays, and gets the old one's reclaim policy."
+                        : warning);
+    removal.data.push_back(old);
+  }
+  if (removal.data.empty())
+    co_return refuse({.field = "NAMESPACE/CLAIM"}, "no old data of {} are kept", claim);
+  const Inventory inventory = CO_TRY(co_await take_inventory(context, cluster));
+  for (const InventoryEntry& entry : inventory.entries) {
+    if (entry.claim.claim != claim) continue;
+    removal.question += CO_TRY(check_present_data(*cluster, entry));
+    if (has_successor) removal.successor = entry.claim.volume;
+  }
+  co_return removal;
+}
+
+/// Returns a line for the result.
+Task<Result<std::string>> remove_old_data(Context* context, const Cluster* cluster,
+                                          protocol::OldData old) {
+  const Session session = CO_TRY(cluster->api(*context));
+  CO_TRY(co_await retry(context, context->timeout,
+                        [&] { return reclaim_old_volume(session, old.volume); }));
+  if (old.path.empty())
+    co_return std::format("The boards are deleting the old data of {}.\n", old.claim);
+  const Result<Board> board = cluster->find(old.board);
+  if (!board)
+    co_return std::format("{} has left the cluster, so the old data of {} stay on its disk.\n",
+                          old.board, old.claim);
+  const Claim folder{.kind = Claim::Kind::local, .path = old.path};
+  const protocol::FolderReport left = co_await list_folders(context, *board, {folder});
+  if (health::find_directory(left, old.path) == nullptr ||
+      health::find_folder(left, old.path) != nullptr)
+    co_return refuse(
+        "{} may have kept the folder; the cluster's status then names how to remove it", old.board);
+  co_return std::format("The old data of {} are deleted.\n", old.claim);
 }
 
 }  // namespace
@@ -53,7 +159,7 @@ Task<Result<json::Value>> list_class_changes(Context* context, Cluster cluster) 
 }
 
 Task<Result<>> add_class_changes(Context* context, const Cluster* cluster, Output* output) {
-  const ClaimListing listing = CO_TRY(co_await read_claim_listing(context, cluster));
+  const ChangeListing listing = CO_TRY(co_await read_claim_listing(context, cluster));
   if (listing.class_changes.empty() && listing.old_data.empty()) co_return Result<>();
   json::merge_over(output->json, class_changes_json(listing));
   output->text += "\n";
@@ -63,15 +169,16 @@ Task<Result<>> add_class_changes(Context* context, const Cluster* cluster, Outpu
         change.is_running ? "is under way" : "has failed: " + printable(change.failure));
   }
   for (const protocol::OldData& old : listing.old_data) {
+    const std::string& warning = listing.warnings.at(old.volume);
     output->text += std::format(
-        "{0}: {1} keeps its old data in {2}; to delete them: tripod volume remove-old {0}\n",
-        old.claim, old.board, old.volume);
+        "{}: {} keeps its old data in {}. {}\n", old.claim, old.board, old.volume,
+        warning.empty() ? "To delete them: tripod volume remove-old " + old.claim : warning);
   }
   co_return Result<>();
 }
 
 Task<Result<>> check_no_class_change(Context* context, const Cluster* cluster, std::string claim) {
-  const ClaimListing listing = CO_TRY(co_await read_claim_listing(context, cluster));
+  const ChangeListing listing = CO_TRY(co_await read_claim_listing(context, cluster));
   if (const auto named = std::ranges::find(listing.claims, claim, &Claim::volume);
       named != listing.claims.end())
     claim = named->claim;
@@ -85,42 +192,27 @@ Task<Result<>> check_no_class_change(Context* context, const Cluster* cluster, s
 
 Command volume_remove_old(Context* context, protocol::RemoveOldVolume request) {
   context->begin_step("Looking for the old data");
-  const Cluster cluster = CO_TRY(co_await lock_cluster(context));
-  ClaimListing listing = CO_TRY(co_await read_claim_listing(context, &cluster));
-  std::erase_if(listing.old_data,
-                [&](const protocol::OldData& old) { return old.claim != request.claim; });
-  if (listing.old_data.empty())
-    co_return refuse({.field = "NAMESPACE/CLAIM"}, "no old data of {} are kept", request.claim);
-  const auto present = std::ranges::find(listing.claims, request.claim, &Claim::claim);
-  if (present != listing.claims.end()) CO_TRY(check_present_volume(cluster, *present));
-  std::set<std::string> holders;
-  for (const protocol::OldData& old : listing.old_data) {
-    if (std::ranges::contains(cluster.boards, old.board, &Board::name))
-      CO_TRY(cluster.find(old.board));
-    holders.insert(old.board);
-  }
-  CO_TRY(co_await context->confirm(
-      std::format("This deletes the data that {} had on {} before it changed its class. {}",
-                  request.claim, join(holders, " and "),
-                  present == listing.claims.end() ? "The claim has no other data any more."
-                                                  : "Its present data stay.")));
+  Cluster cluster = CO_TRY(co_await lock_cluster(context));
+  const OldDataRemoval asked =
+      CO_TRY(co_await plan_old_data_removal(context, &cluster, request.claim));
+  CO_TRY(co_await context->confirm(asked.question));
+  CO_TRY(co_await renew_lock(context));
+  cluster = co_await survey(context, Browse::if_missing);
+  const OldDataRemoval removal =
+      CO_TRY(co_await plan_old_data_removal(context, &cluster, request.claim));
+  if (removal.question != asked.question)
+    co_return refuse("{} has changed since the question; nothing was deleted", request.claim);
   context->begin_step("Deleting the old data");
   const Session session = CO_TRY(cluster.api(*context));
-  json::Array removed;
-  for (const protocol::OldData& old : listing.old_data) {
-    CO_TRY(co_await retry(context, context->timeout,
-                          [&] { return reclaim_old_volume(session, old.volume); }));
-    removed.emplace_back(old.volume);
-    const Result<Board> board = cluster.find(old.board);
-    if (!board || old.path.empty()) continue;
-    const Claim folder{.kind = Claim::Kind::local, .path = old.path};
-    const protocol::FolderReport left = co_await list_folders(context, *board, {folder});
-    if (health::find_folder(left, old.path) != nullptr)
-      co_return refuse("{} has kept the folder; the cluster's status names how to remove it",
-                       old.board);
+  if (!removal.successor.empty())
+    CO_TRY(co_await retry(context, status_timeout,
+                          [&] { return restore_reclaim_policy(session, removal.successor); }));
+  Output output{"", json::Object{{"claim", request.claim}}};
+  for (const protocol::OldData& old : removal.data) {
+    output.text += CO_TRY(co_await remove_old_data(context, &cluster, old));
+    json::ensure_array(output.json, {"removed"}).emplace_back(old.volume);
   }
-  co_return Output{std::format("The old data of {} are deleted.\n", request.claim),
-                   json::Object{{"claim", request.claim}, {"removed", std::move(removed)}}};
+  co_return output;
 }
 
 }  // namespace tripod::operations

@@ -24,20 +24,27 @@ bool can_schedule_on(const ClassChangeFacts& facts, const json::Value& pod,
          kube::untolerated_taint(*found, pod, {"NoSchedule", "NoExecute"}) == nullptr;
 }
 
+bool mounts_claim(const apps::Pod& pod, const json::Value& claim) {
+  return pod.info->name_space() == kube::namespace_of(claim) &&
+         std::ranges::contains(pod.info->claims, kube::name_of(claim));
+}
+
 Result<std::uint64_t> choose_volume_size(const ClassChangeFacts& facts,
                                          std::optional<std::uint64_t> given) {
   const std::uint64_t least = smallest_volume_for(facts.used_bytes, facts.files);
   if (given && *given < least)
     return refuse({.field = "size"}, "its {} files take {} MiB, and need a size of at least {}",
                   facts.files, facts.used_bytes >> 20, volume_size_text(least));
-  const std::uint64_t size = given.value_or(
-      std::max(least, storage::requested_bytes(facts.claim).value_or(storage::size_bytes_max)));
   const std::uint64_t own = facts.spare_bytes.at(facts.board);
   std::uint64_t other = 0;
   for (const auto& [board, bytes] : facts.spare_bytes) {
     if (board != facts.board) other = std::max(other, bytes);
   }
   const std::uint64_t most = std::min({own, other, storage::size_bytes_max}) >> 20 << 20;
+  std::uint64_t size =
+      given.value_or(storage::requested_bytes(facts.claim).value_or(storage::size_bytes_max));
+  // A claim that has outgrown its request is likely to go on growing.
+  if (size < least) size = 2 * least <= most ? 2 * least : least;
   if (size <= most) return size;
   const std::string lack = std::format(
       "a volume of {} does not fit on {}, where volumes may take {} MiB more",
@@ -113,7 +120,22 @@ Result<ClassChangePlan> plan_class_change(const ClassChangeFacts& facts,
     return fail(ErrorCode::unavailable, std::format("a replicated volume needs two boards that can "
                                                     "hold a copy, and only {} is ready for that",
                                                     facts.board));
+  for (const auto read : {kube::label, kube::annotation}) {
+    if (const std::string_view force = read(facts.claim, "kustomize.toolkit.fluxcd.io/force");
+        force == "enabled" || force == "Enabled")
+      return refuse(
+          "Flux is told to replace {} by force, and would make an empty one; turn that off first",
+          kube::key_of(facts.claim));
+  }
   ClassChangePlan plan{TRY(choose_volume_size(facts, size_bytes))};
+  if (const auto flux = kube::label(facts.claim, "kustomize.toolkit.fluxcd.io/name"); !flux.empty())
+    plan.warnings.push_back(
+        std::format("Suspend Flux's Kustomization {} first, or it may delete the claim.", flux));
+  if (!facts.has_spare_vote)
+    plan.warnings.emplace_back(
+        "The cluster has no vote to spare, so writes to the volume will stop if either of its "
+        "boards fails. "
+        "A further board that votes, such as a witness, prevents that.");
   for (const json::Value& pod : facts.pods) {
     const std::string_view name = kube::name_of(pod);
     if (!json::get_string(pod, "spec", "nodeName").empty() && !kube::may_delete_for_hold(pod))
@@ -137,6 +159,36 @@ Result<ClassChangePlan> plan_class_change(const ClassChangeFacts& facts,
                       name, facts.board));
   }
   return plan;
+}
+
+Result<> check_successors(const std::vector<apps::Workload>& workloads, const json::Value& claim) {
+  for (const apps::Workload& workload : workloads) {
+    bool are_earlier_ready = true;
+    for (const apps::Pod& pod : workload.pods) {
+      const bool waits = pod.ordinal >= 0 && !are_earlier_ready;
+      if (pod.ordinal >= 0 && !pod.is_ready) are_earlier_ready = false;
+      if (pod.state != apps::Pod::State::bound || !pod.next || !mounts_claim(pod, claim)) continue;
+      const apps::Finding& obstacle = pod.next->obstacle;
+      std::string why = waits ? "an earlier pod of its StatefulSet is not ready" : "";
+      if (obstacle.cause == apps::Cause::refused) why = obstacle.subject;
+      if (obstacle.cause == apps::Cause::absent_source) why = obstacle.subject + " is missing";
+      if (!why.empty())
+        return fail(ErrorCode::unavailable,
+                    std::format("the pod {} could not start again: {}", pod.info->key, why));
+    }
+  }
+  return {};
+}
+
+Result<> check_no_pod_is_missing(const std::vector<apps::Workload>& workloads,
+                                 const json::Value& claim) {
+  for (const apps::Workload& workload : workloads) {
+    for (const apps::Pod& pod : workload.pods) {
+      if (pod.state == apps::Pod::State::missing && mounts_claim(pod, claim))
+        return refuse("a pod of {} has not come back", workload.summary.name);
+    }
+  }
+  return {};
 }
 
 std::vector<std::string> manifest_advice(const json::Value& claim, const json::Value& stateful_sets,

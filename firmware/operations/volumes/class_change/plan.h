@@ -3,6 +3,7 @@
 
 #include <map>
 
+#include "firmware/apps/model/workloads.h"
 #include "platform/base/result.h"
 #include "platform/json/json.h"
 
@@ -17,6 +18,7 @@ struct ClassChangeFacts {
   std::map<std::string, std::uint64_t> spare_bytes = {};
   json::Array pods = {};  // that use it
   json::Array nodes = {};
+  bool has_spare_vote = true;
 };
 
 struct ClassChangePlan {
@@ -34,6 +36,12 @@ std::uint64_t smallest_volume_for(std::uint64_t used_bytes, std::uint64_t files)
 /// Fails with `unavailable` for what a board that has just started may mend.
 Result<ClassChangePlan> plan_class_change(const ClassChangeFacts& facts,
                                           std::optional<std::uint64_t> size_bytes);
+
+/// Fails if the controller of a running pod of the claim could not replace it.
+Result<> check_successors(const std::vector<apps::Workload>& workloads, const json::Value& claim);
+/// Fails if a controller has yet to make a pod that uses the claim.
+Result<> check_no_pod_is_missing(const std::vector<apps::Workload>& workloads,
+                                 const json::Value& claim);
 
 /// What to change in the chart or manifest of a claim, which is given as it is after the change.
 /// `stateful_sets`: the list of its namespace.

@@ -3,8 +3,10 @@
 #include <algorithm>
 
 #include "firmware/apiserver/registry/lifecycle.h"
+#include "firmware/health/survival.h"
 #include "firmware/kube/class_change.h"
 #include "firmware/kube/replicated_volumes.h"
+#include "firmware/operations/apps/snapshot_reader.h"
 #include "firmware/operations/backup/namespaces/choose_backup.h"
 #include "firmware/operations/client/lock.h"
 #include "firmware/operations/client/steps.h"
@@ -241,6 +243,9 @@ Task<Result<ClassChangePlan>> Replication::check() {
   facts_.used_bytes = static_cast<std::uint64_t>(json::get_int(*use, "bytes").value_or(0));
   facts_.files = static_cast<std::uint64_t>(json::get_int(*use, "files").value_or(0));
   CO_TRY(co_await read_pods());
+  const apps::Snapshot snapshot = CO_TRY(co_await read_app_snapshot(context_, &cluster_));
+  facts_.has_spare_vote = health::has_control_plane_without(snapshot.facts, facts_.board);
+  CO_TRY(check_successors(apps::read_workloads(snapshot), facts_.claim));
   ClassChangePlan plan = CO_TRY(plan_class_change(facts_, size_bytes_));
   // Quotas, limit ranges, policies and webhooks decide on the commit as they will later.
   CO_TRY(co_await read_claim());
@@ -326,6 +331,8 @@ Task<Result<>> Replication::follow(std::string volume) {
 
 /// Returns the boards with the copies, or fails with what is still missing.
 Task<Result<json::Value>> Replication::observe_result(bool expects_pods) {
+  CO_TRY(co_await read_claim());
+  if (kube::is_deleting(facts_.claim)) co_return refuse("it is being deleted");
   const json::Value persistent = CO_TRY(co_await read_volume());
   if (!kube::annotation(persistent, class_change::source_annotation).empty())
     co_return refuse("its old volume is not released yet");
@@ -339,6 +346,8 @@ Task<Result<json::Value>> Replication::observe_result(bool expects_pods) {
                                     kube::replicated::volume_of(persistent))
                             .value_or(Volume{.state = "not listed"});
   if (volume.state != "Healthy") co_return refuse("its volume is {}", volume.state);
+  const apps::Snapshot snapshot = CO_TRY(co_await read_app_snapshot(context_, &cluster_));
+  CO_TRY(check_no_pod_is_missing(apps::read_workloads(snapshot), facts_.claim));
   json::Array holders;
   for (const Volume::Copy& copy : volume.copies) holders.emplace_back(copy.board);
   co_return json::Value(std::move(holders));
@@ -356,11 +365,14 @@ Command Replication::finish() {
   std::vector<std::string> names;
   json::read_fields(*holders, names);
   std::string text = std::format("{} is replicated on {}.", request_.claim, join(names, " and "));
+  if (facts_.pods.empty()) text += " No pod uses it now.";
   const json::Value kept = CO_TRY(co_await list_class_changes(context_, cluster_));
   for (const json::Value& old : json::items_of(kept, "oldData")) {
     if (text_at(old, "claim") != request_.claim) continue;
     text += std::format(
-        "\nIts old data stay on {} until you {}.", text_at(old, "board"),
+        "\nMake a backup now, because earlier ones have its old class.\nIts old data stay on {} "
+        "until you {}.",
+        text_at(old, "board"),
         context_->words(std::format("run `tripod volume remove-old {}`", request_.claim),
                         "remove them"));
   }

@@ -34,9 +34,9 @@ class ClassChangePlanTest : public testing::Test {
 TEST_F(ClassChangePlanTest, the_size_is_the_request_unless_bytes_or_inodes_need_more) {
   EXPECT_EQ(outcome(), "100Mi");
   facts_.used_bytes = 112 << 20;
-  EXPECT_EQ(outcome(), "160Mi");
+  EXPECT_EQ(outcome(), "320Mi");
   facts_.files = 32768;
-  EXPECT_EQ(outcome(), "640Mi");
+  EXPECT_EQ(outcome(), "640Mi");  // twice that does not fit
 }
 
 TEST_F(ClassChangePlanTest, its_own_board_and_one_other_need_room) {
@@ -57,6 +57,37 @@ TEST_F(ClassChangePlanTest, a_pod_must_be_able_to_return_and_should_be_able_to_f
               ElementsAre(HasSubstr("will not fail over")));
   json::set(facts_.nodes[0], {"spec", "unschedulable"}, true);
   EXPECT_THAT(outcome(), HasSubstr("could not start again on a"));
+}
+
+TEST_F(ClassChangePlanTest, flux_and_a_lack_of_votes_are_named_beforehand) {
+  facts_.has_spare_vote = false;
+  json::set(facts_.claim, {"metadata", "labels", "kustomize.toolkit.fluxcd.io/name"}, "apps");
+  EXPECT_THAT(plan_class_change(facts_, {}).value().warnings,
+              ElementsAre(HasSubstr("Kustomization apps first"), HasSubstr("witness")));
+  json::set(facts_.claim, {"metadata", "annotations", "kustomize.toolkit.fluxcd.io/force"},
+            "enabled");
+  EXPECT_THAT(outcome(), HasSubstr("by force"));
+}
+
+TEST(ClassChangePods, a_pod_whose_successor_would_wait_is_not_deleted) {
+  const json::Value claim = *json::parse(R"({"metadata":{"namespace":"shop","name":"db"}})");
+  const auto other = std::make_shared<scheduler::PodInfo>();
+  const auto user = std::make_shared<scheduler::PodInfo>();
+  other->key = "shop/db-0";
+  user->key = "shop/db-1";
+  user->claims = {"db"};
+  const auto next = std::make_shared<apps::NewPod>();
+  std::vector<apps::Workload> all(1);
+  all[0].pods = {{.info = other, .ordinal = 0}, {.info = user, .next = next, .ordinal = 1}};
+  EXPECT_FALSE(check_successors(all, claim));
+  all[0].pods[0].is_ready = true;
+  EXPECT_TRUE(check_successors(all, claim));
+  next->obstacle = apps::Finding(apps::Cause::absent_source, "the Secret db");
+  EXPECT_FALSE(check_successors(all, claim));
+  all[0].pods[0].state = apps::Pod::State::missing;
+  EXPECT_TRUE(check_no_pod_is_missing(all, claim));
+  all[0].pods[1].state = apps::Pod::State::missing;
+  EXPECT_FALSE(check_no_pod_is_missing(all, claim));
 }
 
 TEST(ClassChangeListing, a_backup_sees_one_volume_of_the_claim_at_each_step) {
