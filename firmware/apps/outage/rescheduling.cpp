@@ -12,6 +12,10 @@ using scheduler::NodeInfo;
 using scheduler::Nodes;
 using scheduler::PodInfo;
 
+// The work grows with the square of the pods. Beyond these limits, fewer pods count as certain.
+constexpr std::size_t examined_victims_max = 100;
+constexpr std::int64_t preemption_steps_max = 500'000;
+
 struct Candidate {
   const Pod* pod;
   Prospect prospect = {};
@@ -31,6 +35,9 @@ struct Candidate {
   }
 };
 
+/// On which nodes the pods of lower priority are taken as gone.
+enum class Preempt : std::uint8_t { nowhere, where_refused, everywhere };
+
 struct FitQuestion {
   bool with_preemption = false;
   bool for_all_replicas = false;  // otherwise one of them is enough
@@ -39,7 +46,9 @@ struct FitQuestion {
 /// The count of pods, and those of `amounts` that `pod` asks for.
 Demand project(const scheduler::Resources& amounts, std::int64_t pods, const PodInfo& pod) {
   using scheduler::Resources;
-  Demand demand{pods};
+  Demand demand;
+  demand.reserve(4 + pod.requests.extended.size());
+  demand.push_back(pods);
   for (const auto field :
        {&Resources::cpu_milli, &Resources::memory_bytes, &Resources::ephemeral_bytes}) {
     if (pod.requests.*field > 0) demand.push_back(std::max<std::int64_t>(amounts.*field, 0));
@@ -60,6 +69,15 @@ Demand slack_beside(const PodInfo& pod, const NodeInfo& node) {
   return project(left, std::max<std::int64_t>(node.pods_max - node.pods - 1, 0), pod);
 }
 
+bool has_lesser_resident(const Nodes& nodes, const PodInfo& pod) {
+  for (const auto& [name, node] : nodes) {
+    for (const scheduler::PodPtr& each : node.residents) {
+      if (each->priority < pod.priority) return true;
+    }
+  }
+  return false;
+}
+
 class Rescheduler {
  public:
   Rescheduler(const Snapshot& snapshot, Nodes nodes, const std::vector<const Pod*>& running)
@@ -72,8 +90,7 @@ class Rescheduler {
   scheduler::Volumes volumes(const Nodes& nodes, const Candidate& candidate) const;
   scheduler::Around around(const Nodes& nodes, const Candidate& candidate) const;
   /// The nodes that take `pod`, which is the candidate with other constraints.
-  Slack filter(Nodes& nodes, const Candidate& candidate, const PodInfo& pod,
-               bool with_preemption) const;
+  Slack filter(Nodes& nodes, const Candidate& candidate, const PodInfo& pod, Preempt preempt) const;
   bool exclude_each_other(const PodInfo& one, const PodInfo& other) const;
   bool attracts(const PodInfo& other, const PodInfo& pod) const;
   std::vector<const Candidate*> rivals_of(const Candidate& candidate, bool with_replicas) const;
@@ -85,12 +102,18 @@ class Rescheduler {
   void conclude(Candidate& candidate);
   std::string explain_refusal(const Candidate& candidate) const;
   void run_trial();
+  void mark_contested(const std::vector<Candidate*>& queue);
+  /// Whether its priority is no higher than that of too many possible victims.
+  bool is_unexamined(const Candidate& candidate) const {
+    return candidate.info().priority <= unexamined_priority_;
+  }
 
   const Snapshot& snapshot_;
   Nodes fullest_;                 // with the possible victims
   Nodes emptiest_;                // without them
   std::vector<const Pod*> safe_;  // running pods that are no possible victims
   std::vector<Candidate> candidates_;
+  std::int64_t unexamined_priority_ = INT64_MIN;
   const scheduler::PromisedVolumes promised_ = {};
   const scheduler::NamespaceLabels namespaces_ =
       scheduler::labels_in(snapshot_[kube::resources::namespaces]);
@@ -114,16 +137,17 @@ scheduler::Around Rescheduler::around(const Nodes& nodes, const Candidate& candi
 }
 
 Rescheduler::Slack Rescheduler::filter(Nodes& nodes, const Candidate& candidate, const PodInfo& pod,
-                                       bool with_preemption) const {
+                                       Preempt preempt) const {
   const scheduler::Around context = around(nodes, candidate);
   Slack slack;
   for (const NodeInfo* node : scheduler::feasible_nodes(nodes, pod, context))
     slack[node->name] = slack_beside(pod, *node);
-  if (!with_preemption) return slack;
+  if (preempt == Preempt::nowhere) return slack;
   const auto is_lesser = [&](const scheduler::PodPtr& each) {
     return each->priority < pod.priority;
   };
   for (auto& [name, node] : nodes) {
+    if (preempt == Preempt::where_refused && slack.contains(name)) continue;
     if (std::ranges::none_of(node.residents, is_lesser)) continue;
     NodeInfo before = node;
     for (const scheduler::PodPtr& each : before.residents) {
@@ -197,6 +221,11 @@ PodInfo with_company(PodInfo pod, scheduler::Company company) {
 }
 
 NodeNames Rescheduler::find_possible_nodes(const Candidate& candidate) {
+  NodeNames names;
+  if (candidate.prospect.is_victim && is_unexamined(candidate)) {
+    for (const auto& [name, node] : emptiest_) names.insert(name);
+    return names;
+  }
   const PodInfo& pod = candidate.info();
   const std::vector<const Candidate*> rivals = rivals_of(candidate, true);
   scheduler::Company company = with_skew_margin(candidate, rivals, Bias::lenient);
@@ -205,15 +234,16 @@ NodeNames Rescheduler::find_possible_nodes(const Candidate& candidate) {
     if (attracts(*rival->pod->info, pod) || (rival->competes() && attracts(rival->info(), pod)))
       company.near.clear();
   }
-  NodeNames names;
   for (const auto& [name, slack] :
-       filter(emptiest_, candidate, with_company(pod, std::move(company)), candidate.preempts()))
+       filter(emptiest_, candidate, with_company(pod, std::move(company)),
+              candidate.preempts() ? Preempt::where_refused : Preempt::nowhere))
     names.insert(name);
   return names;
 }
 
 bool Rescheduler::always_fits(const Candidate& candidate, const NodeNames& among,
                               FitQuestion question) {
+  if (is_unexamined(candidate)) return false;
   const std::vector<const Candidate*> rivals = rivals_of(candidate, question.for_all_replicas);
   const PodInfo pod =
       with_company(candidate.info(), with_skew_margin(candidate, rivals, Bias::strict));
@@ -232,14 +262,15 @@ bool Rescheduler::always_fits(const Candidate& candidate, const NodeNames& among
   }
   const scheduler::PodPtr& old = candidate.pod->info;
   if (candidate.prospect.is_victim) fullest_.at(old->node_name).unplace(old);
-  const Slack alone = filter(fullest_, candidate, pod, question.with_preemption);
+  const Preempt preempt = question.with_preemption ? Preempt::everywhere : Preempt::nowhere;
+  const Slack alone = filter(fullest_, candidate, pod, preempt);
   Slack crowded = alone;
   if (!exclusive.empty()) {
     Nodes nodes = fullest_;
     for (const Candidate* rival : exclusive) {
       for (const std::string& name : rival->possible) nodes.at(name).place(rival->pod->next->info);
     }
-    crowded = filter(nodes, candidate, pod, question.with_preemption);
+    crowded = filter(nodes, candidate, pod, preempt);
   }
   if (candidate.prospect.is_victim) fullest_.at(old->node_name).place(old);
 
@@ -261,8 +292,7 @@ bool Rescheduler::always_fits(const Candidate& candidate, const NodeNames& among
 /// The scheduler spares a pod whose leaving would not help.
 bool Rescheduler::is_in_the_way(const PodInfo& resident, const Candidate& candidate) const {
   const PodInfo& pod = candidate.info();
-  if (resident.priority >= pod.priority || !candidate.possible.contains(resident.node_name))
-    return false;
+  if (!candidate.possible.contains(resident.node_name)) return false;
   const NodeInfo& node = fullest_.at(resident.node_name);
   const auto counts_it = [&](const scheduler::Spread& spread) {
     return spread.required && scheduler::is_counted(spread, pod, resident);
@@ -279,6 +309,10 @@ void Rescheduler::add_victims(const std::function<bool(const Pod*)>& is_victim) 
     emptiest_.at(pod->info->node_name).unplace(pod->info);
     candidates_.push_back({pod, {.is_victim = true}});
   }
+  if (victims.size() > examined_victims_max) {
+    for (const Pod* pod : victims)
+      unexamined_priority_ = std::max(unexamined_priority_, pod->info->priority);
+  }
   safe_.erase(victims.begin(), victims.end());
 }
 
@@ -294,7 +328,9 @@ void Rescheduler::find_all_victims() {
       if (!each.competes() || !each.preempts()) continue;
       std::vector<const Pod*> threatened;
       for (const Pod* pod : safe_) {
-        if (!victims.contains(pod) && is_in_the_way(*pod->info, each)) threatened.push_back(pod);
+        if (pod->info->priority < each.info().priority && !victims.contains(pod) &&
+            is_in_the_way(*pod->info, each))
+          threatened.push_back(pod);
       }
       if (!threatened.empty() && !always_fits(each, each.possible, {.for_all_replicas = true}))
         victims.insert(threatened.begin(), threatened.end());
@@ -315,9 +351,8 @@ void Rescheduler::conclude(Candidate& candidate) {
   if (prospect.refusal.ends_with('.')) prospect.refusal.pop_back();
   if (!prospect.refusal.empty()) return;
   prospect.nodes = candidate.possible;
-  prospect.is_certain = always_fits(candidate, candidate.possible, {}) ||
-                        (candidate.preempts() &&
-                         always_fits(candidate, candidate.possible, {.with_preemption = true}));
+  prospect.is_certain =
+      always_fits(candidate, candidate.possible, {.with_preemption = candidate.preempts()});
   if (!prospect.is_certain || candidate.info().claims.empty()) return;
   // The nodes with its data go before all scores.
   std::map<int, NodeNames> by_locality;
@@ -346,6 +381,8 @@ void Rescheduler::run_trial() {
   }
   std::ranges::stable_sort(queue, std::greater(),
                            [](const Candidate* each) { return each->info().priority; });
+  const std::int64_t pods = std::ssize(safe_) + std::ssize(candidates_);
+  std::int64_t steps = 0;
   // It ends, because a pod displaces only those of lower priority.
   for (bool has_changed = true; has_changed;) {
     has_changed = false;
@@ -354,8 +391,11 @@ void Rescheduler::run_trial() {
       const scheduler::Around context = around(nodes, *each);
       const scheduler::Placement placement = scheduler::place(nodes, each->info(), 0, context);
       scheduler::Preemption found{.node = placement.node};
-      if (found.node.empty() && each->preempts())
+      if (found.node.empty() && each->preempts() && has_lesser_resident(nodes, each->info())) {
+        steps += pods * pods;
+        if (steps > preemption_steps_max) return;
         found = scheduler::preempt(nodes, each->info(), placement, budgets, context);
+      }
       if (found.node.empty()) continue;
       for (const scheduler::PodPtr& victim : found.victims) {
         nodes.at(found.node).unplace(victim);
@@ -369,6 +409,11 @@ void Rescheduler::run_trial() {
       has_changed = true;
     }
   }
+  mark_contested(queue);
+}
+
+/// `queue` is ordered by priority.
+void Rescheduler::mark_contested(const std::vector<Candidate*>& queue) {
   std::map<std::string, std::int64_t> shortage;  // by node: the highest priority that is left out
   for (const Candidate* each : queue) {
     if (!each->is_left_out) continue;

@@ -147,7 +147,9 @@ Finding check_successor(const Scenario& scenario, const Pod& pod, const Prospect
 
 void apply_prospects(Scenario& scenario) {
   for (const auto& [pod, prospect] : scenario.prospects) {
-    const Finding successor = check_successor(scenario, *pod, prospect);
+    const bool is_open = prospect.is_victim && !prospect.is_certain && !prospect.is_evicted;
+    const Finding successor =
+        is_open ? Finding(Cause::order) : check_successor(scenario, *pod, prospect);
     Finding& fate = scenario.fates.at(pod);
     if (prospect.is_victim) {
       const Verdict worst = prospect.is_evicted ? Verdict::stops : Verdict::unknown;
