@@ -179,8 +179,15 @@ void WorkloadReader::add_replicas(Workload& workload, const kube::Resource& reso
 
 void WorkloadReader::add_stateful_pods(Workload& workload, const kube::Resource& resource,
                                        const json::Value& owner, const PodKeys& keys) {
+  // Without a partition, pod_at() chooses the template by this count, which falls as pods are lost.
+  json::Value after_loss = owner;
+  json::erase(after_loss, {"status", "currentReplicas"});
+  const bool has_partition =
+      json::find(owner, "spec", "updateStrategy", "rollingUpdate") != nullptr;
+  const bool goes_by_count =
+      !has_partition && json::get_string(owner, "spec", "updateStrategy", "type") != "OnDelete";
   const controllers::StatefulSetView view{};
-  controllers::stateful::Plan plan{.view = view, .owner = owner, .now = snapshot_.now};
+  controllers::stateful::Plan plan{.view = view, .owner = after_loss, .now = snapshot_.now};
   plan.current = json::get_string(owner, "status", "currentRevision");
   plan.updated = json::get_string(owner, "status", "updateRevision");
   if (const json::Value* pod_template = pod_template_of(owner))
@@ -203,7 +210,8 @@ void WorkloadReader::add_stateful_pods(Workload& workload, const kube::Resource&
     const bool is_same = kube::label(made, controllers::revision_label) ==
                          kube::label(*object, controllers::revision_label);
     NewPod next = admit_new_pod(snapshot_, std::move(made), is_same ? object.get() : nullptr);
-    if (!is_same) next.obstacle.raise_to(Finding(Cause::rollout));
+    if (!is_same || (goes_by_count && plan.current != plan.updated))
+      next.obstacle.raise_to(Finding(Cause::rollout));
     pod->next = std::make_shared<const NewPod>(std::move(next));
   }
   const std::int64_t count = replicas_of(owner);

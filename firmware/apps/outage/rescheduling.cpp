@@ -155,6 +155,8 @@ Rescheduler::Slack Rescheduler::filter(Nodes& nodes, const Candidate& candidate,
     }
     if (std::ranges::contains(scheduler::feasible_nodes(nodes, pod, context), &node)) {
       slack[name] = slack_beside(pod, node);
+    } else {
+      slack.erase(name);  // it may need one of them beside it
     }
     node = std::move(before);
   }
@@ -352,7 +354,8 @@ void Rescheduler::conclude(Candidate& candidate) {
   if (!prospect.refusal.empty()) return;
   prospect.nodes = candidate.possible;
   prospect.is_certain =
-      always_fits(candidate, candidate.possible, {.with_preemption = candidate.preempts()});
+      always_fits(candidate, candidate.possible, {.with_preemption = candidate.preempts()}) ||
+      always_fits(candidate, candidate.possible, {});
   if (!prospect.is_certain || candidate.info().claims.empty()) return;
   // The nodes with its data go before all scores.
   std::map<int, NodeNames> by_locality;

@@ -61,6 +61,12 @@ TEST(Verdict, follows_from_controllers) {
   expect("unknown foreign-controller", [](Scene& s) { s.run("Database", "web", {1, 2}); });
   expect("unknown foreign-scheduler", [](Scene& s) { s.web("schedulerName: other"); });
   expect("restarts-elsewhere failover", [](Scene& s) { s.run("StatefulSet", "web", {1}); });
+  expect("unknown rollout", [](Scene& s) {
+    s.run("StatefulSet", "web", {1});
+    s.set("Pod", "web-0", "metadata: {labels: {controller-revision-hash: a}}");
+    s.set("StatefulSet", "web",
+          "status: {currentRevision: a, updateRevision: b, currentReplicas: 1}");
+  });
   expect("stops ordered-start", [](Scene& s) {
     s.run("StatefulSet", "web", {0, 1});
     s.set("Pod", "web-0", "spec: {nodeSelector: {a: b}}");
@@ -164,6 +170,15 @@ TEST(Verdict, follows_from_other_pods) {
   expect("restarts-elsewhere failover", [](Scene& s) {
     s.web(memory(600) + "priorityClassName: high");
     s.run("ReplicaSet", "db", {2, 3}, memory(600));
+  });
+  // It cannot preempt where it needs a neighbour of lower priority.
+  expect("unknown order", [](Scene& s) {
+    s.web(memory(600) +
+          "priorityClassName: high, affinity: {podAffinity: "
+          "{requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: host, labelSelector: "
+          "{matchLabels: {app: db}}}]}}");
+    s.run("ReplicaSet", "db", {2});
+    s.run("ReplicaSet", "zoo", {1}, memory(600));
   });
   expect("stops preempted", [](Scene& s) {
     s.run("ReplicaSet", "db", {1}, memory(600) + "priorityClassName: high");
