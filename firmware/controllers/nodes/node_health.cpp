@@ -64,9 +64,9 @@ std::optional<json::Value> status_of_silent_node(const json::Value& node, WallTi
     json::Object condition;
     condition["type"] = type;
     condition["status"] = "Unknown";
-    condition["lastHeartbeatTime"] =
-        known ? std::string(json::get_string(*known, "lastHeartbeatTime"))
-              : to_rfc3339(kube::created_at(node).value_or(now));
+    const std::string heartbeat = known ? std::string(json::get_string(*known, "lastHeartbeatTime"))
+                                        : to_rfc3339(kube::created_at(node).value_or(now));
+    if (!heartbeat.empty()) condition["lastHeartbeatTime"] = heartbeat;  // it is optional
     condition["lastTransitionTime"] = to_rfc3339(now);
     condition["reason"] = known ? "NodeStatusUnknown" : "NodeStatusNeverUpdated";
     condition["message"] =

@@ -147,6 +147,14 @@ TEST_F(NodeTest, pods_of_a_vanished_node_are_removed) {
   EXPECT_TRUE(api.find("pods", "default/q") == nullptr);
 }
 
+TEST(NodeHealth, a_condition_without_a_heartbeat_gets_no_empty_time) {
+  json::Value node = json::Object();
+  kube::set_condition(node, {.type = "Ready", .status = "True"}, WallTime());
+  const json::Value silent = status_of_silent_node(node, WallTime()).value();
+  EXPECT_EQ(ready_status(silent), "Unknown");
+  EXPECT_EQ(json::find(*kube::condition(silent, "Ready"), "lastHeartbeatTime"), nullptr);
+}
+
 TEST(NodeHealth, tolerations_bound_the_stay) {
   const WallTime now{std::chrono::seconds(1'790'000'000)};
   auto value = [](std::string_view text) { return *json::parse(text); };
