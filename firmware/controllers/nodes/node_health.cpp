@@ -29,6 +29,15 @@ bool is_ours(std::string_view key) {
          std::ranges::any_of(condition_taints, [&](const auto& each) { return each.taint == key; });
 }
 
+/// A pod that is newer than the taint gets its whole time. Otherwise its controller would replace
+/// it without a pause. A date from a clock that was far ahead does not count.
+WallTime toleration_start(const json::Value& pod, const json::Value& taint, WallTime now) {
+  constexpr std::chrono::minutes clock_skew_max{5};
+  const WallTime tainted = kube::time_at(taint, {"timeAdded"}).value_or(now);
+  const WallTime created = kube::created_at(pod).value_or(tainted);
+  return created > now + clock_skew_max ? tainted : std::max(tainted, created);
+}
+
 bool evicts(const ConditionTaint& each) {
   return each.condition == "Ready";
 }
@@ -144,7 +153,7 @@ std::optional<Duration> tolerated_for(const json::Value& pod, const json::Value&
     if (!toleration) return Duration::zero();
     auto seconds = json::get_int(*toleration, "tolerationSeconds");
     if (!seconds) continue;
-    const WallTime since = kube::time_at(taint, {"timeAdded"}).value_or(now);
+    const WallTime since = toleration_start(pod, taint, now);
     const WallTime end = kube::add_seconds(since, std::max<std::int64_t>(*seconds, 0));
     const Duration left = std::max(kube::time_between(now, end), Duration::zero());
     if (!shortest || left < *shortest) shortest = left;
