@@ -2,6 +2,7 @@
 
 #include "firmware/kube/fencing.h"
 #include "platform/async/sync.h"
+#include "platform/json/items.h"
 
 namespace tripod::controllers {
 namespace {
@@ -13,6 +14,15 @@ bool has_no_execute_taint(const json::Value& node) {
   return taints && std::ranges::any_of(*taints, [](const json::Value& each) {
            return json::get_string(each, "effect") == "NoExecute";
          });
+}
+
+/// The owner's own NoExecute taints do not count: the node's pods tolerate those.
+bool has_eviction_taint(const json::Value& node) {
+  return std::ranges::any_of(json::items_of(node, "spec", "taints"), [](const json::Value& each) {
+    const std::string_view key = json::get_string(each, "key");
+    return json::get_string(each, "effect") == "NoExecute" &&
+           (key == "node.kubernetes.io/not-ready" || key == "node.kubernetes.io/unreachable");
+  });
 }
 
 }  // namespace
@@ -127,7 +137,7 @@ Task<void> NodeLifecycleController::taint(std::string name) {
   if (!node || kube::is_deleting(*node)) co_return;
   const WallTime now = hub().clock().wall_now();
   const bool evict =
-      ready_status(*node) != "True" && !has_no_execute_taint(*node) && take_eviction(*node);
+      ready_status(*node) != "True" && !has_eviction_taint(*node) && take_eviction(*node);
   auto tainted = with_taints(*node, evict, now);
   if (!tainted) co_return;
   Decision decision;

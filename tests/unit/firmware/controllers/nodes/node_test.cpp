@@ -83,17 +83,31 @@ TEST_F(NodeTest, silent_node_is_tainted_and_its_pods_are_evicted_in_time) {
 }
 
 TEST_F(NodeTest, a_pod_that_comes_to_a_tainted_node_gets_its_whole_toleration) {
-node("a"); node("b");
-start("a", Config{});
-live(200s, {"b"});
-pod("late", "a", 60);
-live(50s, {"b"});
-json::Value late = *api.find("pods", "default/late");
-EXPECT_FALSE(kube::is_deleting(late));
-json::set(late, {"metadata", "creationTimestamp"}, json::Value(to_rfc3339(loop.wall_now() + 24h)));
-EXPECT_EQ(tolerated_for(late, *api.find("nodes", "a"), loop.wall_now()), Duration::zero());
-live(20s, {"b"});
-EXPECT_TRUE(kube::is_deleting(*api.find("pods", "default/late")));
+  node("a");
+  node("b");
+  start("a", Config{});
+  live(200s, {"b"});
+  pod("late", "a", 60);
+  live(50s, {"b"});
+  json::Value late = *api.find("pods", "default/late");
+  EXPECT_FALSE(kube::is_deleting(late));
+  json::set(late, {"metadata", "creationTimestamp"},
+            json::Value(to_rfc3339(loop.wall_now() + 24h)));
+  EXPECT_EQ(tolerated_for(late, *api.find("nodes", "a"), loop.wall_now()), Duration::zero());
+  live(20s, {"b"});
+  EXPECT_TRUE(kube::is_deleting(*api.find("pods", "default/late")));
+}
+
+TEST_F(NodeTest, a_taint_of_the_owner_does_not_prevent_evictions) {
+  node("a");
+  node("b");
+  api.modify("nodes", "a", [](json::Value& object) {
+    json::set(object, {"spec", "taints"},
+              json::Array{json::Object{{"key", "dedicated"}, {"effect", "NoExecute"}}});
+  });
+  start("a", Config{});
+  live(80s, {"b"});
+  EXPECT_TRUE(taints("a").contains("node.kubernetes.io/unreachable:NoExecute")) << taints("a");
 }
 
 TEST_F(NodeTest, when_all_nodes_are_silent_nothing_is_evicted) {
