@@ -12,6 +12,11 @@ struct Answer {
   Plugins plugins{};        // whose answer has to change
 };
 
+Answer answer_of(Refusal refusal) {
+  if (refusal.reason.empty()) return {};
+  return {{std::move(refusal.reason)}, refusal.resolvable, Plugins(refusal.plugin)};
+}
+
 /// All plugins, in order, up to the first that says no.
 Answer ask(const NodeInfo& node, const PodInfo& pod, const Neighbours& neighbours,
            const Around& around) {
@@ -28,8 +33,7 @@ Answer ask(const NodeInfo& node, const PodInfo& pod, const Neighbours& neighbour
   Refusal refusal = around.volumes ? around.volumes(node) : Refusal();
   if (refusal.reason.empty()) refusal = neighbours.refuse(node);
   if (refusal.reason.empty() && around.devices) refusal = around.devices(node);
-  if (refusal.reason.empty()) return {};
-  return {{std::move(refusal.reason)}, refusal.resolvable, Plugins(refusal.plugin)};
+  return answer_of(std::move(refusal));
 }
 
 /// As if those who are waiting for room there had it already, unless they are less important.
@@ -42,8 +46,11 @@ Answer ask_with_nominated(const NodeInfo& node, const PodInfo& pod, const Neighb
   });
   if (nominated.empty()) return ask(node, pod, neighbours, around);
   NodeInfo fuller = node;
-  for (PodPtr& each : nominated) fuller.place(std::move(each));
-  return ask(fuller, pod, neighbours, around);
+  for (const PodPtr& each : nominated) fuller.place(each);
+  Answer answer = ask(fuller, pod, neighbours.with_nominated(node, nominated), around);
+  if (!answer.reasons.empty()) return answer;
+  // They may yet go elsewhere, so they do not satisfy an affinity.
+  return answer_of(neighbours.refuse(node));
 }
 
 }  // namespace

@@ -54,6 +54,12 @@ Neighbours::Neighbours(const Nodes& nodes, const PodInfo& pod, const NamespaceLa
   }
 }
 
+Neighbours Neighbours::with_nominated(const NodeInfo& node, const std::vector<PodPtr>& pods) const {
+  Neighbours copy = *this;
+  for (const PodPtr& each : pods) copy.count_resident(node, *each);
+  return copy;
+}
+
 bool matches(const PodTerm& term, const PodInfo& pod, const NamespaceLabels& namespaces) {
   const std::string_view ns = pod.name_space();
   bool within = term.namespaces.contains(ns);

@@ -36,6 +36,8 @@ class Neighbours {
              const Profile& profile = default_profile());
 
   Refusal refuse(const NodeInfo& node) const;
+  /// A copy in which these pods count as being on the node, except for spreading.
+  Neighbours with_nominated(const NodeInfo& node, const std::vector<PodPtr>& pods) const;
   /// Of preferences: the more the better.
   std::int64_t affinity(const NodeInfo& node) const;
 

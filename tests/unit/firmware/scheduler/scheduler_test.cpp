@@ -520,6 +520,24 @@ TEST_F(SchedulerTest, a_new_leader_keeps_the_room_that_was_made_for_a_pod) {
   ASSERT_TRUE(loop.run_until([&] { return where("vip") == "node-1"; }, 15s));
 }
 
+TEST_F(SchedulerTest, the_replacement_of_a_victim_of_anti_affinity_does_not_take_the_node_back) {
+  node("node-1", 2);
+  api.modify("nodes", "node-1", [](json::Value& object) { kube::set_label(object, "host", "1"); });
+  api.put("pods", parse(R"({"metadata":{"name":"victim","namespace":"default",
+    "labels":{"app":"noisy"},"deletionTimestamp":"2026-01-01T00:00:00Z"},
+    "spec":{"nodeName":"node-1"}})"));
+  api.put("pods", parse(R"({"metadata":{"name":"vip","namespace":"default"},"spec":{"priority":100,
+    "affinity":{"podAntiAffinity":{"requiredDuringSchedulingIgnoredDuringExecution":[
+      {"topologyKey":"host","labelSelector":{"matchLabels":{"app":"noisy"}}}]}}},
+    "status":{"nominatedNodeName":"node-1"}})"));
+  api.put("pods", parse(R"({"metadata":{"name":"replacement","namespace":"default",
+    "labels":{"app":"noisy"}},"spec":{}})"));
+  loop.run_for(20s);
+  EXPECT_EQ(where("replacement"), "");
+  api.remove("pods", "default/vip");
+  ASSERT_TRUE(loop.run_until([&] { return where("replacement") == "node-1"; }, 15s));
+}
+
 TEST_F(SchedulerTest, pods_that_shun_each_other_get_their_volumes_on_different_nodes) {
   constexpr int count = 6;
   api.put("storageclasses", parse(R"({"metadata":{"name":"local"},"provisioner":"example.com/local",
