@@ -11,6 +11,7 @@ import postgres
 import volume_lab
 from cluster_checks import cut_power
 from console_client import Console
+from emulated_boards import SEGMENT
 from harness import Api, Background, tripod_cluster
 from volume_lab import CLAIMS, PODS, TIMEOUT
 
@@ -36,8 +37,11 @@ class Lab(volume_lab.Lab):
             assert any(matches(event["object"]) for event in events)
 
     def wait_mounts(self, board, count: int, written_bytes: int = 0) -> None:
-        """Since the board has started. A volume is mounted once for the copy, and again for the comparison."""
-        tripod_cluster.wait_for("the volume is mounted", lambda: len(re.findall(r"\(drbd\d+\): mounted", board.console_text())) >= count, 180, 0.1)
+        """A volume is mounted once for the copy, and again for the comparison."""
+        def mounts() -> int:
+            return len(re.findall(r"\(drbd\d+\): mounted", board.console_text()))
+        count += mounts()
+        tripod_cluster.wait_for("the volume is mounted", lambda: mounts() >= count, 180, 0.1)
         goal = board.statistics()["written_bytes"] + written_bytes
         tripod_cluster.wait_for("the card has got the data", lambda: board.statistics()["written_bytes"] >= goal, 120, 0.05)
 
@@ -97,6 +101,8 @@ def test_postgresql_loses_no_commit_with_a_power_cut_at_each_step(t):
     client = postgres.start(lab, "local-path")
     source, everybody = client.wait_commits(), t.cluster.boards
     size = int(lab.shell("pg-0", "du -sk /data").split()[0]) << 10
+    password = lab.tripod("console", "enable", "-o=json").json()["password"]
+    console = lab.until("the console answers", lambda: Console(lab, f"{SEGMENT}{10 + source.number}").log_in(password), 60)
 
     def check(step: str, storage_class: str, began: float) -> None:
         client.check()
@@ -123,8 +129,7 @@ def test_postgresql_loses_no_commit_with_a_power_cut_at_each_step(t):
         lab.until("the copy is gone", lambda: "data" not in lab.volumes() and len(lab.request("GET", VOLUMES)["items"]) == 1)
 
     began = time.monotonic()
-    password = lab.tripod("console", "enable", "-o=json").json()["password"]
-    console = lab.until("the console answers", lambda: Console(lab, source.address).log_in(password))
+    lab.until("the console answers", lambda: console.log_in(password))
     console.begin("volume replicate", "default/data")
     console.post("job/answer", question=console.wait()["question"], yes=True)
     lab.watch_for(CLAIMS, lambda claim: claim["spec"]["storageClassName"] == "replicated")
