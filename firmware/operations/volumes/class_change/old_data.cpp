@@ -73,8 +73,11 @@ Task<Result<json::Value>> reclaim_old_volume(Session session, std::string name) 
   if (!found && found.error() == ErrorCode::not_found) co_return json::Value();
   json::Value volume = CO_TRY(std::move(found));
   if (!kube::class_change::is_replaced(volume)) co_return refuse("{} is in use again", name);
-  json::set(volume, {"spec", "persistentVolumeReclaimPolicy"}, "Delete");
-  CO_TRY(co_await ask(session, "PUT", path, std::move(volume)));
+  // Once it has that policy, it may be gone before a write arrives.
+  if (text_at(volume, "spec", "persistentVolumeReclaimPolicy") != "Delete") {
+    json::set(volume, {"spec", "persistentVolumeReclaimPolicy"}, "Delete");
+    CO_TRY(co_await ask(session, "PUT", path, std::move(volume)));
+  }
   co_return refuse("{} is not deleted yet; its board goes on with that", name);
 }
 
