@@ -4,6 +4,7 @@ import {action, actionLink, showDialog} from "../../components/dialog.js";
 import {badge, buttons, card, facts, muted, pageHeader, paragraph, row, rows, strong, table, view}
   from "../../components/layout.js";
 import {live} from "../../lib/dom.js";
+import {sentence} from "../../lib/format.js";
 import {applications, resource, settings} from "../../lib/store.js";
 import {hasLocalNames, removeOldData, runsTraefik, setUpIngress}
   from "../../operations/applications.js";
@@ -40,12 +41,13 @@ function names() {
 }
 
 function oldData() {
-  /** @type {Record<"claim" | "volume" | "board", string>[]} */
+  /** @type {Record<"claim" | "volume" | "board" | "warning", string>[]} */
   const kept = resource("class-changes", 15).read()?.oldData ?? [];
-  return kept.length > 0 && card("Old data", rows(kept.map(({claim, volume, board}) =>
-    row({key: volume}, [strong(claim), muted(`${board} still has the data from before they were ` +
-      "replicated. Delete them once the application works.")],
-    action("Delete the old data…", () => removeOldData(claim), "danger")))));
+  return kept.length > 0 && card("Old data", rows(kept.map(({claim, volume, board, warning}) =>
+    row({key: volume, tone: warning ? "warning" : "neutral"},
+      [strong(claim), muted(sentence(warning) || `${board} still has the data from before they ` +
+        "were replicated. Delete them once the application works.")],
+      action("Delete the old data…", () => removeOldData(claim), "danger")))));
 }
 
 /** @type {Page} */
