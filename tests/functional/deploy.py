@@ -67,6 +67,9 @@ def test_the_example_keeps_its_notes_when_it_is_removed(t):
     claim = config_map("data-notes-0", kind="PersistentVolumeClaim")
     assert deploy(t, EXAMPLE, claim, flags=["--remove"])["PersistentVolumeClaim"] == "keep"
     lab.until("it is gone", lambda: not names(lab, "statefulsets,pods,ingresses"))
+    other_class = manifest(t, EXAMPLE.replace("local-path", "longhorn"))
+    assert "keeps its class local-path" in lab.tripod("deploy", other_class, "--dry-run").err
+    assert "no storage class longhorn" in lab.tripod("deploy", other_class, "--dry-run", "-n", "shop").err
     deploy(t, EXAMPLE.replace("  volumeClaimTemplates:", "  persistentVolumeClaimRetentionPolicy: {whenDeleted: Delete}\n  volumeClaimTemplates:"))
     assert "<li>milk &lt;b></li>" in page("http://127.0.0.1/")
     lab.refused("whose data would be deleted", "deploy", manifest(t, EXAMPLE), "--remove", "--yes")

@@ -2,11 +2,14 @@
 
 #include <algorithm>
 
+#include "firmware/kube/client/resource.h"
+#include "firmware/kube/storage_class.h"
 #include "firmware/kube/values/syntax.h"
 #include "firmware/operations/client/inventory.h"
 #include "firmware/operations/deploy/manifest.h"
 #include "firmware/operations/objects/create.h"
 #include "platform/base/text.h"
+#include "platform/json/items.h"
 #include "platform/os/text_file.h"
 
 namespace tripod::operations {
@@ -130,6 +133,37 @@ class Deployer {
                        each.path(), request_.force_conflicts);
   }
 
+  /// The API takes such a claim, but its pods wait for ever, or get the class of an earlier claim.
+  Task<Result<>> warn_of_class(std::string name_space, std::string name, std::string wanted) {
+    if (wanted.empty()) co_return Result<>{};
+    const json::Value claim =
+        CO_TRY(co_await api_.find(kube::path_of(kube::resources::claims, name_space, name, {})));
+    const json::Value storage_class =
+        CO_TRY(co_await api_.find(kube::path_of(kube::resources::storage_classes, {}, wanted, {})));
+    if (!claim.is_null() && kube::storage_class_of(claim) != wanted) {
+      context_.warn(std::format("the claim {} exists, and keeps its class {}", kube::key_of(claim),
+                                kube::storage_class_of(claim)));
+    } else if (claim.is_null() && storage_class.is_null() &&
+               !is_new("StorageClass.storage.k8s.io", wanted)) {
+      context_.warn(printable(std::format(
+          "there is no storage class {}, so no volume is made for the claim {}", wanted, name)));
+    }
+    co_return Result<>{};
+  }
+
+  Task<Result<>> warn_of_classes(const DeployedObject* each) {
+    const std::string name_space(kube::namespace_of(each->object));
+    const std::string name(kube::name_of(each->object));
+    if (each->is_a("PersistentVolumeClaim"))
+      co_return co_await warn_of_class(name_space, name,
+                                       std::string(kube::storage_class_of(each->object)));
+    for (const json::Value& claim : json::items_of(each->object, "spec", "volumeClaimTemplates")) {
+      CO_TRY(co_await warn_of_class(name_space, std::format("{}-{}-0", kube::name_of(claim), name),
+                                    std::string(kube::storage_class_of(claim))));
+    }
+    co_return Result<>{};
+  }
+
   Task<Result<DeployAction>> try_apply(DeployedObject each) {
     const std::string label = each.label();
     if (kube::is_deleting(each.stored)) co_return refuse("it is still being deleted");
@@ -179,6 +213,7 @@ class Deployer {
       const auto action = co_await (request_.remove ? try_removal(each) : try_apply(each));
       if (action) {
         each.action = *action;
+        if (each.action == DeployAction::create) CO_TRY(co_await warn_of_classes(&each));
       } else if (action.error() == ErrorCode::cancelled || action.error() == ErrorCode::timeout) {
         co_return std::unexpected(action.error());
       } else {
@@ -264,6 +299,8 @@ Command deploy(Context* context, protocol::Deploy request) {
   if (request.remove && request.force_conflicts)
     co_return refuse({.field = "force-conflicts", .reason = "A removal has no conflicts."},
                      "--force-conflicts: not with --remove");
+  if (request.path == "-" || request.path.contains("://"))
+    co_return refuse({.field = "FILE"}, "expected a file; save the manifest first");
   auto manifest =
       CO_TRY(explain({.field = "FILE"},
                      os::read_text_file(context->world.storage, request.path, manifest_bytes_max)

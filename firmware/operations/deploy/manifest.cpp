@@ -13,6 +13,13 @@ namespace {
 
 constexpr std::size_t manifest_objects_max = 500;
 
+/// Likely causes of an error, by what the text contains.
+constexpr std::pair<std::string_view, std::string_view> paste_hints[] = {
+    {"\u00a0", "the text has no-break spaces, which do not indent"},
+    {"\n\t", "the text has tabs, but YAML indents with spaces"},
+    {"```", "remove Markdown's lines of three backticks"},
+    {"{{", "if this is a chart's template, install it with Helm"}};
+
 /// It becomes a part of a request's path.
 bool is_api_version(std::string_view text) {
   const auto is_allowed = [](unsigned char c) {
@@ -38,6 +45,9 @@ Result<> add_manifest_object(json::Value object, std::vector<json::Value>& objec
       TRY(add_manifest_object(item, objects));
     return {};
   }
+  if (version.starts_with("kustomize.config.k8s.io/"))
+    return refuse("object {} is an input of Kustomize; deploy what Kustomize builds from it",
+                  number);
   if (kube::name_of(object).empty())
     return refuse("object {} ({}) needs a string as metadata.name", number, kind);
   const json::Value* name_space = json::find(object, "metadata", "namespace");
@@ -52,9 +62,7 @@ Result<> add_manifest_object(json::Value object, std::vector<json::Value>& objec
   return {};
 }
 
-}  // namespace
-
-Result<std::vector<json::Value>> read_manifest(std::string_view text) {
+Result<std::vector<json::Value>> parse_manifest(std::string_view text) {
   auto documents = yaml::parse_all(text, {.bytes_max = manifest_bytes_max});
   if (!documents) return wrap("the manifest cannot be read", documents.error());
   std::vector<json::Value> objects;
@@ -67,6 +75,16 @@ Result<std::vector<json::Value>> read_manifest(std::string_view text) {
     if (!document.value.is_null()) TRY(add_manifest_object(std::move(document.value), objects));
   }
   if (objects.empty()) return refuse("the manifest has no objects");
+  return objects;
+}
+
+}  // namespace
+
+Result<std::vector<json::Value>> read_manifest(std::string_view text) {
+  auto objects = parse_manifest(text);
+  for (const auto& [pattern, hint] : paste_hints) {
+    if (!objects && text.contains(pattern)) objects.error().message += std::format("; {}", hint);
+  }
   return objects;
 }
 

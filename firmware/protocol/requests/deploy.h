@@ -23,7 +23,7 @@ struct Deploy {
                    trait::console | trait::file);
     visit.flag("namespace", "NAME", &self.name_space,
                "Put the objects into this namespace instead of default, and create it if need be.",
-               trait::console);
+               trait::console | trait::short_form);
     visit.flag("dry-run", &self.dry_run, "Check the objects, and change nothing.");
     visit.flag("force-conflicts", &self.force_conflicts,
                "Also change fields that another tool has set.", trait::console);

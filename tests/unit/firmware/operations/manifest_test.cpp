@@ -39,6 +39,10 @@ TEST(Manifest, drops_what_another_server_has_added) {
 TEST(Manifest, refuses_the_whole_text_for_one_mistake) {
   const std::string good = secret_manifest("name: &name a") + "---\n";
   const std::pair<std::string, std::string_view> cases[] = {
+      {good + "apiVersion: v1\nkind: Secret\nmetadata:\n\u00a0name: b", "no-break spaces"},
+      {"```yaml\n" + good, "three backticks"},
+      {good + "name: {{ .Release.Name }}", "with Helm"},
+      {"apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization", "input of Kustomize"},
       {"", "has no objects"},
       {good + "services: {web: {image: nginx}}", "object 2 needs an apiVersion and a kind"},
       {good + "https://example.org/app.yaml", "object 2 needs an apiVersion and a kind"},
