@@ -1,6 +1,7 @@
 #include "firmware/apps/assess.h"
 
 #include "firmware/apps/model/backups.h"
+#include "firmware/apps/model/warnings.h"
 #include "firmware/apps/outage/scenario.h"
 #include "firmware/scheduler/plugins/inputs.h"
 
@@ -9,7 +10,12 @@ namespace {
 
 void add_failures(const Scenario& scenario, const Workload& workload, App& app) {
   std::vector<Finding> findings = find_lost_data(scenario, workload);
-  const Finding serving = check_serving(scenario, workload);
+  Finding serving = check_serving(scenario, workload);
+  if (app.ready == 0 && serving.verdict == Verdict::stops && serving.cause != Cause::no_quorum &&
+      !std::ranges::contains(app.pods, scenario.board, &PodSummary::board)) {
+    const std::string node = unready_node_of(scenario.model.snapshot, workload);
+    if (!node.empty()) serving = Finding(Cause::board_down, node);
+  }
   // The remedy for its data would not help against these.
   const bool is_separate =
       serving.cause == Cause::device || serving.cause == Cause::no_quorum || serving.is_stranded;
@@ -63,6 +69,7 @@ std::vector<App> assess(const Snapshot& snapshot) {
   for (const Workload& workload : model.workloads) {
     App& app = apps.emplace_back(workload.summary);
     app.addresses = addresses_of(snapshot, model.services, workload);
+    app.warning = warnings_of(snapshot, model.services, workload);
     backups.describe(workload, app);
   }
   NodeNames boards;

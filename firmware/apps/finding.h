@@ -34,6 +34,7 @@ enum class Cause : std::uint8_t {
   unlocated_data,
   no_virtual_ip,
   no_quorum,
+  board_down,
   no_place,
   contested_room,
   preempted,

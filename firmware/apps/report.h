@@ -108,7 +108,7 @@ struct App {
   Verdict verdict = {};  // the worst of all boards
   bool is_accepted = false;
   std::optional<Verdict> accepted_risk = {};
-  std::string warning = {};            // about an invalid annotation
+  std::string warning = {};            // what is wrong with it already
   std::vector<Failure> failures = {};  // of the boards that matter to it, the worst first
 
   Verdict verdict_without(std::string_view board) const {

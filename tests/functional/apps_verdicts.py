@@ -136,7 +136,8 @@ def test_each_kind_of_workload_gets_its_verdict(t):
         lab.import_image(pod_lab.busybox_image(), pod_lab.IMAGE, machine)
     plug_stick(lab)
     lab.until("pods are admitted", lambda: lab.kubectl("get", "serviceaccount", "default"))
-    lab.until("all nodes take pods", lambda: [node["spec"].get("taints") for node in lab.kubectl("get", "nodes", "-o=json").json()["items"]] == [None] * 3)
+    lab.until("all nodes take pods",
+              lambda: [node["spec"].get("taints") for node in lab.kubectl("get", "nodes", "-o=json").json()["items"]] == [None] * 3)
     memory = lab.kubectl("get", "node", VICTIM, "-o=jsonpath={.status.allocatable.memory}").out
     lab.kubectl("create", "--validate=false", "-f-", stdin="".join(map(json.dumps, manifests(int(memory.removesuffix("Ki"))))))
     replicas = {name: REPLICAS[name] for name in EXPECTED}

@@ -12,6 +12,7 @@ import tempfile
 import time
 from collections.abc import Callable
 from pathlib import Path
+from typing import Any
 
 sys.dont_write_bytecode = True
 
@@ -30,8 +31,8 @@ POD_MIB, NODE_PODS_MAX = 64, 250
 def add_application(api: Api, number: int, replicas: int) -> None:
     """Every third one has a higher priority, and the replicas of some keep apart."""
     name, labels = f"app-{number}", {"app": f"app-{number}"}
-    spec: dict = {"containers": [{"name": "c", "image": "app:1", "resources": {"requests": {"memory": f"{POD_MIB}Mi"}},
-                                  "env": [{"name": f"SETTING_{each}", "value": "x" * 30} for each in range(10)]}]}
+    spec: dict[str, Any] = {"containers": [{"name": "c", "image": "app:1", "resources": {"requests": {"memory": f"{POD_MIB}Mi"}},
+                                            "env": [{"name": f"SETTING_{each}", "value": "x" * 30} for each in range(10)]}]}
     if number % 3 == 0:
         spec["priorityClassName"] = "high"
     if replicas == 3:

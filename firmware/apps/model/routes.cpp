@@ -74,8 +74,47 @@ bool has_tls(const Snapshot& snapshot, const json::Value& ingress, std::string_v
       });
 }
 
+/// By each local host that has an owner: an Ingress of another namespace that has it, too.
+using HostConflicts = std::map<std::string, std::string, std::less<>>;
+
+HostConflicts find_host_conflicts(const Snapshot& snapshot) {
+  HostConflicts conflicts;
+  for (const std::string& key : snapshot[kube::resources::ingresses].keys()) {
+    const kube::ObjectPtr ingress = snapshot[kube::resources::ingresses].get(key);
+    for (const std::string& host : kube::ingress_hosts(*ingress)) {
+      const kube::LocalHost* owner = snapshot.local_hosts.find(host);
+      if (owner != nullptr && owner->name_space != kube::namespace_of(*ingress))
+        conflicts[host] = key;
+    }
+  }
+  return conflicts;
+}
+
+bool has_backend_port(const json::Value& service, const json::Value& backend) {
+  const auto number = json::get_int(backend, "service", "port", "number");
+  return std::ranges::any_of(
+      json::items_of(service, "spec", "ports"), [&](const json::Value& port) {
+        return number ? json::get_int(port, "port") == number
+                      : json::get_string(port, "name") ==
+                            json::get_string(backend, "service", "port", "name");
+      });
+}
+
+/// Empty unless requests for the host may not arrive.
+std::string host_warning(const Snapshot& snapshot, const HostConflicts& conflicts,
+                         std::string_view host) {
+  if (const auto found = conflicts.find(host); found != conflicts.end())
+    return std::format(
+        "The namespace {} owns {}, but the Ingress {} has it too, so requests may go to either.",
+        snapshot.local_hosts.find(host)->name_space, host, found->second);
+  if (host.ends_with(".local") && snapshot.local_hosts.find(host) == nullptr)
+    return std::format("The boards do not announce {} for it.", host);
+  return {};
+}
+
 /// Its controller is behind the Service that has the address in its status.
-void add_ingress(const Snapshot& snapshot, Services& services, const json::Value& ingress) {
+void add_ingress(const Snapshot& snapshot, const HostConflicts& conflicts, Services& services,
+                 const json::Value& ingress) {
   const std::vector<std::string> published = published_hosts(ingress);
   const std::string address = published.empty() ? "" : published[0];
   const auto controller = std::ranges::find_if(services, [&](const auto& each) {
@@ -87,6 +126,12 @@ void add_ingress(const Snapshot& snapshot, Services& services, const json::Value
         kube::make_key(kube::namespace_of(ingress), json::get_string(*backend, "service", "name")));
     if (found == services.end()) return;
     Service& service = found->second;
+    if (!has_backend_port(*snapshot[kube::resources::services].get(service.key), *backend))
+      service.warnings.insert(
+          std::format("The Ingress {} leads to a port that the Service {} does not have.",
+                      kube::key_of(ingress), service.key));
+    if (std::string warning = host_warning(snapshot, conflicts, host); !warning.empty())
+      service.warnings.insert(std::move(warning));
     if (!host.empty() || !address.empty())
       service.addresses.push_back(
           std::format("{}://{}{}", has_tls(snapshot, ingress, host) ? "https" : "http",
@@ -96,6 +141,10 @@ void add_ingress(const Snapshot& snapshot, Services& services, const json::Value
       service.unserved_ingress = kube::key_of(ingress);
     } else if (controller == services.end()) {
       service.foreign_address = address;
+      service.warnings.insert(
+          std::format("No Service has the address {} of its Ingress. Check that its ingress "
+                      "controller still runs.",
+                      address));
     } else {
       service.ingress_controllers.insert(controller->first);
     }
@@ -121,13 +170,14 @@ std::string address_of_node(const Snapshot& snapshot, const std::string& name) {
 }  // namespace
 
 Services read_services(const Snapshot& snapshot, const std::vector<Workload>& workloads) {
+  const HostConflicts conflicts = find_host_conflicts(snapshot);
   Services services;
   for (const std::string& key : snapshot[kube::resources::services].keys()) {
     services[key] = parse_service(*snapshot[kube::resources::services].get(key));
     select_pods(services[key], workloads);
   }
   for (const std::string& key : snapshot[kube::resources::ingresses].keys())
-    add_ingress(snapshot, services, *snapshot[kube::resources::ingresses].get(key));
+    add_ingress(snapshot, conflicts, services, *snapshot[kube::resources::ingresses].get(key));
   return services;
 }
 
@@ -162,8 +212,10 @@ std::vector<std::string> addresses_of(const Snapshot& snapshot, const Services& 
   }
   if (outer.empty()) return {inner.begin(), inner.end()};
   std::vector<std::string> addresses(outer.begin(), outer.end());
-  std::ranges::stable_partition(addresses,
-                                [](const std::string& each) { return each.contains("://"); });
+  // A name below home.arpa works only with a rule in the router.
+  std::ranges::stable_sort(addresses, {}, [](const std::string& each) {
+    return std::pair(!each.contains("://"), each.contains(".home.arpa"));
+  });
   return addresses;
 }
 

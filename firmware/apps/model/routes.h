@@ -18,7 +18,8 @@ struct Service {
   bool serves_web = false;                         // on port 80 or 443
   std::set<std::string> ingress_controllers = {};  // the keys of their Services
   std::string unserved_ingress = {};               // leads to it, and has no address
-  std::string foreign_address = {};  // leads to it, and tripod does not know who holds it
+  std::string foreign_address = {};     // leads to it, and tripod does not know who holds it
+  std::set<std::string> warnings = {};  // about the Ingresses that lead to it
 
   bool selects(const kube::Labels& labels) const {
     return selector.matches_by([&](std::string_view name) { return labels.get(name); });

@@ -155,8 +155,12 @@ Decision LocalNameController::reconcile(const std::string& key, WallTime) {
                      Finding{claim, std::move(message)});
   };
   Findings conflicts;
-  for (const kube::LocalHost& claim : claims)
-    add(conflicts, claim, table.objection(claim.name_space, claim.host));
+  for (const kube::LocalHost& claim : claims) {
+    std::string objection = table.objection(claim.name_space, claim.host);
+    if (!objection.empty() && table.match(claim.host) != nullptr)
+      objection += ", but its requests may go to either Ingress";
+    add(conflicts, claim, std::move(objection));
+  }
   report(protocol::faults::local_name_conflict, conflicts);
   Findings unserved;
   const MonotonicTime now = hub().clock().now();

@@ -91,6 +91,7 @@ Command show_apps(Context* context, protocol::ShowApps request) {
 }
 
 Command accept_risk(Context* context, protocol::AcceptRisk request) {
+  std::ranges::replace(request.verdict, ' ', '-');  // the table prints "loses data"
   const std::optional<apps::Verdict> risk = apps::parse_risk(request.verdict);
   if (!risk && request.verdict != "none")
     co_return refuse({.field = "VERDICT"}, "\"{}\": expected unknown, stops, loses-data or none",

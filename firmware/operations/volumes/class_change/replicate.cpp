@@ -112,8 +112,7 @@ Task<Result<json::Value>> Replication::read_volume() {
   const std::string_view name = class_change::bound_volume(facts_.claim);
   if (name.empty())
     co_return refuse({.field = "NAMESPACE/CLAIM"},
-                     "{} has no volume yet, so there is nothing to copy; create it anew with the "
-                     "class replicated",
+                     "{} has no volume yet, so there is nothing to copy; its events say why",
                      request_.claim);
   co_return co_await get("/api/v1/persistentvolumes/" + http::percent_encode(name));
 }

@@ -54,16 +54,8 @@ const addressLine = (address) => paragraph(/^https?:\/\/[^*]+$/.test(address)
   ? element("a", {href: address, target: "_blank", rel: "noreferrer"}, address)
   : address);
 
-/**
- * Names below home.arpa come last, because they work only with a rule in the router.
- * @param {App} app
- */
-export function addressesOf({addresses}) {
-  /** @type {(address: string) => number} */
-  const rank = (address) => Number(address.includes(".home.arpa"));
-  const sorted = [...addresses].sort((a, b) => rank(a) - rank(b));
-  return sorted.length ? sorted.map(addressLine) : "None";
-}
+/** @type {(app: App) => Child} */
+export const addressesOf = ({addresses}) => addresses.length ? addresses.map(addressLine) : "None";
 
 /**
  * Boards whose loss has the same effect share a row.

@@ -383,6 +383,41 @@ TEST(Pauses, depend_on_the_drain) {
   EXPECT_EQ(pauses({"board-1"}, Outage::drain), "db blocks-drain;web stranded;");
 }
 
+TEST(Warning, names_a_route_that_does_not_arrive) {
+  Scene s;
+  s.web();
+  s.add_ingress({1, 2});
+  EXPECT_EQ(s.app().warning, "The boards do not announce web.local for it.");
+  s.snapshot.local_hosts.hosts = {{"web.local", "shop"}};
+  EXPECT_EQ(s.app().warning, "");
+  s.snapshot.local_hosts.hosts = {{"web.local", "blog"}};
+  EXPECT_THAT(s.app().warning, testing::HasSubstr("blog owns web.local, but the Ingress shop/web"));
+  s.set("Service", "web", "spec: {ports: [{port: 81}]}");
+  EXPECT_THAT(s.app().warning,
+              testing::HasSubstr("a port that the Service shop/web does not have"));
+  s.set("Service", "proxy", "status: {loadBalancer: {ingress: []}}");
+  EXPECT_THAT(s.app().warning, testing::HasSubstr("No Service has the address 10.0.0.200"));
+}
+
+TEST(Warning, names_a_claim_that_gets_no_volume) {
+  Scene s;
+  s.set("PersistentVolumeClaim", "data", "spec: {storageClassName: longhorn}");
+  s.run("ReplicaSet", "web", {0},
+        "volumes: [{name: v, persistentVolumeClaim: {claimName: data}}],");
+  EXPECT_THAT(s.app().warning, testing::HasSubstr("there is no storage class longhorn"));
+}
+
+TEST(Warning, names_the_board_that_is_down_and_blames_no_other) {
+  Scene s;
+  s.web(s.local_claim());
+  s.set("Node", "board-1", "status: {conditions: [{type: Ready, status: Unknown}]}");
+  const App app = s.app();
+  EXPECT_EQ(app.warning, "It has a pod on board-1, which is down now.");
+  ASSERT_EQ(app.failures.size(), 3U);
+  for (const Failure& failure : app.failures)
+    EXPECT_EQ(failure.cause, failure.board == "board-1" ? "local-path" : "board-down");
+}
+
 TEST(EveryCause, has_words_for_the_page) {
   for (int cause = 0; cause <= std::to_underlying(Cause::sole_copy); ++cause) {
     const Failure failure = Finding(static_cast<Cause>(cause)).describe("board-1");

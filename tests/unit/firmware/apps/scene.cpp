@@ -114,10 +114,10 @@ void Scene::expose(const std::string& name) {
 void Scene::add_ingress(const std::vector<int>& controller_boards) {
   run("DaemonSet", "proxy", controller_boards);
   expose("proxy");
-  set("Service", "web", "spec: {selector: {app: web}}");
+  set("Service", "web", "spec: {selector: {app: web}, ports: [{port: 80}]}");
   set("Ingress", "web",
       "spec: {rules: [{host: web.local, http: {paths: [{path: /, backend: {service: {name: "
-      "web}}}]}}]}, status: {loadBalancer: {ingress: [{ip: 10.0.0.200}]}}");
+      "web, port: {number: 80}}}}]}}]}, status: {loadBalancer: {ingress: [{ip: 10.0.0.200}]}}");
 }
 
 void Scene::add_webhook(const std::vector<int>& boards, const std::string& fields) {

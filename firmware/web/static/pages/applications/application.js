@@ -20,6 +20,7 @@ const concerns = (app, {namespace, kind, name}) => namespace === app.namespace &
 
 /** @param {App} app */
 const details = (app) => [
+  app.warning && callout("warning", sentence(app.warning)),
   card("Summary", facts({
     "Kind": `${app.kind} in ${app.namespace}`,
     "State": readiness(app),
@@ -28,7 +29,6 @@ const details = (app) => [
     "If a board dies": verdictBadge(app),
   })),
   card("If a board dies",
-    app.warning && callout("warning", sentence(app.warning)),
     app.failures.length ? failureRows(app) : muted("No single board matters to it."),
     buttons(app.accepted
       ? action("Warn of it again", () => warnAgain(app))

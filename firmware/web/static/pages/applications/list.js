@@ -15,7 +15,7 @@ import {addressesOf, appLink, lastBackup, readiness, verdictBadge} from "../../v
 const appTable = ({apps}) => table(apps, {
   "Application": (app) => [appLink(app), muted(`${app.kind} in ${app.namespace}`)],
   "Addresses": addressesOf,
-  "State": readiness,
+  "State": (app) => [readiness(app), app.warning && muted(app.warning)],
   "Last backup": ({backup}) => lastBackup(backup),
   "If a board dies": verdictBadge,
 }, "There is no application yet.");
