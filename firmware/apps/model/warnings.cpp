@@ -30,7 +30,9 @@ std::string why_no_volume(const Snapshot& snapshot, const json::Value& claim) {
 std::string unready_node_of(const Snapshot& snapshot, const Workload& workload) {
   for (const PodSummary& pod : workload.summary.pods) {
     const kube::ObjectPtr node = snapshot[kube::resources::nodes].get(pod.board);
-    if (node && kube::condition_status(*node, "Ready") != "True") return pod.board;
+    if (node &&
+        (snapshot.facts.is_down(pod.board) || kube::condition_status(*node, "Ready") != "True"))
+      return pod.board;
   }
   return {};
 }

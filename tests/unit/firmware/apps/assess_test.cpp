@@ -411,6 +411,7 @@ TEST(Warning, names_the_board_that_is_down_and_blames_no_other) {
   Scene s;
   s.web(s.local_claim());
   s.set("Node", "board-1", "status: {conditions: [{type: Ready, status: Unknown}]}");
+  s.set("Pod", "web-0", "status: {conditions: [{type: Ready, status: 'False'}]}");
   const App app = s.app();
   EXPECT_EQ(app.warning, "It has a pod on board-1, which is down now.");
   ASSERT_EQ(app.failures.size(), 3U);

@@ -40,7 +40,7 @@ TEST(CommandRequest, offers_only_these_commands_and_fields) {
       "board replace: NAME role with address no-drain force",
       "board reset: BOARD no-drain force",
       "board uncordon: BOARD",
-      "deploy: FILE namespace force-conflicts remove",
+      "deploy: FILE* namespace force-conflicts remove",
       "address remove:",
       "address set: IP",
       "certs rotate: finish force",
