@@ -191,6 +191,12 @@ class Deployer {
   Task<Result<DeployAction>> try_removal(DeployedObject each) {
     if (each.stored.is_null()) co_return DeployAction::absent;
     if (each.holds_data()) co_return DeployAction::keep;
+    // Its controller may not have marked the claims as its own yet.
+    if (text_at(each.stored, "spec", "persistentVolumeClaimRetentionPolicy", "whenDeleted") ==
+        "Delete")
+      co_return refuse(
+          "it owns its claims, whose data would be deleted with it; deploy it with whenDeleted: "
+          "Retain first");
     for (const json::Value& claim : claims_) {
       if (std::ranges::contains(kube::owners_of(claim), kube::uid_of(each.stored),
                                 &kube::OwnerReference::uid))
