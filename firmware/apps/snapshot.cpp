@@ -91,6 +91,9 @@ void Snapshot::add(const kube::Resource& resource, json::Value object) {
   if (resource == resources::replica_sets && json::get_int(object, "spec", "replicas") == 0 &&
       kube::controller_of(object))
     json::erase(object, {"spec", "template"});
+  // Until the volume exists, that choice can be undone. Its pod may then preempt pods elsewhere.
+  if (resource == resources::claims)
+    json::erase(object, {"metadata", "annotations", scheduler::selected_node});
   stores_.at(resource.plural).put(std::move(object));
 }
 

@@ -155,6 +155,7 @@ TEST(Apps, seeds_that_found_bugs) {
   check_seed(43);   // the owner's NoExecute taint prevented the eviction from a dead node
   check_seed(61);   // a StatefulSet in a rollout got its new template, not the predicted old one
   check_seed(192);  // a pod that was preempted for anti-affinity came back before the preemptor
+  check_seed(319);  // a pod whose volume was being made on the dead board preempted elsewhere
 }
 
 TEST(Apps, a_seed_repeats) {
