@@ -49,3 +49,10 @@ foreach(example ${CMAKE_SOURCE_DIR}/config/board-1.ini ${CMAKE_SOURCE_DIR}/confi
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${example})
 endforeach()
 configure_file(settings/examples.h.in ${CMAKE_BINARY_DIR}/generated/firmware/operations/settings/examples.h @ONLY)
+
+foreach(part folder transfer export import)
+  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/migration/${part}/CMakeLists.txt)
+    add_subdirectory(migration/${part})
+    target_link_libraries(tripod_operations PUBLIC tripod_migration_${part})
+  endif()
+endforeach()

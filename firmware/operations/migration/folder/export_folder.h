@@ -1,0 +1,64 @@
+#pragma once
+// The folder that `tripod export` writes and `tripod import` reads. While it is open, no other
+// command can open it. Loop thread only; the calls that are no tasks block.
+
+#include <map>
+#include <span>
+
+#include "firmware/operations/context.h"
+#include "firmware/operations/migration/folder/export_index.h"
+#include "platform/linux/files/locked_folder.h"
+
+namespace tripod::operations {
+
+struct ExportContents {
+  /// As the old cluster's API gave them, with the user's edits.
+  std::vector<json::Value> objects;
+  std::vector<std::string> edits;  // "objects/... was changed"
+};
+
+enum class ExportEdits : std::uint8_t { refused, accepted };
+
+class ExportFolder {
+ public:
+  /// Makes the folder if need be, and closes it to other users. Fails if it has other files than
+  /// an export, or if its file system cannot keep it private.
+  static Result<ExportFolder> open_for_export(os::Storage& storage, const std::string& path);
+  /// Fails unless it has a complete export. It may be read-only.
+  static Result<ExportFolder> open_for_import(os::Storage& storage, const std::string& path);
+
+  const std::string& path() const { return path_; }
+  bool is_private() const { return lock_.is_private(); }
+  const ExportIndex& index() const { return index_; }
+  /// `claim` is "namespace/name".
+  std::string archive_path(std::string_view claim) const;
+
+  /// Records the progress durably, and marks the export as incomplete. It precedes all other writes.
+  Result<> save_index(ExportIndex index);
+  /// Replaces all objects. Every run that is to finish() calls it.
+  Result<> save_objects(std::span<const json::Value> objects);
+  /// Makes the folder of archive_path(), and returns that path.
+  Result<std::string> prepare_archive(std::string_view claim);
+  /// Writes the checksums, and marks the export as complete.
+  Result<> finish();
+
+  /// Verifies all of a complete export but the archives' content.
+  Result<ExportContents> read_contents(ExportEdits edits) const;
+  /// Reads the whole archive. Fails if it is damaged, or could write outside its claim.
+  Task<Result<>> verify_archive(Context* context, ExportedClaim claim) const;
+
+ private:
+  ExportFolder(os::Storage& storage, std::string path, linux_os::LockedFolder lock)
+      : storage_(&storage), path_(std::move(path)), lock_(std::move(lock)) {}
+
+  std::string path_of(std::string_view file) const;
+  Result<> read_index();
+
+  os::Storage* storage_;
+  std::string path_;
+  linux_os::LockedFolder lock_;
+  ExportIndex index_;
+  std::map<std::string, std::string> checksums_;  // of what save_objects() has written, by file
+};
+
+}  // namespace tripod::operations
