@@ -1,7 +1,7 @@
 """The dependency diagram of the house: who may include and link whom.
 
-cli, main -> appliance, console -> operations -> management -> node -> apps, update, balancer, alerts, fencing, storage, kubelet, network, scheduler,
-controllers -> election, apiserver -> kube, etcd -> platform
+cli, main -> appliance, console -> operations -> management -> node -> apps, migration, update, balancer, alerts, fencing, storage, kubelet,
+network, scheduler, controllers -> election, apiserver -> kube, etcd -> platform
 """
 
 import re
@@ -63,6 +63,7 @@ FIRMWARE = {
 FIRMWARE["firmware/update"] = PLAIN | {"platform/boards", "firmware/kube", "firmware/apiserver"}
 FIRMWARE["firmware/apps"] = PLAIN | {"firmware/protocol", "firmware/health", "firmware/kube", "firmware/apiserver", "firmware/controllers",
                                      "firmware/scheduler", "firmware/kubelet"}
+FIRMWARE["firmware/migration"] = PLAIN | {"firmware/kube", "firmware/apiserver", "firmware/network"}
 COMPOSED = set(PLATFORM) | set(FIRMWARE)
 FIRMWARE |= {
     "firmware/node": COMPOSED,
