@@ -101,7 +101,7 @@ ROOMS = {
                            "resources", "custom", "discovery", "doors", "usage", "aggregation", "audit", "fairness", "."),
     "firmware/kube": (".", "values", "match", "schema", "structural", "cel", "decode", "protobuf", "patch", "fields", "defaults", "quota",
                       "validation", "openapi",
-                      "bootstrap", "client"),
+                      "bootstrap", "dns", "client"),
 }
 
 # Deciding code: files -> the only places they may include from.
