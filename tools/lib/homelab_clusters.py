@@ -56,7 +56,8 @@ def add_control_plane(machine: Machine, machines: list[Machine], home: Path) -> 
         advertise_address=machine.address, secure_port=API_PORT, tls_cert_file=own / "apiserver.crt", tls_private_key_file=own / "apiserver.key",
         client_ca_file=ca, service_account_issuer="https://kubernetes.default.svc.cluster.local", service_account_key_file=token_key,
         service_account_signing_key_file=token_key, service_cluster_ip_range=SERVICE_CIDR, authorization_mode="Node,RBAC",
-        enable_admission_plugins="NodeRestriction", allow_privileged=True))
+        enable_admission_plugins="NodeRestriction", allow_privileged=True, kubelet_preferred_address_types="InternalIP",
+        kubelet_client_certificate=home / "pki/admin.crt", kubelet_client_key=home / "pki/admin.key"))
     machine.add_service("kube-controller-manager", *flags(
         kubeconfig=kubeconfig(machine, home, "system:kube-controller-manager"), use_service_account_credentials=True, root_ca_file=ca,
         service_account_private_key_file=token_key, flex_volume_plugin_dir="/var/lib/volume-plugins"))
@@ -77,7 +78,7 @@ def add_node(machine: Machine, machines: list[Machine], home: Path) -> None:
             "apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration", "cgroupRoot": f"/{machine.group}",
             "containerRuntimeEndpoint": f"unix://{machine.disk}/containerd.sock", "cgroupDriver": "cgroupfs", "failSwapOn": False, "oomScoreAdj": 0,
             "makeIPTablesUtilChains": False, "volumePluginDir": "/var/lib/volume-plugins", "clusterDNS": ["10.96.0.10"],
-            "clusterDomain": "cluster.local"}))))
+            "clusterDomain": "cluster.local", "authentication": {"x509": {"clientCAFile": str(home / "pki/ca.crt")}}}))))
     machine.add_service("kube-proxy", *flags(
         kubeconfig=kubeconfig(machine, home, "system:kube-proxy"), proxy_mode="nftables", cluster_cidr=CLUSTER_CIDR, oom_score_adj=0,
         conntrack_max_per_core=0, conntrack_tcp_timeout_established="0s", conntrack_tcp_timeout_close_wait="0s"))
