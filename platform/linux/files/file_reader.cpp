@@ -64,7 +64,7 @@ Result<std::unique_ptr<os::FileReader>> make_reader(int descriptor, const std::s
 }  // namespace
 
 Result<std::unique_ptr<os::FileReader>> open_file(const std::string& path) {
-  return make_reader(::open(path.c_str(), O_RDONLY | O_CLOEXEC), path);
+  return make_reader(::open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC), path);
 }
 
 Result<std::unique_ptr<os::FileReader>> open_file_in_root(const std::string& root,

@@ -16,8 +16,8 @@ class LockedFolder {
 
   /// Whether its mode admits only its owner.
   bool is_private() const;
-  /// Fails if the file system does not keep the mode.
-  Result<> make_private() const;
+  /// False if it is another user's, or if its file system does not keep modes.
+  bool make_private() const;
   /// All but the folders below `subfolder`, sorted, with paths that begin with `subfolder`.
   Result<std::vector<std::string>> list_files(const std::string& subfolder) const;
   /// It follows no symbolic link. The subfolder may be missing.

@@ -7,6 +7,7 @@
 
 #include "firmware/operations/context.h"
 #include "firmware/operations/migration/folder/export_index.h"
+#include "firmware/operations/migration/transfer/archive_summary.h"
 #include "platform/linux/files/locked_folder.h"
 
 namespace tripod::operations {
@@ -42,23 +43,30 @@ class ExportFolder {
   /// Writes the checksums, and marks the export as complete.
   Result<> finish();
 
-  /// Verifies all of a complete export but the archives' content.
+  /// Verifies all of a complete export but its archives.
   Result<ExportContents> read_contents(ExportEdits edits) const;
   /// Reads the whole archive. Fails if it is damaged, or could write outside its claim.
-  Task<Result<>> verify_archive(Context* context, ExportedClaim claim) const;
+  Task<Result<ArchiveSummary>> verify_archive(Context* context, ExportedClaim claim) const;
 
  private:
+  using Checksums = std::map<std::string, std::string, std::less<>>;  // in hex, by file
+
   ExportFolder(os::Storage& storage, std::string path, linux_os::LockedFolder lock)
       : storage_(&storage), path_(std::move(path)), lock_(std::move(lock)) {}
 
   std::string path_of(std::string_view file) const;
+  Result<> write_index(ExportIndex index);
   Result<> read_index();
+  Result<Checksums> read_checksums() const;
+  Result<Bytes> read_verified(const Checksums& checksums, std::string_view file) const;
+  Result<ExportContents> read_objects(const Checksums& checksums, ExportEdits policy) const;
+  Result<std::vector<std::string>> unlisted_archives() const;
 
   os::Storage* storage_;
   std::string path_;
   linux_os::LockedFolder lock_;
   ExportIndex index_;
-  std::map<std::string, std::string> checksums_;  // of what save_objects() has written, by file
+  Checksums checksums_;  // of what this run has written
 };
 
 }  // namespace tripod::operations

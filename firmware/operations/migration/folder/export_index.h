@@ -9,6 +9,9 @@
 namespace tripod::operations {
 
 inline constexpr std::int64_t export_format = 1;
+inline constexpr std::string_view export_index_file = "export.json";
+inline constexpr std::string_view export_source_file = "source.jsonl";
+inline constexpr std::string_view export_checksums_file = "SHA256SUMS";
 
 struct ExportedClaim {
   std::string claim = {};   // "namespace/name"
@@ -73,5 +76,10 @@ struct ExportIndex {
 
 Result<ExportIndex> parse_export_index(std::string_view text);
 std::string serialize_export_index(const ExportIndex& index);
+
+/// Different names stay different, also on file systems that ignore case.
+std::string export_file_name(std::string_view name);
+/// "volumes/namespace/name.tar".
+std::string export_archive_file(std::string_view claim);
 
 }  // namespace tripod::operations
