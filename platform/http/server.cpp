@@ -13,6 +13,9 @@ constexpr std::string_view http2_preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 constexpr Duration sweep_interval_min = 1s;  // time limits are this exact
 constexpr Duration finishing_max = 5s;       // for the peer to close after our last word
 constexpr Duration handshake_max = 10s;
+// Replaces finishing_max for a peer that may read slowly. Megabytes can still be on their way to it,
+// and a closed socket answers its next ping with a reset, which discards them (RFC 9112, 9.6).
+constexpr Duration lingering_max = 1h;
 
 }  // namespace
 
@@ -146,7 +149,10 @@ void Server::remove(Entry& entry) {
 
 MonotonicTime Server::deadline_of(const Entry& entry) const {
   const Connection& connection = *entry.connection;
-  if (connection.closing()) return connection.phase_since() + finishing_max;
+  if (connection.closing()) {
+    const bool lingers = connection.protocol() != nullptr && connection.protocol()->is_patient();
+    return connection.phase_since() + (lingers ? lingering_max : finishing_max);
+  }
   switch (connection.phase()) {
     case Phase::head: return connection.phase_since() + limits_.header_timeout;
     case Phase::body: return connection.phase_since() + limits_.body_timeout;

@@ -20,6 +20,7 @@ using websocket::Opcode;
 
 constexpr std::size_t outbox_bytes_max = 256 * 1024;
 constexpr std::size_t status_bytes_max = 64 * 1024;
+constexpr std::size_t heartbeat_interval_bytes = 128 * 1024;
 
 constexpr std::string_view commands_by_spdy = "v4.channel.k8s.io";
 constexpr std::string_view ports_by_websocket = "SPDY/3.1+portforward.k8s.io";
@@ -61,6 +62,14 @@ class Translator : protected websocket::Sink {
   virtual void end_of_node() { close(); }
   /// Whether the node listens already.
   virtual Task<Result<>> node_ready() { co_return Result<>{}; }
+  /// kubectl gives up after a minute without a pong, but in a slow transfer its pings and their
+  /// answers wait behind megabytes. So pongs also go unasked, with the data (RFC 6455, 5.5.3).
+  void count_for_heartbeat(std::size_t bytes) {
+    bytes_since_heartbeat_ += bytes;
+    if (bytes_since_heartbeat_ < heartbeat_interval_bytes || to_client.is_full()) return;
+    bytes_since_heartbeat_ = 0;
+    on_ping({});
+  }
 
   async::Outbox to_client{outbox_bytes_max};
   async::Outbox to_node{outbox_bytes_max};
@@ -77,7 +86,7 @@ class Translator : protected websocket::Sink {
  private:
   /// A client that does not read gets no more answers; the next ping will do (RFC 6455, 5.5.3).
   void on_ping(BytesView payload) override {
-    if (to_client.is_full()) return;
+    if (closed_ || to_client.is_full()) return;
     websocket::append_head(to_client.bytes(), Opcode::pong, payload.size());
     to_client.bytes() += payload;
     to_client.notify();
@@ -85,6 +94,7 @@ class Translator : protected websocket::Sink {
   void on_close() override { close(); }
 
   websocket::Reader frames_{*this};
+  std::size_t bytes_since_heartbeat_ = 0;
   bool closed_ = false;
 };
 
@@ -346,6 +356,7 @@ Task<void> hear_client(Translator* translator, http::Exchange* client) {
     auto piece = co_await client->read();
     if (!piece || !*piece || !translator->from_client(**piece)) break;
     client->forget_body();
+    translator->count_for_heartbeat((*piece)->size());
     if (!co_await translator->to_node.room()) break;
   }
   translator->to_node.close();
@@ -356,6 +367,7 @@ Task<void> hear_node(Translator* translator, http::Call* node) {
     auto piece = co_await node->read();
     if (!piece || !*piece || !translator->from_node(**piece)) break;
     if (!co_await translator->to_client.room()) co_return;
+    translator->count_for_heartbeat((*piece)->size());
   }
   translator->end_of_node();
 }

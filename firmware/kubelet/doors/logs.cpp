@@ -5,6 +5,7 @@
 #include "firmware/kube/values/seconds.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
+#include "platform/http/patience.h"
 
 namespace tripod::kubelet {
 namespace {
@@ -157,6 +158,7 @@ Task<void> serve_log(http::Exchange* exchange, const LogSource* source, Query qu
     });
   }
   Reader reader(wishes);
+  exchange->set_body_limit(http::no_haste);
   exchange->respond({200, {{"content-type", "text/plain"}}});
   while (!reader.done()) {
     const bool runs = source->runs();  // before it is read: nothing is missed

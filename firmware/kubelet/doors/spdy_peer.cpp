@@ -1,8 +1,7 @@
 #include "firmware/kubelet/doors/spdy_peer.h"
 
-#include <limits>
-
 #include "platform/async/child_scope.h"
+#include "platform/http/patience.h"
 
 namespace tripod::kubelet {
 namespace {
@@ -22,7 +21,7 @@ Task<void> SpdyPeer::serve(std::string protocol) {
                         share("unable to upgrade: expected " + protocol + " over SPDY/3.1"));
     co_return;
   }
-  exchange_.set_body_limit(std::numeric_limits<std::size_t>::max());
+  exchange_.set_body_limit(http::no_haste);
   exchange_.respond({101, {{"upgrade", "SPDY/3.1"}, {"x-stream-protocol-version", protocol}}});
   async::ChildScope writing(co_await async::current_scope());
   writing.spawn(write());

@@ -93,6 +93,7 @@ bool ServerSession::on_head() {
   first_ = false;
   request_ended_ = false;
   response_ended_ = false;
+  lingers_ = false;
   keep_alive_ = parser_.at_least_1_1() && parser_.keep_alive();
   start_pending_ = true;
   return false;
@@ -220,6 +221,7 @@ void ServerSession::produce_body(Bytes& out, std::size_t bytes_max) {
 
 void ServerSession::produce_end(Bytes& out) {
   response_ended_ = true;
+  lingers_ = switched_ || stream_->is_patient();
   if (framing_ == Framing::chunked) {
     out += "0\r\n";
     append_fields(out, stream_->out.trailers());

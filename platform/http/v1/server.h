@@ -21,7 +21,7 @@ class ServerSession final : public Protocol, public ParserSink, public ServerStr
   void produce(Bytes& out, std::size_t bytes_max) override;
   bool wants_close() const override { return ended_; }
   bool wants_data() const override;
-  bool is_patient() const override { return stream_ && stream_->is_patient(); }
+  bool is_patient() const override { return ended_ ? lingers_ : stream_ && stream_->is_patient(); }
   void connection_lost(Error reason) override;
   bool at_rest() const override { return !stream_; }
   Phase phase() const override;
@@ -78,6 +78,7 @@ class ServerSession final : public Protocol, public ParserSink, public ServerStr
   bool mute_ = false;      // the current exchange says nothing any more
   bool close_ = false;     // after what is being said
   bool ended_ = false;
+  bool lingers_ = false;  // the peer may take long to read the end of the last response
 };
 
 }  // namespace tripod::http::v1
