@@ -1,6 +1,9 @@
 #include "platform/websocket/frames.h"
 
 #include <algorithm>
+#include <bit>
+#include <cstring>
+#include <span>
 
 #include "platform/base/hash/sha1.h"
 
@@ -10,10 +13,28 @@ namespace {
 
 constexpr std::size_t control_bytes_max = 125;
 
+std::size_t mask_size(BytesView head) {
+  return (head[1] & 0x80) != 0 ? sizeof(Mask) : 0;
+}
+
+/// `offset` is where `data` begins in the frame's payload.
+void apply_mask(std::span<char> data, Mask mask, std::size_t offset) {
+  std::array<char, sizeof(std::uint64_t)> key{};
+  for (std::size_t i = 0; i < key.size(); ++i) key[i] = mask[(offset + i) % mask.size()];
+  const auto wide_key = std::bit_cast<std::uint64_t>(key);
+  for (; data.size() >= key.size(); data = data.subspan(key.size())) {
+    std::uint64_t word = 0;
+    std::memcpy(&word, data.data(), sizeof(word));
+    word ^= wide_key;
+    std::memcpy(data.data(), &word, sizeof(word));
+  }
+  for (std::size_t i = 0; i < data.size(); ++i) data[i] = static_cast<char>(data[i] ^ key[i]);
+}
+
 /// Of a head whose first two bytes are there.
 std::size_t head_size(BytesView head) {
   const int length = head[1] & 127;
-  return 2 + 4 + (length == 126 ? 2U : length == 127 ? 8U : 0U);
+  return 2 + mask_size(head) + (length == 126 ? 2U : length == 127 ? 8U : 0U);
 }
 
 }  // namespace
@@ -36,19 +57,20 @@ Result<> Reader::receive(BytesView data) {
 
 Result<> Reader::begin_frame() {
   const auto first = static_cast<std::uint8_t>(head_[0]);
-  const std::size_t bytes = head_.size() - 6;  // of a longer length
+  const std::size_t bytes = head_.size() - 2 - mask_size(head_);  // of a longer length
   payload_left_ = bytes == 0 ? head_[1] & 127 : 0;
   for (std::size_t i = 0; i < bytes; ++i) {
     payload_left_ = payload_left_ << 8 | static_cast<std::uint8_t>(head_[2 + i]);
   }
-  std::copy_n(head_.end() - 4, 4, mask_.begin());
-  const bool masked = (head_[1] & 0x80) != 0;
+  const bool masked = mask_size(head_) > 0;
+  if (masked) std::copy_n(head_.end() - 4, 4, mask_.begin());
   const auto opcode = static_cast<Opcode>(first & 15);
   const bool control = (first & 8) != 0;
   const bool known =
       opcode <= Opcode::binary || (opcode >= Opcode::close && opcode <= Opcode::pong);
-  if (!masked || !known || (first & 0x70) != 0 || (control && payload_left_ > control_bytes_max))
-    return fail(ErrorCode::invalid, "no WebSocket frame of a client");
+  if (masked != (sender_ == Sender::client) || !known || (first & 0x70) != 0 ||
+      (control && payload_left_ > control_bytes_max))
+    return fail(ErrorCode::invalid, "invalid WebSocket frame");
   head_.clear();
   control_.clear();
   opcode_ = opcode;
@@ -61,11 +83,17 @@ Result<> Reader::begin_frame() {
 }
 
 void Reader::take_payload(BytesView& data) {
-  Bytes piece(data.substr(
+  BytesView piece(data.substr(
       0, static_cast<std::size_t>(std::min<std::uint64_t>(payload_left_, data.size()))));
   data.remove_prefix(piece.size());
   payload_left_ -= piece.size();
-  for (char& c : piece) c = static_cast<char>(c ^ mask_[masked_++ % 4]);
+  Bytes unmasked;
+  if (sender_ == Sender::client) {
+    unmasked = piece;
+    apply_mask(unmasked, mask_, masked_);
+    masked_ += piece.size();
+    piece = unmasked;
+  }
   inside_ = payload_left_ > 0;
   if (opcode_ <= Opcode::binary) return sink_.on_message(piece, std::exchange(begins_, false));
   control_ += piece;
@@ -85,6 +113,14 @@ void append_head(Bytes& out, Opcode opcode, std::size_t size) {
   for (int shift = large ? 56 : 8; shift >= 0; shift -= 8) {
     out += static_cast<char>(std::uint64_t{size} >> shift & 255);
   }
+}
+
+void append_masked(Bytes& out, Opcode opcode, BytesView payload, Mask mask) {
+  const std::size_t length_at = out.size() + 1;
+  append_head(out, opcode, payload.size());
+  out[length_at] = static_cast<char>(out[length_at] | 0x80);
+  out.append(mask.data(), mask.size()).append(payload);
+  apply_mask(std::span(out).last(payload.size()), mask, 0);
 }
 
 std::string accept_key(std::string_view key) {

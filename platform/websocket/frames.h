@@ -1,6 +1,5 @@
 #pragma once
-// WebSocket frames (RFC 6455, section 5) on the server's side. Messages pass piece by piece as they
-// come. Pure.
+// WebSocket frames (RFC 6455, section 5). Messages pass piece by piece as they come. Pure.
 
 #include <array>
 #include <string>
@@ -11,6 +10,9 @@
 namespace tripod::websocket {
 
 enum class Opcode : std::uint8_t { more = 0, text = 1, binary = 2, close = 8, ping = 9, pong = 10 };
+
+enum class Sender : std::uint8_t { client, server };
+using Mask = std::array<char, 4>;
 
 /// Called from within Reader::receive.
 class Sink {
@@ -25,8 +27,8 @@ class Sink {
 
 class Reader {
  public:
-  explicit Reader(Sink& sink) : sink_(sink) {}
-  /// Fails with `invalid` on what no client may send.
+  explicit Reader(Sink& sink, Sender sender = Sender::client) : sink_(sink), sender_(sender) {}
+  /// Fails with `invalid` on what that side may not send.
   Result<> receive(BytesView data);
 
  private:
@@ -34,10 +36,11 @@ class Reader {
   void take_payload(BytesView& data);
 
   Sink& sink_;
+  Sender sender_;
   Bytes head_;  // of a frame, as far as it has come
   Bytes control_;
   std::uint64_t payload_left_ = 0;
-  std::array<char, 4> mask_{};
+  Mask mask_{};
   std::size_t masked_ = 0;  // bytes of this frame
   Opcode opcode_ = Opcode::more;
   bool inside_ = false;  // a frame
@@ -46,6 +49,8 @@ class Reader {
 
 /// The head of a whole message or control frame of so many bytes, which are to follow it.
 void append_head(Bytes& out, Opcode opcode, std::size_t size);
+/// A whole frame of a client. Each needs a new, unpredictable mask.
+void append_masked(Bytes& out, Opcode opcode, BytesView payload, Mask mask);
 
 /// Sec-WebSocket-Accept for a Sec-WebSocket-Key (section 4.2.2).
 std::string accept_key(std::string_view key);

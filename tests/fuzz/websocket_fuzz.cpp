@@ -1,4 +1,4 @@
-// What a client says after its connection became a WebSocket: the same messages however the bytes
+// What either side says after its connection became a WebSocket: the same messages however the bytes
 // are cut.
 
 #include "platform/base/check.h"
@@ -21,9 +21,9 @@ struct Trace final : websocket::Sink {
   std::string text;
 };
 
-std::string told(BytesView input, std::size_t piece) {
+std::string told(BytesView input, std::size_t piece, websocket::Sender sender) {
   Trace trace;
-  websocket::Reader reader(trace);
+  websocket::Reader reader(trace, sender);
   while (!input.empty()) {
     const BytesView next = input.substr(0, piece);
     input.remove_prefix(next.size());
@@ -38,6 +38,7 @@ std::string told(BytesView input, std::size_t piece) {
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const BytesView input(reinterpret_cast<const char*>(data), size);
-  CHECK(told(input, size) == told(input, 1));
+  for (const auto sender : {websocket::Sender::client, websocket::Sender::server})
+    CHECK(told(input, size, sender) == told(input, 1, sender));
   return 0;
 }

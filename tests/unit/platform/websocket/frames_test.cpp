@@ -68,6 +68,28 @@ TEST(WebSocket, writes_heads_of_every_size) {
   EXPECT_EQ(head(65536), "827f0000000000010000");
 }
 
+TEST(WebSocket, a_client_masks_its_frames) {
+  const Mask mask{'\x37', '\xfa', '\x21', '\x3d'};
+  Bytes out;
+  append_masked(out, Opcode::text, "Hello", mask);
+  EXPECT_EQ(out, hello);
+  const Bytes large(70'001, 'x');
+  append_masked(out, Opcode::binary, large, mask);
+  Notes notes;
+  Reader reader(notes);
+  for (std::size_t at = 0; at < out.size(); at += 21)
+    ASSERT_TRUE(reader.receive(out.substr(at, 21)));
+  EXPECT_EQ(notes.text, "|Hello|" + large);
+}
+
+TEST(WebSocket, a_server_must_not_mask_its_frames) {
+  Notes notes;
+  Reader reader(notes, Sender::server);
+  ASSERT_TRUE(reader.receive(Bytes("\x81\x05Hello\x88\x00", 9)));
+  EXPECT_EQ(notes.text, "|Hello<close>");
+  EXPECT_FALSE(reader.receive(hello));
+}
+
 TEST(WebSocket, proves_that_it_read_the_key) {
   EXPECT_EQ(accept_key("dGhlIHNhbXBsZSBub25jZQ=="), "s3pPLMBiTxaQ9kYGzzhZRbK+xOo=");
 }
