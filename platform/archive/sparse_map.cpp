@@ -22,9 +22,9 @@ Result<std::uint64_t> map_number(std::string_view digits) {
 }  // namespace
 
 Result<> SparseMap::add_number(std::string_view digits) {
-  if (numbers_.size() == 2 * extents_max) {
+  if (numbers_.size() == 2 * extents_max_) {
     return fail(ErrorCode::too_large,
-                std::format("a sparse file has more than {} parts", extents_max));
+                std::format("a sparse file has more than {} parts", extents_max_));
   }
   numbers_.push_back(TRY(map_number(digits)));
   return {};

@@ -25,6 +25,8 @@ class SparseMap {
     std::uint64_t data_bytes = 0;
   };
 
+  explicit SparseMap(std::size_t limit = extents_max) : extents_max_(limit) {}
+
   /// `key` is without "GNU.sparse.".
   Result<> add_record(std::string_view key, std::string_view value);
   /// Whether the map goes on in the next block of the member's content.
@@ -39,6 +41,7 @@ class SparseMap {
  private:
   Result<> add_number(std::string_view digits);
 
+  std::size_t extents_max_;
   std::string path_;
   std::uint64_t file_bytes_ = 0;
   bool is_in_content_ = false;

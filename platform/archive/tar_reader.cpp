@@ -153,7 +153,22 @@ Result<> TarReader::add(BytesView piece) {
       TRY(read_header(std::exchange(block_, {})));
     }
   }
+  if (options_.is_strict && piece.find_first_not_of('\0') != BytesView::npos)
+    return broken("data follows its end");
   return {};
+}
+
+/// Implementations differ in which header wins if several give a member's name.
+Result<> TarReader::check_header_order(char type) {
+  if (type == 'g') return broken("it has a global extended header");
+  if (type != 'x' && type != 'L' && type != 'K') {
+    extension_types_.clear();
+    return {};
+  }
+  extension_types_ += type;
+  if (extension_types_.size() == 1 || extension_types_ == "KL" || extension_types_ == "LK")
+    return {};
+  return broken("an entry has several extended headers");
 }
 
 Result<> TarReader::read_header(BytesView header) {
@@ -166,8 +181,10 @@ Result<> TarReader::read_header(BytesView header) {
   const char type = header[type_offset];
   if (!size || *size < 0) return broken("a size that is no number");
   left_ = static_cast<std::uint64_t>(*size);
+  if (options_.is_strict) TRY(check_header_order(type));
   if (type == 'x' || type == 'L' || type == 'K') {
-    if (left_ > extension_bytes_max) return broken("a name or an attribute is too long");
+    if (left_ > options_.extended_header_bytes_max)
+      return broken("a name or an attribute is too long");
     content_ = type == 'x' ? Content::pax : type == 'L' ? Content::long_path : Content::long_target;
   } else if (type == 'g') {  // for all members: nothing that matters here
     content_ = Content::skipped;
@@ -197,6 +214,9 @@ Result<> TarReader::read_header(BytesView header) {
     if (type == 'S')
       return fail(ErrorCode::unsupported, "a sparse file in GNU's old format; use tar --posix");
     member.kind = kind_of(type, member.path.ends_with('/'));
+    const bool is_file = member.kind == Member::Kind::file && !member.path.ends_with('/');
+    if (options_.is_strict && !is_file && left_ > 0)
+      return broken("an entry that is no file has content");
     // Of the others it is a figure, and no content follows.
     if (member.kind != Member::Kind::file && member.kind != Member::Kind::other) left_ = 0;
     TRY(begin_member(std::move(member)));
@@ -299,7 +319,7 @@ Result<> TarReader::take_pax(std::string_view key, std::string_view value) {
       return broken("the extended attributes of one entry are too large");
     next_.attributes.emplace_back(key.substr(attribute.size()), value);
   } else if (key.starts_with(sparse)) {
-    if (!sparse_) sparse_.emplace();
+    if (!sparse_) sparse_.emplace(options_.sparse_extents_max);
     return sparse_->add_record(key.substr(sparse.size()), value);
   } else if (value.empty()) {
     return {};  // as the header says

@@ -55,19 +55,31 @@ class TarReader {
     virtual Result<> on_hole(std::uint64_t bytes);
   };
 
+  struct Options {
+    /// Refuses what implementations of tar read differently. It is for checking an archive that
+    /// another program will unpack.
+    bool is_strict = false;
+    std::size_t extended_header_bytes_max = extension_bytes_max;
+    std::size_t sparse_extents_max = SparseMap::extents_max;
+  };
+
   /// `visitor` outlives the reader.
   explicit TarReader(Visitor& visitor) : visitor_(visitor) {}
+  TarReader(Visitor& visitor, Options options) : visitor_(visitor), options_(options) {}
 
   /// Fails with `invalid` for what is no tar, `unsupported` for sparse files in GNU's old format.
   Result<> add(BytesView piece);
   /// Whether the archive may end here. What follows its end does not count, and as in Go's
   /// archive/tar the padding of the last member may be missing.
   bool complete() const { return ended_ || (left_ == 0 && block_.empty()); }
+  /// Whether the block of zeros that marks the end has come.
+  bool has_ended() const { return ended_; }
 
  private:
   enum class Content : std::uint8_t { skipped, visited, sparse, pax, long_path, long_target };
 
   Result<> read_header(BytesView header);
+  Result<> check_header_order(char type);
   Result<> begin_member(Member member);
   Result<> read_sparse(BytesView piece);
   Result<> begin_extents(std::uint64_t data_bytes);
@@ -76,6 +88,7 @@ class TarReader {
   Result<> take_pax(std::string_view key, std::string_view value);
 
   Visitor& visitor_;
+  Options options_;
   Bytes block_;      // a header that is not whole yet
   Bytes extension_;  // the content of a member that says something of the next one
   Content content_ = Content::skipped;
@@ -85,6 +98,7 @@ class TarReader {
   std::vector<SparseMap::Extent> extents_;  // the rest of a sparse file, the next one last
   // What was said of the next member:
   Member next_;
+  std::string extension_types_;      // of its extended headers, if the reader is strict
   std::optional<SparseMap> sparse_;  // until its data begins
   std::size_t attribute_bytes_ = 0;  // over all of its extended headers
   bool has_size_ = false;

@@ -13,6 +13,7 @@
 #include <format>
 
 #include "platform/linux/descriptor.h"
+#include "platform/linux/files/resume_file.h"
 #include "platform/linux/uv_handle.h"
 
 namespace tripod::linux_os {
@@ -107,6 +108,15 @@ Result<std::unique_ptr<os::FileWriter>> FileStorage::create_file(const std::stri
       ::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode), path);
   if (!writer->open()) return failed("writing", path);
   return writer;
+}
+
+Result<std::unique_ptr<os::FileWriter>> resume_file(const std::string& path,
+                                                    std::uint64_t kept_bytes, unsigned mode) {
+  Descriptor file(
+      ::open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW | O_CLOEXEC, mode));
+  if (!file || ::ftruncate(file.get(), static_cast<off_t>(kept_bytes)) != 0)
+    return failed("writing", path);
+  return std::make_unique<Writer>(file.release(), path);
 }
 
 Result<> FileStorage::rename_file(const std::string& from, const std::string& to) {

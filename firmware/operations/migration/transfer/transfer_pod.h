@@ -33,7 +33,7 @@ class TransferPod {
   Task<Result<>> check_running();
   /// Deletes the pod, and waits until it is gone. Also works in a cancelled scope.
   Task<Result<>> remove();
-  /// Removes the other transfer pods that can write to the claim, and waits until they are gone.
+  /// Removes the other pods of this purpose that have the claim, and waits until they are gone.
   Task<Result<>> remove_other_writers(std::string claim);
 
   /// Fills in the request's namespace, pod and container.
@@ -46,6 +46,7 @@ class TransferPod {
 
  private:
   Task<Result<json::Value>> submit(std::string query);
+  Task<Result<>> delete_by_name(std::string uid);
   Task<Result<TransferPodState>> read_state();
   Task<std::string> latest_warning();
   Task<Result<>> probe_tools();

@@ -4,5 +4,6 @@ tripod_test(firmware_operations_test LABEL unit
   DEPS tripod_cli tripod_node_config dep_lzma)
 
 tripod_test(firmware_objects_test LABEL unit SOURCES manifest_test.cpp objects_test.cpp DEPS tripod_operations)
+tripod_test(migration_transfer_test LABEL unit SOURCES migration/transfer_test.cpp DEPS tripod_operations)
 tripod_test(firmware_settings_test LABEL unit SOURCES settings_test.cpp DEPS tripod_operations)
 tripod_test(firmware_class_change_test LABEL unit SOURCES class_change_test.cpp DEPS tripod_operations)
