@@ -13,7 +13,7 @@ constexpr std::string_view http2_preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 constexpr Duration sweep_interval_min = 1s;  // time limits are this exact
 constexpr Duration finishing_max = 5s;       // for the peer to close after our last word
 constexpr Duration handshake_max = 10s;
-// Replaces finishing_max for a peer that may read slowly. Megabytes can still be on their way to it,
+// Replaces finishing_max for a peer that may read slowly. Megabytes can still be on their way,
 // and a closed socket answers its next ping with a reset, which discards them (RFC 9112, 9.6).
 constexpr Duration lingering_max = 1h;
 

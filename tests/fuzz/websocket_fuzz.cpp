@@ -1,4 +1,4 @@
-// What either side says after its connection became a WebSocket: the same messages however the bytes
+// What either side says on a WebSocket: the same messages however the bytes
 // are cut.
 
 #include "platform/base/check.h"
