@@ -25,7 +25,7 @@ struct Classification {
   std::vector<std::string_view> reinstalls = {};
 
   bool is_left_out() const { return origin != Origin::user; }
-  /// Why it is left out: "it is a part of Longhorn, which tripod replaces".
+  /// Why it is left out: "it is a part of Longhorn".
   std::string reason() const;
 };
 

@@ -63,7 +63,7 @@ FIRMWARE = {
 FIRMWARE["firmware/update"] = PLAIN | {"platform/boards", "firmware/kube", "firmware/apiserver"}
 FIRMWARE["firmware/apps"] = PLAIN | {"firmware/protocol", "firmware/health", "firmware/kube", "firmware/apiserver", "firmware/controllers",
                                      "firmware/scheduler", "firmware/kubelet"}
-FIRMWARE["firmware/migration"] = PLAIN | {"firmware/kube", "firmware/apiserver", "firmware/network"}
+FIRMWARE["firmware/migration"] = PLAIN | {"firmware/kube", "firmware/apiserver", "firmware/controllers", "firmware/kubelet"}
 COMPOSED = set(PLATFORM) | set(FIRMWARE)
 FIRMWARE |= {
     "firmware/node": COMPOSED,
