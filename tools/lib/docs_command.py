@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 import api_support
+import migrate_reference
 from tripod_cluster import ROOT, program
 
 ROW = re.compile(r'\{"([a-z-]+)",\s*"([\w-]+)",\s*AT\([\w.]+\),\s*Kind::(\w+),\s*"([^"]*)"(?:,\s*([^,]+),\s*([^,]+?)(?:,\s*([^}]+))?)?\},')
@@ -129,7 +130,8 @@ def commands_page() -> str:
     return page + "".join(f"\n## {group}\n" + "".join(map(command_section, members)) for group, members in groups.items())
 
 
-PAGES = {"docs/settings.md": settings_page, "docs/commands.md": commands_page, "docs/unsupported.md": api_support.page}
+PAGES = {"docs/settings.md": settings_page, "docs/commands.md": commands_page, "docs/unsupported.md": api_support.page,
+         "docs/migrate-reference.md": migrate_reference.page}
 
 if __name__ == "__main__":
     for path, generate in PAGES.items():
