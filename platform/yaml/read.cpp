@@ -58,6 +58,7 @@ class Reader {
   Reader(BytesView text, const Limits& limits, Scalars scalars)
       : limits_(limits), scalars_(scalars) {
     CHECK(yaml_parser_initialize(&parser_) == 1);
+    if (text.empty()) text = "";  // libyaml aborts on a null pointer
     // No encoding is set: libyaml takes it from the byte order mark.
     yaml_parser_set_input_string(&parser_, reinterpret_cast<const unsigned char*>(text.data()),
                                  text.size());
