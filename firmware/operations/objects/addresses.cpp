@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <format>
+#include <set>
 
+#include "firmware/controllers/addresses/address_annotations.h"
 #include "firmware/controllers/addresses/metallb.h"
 #include "firmware/kube/address_leases.h"
 #include "firmware/kube/object.h"
@@ -64,23 +66,28 @@ struct AddressCheck {
   json::Value check_load_balancer(const json::Value& status) {
     json::Value kept;
     if (!kube::wants_pool_address(service)) return kept;
+    std::set<int> kept_families;
     for (const json::Value& ingress : json::items_of(status, "loadBalancer", "ingress")) {
       const std::string_view address = json::get_string(ingress, "ip");
       const auto ip = kube::parse_ip(address);
       // Without a pool, another load balancer gives out the addresses.
       if (!ip || !cluster.pool.has_family(ip->family)) continue;
-      const bool keeps =
-          check(std::format("load balancer address {}", address), cluster.pool.contains(*ip),
-                [&](const json::Value& other) {
-                  return std::ranges::contains(kube::pool_addresses_of(other), address) &&
-                         controllers::sharing_conflict(service, other).has_value();
-                });
+      // The load balancer of k3s lists the addresses of all nodes.
+      if (kept_families.contains(ip->family)) continue;
+      const bool keeps = check(
+          std::format("load balancer address {}", address),
+          cluster.pool.contains(*ip) && !std::ranges::contains(cluster.node_addresses, address),
+          [&](const json::Value& other) {
+            return std::ranges::contains(kube::pool_addresses_of(other), address) &&
+                   controllers::sharing_conflict(service, other).has_value();
+          });
       if (keeps) {
+        kept_families.insert(ip->family);
         json::ensure_array(kept, {"loadBalancer", "ingress"}).push_back(ingress);
         continue;
       }
       json::erase(service, {"spec", "loadBalancerIP"});
-      for (const char* key : {"metallb.io/loadBalancerIPs", "metallb.universe.tf/loadBalancerIPs"})
+      for (const std::string_view key : controllers::address_annotations)
         json::erase(service, {"metadata", "annotations", key});
     }
     return kept;
@@ -101,6 +108,17 @@ std::vector<std::string> drop_unavailable_addresses(json::Value& service, json::
   }
   status = check.check_load_balancer(status);
   return std::move(check.notes);
+}
+
+int assignment_rank(const json::Value& service, const json::Value& status) {
+  const std::string_view type = json::get_string(service, "spec", "type");
+  const bool needs_port =
+      (type == "NodePort" || type == "LoadBalancer") &&
+      std::ranges::any_of(json::items_of(service, "spec", "ports"),
+                          [](const json::Value& port) { return !json::get_int(port, "nodePort"); });
+  // The pool is given out in order. The others are drawn at random, and ports are the fewer.
+  return (kube::wants_pool_address(service) && status.is_null() ? 4 : 0) + (needs_port ? 2 : 0) +
+         (json::items_of(service, "spec", "clusterIPs").empty() ? 1 : 0);
 }
 
 }  // namespace tripod::operations::objects

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "firmware/operations/objects/clean.h"
+#include "platform/base/text.h"
 #include "platform/json/items.h"
 
 namespace tripod::operations::objects {
@@ -54,10 +55,11 @@ void add_owners(json::Value& object, const std::vector<kube::OwnerReference>& ow
 }  // namespace
 
 Task<Result<>> try_objects(ObjectApi* api, const Destination* destination,
-                           std::vector<PlannedObject>* plan) {
+                           std::vector<PlannedObject>* plan, NotedWarnings noted) {
   std::set<std::string> unanswered;  // kinds whose webhook is down
   for (PlannedObject& planned : *plan) {
-    if (planned.action != Action::create || unanswered.contains(kind_name(planned.object)))
+    if (planned.action != Action::create || planned.kind.is_planned ||
+        unanswered.contains(kind_name(planned.object)))
       continue;
     json::Value object = planned.object;
     const json::Value name_space =
@@ -70,9 +72,9 @@ Task<Result<>> try_objects(ObjectApi* api, const Destination* destination,
         object);
     if (answer) {
       // A definition that has changed may drop fields.
-      if (planned.stage == Stage::extensions && !api->warnings().empty() &&
-          kind_name(object) != "Endpoints")
-        planned.notes.push_back("the server warns: " + api->warnings().front());
+      if ((noted == NotedWarnings::all || planned.stage == Stage::extensions) &&
+          !api->warnings().empty() && kind_name(object) != "Endpoints")
+        planned.notes.push_back("the server warns: " + join(api->warnings(), "; "));
     } else if (answer.error() == ErrorCode::cancelled) {
       co_return std::unexpected(answer.error());
     } else if (answer.error() == ErrorCode::unavailable) {

@@ -8,10 +8,13 @@ namespace tripod::operations::objects {
 /// Every cluster has this namespace, and it rarely has quotas or policies of its own.
 inline constexpr std::string_view dry_run_namespace = "kube-public";
 
+enum class NotedWarnings : std::uint8_t { of_extensions, all };
+
 /// Tries each new object by a dry run, and marks those that the cluster refuses. An object whose
 /// namespace does not exist yet is tried in kube-public.
 Task<Result<>> try_objects(ObjectApi* api, const Destination* destination,
-                           std::vector<PlannedObject>* plan);
+                           std::vector<PlannedObject>* plan,
+                           NotedWarnings noted = NotedWarnings::of_extensions);
 /// Returns the object as it is stored. If somebody else has made it meanwhile, it is left alone,
 /// and its action becomes `keep`.
 Task<Result<json::Value>> create_object(ObjectApi* api, PlannedObject* planned);

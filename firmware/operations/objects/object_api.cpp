@@ -1,5 +1,7 @@
 #include "firmware/operations/objects/object_api.h"
 
+#include <algorithm>
+
 #include "platform/json/items.h"
 
 namespace tripod::operations::objects {
@@ -105,9 +107,12 @@ Task<Result<std::optional<ServedKind>>> ObjectApi::discover(std::string api_vers
     json::Value resources = CO_TRY(co_await find(version_path(api_version)));
     discovery_[api_version] = std::move(resources);
   }
-  for (const json::Value& each : json::items_of(discovery_[api_version], "resources")) {
-    if (text_at(each, "kind") == kind && !text_at(each, "name").contains('/'))
-      co_return ServedKind{api_version, text_at(each, "name"), json::get_bool(each, "namespaced")};
+  const auto served = json::items_of(discovery_[api_version], "resources");
+  const auto name_of = [](const json::Value& resource) { return text_at(resource, "name"); };
+  for (const json::Value& each : served) {
+    if (text_at(each, "kind") == kind && !name_of(each).contains('/'))
+      co_return ServedKind{api_version, name_of(each), json::get_bool(each, "namespaced"),
+                           std::ranges::contains(served, name_of(each) + "/status", name_of)};
   }
   co_return std::nullopt;
 }

@@ -32,6 +32,8 @@ class ObjectApi {
   Task<Result<std::optional<ServedKind>>> find_kind(json::Value type);
   /// Leaves the pool of load balancers empty, because the API does not show it.
   Task<Result<Destination>> read_destination(const std::vector<json::Value>* saved);
+  /// After that, find_kind() sees new definitions.
+  void forget_kinds() { discovery_.clear(); }
 
   /// Those of the last answer.
   const std::vector<std::string>& warnings() const { return warnings_; }

@@ -214,18 +214,26 @@ std::vector<PlannedObject> plan_objects(std::span<const json::Value> saved,
                                         std::span<const std::string> skipped) {
   std::map<std::string_view, const json::Value*> by_uid;
   for (const json::Value& object : saved) by_uid[kube::uid_of(object)] = &object;
-  std::multimap<std::tuple<Stage, bool, int, std::string>, PlannedObject> ordered;
+  std::multimap<std::tuple<Stage, int, int, std::string>, PlannedObject> ordered;
+  ServiceAddresses addresses = destination.addresses;
+  // Until a new Service gets its saved status, it has any free address of the pool.
+  for (const json::Value& object : saved) {
+    const json::Value* existing = destination.find(object);
+    if (existing == nullptr || kind_name(object) != "Service" || !is_unfinished(*existing))
+      continue;
+    const auto own = std::ranges::find(addresses.services, kube::key_of(object), kube::key_of);
+    if (own != addresses.services.end()) json::erase(*own, {"status"});
+  }
   for (const json::Value& object : saved) {
     PlannedObject planned = plan_object(object, saved, destination, skipped);
-    // A Service that needs a new address comes late, or it might take that of another.
-    bool is_late = false;
+    int rank = 0;
     if (planned.is_wanted() && planned.stage == Stage::services) {
-      planned.notes =
-          drop_unavailable_addresses(planned.object, planned.status, destination.addresses);
-      is_late = !planned.notes.empty();
+      planned.notes = drop_unavailable_addresses(planned.object, planned.status, addresses);
+      rank = assignment_rank(planned.object, planned.status);
+      json::set(addresses.services.emplace_back(planned.object), {"status"}, planned.status);
     }
     const Stage stage = planned.stage;
-    ordered.emplace(std::tuple(stage, is_late, -owner_depth(object, by_uid), identity_of(object)),
+    ordered.emplace(std::tuple(stage, rank, -owner_depth(object, by_uid), identity_of(object)),
                     std::move(planned));
   }
   std::vector<PlannedObject> plan;

@@ -38,6 +38,8 @@ struct ServedKind {
   std::string api_version;
   std::string resource;
   bool is_namespaced = true;
+  bool has_status = false;  // as a subresource
+  bool is_planned = false;  // its definition is yet to be created
 };
 
 /// What the cluster serves and has.

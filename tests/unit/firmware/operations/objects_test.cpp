@@ -126,13 +126,13 @@ TEST(ObjectPlan, a_service_loses_only_what_is_taken_and_then_comes_last) {
   const auto plan = plan_for(
       {service("a", 96, 30001, 1), service("b", 43, 30002, 77), service("c", 97, 30003, 3)},
       cluster);
-  ASSERT_THAT(names_with(plan, Action::create), ElementsAre("c", "a", "b"));
+  ASSERT_THAT(names_with(plan, Action::create), ElementsAre("c", "b", "a"));
   EXPECT_TRUE(json::equal(*json::find(plan[0].object, "spec"), *json::find(plan[0].saved, "spec")));
   EXPECT_TRUE(json::equal(plan[0].status, *json::find(plan[0].saved, "status")));
-  EXPECT_TRUE(json::equal(*json::find(plan[1].object, "spec"),
+  EXPECT_TRUE(json::equal(*json::find(plan[2].object, "spec"),
                           from_yaml("{type: LoadBalancer, ports: [{}]}")));
-  EXPECT_TRUE(plan[1].status.is_null());
-  EXPECT_THAT(plan[2].notes, ElementsAre(HasSubstr("10.43.0.5"), HasSubstr("192.0.2.77")));
+  EXPECT_TRUE(plan[2].status.is_null());
+  EXPECT_THAT(plan[1].notes, ElementsAre(HasSubstr("10.43.0.5"), HasSubstr("192.0.2.77")));
 }
 
 TEST(NamespaceRename, changes_only_references_to_that_namespace) {
