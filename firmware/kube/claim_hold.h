@@ -12,6 +12,9 @@ namespace tripod::kube {
 
 inline constexpr std::string_view held_until_annotation = "tripod.dev/held-until";
 inline constexpr std::chrono::minutes claim_hold_duration{2};
+/// A hold without an end, on a claim that lacks a part of its files. It does not apply to the pod
+/// that brings them, which has this key as a label.
+inline constexpr std::string_view import_hold_key = "tripod.dev/importing";
 
 /// The pod has not ended, and names that claim of its namespace.
 inline bool is_user_of_claim(const json::Value& pod, std::string_view claim) {

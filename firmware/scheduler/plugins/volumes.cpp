@@ -270,6 +270,12 @@ std::string missing_claims(const Volumes& stores, const PodInfo& pod) {
       return std::format("persistentvolumeclaim \"{}\" is being deleted", name);
     if (!kube::annotation(*claim, kube::held_until_annotation).empty())
       return std::format("persistentvolumeclaim \"{}\" is held for a restore or a copy", name);
+    if (!kube::annotation(*claim, kube::import_hold_key).empty() &&
+        !pod.labels.get(kube::import_hold_key))
+      return std::format(
+          "persistentvolumeclaim \"{}\" does not have its files yet; if `tripod import` was "
+          "interrupted, run it again",
+          name);
     if (json::get_string(*claim, "status", "phase") == "Lost") {
       return std::format(
           "persistentvolumeclaim \"{}\" bound to non-existent persistentvolume "
