@@ -4,6 +4,7 @@
 #include "firmware/operations/cluster/local_ca/command.h"
 #include "firmware/operations/deploy/deploy.h"
 #include "firmware/operations/migration/export/export.h"
+#include "firmware/operations/migration/import/import.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/settings/probe.h"
 #include "firmware/operations/volumes/class_change/commands.h"
@@ -67,6 +68,7 @@ constexpr CatalogEntry catalog_entries[] = {
     catalog_entry<volume_replicate>(Topic::backups, ConsoleUse::job),
     catalog_entry<volume_remove_old>(Topic::backups, ConsoleUse::job),
     catalog_entry<export_cluster>(Topic::backups),
+    catalog_entry<import_cluster>(Topic::backups),
 
     catalog_entry<certs_check>(Topic::keys),
     catalog_entry<certs_renew>(Topic::keys, ConsoleUse::job),

@@ -5,6 +5,7 @@ tripod_test(firmware_operations_test LABEL unit
 
 tripod_test(firmware_objects_test LABEL unit SOURCES manifest_test.cpp objects_test.cpp DEPS tripod_operations)
 tripod_test(migration_transfer_test LABEL unit SOURCES migration/transfer_test.cpp DEPS tripod_operations)
+tripod_test(firmware_import_test LABEL unit SOURCES migration/import_test.cpp DEPS tripod_operations)
 tripod_test(firmware_settings_test LABEL unit SOURCES settings_test.cpp DEPS tripod_operations)
 tripod_test(firmware_class_change_test LABEL unit SOURCES class_change_test.cpp DEPS tripod_operations)
 tripod_test(firmware_export_test LABEL unit SOURCES migration/export_test.cpp DEPS tripod_operations)

@@ -1,0 +1,188 @@
+// The addresses of Services that come from another load balancer and other ranges.
+
+#include <algorithm>
+#include <format>
+
+#include "firmware/controllers/addresses/address_annotations.h"
+#include "firmware/controllers/addresses/metallb.h"
+#include "firmware/kube/address_leases.h"
+#include "firmware/operations/migration/import/plan/planner.h"
+#include "platform/json/items.h"
+
+namespace tripod::operations::importing {
+namespace {
+
+/// What no other Service may be given.
+struct Reservations {
+  std::set<std::string, std::less<>> addresses;
+  std::set<std::int64_t> ports;
+
+  void add(const json::Value& service) {
+    for (const json::Value& each : json::items_of(service, "status", "loadBalancer", "ingress"))
+      addresses.emplace(json::get_string(each, "ip"));
+    for (const json::Value& port : json::items_of(service, "spec", "ports"))
+      ports.insert(json::get_int(port, "nodePort").value_or(0));
+    ports.insert(json::get_int(service, "spec", "healthCheckNodePort").value_or(0));
+  }
+
+  /// Empty if the pool has no IPv4 address left.
+  std::string take_address(const controllers::AddressPool& pool) {
+    const auto free = pool.first_free(
+        4, [&](const kube::Cidr& ip) { return addresses.contains(kube::address_text(ip)); });
+    return free ? *addresses.insert(kube::address_text(*free)).first : "";
+  }
+};
+
+/// They include those of namespaces that are imported later.
+Reservations reservations_of(const Planner& planner) {
+  const objects::ServiceAddresses& cluster = planner.target.destination.addresses;
+  Reservations reserved;
+  reserved.addresses.insert(cluster.node_addresses.begin(), cluster.node_addresses.end());
+  for (const json::Value& service : cluster.services) {
+    reserved.add(service);
+  }
+  for (const json::Value& object : planner.source.objects) {
+    if (objects::kind_name(object) == "Service") reserved.add(object);
+  }
+  return reserved;
+}
+
+bool asks_for_address(const json::Value& service) {
+  return !json::get_string(service, "spec", "loadBalancerIP").empty() ||
+         std::ranges::any_of(controllers::address_annotations, [&](std::string_view key) {
+           return !kube::annotation(service, key).empty();
+         });
+}
+
+/// Empty unless an ingress controller that is left out had an address that ours can take.
+std::string old_ingress_address(const Planner& planner, const json::Value& ours) {
+  const objects::ServiceAddresses& cluster = planner.target.destination.addresses;
+  Reservations taken;
+  for (const json::Value& service : cluster.services) {
+    if (&service != &ours) taken.add(service);
+  }
+  for (const PlannedObject& each : planner.plan.left_out) {
+    if (objects::kind_name(each.saved) != "Service" || each.action != Action::derive ||
+        std::ranges::none_of(
+            json::items_of(each.saved, "spec", "ports"),
+            [](const json::Value& port) { return json::get_int(port, "port") == 443; }))
+      continue;
+    for (const json::Value& ingress :
+         json::items_of(each.saved, "status", "loadBalancer", "ingress")) {
+      const std::string_view address = json::get_string(ingress, "ip");
+      const auto ip = kube::parse_ip(address);
+      if (ip && cluster.pool.contains(*ip) && !taken.addresses.contains(address) &&
+          !std::ranges::contains(cluster.node_addresses, address))
+        return std::string(address);
+    }
+  }
+  return "";
+}
+
+void assign_node_ports(PlannedObject& service, Reservations& reserved,
+                       const objects::ServiceAddresses& cluster) {
+  const auto saved = json::items_of(service.saved, "spec", "ports");
+  for (std::size_t i = 0; i < saved.size(); ++i) {
+    json::Value& port = json::ensure_array(service.object, {"spec", "ports"})[i];
+    if (json::get_int(port, "nodePort") || !json::get_int(saved[i], "nodePort")) continue;
+    std::int64_t number = cluster.node_port_last;
+    while (reserved.ports.contains(number)) --number;
+    reserved.ports.insert(number);
+    json::set(port, {"nodePort"}, number);
+  }
+}
+
+/// The address that an existing Service has. Empty if a saved one had it.
+std::string lasting_address(const Planner& planner, const json::Value& service) {
+  Reservations saved;
+  for (const json::Value& object : planner.source.objects) {
+    if (objects::kind_name(object) == "Service") saved.add(object);
+  }
+  const auto present = kube::pool_addresses_of(service);
+  return present.empty() || saved.addresses.contains(present.front())
+             ? ""
+             : std::string(present.front());
+}
+
+}  // namespace
+
+json::Value load_balancer_status(std::string_view address) {
+  json::Value status;
+  json::ensure_array(status, {"loadBalancer", "ingress"})
+      .push_back(json::Object{{"ip", address}, {"ipMode", "VIP"}});
+  return status;
+}
+
+void plan_ingress_address(Planner& planner) {
+  objects::ServiceAddresses& cluster = planner.target.destination.addresses;
+  const auto ours = std::ranges::find(cluster.services, "ingress/traefik", kube::key_of);
+  // Once it serves something, names point to its address.
+  if (ours == cluster.services.end() ||
+      planner.target.settings["ingress.controller"] != "traefik" || asks_for_address(*ours) ||
+      !planner.target.ingresses.empty())
+    return;
+  std::string address = old_ingress_address(planner, *ours);
+  if (address.empty()) address = lasting_address(planner, *ours);
+  if (address.empty()) address = reservations_of(planner).take_address(cluster.pool);
+  if (address.empty() || std::ranges::contains(kube::pool_addresses_of(*ours), address)) return;
+  json::set(*ours, {"status"}, load_balancer_status(address));
+  planner.plan.ingress_address = address;
+}
+
+std::vector<std::string> adapt_service(json::Value& service,
+                                       const objects::ServiceAddresses& cluster) {
+  std::vector<std::string> notes;
+  // Only the old cluster's cloud controller would remove it.
+  kube::remove_finalizer(service, "service.kubernetes.io/load-balancer-cleanup");
+  if (const std::string_view name = json::get_string(service, "spec", "loadBalancerClass");
+      name.starts_with("metallb") || name.starts_with("io.cilium/") ||
+      name.starts_with("kube-vip.io/")) {
+    notes.push_back(std::format("it loses its loadBalancerClass {}; remove that from {} too", name,
+                                definition_of(service)));
+    json::erase(service, {"spec", "loadBalancerClass"});
+  }
+  const auto is_out_of_range = [&](const json::Value& address) {
+    const auto ip = kube::parse_ip(json::as_string(address));
+    return ip && std::ranges::none_of(cluster.cluster_ranges,
+                                      [&](const kube::Cidr& range) { return range.contains(*ip); });
+  };
+  if (std::ranges::any_of(json::items_of(service, "spec", "clusterIPs"), is_out_of_range)) {
+    notes.emplace_back(
+        "it gets a new cluster IP, because the old one is outside the cluster's range");
+    json::erase(service, {"spec", "clusterIP"});
+    json::erase(service, {"spec", "clusterIPs"});
+    if (json::get_string(service, "spec", "ipFamilyPolicy") == "PreferDualStack")
+      json::erase(service, {"spec", "ipFamilies"});
+  }
+  if (kube::wants_pool_address(service) && !cluster.pool.has_family(4) &&
+      !cluster.pool.has_family(6))
+    notes.emplace_back(
+        "it loses its load balancer address, unless services.load-balancer-pool is set before the "
+        "import");
+  return notes;
+}
+
+void assign_new_addresses(Planner& planner) {
+  const objects::Destination& destination = planner.target.destination;
+  Reservations reserved = reservations_of(planner);
+  for (PlannedObject& service : planner.plan.objects) {
+    if (service.stage != objects::Stage::services || !service.is_wanted()) continue;
+    assign_node_ports(service, reserved, destination.addresses);
+    if (asks_for_address(service.saved) && !asks_for_address(service.object))
+      service.notes.push_back("remove its old address from " + definition_of(service.saved));
+    if (!kube::wants_pool_address(service.object) || !service.status.is_null() ||
+        asks_for_address(service.object) ||
+        !controllers::metallb_annotation(service.object, "allow-shared-ip").empty())
+      continue;
+    const json::Value* existing = destination.find(service.saved);
+    std::string address = existing != nullptr ? lasting_address(planner, *existing) : "";
+    if (address.empty()) address = reserved.take_address(destination.addresses.pool);
+    if (address.empty() && destination.addresses.pool.has_family(4))
+      service.notes.emplace_back("services.load-balancer-pool has no spare address for it");
+    if (address.empty()) continue;
+    service.status = load_balancer_status(address);
+    service.notes.push_back("its new address is " + address);
+  }
+}
+
+}  // namespace tripod::operations::importing
