@@ -99,6 +99,7 @@ void Classifier::mark_by_signs() {
     const json::Value& object = objects_[i];
     const Dependency* row = left_out_by_itself(object);
     const std::string kind = group_kind_of(object);
+    if (kind == "PersistentVolumeClaim") continue;
     if (!is_component(row) || (!matches_any(storage_kinds, kind) && kind != "Namespace"))
       rows_[i] = row;
     if (is_made_by_workload(object)) continue;

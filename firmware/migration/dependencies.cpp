@@ -120,6 +120,7 @@ constexpr Dependency dependency_table[] = {
      .name = "Traefik's IngressRoutes and Middlewares",
      .verdict = Verdict::works,
      .kinds = "*.traefik.io",
+     .fields = "*=*@kubernetescrd",
      .remedy = "They move with their definitions. On a cluster that you fill from manifests, "
                "install the definitions first."},
     {.id = "traefik-2",
@@ -465,8 +466,9 @@ constexpr Dependency dependency_table[] = {
      .name = "ReadWriteMany without a file server",
      .verdict = Verdict::needs_change,
      .rule = "such a claim that gets a built-in class",
-     .remedy = "One board at a time mounts a built-in volume. Ask for ReadWriteOnce, so that the "
-               "pods share a board, or move the files to NFS."},
+     .remedy = "One board at a time mounts a built-in volume. The import makes the claim "
+               "ReadWriteOnce, so its pods share a board. Change your manifests too, or move the "
+               "files to NFS."},
     {.id = "block-claim",
      .name = "block volumes",
      .verdict = Verdict::needs_change,
@@ -549,15 +551,22 @@ constexpr Dependency dependency_table[] = {
      .name = "k3s's value of the control-plane label",
      .verdict = Verdict::needs_change,
      .rule = "a selector that wants the value `true`",
-     .remedy = "On tripod the label's value is empty, so these pods stay Pending. Select it with "
-               "`Exists`, or run `kubectl label node BOARD --overwrite "
-               "node-role.kubernetes.io/control-plane=true`."},
+     .remedy = "On tripod the label's value is empty. The import sets it to `true` on the boards "
+               "that replace the old servers. Select it with `Exists`, so that the pods also fit "
+               "on boards that you add later."},
     {.id = "node-labels",
      .name = "other labels of nodes",
      .verdict = Verdict::needs_change,
      .rule = "a selector of a label that a new board lacks",
-     .remedy = "These pods stay Pending until a board has the label. Set it with `kubectl label "
-               "node`."},
+     .remedy = "These pods stay Pending until a board has the label. The import copies it from "
+               "the old nodes; in all other cases, use `kubectl label node`."},
+    {.id = "kubelet-metrics",
+     .name = "scraping the kubelets",
+     .verdict = Verdict::works,
+     .charts = "kube-prometheus-stack",
+     .fields = "*=*/metrics/cadvisor*",
+     .remedy = "The cluster's CA verifies the kubelets' certificates. For the control plane's "
+               "metrics, add the values of `config/monitoring/kube-prometheus-stack.yaml`."},
     {.id = "runtime-class",
      .name = "other container runtimes",
      .verdict = Verdict::needs_change,

@@ -40,9 +40,11 @@ void check_copied_claim(const ClaimPlan& plan, const Subject& subject, const Sou
   } else {
     findings.add(recognize(&Dependency::provisioners, provisioner_of(volume)), subject);
   }
-  if (plan.is_shared && plan.target != StorageTarget::kept) findings.add("shared-claim", subject);
   const std::string_view path = node_path_of(volume);
-  if (plan.is_static && recognize(&Dependency::host_paths, path) == &dependency("second-disk"))
+  const bool keeps_path = plan.is_static && !path.empty();
+  if (plan.is_shared && plan.target != StorageTarget::kept && !keeps_path)
+    findings.add("shared-claim", subject);
+  if (keeps_path && recognize(&Dependency::host_paths, path) == &dependency("second-disk"))
     findings.add("second-disk", subject, path);
 }
 

@@ -116,6 +116,7 @@ void ObjectChecker::check_local_path_config() {
 
 void ObjectChecker::check_api() {
   const kube::GroupVersionKind kind = kube::kind_of(object_);
+  if (kind.group.empty() && kind.version != "v1") return;  // the file of another tool
   bool is_built_in = kind.group == "extensions";
   bool is_served = false;
   for (const apiserver::Resource& row : apiserver::kinds::all_rows()) {
