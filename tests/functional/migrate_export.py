@@ -103,11 +103,11 @@ def check_folder(lab: PodMachines, folder: Path) -> None:
 
 
 @contextlib.contextmanager
-def export_in_pause(lab: PodMachines, folder: Path) -> Iterator[Background]:
+def export_in_pause(lab: PodMachines, folder: Path, *flags: str) -> Iterator[Background]:
     """The export waits for the end of the pod `web`, until the caller removes the file `slow`."""
     (files(lab, "default/a") / "slow").touch()
     try:
-        with lab.background("export", folder, "--yes") as export:
+        with lab.background("export", folder, "--yes", *flags) as export:
             export.wait_for_line("stop", lambda line: "stopping web" in line, 40)
             wait_for("the successor is held", lambda: "anti-affinity" in lab.kubectl("get", "pods", "-l=app=web", "-o=json").out, 10, 0.2)
             yield export
@@ -123,6 +123,7 @@ def test_checks_and_refusals_change_nothing(t: Harness) -> None:
     question = lab.refused("nothing was changed", "export", folder).err
     assert "default/a,default/b: stops web-" in question and question.count("default/unbound") == 1, question
     lab.refused("no such claim", "export", folder, "--yes", "--live=a")
+    lab.refused("has no volume", "export", folder, "--yes", "--copy-claims=default/unbound")
     lab.refused("no such namespace", "export", folder, "--yes", "-n=shop")
     level = "pod-security.kubernetes.io/enforce"
     for message, change, undo in (("cordoned", "cordon board-2", "uncordon board-2"),
@@ -173,6 +174,20 @@ def test_signals_release_the_pods_at_once(t: Harness) -> None:
         wait_running(lab, 15)
 
 
+def test_no_more_pods_stop_after_one_is_not_back(t: Harness) -> None:
+    lab = prepared(t.cluster)
+    folder, database = lab.folder / "not-back", pods(lab, "app=db")
+    with export_in_pause(lab, folder, "--timeout=8s") as export:
+        lab.kubectl("cordon", "board-2")
+        (files(lab, "default/a") / "slow").unlink()
+        export.wait_for_line("end", lambda line: "vault/c: it was not begun" in line, 40)
+        assert export.child.wait(5) == 1 and "These applications are NOT back:" in export.lines and pods(lab, "app=db") == database
+    assert "is not ready" in lab.refused("nothing was changed", "export", folder, "--skip-claims=vault/c").err
+    lab.kubectl("uncordon", "board-2")
+    lab.tripod("export", folder, "--yes")
+    check_folder(lab, folder)
+
+
 def test_pods_come_back_without_a_second_run(t: Harness) -> None:
     lab = prepared(t.cluster)
     with export_in_pause(lab, lab.folder / "abandoned") as export:
@@ -192,13 +207,13 @@ def test_killed_at_random_points(t: Harness) -> None:
         if (folder / "export.json").exists() and json.loads((folder / "export.json").read_text())["complete"]:
             check_folder(lab, folder)
             folder = lab.folder / f"killed-{number}"
-    print(lab.tripod("export", folder, "--yes"))
+    lab.tripod("export", folder, "--yes")
     check_folder(lab, folder)
     assert declared(lab) == before, SEED
     running = pods(lab)
     assert "NOT refreshed" in lab.tripod("export", folder).out and pods(lab) == running
     os.truncate(folder / "volumes/default/b.tar", 1 << 20)
-    lab.refused("b.tar", "export", folder)
+    lab.refused("is damaged", "export", folder)
 
 
 def test_a_board_that_is_off(t: Harness) -> None:

@@ -16,6 +16,7 @@ struct Export {
   bool manifests = {};
   std::optional<TextList> namespaces = {};
   std::optional<TextList> skipped_claims = {};
+  std::optional<TextList> external_claims = {};
   std::optional<TextList> live_claims = {};
   std::optional<TextList> skipped_kinds = {};
   std::optional<std::string> image = {};
@@ -34,6 +35,8 @@ struct Export {
                trait::short_form);
     visit.flag("skip-claims", "NAMESPACE/NAME,...", &self.skipped_claims,
                "Do not save the files of these claims.");
+    visit.flag("copy-claims", "NAMESPACE/NAME,...", &self.external_claims,
+               "Also save the files of these claims, although they are on a file server.");
     visit.flag("live", "NAMESPACE/NAME,...", &self.live_claims,
                "Copy these claims while their pods run. The copy of a database may be damaged.");
     visit.flag("skip-kinds", "PLURAL.GROUP,...", &self.skipped_kinds,

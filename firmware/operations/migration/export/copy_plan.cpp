@@ -8,6 +8,7 @@
 #include "firmware/kube/match/node_fit.h"
 #include "firmware/kube/replicated_volumes.h"
 #include "firmware/kube/shared_claims.h"
+#include "firmware/migration/objects/workloads.h"
 #include "firmware/operations/explanation.h"
 #include "firmware/operations/migration/transfer/pod_manifest.h"
 #include "platform/base/check.h"
@@ -57,22 +58,19 @@ bool is_node_ready(const json::Value& node) {
   return kube::condition_status(node, "Ready") == "True";
 }
 
+/// Ends with a slash. Empty unless the volume is a folder of a node.
+std::string node_folder_of(const json::Value& volume) {
+  std::string path(json::get_string(volume, "spec", "hostPath", "path"));
+  if (path.empty()) path = json::get_string(volume, "spec", "local", "path");
+  return path.empty() || path.ends_with('/') ? path : path + "/";
+}
+
 bool is_node_folder(const json::Value& volume) {
-  return json::find(volume, "spec", "hostPath") != nullptr ||
-         json::find(volume, "spec", "local") != nullptr;
+  return !node_folder_of(volume).empty();
 }
 
 bool is_reachable_from(const json::Value& volume, const json::Value& node) {
   return kube::allows_node(json::find(volume, "spec", "nodeAffinity", "required"), node);
-}
-
-/// A pod itself, or the template of a built-in workload; else null.
-const json::Value* pod_or_template(const json::Value& object) {
-  if (is_a(object, resources::pods)) return &object;
-  if (kube::kind_of(object).group.contains('.')) return nullptr;
-  if (is_a(object, resources::cron_jobs))
-    return json::find(object, "spec", "jobTemplate", "spec", "template");
-  return json::find(object, "spec", "template");
 }
 
 std::optional<int> ordinal_after(std::string_view prefix, std::string_view name) {
@@ -96,22 +94,23 @@ std::optional<int> ordinal_of_claim(const json::Value& set, const GroupedClaim& 
   return std::nullopt;
 }
 
-/// The pods and workloads that write to the claim. The pods of a workload may be missing just now.
+/// The uids of the workloads that write to the claim, whose pods may be missing just now. Replicas
+/// count as one writer: stopped in turn, those of a database would fail over between their copies.
 std::set<std::string> writers_of(Objects cluster, std::string_view name_space,
                                  const GroupedClaim& claim) {
   std::set<std::string> writers;
   for (const json::Value& object : cluster) {
     if (kube::namespace_of(object) != name_space) continue;
-    const json::Value* pod = pod_or_template(object);
+    if (kube::uid_of(object) == claim.uid) writers.emplace(kube::controller_uid(object));
+    const json::Value* pod = migration::pod_of(object);
     // A backup job that mounts all claims is no reason to stop all applications at once.
-    if (pod == nullptr || kube::is_pod_finished(object) || is_a(object, resources::replica_sets) ||
-        kube::kind_of(object).group == "batch")
+    if (pod == nullptr || json::get_string(*pod, "spec", "restartPolicy") != "Always" ||
+        kube::is_pod_finished(object) || is_a(object, resources::replica_sets))
       continue;
-    if (disturbs_copy(*pod, claim))
-      writers.insert(std::format("{}/{}", json::get_string(object, "kind"), kube::name_of(object)));
-    if (const auto ordinal = ordinal_of_claim(object, claim))
-      writers.insert(std::format("Pod/{}-{}", kube::name_of(object), *ordinal));
+    if (disturbs_copy(*pod, claim) || ordinal_of_claim(object, claim))
+      writers.emplace(pod == &object ? kube::controller_uid(object) : kube::uid_of(object));
   }
+  writers.erase("");
   return writers;
 }
 
@@ -171,6 +170,25 @@ Result<std::string> choose_node(Objects cluster, const json::Value& volume,
   return std::string(kube::name_of(*best));
 }
 
+/// Fails if a pod that keeps running writes into the folder through a claim of its own.
+Result<> check_nested_claims(Objects cluster, const ClaimGroup& group, const std::string& folder,
+                             std::string_view node) {
+  for (const json::Value& volume : all_of_kind(cluster, resources::volumes)) {
+    if (!node_folder_of(volume).starts_with(folder)) continue;
+    const std::string_view name_space = json::get_string(volume, "spec", "claimRef", "namespace");
+    const GroupedClaim inner{std::string(json::get_string(volume, "spec", "claimRef", "name")), ""};
+    for (const json::Value& pod : all_of_kind(cluster, resources::pods, name_space)) {
+      if (node_of(pod) != node || kube::is_pod_finished(pod) || is_of_transfer(pod) ||
+          !disturbs_copy(pod, inner))
+        continue;
+      if (name_space != group.name_space || !group.conflicts_with(pod))
+        return refuse("the pod {} writes into {} through another claim, {}", kube::key_of(pod),
+                      folder, inner.name);
+    }
+  }
+  return {};
+}
+
 Result<ReaderPlan> plan_reader(Objects cluster, const ClaimGroup& group,
                                const GroupedClaim& claim) {
   const json::Value& stored = find_named(cluster, resources::claims, group.name_space, claim.name);
@@ -182,7 +200,7 @@ Result<ReaderPlan> plan_reader(Objects cluster, const ClaimGroup& group,
   std::set<std::string_view> in_use;
   for (const json::Value& object : cluster) {
     if (kube::namespace_of(object) != group.name_space || is_of_transfer(object)) continue;
-    const json::Value* pod = pod_or_template(object);
+    const json::Value* pod = migration::pod_of(object);
     if (pod == nullptr) continue;
     const bool is_user = pod == &object && kube::is_user_of_claim(object, claim.name);
     if (is_user && !node_of(object).empty()) in_use.insert(node_of(object));
@@ -199,6 +217,8 @@ Result<ReaderPlan> plan_reader(Objects cluster, const ClaimGroup& group,
   if (group.is_live && claim.is_exclusive && !in_use.empty())
     return refuse("a claim with ReadWriteOncePod cannot be read while its pod runs");
   reader.node = TRY(choose_node(cluster, volume, in_use));
+  if (!group.is_live && is_node_folder(volume))
+    TRY(check_nested_claims(cluster, group, node_folder_of(volume), reader.node));
   return reader;
 }
 
@@ -232,6 +252,13 @@ Result<> check_controller(Objects cluster, const json::Value& pod) {
   return {};
 }
 
+bool is_name_server_that_pulls(const json::Value& container) {
+  return json::get_string(container, "imagePullPolicy") == "Always" &&
+         std::ranges::any_of(json::items_of(container, "ports"), [](const json::Value& port) {
+           return json::get_int(port, "containerPort") == 53;
+         });
+}
+
 Result<> check_stop(Objects cluster, const json::Value& pod) {
   const std::string_view name = kube::name_of(pod);
   if (!is_node_ready(find_named(cluster, resources::nodes, {}, node_of(pod))))
@@ -239,6 +266,11 @@ Result<> check_stop(Objects cluster, const json::Value& pod) {
                   node_of(pod));
   if (kube::is_deleting(pod)) return {};
   TRY(check_controller(cluster, pod));
+  if (std::ranges::any_of(json::items_of(pod, "spec", "containers"), is_name_server_that_pulls))
+    return refuse(
+        "the pod {} serves DNS, which its node may need to pull its image again; give it "
+        "imagePullPolicy: IfNotPresent",
+        name);
   std::vector<json::Value> volumes;
   for (const json::Value& each : json::items_of(pod, "spec", "volumes")) {
     if (claim_of(each).empty()) continue;
@@ -265,12 +297,20 @@ Result<> check_stop(Objects cluster, const json::Value& pod) {
       name, node_of(pod));
 }
 
+bool is_labelled_primary(const json::Value& pod) {
+  const json::Object* labels = json::get_object(pod, "metadata", "labels");
+  return labels != nullptr && std::ranges::any_of(*labels, [](const auto& label) {
+           return json::as_string(label.value()) == "primary" ||
+                  json::as_string(label.value()) == "master";
+         });
+}
+
 json::Value selector_of(const json::Value& workload) {
   if (kube::kind_of(workload).group == "batch") {
     json::Value selector;
     json::ensure_array(selector, {"matchExpressions"})
         .push_back(json::Object{{"key", "job-name"}, {"operator", "Exists"}});
-    if (const json::Value* labels = kube::labels_of(*pod_or_template(workload)))
+    if (const json::Value* labels = kube::labels_of(*migration::pod_of(workload)))
       json::set(selector, {"matchLabels"}, *labels);
     return selector;
   }
@@ -287,7 +327,7 @@ json::Array held_selectors(Objects cluster, const ClaimGroup& group) {
   };
   for (const json::Value& object : cluster) {
     if (kube::namespace_of(object) != group.name_space) continue;
-    const json::Value* pod = pod_or_template(object);
+    const json::Value* pod = migration::pod_of(object);
     if (pod == nullptr || kube::is_pod_finished(object) || is_of_transfer(object)) continue;
     for (const GroupedClaim& claim : group.claims) {
       if (const auto ordinal = ordinal_of_claim(object, claim)) {
@@ -389,6 +429,10 @@ Result<CopyPlan> plan_copy(Objects cluster, const ClaimGroup& group) {
     TRY(check_stop(cluster, pod));
     plan.stopped.push_back(pod);
   }
+  // Replicas go first, so that none is promoted. Operators give the primary a label.
+  std::ranges::sort(plan.stopped, std::greater(), [](const json::Value& pod) {
+    return std::pair(!is_labelled_primary(pod), kube::name_of(pod));
+  });
   plan.held = held_selectors(cluster, group);
   plan.has_quota = !all_of_kind(cluster, resources::resource_quotas, group.name_space).empty();
   return plan;
@@ -427,14 +471,6 @@ std::string describe_stop(const json::Value& pod) {
       lost.push_back(json::get_string(volume, "name"));
   }
   if (!lost.empty()) text += std::format(" (loses its temporary volumes: {})", join(lost, ", "));
-  const auto is_name_server_that_pulls = [](const json::Value& container) {
-    return json::get_string(container, "imagePullPolicy") == "Always" &&
-           std::ranges::any_of(json::items_of(container, "ports"), [](const json::Value& port) {
-             return json::get_int(port, "containerPort") == 53;
-           });
-  };
-  if (std::ranges::any_of(json::items_of(pod, "spec", "containers"), is_name_server_that_pulls))
-    text += " (serves DNS and always pulls its image, so its node needs another name server)";
   return text;
 }
 

@@ -35,7 +35,7 @@ struct GroupedClaim {
   bool is_exclusive = false;  // a second pod cannot mount it
 };
 
-/// Claims that share pods, so that their archives must be of one moment.
+/// Claims that share a workload, so that their archives must be of one moment.
 struct ClaimGroup {
   std::string name_space;
   std::vector<GroupedClaim> claims;

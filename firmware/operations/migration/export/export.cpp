@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "firmware/kube/claim_hold.h"
+#include "firmware/kube/client/objects.h"
 #include "firmware/operations/migration/export/check_command.h"
 #include "firmware/operations/migration/export/group_copy.h"
 #include "firmware/operations/migration/export/hold.h"
@@ -14,6 +16,40 @@
 namespace tripod::operations {
 namespace exporting {
 namespace {
+
+constexpr std::string_view flags_for_copy = "--copy-claims, --skip-claims, --live and --image";
+
+bool has_flags_for_copy(const protocol::Export& request) {
+  return request.external_claims || request.skipped_claims || request.live_claims || request.image;
+}
+
+std::string folder_id_of(const std::string& path) {
+  return std::format("{:016x}", fnv1a(boards::real_path(path)));
+}
+
+bool is_on_a_node(os::Storage& storage, Objects cluster) {
+  const Bytes id = storage.read_file("/etc/machine-id", 64).value_or(Bytes());
+  return !trim(id).empty() && std::ranges::any_of(cluster, [&](const json::Value& object) {
+    return json::get_string(object, "status", "nodeInfo", "machineID") == trim(id);
+  });
+}
+
+/// An earlier run may have stopped them, and not seen them start.
+Task<Result<>> warn_of_unready_pods(const Context* context, objects::ObjectApi* api,
+                                    std::vector<ExportedClaim> claims) {
+  if (claims.empty()) co_return Result<>{};
+  const auto pods = CO_TRY(co_await list_pods(api, ""));
+  for (const json::Value& pod : pods) {
+    const auto is_used = [&](const ExportedClaim& each) {
+      const auto [name_space, name] = kube::split_key(each.claim);
+      return name_space == kube::namespace_of(pod) && kube::is_user_of_claim(pod, name);
+    };
+    if (is_replaceable(pod) && !kube::is_pod_ready(pod) && std::ranges::any_of(claims, is_used))
+      context->warn(std::format("the pod {}, whose claim an earlier run has copied, is not ready",
+                                kube::key_of(pod)));
+  }
+  co_return Result<>{};
+}
 
 std::string size_text(std::uint64_t bytes) {
   return human_size(static_cast<std::int64_t>(bytes));
@@ -47,14 +83,17 @@ std::string describe_age(const ExportIndex& index, WallTime now) {
 }
 
 Output describe_index(const ExportIndex& index) {
+  TextList empty;
   Table rows{{"CLAIM", "FILES", "SIZE", "COPIED"}};
   for (const ExportedClaim& each : index.claims) {
+    if (each.files == 0) empty.push_back(each.claim);
     rows.push_back({each.claim, std::to_string(each.files), size_text(each.archive_bytes),
                     each.time + (each.is_live ? ", while its pods ran" : "")});
   }
-  return {
-      (index.claims.empty() ? "" : format_table(rows)) + titled_list("NOT saved", index.not_saved),
-      json::write_fields(index)};
+  return {(index.claims.empty() ? "" : format_table(rows)) +
+              titled_list("These claims have no files; check that this is right", empty) +
+              titled_list("NOT saved", index.not_saved),
+          json::write_fields(index)};
 }
 
 Result<> check_same_export(const ExportFolder& folder, std::string_view cluster_uid,
@@ -78,6 +117,15 @@ Command verify_complete(Context* context, const ExportFolder* folder, protocol::
   if (!cluster)
     context->warn("the folder is verified without its cluster: " + cluster.error().message);
   CO_TRY(check_same_export(*folder, cluster ? cluster->uid : index.cluster_uid, request));
+  if (has_flags_for_copy(request) || request.skipped_kinds)
+    context->warn(std::format("--skip-kinds, {} do not change a complete export", flags_for_copy));
+  if (cluster) {
+    objects::ObjectApi api(*context, cluster->session);
+    Result<> cleaned = co_await remove_leftovers(context, &api, folder_id_of(folder->path()));
+    if (cleaned) cleaned = co_await warn_of_unready_pods(context, &api, index.claims);
+    if (!cleaned) context->warn(cleaned.error().message);
+    co_await api.close();
+  }
   CO_TRY(folder->read_contents(ExportEdits::refused));
   for (const ExportedClaim& claim : index.claims)
     CO_TRY(co_await folder->verify_archive(context, claim));
@@ -85,7 +133,7 @@ Command verify_complete(Context* context, const ExportFolder* folder, protocol::
   json::set(output.json, {"refreshed"}, false);
   output.text += std::format(
       "{} already has a complete export of {}, and its checksums are right.\n"
-      "It was NOT refreshed. {} For newer data, export into a new folder.\n",
+      "It was NOT refreshed. {} For newer or more data, export into a new folder.\n",
       folder->path(), index.server, describe_age(index, context->world.clock.wall_now()));
   co_return output;
 }
@@ -120,6 +168,13 @@ class Exporter {
       if (!is_kept) copies_.emplace_back(environment_, group);
     }
     const TextList steps = CO_TRY(co_await rehearse());
+    CO_TRY(co_await warn_of_unready_pods(&context_, &environment_.api, index_.claims));
+    if (is_on_a_node(context_.world.storage, source_.objects) ||
+        cluster.session.server.host == "127.0.0.1")
+      context_.warn(
+          std::format("this computer seems to be a node of the cluster; {} must be on another disk "
+                      "before you erase it",
+                      path()));
     CO_TRY(co_await context_.confirm(question(steps)));
     CO_TRY(co_await run_interruptibly(&context_, save()));
     co_return output();
@@ -129,7 +184,7 @@ class Exporter {
   const std::string& path() const { return request_.paths.front(); }
 
   Task<Result<>> take_over() {
-    environment_.folder_id = std::format("{:016x}", fnv1a(boards::real_path(path())));
+    environment_.folder_id = folder_id_of(path());
     return remove_leftovers(&context_, &environment_.api, environment_.folder_id);
   }
 
@@ -147,17 +202,21 @@ class Exporter {
   Result<std::vector<ClaimGroup>> choose_claims() {
     const ClaimKeys skipped = TRY(named_claims("skip-claims", request_.skipped_claims));
     const ClaimKeys live = TRY(named_claims("live", request_.live_claims));
+    const ClaimKeys external = TRY(named_claims("copy-claims", request_.external_claims));
     ClaimKeys copied;
     std::set<std::string> subjects;
     for (const auto& [key, claim] : source_.storage.claims) {
       const std::string& subject = *subjects.insert("PersistentVolumeClaim " + key).first;
-      const bool has_files = claim.data == migration::ClaimData::copied;
+      const bool has_files =
+          claim.data == migration::ClaimData::copied ||
+          (claim.data == migration::ClaimData::external && external.contains(key));
       if (has_files && !skipped.contains(key)) {
         copied.insert(key);
         continue;
       }
       const std::string reason = has_files ? "--skip-claims leaves its files out" : claim.reason;
       if (live.contains(key)) return refuse("--live {}: {}", key, reason);
+      if (external.contains(key)) return refuse("--copy-claims {}: {}", key, reason);
       index_.not_saved.push_back({subject, reason, key});
     }
     const migration::Report report = migration::check_cluster(source_.objects);
@@ -252,13 +311,18 @@ class Exporter {
     CO_TRY(folder_->save_index(index_));
     CO_TRY(folder_->save_objects(source_.objects));
     CO_TRY(co_await check_room());
+    // The same cause may hit the next application: its registry is down, or the disk is full.
+    bool may_go_on = true;
     for (GroupCopy& copy : copies_) {
+      if (!may_go_on) {
+        failed_.push_back({copy.group().label(), "it was not begun, so that no more pods stop"});
+        continue;
+      }
       const Result<> copied = co_await copy.copy(&*folder_);
       if (!copied) CO_TRY(co_await note_failure(&failed_, copy.group().label(), copied.error()));
       if (const Result<> restarted = co_await copy.wait_for_restart(); !restarted)
         CO_TRY(co_await note_failure(&not_restarted_, copy.group().label(), restarted.error()));
-      // No further application is stopped for a disk that is full.
-      if (!copied && copied.error() == ErrorCode::no_space) break;
+      may_go_on = not_restarted_.empty() && (copied || copied.error() != ErrorCode::no_space);
     }
     co_return failed_.empty() ? folder_->finish() : Result<>{};
   }
@@ -308,8 +372,8 @@ Result<> check_flags(const protocol::Export& request) {
   if (request.namespaces && request.namespaces->empty())
     return refuse("--namespace: expected a name");
   if (request.image && request.image->empty()) return refuse("--image: expected a name");
-  if (request.check && (request.skipped_claims || request.live_claims || request.image))
-    return refuse("--skip-claims, --live and --image: not with --check, which copies nothing");
+  if (request.check && has_flags_for_copy(request))
+    return refuse("{}: not with --check, which copies nothing", flags_for_copy);
   if (request.manifests && (request.namespaces || request.skipped_kinds ||
                             request.common.kubeconfig || request.common.context))
     return refuse(

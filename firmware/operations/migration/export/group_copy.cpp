@@ -96,7 +96,11 @@ Task<Result<>> GroupCopy::rehearse_stop(json::Value pod) const {
 }
 
 Task<Result<std::string>> GroupCopy::rehearse(Objects cluster) {
-  plan_ = CO_TRY(plan_copy(cluster, group_));
+  if (auto plan = plan_copy(cluster, group_); plan || plan.error() != ErrorCode::unavailable) {
+    plan_ = CO_TRY(std::move(plan));
+  } else {
+    CO_TRY(co_await update_plan());
+  }
   for (std::size_t i = 0; i < group_.claims.size(); ++i) CO_TRY(co_await reader_manifest(i));
   if (!plan_.held.empty()) CO_TRY(co_await check_admission(hold_manifest()));
   for (const json::Value& pod : plan_.stopped) {
@@ -239,7 +243,10 @@ Task<Result<>> GroupCopy::download(ExportFolder* folder, TransferPod* reader, Gr
     if (is_equal) co_return Result<>{};
   }
   // The room was computed without a second archive.
-  if (context_.world.storage.exists(path)) CO_TRY(context_.world.storage.remove_file(path));
+  os::Storage& storage = context_.world.storage;
+  if (storage.exists(path) &&
+      storage.free_bytes(path).value_or(0) < 2 * measured_bytes_[claim.name])
+    CO_TRY(storage.remove_file(path));
   const DownloadOptions options{measured_bytes_[claim.name], group_.is_live};
   ArchiveSummary archive = CO_TRY(co_await download_claim(reader, claim.name, path, options));
   archives_[claim.name] = std::move(archive);
@@ -325,8 +332,8 @@ Task<Result<>> GroupCopy::copy(ExportFolder* folder) {
   for (const GroupedClaim& claim : group_.claims) {
     const std::string path = folder->archive_path(group_.key_of(claim));
     if (group_.is_live || !context_.world.storage.exists(path)) continue;
-    const auto archive =
-        co_await async::run_on(context_.world.log_lane, [&path] { return inspect_archive(path); });
+    const auto archive = co_await async::run_on(context_.world.storage_lane,
+                                                [&path] { return inspect_archive(path); });
     if (archive) archives_[claim.name] = *archive;
   }
   Result<> copied = co_await stop_and_download(folder);

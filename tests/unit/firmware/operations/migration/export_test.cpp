@@ -91,6 +91,25 @@ TEST_F(ExportPlan, claims_that_share_pods_are_one_group) {
   EXPECT_THAT(groups(), ElementsAre("shop/a,shop/b,shop/c"));
 }
 
+TEST_F(ExportPlan, replicas_stop_together_and_the_primary_last) {
+  add_pod("db-1", {"b"});
+  add_pod("db-2", {"c"});
+  for (const char* pod : {"db-1", "db-2"})
+    change(pod, "metadata: {ownerReferences: [{apiVersion: a.io/v1, uid: db, controller: true}]}");
+  change("db-2", "metadata: {labels: {role: primary}}");
+  EXPECT_THAT(groups(), ElementsAre("shop/a", "shop/b,shop/c"));
+  const auto both = plan_copy(cluster, group_claims(cluster, {"shop/b", "shop/c"}, {}).front());
+  EXPECT_THAT(both.value().stopped, ElementsAre(object("db-1"), object("db-2")));
+}
+
+TEST_F(ExportPlan, a_folder_around_the_claim_of_a_running_pod_is_refused) {
+  change("pv-a", "spec: {local: {path: /data/web}, claimRef: {namespace: shop, name: a}}");
+  change("pv-b", "spec: {local: {path: /data}}");
+  change("pv-c", "spec: {local: {path: /data/w}}");
+  EXPECT_THAT(obstacle("shop/b"), HasSubstr("shop/web writes into /data/"));
+  EXPECT_TRUE(plan("shop/a") && plan("shop/c") && plan("shop/b", {"shop/b"}));
+}
+
 TEST_F(ExportPlan, only_archives_of_one_pause_are_kept) {
   const ClaimGroup group{"shop", {{"a", "1"}, {"b", "2"}}};
   const auto with = [&](ExportedClaim second) {
@@ -114,7 +133,7 @@ TEST_F(ExportPlan, the_hold_selects_the_workloads_that_write) {
   EXPECT_EQ(plan().value().held.back(), parsed("{}"));
 }
 
-TEST_F(ExportPlan, a_replica_stops_alone_and_after_its_predecessor_is_ready) {
+TEST_F(ExportPlan, a_replica_stops_only_while_its_predecessor_is_ready) {
   add_claim("data-db-1");
   add_pod("db-1", {"data-db-1"});
   change("db-1-set",
@@ -142,6 +161,10 @@ TEST_F(ExportPlan, a_pod_that_would_not_come_back_is_not_stopped) {
       {"web", "spec: {restartPolicy: OnFailure}", "has not finished"},
       {"web-set", "spec: {template: {spec: {nodeName: one}}}", "has a nodeName"},
       {"a", "metadata: {deletionTimestamp: now}", "would be deleted"},
+      {"web",
+       "spec: {containers: [{volumeMounts: [{name: a}], imagePullPolicy: Always, ports: "
+       "[{containerPort: 53}]}]}",
+       "serves DNS"},
       {"one", "spec: {unschedulable: true}", "cordoned"},
       {"one", "spec: {taints: [{key: k, effect: NoSchedule}]}", "taints"},
       {"web", "spec: {nodeSelector: {disk: ssd}}", "labels"}};
@@ -159,8 +182,8 @@ TEST_F(ExportPlan, the_reader_runs_where_the_files_are) {
   change("pv-c",
          "{spec: {nodeAffinity: null}, metadata: {annotations: {tripod.dev/primary: one}}}");
   EXPECT_EQ(plan("shop/c").value().readers[0].node, "one");
-  change("pv-a", "spec: {nodeAffinity: null, hostPath: {}}");
-  change("pv-b", "spec: {nodeAffinity: null, hostPath: {}}");
+  change("pv-a", "spec: {nodeAffinity: null, hostPath: {path: /data}}");
+  change("pv-b", "spec: {nodeAffinity: null, hostPath: {path: /data}}");
   EXPECT_THAT(obstacle(), HasSubstr("could start again on two"));
   EXPECT_EQ(plan("shop/a", {"shop/a"}).value().readers[0].node, "one");
   EXPECT_THAT(obstacle("shop/b"), HasSubstr("several nodes"));
