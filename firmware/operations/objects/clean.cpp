@@ -26,6 +26,23 @@ void clean_pod(PlannedObject& pod) {
              {"ephemeralContainers", "priority", "preemptionPolicy", "overhead"});
 }
 
+/// Before Kubernetes 1.31, a Job could end with a status that is refused today.
+json::Value finished_status(const json::Value& job) {
+  json::Value status = *json::find(job, "status");
+  for (const char* key : {"active", "ready", "terminating"}) {
+    if (json::get_int(status, key) > 0) json::erase(status, {key});
+  }
+  for (const auto& [last, earlier] :
+       {std::pair("Complete", "SuccessCriteriaMet"), {"Failed", "FailureTarget"}}) {
+    if (kube::condition_status(job, last) != "True" || kube::condition(job, earlier) != nullptr)
+      continue;
+    json::Array& conditions = json::ensure_array(status, {"conditions"});
+    json::set(*conditions.insert(conditions.begin(), *kube::condition(job, last)), {"type"},
+              earlier);
+  }
+  return status;
+}
+
 void clean_job(PlannedObject& job) {
   if (!json::get_bool(job.object, "spec", "manualSelector")) {
     json::erase(job.object, {"spec", "selector"});
@@ -34,7 +51,7 @@ void clean_job(PlannedObject& job) {
     erase_keys(job.object, {"spec", "template", "metadata", "labels"}, labels);
   }
   if (is_finished_job(job.saved)) {
-    job.status = *json::find(job.saved, "status");
+    job.status = finished_status(job.saved);
     json::set(job.object, {"spec", "suspend"}, true);
   } else if (json::find(job.saved, "status", "startTime") != nullptr) {
     job.notes.emplace_back("it had not finished, and starts from the beginning");

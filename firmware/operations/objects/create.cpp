@@ -9,10 +9,6 @@
 namespace tripod::operations::objects {
 namespace {
 
-std::string as_unfinished(const std::string& path) {
-  return std::format("{}?fieldManager={}", path, unfinished_manager);
-}
-
 /// A pod is also forbidden while its ServiceAccount is missing.
 bool is_final_refusal(const PlannedObject& planned, const Error& error) {
   return error != ErrorCode::conflict &&
@@ -53,6 +49,10 @@ void add_owners(json::Value& object, const std::vector<kube::OwnerReference>& ow
 }
 
 }  // namespace
+
+std::string as_unfinished(const std::string& path) {
+  return std::format("{}?fieldManager={}", path, unfinished_manager);
+}
 
 Task<Result<>> try_objects(ObjectApi* api, const Destination* destination,
                            std::vector<PlannedObject>* plan, NotedWarnings noted) {
@@ -102,12 +102,17 @@ Task<Result<json::Value>> create_object(ObjectApi* api, PlannedObject* planned) 
         planned->object);
   if (!stored && stored.error() != ErrorCode::conflict) co_return stored;
   if (!stored || stored->is_null()) {
+    bool was_blank = false;
     stored = co_await api->update(as_unfinished(path), [&](json::Value& existing) {
-      if (is_blank_default_account(existing)) json::merge_missing(existing, planned->object);
+      was_blank = is_blank_default_account(existing);
+      if (!was_blank) return;
+      json::merge_missing(existing, planned->object);
+      // The server records no manager for an update of an object that has none.
+      if (const json::Value* managers = json::find(planned->saved, "metadata", "managedFields"))
+        json::set(existing, {"metadata", "managedFields"}, *managers);
     });
     if (!stored) co_return stored;
-    if (planned->action == Action::create && !is_unfinished(*stored) &&
-        !is_blank_default_account(*stored)) {
+    if (planned->action == Action::create && !is_unfinished(*stored) && !was_blank) {
       planned->action = Action::keep;
       planned->notes = {"something else has created it meanwhile, and it is left as it is"};
       co_return stored;

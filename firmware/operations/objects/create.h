@@ -8,6 +8,9 @@ namespace tripod::operations::objects {
 /// Every cluster has this namespace, and it rarely has quotas or policies of its own.
 inline constexpr std::string_view dry_run_namespace = "kube-public";
 
+/// A write to the result leaves the object marked as unfinished.
+std::string as_unfinished(const std::string& path);
+
 enum class NotedWarnings : std::uint8_t { of_extensions, all };
 
 /// Tries each new object by a dry run, and marks those that the cluster refuses. An object whose

@@ -105,7 +105,10 @@ TEST(ObjectPlan, a_failed_job_is_created_suspended_and_a_pod_keeps_only_its_auth
                              "{'f:spec': {'f:nodeName': {}}}}]}}"),
                 saved_object("v1 Pod", "scheduled", "spec: {nodeName: a}")});
   EXPECT_TRUE(json::get_bool(plan[0].object, "spec", "suspend"));
-  EXPECT_TRUE(json::equal(plan[0].status, *json::find(plan[0].saved, "status")));
+  EXPECT_EQ(
+      plan[0].status,
+      from_yaml(
+          "conditions: [{type: FailureTarget, status: 'True'}, {type: Failed, status: 'True'}]"));
   EXPECT_EQ(text_at(plan[1].object, "spec", "nodeName"), "a");
   EXPECT_EQ(text_at(plan[2].object, "spec", "nodeName"), "");
 }
