@@ -17,7 +17,7 @@ from typing import Any
 import pod_lab
 import pod_machines
 import transfer_image
-from harness import peer, run
+from harness import peer, run, wait_for
 
 PLACE, CLUSTER = pod_machines.Place(2, peers=("helm-3", "helm-4"), transfer=transfer_image.image), False
 Json = dict[str, Any]
@@ -113,7 +113,7 @@ def old_cluster(subnet: str) -> list[Json]:
         saved("batch/v1", "CronJob", "shop/never", spec={"schedule": "0 0 29 2 *", "jobTemplate": {"spec": job}}),
         saved("batch/v1", "Job", "shop/done", spec=job, status={
             "startTime": SAVED_AT, "completionTime": SAVED_AT, "succeeded": 1,
-            "conditions": [{"type": each, "status": "True"} for each in ("SuccessCriteriaMet", "Complete")]})]
+            "conditions": [{"type": "Complete", "status": "True"}]})]  # as before Kubernetes 1.31
 
 
 def write_folder(folder: Path, objects: list[Json], claims: dict[str, dict[str, bytes]]) -> Path:
@@ -129,6 +129,7 @@ def write_folder(folder: Path, objects: list[Json], claims: dict[str, dict[str, 
         entries.append({"claim": claim, "sha256": hashlib.sha256(data).hexdigest(), "archiveBytes": len(data), "unpackedBytes": len(data),
                         "files": len(files), "time": SAVED_AT})
     index = {"format": 1, "clusterUID": "old", "server": "https://k3s.test:6443", "time": SAVED_AT, "claims": entries, "complete": True}
+    index["sourceSHA256"] = hashlib.sha256(contents["source.jsonl"]).hexdigest()
     contents["export.json"] = json.dumps(index).encode()
     contents["SHA256SUMS"] = "".join(f"{hashlib.sha256(data).hexdigest()}  {name}\n" for name, data in contents.items()).encode()
     folder.mkdir(0o700)
@@ -188,7 +189,7 @@ def checked_state(lab: Any) -> Json:
 
 def remove_imported(lab: Any) -> None:
     lab.kubectl("delete", "--ignore-not-found", *CLUSTER_WIDE)
-    run(["rm", "-r", lab.node.data / "media"])
+    run(["rm", "-rf", lab.node.data / "media"])
 
 
 def test_nothing_changes_before_all_is_checked(t: Any) -> None:
@@ -206,7 +207,8 @@ def test_nothing_changes_before_all_is_checked(t: Any) -> None:
                           ("--skip=CustomResourceDefinition", "does not serve Base")):
         lab.refused(message, *command(lab, flag))
     lab.refused("nothing was changed", *command(lab)[:-1])
-    lab.refused("nothing was imported", *command(lab, "--image=127.0.0.1:1/none", "--timeout=5s"))
+    done = lab.tripod(*command(lab, "--image=127.0.0.1:1/none", "--timeout=5s"), check=False)
+    assert done.code == 1 and "nothing was imported" in done.out, done
     unsaved = write_folder(lab.folder / "unsaved", old_cluster(lab.subnet), {})
     lab.refused("--without-data shop/uploads", "import", unsaved, "--yes")
     settings = lab.tripod(*command(lab, "--dry-run", "-o=json")).json()["settingsCommand"]
@@ -220,8 +222,8 @@ def test_nothing_changes_before_all_is_checked(t: Any) -> None:
 def test_an_import_without_interruption(t: Any) -> None:
     lab = t.cluster
     done = lab.tripod(*command(lab))
-    print(done.err, done.out)
     assert "3 of 3 ready" in done.out and "in place of pi-2" in done.out and "has lost its status" in done.out, done
+    assert "0 there before" in done.out and get(lab, "job/done")["status"]["succeeded"] == 1, done
     state = lab.expected = checked_state(lab)
     assert state["Base/main"]["status"] == {"primary": "db-0"} and state["PersistentVolumeClaim/share"]["status"]["phase"] == "Bound"
     assert state["Namespace/shop"]["metadata"]["labels"]["pod-security.kubernetes.io/enforce"] == "restricted"
@@ -274,6 +276,41 @@ def test_files_that_are_not_the_imports_own_are_never_erased(t: Any) -> None:
     remove_imported(lab)
 
 
+def test_a_kill_and_an_interrupt_in_the_middle_of_an_upload(t: Any) -> None:
+    lab, files = t.cluster, {f"file-{n}": bytes([n % 256]) * 20_000 for n in range(5000)}
+    objects = [saved("v1", "Namespace", "large"), *bound_claim("large/outer", "", local_volume("/var/lib/tripod/outer", "board-2")),
+               *bound_claim("large/inner", "", local_volume("/var/lib/tripod/outer/inner", "board-2"))]
+    folder = write_folder(lab.folder / "large", objects, {"large/outer": {"own": b"a", "inner/torn": b"b"}, "large/inner": files})
+    inner = lab.node.data / "outer/inner"
+    for number, code in ((signal.SIGINT, 1), (signal.SIGKILL, -signal.SIGKILL)):
+        (inner / "file-0").unlink(missing_ok=True)
+        with lab.background("import", folder, "--yes") as running:
+            wait_for("the upload has begun", (inner / "file-0").exists, 30, 0.002)
+            running.child.send_signal(number)
+            assert running.child.wait(30) == code, running.lines
+        assert get(lab, "-n=large", "pvc/inner")["metadata"]["annotations"][HOLD] == "filling" and not (inner / "file-4999").exists()
+        assert len(get(lab, "-n=large", "pods")["items"]) == (number == signal.SIGKILL)
+    lab.tripod("import", folder, "--yes")
+    assert {each.name: each.read_bytes() for each in inner.iterdir()} == files and (inner.parent / "own").exists()
+    lab.kubectl("delete", "namespace/large", "pv/pv-outer", "pv/pv-inner")
+    run(["rm", "-r", folder, inner.parent])
+
+
+def test_a_placeholder_is_replaced_and_all_refused_objects_are_named(t: Any) -> None:
+    def definition(**schema: Any) -> Json:
+        version = {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": {"type": "object", **schema}}}
+        return saved("apiextensions.k8s.io/v1", "CustomResourceDefinition", "routes.web.test",
+                     spec={"group": "web.test", "scope": "Cluster", "names": {"kind": "Route", "plural": "routes"}, "versions": [version]})
+    lab = t.cluster
+    lab.kubectl("create", "-f-", stdin=json.dumps(definition(title="tripod.dev/placeholder")))
+    routes = [saved("web.test/v1", "Route", name, port=port) for name, port in (("a", "http"), ("b", 80), ("c", "https"))]
+    folder = write_folder(lab.folder / "routes", [definition(properties={"port": {"type": "integer"}}), *routes], {})
+    done, skip = lab.tripod("import", folder, "--yes", check=False), "--skip Route.web.test/a,Route.web.test/c"
+    assert done.code == 1 and skip in done.out, done
+    lab.tripod("import", folder, "--yes", *skip.split())
+    assert [each["port"] for each in get(lab, "routes")["items"]] == [80]
+
+
 def test_workloads_that_do_not_start_are_named_with_the_reason(t: Any) -> None:
     objects = [saved("v1", "Namespace", "broken"), workload("Deployment", "broken/nowhere", nodeSelector={"a": "b"}),
                workload("Deployment", "broken/nobody", serviceAccountName="gone"), workload("Deployment", "broken/was-down", ("gone",))]
@@ -300,7 +337,7 @@ def test_releases_of_a_tripod_can_be_upgraded_after_the_import(t: Any) -> None:
     lab.kubectl("exec", "-n=helm-4", "deploy/notes", "--", "sh", "-c", "echo milk >/notes/list")
     lab.tripod("export", lab.folder / "own", "--yes")
     lab.kubectl("delete", "namespace", "helm-3", "helm-4")
-    print(lab.tripod("import", lab.folder / "own", "--dry-run").out)
+    assert "differs" not in lab.tripod("import", lab.folder / "own", "--dry-run").out
     done = lab.tripod("import", lab.folder / "own", "--namespace=helm-3,helm-4", "--timeout=30s", "--yes")
     assert "the cluster that was exported" in done.err, done
     assert lab.kubectl("exec", "-n=helm-4", "deploy/notes", "--", "cat", "/notes/list").out == "milk\n"

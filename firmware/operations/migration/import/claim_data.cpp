@@ -46,12 +46,12 @@ json::Value writer_pod(const Run& run, const ClaimImport& claim) {
 
 Task<Result<>> upload_through(Run* run, const ClaimImport* claim, TransferPod* pod) {
   const std::string name(kube::name_of(claim->object->saved));
-  const std::string path = std::format("{}?fieldManager={}", objects::object_path(*claim->object),
-                                       objects::unfinished_manager);
+  const std::string path = objects::object_path(*claim->object);
   CO_TRY(co_await pod->start());
   const bool is_empty = CO_TRY(co_await is_claim_empty(pod, name));
   const json::Value stored = CO_TRY(co_await run->api->update(path, [&](json::Value& object) {
-    if (is_empty && kube::annotation(object, kube::import_hold_key) == hold_new)
+    if ((is_empty || claim->is_nested) &&
+        kube::annotation(object, kube::import_hold_key) == hold_new)
       kube::set_annotation(object, kube::import_hold_key, hold_filling);
   }));
   if (kube::annotation(stored, kube::import_hold_key) != hold_filling)
@@ -61,7 +61,7 @@ Task<Result<>> upload_through(Run* run, const ClaimImport* claim, TransferPod* p
         text_at(stored, "spec", "volumeName"), claim->key);
   CO_TRY(co_await upload_claim(pod, name, run->folder->archive_path(claim->key),
                                run->archives.at(claim->key)));
-  CO_TRY(co_await run->api->update(objects::object_path(*claim->object), [&](json::Value& object) {
+  CO_TRY(co_await run->api->update(path, [&](json::Value& object) {
     json::erase(object, {"metadata", "annotations", kube::import_hold_key});
     kube::set_annotation(object, imported_annotation,
                          run->folder->index().find_claim(claim->key)->time);

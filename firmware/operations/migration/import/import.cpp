@@ -4,6 +4,7 @@
 
 #include "firmware/apps/model/workloads.h"
 #include "firmware/operations/client/lock.h"
+#include "firmware/operations/migration/export/interruption.h"
 #include "firmware/operations/migration/import/run.h"
 #include "firmware/operations/migration/transfer/pod_manifest.h"
 #include "firmware/operations/objects/create.h"
@@ -90,22 +91,28 @@ Task<Result<>> plan_and_check(Run* run, const Cluster* cluster, const Source* so
       printable(join(obstacles, "\n  ")));
 }
 
+bool changes_anything(const Plan& plan) {
+  return !plan.phases.empty() || !plan.board_labels.empty() || !plan.ingress_address.empty();
+}
+
+Task<Result<>> import_and_wait(Run* run) {
+  if (changes_anything(run->plan)) {
+    CO_TRY(co_await renew_lock(run->context));
+    const Result<> usable = co_await try_transfer_image(run);
+    if (!usable) co_return wrap("nothing was imported", usable.error());
+    CO_TRY(co_await carry_out(run));
+  }
+  // A workload may need a setting that the user gives it during the wait.
+  co_await release_lock(run->context);
+  co_return co_await await_workloads(run);
+}
+
 Command plan_and_import(Run* run, const Cluster* cluster, const Source* source,
                         Selection selection) {
   CO_TRY(co_await plan_and_check(run, cluster, source, std::move(selection)));
   if (run->request->dry_run) co_return report(*run);
-  Result<> done;
-  if (!run->plan.phases.empty() || !run->plan.board_labels.empty() ||
-      !run->plan.ingress_address.empty()) {
-    CO_TRY(co_await run->context->confirm(describe_plan(*run)));
-    CO_TRY(co_await renew_lock(run->context));
-    done = co_await try_transfer_image(run);
-    if (!done) co_return wrap("nothing was imported", done.error());
-    done = co_await carry_out(run);
-  }
-  // A workload may need a setting that the user gives it during the wait.
-  co_await release_lock(run->context);
-  if (done) done = co_await await_workloads(run);
+  if (changes_anything(run->plan)) CO_TRY(co_await run->context->confirm(describe_plan(*run)));
+  const Result<> done = co_await run_interruptibly(run->context, import_and_wait(run));
   if (!done) run->errors.push_back(done.error().message);
   co_return report(*run);
 }

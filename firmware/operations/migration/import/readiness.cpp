@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "firmware/operations/migration/import/plan/workloads.h"
+#include "firmware/migration/objects/workloads.h"
 #include "firmware/operations/migration/import/run.h"
 #include "platform/json/items.h"
 
@@ -10,6 +10,8 @@ namespace tripod::operations::importing {
 namespace {
 
 constexpr Duration readiness_report_interval = std::chrono::seconds(30);
+/// A pod without a probe is ready for a moment before it crashes.
+constexpr Duration readiness_settle_time = std::chrono::seconds(3);
 
 bool is_pod_of(const json::Value& pod, const json::Value& workload) {
   const std::string kind = objects::kind_name(workload);
@@ -36,7 +38,7 @@ std::vector<WorkloadState> ready_in_source(const Plan& plan) {
     const std::string kind = objects::kind_name(object.saved);
     if ((!object.is_wanted() && object.action != Action::keep) || kind == "Job.batch") continue;
     std::int64_t count = ready_pods[std::string(kube::uid_of(object.saved))];
-    if (pod_template_of(object.saved) != nullptr)
+    if (migration::pod_of(object.saved) != nullptr)
       count = json::get_int(object.saved, "status", "readyReplicas").value_or(count);
     if (count > 0) states.push_back({&object, count});
   }
@@ -101,8 +103,21 @@ std::string reason_of(const json::Value& workload, std::span<const json::Value> 
   if (json::get_bool(workload, "spec", "paused")) return "it is paused";
   if (json::get_int(workload, "status", "desiredNumberScheduled") == 0)
     return "it selects no board";
-  return pod_template_of(workload) != nullptr ? "it lacks pods"
-                                              : "its operator has not made all its pods";
+  return migration::pod_of(workload) != nullptr ? "it lacks pods"
+                                                : "its operator has not made all its pods";
+}
+
+Task<Result<>> check_addresses(Run* run) {
+  for (const PlannedObject& object : run->plan.objects) {
+    if ((!object.is_wanted() && object.action != Action::keep) ||
+        json::items_of(object.saved, "status", "loadBalancer", "ingress").empty())
+      continue;
+    const json::Value stored = CO_TRY(co_await run->api->find(objects::object_path(object)));
+    if (json::items_of(stored, "status", "loadBalancer", "ingress").empty())
+      run->plan.warnings.push_back(objects::identity_of(object.saved) +
+                                   " had an address, and has none yet");
+  }
+  co_return Result<>{};
 }
 
 }  // namespace
@@ -111,13 +126,13 @@ Task<Result<>> await_workloads(Run* run) {
   os::Clock& clock = run->context->world.clock;
   const MonotonicTime deadline = clock.now() + run->context->timeout;
   MonotonicTime next_report = clock.now();
+  MonotonicTime last_unready = clock.now();
   run->workloads = ready_in_source(run->plan);
   while (true) {
     const bool is_last = clock.now() > deadline;
     const auto pods = CO_TRY(co_await run->api->list("/api/v1/pods"));
     std::vector<json::Value> events;
     if (is_last) events = CO_TRY(co_await run->api->list("/api/v1/events"));
-    // All are read each time, because a pod without a probe is ready briefly before it crashes.
     for (WorkloadState& state : run->workloads) {
       const json::Value workload =
           CO_TRY(co_await run->api->find(objects::object_path(*state.object)));
@@ -125,8 +140,11 @@ Task<Result<>> await_workloads(Run* run) {
       state.reason = state.is_ready ? "" : reason_of(workload, pods, events);
     }
     const auto first = std::ranges::find(run->workloads, false, &WorkloadState::is_ready);
-    if (first == run->workloads.end() || is_last) co_return Result<>{};
-    if (clock.now() >= next_report) {
+    const bool is_waiting = first != run->workloads.end();
+    if (is_waiting) last_unready = clock.now();
+    if (is_last || run->workloads.empty() || clock.now() - last_unready > readiness_settle_time)
+      co_return co_await check_addresses(run);
+    if (is_waiting && clock.now() >= next_report) {
       next_report = clock.now() + readiness_report_interval;
       run->context->progress(
           std::format("waiting for {} of {} workloads, such as {}",

@@ -8,6 +8,7 @@
 #include "firmware/operations/migration/import/run.h"
 #include "firmware/operations/objects/create.h"
 #include "platform/async/sync.h"
+#include "platform/base/text.h"
 #include "platform/json/items.h"
 
 namespace tripod::operations::importing {
@@ -16,6 +17,12 @@ namespace {
 constexpr Duration step_poll_interval = Milliseconds(250);
 
 enum class Endpoint : std::uint8_t { any, ready };
+
+/// The server would answer the same to another attempt.
+bool is_verdict(const Error& error) {
+  return error != ErrorCode::unavailable && error != ErrorCode::conflict &&
+         error != ErrorCode::cancelled;
+}
 
 class Steps {
  public:
@@ -31,6 +38,8 @@ class Steps {
   Task<Result<>> run() {
     CO_TRY(co_await prepare_cluster());
     CO_TRY(co_await create_all(Phase::definitions));
+    CO_TRY(
+        co_await set_pod_security(&PlannedObject::object));  // an earlier run may have set another
     CO_TRY(co_await await_definitions());
     CO_TRY(co_await create_all(Phase::configuration));
     for (ClaimImport& claim : plan_.claims) {
@@ -38,7 +47,7 @@ class Steps {
       if (!provided) co_return wrap(objects::identity_of(claim.object->saved), provided.error());
     }
     CHECK(std::ranges::all_of(plan_.claims, &ClaimImport::is_done));
-    CO_TRY(co_await enforce_pod_security());
+    CO_TRY(co_await set_pod_security(&PlannedObject::saved));
     run_->context->progress("creating the custom objects and the workloads");
     for (const Phase phase :
          {Phase::extensions, Phase::injector_servers, Phase::owned_workloads, Phase::workloads}) {
@@ -64,6 +73,12 @@ class Steps {
         for (const auto& [key, value] : board.second) kube::set_label(node, key, value);
       }));
     }
+    for (const std::string& name : plan_.placeholders) {
+      const PlannedObject* definition = plan_.find(definition_kind, name);
+      CO_TRY(co_await api_->update(
+          objects::as_unfinished(objects::object_path(*definition)),
+          [&](json::Value& stored) { json::merge_over(stored, definition->object); }));
+    }
     if (plan_.ingress_address.empty()) co_return Result<>{};
     CO_TRY(co_await api_->update(
         "/api/v1/namespaces/ingress/services/traefik/status", [&](json::Value& service) {
@@ -74,9 +89,8 @@ class Steps {
 
   Task<Result<>> create(PlannedObject* object) {
     auto stored = co_await objects::create_object(api_, object);
-    // The status of a custom object may be older than its schema.
-    if (!stored && stored.error() != ErrorCode::unavailable && !object->status.is_null() &&
-        object->kind.api_version.contains('.')) {
+    // A status may be older than its schema. A Job stays suspended without it.
+    if (!stored && is_verdict(stored.error()) && !object->status.is_null()) {
       const std::string why = stored.error().message;
       object->status = nullptr;
       stored = co_await objects::create_object(api_, object);
@@ -87,9 +101,19 @@ class Steps {
     co_return Result<>{};
   }
 
+  /// Names all that are refused, because no dry run could try the objects of new definitions.
   Task<Result<>> create_all(Phase phase) {
-    for (PlannedObject* object : plan_.phases[phase]) CO_TRY(co_await create(object));
-    co_return Result<>{};
+    std::vector<std::string> refused;
+    for (PlannedObject* object : plan_.phases[phase]) {
+      Result<> created = co_await create(object);
+      if (created) continue;
+      if (!is_verdict(created.error())) co_return created;
+      run_->errors.push_back(created.error().message);
+      refused.push_back(objects::identity_of(object->saved));
+    }
+    if (refused.empty()) co_return Result<>{};
+    co_return refuse("correct them in the folder and use --accept-edits, or use --skip {}",
+                     join(refused, ","));
   }
 
   Task<Result<>> await_definitions() {
@@ -130,13 +154,13 @@ class Steps {
     co_return Result<>{};
   }
 
-  Task<Result<>> enforce_pod_security() {
+  /// Gives each new namespace the level that it has in that form.
+  Task<Result<>> set_pod_security(json::Value PlannedObject::* form) {
     for (const PlannedObject* object : plan_.phases[Phase::definitions]) {
-      const std::string_view level = kube::label(object->saved, enforce_label);
+      const std::string_view level = kube::label(object->*form, enforce_label);
       if (level.empty() || !object->is_wanted()) continue;
       CO_TRY(co_await api_->update(
-          std::format("{}?fieldManager={}", objects::object_path(*object),
-                      objects::unfinished_manager),
+          objects::as_unfinished(objects::object_path(*object)),
           [&](json::Value& stored) { kube::set_label(stored, enforce_label, level); }));
     }
     co_return Result<>{};
@@ -201,7 +225,7 @@ class Steps {
             ": it is not created, because its server has no pod, and it could refuse all pods");
         continue;
       }
-      const Result<> created = co_await create(object);
+      Result<> created = co_await create(object);
       if (created) continue;
       if (created.error() == ErrorCode::cancelled) co_return created;
       if (created.error() == ErrorCode::unavailable)

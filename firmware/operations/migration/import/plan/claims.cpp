@@ -8,20 +8,25 @@
 #include "firmware/kube/match/node_fit.h"
 #include "firmware/kube/replicated_volumes.h"
 #include "firmware/kube/storage_class.h"
+#include "firmware/migration/objects/volumes.h"
+#include "firmware/migration/objects/workloads.h"
 #include "firmware/operations/context.h"
 #include "firmware/operations/migration/import/plan/planner.h"
 #include "firmware/operations/migration/import/plan/workloads.h"
 #include "firmware/operations/objects/clean.h"
 #include "firmware/operations/volumes/class_change/plan.h"
 #include "firmware/storage/api/objects.h"
+#include "platform/base/text.h"
 #include "platform/json/items.h"
 
 namespace tripod::operations::importing {
 namespace {
 
+/// How a claim differs from the saved one, a line for each change. A second run reads it.
+constexpr std::string_view changes_annotation = "tripod.dev/import-changes";
+
 std::string host_path_of(const json::Value& volume) {
-  std::string path =
-      text_at(volume, "spec", "local", "path") + text_at(volume, "spec", "hostPath", "path");
+  std::string path(migration::node_path_of(volume));
   while (path.size() > 1 && path.ends_with('/')) path.pop_back();
   return path;
 }
@@ -73,8 +78,9 @@ class ClaimPlanner {
       if (kube::annotation(*existing_, kube::import_hold_key).empty()) return keep();
       TRY(check_resumable());
     }
-    for (const std::string_view key : {kube::import_hold_key, kube::held_until_annotation,
-                                       imported_annotation, kube::class_change::target_annotation})
+    for (const std::string_view key :
+         {kube::import_hold_key, kube::held_until_annotation, changes_annotation,
+          imported_annotation, kube::class_change::target_annotation})
       json::erase(object_.object, {"metadata", "annotations", key});
     if (saved_.data == migration::ClaimData::unbound) {
       if (const json::Value* name = json::find(object_.saved, "spec", "volumeName"))
@@ -84,6 +90,7 @@ class ClaimPlanner {
     }
     TRY(choose_data());
     TRY(keeps_volume() ? bind_to_old_volume() : provision());
+    if (existing_ != nullptr) repeat_earlier_changes();
     return claim_;
   }
 
@@ -106,18 +113,18 @@ class ClaimPlanner {
             : std::string(kube::annotation(*existing_, objects::selected_node_annotation));
   }
 
-  ClaimImport keep() {
+  Result<ClaimImport> keep() {
     claim_.outcome = ClaimOutcome::kept;
+    repeat_earlier_changes();
     const std::string_view time = kube::annotation(*existing_, imported_annotation);
-    if (!time.empty()) {
-      object_.notes.clear();
+    if (!time.empty())
       claim_.detail = std::format("an earlier import gave it the files of {}", time);
-    }
-    if (archive_ != nullptr && !skips_data_ && time != archive_->time)
-      planner_.plan.warnings.push_back(
-          std::format("the claim {} exists, so it does not get the saved files; for those, delete "
-                      "it and import again",
-                      claim_.key));
+    if (archive_ != nullptr && !skips_data_ && time != archive_->time &&
+        kube::uid_of(*existing_) != kube::uid_of(object_.saved))
+      return refuse(
+          "it exists, and would not get the saved files; delete it to get those, or keep its own "
+          "by --without-data {}",
+          claim_.key);
     return claim_;
   }
 
@@ -136,7 +143,7 @@ class ClaimPlanner {
       return refuse("an interrupted import has given it a part of its files; {}", remedy);
     for (const json::Value& user : planner_.target.workloads) {
       if (mounts_claim(user, claim_.key) &&
-          !text_at(*pod_template_of(user), "spec", "nodeName").empty())
+          !text_at(*migration::pod_of(user), "spec", "nodeName").empty())
         return refuse("its import was interrupted, and {} may have written to it since; {}",
                       objects::label_of(user), remedy);
     }
@@ -169,6 +176,7 @@ class ClaimPlanner {
   }
 
   bool keeps_volume() const {
+    if (is_external() && saved_.storage_class.empty()) return true;
     if (planner_.chosen_classes.contains(saved_.storage_class)) return false;
     return is_external() || (saved_.is_static && old_volume_ != nullptr &&
                              !host_path_of(old_volume_->saved).empty());
@@ -206,8 +214,18 @@ class ClaimPlanner {
   }
 
   void note_change(std::string_view change) {
-    object_.notes.push_back(
-        std::format("{}; change that in {} too", change, definition_of(object_.saved)));
+    object_.notes.push_back(record_change(planner_, object_.saved, change));
+    const std::string_view earlier = kube::annotation(object_.object, changes_annotation);
+    kube::set_annotation(object_.object, changes_annotation,
+                         std::format("{}{}{}", earlier, earlier.empty() ? "" : "\n", change));
+  }
+
+  void repeat_earlier_changes() {
+    const std::string_view changes = kube::annotation(*existing_, changes_annotation);
+    if (changes.empty()) return;
+    object_.notes.clear();
+    for (const std::string_view change : split(changes, '\n'))
+      object_.notes.push_back(record_change(planner_, object_.saved, change));
   }
 
   /// Returns the provisioner. The claim gets another class only if its own cannot be made to work.

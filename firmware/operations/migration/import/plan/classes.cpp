@@ -108,6 +108,7 @@ Result<NameMap> adapt_classes(Planner& planner, std::vector<json::Value>& select
   for (json::Value& object : selected) {
     if (objects::kind_name(object) != class_kind) continue;
     std::string note = replace_provisioner(planner, object);
+    if (!note.empty()) planner.changed.insert(objects::identity_of(object));
     if (is_default_class(object) && present_default != planner.target.classes.end() &&
         kube::name_of(*present_default) != kube::name_of(object)) {
       for (const std::string_view key : default_class_annotations)

@@ -4,9 +4,9 @@
 #include <format>
 
 #include "firmware/kube/match/node_fit.h"
+#include "firmware/migration/objects/workloads.h"
 #include "firmware/operations/explanation.h"
 #include "firmware/operations/migration/import/plan/planner.h"
-#include "firmware/operations/migration/import/plan/workloads.h"
 #include "platform/json/items.h"
 
 namespace tripod::operations::importing {
@@ -99,7 +99,7 @@ void give_label(Planner& planner, json::Value& board, const std::string& key,
   kube::set_label(labelled, key, value);
   const bool excludes_pods =
       std::ranges::any_of(planner.target.workloads, [&](const json::Value& each) {
-        const json::Value* pod = pod_template_of(each);
+        const json::Value* pod = migration::pod_of(each);
         return pod != nullptr && kube::selects_node(*pod, board) &&
                !kube::selects_node(*pod, labelled);
       });

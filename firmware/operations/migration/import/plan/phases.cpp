@@ -4,6 +4,7 @@
 #include <format>
 
 #include "firmware/kube/match/selector.h"
+#include "firmware/migration/objects/workloads.h"
 #include "firmware/operations/migration/import/plan/planner.h"
 #include "firmware/operations/migration/import/plan/workloads.h"
 #include "platform/json/items.h"
@@ -79,8 +80,20 @@ Phase plan_custom_object(Planner& planner, PlannedObject& object, const json::Va
   return Phase::converted;
 }
 
+/// They run as root, and may mount a host path. The namespace gets its own level after the claims.
+void admit_transfer_pods(json::Value& name_space, const Plan& plan) {
+  for (const ClaimImport& claim : plan.claims) {
+    const std::string_view level = kube::label(name_space, enforce_label);
+    if (level.empty() || level == "privileged") return;
+    if (claim.outcome == ClaimOutcome::filled &&
+        kube::namespace_of(claim.object->saved) == kube::name_of(name_space))
+      kube::set_label(name_space, enforce_label,
+                      claim.host_path.empty() ? "baseline" : "privileged");
+  }
+}
+
 bool is_behind(const json::Value& workload, const json::Value& service) {
-  const json::Value* pod = pod_template_of(workload);
+  const json::Value* pod = migration::pod_of(workload);
   const auto selector = kube::LabelSelector::from_map(json::find(service, "spec", "selector"));
   return pod != nullptr && kube::namespace_of(workload) == kube::namespace_of(service) &&
          !selector.everything() && selector.matches(kube::labels_of(*pod));
@@ -126,9 +139,7 @@ void assign_phases(Planner& planner) {
   for (PlannedObject& object : plan.objects) {
     if (!object.is_wanted()) continue;
     const std::string kind = objects::kind_name(object.saved);
-    // Transfer pods run as root. The namespace gets its own level before any other pod.
-    if (kind == "Namespace" && !kube::label(object.saved, enforce_label).empty())
-      kube::set_label(object.object, enforce_label, "privileged");
+    if (kind == "Namespace") admit_transfer_pods(object.object, plan);
     const auto definition = definitions.find(kind);
     const Phase phase = definition != definitions.end()
                             ? plan_custom_object(planner, object, *definition->second)

@@ -9,6 +9,7 @@
 #include "firmware/kube/claim_hold.h"
 #include "firmware/kube/match/node_fit.h"
 #include "firmware/kube/replicated_volumes.h"
+#include "firmware/migration/objects/workloads.h"
 #include "firmware/operations/context.h"
 #include "firmware/operations/migration/import/plan/planner.h"
 #include "firmware/operations/migration/import/plan/workloads.h"
@@ -34,7 +35,7 @@ bool needs_board(const ClaimImport* claim) {
 
 /// Pods count only where no saved template describes them.
 bool will_have_pods(const PlannedObject& object) {
-  if (pod_template_of(object.saved) == nullptr || objects::is_finished_job(object.saved))
+  if (migration::pod_of(object.saved) == nullptr || objects::is_finished_job(object.saved))
     return false;
   if (object.is_wanted() || object.action == Action::keep) return true;
   const auto owner = kube::controller_of(object.saved);
@@ -45,7 +46,7 @@ bool will_have_pods(const PlannedObject& object) {
 bool share_a_pod(const json::Value& user, std::string_view first, std::string_view second) {
   if (!mounts_claim(user, first) || !mounts_claim(user, second)) return false;
   const auto is_of_all_pods = [&](std::string_view key) {
-    return kube::is_user_of_claim(*pod_template_of(user), split(key, '/').back());
+    return kube::is_user_of_claim(*migration::pod_of(user), split(key, '/').back());
   };
   return is_of_all_pods(first) || is_of_all_pods(second) ||
          split(first, '-').back() == split(second, '-').back();
@@ -88,7 +89,7 @@ std::int64_t bytes_to_place(const Group& group) {
 }
 
 bool selects_board(const PlannedObject& user, const TargetNode& node) {
-  const json::Value& pod = *pod_template_of(user.is_wanted() ? user.object : user.saved);
+  const json::Value& pod = *migration::pod_of(user.is_wanted() ? user.object : user.saved);
   const std::string pinned = user.action == Action::derive ? "" : text_at(pod, "spec", "nodeName");
   return (pinned.empty() || pinned == kube::name_of(node.object)) &&
          kube::selects_node(pod, node.object);
@@ -114,7 +115,7 @@ std::string objection(const Group& group, const TargetNode& node, const Target& 
   if (json::get_bool(node.object, "spec", "unschedulable")) return "is cordoned";
   for (const PlannedObject* user : group.users) {
     if ((!selects_board(*user, node) && has_board(*user, target)) ||
-        kube::untolerated_taint(node.object, *pod_template_of(user->saved),
+        kube::untolerated_taint(node.object, *migration::pod_of(user->saved),
                                 {"NoSchedule", "NoExecute"}) != nullptr)
       return "cannot run " + objects::label_of(user->saved);
   }
@@ -205,30 +206,51 @@ Result<> place_group(Target& target, const Group& group, Spread& placed) {
   return {};
 }
 
-/// Several volumes may show one folder of a host, or folders within each other.
-void fill_shared_folders_once(Plan& plan) {
-  for (ClaimImport& claim : std::views::reverse(plan.claims)) {
-    const auto outer = std::ranges::find_if(plan.claims, [&](const ClaimImport& other) {
-      return &other != &claim &&
-             (other.outcome == ClaimOutcome::filled || other.outcome == ClaimOutcome::kept) &&
-             !other.host_path.empty() && other.board == claim.board &&
-             (claim.host_path + "/").starts_with(other.host_path + "/");
-    });
-    if (claim.outcome != ClaimOutcome::filled || claim.object->action != Action::create ||
-        outer == plan.claims.end())
-      continue;
-    if (outer->old_node != claim.old_node && !outer->old_node.empty() && !claim.old_node.empty()) {
-      decide(
-          *claim.object, Action::refuse,
-          std::format(
-              "it would share {} on {} with {}, which was on another node; use --node or --class",
-              claim.host_path, claim.board, outer->key));
-      continue;
+/// A claim is finished before any workload is created, so an unfinished one has had none.
+bool has_only_imported_files(const ClaimImport& claim, const Target& target) {
+  if (claim.outcome == ClaimOutcome::filled) return true;
+  return claim.outcome == ClaimOutcome::kept && claim.object->action == Action::finish &&
+         std::ranges::none_of(target.workloads, [&](const json::Value& user) {
+           return mounts_claim(user, claim.key);
+         });
+}
+
+/// Volumes may show one folder of a host, or folders within each other. An inner one is filled
+/// later, because only for its own archive were its pods stopped.
+void order_nested_folders(Planner& planner) {
+  std::vector<ClaimImport>& claims = planner.plan.claims;
+  std::ranges::sort(claims, {}, [&](const ClaimImport& claim) {
+    const ExportedClaim* archive =
+        claim.host_path.empty() ? nullptr : planner.source.index.find_claim(claim.key);
+    return std::tuple(claim.host_path, archive != nullptr && !archive->is_live ? archive->time : "",
+                      claim.key);
+  });
+  for (std::size_t i = 0; i < claims.size(); ++i) {
+    ClaimImport& claim = claims[i];
+    for (const ClaimImport& outer : std::span(claims).first(i)) {
+      if (claim.outcome != ClaimOutcome::filled || outer.host_path.empty() ||
+          outer.board != claim.board || !(claim.host_path + "/").starts_with(outer.host_path + "/"))
+        continue;
+      claim.is_nested = has_only_imported_files(outer, planner.target);
+      if (outer.old_node != claim.old_node && !outer.old_node.empty() && !claim.old_node.empty())
+        decide(
+            *claim.object, Action::refuse,
+            std::format(
+                "it would share {} on {} with {}, which was on another node; use --node or --class",
+                claim.host_path, claim.board, outer.key));
     }
-    claim.outcome = ClaimOutcome::rebound;
-    claim.detail = "its files are among those of " + outer->key;
-    json::erase(claim.object->object, {"metadata", "annotations", kube::import_hold_key});
   }
+}
+
+/// Longhorn takes room only as files are written, so its claims often ask for far too much.
+std::string advice_on_sizes(const Planner& planner, const Group& group) {
+  const ClaimImport& largest = *std::ranges::max(group.claims, {}, &ClaimImport::replicated_bytes);
+  if (largest.replicated_bytes == 0) return "";
+  return std::format(
+      ". {} has {} of files, and takes {} on each of two boards; lower its request in the folder "
+      "and use --accept-edits, or use --class {}=local-path",
+      largest.key, human_size(largest.data_bytes), human_size(largest.replicated_bytes),
+      planner.storage.claims.at(largest.key).storage_class);
 }
 
 }  // namespace
@@ -241,9 +263,9 @@ void place_claims(Planner& planner) {
   for (const Group& group : groups) {
     if (const Result<> done = place_group(planner.target, group, placed); !done)
       decide(*(*std::ranges::find_if(group.claims, needs_board))->object, Action::refuse,
-             done.error().message);
+             done.error().message + advice_on_sizes(planner, group));
   }
-  fill_shared_folders_once(planner.plan);
+  order_nested_folders(planner);
   for (PlannedObject& object : planner.plan.objects) {
     if (object.action == Action::create && will_have_pods(object) &&
         !has_board(object, planner.target))

@@ -32,43 +32,46 @@ void add_planned_kinds(objects::Destination& destination, const json::Value& def
   }
 }
 
-std::string suspend_sync(json::Value& object, std::string_view components) {
-  const bool is_of_argo = kube::kind_of(object).group == "argoproj.io";
-  if (is_of_argo) {
-    json::erase(object, {"operation"});
-    json::erase(object, {"spec", "syncPolicy", "automated"});
-    json::erase(object, {"spec", "template", "spec", "syncPolicy", "automated"});
-  } else {
-    json::set(object, {"spec", "suspend"}, true);
-  }
-  return std::format(
-      "it {}, because it would install {} again; remove that from Git before you resume it",
-      is_of_argo ? "has no automated sync" : "is suspended", components);
+/// The boards make such a definition while Traefik has only some of its own.
+bool is_placeholder(const json::Value& definition) {
+  const json::Value* title =
+      json::find_pointer(definition, "/spec/versions/0/schema/openAPIV3Schema/title");
+  return title != nullptr && json::as_string(*title) == "tripod.dev/placeholder";
 }
 
 /// Returns notes.
-std::vector<std::string> adapt_object(Planner& planner, json::Value& object,
-                                      const NameMap& reinstalls) {
+std::vector<std::string> adapt_object(Planner& planner, json::Value& object) {
   std::vector<std::string> notes;
   objects::Destination& destination = planner.target.destination;
   const std::string kind = objects::kind_name(object);
-  if (kind == "Service") notes = adapt_service(object, destination.addresses);
+  if (kind == "Service") notes = adapt_service(planner, object);
+  const json::Value* existing = destination.find(object);
   if (kind == definition_kind && !kube::is_deleting(object)) {
-    const json::Value* existing = destination.find(object);
+    if (existing != nullptr && is_placeholder(*existing) && !is_placeholder(object)) {
+      planner.plan.placeholders.emplace_back(kube::name_of(object));
+      destination.existing.erase(objects::identity_of(object));
+      existing = nullptr;
+    }
     add_planned_kinds(destination, existing != nullptr ? *existing : object);
   }
   // The node in a pod is mostly the scheduler's choice, and no manifest has it.
   if (const auto names = rename_nodes(object, planner.plan.boards); !names.empty() && kind != "Pod")
-    notes.push_back(std::format("it names a board in place of {}; change that in {} too",
-                                join(names, ", "), definition_of(object)));
-  if (const auto found = reinstalls.find(objects::identity_of(object)); found != reinstalls.end())
-    notes.push_back(suspend_sync(object, found->second));
+    notes.push_back(
+        record_change(planner, object, "it names a board in place of " + join(names, ", ")));
+  if (kind == "PersistentVolume" &&
+      json::get_string(object, "spec", "persistentVolumeReclaimPolicy") == "Delete" &&
+      kube::uid_of(object) != (existing != nullptr ? kube::uid_of(*existing) : "")) {
+    json::set(object, {"spec", "persistentVolumeReclaimPolicy"}, "Retain");
+    notes.emplace_back(
+        "it gets the reclaim policy Retain, because its files may have no other copy");
+  }
   return notes;
 }
 
 /// The path of the first value that `existing` lacks. What it has in addition may be a default.
 std::optional<std::string> first_difference(const json::Value& saved, const json::Value* existing) {
-  if (json::equal_semantic(&saved, existing)) return std::nullopt;
+  if (json::equal_semantic(&saved, existing) || (existing == nullptr && saved == json::Value("")))
+    return std::nullopt;
   if (existing == nullptr || !saved.is_structured() || saved.kind() != existing->kind()) return "";
   if (saved.is_object()) {
     for (const auto& [key, value] : saved.get_object()) {
@@ -148,7 +151,7 @@ Result<Plan> make_plan(const Source& source, Selection selection, Target target,
   plan_ingress_address(planner);
   std::map<std::string, std::vector<std::string>> notes;
   for (json::Value& object : selection.objects)
-    notes[objects::identity_of(object)] = adapt_object(planner, object, selection.reinstalls);
+    notes[objects::identity_of(object)] = adapt_object(planner, object);
   const NameMap class_notes = TRY(adapt_classes(planner, selection.objects));
   for (const auto& [identity, note] : class_notes) notes[identity] = {note};
 
@@ -167,6 +170,7 @@ Result<Plan> make_plan(const Source& source, Selection selection, Target target,
   assign_new_addresses(planner);
   plan_claims(planner);
   place_claims(planner);
+  suspend_appliers(planner, selection.reinstalls);
   assign_phases(planner);
   return std::move(plan);
 }
@@ -186,7 +190,7 @@ Result<NameMap> parse_mapping(std::string_view flag,
   NameMap mapping;
   for (const std::string& item : items.value_or(protocol::TextList())) {
     const auto parts = split(item, '=');
-    if (parts.size() != 2 || parts[0].empty() || parts[1].empty())
+    if (parts.size() != 2 || parts[1].empty())
       return refuse("--{} {}: expected OLD=NEW", flag, item);
     const bool is_new = mapping.emplace(parts[0], parts[1]).second;
     if (!is_new) return refuse("--{}: {} is named twice", flag, parts[0]);
@@ -197,18 +201,6 @@ Result<NameMap> parse_mapping(std::string_view flag,
 void decide(PlannedObject& object, Action action, std::string why) {
   object.action = action;
   object.notes = {std::move(why)};
-}
-
-std::string definition_of(const json::Value& object) {
-  if (const auto release = kube::annotation(object, "meta.helm.sh/release-name"); !release.empty())
-    return std::format("the values of the Helm release {}", release);
-  if (const auto flux = kube::label(object, "kustomize.toolkit.fluxcd.io/name"); !flux.empty())
-    return std::format("the source of Flux's Kustomization {}", flux);
-  if (const auto id = kube::annotation(object, "argocd.argoproj.io/tracking-id"); !id.empty())
-    return std::format("the source of Argo CD's Application {}", split(id, ':').front());
-  if (const auto owner = kube::controller_of(object))
-    return std::format("the manifest of the {} {}", owner->kind, owner->name);
-  return "its manifest";
 }
 
 const json::Value* find_named(std::span<const json::Value> items, std::string_view name) {

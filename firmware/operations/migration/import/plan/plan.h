@@ -90,6 +90,7 @@ struct ClaimImport {
   std::int64_t replicated_bytes = 0;  // of each copy; 0 unless it is replicated
   bool is_on_boards = false;
   bool has_volume = false;  // in this cluster, already
+  bool is_nested = false;   // in a host folder that this import fills before it
   bool is_done = false;
 };
 
@@ -99,7 +100,8 @@ struct Plan {
   std::map<Phase, std::vector<PlannedObject*>> phases;  // the objects to create
   std::set<std::string> converted_kinds;                // they have a conversion webhook
   std::vector<PlannedObject> left_out;
-  std::vector<ClaimImport> claims;
+  std::vector<std::string> placeholders;        // definitions of the boards that saved ones replace
+  std::vector<ClaimImport> claims;              // in the order in which they are filled
   NameMap boards;                               // by the name or host name of an old node
   std::map<std::string, NameMap> board_labels;  // to set, by board
   std::string ingress_address;                  // to which the built-in ingress moves

@@ -6,6 +6,7 @@
 #include "firmware/controllers/addresses/address_annotations.h"
 #include "firmware/controllers/addresses/metallb.h"
 #include "firmware/kube/address_leases.h"
+#include "firmware/migration/dependencies.h"
 #include "firmware/operations/migration/import/plan/planner.h"
 #include "platform/json/items.h"
 
@@ -47,6 +48,18 @@ Reservations reservations_of(const Planner& planner) {
   return reserved;
 }
 
+bool is_replaced_class(std::string_view name) {
+  const migration::Dependency* row = migration::recognize(
+      &migration::Dependency::fields, std::format("loadBalancerClass={}", name));
+  return row != nullptr && row->id == "load-balancer-class";
+}
+
+bool has_port(const json::Value& service, std::int64_t number) {
+  return std::ranges::any_of(
+      json::items_of(service, "spec", "ports"),
+      [&](const json::Value& port) { return json::get_int(port, "port") == number; });
+}
+
 bool asks_for_address(const json::Value& service) {
   return !json::get_string(service, "spec", "loadBalancerIP").empty() ||
          std::ranges::any_of(controllers::address_annotations, [&](std::string_view key) {
@@ -63,9 +76,7 @@ std::string old_ingress_address(const Planner& planner, const json::Value& ours)
   }
   for (const PlannedObject& each : planner.plan.left_out) {
     if (objects::kind_name(each.saved) != "Service" || each.action != Action::derive ||
-        std::ranges::none_of(
-            json::items_of(each.saved, "spec", "ports"),
-            [](const json::Value& port) { return json::get_int(port, "port") == 443; }))
+        !has_port(each.saved, 443))
       continue;
     for (const json::Value& ingress :
          json::items_of(each.saved, "status", "loadBalancer", "ingress")) {
@@ -129,16 +140,15 @@ void plan_ingress_address(Planner& planner) {
   planner.plan.ingress_address = address;
 }
 
-std::vector<std::string> adapt_service(json::Value& service,
-                                       const objects::ServiceAddresses& cluster) {
+std::vector<std::string> adapt_service(Planner& planner, json::Value& service) {
+  const objects::ServiceAddresses& cluster = planner.target.destination.addresses;
   std::vector<std::string> notes;
   // Only the old cluster's cloud controller would remove it.
   kube::remove_finalizer(service, "service.kubernetes.io/load-balancer-cleanup");
   if (const std::string_view name = json::get_string(service, "spec", "loadBalancerClass");
-      name.starts_with("metallb") || name.starts_with("io.cilium/") ||
-      name.starts_with("kube-vip.io/")) {
-    notes.push_back(std::format("it loses its loadBalancerClass {}; remove that from {} too", name,
-                                definition_of(service)));
+      !name.empty() && is_replaced_class(name)) {
+    notes.push_back(
+        record_change(planner, service, std::format("it loses its loadBalancerClass {}", name)));
     json::erase(service, {"spec", "loadBalancerClass"});
   }
   const auto is_out_of_range = [&](const json::Value& address) {
@@ -168,8 +178,14 @@ void assign_new_addresses(Planner& planner) {
   for (PlannedObject& service : planner.plan.objects) {
     if (service.stage != objects::Stage::services || !service.is_wanted()) continue;
     assign_node_ports(service, reserved, destination.addresses);
+    if (kube::wants_pool_address(service.object) && has_port(service.object, 53))
+      planner.plan.warnings.push_back(
+          std::format("if {} is your network's name server, the boards can pull no image until it "
+                      "runs; give them another by `tripod config set board.nameservers=ADDRESS`",
+                      kube::key_of(service.saved)));
     if (asks_for_address(service.saved) && !asks_for_address(service.object))
-      service.notes.push_back("remove its old address from " + definition_of(service.saved));
+      service.notes.push_back(
+          record_change(planner, service.saved, "it no longer asks for its old address"));
     if (!kube::wants_pool_address(service.object) || !service.status.is_null() ||
         asks_for_address(service.object) ||
         !controllers::metallb_annotation(service.object, "allow-shared-ip").empty())

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/migration/objects/workloads.h"
 #include "firmware/operations/objects/plan.h"
 #include "platform/base/text.h"
 #include "platform/json/items.h"
@@ -28,17 +29,9 @@ bool matches_new_pods(const json::Value& rule) {
 
 }  // namespace
 
-const json::Value* pod_template_of(const json::Value& object) {
-  const kube::GroupVersionKind type = kube::kind_of(object);
-  if (!type.group.empty() && type.group != "apps" && type.group != "batch") return nullptr;
-  if (type.kind == "Pod") return &object;
-  if (type.kind == "CronJob") return json::find(object, "spec", "jobTemplate", "spec", "template");
-  return json::find(object, "spec", "template");
-}
-
 bool mounts_claim(const json::Value& object, std::string_view claim) {
   const std::size_t slash = claim.find('/');
-  const json::Value* pod = pod_template_of(object);
+  const json::Value* pod = migration::pod_of(object);
   if (pod == nullptr || kube::namespace_of(object) != claim.substr(0, slash)) return false;
   const std::string_view name = claim.substr(slash + 1);
   for (const json::Value& each : json::items_of(object, "spec", "volumeClaimTemplates")) {

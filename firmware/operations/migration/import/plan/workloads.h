@@ -8,8 +8,6 @@
 
 namespace tripod::operations::importing {
 
-/// The template of a built-in workload, or the pod itself. Null for other objects.
-const json::Value* pod_template_of(const json::Value& object);
 /// Whether the pods of this object mount the claim "namespace/name".
 bool mounts_claim(const json::Value& object, std::string_view claim);
 

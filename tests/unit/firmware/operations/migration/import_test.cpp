@@ -12,7 +12,6 @@
 namespace tripod::operations::importing {
 namespace {
 
-using testing::Contains;
 using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
@@ -231,20 +230,25 @@ TEST_F(ImportPlan, replicas_of_a_stateful_set_stay_apart_when_a_board_is_off) {
 
 TEST_F(ImportPlan, a_claim_without_saved_files_needs_consent_unless_they_are_on_a_share) {
   add_claim("data", "local-path", "pi-1");
-  add_claim("photos", "", "pi-1", "spec: {nfs: {server: nas.lan, path: /a}, claimRef: {uid: old}}");
+  add_claim("photos", "", "pi-1",
+            "spec: {nfs: {server: nas.lan, path: /a}, claimRef: {uid: old}, "
+            "persistentVolumeReclaimPolicy: Delete}");
   source.index.claims.clear();
   EXPECT_THAT(make(), HasSubstr("--without-data shop/data"));
   request.without_data = {"shop/data"};
   ASSERT_EQ(make(), "");
+  EXPECT_EQ(field("pv-photos", "/spec/persistentVolumeReclaimPolicy"), R"("Retain")");
   EXPECT_EQ(field("photos", "/spec/volumeName"), R"("pv-photos")");
   EXPECT_EQ(field("pv-photos", "/spec/claimRef"), R"({"namespace":"shop","name":"photos"})");
 }
 
-TEST_F(ImportPlan, host_folders_are_filled_once_and_never_mixed) {
+TEST_F(ImportPlan, host_folders_are_filled_from_the_outside_in_and_never_mixed) {
   add_claim("films", "manual", "pi-2", "spec: {hostPath: {path: /mnt/media/films}}");
   add_claim("media", "manual", "pi-2", "spec: {hostPath: {path: /mnt/media/}}");
   ASSERT_EQ(make(), "");
-  EXPECT_EQ(plan.claims[0].outcome, ClaimOutcome::rebound);
+  EXPECT_EQ(plan.claims[0].key, "shop/media");
+  EXPECT_FALSE(plan.claims[0].is_nested);
+  EXPECT_TRUE(plan.claims[1].is_nested);
   EXPECT_EQ(plan.claims[1].outcome, ClaimOutcome::filled);
   EXPECT_THAT(field("pv-films", "/spec/nodeAffinity"), HasSubstr("board-2"));
   add_claim("other", "manual", "pi-3", "spec: {hostPath: {path: /mnt/media}}");
@@ -254,10 +258,14 @@ TEST_F(ImportPlan, host_folders_are_filled_once_and_never_mixed) {
 
 TEST_F(ImportPlan, only_a_held_claim_that_no_pod_has_reached_is_filled_again) {
   const json::Value claim = add_claim("data", "local-path", "pi-1");
-  exists(claim, "metadata: {managedFields: [{manager: tripod-restore}]}");
+  exists(claim, "metadata: {uid: new}");
+  EXPECT_THAT(make(), HasSubstr("would not get the saved files"));
+  exists(claim,
+         "metadata: {uid: new, annotations: {tripod.dev/imported: then}, managedFields: [{manager: "
+         "tripod-restore}]}");
   ASSERT_EQ(make(), "");
   EXPECT_EQ(plan.claims[0].outcome, ClaimOutcome::kept);
-  EXPECT_THAT(plan.warnings, Contains(HasSubstr("does not get the saved files")));
+
   exists(claim,
          "metadata: {annotations: {tripod.dev/importing: filling, "
          "volume.kubernetes.io/selected-node: board-2}}");
@@ -323,8 +331,12 @@ TEST_F(ImportPlan, an_unused_built_in_ingress_takes_the_old_address) {
   change(source.objects.back(),
          "metadata: {labels: {app.kubernetes.io/name: traefik}, annotations: "
          "{meta.helm.sh/release-name: traefik, meta.helm.sh/release-namespace: kube-system}}");
-  add("helm.cattle.io/v1 HelmChart", "kube-system/traefik",
-      "spec: {chart: 'https://%{KUBERNETES_API}%/static/charts/traefik-34.2.1.tgz'}");
+  add("v1 Secret", "kube-system/sh.helm.release.v1.traefik.v1",
+      "type: helm.sh/release.v1, metadata: {labels: {owner: helm, name: traefik, version: '1'}}");
+  add("apps/v1 Deployment", "kube-system/traefik",
+      "metadata: {annotations: {meta.helm.sh/release-name: traefik, "
+      "meta.helm.sh/release-namespace: kube-system}}, spec: {template: {spec: {containers: "
+      "[{image: 'rancher/mirrored-library-traefik:3.3'}]}}}");
   exists(balancer("ingress/traefik", 200));
   target.settings["ingress.controller"] = "traefik";
   ASSERT_EQ(make(), "");
@@ -343,6 +355,22 @@ TEST_F(ImportPlan, what_would_reinstall_a_component_is_suspended) {
   ASSERT_EQ(make(), "");
   EXPECT_EQ(field("infrastructure", "/spec/suspend"), "true");
   EXPECT_THAT(planned("infrastructure").notes, ElementsAre(HasSubstr("Cilium")));
+}
+
+TEST_F(ImportPlan, what_would_undo_a_change_is_suspended_also_by_a_second_run) {
+  add("kustomize.toolkit.fluxcd.io/v1 Kustomization", "shop/apps", "spec: {force: true}");
+  add("kustomize.toolkit.fluxcd.io/v1 Kustomization", "shop/other", "spec: {}");
+  change(add_claim("data", "longhorn", "pi-1"),
+         "metadata: {labels: {kustomize.toolkit.fluxcd.io/name: apps, "
+         "kustomize.toolkit.fluxcd.io/namespace: shop}}, spec: {accessModes: [ReadWriteMany]}");
+  for (int run = 0; run < 2; ++run) {
+    ASSERT_EQ(make(), "");
+    EXPECT_EQ(field("apps", "/spec/suspend"), "true");
+    EXPECT_EQ(field("other", "/spec/suspend"), "");
+    EXPECT_THAT(planned("data").notes, ElementsAre(HasSubstr("Flux's Kustomization apps")));
+    exists(planned("data").object,
+           "metadata: {annotations: {tripod.dev/importing: '', tripod.dev/imported: then}}");
+  }
 }
 
 TEST_F(ImportPlan, existing_objects_are_named_only_if_they_differ) {
