@@ -44,15 +44,27 @@ const Dependency* component_of_any_image(const json::Value& workload) {
   return nullptr;
 }
 
-/// Null if the object itself does not show that it is left out.
-const Dependency* left_out_by_itself(const json::Value& object) {
+/// The CSI driver without which the object has no meaning, or empty.
+std::string_view driver_of(const json::Value& object, const Inventory& objects) {
+  constexpr std::string_view content_kind = "VolumeSnapshotContent.snapshot.storage.k8s.io";
   const std::string kind = group_kind_of(object);
+  if (kind == "CSIDriver.storage.k8s.io") return kube::name_of(object);
+  if (kind == "VolumeSnapshotClass.snapshot.storage.k8s.io")
+    return json::get_string(object, "driver");
+  if (kind == content_kind) return json::get_string(object, "spec", "driver");
+  if (kind != "VolumeSnapshot.snapshot.storage.k8s.io") return {};
+  const std::string_view content =
+      json::get_string(object, "status", "boundVolumeSnapshotContentName");
+  return json::get_string(objects.get(content_kind, "", content), "spec", "driver");
+}
+
+/// Null if no row names the object, its driver or all its images.
+const Dependency* left_out_by_signs(const json::Value& object, const Inventory& objects) {
+  const Dependency* driver = recognize(&Dependency::provisioners, driver_of(object, objects));
+  if (is_component(driver)) return driver;
   if (const Dependency* row = recognize_object(object))
     return row->origin == Origin::user ? nullptr : row;
-  if (kind == "CSIDriver.storage.k8s.io") {
-    const Dependency* row = recognize(&Dependency::provisioners, kube::name_of(object));
-    return is_component(row) ? row : nullptr;
-  }
+
   const bool runs_nothing_else = std::ranges::all_of(images_of(object), [](std::string_view image) {
     return is_component(recognize(&Dependency::images, image)) ||
            matches_path_end(sidecar_images, image);
@@ -86,7 +98,8 @@ class Classifier {
   void mark_dependents();
   void keep_required();
   void mark_namespaces();
-  void note_reinstalls(std::size_t part, std::vector<Classification>& result) const;
+  void note_reinstalls(std::size_t part, std::string_view name,
+                       std::vector<Classification>& result) const;
 
   Inventory objects_;
   std::vector<const Dependency*> rows_;  // null for the user's own
@@ -97,7 +110,7 @@ class Classifier {
 void Classifier::mark_by_signs() {
   for (std::size_t i = 0; i < objects_.size(); ++i) {
     const json::Value& object = objects_[i];
-    const Dependency* row = left_out_by_itself(object);
+    const Dependency* row = left_out_by_signs(object, objects_);
     const std::string kind = group_kind_of(object);
     if (kind == "PersistentVolumeClaim") continue;
     if (!is_component(row) || (!matches_any(storage_kinds, kind) && kind != "Namespace"))
@@ -295,8 +308,8 @@ void Classifier::mark_namespaces() {
   }
 }
 
-void Classifier::note_reinstalls(std::size_t part, std::vector<Classification>& result) const {
-  const std::string_view name = rows_[part]->name;
+void Classifier::note_reinstalls(std::size_t part, std::string_view name,
+                                 std::vector<Classification>& result) const {
   for (std::vector pending{part}; !pending.empty();) {
     const std::size_t applied = pending.back();
     pending.pop_back();
@@ -322,7 +335,14 @@ std::vector<Classification> Classifier::run() {
     if (rows_[i] == nullptr) continue;
     CHECK(rows_[i]->origin != Origin::user);
     result[i] = {.origin = rows_[i]->origin, .component = rows_[i]->name};
-    if (is_component(rows_[i])) note_reinstalls(i, result);
+    if (is_component(rows_[i])) note_reinstalls(i, rows_[i]->name, result);
+  }
+  // Such a class gets another provisioner. Only that of local-path keeps working as it is written.
+  for (const std::size_t index : objects_.of_kind("StorageClass.storage.k8s.io")) {
+    const Dependency* row =
+        recognize(&Dependency::provisioners, json::get_string(objects_[index], "provisioner"));
+    if (is_component(row) && row != &dependency("local-path"))
+      note_reinstalls(index, row->name, result);
   }
   return result;
 }

@@ -35,7 +35,8 @@ constexpr Dependency dependency_table[] = {
      .objects = "Secret/kube-system/k3s-serving Secret/kube-system/*.node-password.k3s "
                 "ConfigMap/kube-system/k3s-etcd-snapshots ConfigMap/kube-system/cluster-dns "
                 "StorageClass//local-path",
-     .addons = "ccm rolebindings",
+     .addons = "ccm/*cloud-controller-manager* rolebindings/kube-apiserver-kubelet-admin "
+               "rolebindings/system:k3s-controller rolebindings/clustercidrs-node",
      .remedy = "The new cluster does not need them."},
     {.id = "kubeadm",
      .name = "the objects of kubeadm and Talos",
@@ -62,7 +63,7 @@ constexpr Dependency dependency_table[] = {
      .name = "k3s's RuntimeClasses",
      .verdict = Verdict::replaced,
      .origin = Origin::component,
-     .addons = "runtimes",
+     .objects = "RuntimeClass/*@objectset.rio.cattle.io/owner-name=runtimes",
      .remedy = "Every container runs by crun."},
     {.id = "metrics-server",
      .name = "metrics-server",
@@ -71,8 +72,8 @@ constexpr Dependency dependency_table[] = {
      .images = "metrics-server metrics-server-a* mirrored-metrics-server",
      .charts = "metrics-server",
      .objects = "ClusterRole//system:aggregated-metrics-reader",
-     .addons = "aggregated-metrics-reader auth-delegator auth-reader metrics-apiservice "
-               "metrics-server-deployment metrics-server-service resource-reader",
+     .addons = "auth-*/metrics-server* metrics-apiservice/*.metrics.k8s.io "
+               "metrics-server-*/metrics-server resource-reader/system:metrics-server",
      .remedy = "The metrics API is built in. An installed metrics-server would displace it."},
     {.id = "kured",
      .name = "kured",
@@ -183,6 +184,12 @@ constexpr Dependency dependency_table[] = {
      .rule = "a Kustomization, HelmRelease or Application that applies a left-out object",
      .remedy = "These would install again what the import leaves out. Remove that from your "
                "repository before they sync on tripod."},
+    {.id = "dangling",
+     .name = "references to what is left out",
+     .verdict = Verdict::needs_change,
+     .rule = "a `dependsOn` or a route's backend that names a left-out or suspended object",
+     .remedy = "Flux would wait for it forever, and a route would lead nowhere. Remove the "
+               "reference."},
 
     // Network
     {.id = "coredns-custom",
@@ -205,7 +212,7 @@ constexpr Dependency dependency_table[] = {
      .charts = "kube-system/coredns node-local-dns",
      .objects = "Deployment/kube-system/coredns DaemonSet/kube-system/coredns "
                 "ConfigMap/kube-system/coredns Service/kube-system/kube-dns",
-     .addons = "coredns",
+     .addons = "coredns/coredns",
      .remedy = "Every board answers the DNS queries of its pods."},
     {.id = "kube-proxy",
      .name = "kube-proxy",
@@ -349,7 +356,7 @@ constexpr Dependency dependency_table[] = {
      .images = "*local-path-provisioner",
      .charts = "local-path-provisioner",
      .objects = "ConfigMap/*/local-path-config",
-     .addons = "local-storage",
+     .addons = "local-storage/local-path-provisioner*",
      .provisioners = "rancher.io/local-path cluster.local/*local-path*",
      .fields = "storageClass*=local-path",
      .remedy = "The class `local-path` is built in, and serves this provisioner's classes too. "
@@ -448,14 +455,16 @@ constexpr Dependency dependency_table[] = {
      .charts = "nfs-subdir-external-provisioner csi-driver-nfs csi-driver-smb",
      .provisioners = "*nfs* smb.csi.k8s.io",
      .rule = "a volume that names a server",
-     .remedy = "The files stay on their server, which must admit the boards' addresses. The "
-               "provisioner moves like any application."},
+     .remedy = "The files stay on their server, which must admit the boards' addresses. Make "
+               "sure that the server is none of the boards: a DNS name or a second address does "
+               "not show that."},
     {.id = "share-in-cluster",
      .name = "NFS or SMB that the old cluster serves",
      .verdict = Verdict::needs_change,
      .rule = "a share whose server is a node or a Service",
      .remedy = "That server ends with the cluster. The files of claims are copied into "
-               "`local-path` volumes; copy all others yourself."},
+               "`local-path` volumes; copy all others yourself. Leave the provisioner out with "
+               "`tripod import --skip`."},
     {.id = "other-storage",
      .name = "other storage drivers",
      .verdict = Verdict::not_checked,
@@ -505,6 +514,13 @@ constexpr Dependency dependency_table[] = {
      .host_paths = "*/run/dbus */run/systemd /etc/systemd /lib/systemd /var/log/journal "
                    "/run/log/journal /etc/cni /opt/cni",
      .remedy = "Cards have none of these, and no Bluetooth. Remove the mount."},
+    {.id = "second-disk",
+     .name = "disks that the host mounts",
+     .verdict = Verdict::needs_change,
+     .host_paths = "/mnt /media /run/media",
+     .words = "ansible.posix.mount",
+     .remedy = "Cards have no fstab, so the path would lie on the data disk. Make that disk the "
+               "data disk, or name it in a `local` volume by `/dev/disk/by-uuid/`."},
     {.id = "system-paths",
      .name = "devices and system folders",
      .verdict = Verdict::works,
@@ -513,20 +529,13 @@ constexpr Dependency dependency_table[] = {
                    "/usr/share/zoneinfo /etc/localtime /etc/timezone /etc/machine-id "
                    "/etc/os-release /etc/hostname /etc/passwd /etc/group /etc/ssl/certs "
                    "/etc/ca-certificates",
-     .remedy = "They hold no data to save. Plug a device into the board that runs its pod."},
+     .remedy = "The boards have these paths too. Plug a device into the board that runs its pod."},
     {.id = "host-path",
      .name = "data in host paths",
      .verdict = Verdict::needs_change,
-     .rule = "any other `hostPath`",
+     .rule = "any other `hostPath`, and `/` if it is writable",
      .remedy = "These files are not saved. Move them into a claim before the export, or copy "
                "them yourself. On a card the path starts empty, on the data disk."},
-    {.id = "second-disk",
-     .name = "disks that the host mounts",
-     .verdict = Verdict::needs_change,
-     .host_paths = "/mnt /media",
-     .words = "ansible.posix.mount",
-     .remedy = "Cards have no fstab, so the path would lie on the data disk. Make that disk the "
-               "data disk, or name it in a `local` volume by `/dev/disk/by-uuid/`."},
     {.id = "host-programs",
      .name = "programs on the hosts",
      .verdict = Verdict::needs_change,
@@ -535,6 +544,13 @@ constexpr Dependency dependency_table[] = {
      .rule = "Endpoints or an ExternalName that lead to a node",
      .remedy = "A card runs only pods. Run each program in a pod or on another machine, and copy "
                "its files yourself."},
+    {.id = "local-images",
+     .name = "images that only the nodes have",
+     .verdict = Verdict::needs_change,
+     .fields = "imagePullPolicy=Never pullPolicy=Never image=localhost/* image=localhost:* "
+               "image=127.0.0.1:*",
+     .remedy = "They are not saved. Save each with `k3s ctr images export`, and load it with "
+               "`tripod image import`."},
     {.id = "static-pod",
      .name = "static pods",
      .verdict = Verdict::needs_change,

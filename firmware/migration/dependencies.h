@@ -24,7 +24,7 @@ struct Dependency {
   Patterns charts = {};   // CHART or NAMESPACE/CHART
   Patterns kinds = {};    // KIND.GROUP; also their definitions
   Patterns objects = {};  // KIND/NAMESPACE/NAME, and perhaps @KEY=VALUE for a label or annotation
-  Patterns addons = {};   // the manifests that k3s applies
+  Patterns addons = {};   // MANIFEST/NAME of an object that k3s applies
 
   // These recognize its use.
   Patterns provisioners = {};

@@ -93,7 +93,7 @@ const Dependency* recognize_object(const json::Value& object) {
           ? std::format("{}.{}", json::get_string(object, "spec", "names", "kind"),
                         json::get_string(object, "spec", "group"))
           : group_kind_of(object);
-  const std::string_view addon = addon_of(object);
+  const std::string addon = std::format("{}/{}", addon_of(object), kube::name_of(object));
   const auto names_it = [&](std::string_view pattern) {
     const auto [names, marker] = cut(pattern, '@');
     return matches_pattern(names, name) && (marker.empty() || has_marker(object, marker));

@@ -101,16 +101,13 @@ void ReportWriter::add_findings(Verdict verdict, std::string_view heading) {
 void ReportWriter::add_unsaved() {
   begin_section("Data that the export does not save");
   for (const Remark& each : report_.not_saved) add_line(2, remark_text(each));
-  if (!report_.with_empty_dir.empty())
-    add_line(2, std::format(
-                    "emptyDir volumes start empty, as in any new pod. Workloads that have one: {}.",
-                    report_.with_empty_dir.size()));
-  add_line(2,
-           std::format(
-               "Programs and files on the hosts, such as Samba, Tailscale or cron jobs, cannot be "
-               "seen {}. Neither can images that no registry has. Look at each machine before you "
-               "flash it.",
-               report_.is_of_manifests ? "in manifests" : "through the API"));
+  add_line(2, "Every emptyDir starts empty, and what containers wrote outside volumes is gone.");
+  add_line(
+      2,
+      std::format(
+          "Programs and files on the hosts, such as Samba, Tailscale, cron jobs, imported images "
+          "or k3s's registries.yaml, cannot be seen {}. Look at each machine before you flash it.",
+          report_.is_of_manifests ? "in manifests" : "through the API"));
 }
 
 void ReportWriter::add_room() {

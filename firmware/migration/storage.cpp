@@ -57,7 +57,7 @@ void locate_data(ClaimPlan& plan, const json::Value& volume, const Inventory& ob
       plan.target = StorageTarget::local;
     } else {
       plan.data = ClaimData::external;
-      plan.reason = std::format("its files stay on {}", share->location);
+      plan.reason = share->not_copied();
     }
     return;
   }

@@ -87,7 +87,7 @@ void FieldChecker::check_map(std::string_view key, const json::Value& map) {
     findings_.add(ends ? "share-in-cluster" : "shares", subject_, share->location);
     findings_.not_saved.insert(subject_.remark(
         ends ? std::format("the share {}, whose server ends with the cluster", share->location)
-             : std::format("its files stay on {}", share->location)));
+             : share->not_copied()));
   }
   for (const auto& [name, value] : map.get_object()) {
     if (key == "nodeSelector" && value.is_string()) check_node_label(name, json::as_string(value));

@@ -78,6 +78,9 @@ void ManifestReader::read_document(json::Value document) {
     manifests_.objects.push_back(std::move(document));
     manifests_.files.push_back(file_.path);
   } else if (document.is_object() && kind != "Secret") {
+    if (kind.empty() && json::find(document, "apiVersion") != nullptr &&
+        json::find(document, "metadata") != nullptr)
+      findings_.not_checked.insert(subject_.remark("it has an object without a kind"));
     read_charts(document);
     read_remote_resources(document);
     // Compose files and CI workflows name images that do not run in the cluster.

@@ -15,6 +15,9 @@
 namespace tripod::migration {
 namespace {
 
+/// An emptyDir at one of these holds nothing that its owner would miss.
+constexpr Patterns scratch_paths = "*tmp* *cache* /run /run/* /var/run* /dev/* /var/log*";
+
 class ObjectChecker {
  public:
   ObjectChecker(std::size_t index, const Source& source, Findings& findings)
@@ -39,6 +42,8 @@ class ObjectChecker {
   void check_endpoints();
   void check_traefik_route();
   void check_policy();
+  void check_references();
+  void check_unsaved_in_pod(const json::Value& pod);
   void check_written_fields();
 
   const Source& source_;
@@ -69,7 +74,9 @@ void ObjectChecker::check() {
       source_.objects.is_node(cut(external_name, '.').first))
     add("host-programs", external_name);
   check_traefik_route();
+  check_references();
   check_written_fields();
+  if (const json::Value* pod = pod_of(object_)) check_unsaved_in_pod(*pod);
 }
 
 void ObjectChecker::check_left_out() {
@@ -89,6 +96,7 @@ void ObjectChecker::check_left_out() {
     if (source_.is_of_manifests) check_written_fields();
   }
   add(row->id);
+  if (recognize_object(object_) == &dependency("snapshots")) add("snapshots");
   if (row->id == "local-path") check_local_path_config();
   if (row->id == "buckets") findings_.not_saved.insert(subject_.remark("its buckets"));
 }
@@ -199,6 +207,58 @@ void ObjectChecker::check_policy() {
     }
     if (admits_old && !admits_new) add("traefik-namespace");
   }
+}
+
+void ObjectChecker::check_references() {
+  const auto check_reference = [&](std::string_view kind, const json::Value& reference) {
+    std::string_view name_space = json::get_string(reference, "namespace");
+    if (name_space.empty()) name_space = kube::namespace_of(object_);
+    const auto index =
+        source_.objects.index_of(object_id(kind, name_space, json::get_string(reference, "name")));
+    if (!index) return;
+    const Classification& target = source_.classifications[*index];
+    if (target.origin == Origin::component || !target.reinstalls.empty())
+      add("dangling", source_.subject(*index).name);
+  };
+  for (const json::Value& each : json::items_of(object_, "spec", "dependsOn"))
+    check_reference(kind_, each);
+  for (const json::Value& route : json::items_of(object_, "spec", "routes")) {
+    for (const json::Value& each : json::items_of(route, "services"))
+      check_reference("Service", each);
+  }
+  for (const json::Value& rule : json::items_of(object_, "spec", "rules")) {
+    for (const json::Value& each : json::items_of(rule, "backendRefs"))
+      check_reference("Service", each);
+    for (const json::Value& path : json::items_of(rule, "http", "paths")) {
+      if (const json::Value* service = json::find(path, "backend", "service"))
+        check_reference("Service", *service);
+    }
+  }
+}
+
+void ObjectChecker::check_unsaved_in_pod(const json::Value& pod) {
+  if (std::ranges::contains(findings_.rows_of(subject_), &dependency("local-images")))
+    findings_.not_saved.insert(subject_.remark("an image that only the old nodes have"));
+  std::map<std::string_view, const json::Value*> volumes;
+  for (const json::Value& volume : json::items_of(pod, "spec", "volumes"))
+    volumes.emplace(json::get_string(volume, "name"), &volume);
+  std::set<std::string_view> empty_dirs;
+  for (const json::Value& container : json::items_of(pod, "spec", "containers")) {
+    for (const json::Value& mount : json::items_of(container, "volumeMounts")) {
+      const auto found = volumes.find(json::get_string(mount, "name"));
+      if (found == volumes.end() || json::get_bool(mount, "readOnly")) continue;
+      const json::Value& volume = *found->second;
+      const std::string_view path = json::get_string(mount, "mountPath");
+      if (json::find(volume, "emptyDir") != nullptr && !matches_any(scratch_paths, path) &&
+          json::get_string(volume, "emptyDir", "medium").empty())
+        empty_dirs.insert(path);
+      if (json::get_string(volume, "hostPath", "path") != "/") continue;
+      add("host-path", "/");
+      findings_.not_saved.insert(subject_.remark("the host path /"));
+    }
+  }
+  if (!empty_dirs.empty() && !kind_.ends_with("Job.batch"))
+    findings_.not_saved.insert(subject_.remark("emptyDir at " + join(empty_dirs, ", ")));
 }
 
 void ObjectChecker::check_written_fields() {

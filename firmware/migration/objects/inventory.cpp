@@ -34,6 +34,17 @@ void Inventory::index_hosts() {
     for (const json::Value& each : json::items_of(service, "status", "loadBalancer", "ingress"))
       service_addresses_.insert(json::get_string(each, "ip"));
   }
+  // kube-vip's address is on one of the nodes.
+  for (const std::size_t pod : of_kind("Pod")) {
+    for (const json::Value& container : json::items_of(objects_[pod], "spec", "containers")) {
+      if (!repository_of(json::get_string(container, "image")).contains("kube-vip")) continue;
+      for (const json::Value& variable : json::items_of(container, "env")) {
+        const std::string_view name = json::get_string(variable, "name");
+        if (name == "address" || name == "vip_address")
+          service_addresses_.insert(json::get_string(variable, "value"));
+      }
+    }
+  }
   node_hosts_.erase("");
   service_addresses_.erase("");
 }

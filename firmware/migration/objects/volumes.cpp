@@ -7,6 +7,11 @@
 
 namespace tripod::migration {
 
+std::string Share::not_copied() const {
+  return std::format("its files stay on {}, and are lost if that is a board that you flash",
+                     location);
+}
+
 std::optional<Share> share_of(const json::Value& source) {
   const json::Value* settings = json::find(source, "nfs");
   if (settings == nullptr) settings = json::find(source, "csi", "volumeAttributes");

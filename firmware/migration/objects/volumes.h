@@ -12,6 +12,9 @@ namespace tripod::migration {
 struct Share {
   std::string server;
   std::string location;  // "nas:/photos" or "//nas/photos"
+
+  /// What to say of a share whose server seems to be outside the cluster.
+  std::string not_copied() const;
 };
 
 /// Of a PersistentVolume's spec, a pod's volume or a StorageClass, if it is on NFS or SMB.

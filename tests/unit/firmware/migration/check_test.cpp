@@ -28,7 +28,11 @@ TEST(Check, a_workload_gets_the_changes_that_it_needs) {
        {}},
       {"volumes: [{hostPath: {path: /dev/ttyUSB0}}, {hostPath: {path: /}}]", {}},
       {"volumes: [{hostPath: {path: //srv/}}]", {"host-path"}},
-      {"volumes: [{hostPath: {path: /mnt/usb}}]", {"host-path", "second-disk"}},
+      {"volumes: [{hostPath: {path: /mnt/usb}}]", {"second-disk", "host-path"}},
+      {"volumes: [{hostPath: {path: /run/media/a}}]", {"second-disk", "host-path"}},
+      {"volumes: [{name: a, hostPath: {path: /}}], containers: [{volumeMounts: [{name: a}]}]",
+       {"host-path"}},
+      {"initContainers: [{imagePullPolicy: Never}]", {"local-images"}},
       {"volumes: [{hostPath: {path: /run/k3s/containerd}}]", {"runtime-socket"}},
       {"volumes: [{hostPath: {path: /var/lib/rancher/k3s/storage}}]", {"distribution-folder"}},
       {"volumes: [{iscsi: {lun: 1}}]", {"unsupported-field"}},
@@ -115,6 +119,31 @@ TEST(Check, names_unsaved_data_and_the_room) {
   EXPECT_EQ(report.room.folder_bytes, gib + 5);
   EXPECT_EQ(report.room.local_bytes, gib);
   EXPECT_EQ(report.room.replicated_bytes, gib * 9 / 4);
+}
+
+TEST(Check, names_an_empty_dir_unless_it_is_for_scratch_files) {
+  OldCluster old;
+  old.deploy("a/b", "",
+             "volumes: [{name: a, emptyDir: {}}], containers: [{volumeMounts: [{name: a, "
+             "mountPath: /tmp}, {name: a, mountPath: /data}]}]");
+  EXPECT_EQ(check_cluster(old.objects).not_saved.at(0).detail, "emptyDir at /data");
+}
+
+TEST(Check, names_what_waits_for_a_replaced_component) {
+  OldCluster old;
+  old.add("HelmRelease.helm.toolkit.fluxcd.io a/disks", "spec: {chartRef: {name: longhorn}}");
+  old.add("HelmRelease.helm.toolkit.fluxcd.io a/app", "spec: {dependsOn: [{name: disks}]}");
+  old.add("Application.argoproj.io a/classes");
+  old.add("StorageClass.storage.k8s.io fast", "provisioner: driver.longhorn.io",
+          "annotations: {argocd.argoproj.io/tracking-id: 'classes:'}");
+  old.add("VolumeSnapshotContent.snapshot.storage.k8s.io c", "spec: {driver: driver.longhorn.io}");
+  old.add("VolumeSnapshot.snapshot.storage.k8s.io a/s",
+          "status: {boundVolumeSnapshotContentName: c}");
+  const Report report = check_cluster(old.objects);
+  EXPECT_EQ(old.kept(), (Texts{"app", "classes", "fast"}));
+  EXPECT_EQ(uses(report, "dangling"), Texts{"HelmRelease a/app: HelmRelease a/disks"});
+  EXPECT_EQ(uses(report, "reinstall"), Texts{"Application a/classes: Longhorn"});
+  EXPECT_EQ(uses(report, "snapshots").size(), 2);
 }
 
 TEST(Check, derives_the_setup) {

@@ -42,7 +42,7 @@ TEST(Classify, the_users_objects_in_kube_system_stay) {
         "ClusterRole.rbac.authorization.k8s.io system:mine", "Node.example.org custom"})
     old.add(name);
   old.add("RuntimeClass.node.k8s.io wasm", "", of_addon("runtimes"));
-  old.add("ConfigMap kube-system/from-folder", "", of_addon("mine"));
+  old.add("ConfigMap kube-system/from-folder", "", of_addon("rolebindings"));
   old.add("ClusterRole.rbac.authorization.k8s.io copy-of-view", "",
           "labels: {kubernetes.io/bootstrapping: rbac-defaults}");
   EXPECT_EQ(old.kept(), (Texts{"sealed-secrets-controller", "sealed-key", "system:mine", "custom",

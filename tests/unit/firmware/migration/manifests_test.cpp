@@ -63,6 +63,7 @@ TEST(Manifests, names_what_it_cannot_check) {
   const std::pair<const char*, const char*> cases[] = {
       {"chart/templates/a.yaml", "a: '{{ .Values.a }}'"},
       {"a.yaml", "a: b: c"},
+      {"a.yaml", "{apiVersion: v1, metadata: {name: a}}"},
       {"a.yaml", "kind: Secret\nstringData:\n  hostPath: /hunter2\n  b: *hunter2"},
       {"kustomization.yaml", "resources: ['https://me:hunter2@example.org/a']"},
   };

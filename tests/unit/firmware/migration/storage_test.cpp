@@ -19,6 +19,7 @@ TEST(Storage, a_claim_is_copied_unless_its_server_outlives_the_cluster) {
       {"csi: {driver: smb.csi.k8s.io, volumeAttributes: {source: //nas/a}}", external, kept},
       {"csi: {driver: smb.csi.k8s.io, volumeAttributes: {source: //PI.lan/a}}", copied, local},
       {"nfs: {server: 192.168.1.11, path: /a}", copied, local},
+      {"nfs: {server: 192.168.1.10, path: /a}", copied, local},
       {"nfs: {server: 10.43.0.7, path: /a}", copied, local},
       {"csi: {volumeAttributes: {server: nfs.shop.svc, share: /}}", copied, local},
   };
@@ -26,6 +27,8 @@ TEST(Storage, a_claim_is_copied_unless_its_server_outlives_the_cluster) {
     OldCluster old;
     old.add("Node pi", "status: {addresses: [{address: 192.168.1.11}]}");
     old.add("Service shop/nfs", "spec: {clusterIP: 10.43.0.7, selector: {app: nfs}}");
+    old.add("Pod a/vip",
+            "spec: {containers: [{image: kube-vip, env: [{name: address, value: 192.168.1.10}]}]}");
     old.claim("a", volume);
     const ClaimPlan plan = plan_storage(old.objects).claims.at("shop/a");
     EXPECT_EQ(plan.data, data) << volume;
