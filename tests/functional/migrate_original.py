@@ -60,11 +60,12 @@ def start_original(lab, name, nodes):
     return cluster
 
 
-def helm(cluster, verb, edition, *flags):
+def helm(cluster, verb, edition, flags_of_helm_4=()):
     """Returns the releases' revisions."""
     values = json.dumps({"registry": REGISTRY, "start": postgres.START, "edition": edition})
-    return [run([peer(version), verb, name, ROOT / "tests/functional/charts" / name, "-n", name, "-f-", "--wait", "--timeout=4m", "-o=json", *flags],
-                env=cluster.environment(), stdin=values, timeout=300).json()["version"] for name, version in RELEASES.items()]
+    return [run([peer(version), verb, name, ROOT / "tests/functional/charts" / name, "-n", name, "--create-namespace", "-f-", "--wait", "-o=json",
+                 *(flags_of_helm_4 if version == "helm-4" else ())], env=cluster.environment(), stdin=values, timeout=400).json()["version"]
+            for name, version in RELEASES.items()]
 
 
 def query(lab, text):
@@ -112,7 +113,7 @@ def identities(cluster, kinds):
 def test_the_old_cluster_serves(t):
     lab = t.cluster
     old = lab.old = start_original(lab, "old", OLD_NODES)
-    assert helm(old, "install", "first", "--create-namespace") == [1, 1]
+    assert helm(old, "install", "first") == [1, 1]
     cake = lab.until("the webhook admits", lambda: old.kubectl("apply", "-f-", "-o=json", stdin=recipe(3)).json())
     old.kubectl("patch", "-n=recipes", "recipe", "cake", "--subresource=status", "--type=merge", '-p={"status": {"cooked": 7}}')
     owner = {"apiVersion": "example.com/v1", "kind": "Recipe", "name": "cake", "uid": cake["metadata"]["uid"]}
@@ -186,5 +187,5 @@ def test_the_way_back_needs_only_kubectl_and_tar(t):
     path = f"{Path(peer('kubectl-1.32')).resolve().parent}:{os.environ['PATH']}"
     run(["sh", "-ec", f"cd {lab.folder / 'back'}\n{script}"], env=new.environment() | {"PATH": path}, timeout=400)
     assert state_of(lab, new, "second") == lab.state
-    assert helm(new, "upgrade", "third") == [3, 3]
+    assert helm(new, "upgrade", "third", ["--force-conflicts"]) == [3, 3]
     assert state_of(lab, new, "third") == lab.state

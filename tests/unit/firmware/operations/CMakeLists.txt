@@ -3,6 +3,7 @@ tripod_test(firmware_operations_test LABEL unit
     claim_retention_test.cpp release_test.cpp restic_test.cpp volume_test.cpp workers_test.cpp
   DEPS tripod_cli tripod_node_config dep_lzma)
 
+tripod_test(migration_folder_test LABEL unit SOURCES migration/folder_test.cpp DEPS tripod_operations)
 tripod_test(firmware_objects_test LABEL unit SOURCES manifest_test.cpp objects_test.cpp DEPS tripod_operations)
 tripod_test(migration_transfer_test LABEL unit SOURCES migration/transfer_test.cpp DEPS tripod_operations)
 tripod_test(firmware_import_test LABEL unit SOURCES migration/import_test.cpp DEPS tripod_operations)
