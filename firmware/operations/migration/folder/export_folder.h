@@ -19,14 +19,17 @@ struct ExportContents {
 };
 
 enum class ExportEdits : std::uint8_t { refused, accepted };
+enum class IncompleteExport : std::uint8_t { refused, accepted };
 
 class ExportFolder {
  public:
   /// Makes the folder if need be, and closes it to other users. Fails if it has other files than
   /// an export, or if its file system cannot keep it private.
   static Result<ExportFolder> open_for_export(os::Storage& storage, const std::string& path);
-  /// Fails unless it has a complete export. It may be read-only.
-  static Result<ExportFolder> open_for_import(os::Storage& storage, const std::string& path);
+  /// It may be read-only.
+  static Result<ExportFolder> open_for_import(
+      os::Storage& storage, const std::string& path,
+      IncompleteExport incomplete = IncompleteExport::refused);
 
   const std::string& path() const { return path_; }
   bool is_private() const { return lock_.is_private(); }
@@ -43,7 +46,7 @@ class ExportFolder {
   /// Writes the checksums, and marks the export as complete.
   Result<> finish();
 
-  /// Verifies all of a complete export but its archives.
+  /// Verifies all but the archives.
   Result<ExportContents> read_contents(ExportEdits edits) const;
   /// Reads the whole archive. Fails if it is damaged, or could write outside its claim.
   Task<Result<ArchiveSummary>> verify_archive(Context* context, ExportedClaim claim) const;
@@ -57,9 +60,12 @@ class ExportFolder {
   std::string path_of(std::string_view file) const;
   Result<> write_index(ExportIndex index);
   Result<> read_index();
-  Result<Checksums> read_checksums() const;
-  Result<Bytes> read_verified(const Checksums& checksums, std::string_view file) const;
-  Result<ExportContents> read_objects(const Checksums& checksums, ExportEdits policy) const;
+  /// Returns the checksum of source.jsonl.
+  Result<std::string> write_objects(const std::string& folder,
+                                    std::span<const json::Value> objects);
+  Result<> keep_source_of_lost_claims(std::span<const json::Value> objects);
+  Result<> verify_index() const;
+  Result<ExportContents> read_objects(ExportEdits policy) const;
   Result<std::vector<std::string>> unlisted_archives() const;
 
   os::Storage* storage_;

@@ -10,8 +10,10 @@ namespace tripod::operations {
 
 inline constexpr std::int64_t export_format = 1;
 inline constexpr std::string_view export_index_file = "export.json";
-inline constexpr std::string_view export_source_file = "source.jsonl";
+inline constexpr const char* export_source_file = "source.jsonl";
 inline constexpr std::string_view export_checksums_file = "SHA256SUMS";
+inline constexpr const char* export_objects_folder = "objects";
+inline constexpr const char* export_unportable_folder = "old-cluster";
 
 struct ExportedClaim {
   std::string claim = {};   // "namespace/name"
@@ -56,6 +58,7 @@ struct ExportIndex {
   std::vector<std::string> namespaces = {};  // that were chosen; empty for all
   std::vector<ExportedClaim> claims = {};    // whose archives are finished
   std::vector<ExportOmission> not_saved = {};
+  std::string source_sha256 = {};  // of source.jsonl; empty until that is written
   bool is_complete = false;
 
   static void fields(auto& self, auto visit) {
@@ -67,6 +70,7 @@ struct ExportIndex {
     visit("namespaces", self.namespaces);
     visit("claims", self.claims);
     visit("notSaved", self.not_saved);
+    visit("sourceSHA256", self.source_sha256);
     visit("complete", self.is_complete);
   }
 

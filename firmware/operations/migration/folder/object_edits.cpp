@@ -56,7 +56,8 @@ Result<std::vector<json::Value>> apply_object_edits(std::vector<json::Value> sav
     const auto edit = edited.extract(identity);
     if (edit && !is_outdated)
       return fail(ErrorCode::invalid,
-                  std::format("{} has {}, which the export has already; edit that one instead",
+                  std::format("{} has {}, which the export has already; edit its own file in "
+                              "objects/, or apply this one with kubectl after the import",
                               edit.mapped().path, objects::label_of(object)));
     if (edit) apply_difference(object, written[identity].object, edit.mapped().object);
     if (edit || !is_outdated) result.push_back(std::move(object));

@@ -63,6 +63,8 @@ json::Value portable_form(objects::PlannedObject planned) {
   if (kind == "PersistentVolume") {
     json::erase(object, {"spec", "claimRef", "uid"});
     json::erase(object, {"spec", "claimRef", "resourceVersion"});
+    // The old cluster may still use the same files.
+    json::set(object, {"spec", "persistentVolumeReclaimPolicy"}, "Retain");
   }
   return object;
 }
@@ -89,11 +91,13 @@ std::map<std::string, ObjectFile> plan_object_files(std::span<const json::Value>
     const std::string identity = objects::identity_of(planned.saved);
     const std::string_view name_space = kube::namespace_of(planned.saved);
     ObjectFile& file = files[identity];
-    file.path =
-        std::format("objects/{}/{}{}/{}.yaml",
-                    unportable.contains(identity) ? "old-cluster" : stage_folder(planned),
-                    name_space.empty() ? "" : export_file_name(name_space) + "/",
-                    http::percent_encode(kind), export_file_name(kube::name_of(planned.saved)));
+    const std::string folder =
+        unportable.contains(identity)
+            ? export_unportable_folder
+            : std::format("{}/{}", export_objects_folder, stage_folder(planned));
+    file.path = std::format(
+        "{}/{}{}/{}.yaml", folder, name_space.empty() ? "" : export_file_name(name_space) + "/",
+        http::percent_encode(kind), export_file_name(kube::name_of(planned.saved)));
     file.object = portable_form(std::move(planned));
   }
   return files;

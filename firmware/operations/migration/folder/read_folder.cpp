@@ -62,19 +62,22 @@ std::unexpected<Error> refuse_edits(const std::string& folder, std::vector<std::
 
 }  // namespace
 
-Result<ExportFolder> ExportFolder::open_for_import(os::Storage& storage, const std::string& path) {
+Result<ExportFolder> ExportFolder::open_for_import(os::Storage& storage, const std::string& path,
+                                                   IncompleteExport incomplete) {
   ExportFolder folder(storage, path, TRY(linux_os::LockedFolder::open(path)));
   if (!storage.exists(folder.path_of(export_index_file)))
     return fail(ErrorCode::not_found,
                 std::format("{} has no {}; name the folder that `tripod export` has written", path,
                             export_index_file));
   TRY(folder.read_index());
-  if (!folder.index_.is_complete)
-    return fail(ErrorCode::invalid,
-                std::format("the export in {} is not complete; run `tripod export` again with that "
-                            "folder, while the old cluster still runs",
-                            path));
-  return folder;
+  const bool has_objects = !folder.index_.source_sha256.empty();
+  if (folder.index_.is_complete || (has_objects && incomplete == IncompleteExport::accepted))
+    return folder;
+  return fail(
+      ErrorCode::invalid,
+      std::format(
+          "the export in {} is not complete; run `tripod export` again with that folder{}", path,
+          has_objects ? ". If the old cluster is gone, --incomplete imports what was saved" : ""));
 }
 
 Result<> ExportFolder::read_index() {
@@ -86,7 +89,8 @@ Result<> ExportFolder::read_index() {
   return {};
 }
 
-Result<ExportFolder::Checksums> ExportFolder::read_checksums() const {
+/// The index has the checksums of the archives and of source.jsonl, and that has all others.
+Result<> ExportFolder::verify_index() const {
   constexpr std::size_t digits = 2 * Sha256::digest_bytes;
   const std::string path = path_of(export_checksums_file);
   const Bytes text = TRY(read_required_file(path));
@@ -97,16 +101,12 @@ Result<ExportFolder::Checksums> ExportFolder::read_checksums() const {
     if (file.starts_with("./")) file.remove_prefix(2);
     checksums.emplace(file, line.substr(0, digits));
   }
-  return checksums;
-}
-
-Result<Bytes> ExportFolder::read_verified(const Checksums& checksums, std::string_view file) const {
-  Bytes text = TRY(read_required_file(path_of(file)));
-  const auto expected = checksums.find(file);
-  if (expected == checksums.end() || expected->second != to_hex(sha256(text)))
-    return damaged_export(
-        std::format("{} does not match its checksum in {}", path_of(file), export_checksums_file));
-  return text;
+  const std::string index = path_of(export_index_file);
+  const std::string digest = to_hex(sha256(TRY(read_required_file(index))));
+  if (checksums[std::string(export_index_file)] != digest ||
+      checksums[export_source_file] != index_.source_sha256)
+    return damaged_export(std::format("{} does not match {}", index, export_checksums_file));
+  return {};
 }
 
 Result<std::vector<std::string>> ExportFolder::unlisted_archives() const {
@@ -119,12 +119,15 @@ Result<std::vector<std::string>> ExportFolder::unlisted_archives() const {
   return files;
 }
 
-Result<ExportContents> ExportFolder::read_objects(const Checksums& checksums,
-                                                  ExportEdits policy) const {
-  const Bytes source = TRY(read_verified(checksums, export_source_file));
+Result<ExportContents> ExportFolder::read_objects(ExportEdits policy) const {
+  const Bytes source = TRY(read_required_file(path_of(export_source_file)));
+  if (to_hex(sha256(source)) != index_.source_sha256)
+    return damaged_export(path_of(export_source_file) + " does not match its checksum");
   std::set<std::string> unseen;
-  for (const std::string& file : TRY(lock_.list_files("objects"))) {
-    if (is_object_file(file)) unseen.insert(file);
+  for (const char* folder : {export_objects_folder, export_unportable_folder}) {
+    for (const std::string& file : TRY(lock_.list_files(folder))) {
+      if (is_object_file(file)) unseen.insert(file);
+    }
   }
   ExportContents contents;
   ObjectEdits edits;
@@ -145,7 +148,9 @@ Result<ExportContents> ExportFolder::read_objects(const Checksums& checksums,
       if (to_hex(sha256(text)) == text_at(record, "sha256")) continue;
       edits.texts[path_of(file)] = std::move(text);
     }
-    edits.outdated.insert(objects::identity_of(contents.objects.back()));
+    // The plan needs the old nodes and volumes, with or without their files.
+    if (!file.starts_with(export_unportable_folder))
+      edits.outdated.insert(objects::identity_of(contents.objects.back()));
     contents.edits.push_back(printable(file) + (exists ? " was changed" : " is missing"));
   }
   for (const std::string& file : unseen) {
@@ -154,15 +159,21 @@ Result<ExportContents> ExportFolder::read_objects(const Checksums& checksums,
   }
   if (contents.edits.empty()) return contents;
   if (policy == ExportEdits::refused) return refuse_edits(path_, std::move(contents.edits));
+  for (const auto& [path, text] : edits.texts) {
+    if (path.starts_with(path_of(export_unportable_folder)))
+      return fail(ErrorCode::invalid,
+                  printable(path) +
+                      ": import takes no edits from this folder; move the file out of the export, "
+                      "and apply it with kubectl afterwards");
+  }
   contents.objects = TRY(apply_object_edits(std::move(contents.objects), edits));
   return contents;
 }
 
 Result<ExportContents> ExportFolder::read_contents(ExportEdits edits) const {
-  const Checksums checksums = TRY(read_checksums());
-  TRY(read_verified(checksums, export_index_file));
-  ExportContents contents = TRY(read_objects(checksums, edits));
-  if (const auto unlisted = TRY(unlisted_archives()); !unlisted.empty())
+  if (index_.is_complete) TRY(verify_index());
+  ExportContents contents = TRY(read_objects(edits));
+  if (const auto unlisted = TRY(unlisted_archives()); index_.is_complete && !unlisted.empty())
     return fail(ErrorCode::invalid,
                 std::format("{} is not an archive of this export, and would not be unpacked; give "
                             "it its old name, or move it out of the folder",
@@ -189,7 +200,7 @@ Task<Result<ArchiveSummary>> ExportFolder::verify_archive(Context* context,
   if (!found && found.error() == ErrorCode::not_found)
     co_return damaged_export(path + " is missing");
   if (!found && found.error() == ErrorCode::invalid)
-    co_return damaged_export(found.error().message);
+    co_return damaged_export(path + ": " + found.error().message);
   if (found && found->sha256 != claim.sha256)
     co_return damaged_export(path + " does not match its checksum");
   co_return found;

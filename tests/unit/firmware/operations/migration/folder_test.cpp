@@ -7,6 +7,7 @@
 #include "firmware/operations/migration/folder/export_folder.h"
 #include "firmware/operations/migration/folder/object_files.h"
 #include "firmware/operations/objects/plan.h"
+#include "platform/base/hash/sha256.h"
 #include "platform/base/text.h"
 #include "platform/yaml/yaml.h"
 
@@ -83,18 +84,19 @@ TEST_F(ExportFolderTest, GivesBackWhatTheApiGave) {
 
 TEST_F(ExportFolderTest, PlainFilesFitAnotherCluster) {
   std::vector<std::string> paths;
-  for (const auto& [identity, file] : plan_object_files(saved))
-    paths.push_back(file.path.substr(8));
+  for (const auto& [identity, file] : plan_object_files(saved)) paths.push_back(file.path);
   EXPECT_THAT(
-      paths, testing::UnorderedElementsAre(
-                 "1-cluster/Namespace/shop.yaml", "1-cluster/PersistentVolume/nas.yaml",
-                 "1-cluster/CustomResourceDefinition.apiextensions.k8s.io/shops.example.com.yaml",
-                 "4-claims/shop/PersistentVolumeClaim/data.yaml",
-                 "4-claims/shop/PersistentVolumeClaim/nas.yaml", "5-services/shop/Service/web.yaml",
-                 "7-extensions/Shop.example.com/main.yaml", "old-cluster/Node/pi.yaml",
-                 "old-cluster/PersistentVolume/pvc-d.yaml"));
+      paths,
+      testing::UnorderedElementsAre(
+          "objects/1-cluster/Namespace/shop.yaml", "objects/1-cluster/PersistentVolume/nas.yaml",
+          "objects/1-cluster/CustomResourceDefinition.apiextensions.k8s.io/shops.example.com.yaml",
+          "objects/4-claims/shop/PersistentVolumeClaim/data.yaml",
+          "objects/4-claims/shop/PersistentVolumeClaim/nas.yaml",
+          "objects/5-services/shop/Service/web.yaml",
+          "objects/7-extensions/Shop.example.com/main.yaml", "old-cluster/Node/pi.yaml",
+          "old-cluster/PersistentVolume/pvc-d.yaml"));
   for (const std::string& path : paths) {
-    EXPECT_THAT(text_of("objects/" + path),
+    EXPECT_THAT(text_of(path),
                 testing::Not(testing::ContainsRegex("uid|resourceVersion|clusterIP|volumeName")));
   }
   EXPECT_THAT(text_of(service_file), HasSubstr("loadBalancerIP: 192.168.1.200"));
@@ -154,12 +156,28 @@ TEST_F(ExportFolderTest, ALaterRunKeepsTheArchiveOfAClaimThatIsGone) {
     ASSERT_TRUE(folder.save_index({}));
   }
   EXPECT_THAT(refusal(), HasSubstr("is not complete"));
+  EXPECT_TRUE(ExportFolder::open_for_import(storage, root, IncompleteExport::accepted)
+                  .value()
+                  .read_contents(ExportEdits::refused)
+                  .value()
+                  .objects == saved);
+  const std::string first_source = text_of("source.jsonl");
   {
     ExportFolder folder = ExportFolder::open_for_export(storage, root).value();
     ASSERT_TRUE(folder.save_objects(std::span(saved).first(2)) && folder.finish());
   }
   EXPECT_EQ(contents().value().objects.size(), 2U);
   EXPECT_TRUE(storage.exists(root + "/volumes/shop/data.tar.unused"));
+  EXPECT_THAT(text_of("export.json"), HasSubstr("data.tar.unused"));
+  EXPECT_EQ(text_of(std::format("source-{:.12}.jsonl.unused", to_hex(sha256(first_source)))),
+            first_source);
+}
+
+TEST_F(ExportFolderTest, TheOldClustersFilesTakeNoEditsAndMayBeDeleted) {
+  put("old-cluster/Node/pi.yaml", text_of("old-cluster/Node/pi.yaml") + "spec: {}");
+  EXPECT_THAT(refusal(ExportEdits::accepted), HasSubstr("takes no edits"));
+  std::filesystem::remove_all(root + "/old-cluster");
+  EXPECT_TRUE(contents(ExportEdits::accepted).value().objects == saved);
 }
 
 TEST_F(ExportFolderTest, OnlyAnEmptyFolderIsTakenAndMadePrivate) {
