@@ -44,7 +44,7 @@ class Place:
             boards = copy.copy(network)
             boards.names = network.names[:BOARDS]
             lab = pod_machines.PodMachines(folder, boards)
-            lab.images, lab.link, lab.stack, lab.notes, lab.timeout = images, network, contextlib.ExitStack(), [], 240
+            lab.images, lab.link, lab.stack, lab.notes, lab.timeout = images, network, contextlib.ExitStack(), [], 100
             lab.balancers = {"traefik": f"{network.subnet}.240", "postgres": f"{network.subnet}.245"}
             lab.on_destroy += [lab.stack.close, lab.stop]
             yield lab
@@ -133,7 +133,7 @@ def test_the_check_changes_nothing(t):
     before = identities(lab.old, kinds)
     report = lab.tripod("export", "--check", "--kubeconfig", lab.old.home / "admin.conf", check=False)
     print(report.out)
-    assert all(each in report.out for each in ("/var/lib/media", "pi-b", "10.96.0.0", "postgres", "traefik")), report
+    assert all(each in report.out for each in ("/var/lib/media", "pi-b", *lab.balancers.values(), "postgres", "traefik")), report
     assert identities(lab.old, kinds) == before
 
 

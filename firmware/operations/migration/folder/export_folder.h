@@ -16,6 +16,7 @@ struct ExportContents {
   /// As the old cluster's API gave them, with the user's edits.
   std::vector<json::Value> objects;
   std::vector<std::string> edits;  // "objects/... was changed"
+  std::set<std::string> edited;    // as objects::identity_of() has them
 };
 
 enum class ExportEdits : std::uint8_t { refused, accepted };

@@ -45,11 +45,11 @@ Result<std::map<std::string, ObjectFile>> read_edited_objects(const ObjectEdits&
 
 }  // namespace
 
-Result<std::vector<json::Value>> apply_object_edits(std::vector<json::Value> saved,
-                                                    const ObjectEdits& edits) {
+Result<EditedObjects> apply_object_edits(std::vector<json::Value> saved, const ObjectEdits& edits) {
   std::map<std::string, ObjectFile> edited = TRY(read_edited_objects(edits));
   std::map<std::string, ObjectFile> written = plan_object_files(saved);
-  std::vector<json::Value> result;
+  EditedObjects result;
+  for (const auto& [identity, file] : edited) result.identities.insert(identity);
   for (json::Value& object : saved) {
     const std::string identity = objects::identity_of(object);
     const bool is_outdated = edits.outdated.contains(identity);
@@ -60,9 +60,9 @@ Result<std::vector<json::Value>> apply_object_edits(std::vector<json::Value> sav
                               "objects/, or apply this one with kubectl after the import",
                               edit.mapped().path, objects::label_of(object)));
     if (edit) apply_difference(object, written[identity].object, edit.mapped().object);
-    if (edit || !is_outdated) result.push_back(std::move(object));
+    if (edit || !is_outdated) result.all.push_back(std::move(object));
   }
-  for (auto& [identity, added] : edited) result.push_back(std::move(added.object));
+  for (auto& [identity, added] : edited) result.all.push_back(std::move(added.object));
   return result;
 }
 

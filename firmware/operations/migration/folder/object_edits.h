@@ -14,8 +14,12 @@ struct ObjectEdits {
   std::map<std::string, std::string> texts;  // of the changed and the new files, by path
 };
 
+struct EditedObjects {
+  std::vector<json::Value> all;
+  std::set<std::string> identities;  // of those that come from a changed or new file
+};
+
 /// An edited object keeps what its file does not show, such as its owners and field managers.
-Result<std::vector<json::Value>> apply_object_edits(std::vector<json::Value> saved,
-                                                    const ObjectEdits& edits);
+Result<EditedObjects> apply_object_edits(std::vector<json::Value> saved, const ObjectEdits& edits);
 
 }  // namespace tripod::operations

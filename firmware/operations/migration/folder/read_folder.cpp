@@ -166,7 +166,9 @@ Result<ExportContents> ExportFolder::read_objects(ExportEdits policy) const {
                       ": import takes no edits from this folder; move the file out of the export, "
                       "and apply it with kubectl afterwards");
   }
-  contents.objects = TRY(apply_object_edits(std::move(contents.objects), edits));
+  EditedObjects edited = TRY(apply_object_edits(std::move(contents.objects), edits));
+  contents.objects = std::move(edited.all);
+  contents.edited = std::move(edited.identities);
   return contents;
 }
 
