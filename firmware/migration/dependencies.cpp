@@ -547,10 +547,15 @@ constexpr Dependency dependency_table[] = {
     {.id = "local-images",
      .name = "images that only the nodes have",
      .verdict = Verdict::needs_change,
-     .fields = "imagePullPolicy=Never pullPolicy=Never image=localhost/* image=localhost:* "
-               "image=127.0.0.1:*",
+     .fields = "imagePullPolicy=Never pullPolicy=Never image=localhost/*",
      .remedy = "They are not saved. Save each with `k3s ctr images export`, and load it with "
                "`tripod image import`."},
+    {.id = "loopback-registry",
+     .name = "a registry at the nodes' loopback address",
+     .verdict = Verdict::needs_change,
+     .fields = "image=localhost:* image=127.0.0.1:*",
+     .remedy = "A registry that runs on a host is lost with its images, and node ports do not "
+               "answer at 127.0.0.1. Push the images to a registry that the boards reach."},
     {.id = "static-pod",
      .name = "static pods",
      .verdict = Verdict::needs_change,

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/migration/checks/ranges.h"
 #include "platform/base/human_size.h"
 #include "platform/base/text.h"
 #include "platform/json/fields.h"
@@ -136,8 +137,15 @@ void ReportWriter::add_room() {
 }
 
 void ReportWriter::add_setup() {
-  if (report_.setup.empty()) return;
   begin_section("Set-up of the new cluster");
+  const auto lacks = [&](std::string_view name) {
+    return !std::ranges::contains(report_.setup, name, &SetupArgument::name);
+  };
+  if (lacks(service_range_argument))
+    add_line(2, std::format("The default range of Services, {}, fits.", default_service_range));
+  if (lacks(pod_range_argument))
+    add_line(2, std::format("The default range of pods, {}, fits.", default_pod_range));
+  if (report_.setup.empty()) return;
   std::string command = "    tripod adopt --dir home";
   for (const SetupArgument& each : report_.setup) {
     add_line(2, std::format("{}: {}", each.name, each.reason));

@@ -62,9 +62,10 @@ void read_domain(std::string_view text, Patterns options, ClusterRanges& ranges)
 }
 
 ClusterRanges without_defaults(ClusterRanges ranges) {
-  if (ranges.pods.size() == 1 && range_text(ranges.pods[0]) == "10.244.0.0/16") ranges.pods.clear();
+  if (ranges.pods.size() == 1 && range_text(ranges.pods[0]) == default_pod_range)
+    ranges.pods.clear();
   std::erase_if(ranges.services,
-                [](const kube::Cidr& range) { return range_text(range) == "10.96.0.0/16"; });
+                [](const kube::Cidr& range) { return range_text(range) == default_service_range; });
   if (ranges.domain == "cluster.local") ranges.domain.clear();
   return ranges;
 }

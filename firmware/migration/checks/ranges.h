@@ -11,6 +11,11 @@
 
 namespace tripod::migration {
 
+inline constexpr std::string_view pod_range_argument = "controller-manager.cluster-cidr";
+inline constexpr std::string_view default_pod_range = "10.244.0.0/16";
+inline constexpr std::string_view service_range_argument = "--service-cidr";
+inline constexpr std::string_view default_service_range = "10.96.0.0/16";
+
 /// Each is empty if it is not known, or if tripod's default is the same.
 struct ClusterRanges {
   std::vector<kube::Cidr> pods = {};

@@ -28,7 +28,7 @@ void add_ranges(const Source& source, Findings& findings, Arguments& arguments) 
   if (source.is_of_manifests && !findings.has("old-ranges")) return;
   for (const kube::Cidr& range : source.ranges.services) {
     if (range.family == 4) {
-      add_argument(arguments, "--service-cidr", range_text(range),
+      add_argument(arguments, service_range_argument, range_text(range),
                    "Services keep their cluster IPs.");
     } else {
       findings.add("service-ranges", Subject{"ServiceCIDR kubernetes"}, range_text(range));
@@ -41,7 +41,7 @@ void add_ranges(const Source& source, Findings& findings, Arguments& arguments) 
   }
   std::vector<std::string> pods(source.ranges.pods.size());
   std::ranges::transform(source.ranges.pods, pods.begin(), range_text);
-  add_argument(arguments, "controller-manager.cluster-cidr", join(pods, ","),
+  add_argument(arguments, pod_range_argument, join(pods, ","),
                "Pods keep their range, which applications may trust.");
 }
 

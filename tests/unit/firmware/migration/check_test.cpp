@@ -33,6 +33,7 @@ TEST(Check, a_workload_gets_the_changes_that_it_needs) {
       {"volumes: [{name: a, hostPath: {path: /}}], containers: [{volumeMounts: [{name: a}]}]",
        {"host-path"}},
       {"initContainers: [{imagePullPolicy: Never}]", {"local-images"}},
+      {"initContainers: [{image: 'localhost:5000/a'}]", {"loopback-registry"}},
       {"volumes: [{hostPath: {path: /run/k3s/containerd}}]", {"runtime-socket"}},
       {"volumes: [{hostPath: {path: /var/lib/rancher/k3s/storage}}]", {"distribution-folder"}},
       {"volumes: [{iscsi: {lun: 1}}]", {"unsupported-field"}},
@@ -144,6 +145,13 @@ TEST(Check, names_what_waits_for_a_replaced_component) {
   EXPECT_EQ(uses(report, "dangling"), Texts{"HelmRelease a/app: HelmRelease a/disks"});
   EXPECT_EQ(uses(report, "reinstall"), Texts{"Application a/classes: Longhorn"});
   EXPECT_EQ(uses(report, "snapshots").size(), 2);
+}
+
+TEST(Check, says_when_the_default_ranges_fit) {
+  OldCluster old;
+  old.add("Node pi", "spec: {podCIDRs: [10.244.1.0/24]}");
+  EXPECT_TRUE(report_text(check_cluster(old.objects)).contains("10.244.0.0/16, fits"));
+  EXPECT_FALSE(report_text(check_cluster(k3s().objects)).contains("fits"));
 }
 
 TEST(Check, derives_the_setup) {
