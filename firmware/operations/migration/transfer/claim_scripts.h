@@ -9,9 +9,6 @@
 
 namespace tripod::operations {
 
-inline constexpr std::string_view transfer_image_remedy =
-    "use --image to name one that has sh, GNU tar, find and coreutils";
-
 /// The script has done its work, but a file changed while tar read it.
 inline constexpr int exit_files_changed = 100;
 /// The claim's archive no longer begins with the bytes that were downloaded.

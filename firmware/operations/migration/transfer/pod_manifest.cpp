@@ -4,6 +4,7 @@
 #include <format>
 
 #include "firmware/kube/object.h"
+#include "platform/base/text.h"
 #include "platform/json/items.h"
 
 namespace tripod::operations {
@@ -57,7 +58,7 @@ json::Value& transfer_container_of(json::Value& pod) {
 }
 
 std::string reason_with_message(const json::Value& status) {
-  const std::string_view message = json::get_string(status, "message");
+  const std::string_view message = trim(json::get_string(status, "message"));
   return std::format("{}{}{}", json::get_string(status, "reason"), message.empty() ? "" : ": ",
                      message);
 }
@@ -138,8 +139,10 @@ TransferPodState transfer_pod_state(const json::Value& pod) {
   for (const json::Value& container : json::items_of(pod, "status", "containerStatuses")) {
     if (json::get_string(container, "name") != transfer_container) continue;
     if (const json::Value* end = json::find(container, "state", "terminated")) {
-      if (json::get_int(*end, "exitCode") == 0)
-        return {ended, "it was stopped, or no keepalive reached it for a minute"};
+      const auto code = json::get_int(*end, "exitCode");
+      if (code >= 126 && code <= 128)  // The shell or the runtime could not start a program.
+        return {ended, std::format("{}; {}", reason_with_message(*end), transfer_image_remedy)};
+      if (code == 0) return {ended, "it was stopped, or no keepalive reached it for a minute"};
       return {ended, reason_with_message(*end)};
     }
     if (kube::is_pod_finished(pod)) break;

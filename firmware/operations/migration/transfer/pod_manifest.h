@@ -10,6 +10,8 @@
 namespace tripod::operations {
 
 inline constexpr std::string_view default_transfer_image = "docker.io/library/debian:13-slim";
+inline constexpr std::string_view transfer_image_remedy =
+    "use --image to name one that has sh, GNU tar, find and coreutils";
 /// Every transfer pod has this label. Its value is the pod's purpose.
 inline constexpr std::string_view transfer_label = "tripod.dev/transfer";
 inline constexpr std::string_view transfer_container = "transfer";

@@ -7,7 +7,6 @@
 #include "firmware/kube/object.h"
 #include "firmware/operations/migration/transfer/claim_scripts.h"
 #include "platform/async/sync.h"
-#include "platform/base/text.h"
 #include "platform/json/items.h"
 
 namespace tripod::operations {
@@ -171,8 +170,7 @@ Task<Result<>> TransferPod::wait_until_running() {
     const TransferPodState state = CO_TRY(co_await read_state());
     if (state.phase == running) break;
     if (state.phase == ended)
-      co_return fail(ErrorCode::closed,
-                     std::format("{} did not start: {}", title, trim(state.reason)));
+      co_return fail(ErrorCode::closed, std::format("{} did not start: {}", title, state.reason));
     const Duration waited = context_.world.clock.now() - begun;
     if (state.phase == image_failed) {
       if (waited >= image_deadline) {
