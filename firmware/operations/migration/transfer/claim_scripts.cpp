@@ -13,18 +13,21 @@ namespace {
 constexpr std::string_view script_prelude = R"sh(export LC_ALL=C
 unset TAR_OPTIONS
 work=/scratch/$$
-cd "$1" && rm -rf $work && mkdir $work || exit
+cd "$1" || exit 102
+rm -rf $work && mkdir $work || exit
 while sleep 5 2>/dev/null && [ -d /proc/$$ ]; do printf '\000' >&2; done >/dev/null &
 heartbeat=$!
 trap 'kill $heartbeat 2>/dev/null; rm -rf $work' EXIT
 )sh";
+static_assert(exit_unreadable == 102);
 
-// tar reads the list as patterns. So a device with an odd name is not listed, lest it match other
-// files; the archive's inspection then refuses it.
+// A device is not listed if tar would take its name for that of other files. The archive's
+// inspection then refuses it.
 constexpr std::string_view script_exclusions = R"sh(
-find . \( -type b -o -type c \) ! -path '*[!A-Za-z0-9_./@+=:,#-]*' >$work/excluded
-while read -r path; do echo "the device $path is left out" >&2; done <$work/excluded
+find . \( -type b -o -type c \) ! -path '*[[:cntrl:]]*' ! -path '* ' >$work/excluded 2>/dev/null
+while read -r path; do printf 'the device %s is left out\n' "$path" >&2; done <$work/excluded
 if [ -d lost+found ] && [ ! -h lost+found ] && [ -z "$(ls -A lost+found 2>/dev/null)" ]; then
+  [ -r lost+found ] || echo 'lost+found cannot be read, and is left out' >&2
   echo ./lost+found >>$work/excluded
 fi
 )sh";
@@ -37,7 +40,7 @@ constexpr std::string_view gnu_tar_command =
 // The same files must give the same bytes. Later sparse formats put tar's process id into names.
 constexpr std::string_view gnu_tar_create_options =
     "--format=posix --sort=name --sparse --sparse-version=0.0 --warning=no-file-ignored --anchored "
-    "--pax-option=exthdr.name=%d/PaxHeaders/%f,delete=atime,delete=ctime";
+    "--pax-option=exthdr.name=%d/PaxHeaders/%f,delete=atime,delete=ctime --no-wildcards";
 
 constexpr std::string_view find_top_entries =
     R"(find . -mindepth 1 -maxdepth 1 ! \( -name lost+found -type d \))";
@@ -48,16 +51,19 @@ std::string_view checksum_program(const TransferTools& tools) {
 
 /// Pipes the archive into `consumer`. Exits unless the archive is whole, and sets $status.
 std::string pack_into(const TransferTools& tools, std::string_view consumer) {
-  const std::string tar =
-      tools.has_gnu_tar ? std::format("{} {}", gnu_tar_command, gnu_tar_create_options) : "tar";
-  // Only GNU tar has an exit code of its own for files that changed.
-  return std::format(R"sh({}
-{{ {} -X $work/excluded -cf - .; echo $? >$work/status; }} | {} || exit
+  // busybox may lack exclusions, and has no exit code of its own for files that changed.
+  const std::string tar = tools.has_gnu_tar
+                              ? std::format("{}{} {} -X $work/excluded", script_exclusions,
+                                            gnu_tar_command, gnu_tar_create_options)
+                              : "tar";
+  const std::string on_code_1 =
+      tools.has_gnu_tar ? std::format("status={}", exit_files_changed) : "exit 1";
+  return std::format(R"sh(
+{{ {} -cf - .; echo $? >$work/status; }} | {} || exit
 read -r status <$work/status || exit
 case $status in 0) ;; 1) {} ;; *) exit $status ;; esac
 )sh",
-                     script_exclusions, tar, consumer,
-                     tools.has_gnu_tar ? std::format("status={}", exit_files_changed) : "exit 1");
+                     tar, consumer, on_code_1);
 }
 
 /// Prints the checksum of what `commands` write to $work/copy.
@@ -103,8 +109,12 @@ std::string checksum_line(const TransferTools& tools, const ArchiveSummary& byte
 
 std::string measure_script() {
   // du fails if a running application deletes a file meanwhile, but it still prints the sum.
-  return std::format(R"sh({}used=$(du -sk .); [ -n "$used" ] && echo "$used" >&2)sh",
-                     script_prelude);
+  return std::format(R"sh({}
+find . -path ./lost+found -prune -o \( -type f -o -type d \) ! -readable -print 2>/dev/null |
+  while read -r path; do [ -e "$path" ] && printf '%s\n' "$path"; done | head -n 3 >$work/denied
+if [ -s $work/denied ]; then cat $work/denied >&2; exit {}; fi
+used=$(du -sk .); [ -n "$used" ] && echo "$used" >&2)sh",
+                     script_prelude, exit_unreadable);
 }
 
 std::string emptiness_script() {

@@ -13,6 +13,8 @@ namespace tripod::operations {
 inline constexpr int exit_files_changed = 100;
 /// The claim's archive no longer begins with the bytes that were downloaded.
 inline constexpr int exit_prefix_differs = 101;
+/// The pod may not read some files. The script has printed their paths.
+inline constexpr int exit_unreadable = 102;
 /// A download resumes at a multiple of this.
 inline constexpr std::uint64_t resume_block_bytes = 64 * 1024;
 

@@ -1,5 +1,6 @@
 #include "firmware/operations/migration/transfer/claim_transfer.h"
 
+#include <algorithm>
 #include <format>
 
 #include "firmware/kube/object.h"
@@ -13,7 +14,12 @@
 namespace tripod::operations {
 namespace {
 
-constexpr int transfer_attempts_max = 6;
+constexpr int transfer_attempts_max = 6;  // in a row, without getting further
+constexpr std::chrono::seconds stall_report_interval{30};
+// How long a script may move no data, beyond the context's timeout.
+constexpr Duration tree_walk_allowance = std::chrono::minutes(30);
+constexpr Duration transfer_allowance = std::chrono::minutes(1);
+constexpr std::uint64_t slowest_disk_bytes_per_second = 2'000'000;
 constexpr std::size_t upload_piece_bytes = 256 * 1024;
 constexpr std::size_t script_lines_shown_max = 5;
 constexpr int exit_by_signal_min = 129;
@@ -27,6 +33,10 @@ struct ScriptOutcome {
 std::string join_last_lines(std::span<const std::string_view> lines) {
   if (lines.size() <= script_lines_shown_max) return join(lines, "; ");
   return "...; " + join(lines.last(script_lines_shown_max), "; ");
+}
+
+Duration allowance_for_reading(std::uint64_t bytes) {
+  return transfer_allowance + std::chrono::seconds(bytes / slowest_disk_bytes_per_second);
 }
 
 /// The stdin of download_script().
@@ -60,8 +70,10 @@ class MountedClaim {
   template <typename T>
   Task<Result<T>> retry(ClaimAccess access, std::function<Task<Result<T>>()> attempt) {
     for (int number = 1;; ++number) {
+      const std::uint64_t reached_bytes = furthest_bytes_;
       Result<T> result = co_await attempt();
       if (result) co_return result;
+      if (furthest_bytes_ > reached_bytes) number = 1;
       if (result.error() != ErrorCode::unavailable || number == transfer_attempts_max)
         co_return wrap(title_, result.error());
       context_.progress(std::format("{}: {}; retrying", title_, result.error().message));
@@ -73,13 +85,15 @@ class MountedClaim {
     }
   }
 
-  Task<Result<ScriptOutcome>> query(std::string script) {
-    co_return co_await retry<ScriptOutcome>(ClaimAccess::read, [&] { return run(script, {}); });
+  Task<Result<ScriptOutcome>> query(std::string script, Duration allowance = tree_walk_allowance) {
+    co_return co_await retry<ScriptOutcome>(ClaimAccess::read,
+                                            [&] { return run(script, allowance); });
   }
 
   Task<Result<ArchiveSummary>> download(std::string path, DownloadOptions options) {
     PartialArchive file(context_.world, path + std::string(partial_download_suffix));
     const ArchiveSummary kept = CO_TRY(co_await file.open());
+    furthest_bytes_ = std::max(furthest_bytes_, kept.size_bytes);
     if (kept.size_bytes > 0) {
       context_.progress(std::format("{}: resuming after {}", title_,
                                     human_size(static_cast<std::int64_t>(kept.size_bytes))));
@@ -93,7 +107,8 @@ class MountedClaim {
       progress.add(piece.size());
       return file.append(std::move(piece));
     };
-    const auto ran = co_await run(download_script(pod_.tools(), kept), std::move(streams));
+    const auto ran = co_await run(download_script(pod_.tools(), kept),
+                                  allowance_for_reading(kept.size_bytes), std::move(streams));
     CO_TRY(co_await file.close());
     const ScriptOutcome outcome = CO_TRY(ran);
     if (outcome.exit_code == exit_prefix_differs) {
@@ -105,8 +120,10 @@ class MountedClaim {
     Result<ArchiveSummary> archive = file.summary();
     if (!archive || outcome.result != checksum_line(pod_.tools(), *archive))
       co_return fail(ErrorCode::unavailable, "the archive's checksum differs from that in the pod");
-    CO_TRY(co_await file.sync_and_rename(std::move(path)));
-    warn_of_losses(outcome);
+    context_.progress(title_ + ": reading the archive back");
+    CO_TRY(co_await file.commit(std::move(path)));
+    std::vector<std::string> losses = warn_of_losses(outcome);
+    if (options.losses != nullptr) *options.losses = std::move(losses);
     co_return archive;
   }
 
@@ -121,15 +138,15 @@ class MountedClaim {
     if (file->size_bytes() != archive.size_bytes)
       co_return fail(ErrorCode::corrupt, path + " has changed since it was verified");
     CO_TRY(co_await pod_.remove_other_writers(claim_));
-    CO_TRY(co_await run(erase_script(), {}));
+    CO_TRY(co_await run(erase_script(), tree_walk_allowance));
     TransferProgress progress(context_, title_, archive.size_bytes);
     ExecRequest streams;
     streams.input = [&] {
       return read_for_upload(&context_.world.storage_lane, file.get(), &progress);
     };
     streams.closes_input = pod_.tools().can_close_input;
-    const ScriptOutcome outcome =
-        CO_TRY(co_await run(upload_script(pod_.tools(), archive.size_bytes), std::move(streams)));
+    const ScriptOutcome outcome = CO_TRY(co_await run(
+        upload_script(pod_.tools(), archive.size_bytes), tree_walk_allowance, std::move(streams)));
     if (outcome.result != checksum_line(pod_.tools(), archive)) {
       co_return fail(
           ErrorCode::corrupt,
@@ -143,11 +160,37 @@ class MountedClaim {
   const std::string& title() const { return title_; }
 
  private:
-  Task<Result<ScriptOutcome>> run(std::string script, ExecRequest request) {
+  /// The script's heartbeat goes on while tar hangs on a failed disk.
+  Result<> check_stall(Duration stalled, Duration allowance) {
+    const auto seconds = stalled / std::chrono::seconds(1);
+    if (stalled > context_.timeout + allowance) {
+      return fail(
+          ErrorCode::timeout,
+          std::format("no data has moved for {} s; check the volume, or raise --timeout", seconds));
+    }
+    const MonotonicTime now = context_.world.clock.now();
+    if (stalled >= stall_report_interval && now >= next_stall_report_) {
+      context_.progress(std::format("{}: waiting for the volume ({} s)", title_, seconds));
+      next_stall_report_ = now + stall_report_interval;
+    }
+    return {};
+  }
+
+  Task<Result<ScriptOutcome>> run(std::string script, Duration allowance,
+                                  ExecRequest request = {}) {
+    request.check_stall = [this, allowance](Duration stalled) {
+      return check_stall(stalled, allowance);
+    };
     request.command = {"sh", "-c", std::move(script), "sh", folder_};
     const ExecResult ended = CO_TRY(co_await pod_.exec(std::move(request)));
     const std::vector<std::string_view> lines = split(trim(ended.errors), '\n');
     const int code = ended.exit_code;
+    if (code == exit_unreadable) {
+      co_return fail(ErrorCode::denied,
+                     std::format("the transfer pod may not read all files ({}); make them "
+                                 "readable, or on NFS set no_root_squash",
+                                 join_last_lines(lines)));
+    }
     if (code != 0 && code != exit_files_changed && code != exit_prefix_differs) {
       co_return fail(code >= exit_by_signal_min ? ErrorCode::unavailable : ErrorCode::io,
                      std::format("the command in the transfer pod ended with exit code {}{}{}",
@@ -157,12 +200,16 @@ class MountedClaim {
                             join_last_lines(std::span(lines).first(lines.size() - 1))};
   }
 
-  void warn_of_losses(const ScriptOutcome& outcome) const {
-    if (!outcome.warnings.empty()) context_.warn(std::format("{}: {}", title_, outcome.warnings));
-    if (pod_.tools().has_gnu_tar) return;
-    context_.warn(title_ +
-                  ": the image has no GNU tar, so extended attributes, ACLs, the holes of sparse "
-                  "files and exact times were not copied");
+  std::vector<std::string> warn_of_losses(const ScriptOutcome& outcome) const {
+    std::vector<std::string> losses;
+    if (!outcome.warnings.empty()) losses.push_back(printable(outcome.warnings));
+    if (!pod_.tools().has_gnu_tar) {
+      losses.emplace_back(
+          "the image has no GNU tar, so extended attributes, ACLs, the holes of sparse files and "
+          "exact times were not copied");
+    }
+    for (const std::string& loss : losses) context_.warn(std::format("{}: {}", title_, loss));
+    return losses;
   }
 
   TransferPod& pod_;
@@ -170,6 +217,8 @@ class MountedClaim {
   std::string claim_;
   std::string title_;
   std::string folder_;
+  std::uint64_t furthest_bytes_ = 0;  // at which a download has resumed
+  MonotonicTime next_stall_report_;
 };
 
 }  // namespace
@@ -185,7 +234,9 @@ Task<Result<std::uint64_t>> measure_claim(TransferPod* pod, std::string claim) {
 Task<Result<bool>> is_claim_empty(TransferPod* pod, std::string claim) {
   MountedClaim mounted(*pod, claim);
   const ScriptOutcome outcome = CO_TRY(co_await mounted.query(emptiness_script()));
-  co_return outcome.result == "empty";
+  if (outcome.result == "empty" || outcome.result == "used") co_return outcome.result == "empty";
+  co_return fail(ErrorCode::io,
+                 mounted.title() + ": the transfer pod did not say whether it has files");
 }
 
 Task<Result<ArchiveSummary>> download_claim(TransferPod* pod, std::string claim, std::string path,
@@ -198,7 +249,8 @@ Task<Result<ArchiveSummary>> download_claim(TransferPod* pod, std::string claim,
 Task<Result<bool>> claim_equals_archive(TransferPod* pod, std::string claim,
                                         ArchiveSummary archive) {
   MountedClaim mounted(*pod, claim);
-  const ScriptOutcome outcome = CO_TRY(co_await mounted.query(checksum_script(pod->tools())));
+  const ScriptOutcome outcome = CO_TRY(co_await mounted.query(
+      checksum_script(pod->tools()), allowance_for_reading(archive.size_bytes)));
   co_return outcome.exit_code == 0 && outcome.result == checksum_line(pod->tools(), archive);
 }
 

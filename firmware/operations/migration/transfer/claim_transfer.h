@@ -15,14 +15,16 @@ struct DownloadOptions {
   std::uint64_t expected_bytes = 0;  // for the time left; 0: not known
   /// Whether a file that changes while GNU tar reads it is a warning. Else it is a `conflict`.
   bool allows_changes = false;
+  std::vector<std::string>* losses = nullptr;  // gets the warnings about what the archive lacks
 };
 
-/// The bytes that the claim's files take on their disk.
+/// The bytes that the claim's files take on their disk. Fails with `denied` if GNU find sees files
+/// that the pod may not read.
 Task<Result<std::uint64_t>> measure_claim(TransferPod* pod, std::string claim);
 /// Whether the claim has nothing but lost+found.
 Task<Result<bool>> is_claim_empty(TransferPod* pod, std::string claim);
 
-/// Replaces `path` once the archive is complete, verified and synced; inspect_archive() accepts
+/// Replaces `path` once the archive is verified, synced and read back; inspect_archive() accepts
 /// it. Continues an unfinished download if the claim still gives the same first bytes.
 Task<Result<ArchiveSummary>> download_claim(TransferPod* pod, std::string claim, std::string path,
                                             DownloadOptions options = {});

@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::string_view exec_protocol_v5 = "v5.channel.k8s.io";
 constexpr std::string_view exec_protocol_v4 = "v4.channel.k8s.io";
-constexpr std::chrono::seconds exec_ping_interval{15};
+constexpr std::chrono::seconds exec_ping_interval{5};
 constexpr std::size_t exec_text_bytes_max = 4096;
 constexpr std::size_t exec_status_bytes_max = 64 * 1024;
 constexpr std::size_t exec_unsent_bytes_max = 32 * 1024;
@@ -68,7 +68,8 @@ class ExecStream final : private websocket::Sink {
       co_return exec_connection_failed(upgraded.error());
     CO_TRY(upgraded);
     async::ChildScope tasks(co_await async::current_scope());
-    silent_since_ = world_.clock.now();
+    moved_at_ = world_.clock.now();
+    silent_since_ = moved_at_;
     tasks.spawn(end_on_error(receive()));
     tasks.spawn(end_on_error(watch_inactivity()));
     if (request_.input) tasks.spawn(end_on_error(send_input()));
@@ -140,7 +141,8 @@ class ExecStream final : private websocket::Sink {
     } else {
       append_keeping_tail(result_.output, piece, exec_text_bytes_max);
     }
-    silent_since_ = world_.clock.now();
+    moved_at_ = world_.clock.now();
+    silent_since_ = moved_at_;
     co_return Result<>{};
   }
 
@@ -151,6 +153,7 @@ class ExecStream final : private websocket::Sink {
       if (piece.empty()) break;
       CO_TRY(co_await unsent_.room());
       send(websocket::Opcode::binary, channel + piece);
+      moved_at_ = world_.clock.now();
     }
     if (request_.closes_input)
       send(websocket::Opcode::binary, Bytes{static_cast<char>(ExecChannel::close), channel});
@@ -169,6 +172,8 @@ class ExecStream final : private websocket::Sink {
   Task<Result<>> watch_inactivity() {
     const std::chrono::seconds limit = request_.inactivity_timeout;
     while (!silent_since_ || world_.clock.now() - *silent_since_ < limit) {
+      if (silent_since_ && request_.check_stall)
+        CO_TRY(request_.check_stall(world_.clock.now() - moved_at_));
       CO_TRY(co_await async::sleep_for(world_.clock, std::min(limit, exec_ping_interval)));
       if (!unsent_.is_full()) send(websocket::Opcode::ping, {});
     }
@@ -208,6 +213,7 @@ class ExecStream final : private websocket::Sink {
   async::Outbox unsent_{exec_unsent_bytes_max};
   std::optional<ExecChannel> channel_;         // of the message that is arriving
   std::optional<MonotonicTime> silent_since_;  // none while the caller is slow to take output
+  MonotonicTime moved_at_;
   Bytes output_;
   std::string status_;
   bool is_closed_ = false;

@@ -21,6 +21,8 @@ struct ExecRequest {
   std::function<Task<Result<>>(Bytes)> output = {};
   /// For how long the command may print nothing. It can print NUL to stderr, which is dropped.
   std::chrono::seconds inactivity_timeout{45};
+  /// Is told every few seconds for how long neither stdin nor stdout has moved. It may fail.
+  std::function<Result<>(Duration)> check_stall = {};
 };
 
 struct ExecResult {
@@ -31,7 +33,7 @@ struct ExecResult {
 };
 
 /// Succeeds only if the server has reported the exit code. Fails with `unavailable` if the
-/// connection fails or stays silent; the command may then still run. Errors of `input` and `output`
+/// connection fails or stays silent; the command may then still run. Errors of the callbacks
 /// are returned as they are.
 Task<Result<ExecResult>> exec_in_pod(Session session, ExecRequest request);
 

@@ -5,6 +5,7 @@
 #include "firmware/operations/migration/transfer/claim_scripts.h"
 #include "platform/linux/files/file_reader.h"
 #include "platform/linux/files/resume_file.h"
+#include "platform/linux/files/uncached_file.h"
 
 namespace tripod::operations {
 namespace {
@@ -77,12 +78,31 @@ Task<Result<>> PartialArchive::close() {
   co_return written_;
 }
 
-Task<Result<>> PartialArchive::sync_and_rename(std::string path) {
+/// The page cache would hide a faulty disk until the old cluster is erased.
+Task<Result<>> PartialArchive::read_back() {
+  const async::ScopeCore& scope = co_await async::current_scope();
+  const auto file = CO_TRY(linux_os::open_uncached(path_));
+  archive::Cksum found;
+  const auto read_batch = [&]() -> Result<std::size_t> {
+    const Bytes piece = TRY(file->read(found.size_bytes(), archive_batch_bytes));
+    found.add(piece);
+    return piece.size();
+  };
+  for (std::size_t size = archive_batch_bytes; size == archive_batch_bytes;) {
+    if (scope.cancelled()) co_return fail(ErrorCode::cancelled, "cancelled");
+    size = CO_TRY(co_await async::run_on(world_.storage_lane, read_batch));
+  }
+  if (found.value() == inspector_->summary().cksum) co_return Result<>{};
+  co_return fail(ErrorCode::corrupt,
+                 path_ + " does not read back as it was written; use another disk");
+}
+
+Task<Result<>> PartialArchive::commit(std::string path) {
   CHECK(writer_.idle() && written_.has_value());
-  co_return co_await async::run_on(world_.storage_lane, [&]() -> Result<> {
-    TRY(file_->sync());
-    return world_.storage.rename_file(path_, path);
-  });
+  CO_TRY(co_await async::run_on(world_.storage_lane, [&] { return file_->sync(); }));
+  CO_TRY(co_await read_back());
+  co_return co_await async::run_on(world_.storage_lane,
+                                   [&] { return world_.storage.rename_file(path_, path); });
 }
 
 }  // namespace tripod::operations

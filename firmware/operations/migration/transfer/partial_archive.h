@@ -24,11 +24,13 @@ class PartialArchive {
 
   // These follow close().
   Result<ArchiveSummary> summary() const { return inspector_->finish(); }
-  Task<Result<>> sync_and_rename(std::string path);
+  /// Syncs the file, reads it back from the disk, and renames it.
+  Task<Result<>> commit(std::string path);
   Result<> discard() { return world_.storage.remove_file(path_); }
 
  private:
   Task<Result<>> inspect_existing();
+  Task<Result<>> read_back();
   Task<void> write_queued();
 
   os::World world_;
