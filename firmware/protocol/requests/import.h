@@ -20,6 +20,7 @@ struct Import {
   std::optional<TextList> without_data = {};
   std::optional<std::string> image = {};
   bool accept_edits = {};
+  bool incomplete = {};
   CommonOptions common = {};
 
   static void fields(auto& self, auto visit) {
@@ -40,6 +41,7 @@ struct Import {
                "Unpack the files with the tar of this image instead of debian:13-slim.");
     visit.flag("accept-edits", &self.accept_edits,
                "Take the changes that you have made to the folder's YAML files.");
+    visit.flag("incomplete", &self.incomplete, "Import what an unfinished export has saved.");
     CommonOptions::fields(self.common, visit, with::management | with::yes | with::timeout);
   }
 };

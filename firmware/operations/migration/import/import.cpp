@@ -122,8 +122,9 @@ Command plan_and_import(Run* run, const Cluster* cluster, const Source* source,
 
 Command import_cluster(Context* context, protocol::Import request) {
   if (request.image == "") co_return refuse("--image: expected the name of an image");
-  const ExportFolder folder =
-      CO_TRY(ExportFolder::open_for_import(context->world.storage, request.folder));
+  const ExportFolder folder = CO_TRY(ExportFolder::open_for_import(
+      context->world.storage, request.folder,
+      request.incomplete ? IncompleteExport::accepted : IncompleteExport::refused));
   if (!folder.is_private())
     context->warn(std::format("{0} holds Secrets, and other users can read it; run: chmod 700 {0}",
                               request.folder));
