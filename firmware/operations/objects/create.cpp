@@ -9,6 +9,10 @@
 namespace tripod::operations::objects {
 namespace {
 
+const char* validation_of(const PlannedObject& planned) {
+  return planned.is_edited ? "&fieldValidation=Strict" : "";
+}
+
 /// A pod is also forbidden while its ServiceAccount is missing.
 bool is_final_refusal(const PlannedObject& planned, const Error& error) {
   return error != ErrorCode::conflict &&
@@ -68,7 +72,8 @@ Task<Result<>> try_objects(ObjectApi* api, const Destination* destination,
         planned.kind.is_namespaced && destination->find(name_space) == nullptr;
     if (is_elsewhere) json::set(object, {"metadata", "namespace"}, json::Value(dry_run_namespace));
     const auto answer = co_await api->send_once(
-        std::format("POST {}?dryRun=All", object_path(planned.kind, kube::namespace_of(object))),
+        std::format("POST {}?dryRun=All{}", object_path(planned.kind, kube::namespace_of(object)),
+                    validation_of(planned)),
         object);
     if (answer) {
       // A definition that has changed may drop fields.
@@ -98,7 +103,8 @@ Task<Result<json::Value>> create_object(ObjectApi* api, PlannedObject* planned) 
   Result<json::Value> stored = json::Value();
   if (planned->action == Action::create)
     stored = co_await api->send(
-        "POST " + as_unfinished(object_path(planned->kind, kube::namespace_of(planned->object))),
+        "POST " + as_unfinished(object_path(planned->kind, kube::namespace_of(planned->object))) +
+            validation_of(*planned),
         planned->object);
   if (!stored && stored.error() != ErrorCode::conflict) co_return stored;
   if (!stored || stored->is_null()) {

@@ -61,6 +61,7 @@ struct PlannedObject {
   Action action = Action::create;
   std::vector<std::string> notes = {};  // what differs from the saved one, or why it is not created
   bool is_finished = false;             // the cluster has answered with it in its final form
+  bool is_edited = false;               // by hand, so an unknown field is a mistake
 
   bool is_wanted() const { return action == Action::create || action == Action::finish; }
 };

@@ -131,7 +131,8 @@ Command import_cluster(Context* context, protocol::Import request) {
   ExportContents contents = CO_TRY(
       folder.read_contents(request.accept_edits ? ExportEdits::accepted : ExportEdits::refused));
   for (const std::string& edit : contents.edits) context->progress(printable(edit));
-  const importing::Source source{std::move(contents.objects), folder.index()};
+  const importing::Source source{std::move(contents.objects), folder.index(),
+                                 std::move(contents.edited)};
   importing::Selection selection = CO_TRY(importing::select_objects(source, request));
   auto finding = request.dry_run ? find_cluster(context) : lock_cluster(context);
   const Cluster cluster = CO_TRY(co_await std::move(finding));

@@ -19,11 +19,11 @@ std::string describe_claim(const ClaimImport& claim) {
     case ClaimOutcome::empty: return "it gets no files" + detail;
     case ClaimOutcome::filled: break;
   }
-  return std::format("it {} {}{}{}{}{}", claim.is_done ? "has got" : "is to get",
-                     human_size(claim.data_bytes),
-                     claim.replicated_bytes > 0 ? " in a replicated volume" : "",
-                     claim.host_path.empty() ? "" : " in " + claim.host_path,
-                     claim.board.empty() ? "" : " on " + claim.board, detail);
+  return std::format("{}{}{}{}{}{}", human_size(claim.data_bytes),
+                     claim.is_done ? " copied" : " to copy",
+                     claim.board.empty() ? "" : " to " + claim.board,
+                     claim.replicated_bytes > 0 ? ", replicated" : "",
+                     claim.host_path.empty() ? "" : ", in " + claim.host_path, detail);
 }
 
 std::string list_claims(const Plan& plan) {
@@ -39,11 +39,11 @@ std::string list_counts(const Plan& plan) {
     ++counts[kube::namespace_of(object.saved)][object.is_wanted() ? Action::create : object.action];
   Table rows{{"NAMESPACE", "TO CREATE", "EXISTING"}};
   for (auto& [name, count] : counts) {
-    if (count[Action::create] + count[Action::keep] == 0) continue;
-    rows.push_back({std::string(name), std::to_string(count[Action::create]),
-                    std::to_string(count[Action::keep])});
+    if (count[Action::create] == 0) continue;
+    rows.push_back({std::string(name.empty() ? "(cluster)" : name),
+                    std::to_string(count[Action::create]), std::to_string(count[Action::keep])});
   }
-  return format_table(rows);
+  return rows.size() > 1 ? format_table(rows) : "No object is missing.\n";
 }
 
 std::string list_boards(const Plan& plan) {
@@ -72,7 +72,7 @@ std::string list_left_out(const Plan& plan) {
   for (const auto& [reason, names] : by_reason)
     text += std::format("  {}: {}\n",
                         names.size() > left_out_names_max
-                            ? std::format("each of {} objects", names.size())
+                            ? std::format("{} (and {} more)", names.front(), names.size() - 1)
                             : join(names, ", "),
                         reason);
   return text;

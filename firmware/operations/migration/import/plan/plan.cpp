@@ -157,6 +157,7 @@ Result<Plan> make_plan(const Source& source, Selection selection, Target target,
 
   plan.objects = objects::plan_objects(selection.objects, planner.target.destination, {});
   for (PlannedObject& object : plan.objects) {
+    object.is_edited = source.edited.contains(objects::identity_of(object.saved));
     if (object.action == Action::keep)
       compare_with_existing(object, *planner.target.destination.find(object.saved));
     // A second run must also say what the first has changed, because that one gave no report.

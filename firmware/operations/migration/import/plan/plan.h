@@ -30,6 +30,7 @@ inline constexpr std::string_view hold_filling = "filling";
 struct Source {
   std::vector<json::Value> objects;
   ExportIndex index = {};
+  std::set<std::string> edited = {};  // by identity
 };
 
 struct Selection {

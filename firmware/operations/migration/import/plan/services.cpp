@@ -74,12 +74,18 @@ std::string old_ingress_address(const Planner& planner, const json::Value& ours)
   for (const json::Value& service : cluster.services) {
     if (&service != &ours) taken.add(service);
   }
-  for (const PlannedObject& each : planner.plan.left_out) {
-    if (objects::kind_name(each.saved) != "Service" || each.action != Action::derive ||
-        !has_port(each.saved, 443))
-      continue;
+  // A dashboard, such as Longhorn's, may have port 80 too.
+  std::vector<const json::Value*> candidates;
+  for (const int port : {443, 80}) {
+    for (const PlannedObject& each : planner.plan.left_out) {
+      if (objects::kind_name(each.saved) == "Service" && each.action == Action::derive &&
+          has_port(each.saved, port))
+        candidates.push_back(&each.saved);
+    }
+  }
+  for (const json::Value* service : candidates) {
     for (const json::Value& ingress :
-         json::items_of(each.saved, "status", "loadBalancer", "ingress")) {
+         json::items_of(*service, "status", "loadBalancer", "ingress")) {
       const std::string_view address = json::get_string(ingress, "ip");
       const auto ip = kube::parse_ip(address);
       if (ip && cluster.pool.contains(*ip) && !taken.addresses.contains(address) &&

@@ -91,7 +91,7 @@ class ImportPlan : public testing::Test {
 
   static json::Value balancer(std::string_view key, int host) {
     return object_of("v1 Service", key,
-                     std::format("spec: {{type: LoadBalancer, ports: [{{port: 443}}]}}, status: "
+                     std::format("spec: {{type: LoadBalancer, ports: [{{port: 80}}]}}, status: "
                                  "{{loadBalancer: {{ingress: [{{ip: 192.0.2.{}}}]}}}}",
                                  host));
   }
