@@ -82,6 +82,7 @@ tripod_library(kube
     validation/core validation/groups/ validation/network validation/pods/annotations validation/pods/demands
     validation/pods/downward validation/pods/mounts validation/pods/probes validation/pods/security
     validation/pods/subresources validation/pods/volumes validation/resources validation/scheduling validation/status
+    validation/pods/tolerated
     validation/warnings validation/workloads values/cron values/json_path values/time_zone
   SOURCES
     ${CMAKE_CURRENT_BINARY_DIR}/schema_tables.cpp ${CMAKE_CURRENT_BINARY_DIR}/support_rows.cpp
@@ -108,6 +109,7 @@ tripod_library(kube
     local_hosts.cpp pod_references.cpp validation/groups/device_status.cpp
     match/field_selector.cpp match/labels.cpp match/node_fit.cpp match/selector.cpp match/selector_parser.cpp
     values/cron.cpp values/json_path.cpp
+    validation/pods/tolerated.cpp
   DEPS tripod_cel tripod_kube_values tripod_json tripod_regex tripod_os tripod_base)
 # Parameters in its neighbours would shadow its constants.
 set_source_files_properties(pod_references.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -1,5 +1,6 @@
 """What people get wrong (mistakes.txt) is refused, and the answer names the fields that Kubernetes names."""
 
+import json
 from pathlib import Path
 
 BOARDS = 1
@@ -66,9 +67,9 @@ GROUND.append(("PATCH", FORMS["job-done"][0] + "?fieldManager=other", "{" + FORM
     "startTime: EARLY, completionTime: EARLY, failed: 2, conditions: [SUCCEEDED]") + "}", APPLIED))
 
 
-def questions():
+def questions(file="mistakes.txt"):
     """(line, method, path, body, its type, the fields that are wrong); nothing of them is stored."""
-    for line in Path(__file__).with_suffix(".txt").read_text().splitlines():
+    for line in Path(__file__).with_name(file).read_text().splitlines():
         if line.startswith("#"):
             continue
         form, text, fields = (part.strip() for part in line.split("|"))
@@ -91,4 +92,22 @@ def test_each_is_refused_for_its_reason(t):
         status, answer = api.request(method, path, body, form)
         if status not in ((422,) if fields else (200, 201)) or fields_of(answer) != fields:
             wrong.append(f"{line}\n  {status} {answer.get('message', '')}")
+    assert not wrong, "\n".join(wrong)
+
+
+def tolerated(warnings: list[str]) -> list[tuple[str, str]]:
+    """(field, complaint) of each header Warning that stands for a refusal by Kubernetes."""
+    parts = (json.loads(warning.removeprefix("299 - ")).partition(": Kubernetes refuses this: ") for warning in warnings)
+    return [(field, complaint) for field, found, complaint in parts if found]
+
+
+def test_what_a_release_accepted_gets_a_warning(t):
+    api, wrong = t.api(), []
+    api.request(*GROUND[0])  # the service account, unless another test has made it
+    for line, method, path, body, form, fields in questions("mistakes_tolerated.txt"):
+        api.connection.request(method, path, body, {"Content-Type": form})
+        answer = api.connection.getresponse()
+        text, warned = answer.read(), tolerated(answer.headers.get_all("Warning", []))
+        if answer.status != 201 or {field.removeprefix("spec.") for field, _ in warned} != fields:
+            wrong.append(f"{line}\n  {answer.status} {warned if answer.status == 201 else text}")
     assert not wrong, "\n".join(wrong)

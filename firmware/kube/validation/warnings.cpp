@@ -7,6 +7,7 @@
 #include "firmware/kube/field_error.h"
 #include "firmware/kube/names.h"
 #include "firmware/kube/object.h"
+#include "firmware/kube/validation/pods/pods.h"
 #include "firmware/kube/values/quantity.h"
 #include "firmware/kube/values/syntax.h"
 #include "platform/base/text.h"
@@ -215,9 +216,17 @@ void look_at_profile(const Place& container, const Place& pod) {
   }
 }
 
+void warn_of_tolerated_mistakes(const Place& spec) {
+  FieldErrors errors;
+  validation::check_tolerated_mistakes({spec.value, spec.path, errors});
+  for (const FieldError& error : errors)
+    spec.say(FieldPath(error.field), "Kubernetes refuses this: " + error.body());
+}
+
 /// A pod, or the template of one.
 void look_at_pod(const Place& pod) {
   pod.with("spec", [&](const Place& spec) {
+    warn_of_tolerated_mistakes(spec);
     look_at_node_choice(spec);
     for (const Word& annotation : pod_annotations) {
       if (json::find(pod.value, "metadata", "annotations", annotation.key))

@@ -24,6 +24,8 @@ void check_probes(const Scope& container, const json::Value& spec, bool init);
 void check_security(const Scope& container, const json::Value& spec);
 /// The pod's own context, and what its operating system does not have.
 void check_pod_security(const Scope& spec);
+/// Mistakes that Kubernetes refuses and tripod only warns of.
+void check_tolerated_mistakes(const Scope& spec);
 
 /// Those that Kubernetes reads; `meta` holds them.
 void check_pod_annotations(const Scope& meta, const json::Value& spec);
