@@ -38,6 +38,12 @@ void set_options(std::vector<std::string>& options, std::span<const json::Value>
   }
 }
 
+/// A pod with hostnameOverride has no domain. Its subdomain then only names its DNS record.
+std::string_view host_subdomain_of(const json::Value& pod) {
+  if (!json::get_string(pod, "spec", "hostnameOverride").empty()) return {};
+  return json::get_string(pod, "spec", "subdomain");
+}
+
 }  // namespace
 
 std::string host_name_of(const json::Value& pod) {
@@ -51,7 +57,7 @@ std::string host_name_of(const json::Value& pod) {
 
 std::string full_host_name_of(const json::Value& pod, std::string_view cluster_domain) {
   const std::string name = host_name_of(pod);
-  const std::string_view subdomain = json::get_string(pod, "spec", "subdomain");
+  const std::string_view subdomain = host_subdomain_of(pod);
   if (subdomain.empty() || !json::get_bool(pod, "spec", "setHostnameAsFQDN")) return name;
   return std::format("{}.{}.{}.svc.{}", name, subdomain, kube::namespace_of(pod), cluster_domain);
 }
@@ -67,7 +73,7 @@ std::string hosts_text(const json::Value& pod, const std::vector<std::string>& i
         "::1\tlocalhost ip6-localhost ip6-loopback\nfe00::0\tip6-localnet\n"
         "fe00::0\tip6-mcastprefix\nfe00::1\tip6-allnodes\nfe00::2\tip6-allrouters\n";
     const std::string name = host_name_of(pod);
-    const std::string_view subdomain = json::get_string(pod, "spec", "subdomain");
+    const std::string_view subdomain = host_subdomain_of(pod);
     const std::string full = subdomain.empty()
                                  ? ""
                                  : std::format("{}.{}.{}.svc.{}\t", name, subdomain,

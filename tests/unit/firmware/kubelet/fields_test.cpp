@@ -145,6 +145,13 @@ TEST(PodFields, name_the_host) {
   EXPECT_EQ(name(R"("hostname":"one","hostnameOverride":"a.example")"), "a.example");
 }
 
+TEST(PodFields, an_overridden_host_name_has_no_domain) {
+  const json::Value pod =
+      pod_with(R"("hostnameOverride":"a.example","subdomain":"all","setHostnameAsFQDN":true)");
+  EXPECT_EQ(full_host_name_of(pod, "home"), "a.example");
+  EXPECT_TRUE(hosts_text(pod, {"10.244.1.2"}, "home", "").ends_with("10.244.1.2\ta.example\n"));
+}
+
 TEST(PodFields, aliases_and_the_subdomain_are_in_the_hosts_file) {
   const json::Value pod = pod_with(
       R"("subdomain":"all","hostAliases":[{"ip":"192.0.2.9","hostnames":["nas","films"]}])");
@@ -389,6 +396,22 @@ TEST_F(KubeletTest, a_rule_restarts_a_container_only_for_its_exit_codes) {
       "restartPolicyRules":[{"action":"Restart","exitCodes":{"operator":"In","values":[42]}}]}]})");
   ASSERT_TRUE(becomes("p", "Failed"));
   EXPECT_EQ(machine.started, 2);
+}
+
+TEST_F(KubeletTest, a_container_that_restarts_after_a_power_cut_gets_its_init_container_first) {
+  std::string starts;
+  machine.fate = [&starts](const os::ContainerOrder& order) {
+    const bool is_init = order.log.contains("/init/");
+    starts += is_init ? "init " : "main ";
+    return is_init ? sim::PodMachine::Fate{.lives = 1s} : sim::PodMachine::Fate{};
+  };
+  pod("p", R"({"restartPolicy":"Never","initContainers":[{"name":"init","image":"web"}],
+      "containers":[{"name":"c","image":"web","restartPolicy":"OnFailure"}]})");
+  ASSERT_TRUE(becomes("p", "Running"));
+  cut_power();
+  loop.run_for(60s);
+  EXPECT_EQ(starts, "init main init main ");
+  EXPECT_EQ(phase("p"), "Running");
 }
 
 }  // namespace
