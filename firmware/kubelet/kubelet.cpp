@@ -378,15 +378,18 @@ void Kubelet::on_change(const kube::Change& change) {
   begin(change.now, std::move(view), &allocated);
 }
 
-/// By priority. A pod that shrinks may make room for one that was refused before it.
+/// By priority, then by age. A pod that shrinks may make room for one that was refused before it.
 void Kubelet::admit_resizes() {
   if (!knows_all_pods_) return;
   std::vector<PodWorker*> waiting = workers();
   const auto is_done = [](const PodWorker* worker) { return worker->pending_resize() == nullptr; };
   std::erase_if(waiting, is_done);
-  std::ranges::stable_sort(waiting, std::greater(), [](const PodWorker* worker) {
-    return std::pair(json::get_int(worker->pod(), "spec", "priority").value_or(0),
-                     json::get_string(worker->pod(), "status", "qosClass") == "Guaranteed");
+  std::ranges::stable_sort(waiting, {}, [](const PodWorker* worker) {
+    const json::Value* pending = kube::condition(worker->pod(), resize_pending_condition);
+    const auto since = pending ? kube::time_at(*pending, {"lastTransitionTime"}) : std::nullopt;
+    return std::tuple(-json::get_int(worker->pod(), "spec", "priority").value_or(0),
+                      json::get_string(worker->pod(), "status", "qosClass") != "Guaranteed",
+                      since.value_or(WallTime::max()));
   });
   const auto refusal = [this](const PodWorker* worker) {
     return resize_refusal(*worker->pending_resize(), worker->pod(), requested(),

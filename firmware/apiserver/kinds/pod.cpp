@@ -159,6 +159,7 @@ void update_pod(json::Value& pod, const json::Value& old, const WriteContext& co
   if (!resizes) return copy(pod, wanted, {"spec", "ephemeralContainers"});
   copy(pod, wanted, {"spec", "resources"});
   for (std::string_view list : {"containers", "initContainers"}) copy_resources(pod, wanted, list);
+  request_as_a_whole(pod);
 }
 
 void update_pod_status(json::Value& pod, const json::Value& old, const WriteContext&) {

@@ -29,7 +29,8 @@ void set(json::Value& object, std::string_view type, bool status, std::string_vi
 /// Keeps what metrics.h and the selectors of other autoscalers read.
 void prune_for_scaling(json::Value& pod) {
   json::keep_fields(json::find(pod, "metadata"), {"name", "labels", "deletionTimestamp"});
-  json::keep_fields(json::find(pod, "spec"), {"resources", "containers", "initContainers"});
+  json::keep_fields(json::find(pod, "spec"),
+                    {"resources", "overhead", "containers", "initContainers"});
   json::keep_fields(json::find(pod, "status"), {"phase", "startTime", "conditions"});
   for (const std::string_view list : {"containers", "initContainers"}) {
     json::Value* all = json::find(pod, "spec", list);

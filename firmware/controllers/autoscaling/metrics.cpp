@@ -1,6 +1,7 @@
 #include "firmware/controllers/autoscaling/metrics.h"
 
 #include "firmware/kube/match/selector.h"
+#include "firmware/kube/quota/amounts.h"
 #include "firmware/kube/values/quantity.h"
 #include "platform/json/items.h"
 
@@ -53,8 +54,14 @@ std::optional<std::int64_t> usage_of(const json::Value& item, std::string_view o
 /// What the pod as a whole asks for, or else its containers and sidecars together.
 Result<std::int64_t> request_of(const json::Value& pod, std::string_view only,
                                 std::string_view resource) {
-  const json::Value* own = json::find(pod, "spec", "resources", "requests", resource);
-  if (own && only.empty()) return milli_of(own);
+  const json::Object* own = json::get_object(pod, "spec", "resources", "requests");
+  if (own && !own->empty() && only.empty()) {
+    const kube::Amounts all = kube::pod_amounts_with_overhead(*json::find(pod, "spec"), "requests");
+    if (const auto found = all.find(resource); found != all.end())
+      return found->second.milli_value();
+    return fail(ErrorCode::invalid, std::format("missing pod-level request for {} in Pod {}",
+                                                resource, kube::name_of(pod)));
+  }
   std::int64_t total = 0;
   for (const std::string_view list : {"containers", "initContainers"}) {
     for (const json::Value& each : json::items_of(pod, "spec", list)) {

@@ -268,7 +268,9 @@ bool is_selected(const json::Value& quota, const GroupResource& resource,
 
 std::string missing_amounts(const json::Value& pod, const Amounts& hard) {
   const json::Value* spec = json::find(pod, "spec");
-  if (!spec || json::find(*spec, "resources")) return {};
+  if (!spec) return {};
+  for (const std::string_view which : {"requests", "limits"})
+    if (!amounts_of(json::find(*spec, "resources", which)).empty()) return {};
   std::map<std::string, std::set<std::string>> missing;
   for (std::string_view list : {"containers", "initContainers"}) {
     const json::Array* containers = json::get_array(*spec, list);

@@ -217,9 +217,9 @@ Result<std::string> resource_of(const PodFacts& facts, const json::Value& contai
   if (name.empty() || (which != "limits" && which != "requests"))
     return fail(ErrorCode::invalid, std::format("unsupported container resource: {}", path));
   const json::Value* stated = json::find(container, "resources", which, name);
-  if (stated == nullptr && which == "limits")
+  if (quantity_of(stated).is_zero() && which == "limits")
     stated = json::find(facts.pod, "spec", "resources", which, name);
-  if (stated == nullptr && which == "limits" && facts.allocatable != nullptr)
+  if (quantity_of(stated).is_zero() && which == "limits" && facts.allocatable != nullptr)
     stated = json::find(*facts.allocatable, name);
   const kube::Quantity amount = quantity_of(stated);
   kube::Quantity divisor = kube::Quantity::from_int(1);

@@ -52,6 +52,7 @@ double memory_request_of(const json::Value& pod, const json::Value& container) {
   };
   double own = request(container);
   double sum = 0;
+  double init_peak = 0;  // of an init container with the sidecars before it
   double containers = 0;
   std::optional<double> smallest;
   bool is_sidecar = false;
@@ -60,13 +61,15 @@ double memory_request_of(const json::Value& pod, const json::Value& container) {
     ++containers;
     const double each = request(member.spec);
     if (member.kind != Member::Kind::init) sum += each;
+    if (member.kind == Member::Kind::init) init_peak = std::max(init_peak, sum + each);
     if (member.kind == Member::Kind::regular) smallest = std::min(smallest.value_or(each), each);
     if (member.name == json::get_string(container, "name"))
       is_sidecar = member.kind == Member::Kind::sidecar;
   }
   if (is_sidecar) own = std::max(own, smallest.value_or(0));
   if (containers == 0) return own;
-  return own + std::max(request(*json::find(pod, "spec")) - sum, 0.0) / containers;
+  const double spare = request(*json::find(pod, "spec")) - std::max(sum, init_peak);
+  return own + std::max(spare, 0.0) / containers;
 }
 
 }  // namespace

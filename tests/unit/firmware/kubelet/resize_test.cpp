@@ -44,6 +44,13 @@ TEST(PodResources, requests_of_the_pod_protect_its_containers) {
   EXPECT_EQ(out_of_memory_score(pod, members_of(pod)[0].spec, 1000), 800);
 }
 
+TEST(PodResources, the_request_of_an_init_container_is_not_shared_out) {
+  const json::Value pod = pod_with_spec(R"({"resources":{"requests":{"memory":"400"}},
+      "initContainers":[{"name":"a","resources":{"requests":{"memory":"200"}}}],
+      "containers":[{"name":"b"}]})");
+  EXPECT_EQ(out_of_memory_score(pod, members_of(pod)[1].spec, 1000), 900);
+}
+
 struct ResizeTest : KubeletTest {
   void run_with(std::string_view name, std::string_view container) {
     pod(name, std::format(R"({{"containers":[{{"name":"c","image":"web",{}}}]}})", container));
@@ -136,6 +143,17 @@ TEST_F(ResizeTest, a_deferred_resize_gets_the_room_that_another_pod_leaves) {
   EXPECT_EQ(reason("p", resize_pending_condition), "none");
   EXPECT_NE(update_of("p"), "");
   EXPECT_NE(reported("p", "requests", "cpu"), "10m");
+}
+
+TEST_F(ResizeTest, the_resize_that_has_waited_longest_goes_first) {
+  for (const char* name : {"a", "b", "large"}) run_with(name, R"("resources":)" + processors(1));
+  for (const auto& [first, second] : {std::pair("a", "b"), std::pair("b", "a")}) {
+    for (const char* name : {"large", first, second}) resize(name, processors(60));
+    resize("large", processors(1));
+    EXPECT_EQ(reason(first, resize_pending_condition), "none");
+    EXPECT_EQ(reason(second, resize_pending_condition), "Deferred");
+    for (const char* name : {second, first}) resize(name, processors(1));
+  }
 }
 
 TEST_F(ResizeTest, a_restart_policy_restarts_the_container) {

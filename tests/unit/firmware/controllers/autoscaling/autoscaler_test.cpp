@@ -75,6 +75,12 @@ TEST(Metrics, cpu_is_held_against_all_that_a_started_pod_asks_for) {
   EXPECT_EQ(cpu(with_sidecar), "4");
   EXPECT_EQ(cpu(with_sidecar, "1m15s"), "did not receive metrics for any ready pods");
   EXPECT_EQ(cpu(R"({"resources":{"requests":{"cpu":"100m"}},"containers":[{"name":"c"}]})"), "8");
+  EXPECT_EQ(cpu(R"({"resources":{"requests":{"cpu":"100m"}},"overhead":{"cpu":"100m"}})"), "4");
+  EXPECT_EQ(cpu(R"({"resources":{"requests":{"memory":"1Gi"}},
+                    "containers":[{"name":"c"},{"resources":{"requests":{"cpu":"100m"}}}]})"),
+            "8");
+  EXPECT_EQ(cpu(R"({"resources":{"requests":{"memory":"1Gi"}},"containers":[{"name":"c"}]})"),
+            "missing pod-level request for cpu in Pod p");
   EXPECT_EQ(cpu(R"({"containers":[{"name":"c"}]})"),
             "missing request for cpu in container c of Pod p");
 }
