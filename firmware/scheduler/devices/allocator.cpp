@@ -187,8 +187,9 @@ class Search {
                        label(claim, option.name), pool->name,
                        pool->is_complete() ? "invalid" : "being updated"));
     }
-    std::ranges::copy_if(devices_, std::back_inserter(option.every),
-                         [&](const Device* device) { return is_selected(claim, option, *device); });
+    std::ranges::copy_if(devices_, std::back_inserter(option.every), [&](const Device* device) {
+      return is_selected(claim, option, *device) && has_capacity(option, *device);
+    });
     option.count = std::max<std::size_t>(option.every.size(), 1);  // none is not enough
     return option;
   }
@@ -253,6 +254,14 @@ class Search {
       if (sum > quantity_of(json::find(*device.spec, "capacity", name, "value"))) return false;
     }
     return true;
+  }
+
+  /// A request for all devices means only those that have the capacity that it asks for.
+  bool has_capacity(const Option& option, const Device& device) const {
+    if (!is_large_enough(device, *option.spec)) return false;
+    if (!is_shared(device)) return true;
+    const std::optional<json::Value> share = share_of(*device.spec, *option.spec);
+    return share && (option.admin || has_room(device, *share));
   }
 
   /// What devices in use take of a pool's counters leaves enough for this one, too.

@@ -96,6 +96,19 @@ TEST_F(Devices, are_chosen_by_class_and_selector) {
                                "runtime error: no such key: model"));
 }
 
+TEST_F(Devices, a_request_for_all_leaves_out_those_without_its_capacity) {
+  slice("p", {small, big, "{}", R"({"allowMultipleAllocations":true,"capacity":{"memory":{
+      "value":"80Gi","requestPolicy":{"default":"1Gi","validValues":["1Gi"]}}}})"});
+  const auto all_with = [&](std::string_view memory) {
+    return allocate(std::format(R"({{"requests":[{{"name":"r","exactly":{{"deviceClassName":"any",
+      "allocationMode":"All","capacity":{{"requests":{{"memory":"{}"}}}}}}}}]}})",
+                                memory));
+  };
+  EXPECT_EQ(all_with("1Gi"), "r=p/d0 r=p/d1 r=p/d3");
+  EXPECT_EQ(all_with("40Gi"), "r=p/d1");
+  EXPECT_EQ(all_with("90Gi"), "none");
+}
+
 TEST_F(Devices, selectors_of_a_pod_share_one_budget_of_steps) {
   slice("p", std::vector<std::string_view>(128, small));
   const auto with_loops = [&](int depth) {
