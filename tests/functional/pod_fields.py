@@ -5,8 +5,9 @@ import json
 import os
 import stat
 
-from pod_features import DRIVER, PATIENCE as TIMEOUT, calls, delete, events, start_driver
-from pod_lab import apply, fresh_namespace, wait_phase
+from harness import Skip, run
+from pod_features import DRIVER, PATIENCE as TIMEOUT, calls, delete, events, logs, start_driver
+from pod_lab import IMAGE, apply, fresh_namespace, pod, status, wait_phase
 from pod_volumes import claim, modes, private_folder, run_pod, with_volume
 from small_machine import SmallBoards
 
@@ -38,6 +39,97 @@ def test_fs_group_skips_a_volume_whose_top_matches_only_on_request(t):
         source = claim(t, name_space, name, {"local": {"path": str(folder)}})
         run_pod(t, name_space, with_volume(name, "true", source, securityContext={"fsGroup": 33, "fsGroupChangePolicy": policy}))
         assert modes(folder / "file") == [wanted]
+
+
+def test_only_a_privileged_container_has_devices_and_may_mount(t):
+    name_space, disk = fresh_namespace(t), t.write("disk", "mark".ljust(4096))
+    if not (device := run(["losetup", "--find", "--show", disk], check=False).out.strip()):
+        raise Skip("no loop devices")
+    t.cleanups.callback(run, ["losetup", "--detach", device])
+    checks = {"has-the-device": f"grep -q mark {device}", "opens-a-mounted-device": "grep -q mark /v",
+              "mounts": "mkdir /m && mount -t tmpfs none /m", "writable-sys": "grep -q ' /sys sysfs rw' /proc/mounts",
+              "unmasked-proc": "! grep -q ' /proc/sys ' /proc/mounts"}
+    script = "; ".join(f"if ({command}) 2>/dev/null; then echo {name}; fi" for name, command in checks.items())
+    for name, privileged in (("privileged", True), ("ordinary", False)):
+        one = with_volume(name, script, {"hostPath": {"path": device}}, container={"securityContext": {"privileged": privileged}})
+        assert run_pod(t, name_space, one).split() == (list(checks) if privileged else []), logs(t, name_space, name)
+
+
+def test_an_overridden_host_name_has_no_domain_and_leaves_dns_alone(t):
+    name_space = fresh_namespace(t)
+    t.kubectl("create", "service", "clusterip", "sub", "--clusterip=None", "-n", name_space)
+    domain = f"sub.{name_space}.svc.cluster.local"
+    script = "echo $(hostname) $HOSTNAME $(cat /etc/hostname) $(hostname -f)"
+    plain = pod("plain", script, hostname="one", subdomain="sub", restartPolicy="Never")
+    assert run_pod(t, name_space, plain) == f"one one one one.{domain}"
+    apply(t, name_space, pod("sub", f"{script}; exec sleep 1000", hostname="two", subdomain="sub", hostnameOverride="mail.example"))
+    address = wait_phase(t, name_space, "sub", "Running")["podIP"]
+    assert t.eventually("it has printed its names", lambda: logs(t, name_space, "sub")).split() == ["mail.example"] * 4
+    t.eventually("its record has the name of spec.hostname", lambda: address in t.kubectl(
+        "exec", "sub", "-n", name_space, "--", "nslookup", "-type=a", f"two.{domain}.", check=False).out, TIMEOUT)
+
+
+def test_an_ephemeral_container_sees_only_the_processes_of_its_target(t):
+    name_space = fresh_namespace(t)
+    apply(t, name_space, pod("p", "exec sleep 4711"))
+    wait_phase(t, name_space, "p", "Running")
+    debugger = {"image": IMAGE, "command": ["sh", "-c", "ps | grep -c 'sleep 471[1]'"]}
+    t.api().must("PATCH", f"/api/v1/namespaces/{name_space}/pods/p/ephemeralcontainers", {"spec": {"ephemeralContainers": [
+        debugger | {"name": "with", "targetContainerName": "main"}, debugger | {"name": "without"}]}})
+    t.eventually("one of them sees it", lambda: [logs(t, name_space, "p", "-c", name) for name in ("with", "without")] == ["1\n", "0\n"], TIMEOUT)
+
+
+def test_the_log_is_the_termination_message_only_on_request(t):
+    name_space = fresh_namespace(t)
+    for policy, message in (("File", None), ("FallbackToLogsOnError", "oops\n")):
+        apply(t, name_space, pod(policy.lower(), "echo oops; exit 1", restartPolicy="Never", container={"terminationMessagePolicy": policy}))
+        assert wait_phase(t, name_space, policy.lower(), "Failed")["containerStatuses"][0]["state"]["terminated"].get("message") == message
+
+
+def test_a_restart_rule_gets_the_real_exit_code_after_a_failed_probe(t):
+    name_space = fresh_namespace(t)
+    container = {"restartPolicy": "Never", "restartPolicyRules": [{"action": "Restart", "exitCodes": {"operator": "NotIn", "values": [0]}}],
+                 "livenessProbe": {"exec": {"command": ["test", "!", "-e", "/up"]}, "periodSeconds": 1, "timeoutSeconds": 10, "failureThreshold": 1}}
+    apply(t, name_space, *(pod(f"code-{code}", f"trap 'exit {code}' TERM; touch /up; sleep 1000 & wait", restartPolicy="Never", container=container)
+                           for code in (0, 1)))
+    t.eventually("the one that fails restarts", lambda: status(t, name_space, "code-1")["containerStatuses"][0]["restartCount"], TIMEOUT)
+    assert wait_phase(t, name_space, "code-0", "Succeeded")["containerStatuses"][0]["restartCount"] == 0
+
+
+def test_the_memory_limit_of_a_pod_holds_for_its_volumes_and_the_downward_api(t):
+    name_space = fresh_namespace(t)
+    container = {"resources": {"limits": {"memory": "0"}},
+                 "env": [{"name": "LIMIT", "valueFrom": {"resourceFieldRef": {"resource": "limits.memory", "divisor": "1Mi"}}}]}
+    for size_mib, expected in ((8, "32 8"), (64, "32 32"), (0, "32 32")):
+        source = {"emptyDir": {"medium": "Memory", "sizeLimit": f"{size_mib}Mi"}}
+        printed = run_pod(t, name_space, with_volume(f"size-{size_mib}", "set -- $(df -m /v | tail -n 1); echo $LIMIT $2", source,
+                                                     container=container, resources={"limits": {"memory": "32Mi"}}))
+        assert printed == expected, (size_mib, printed)
+
+
+def test_a_resize_that_adds_limits_of_the_pod_gets_their_requests(t):
+    name_space = fresh_namespace(t)
+    pods = f"/api/v1/namespaces/{name_space}/pods"
+    apply(t, name_space, pod("p", "exec sleep 1000", container={"resources": {"requests": {"cpu": "10m"}}}))
+    wait_phase(t, name_space, "p", "Running")
+    resized = t.api().must("PATCH", f"{pods}/p/resize", {"spec": {"resources": {"limits": {"cpu": "1", "memory": "32Mi"}}}})
+    assert resized["spec"]["resources"]["requests"] == {"cpu": "10m", "memory": "32Mi"}
+    t.eventually("the node has applied it", lambda: status(t, name_space, "p").get("resources") == resized["spec"]["resources"], TIMEOUT)
+
+
+def test_empty_resources_of_a_pod_do_not_satisfy_a_quota(t):
+    api, home = t.api(), f"/api/v1/namespaces/{fresh_namespace(t)}"
+    api.must("POST", f"{home}/resourcequotas", {"metadata": {"name": "q"}, "spec": {"hard": {"limits.memory": "1Gi"}}})
+    t.eventually("the quota is in force", lambda: api.must("GET", f"{home}/resourcequotas/q")["status"].get("used"), TIMEOUT)
+    api.must("POST", f"{home}/pods?dryRun=All", pod("p", "true", resources={"limits": {"memory": "32Mi"}}))
+    api.refused(403, "must specify limits.memory", "POST", f"{home}/pods?dryRun=All", pod("p", "true", resources={}))
+
+
+def test_the_tag_of_an_image_volume_chooses_its_pull_policy(t):
+    pods = f"/api/v1/namespaces/{fresh_namespace(t)}/pods?dryRun=All"
+    for image, policy in (({"reference": "data"}, "Always"), ({"reference": "data:1"}, "IfNotPresent"),
+                          ({"reference": "data", "pullPolicy": "Never"}, "Never")):
+        assert t.api().must("POST", pods, with_volume("p", "true", {"image": image}))["spec"]["volumes"][0]["image"].get("pullPolicy") == policy
 
 
 def test_a_sub_path_is_made_of_variables(t):

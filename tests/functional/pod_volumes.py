@@ -117,7 +117,7 @@ def test_fs_group_changes_local_volumes_once_and_host_paths_never(t):
 
 def test_a_claim_needs_no_image_and_its_policy_decides_about_the_data(t):
     name_space, api, folders = fresh_namespace(t), t.api(), {}
-    changes = {"deleted": {}, "retained": {"spec": {"persistentVolumeReclaimPolicy": "Retain"}},
+    changes = {"deleted": {"spec": {"persistentVolumeReclaimPolicy": "Delete"}}, "retained": {"spec": {"persistentVolumeReclaimPolicy": "Retain"}},
                "of-a-release": {"metadata": {"annotations": {"tripod.dev/reclaimed-by": None}}}}
     for name, change in changes.items():
         run_pod(t, name_space, with_volume(name, "mkdir /v/a && touch /v/a/data", claim(t, name_space, name), securityContext=USER))
@@ -191,7 +191,7 @@ def test_a_local_device_is_formatted_only_if_it_is_blank(t):
         if not (path := run(["losetup", "--find", "--show", disk], check=False).out.strip()):
             raise Skip("no loop devices")
         t.cleanups.callback(run, ["losetup", "--detach", path])
-        return disk, claim(t, name_space, name, {"local": {"path": path, **local}})
+        return disk, claim(t, name_space, name, {"local": {"path": path, **local}}, volumeMode="Filesystem")
     (_, blank), (disk, foreign) = device("blank", ""), device("foreign", "somebody's data")
     before = disk.read_bytes()
     apply(t, name_space, with_volume("refused", "true", foreign), with_volume("mismatch", "true", blank, container={
@@ -225,9 +225,9 @@ def test_csi_tokens_fs_group_expansion_and_block_volumes(t):
         "attachRequired": False, "fsGroupPolicy": "File", "requiresRepublish": True, "tokenRequests": [{"audience": "vault"}]}})
     folder = private_folder(t.cluster.folder / "volumes/grows")
     secrets = {}
-    for call in ("Publish", "Expand"):
+    for call, field in (("Publish", "nodePublishSecretRef"), ("Expand", "nodeExpandSecretRef")):
         t.kubectl("create", "secret", "generic", call.lower(), "-n", name_space, f"--from-literal=for={call}")
-        secrets[f"node{call}SecretRef"] = {"name": call.lower(), "namespace": name_space}
+        secrets[field] = {"name": call.lower(), "namespace": name_space}
     source = claim(t, name_space, "grows", {"csi": {"driver": DRIVER, "volumeHandle": "grows", **secrets}})
     apply(t, name_space, with_volume("grows", "exec sleep 1000", source, securityContext={"fsGroup": 33}))
     wait_phase(t, name_space, "grows", "Running")

@@ -89,9 +89,26 @@ def test_two_pods_speak_through_wireguard(t):
     wait_log(t, "wg-client", "1 packets received")
 
 
+def check_nfs_fields(t, server: str) -> None:
+    """The export has the folders a and b, each with a file that names it."""
+    size = {"storage": "1Mi"}
+    common = {"accessModes": ["ReadWriteMany"], "storageClassName": ""}
+    apply(t, {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": "nfs"},
+              "spec": {**common, "capacity": size, "nfs": {"server": server, "path": "/b"}}})
+    apply(t, {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "nfs"},
+              "spec": {**common, "resources": {"requests": size}, "volumeName": "nfs"}})
+    volumes = {"/first": {"nfs": {"server": server, "path": "/a"}}, "/second": {"nfs": {"server": server, "path": "/b", "readOnly": True}},
+               "/claim": {"persistentVolumeClaim": {"claimName": "nfs"}}}
+    start(t, "fields", f"for v in {' '.join(volumes)}; do cat $v/name; touch $v/new 2>/dev/null && echo rw || echo ro; done; echo end", volumes)
+    log = wait_log(t, "fields", "(?m)^end")
+    assert log.split() == ["a", "rw", "b", "ro", "b", "rw", "end"], log
+    kubectl(t, "delete", "pod/fields", "pvc/nfs", "pv/nfs")
+
+
 def test_nfs_is_written_and_read_back(t):
     """The server is the kernel's, in a pod. The board's scheduled backup goes there, too."""
-    serve = ("mkdir -p /var/lib/nfs; touch /var/lib/nfs/etab /etc/exports; mount -t nfsd nfsd /proc/fs/nfsd; cd /proc/fs/nfsd; "
+    serve = ("for name in a b; do mkdir /export/$name; echo $name > /export/$name/name; done; "
+             "mkdir -p /var/lib/nfs; touch /var/lib/nfs/etab /etc/exports; mount -t nfsd nfsd /proc/fs/nfsd; cd /proc/fs/nfsd; "
              "echo -3 > versions; echo 10 > nfsv4gracetime; exportfs -o rw,fsid=0,insecure,no_root_squash '*:/export'; rpc.mountd -N 3; "
              "echo tcp 2049 > portlist; echo 2 > threads; trap 'echo 0 > threads; exit' TERM; echo up; sleep 1d & wait")
     start(t, "nfs", serve, {"/export": {"emptyDir": {}}}, {"terminationGracePeriodSeconds": 30}, securityContext=PRIVILEGED)
@@ -103,6 +120,7 @@ def test_nfs_is_written_and_read_back(t):
     start(t, "reader", "grep ' /v ' /proc/mounts; md5sum /v/file", share)
     log = wait_log(t, "reader", r"\w{32}")
     assert digest in log and "vers=4.2" in log, log
+    check_nfs_fields(t, share["/v"]["nfs"]["server"])
     tripod = [tripod_cluster.program("tripod"), "config", "set", "--kubeconfig", t.cluster.board(1).kubeconfig]
     run([*tripod, "--test", f"backup.target=nfs://{share['/v']['nfs']['server']}/"], timeout=600)
     start(t, "backups", "until tar -tf /v/tripod-*.backup; do sleep 5; done", share)

@@ -89,6 +89,27 @@ TEST_F(JobTest, a_pod_that_is_deleted_and_succeeds_after_all_is_counted_once) {
   EXPECT_EQ(count("succeeded"), 0);
 }
 
+TEST_F(JobTest, only_the_indexed_mode_tells_its_pods_apart) {
+  start();
+  for (const auto& [mode, is_indexed] : {std::pair("NonIndexed", false), {"Indexed", true}}) {
+    SCOPED_TRACE(mode);
+    make(std::format(R"("completions":2,"parallelism":2,"completionMode":"{}")", mode));
+    ASSERT_TRUE(settle([&] { return count("ready") == 2; }));
+    end_pods();
+    ASSERT_TRUE(settle([&] { return result() == "Complete"; }));
+    EXPECT_EQ(count("succeeded"), 2);
+    EXPECT_EQ(json::get_string(*api.find("jobs", key), "status", "completedIndexes"),
+              is_indexed ? "0,1" : "");
+    api.remove("jobs", key);
+    for (const json::Value& pod : api.list("pods")) {
+      EXPECT_EQ(json::serialize(pod).contains("JOB_COMPLETION_INDEX"), is_indexed);
+      EXPECT_EQ(json::find(pod, "spec", "hostname") != nullptr, is_indexed);
+      api.remove("pods", kube::key_of(pod));
+    }
+    loop.run_for(5s);
+  }
+}
+
 TEST_F(JobTest, gives_each_pod_an_index_and_counts_each_once) {
   make(R"("completions":4,"parallelism":4,"backoffLimit":6,"completionMode":"Indexed")");
   start();
