@@ -59,6 +59,9 @@ void simplify(json::Object& schema) {
   for (std::string_view key : {"allOf", "anyOf", "oneOf", "not"}) json::erase(schema, key);
   if (is_true(schema, "nullable")) forget_inside(schema, true);
   if (is_true(schema, "x-kubernetes-preserve-unknown-fields")) forget_inside(schema, true);
+  if (const json::Value* values = schema.if_contains("additionalProperties");
+      values && json::get_bool(*values, "nullable"))
+    json::erase(schema, "required");
   const json::Value* properties = schema.if_contains("properties");
   json::Value* required = schema.if_contains("required");
   if (!properties || !required || !required->is_array()) return;
@@ -102,6 +105,10 @@ json::Value schema_of(const schema::Type& type, Edition edition) {
       each_structure(schema, simplify);
       each_structure(schema, [](json::Object& one) { json::erase(one, "nullable"); });
     }
+    each_structure(schema, [](json::Object& one) {
+      // One that has lost its type in version 2 takes any field.
+      if (is_true(one, "x-kubernetes-embedded-resource") && one.contains("type")) add_metadata(one);
+    });
     add_metadata(schema.get_object());
   }
   const GroupVersionKind kind = type.gvk();

@@ -19,6 +19,12 @@ constexpr std::string_view int_or_string_name = "io.k8s.apimachinery.pkg.util.in
 constexpr std::string_view time_name = "io.k8s.apimachinery.pkg.apis.meta.v1.Time";
 constexpr std::string_view micro_time_name = "io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime";
 
+/// Its members of the kind `any` take every JSON value. Those of other types take only objects.
+constexpr std::string_view schema_props_name =
+    "io.k8s.apiextensions-apiserver.pkg.apis.apiextensions.v1.JSONSchemaProps";
+constexpr std::string_view any_value_name =
+    "io.k8s.apiextensions-apiserver.pkg.apis.apiextensions.v1.JSON";
+
 std::string reference_to(std::string_view name) {
   return std::format(R"({{"$ref":"#/components/schemas/{}"}})", name);
 }
@@ -109,10 +115,15 @@ void write_extensions(std::string& out, const Field& field) {
   if (!strategy.empty()) out += std::format(R"(,"x-kubernetes-patch-strategy":"{}")", strategy);
 }
 
-void write_field(std::string& out, const Field& field, std::string_view description) {
+void write_field(std::string& out, const Field& field, std::string_view description,
+                 bool takes_any_value) {
   out += '{';
   if (!description.empty()) out += R"("description":)" + json_text(description) + ',';
-  if (field.is_list()) {
+  if (takes_any_value) {
+    const std::string any = reference_to(any_value_name);
+    out +=
+        field.is_list() ? R"("type":"array","items":)" + any : std::format(R"("allOf":[{}])", any);
+  } else if (field.is_list()) {
     out += std::format(R"("type":"array","items":{})", element(field));
   } else if (field.is_map()) {
     out += std::format(R"("type":"object","additionalProperties":{})", element(field));
@@ -167,7 +178,8 @@ void Schemas::write_type(std::string& out, const Type& type) const {
     separator = ',';
     out += json_text(field.name);
     out += ':';
-    write_field(out, field, descriptions_.of(field));
+    write_field(out, field, descriptions_.of(field),
+                field.kind == Kind::any && name_of(type) == schema_props_name);
   });
   if (separator == ',') out += '}';
   if (!required.empty()) out += R"(,"required":)" + list_of(required);
@@ -191,6 +203,8 @@ void Schemas::write(std::string& out) const {
     write_type(out, *type);
     out += ',';
   }
+  if (types_.contains(std::string(schema_props_name)))
+    out += std::format(R"("{}":{{"description":"Any JSON value."}},)", any_value_name);
   const bool newer = edition_ == Edition::v3;
   out += std::format(
       R"("{}":{{{}}},)", quantity_name,
