@@ -134,6 +134,10 @@ kube::ObjectPtr find_volume(const Volumes& stores, const json::Value& claim, con
 bool can_provision(const json::Value& storage_class, const NodeInfo& node) {
   if (json::get_string(storage_class, "provisioner") == "kubernetes.io/no-provisioner")
     return false;
+  // Only the built-in class of this provisioner is sure to say so in allowedTopologies.
+  if (json::get_string(storage_class, "provisioner") == kube::replicated::driver &&
+      node.label(kube::replicated::node_label) != "true")
+    return false;
   const json::Array* topologies = json::get_array(storage_class, "allowedTopologies");
   if (!topologies || topologies->empty()) return true;
   return std::ranges::any_of(*topologies, [&](const json::Value& term) {
