@@ -201,6 +201,11 @@ struct Node::Parts {
     api->extend(volume_service ? *volume_service : *first);
   }
 
+  /// Null unless this board is a worker or has an API server.
+  const Credentials::Context& server_context() const {
+    return worker ? credentials.worker_server : credentials.apiserver;
+  }
+
   /// Null if this board has an API server.
   http::Transport* remote_api() const { return worker ? worker.get() : pods->remote_api(); }
 
@@ -483,10 +488,8 @@ Result<> Node::serve_updates(http::Handler& next) {
       .leads = [this] { return parts_->member && parts_->member->is_leader(); },
       .slots = p.slots};
   p.update_door = std::make_unique<update::Door>(std::move(door), next, p.world);
-  const Credentials::Context& context =
-      p.worker ? p.credentials.worker_server : p.credentials.apiserver;
-  p.api_http =
-      p.serve(*p.update_door, "apiserver", accept_with(p.world, context, &p.door), api_caller);
+  p.api_http = p.serve(*p.update_door, "apiserver",
+                       accept_with(p.world, p.server_context(), &p.door), api_caller);
   const std::uint16_t& port = p.config.apiserver.options.secure_port;
   auto bound = p.api_http->listen(p.world.network, {p.config.address(), port});
   if (!bound) return wrap(p.config.where(&port), bound.error());
@@ -559,6 +562,15 @@ void Node::start_renewal() {
   Parts& p = *parts_;
   p.renewal = std::make_unique<Renewal>(p.config, p.authorities, p.board_api.get(), p.world,
                                         p.metrics, [this] { take_new_certificates(); });
+  if (p.pods && p.server_context()) {
+    std::vector<std::string> names = kubelet_options(p.config).node_ips;
+    names.push_back(p.config.name);
+    p.renewal->serve_kubelet(std::move(names), [&p](const pki::KeyPair* pair) {
+      const Result<> shown = p.pods->show(pair, p.world.entropy);
+      p.log.set_fault(protocol::faults::certificate_reload, shown ? "" : shown.error().message,
+                      "kubelet");
+    });
+  }
   p.components.spawn(p.renewal->run());
 }
 
@@ -629,7 +641,7 @@ void Node::share(std::vector<std::string> addresses) {
 Task<Result<>> Node::start_kubelet() {
   Parts& p = *parts_;
   CHECK(p.pod_machine.has_value());
-  PodRole::Api api{.texts = p.texts, .quarantine = p.quarantine()};
+  PodRole::Api api{.texts = p.texts, .quarantine = p.quarantine(), .board = p.server_context()};
   api.kubelet = api.network = p.worker.get();
   if (p.api) {
     api.kubelet = &p.transports.emplace_back(
@@ -641,9 +653,8 @@ Task<Result<>> Node::start_kubelet() {
   }
   p.pods = CO_TRY(PodRole::create(p.config, *p.pod_machine, p.world, std::move(api), p.metrics,
                                   p.prefer_chacha20));
-  auto context = std::make_shared<Credentials::Current>(p.pods->context());
-  p.pods_http = p.serve(p.pods->door(), "kubelet",
-                        accept_with(p.world, std::move(context), &p.door), api_caller);
+  p.pods_http = p.serve(p.pods->door(), "kubelet", accept_with(p.world, p.pods->context(), &p.door),
+                        api_caller);
   const kubelet::Options options = kubelet_options(p.config);
   for (const std::string& ip : options.node_ips) {
     auto bound = p.pods_http->listen(p.world.network, {ip, options.port});

@@ -10,30 +10,30 @@
 #include "firmware/node/shares.h"
 #include "platform/async/child_scope.h"
 #include "platform/base/text.h"
-#include "platform/os/text_file.h"
 #include "platform/pki/authority.h"
 #include "platform/tls/stream.h"
 
 namespace tripod::node {
 namespace {
 
-constexpr std::size_t file_bytes_max = 256 * 1024;
 constexpr std::chrono::days certificate_lifetime{3650};
 constexpr std::chrono::seconds kubeconfig_poll_interval{10};
 
-/// It signs for itself, as kubelets do at first; the API server is known by its own certificate.
-/// Image peers pin this one, so it lasts instead of being renewed.
-Result<std::shared_ptr<const tls::Context>> door_context(const kubelet::Options& options,
-                                                         os::World world, std::string authority,
-                                                         bool prefer_chacha20) {
+/// For a node that is no board of the cluster, so that nobody has verified its address.
+Result<pki::KeyPair> self_signed(const kubelet::Options& options, os::World world) {
   const WallTime now = world.clock.wall_now();
   const auto own =
       TRY(pki::Authority::create(options.node_name, certificate_lifetime, now, world.entropy));
-  auto pair = TRY(own.issue({.common_name = options.node_name,
-                             .names = options.node_ips,
-                             .server = true,
-                             .lifetime = certificate_lifetime},
-                            now, world.entropy));
+  return own.issue({.common_name = options.node_name,
+                    .names = options.node_ips,
+                    .server = true,
+                    .lifetime = certificate_lifetime},
+                   now, world.entropy);
+}
+
+Result<std::shared_ptr<const tls::Context>> door_context(pki::KeyPair pair, std::string authority,
+                                                         bool prefer_chacha20,
+                                                         os::Entropy& entropy) {
   return tls::Context::open(tls::Context::Side::server,
                             {.certificate_pem = std::move(pair.certificate_pem),
                              .key_pem = std::move(pair.key_pem),
@@ -41,7 +41,7 @@ Result<std::shared_ptr<const tls::Context>> door_context(const kubelet::Options&
                              .peers = tls::PeerCertificates::optional,
                              .alpn = {"http/1.1"},
                              .prefer_chacha20 = prefer_chacha20},
-                            world.entropy);
+                            entropy);
 }
 
 network::Options network_options(const Config& config, const kubelet::Options& node, bool is_card) {
@@ -171,17 +171,18 @@ Result<std::unique_ptr<PodRole>> PodRole::create(const Config& config, PodMachin
     owner = std::make_unique<kube::RecordedLane>(lane, api.quarantine->record);
     return *owner;
   };
-  std::string authority;
   if (api.kubelet != nullptr) {
-    authority =
-        TRY(os::read_text_file(world.storage, config.identity_files().authority, file_bytes_max));
+    role->board_ = std::move(api.board);
+    TRY(role->show(nullptr, world.entropy));
   } else {
     const KubeletConnection connection = TRY(kubelet_connection(config, world, prefer_chacha20));
     role->remote_api_ = std::make_unique<RemoteApi>(config, world, connection);
-    authority = connection.kubeconfig.certificate_authority_data;
+    pki::KeyPair pair = TRY(self_signed(options, world));
+    role->context_->now =
+        TRY(door_context(std::move(pair), connection.kubeconfig.certificate_authority_data,
+                         prefer_chacha20, world.entropy));
     api.kubelet = api.network = role->remote_api();
   }
-  role->context_ = TRY(door_context(options, world, std::move(authority), prefer_chacha20));
   role->images_ = std::make_unique<kubelet::Images>(
       world, machine.trees, recorded(machine.image_lane, role->image_lane_),
       TRY(image_options(config, machine.ground.machine().memory_bytes)));
@@ -202,13 +203,23 @@ Result<std::unique_ptr<PodRole>> PodRole::create(const Config& config, PodMachin
                                          world.entropy));
     role->image_sharing_ = std::make_unique<kubelet::ImageSharing>(
         *role->kubelet_, *api.network,
-        kubelet::ImageSharing::Options{role->context_->options().certificate_pem, std::move(client),
-                                       std::move(api.texts)},
+        kubelet::ImageSharing::Options{role->context_->now->options().certificate_pem,
+                                       std::move(client), std::move(api.texts)},
         metrics);
   }
   role->door_ = std::make_unique<kubelet::Door>(*role->kubelet_, world, machine.open_file,
                                                 role->image_sharing_.get());
   return role;
+}
+
+Result<> PodRole::show(const pki::KeyPair* pair, os::Entropy& entropy) {
+  CHECK(board_ != nullptr);
+  const tls::Options& board = board_->now->options();
+  pki::KeyPair shown = pair != nullptr ? *pair : pki::KeyPair{board.certificate_pem, board.key_pem};
+  context_->now =
+      TRY(door_context(std::move(shown), board.authority_pem, board.prefer_chacha20, entropy));
+  if (image_sharing_) image_sharing_->set_certificate(context_->now->options().certificate_pem);
+  return {};
 }
 
 http::Transport* PodRole::remote_api() {

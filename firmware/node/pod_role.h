@@ -8,7 +8,9 @@
 #include "firmware/kubelet/doors/door.h"
 #include "firmware/network/node_network.h"
 #include "firmware/node/config/config.h"
+#include "firmware/node/credentials.h"
 #include "platform/os/file_trees.h"
+#include "platform/pki/authority.h"
 
 namespace tripod::os {
 class Replicas;
@@ -47,6 +49,7 @@ class PodRole {
     http::Transport* network = nullptr;
     kube::SharedTexts texts = {};
     const kube::Quarantine* quarantine = nullptr;
+    Credentials::Context board = {};  // what the board shows as a server; null with a kubeconfig
   };
   static Result<std::unique_ptr<PodRole>> create(const Config& config, PodMachine machine,
                                                  os::World world, Api api,
@@ -59,7 +62,10 @@ class PodRole {
   /// The API server that [kubelet] kubeconfig names; null if the board's own is used.
   http::Transport* remote_api();
   /// What the door shows, and whom it lets in.
-  const std::shared_ptr<const tls::Context>& context() const { return context_; }
+  const Credentials::Context& context() const { return context_; }
+  /// New connections get this certificate, or the board's stored one if it is null. Only for a role
+  /// that has Api::board.
+  Result<> show(const pki::KeyPair* pair, os::Entropy& entropy);
   /// Until its scope is cancelled; containers run on.
   Task<void> run();
   /// Ends the containers, because the machine goes down.
@@ -79,7 +85,8 @@ class PodRole {
   std::unique_ptr<kubelet::Kubelet> kubelet_;
   std::unique_ptr<kubelet::ImageSharing> image_sharing_;  // null without [registries] peers
   std::unique_ptr<kubelet::Door> door_;
-  std::shared_ptr<const tls::Context> context_;
+  Credentials::Context board_;
+  Credentials::Context context_ = std::make_shared<Credentials::Current>();
 };
 
 }  // namespace tripod::node

@@ -1,5 +1,6 @@
 #include "firmware/kubelet/doors/image_sharing.h"
 
+#include <algorithm>
 #include <format>
 
 #include "firmware/kube/node_images.h"
@@ -17,9 +18,10 @@ constexpr Duration catalog_poll_period = std::chrono::seconds(5);
 constexpr Duration image_use_lasts = std::chrono::minutes(15);
 
 std::string digest_of_certificate(std::string_view pem) {
+  pem.remove_prefix(std::min(pem.find("-----BEGIN CERTIFICATE"), pem.size()));
   std::string base64;
   for (const std::string_view line : split(pem.substr(0, pem.find("-----END")), '\n'))
-    if (!line.starts_with("-----")) base64 += line;
+    if (!line.starts_with("-----")) base64 += line.substr(0, line.find_first_of(" \r"));
   return digest_of(from_base64(base64).value_or(""));
 }
 
@@ -90,6 +92,11 @@ ImageSharing::ImageSharing(Kubelet& kubelet, http::Transport& api, Options optio
                   }) {
   commons_.images.use_peers(peers_, [this] { outdated_.notify(); });
   nodes_.store().add_handler([this](const kube::Change& change) { on_node(change); });
+}
+
+void ImageSharing::set_certificate(std::string_view pem) {
+  certificate_digest_ = digest_of_certificate(pem);
+  outdated_.notify();
 }
 
 void ImageSharing::on_node(const kube::Change& change) {

@@ -22,6 +22,8 @@ class ImageSharing {
 
   /// Until its scope is cancelled.
   Task<void> run();
+  /// Publishes the certificate that the kubelet's port shows from now on.
+  void set_certificate(std::string_view pem);
   /// For paths below `peer_path_prefix`.
   Task<void> serve(http::Exchange* exchange);
   /// For a node that does not share images: removes an annotation of earlier times.

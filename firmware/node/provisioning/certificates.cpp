@@ -26,6 +26,8 @@ constexpr CertificateUse uses[] = {
 constexpr CertificateUse of_worker = {"worker", Signer::kubernetes,
                                       [](const Config& c) -> Files { return c.kubelet.files; }};
 
+constexpr CertificateUse of_kubelet = {"kubelet", Signer::kubernetes};
+
 void add_unique(std::vector<std::string>& items, const std::string& item) {
   if (!item.empty() && std::ranges::find(items, item) == items.end()) items.push_back(item);
 }
@@ -40,7 +42,12 @@ const CertificateUse& worker_use() {
   return of_worker;
 }
 
+const CertificateUse& kubelet_use() {
+  return of_kubelet;
+}
+
 const CertificateUse* find_use(std::string_view name) {
+  if (name == of_kubelet.name) return &of_kubelet;
   const auto found = std::ranges::find(uses, name, &CertificateUse::name);
   return found == std::end(uses) ? nullptr : found;
 }
@@ -55,12 +62,12 @@ pki::CertificateRequest certificate_request(const CertificateUse& use, const std
             .organization = "system:masters",
             .client = true};
   }
-  if (use.name == of_worker.name) {
+  if (use.name == of_worker.name || use.name == of_kubelet.name) {
     return {.common_name = std::string(node_user_prefix) + board,
             .organization = std::string(nodes_group),
             .names = std::move(names),
             .server = true,
-            .client = true};
+            .client = use.name == of_worker.name};
   }
   if (use.name == "balancer") {
     return {.common_name = board, .organization = "system:monitoring", .client = true};

@@ -23,8 +23,11 @@ struct CertificateUse {
 
 /// Those of a member.
 std::span<const CertificateUse> certificate_uses();
-/// The only certificate of a worker: that of a node, which also names its address as a server.
+/// The stored certificate of a worker: that of a node, which also names its address as a server.
 const CertificateUse& worker_use();
+/// What a kubelet's port shows. It has no files. It is a node's and only a server's, so commands
+/// take it for no board's (operations/client/board.cpp).
+const CertificateUse& kubelet_use();
 inline constexpr std::string_view nodes_group = "system:nodes";
 inline constexpr std::string_view node_user_prefix = "system:node:";
 /// Null: there is none of that name.

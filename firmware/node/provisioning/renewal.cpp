@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/node/provisioning/worker_services.h"
 #include "platform/base/hash/sha256.h"
 #include "platform/os/text_file.h"
 #include "platform/pki/validity.h"
@@ -56,6 +57,11 @@ Result<std::map<std::string, std::string>> make_requests(const Config& config, o
     requests.emplace(files.use->name, std::move(*request));
   }
   return requests;
+}
+
+bool is_valid_at(const pki::KeyPair& pair, WallTime now) {
+  const auto facts = pki::describe(pair.certificate_pem);
+  return facts && facts->not_before <= now && now < facts->not_after;
 }
 
 /// True when the certificate did not have them all.
@@ -170,6 +176,9 @@ void Renewal::notice_changes() {
   fingerprint_ = std::move(now);
   read_own();
   changed_();
+  if (!kubelet_) return;
+  if (kubelet_->pair && !is_trusted(*kubelet_->pair)) kubelet_->pair.reset();
+  kubelet_->show(kubelet_->pair ? &*kubelet_->pair : nullptr);
 }
 
 std::vector<Renewal::Wanted> Renewal::wanted() {
@@ -230,8 +239,16 @@ Task<std::vector<EtcdServer>> Renewal::others() {
   co_return servers;
 }
 
-Task<Result<>> Renewal::renew_elsewhere(std::vector<Wanted> wanted) {
+Task<Result<SignedCertificates>> Renewal::ask_others(std::vector<std::string> names,
+                                                     std::map<std::string, std::string> requests) {
   auto caller = CO_TRY(own_caller());
+  std::vector<EtcdServer> servers = co_await others();
+  co_return co_await ask_for_certificates(
+      std::move(caller), std::move(servers), config_.name, std::move(names), std::move(requests),
+      config_.is_worker() ? worker_services::sign : kube::board_services::sign);
+}
+
+Task<Result<>> Renewal::renew_elsewhere(std::vector<Wanted> wanted) {
   std::vector<CertificateFiles> files;
   std::vector<std::string> names = board_names(config_);
   for (const Wanted& one : wanted) {
@@ -243,9 +260,7 @@ Task<Result<>> Renewal::renew_elsewhere(std::vector<Wanted> wanted) {
   auto requests = co_await async::run_on(world_.crypto_lane,
                                          [&] { return make_requests(config_, world_, files); });
   if (!requests) co_return std::unexpected(requests.error());
-  std::vector<EtcdServer> servers = co_await others();
-  auto got = CO_TRY(co_await ask_for_certificates(
-      std::move(caller), std::move(servers), config_.name, std::move(names), std::move(*requests)));
+  auto got = CO_TRY(co_await ask_others(std::move(names), std::move(*requests)));
   for (const Wanted& one : wanted) {
     CO_TRY(world_.storage.replace_file(
         one.files.certificate, got.certificates.at(std::string(one.files.use->name)), public_mode));
@@ -281,6 +296,71 @@ Task<void> Renewal::look() {
   }
 }
 
+void Renewal::serve_kubelet(std::vector<std::string> names,
+                            std::function<void(const pki::KeyPair*)> show) {
+  kubelet_ = Kubelet{std::move(names), std::move(show)};
+}
+
+bool Renewal::is_trusted(const pki::KeyPair& pair) const {
+  std::string pem;
+  return authority_facts(config_, world_, Signer::kubernetes, pem) &&
+         pki::is_signed_by(pair.certificate_pem, pem);
+}
+
+Task<Result<pki::KeyPair>> Renewal::issue_for_kubelet() {
+  const CertificateUse& use = kubelet_use();
+  if (const pki::Authority* authority = authorities_.get(use.signer)) {
+    auto request = certificate_request(use, config_.name, kubelet_->names);
+    request.lifetime = config_.certificate_lifetime;
+    request.since_authority = true;
+    const WallTime now = world_.clock.wall_now();
+    co_return co_await async::run_on(
+        world_.crypto_lane, [&] { return authority->issue(request, now, world_.entropy); });
+  }
+  std::string key;
+  auto request = co_await async::run_on(world_.crypto_lane, [&]() -> Result<std::string> {
+    key = TRY(pki::make_key(world_.entropy));
+    return pki::make_request(key, config_.name, world_.entropy);
+  });
+  if (!request) co_return std::unexpected(request.error());
+  const std::string name(use.name);
+  std::map<std::string, std::string> requests = {{name, std::move(*request)}};
+  const auto got = CO_TRY(co_await ask_others(kubelet_->names, std::move(requests)));
+  co_return pki::KeyPair{got.certificates.at(name), std::move(key)};
+}
+
+Task<void> Renewal::renew_kubelet() {
+  Kubelet& kubelet = *kubelet_;
+  const WallTime now = world_.clock.wall_now();
+  if (kubelet.pair && !is_valid_at(*kubelet.pair, now)) {
+    kubelet.pair.reset();
+    kubelet.show(nullptr);
+  }
+  std::string pem;
+  const auto authority = authority_facts(config_, world_, Signer::kubernetes, pem);
+  if (!authority || now < authority->not_before || now >= authority->not_after ||
+      world_.clock.now() < kubelet.next_attempt)
+    co_return;
+  if (kubelet.pair && is_due(*pki::describe(kubelet.pair->certificate_pem), *authority,
+                             config_.certificate_lifetime, jitter_, now) != Due::yes)
+    co_return;
+  auto fresh = co_await issue_for_kubelet();
+  if (fresh && (!is_valid_at(*fresh, world_.clock.wall_now()) || !is_trusted(*fresh)))
+    fresh = fail(ErrorCode::invalid, "its signer has another time or another CA than this board");
+  if (fresh) {
+    kubelet.pair = std::move(*fresh);
+    kubelet.retry_delay = {};
+    co_return kubelet.show(&*kubelet.pair);
+  }
+  if (kubelet.retry_delay == seconds(0))
+    log_.warn("the kubelet has no new certificate yet", LogField("why", fresh.error().message));
+  // A member can wait: its stored certificate has its name, and its cluster may have no signer.
+  kubelet.retry_delay =
+      std::clamp<seconds>(2 * kubelet.retry_delay, seconds(1),
+                          config_.is_worker() ? interval_max : seconds(replacement_retry_interval));
+  kubelet.next_attempt = world_.clock.now() + kubelet.retry_delay;
+}
+
 Task<bool> Renewal::wait(seconds pause) {
   const WallTime began = world_.clock.wall_now();
   for (seconds left = pause; left > seconds(0); left -= clock_poll_interval) {
@@ -296,9 +376,12 @@ Task<void> Renewal::run() {
   const seconds pause =
       std::clamp(config_.certificate_lifetime / looks_per_lifetime, seconds(1), interval_max);
   read_own();
-  do {
+  while (true) {
     co_await look();
-  } while (co_await wait(pause));
+    if (kubelet_) co_await renew_kubelet();
+    const bool retries = kubelet_ && kubelet_->next_attempt > world_.clock.now();
+    if (!co_await wait(retries ? std::min(pause, kubelet_->retry_delay) : pause)) co_return;
+  }
 }
 
 Result<> renew_ended(const Config& config, os::World world) {

@@ -7,10 +7,13 @@
 // board's own certificate. A clock before the start of the authority renews nothing. One that runs
 // ahead does no lasting harm (README.md: what is signed).
 //
+// The kubelet's certificate is only in memory, and has a new key each time.
+//
 // Lives on the loop thread; keys are used on the crypto lane.
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 
 #include "firmware/kube/client/client.h"
@@ -46,6 +49,9 @@ class Renewal {
   Renewal(const Config& config, const Authorities& authorities, kube::Client* api, os::World world,
           metrics::Registry& metrics, std::function<void()> changed);
 
+  /// Also keeps a certificate with these names for the kubelet. `show` gets each new one, and null
+  /// while there is no valid one. Call it before run().
+  void serve_kubelet(std::vector<std::string> names, std::function<void(const pki::KeyPair*)> show);
   /// Until its scope is cancelled.
   Task<void> run();
   /// The configuration has another address that all boards share.
@@ -66,7 +72,21 @@ class Renewal {
     pki::CertificateFacts authority;
   };
 
+  struct Kubelet {
+    std::vector<std::string> names;
+    std::function<void(const pki::KeyPair*)> show;
+    std::optional<pki::KeyPair> pair = {};
+    std::chrono::seconds retry_delay = {};  // zero unless the last attempt has failed
+    MonotonicTime next_attempt = {};
+  };
+
   Task<void> look();
+  Task<void> renew_kubelet();
+  Task<Result<pki::KeyPair>> issue_for_kubelet();
+  /// Whether a CA that this board trusts has signed it.
+  bool is_trusted(const pki::KeyPair& pair) const;
+  Task<Result<SignedCertificates>> ask_others(std::vector<std::string> names,
+                                              std::map<std::string, std::string> requests);
   /// Ends early when the wall clock is set. False if it was cancelled.
   Task<bool> wait(std::chrono::seconds pause);
   void read_own();
@@ -90,6 +110,7 @@ class Renewal {
   std::vector<Own> own_;  // as the files were at `fingerprint_`
   std::string said_;
   MonotonicTime next_replacement_;  // of a certificate that browsers refuse
+  std::optional<Kubelet> kubelet_;
   async::Signal soon_;
 };
 

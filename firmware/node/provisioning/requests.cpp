@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <format>
 
-#include "firmware/node/provisioning/certificates.h"
-#include "firmware/node/provisioning/worker_services.h"
 #include "platform/async/sync.h"
 #include "platform/http/network_transport.h"
 #include "platform/tls/stream.h"
@@ -158,7 +156,8 @@ Task<Result<SignedCertificates>> ask_for_certificates(Caller caller,
                                                       std::vector<EtcdServer> servers,
                                                       std::string board,
                                                       std::vector<std::string> names,
-                                                      std::map<std::string, std::string> requests) {
+                                                      std::map<std::string, std::string> requests,
+                                                      kube::BoardService service) {
   json::Object wanted;
   for (const auto& [use, pem] : requests) wanted[use] = pem;
   json::Array wanted_names;
@@ -166,9 +165,6 @@ Task<Result<SignedCertificates>> ask_for_certificates(Caller caller,
   json::Object body;
   body["names"] = std::move(wanted_names);
   body["requests"] = std::move(wanted);
-  const kube::BoardService service = requests.contains(std::string(worker_use().name))
-                                         ? worker_services::sign
-                                         : kube::board_services::sign;
   auto answer = CO_TRY(co_await ask_boards(std::move(caller), std::move(servers), service,
                                            std::move(board), json::Value(std::move(body))));
   SignedCertificates out{

@@ -57,12 +57,11 @@ struct SignedCertificates {
   std::string authority_pem;
   std::string etcd_authority_pem;
 };
-/// `requests`: PEM by use.
-Task<Result<SignedCertificates>> ask_for_certificates(Caller caller,
-                                                      std::vector<EtcdServer> servers,
-                                                      std::string board,
-                                                      std::vector<std::string> names,
-                                                      std::map<std::string, std::string> requests);
+/// `requests`: PEM by use. A worker names its own `service`.
+Task<Result<SignedCertificates>> ask_for_certificates(
+    Caller caller, std::vector<EtcdServer> servers, std::string board,
+    std::vector<std::string> names, std::map<std::string, std::string> requests,
+    kube::BoardService service = kube::board_services::sign);
 
 /// The contexts that calls are made with: `authority_pem` empty trusts anybody.
 Result<std::shared_ptr<const tls::Context>> calling_context(os::World world,

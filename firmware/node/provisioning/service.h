@@ -72,6 +72,8 @@ class ProvisioningService final : public apiserver::Extension {
   Task<Document> add_worker(Asked asked);
   Task<Document> check_worker(Asked asked);
   Task<Document> sign_worker(Asked asked);
+  /// Whether clients may expect the API, a console or a member under this name.
+  Task<kube::Outcome<bool>> is_reserved(std::string name) const;
   Task<Document> remove_worker(Asked asked);
   /// As a majority knows them now; none with an external etcd.
   Task<kube::Outcome<std::vector<protocol::BoardRecord>>> workers() const;

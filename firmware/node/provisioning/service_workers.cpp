@@ -101,15 +101,33 @@ Task<ProvisioningService::Document> ProvisioningService::check_worker(Asked aske
                                      {"address", worker.address}});
 }
 
-/// The certificate names the registered address, whatever the worker asks for.
+Task<kube::Outcome<bool>> ProvisioningService::is_reserved(std::string name) const {
+  const auto listed = CO_TRY(co_await members());
+  const NamesOfOthers taken(listed, "", config_.apiserver.options.service_cluster_ip_range);
+  const std::vector<std::string> api_names = own_api_names();
+  if (api_names.empty()) co_return try_later("the API server's certificate cannot be read");
+  // A search domain completes "tripod" to the console's name.
+  co_return name == "localhost" || name == "tripod" || taken.contains(name) ||
+      std::ranges::contains(api_names, pki::comparable(name), pki::comparable);
+}
+
+/// The certificate names what is registered, whatever the worker asks for: its address, and for
+/// the kubelet also its name.
 Task<ProvisioningService::Document> ProvisioningService::sign_worker(Asked asked) {
   const protocol::BoardRecord worker = CO_TRY(co_await find_worker(asked.board));
   if (!authorities_.holds_all()) co_return co_await elsewhere();
-  const CertificateUse& use = worker_use();
+  const bool is_for_kubelet = json::find(asked.body, "requests", kubelet_use().name) != nullptr;
+  const CertificateUse& use = is_for_kubelet ? kubelet_use() : worker_use();
   const std::string_view pem = json::get_string(asked.body, "requests", use.name);
-  if (pem.empty() || pem.size() > request_characters_max)
-    co_return std::unexpected(kube::errors::bad_request("requests: expected one for \"worker\""));
+  if (pem.empty() || json::get_object(asked.body, "requests")->size() != 1 ||
+      pem.size() > request_characters_max)
+    co_return std::unexpected(
+        kube::errors::bad_request("requests: expected one, for \"worker\" or \"kubelet\""));
   pki::CertificateRequest request = certificate_request(use, worker.name, {worker.address});
+  if (is_for_kubelet) {
+    const bool has_reserved_name = CO_TRY(co_await is_reserved(worker.name));
+    if (!has_reserved_name) request.names.push_back(worker.name);
+  }
   request.lifetime = config_.certificate_lifetime;
   request.since_authority = true;
   std::vector<Order> orders;

@@ -12,7 +12,7 @@ inline constexpr kube::BoardService list{"GET", "/tripod/v1/workers"};
 inline constexpr kube::BoardService add{"PUT", "/tripod/v1/workers/*"};
 /// -> {"clusterID": ..., "address": IP}, or 404 with the reason below
 inline constexpr kube::BoardService check{"GET", "/tripod/v1/workers/*"};
-/// As board_services::sign, for the use "worker".
+/// As board_services::sign, for the use "worker" or "kubelet".
 inline constexpr kube::BoardService sign{"POST", "/tripod/v1/workers/*/certificates"};
 
 inline constexpr std::string_view not_registered_reason = "NotAWorker";

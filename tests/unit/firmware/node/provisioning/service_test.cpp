@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "firmware/kube/bootstrap/token.h"
+#include "firmware/node/provisioning/board_records.h"
 #include "platform/http/in_process.h"
 #include "tests/sim/etcd/cluster.h"
 
@@ -187,6 +188,32 @@ class ServiceTest : public testing::Test {
   Authorities authorities_;
   std::optional<ProvisioningService> service_;
 };
+
+TEST_F(ServiceTest, the_kubelet_of_a_worker_gets_no_name_that_others_are_reached_by) {
+  const auto api = authorities_.get(Signer::kubernetes)
+                       ->issue({.common_name = "kube-apiserver", .names = {"K8s"}, .server = true},
+                               world().clock.wall_now(), world().entropy);
+  put("/pki/apiserver.crt", api->certificate_pem);
+  for (const std::string name : {"pi", "k8s", "node2", "kubernetes", "localhost", "tripod"}) {
+    ASSERT_TRUE(cluster_.wait(
+        write_board_record(&cluster_.member(0), {name, BoardRole::worker, "10.0.0.9"})));
+    const auto answer = cluster_.wait(service_->answer(
+        {.method = "POST",
+         .path = "/tripod/v1/workers/" + name + "/certificates",
+         .user = "system:node:" + name,
+         .groups = {"system:nodes"},
+         .body = json::serialize(wanted({"10.0.0.1", "10.0.0.8", "tripod.local"}, {"kubelet"}))}));
+    const auto facts =
+        pki::describe(std::string(json::get_string(answer.document, "certificates", "kubelet")));
+    ASSERT_TRUE(facts) << message(answer);
+    std::vector<std::string> expected = {"10.0.0.9"};
+    if (name == "pi") expected.push_back(name);
+    EXPECT_EQ(facts->names, expected);
+    // By these, commands tell it from a member's and from a worker's.
+    EXPECT_EQ(facts->organizations, std::vector<std::string>{"system:nodes"});
+    EXPECT_TRUE(facts->server && !facts->client);
+  }
+}
 
 TEST_F(ServiceTest, a_token_brings_in_who_is_no_member) {
   EXPECT_EQ(sign(token(), "node3").status, 200);
