@@ -16,7 +16,7 @@ tripod_library(controllers COLD
     ownership/adoption.cpp ownership/names.cpp queue_keys.cpp shell/controller.cpp shell/decision.cpp
     shell/discovery.cpp shell/hub.cpp shell/numbers.cpp shell/pod_memory.cpp
     storage/attachments.cpp storage/binding.cpp storage/local_volumes.cpp storage/protection.cpp storage/volumes.cpp
-    storage/replicated_class.cpp storage/shared_claims.cpp
+    storage/replicated_class.cpp storage/shared_claims.cpp storage/rancher_claims.cpp
     workloads/daemon_set/daemon_set.cpp workloads/daemon_set/rolling.cpp
     workloads/deployment/deployment.cpp workloads/deployment/plan.cpp workloads/deployment/revision.cpp
     workloads/deployment/rolling.cpp workloads/deployment/status.cpp

@@ -98,7 +98,7 @@ class ControllerManager::Session {
     add<DisruptionController>();
     add<ResourceQuotaController>();
     add<AutoscalerController>();
-    add<VolumeController>();
+    add<VolumeController>(!config.local_volume_dir.empty());
     add<AttachmentController>();
     if (!config.local_volume_dir.empty()) add<LocalVolumeController>(config.local_volume_dir);
     add<ReplicatedClassController>();

@@ -4,6 +4,7 @@
 #include <format>
 
 #include "firmware/kube/local_volume_jobs.h"
+#include "firmware/kube/rancher_classes.h"
 #include "firmware/kube/replicated_volumes.h"
 #include "platform/json/items.h"
 
@@ -52,7 +53,8 @@ std::string shared_claim_warning(const json::Value& deployment, const json::Valu
         json::items_of(claim, "spec", "accessModes"),
         [&](const json::Value& each) { return json::as_string(each) == mode; });
   };
-  if ((provisioner != replicated::driver && provisioner != local_volume_jobs::provisioner) ||
+  if ((provisioner != replicated::driver && provisioner != local_volume_jobs::provisioner &&
+       provisioner != rancher_classes::provisioner) ||
       !has_mode("ReadWriteOnce") || has_mode("ReadWriteMany"))
     return {};
   return std::format(

@@ -168,7 +168,8 @@ bool give_class(const ClaimView& view, Decision& decision) {
 /// Asks the provisioner of the class for a volume, by an annotation.
 void provision(const ClaimView& view, const json::Value& storage_class, Decision& decision) {
   const json::Value& claim = *view.claim;
-  const std::string name(json::get_string(storage_class, "provisioner"));
+  const std::string name(view.provisioner.value_or(json::get_string(storage_class, "provisioner")));
+  if (name.empty()) return;
   if (name == "kubernetes.io/no-provisioner") {
     return tell(decision, claim, kube::EventType::normal, "FailedBinding",
                 "no persistent volumes available for this claim and no storage class is set");

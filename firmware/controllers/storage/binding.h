@@ -11,6 +11,8 @@ struct ClaimView {
   std::vector<kube::ObjectPtr> volumes;  // all of them
   std::vector<kube::ObjectPtr> classes;  // StorageClasses
   kube::ObjectPtr node;                  // that the scheduler has chosen for the first pod, or null
+  /// Asked for a volume in place of the class's provisioner. If it is empty, nobody is asked yet.
+  std::optional<std::string_view> provisioner = {};
 };
 Decision bind_claim(const ClaimView& view);
 

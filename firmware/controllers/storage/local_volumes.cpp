@@ -1,11 +1,13 @@
 #include "firmware/controllers/storage/local_volumes.h"
 
 #include "firmware/controllers/storage/binding.h"
+#include "firmware/controllers/storage/rancher_claims.h"
 #include "firmware/kube/class_change.h"
 #include "firmware/kube/ignored_class_settings.h"
 #include "firmware/kube/local_volume_jobs.h"
 #include "firmware/kube/storage_class.h"
 #include "firmware/kube/values/quantity.h"
+#include "platform/base/text.h"
 
 namespace tripod::controllers {
 namespace {
@@ -256,6 +258,30 @@ void forget_node(const LocalView& view, Decision& decision) {
   remove_makers(view, decision);
 }
 
+/// The annotations are those that Rancher's local-path-provisioner reads.
+void warn_of_ignored_settings(const LocalView& view, Decision& decision) {
+  const auto warn = [&](std::string message) {
+    decision.notes.push_back(note(kube::resources::claims, *view.claim, kube::EventType::warning,
+                                  kube::ignored_class_settings_reason, std::move(message)));
+  };
+  std::vector<std::string> annotations;
+  for (const char* name :
+       {"allowUnsafePathPattern", "userPattern", "groupPattern", "permPattern"}) {
+    if (!kube::annotation(*view.storage_class, name).empty())
+      annotations.push_back(std::format("annotations.{}", name));
+  }
+  if (std::string ignored =
+          kube::ignored_class_settings(*view.storage_class, std::move(annotations));
+      !ignored.empty())
+    warn(std::move(ignored));
+  std::string_view type = kube::annotation(*view.claim, "volumeType");
+  if (type.empty()) type = kube::annotation(*view.storage_class, "defaultVolumeType");
+  if (!type.empty() && lower(type) != "local")
+    warn(
+        "The volume has the type local, although volumeType or defaultVolumeType names another, so "
+        "a pod's fsGroup applies to its files");
+}
+
 /// The claim wants a volume and has none yet.
 void provide(const LocalView& view, std::string_view directory, Decision& decision) {
   const json::Value& claim = *view.claim;
@@ -294,10 +320,7 @@ void provide(const LocalView& view, std::string_view directory, Decision& decisi
     decision.notes.push_back(
         note(kube::resources::claims, claim, kube::EventType::normal, "ProvisioningSucceeded",
              std::format("Successfully provisioned volume {}", volume_name(claim))));
-    if (std::string ignored = kube::ignored_class_settings(*view.storage_class); !ignored.empty())
-      decision.notes.push_back(note(kube::resources::claims, claim, kube::EventType::warning,
-                                    kube::ignored_class_settings_reason, std::move(ignored)));
-    return;
+    return warn_of_ignored_settings(view, decision);
   }
   const bool failed = kube::is_pod_finished(maker);  // a full node
   if (failed) {
@@ -364,7 +387,8 @@ Decision provide_volume(const LocalView& view, std::string_view directory) {
   remove_job_pods(unwanted, decision);
   const bool wanted = view.claim && !own && !kube::is_deleting(*view.claim) && view.storage_class &&
                       json::get_string(*view.claim, "spec", "volumeName").empty() &&
-                      json::get_string(*view.storage_class, "provisioner") == local_provisioner;
+                      (json::get_string(*view.storage_class, "provisioner") == local_provisioner ||
+                       is_taken_from_rancher(*view.claim, *view.storage_class));
   if (wanted) {
     provide(view, directory, decision);
     return decision;

@@ -10,11 +10,12 @@
 #include "firmware/controllers/shell/controller.h"
 #include "firmware/kube/client/store.h"
 #include "firmware/kube/local_volume_jobs.h"
+#include "firmware/kube/rancher_classes.h"
 
 namespace tripod::controllers {
 
 /// The name that charts written for k3s ask for.
-inline constexpr std::string_view local_class_name = "local-path";
+inline constexpr std::string_view local_class_name = kube::rancher_classes::class_name;
 inline constexpr std::string_view local_provisioner = kube::local_volume_jobs::provisioner;
 
 /// The class as a new cluster has it; it is no default where there is another one. Whoever wants

@@ -18,7 +18,7 @@ std::string with(std::string_view prefix, std::string_view key) {
 
 }  // namespace
 
-VolumeController::VolumeController(Hub& hub)
+VolumeController::VolumeController(Hub& hub, bool has_local_provisioner)
     : Controller(hub, "volumes", "persistentvolume-controller"),
       claims_(hub.informer(kube::resources::claims).store()),
       volumes_(hub.informer(kube::resources::volumes).store()),
@@ -54,6 +54,7 @@ VolumeController::VolumeController(Hub& hub)
   });
   classes_.add_handler([this](const kube::Change&) { retry_unbound(); });
   pods_.add_handler([this](const kube::Change& change) { on_pod(change); });
+  if (has_local_provisioner) rancher_claims_.emplace(hub, [this] { retry_unbound(); });
 }
 
 void VolumeController::retry_unbound() {
@@ -92,7 +93,9 @@ Decision VolumeController::look_at_claim(const std::string& key, WallTime now) {
   Decision decision = bind_claim({.claim = claim,
                                   .volumes = volumes_.list(),
                                   .classes = classes_.list(),
-                                  .node = node.empty() ? nullptr : nodes_.get(node)});
+                                  .node = node.empty() ? nullptr : nodes_.get(node),
+                                  .provisioner = choice_.provisioner});
+  if (choice_.again_after) decision.look_again_in(*choice_.again_after);
   if (hold.again_after) decision.look_again_in(*hold.again_after);
   return decision;
 }
@@ -129,6 +132,12 @@ Decision VolumeController::look_at_attributes(const std::string& key) {
   if (auto write = protect_attributes_class(*attributes, in_use))
     decision.writes.push_back(std::move(*write));
   return decision;
+}
+
+Task<kube::ApiResult<>> VolumeController::sync(std::string key) {
+  if (rancher_claims_ && key.starts_with(claim_prefix))
+    choice_ = CO_TRY(co_await rancher_claims_->choose(key.substr(claim_prefix.size())));
+  co_return co_await Controller::sync(std::move(key));
 }
 
 Decision VolumeController::reconcile(const std::string& key, WallTime now) {

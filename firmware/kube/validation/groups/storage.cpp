@@ -3,6 +3,7 @@
 #include <format>
 #include <set>
 
+#include "firmware/kube/rancher_classes.h"
 #include "firmware/kube/validation/rules.h"
 
 namespace tripod::kube::validation {
@@ -44,15 +45,25 @@ void check_storage_class(const Scope& object) {
   });
 }
 
+void forbid_class_update(const Scope& object, const json::Value& old, std::string_view key) {
+  if (!json::equal_semantic(object.find(key), json::find(old, key)))
+    object.add(forbidden(key, std::format("updates to {} are forbidden.", key)));
+}
+
+void check_storage_class_update(const Scope& object, const json::Value& old) {
+  // The built-in class returns at once when it is deleted, so only an update can replace it.
+  if (rancher_classes::replaces_built_in(object.value, old)) return;
+  for (std::string_view key : {"provisioner", "parameters", "reclaimPolicy"})
+    forbid_class_update(object, old, key);
+  check_immutable(object, old, "volumeBindingMode");
+}
+
 void check_attributes_class(const Scope& object) {
   check_parameters(object, "parameters");
 }
 
 void check_attributes_class_update(const Scope& object, const json::Value& old) {
-  for (std::string_view key : {"driverName", "parameters"}) {
-    if (json::equal_semantic(object.find(key), json::find(old, key))) continue;
-    object.add(forbidden(key, std::format("updates to {} are forbidden.", key)));
-  }
+  for (std::string_view key : {"driverName", "parameters"}) forbid_class_update(object, old, key);
 }
 
 void check_attachment(const Scope& attachment) {
@@ -157,7 +168,8 @@ void check_csi_driver_update(const Scope& driver, const json::Value& old) {
 }
 
 constexpr KindRules rules[] = {
-    {group, "StorageClass", check_dns1123_subdomain, check_storage_class, nullptr},
+    {group, "StorageClass", check_dns1123_subdomain, check_storage_class,
+     check_storage_class_update},
     {group, "VolumeAttributesClass", check_dns1123_subdomain, check_attributes_class,
      check_attributes_class_update},
     {group, "VolumeAttachment", check_dns1123_subdomain, check_attachment, nullptr},

@@ -1,5 +1,6 @@
 #include "firmware/controllers/storage/local_volumes.h"
 
+#include "firmware/controllers/storage/rancher_claims.h"
 #include "tests/unit/firmware/controllers/cluster.h"
 
 namespace tripod::controllers {
@@ -76,6 +77,69 @@ TEST_F(LocalVolumeTest, a_class_with_parameters_makes_a_volume_and_a_warning) {
   loop.run_for(5s);
   EXPECT_EQ(phase(), "Bound");
   EXPECT_EQ(count_events("ClassSettingsIgnored"), 1U);
+}
+
+struct RancherClassTest : LocalVolumeTest {
+  RancherClassTest() {
+    add_node("node-1");
+    api.put("storageclasses", parse(R"({"metadata":{"name":"local-path"},
+      "provisioner":"rancher.io/local-path","volumeBindingMode":"WaitForFirstConsumer"})"));
+    start();
+    loop.run_for(30s);
+  }
+  void install() {
+    api.put("deployments", parse(R"({"metadata":{"name":"p","namespace":"kube-system"},"spec":{
+      "replicas":0,"selector":{"matchLabels":{"a":"b"}},"template":{"metadata":{"labels":{"a":"b"}},
+      "spec":{"containers":[{"name":"c","image":"rancher/local-path-provisioner:v1"}]}}}})"));
+  }
+  /// Also checks that the built-in provisioner works only on a claim that names it.
+  std::string provisioner_after(Duration time) {
+    loop.run_for(time);
+    std::string name(
+        kube::annotation(*api.find(claims, key), "volume.kubernetes.io/storage-provisioner"));
+    EXPECT_EQ(api.list("pods").size(), name == local_provisioner ? 1U : 0U);
+    return name;
+  }
+};
+
+TEST_F(RancherClassTest, a_claim_stays_with_the_built_in_provisioner) {
+  claim();
+  EXPECT_EQ(provisioner_after(7s), local_provisioner);
+  install();
+  EXPECT_EQ(provisioner_after(1min), local_provisioner);
+}
+
+TEST_F(RancherClassTest, a_claim_waits_for_a_provisioner_that_comes_later_or_returns) {
+  claim();
+  EXPECT_EQ(provisioner_after(3s), "");
+  for (int round = 0; round < 2; ++round) {
+    install();
+    EXPECT_EQ(provisioner_after(5min), kube::rancher_classes::provisioner);
+    api.remove("deployments", "kube-system/p");
+    EXPECT_EQ(provisioner_after(25s), kube::rancher_classes::provisioner);
+  }
+  EXPECT_EQ(provisioner_after(10s), local_provisioner);
+}
+
+TEST_F(RancherClassTest, a_class_can_say_that_its_provisioner_runs) {
+  api.modify("storageclasses", "local-path", [](json::Value& object) {
+    kube::set_annotation(object, "tripod.dev/external-provisioner", "true");
+  });
+  claim();
+  EXPECT_EQ(provisioner_after(5min), kube::rancher_classes::provisioner);
+}
+
+TEST_F(RancherClassTest, the_provisioner_counts_only_under_the_name_of_the_class) {
+  const auto runs = [&](std::string_view fields) {
+    return runs_rancher_provisioner(parse(std::format(R"({{"containers":[{{{}}}]}})", fields)));
+  };
+  const std::string program = R"("image":"mirror/a","command":["/bin/local-path-provisioner"])";
+  const std::string renamed = program + R"(,"env":[{"name":"PROVISIONER_NAME","value":"a.io/b"}])";
+  EXPECT_FALSE(runs(R"("image":"nginx","command":[])"));
+  EXPECT_TRUE(runs(program));
+  EXPECT_FALSE(runs(program + R"(,"args":["--provisioner-name","cluster.local/a"])"));
+  EXPECT_FALSE(runs(renamed));
+  EXPECT_TRUE(runs(renamed + R"(,"args":["--provisioner-name=rancher.io/local-path"])"));
 }
 
 TEST_F(LocalVolumeTest, a_claim_with_a_source_never_gets_an_empty_directory) {
