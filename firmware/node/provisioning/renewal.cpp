@@ -352,8 +352,9 @@ Task<void> Renewal::renew_kubelet() {
     kubelet.retry_delay = {};
     co_return kubelet.show(&*kubelet.pair);
   }
-  if (kubelet.retry_delay == seconds(0))
+  if (kubelet.retry_delay == seconds(0) || kubelet.failure != fresh.error().code)
     log_.warn("the kubelet has no new certificate yet", LogField("why", fresh.error().message));
+  kubelet.failure = fresh.error().code;
   // A member can wait: its stored certificate has its name, and its cluster may have no signer.
   kubelet.retry_delay =
       std::clamp<seconds>(2 * kubelet.retry_delay, seconds(1),

@@ -78,6 +78,7 @@ class Renewal {
     std::optional<pki::KeyPair> pair = {};
     std::chrono::seconds retry_delay = {};  // zero unless the last attempt has failed
     MonotonicTime next_attempt = {};
+    std::optional<ErrorCode> failure = {};  // the last one that was logged
   };
 
   Task<void> look();

@@ -126,7 +126,12 @@ Task<ProvisioningService::Document> ProvisioningService::sign_worker(Asked asked
   pki::CertificateRequest request = certificate_request(use, worker.name, {worker.address});
   if (is_for_kubelet) {
     const bool has_reserved_name = CO_TRY(co_await is_reserved(worker.name));
-    if (!has_reserved_name) request.names.push_back(worker.name);
+    if (has_reserved_name) {
+      log_.warn("a worker's name is reserved, so its kubelet verifies only by its address",
+                LogField("board", worker.name));
+    } else {
+      request.names.push_back(worker.name);
+    }
   }
   request.lifetime = config_.certificate_lifetime;
   request.since_authority = true;
