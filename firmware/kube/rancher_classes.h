@@ -19,7 +19,8 @@ inline bool replaces_built_in(const json::Value& storage_class, const json::Valu
   const std::string_view next = json::get_string(storage_class, "provisioner");
   return name_of(old) == class_name &&
          json::get_string(old, "provisioner") == local_volume_jobs::provisioner &&
-         (next == provisioner || next.starts_with("cluster.local/"));
+         (next == provisioner ||
+          (next.starts_with("cluster.local/") && next.contains("local-path")));
 }
 
 }  // namespace tripod::kube::rancher_classes

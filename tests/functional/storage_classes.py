@@ -48,10 +48,10 @@ def test_a_claim_gets_a_volume_although_a_tenant_runs_the_provisioners_image(t) 
 def test_the_installed_provisioner_gets_the_built_in_class_and_new_claims(t) -> None:
     lab = t.cluster
     apply(lab, storage_class("own", "tripod.dev/local"))
-    for refused in (storage_class("own"), storage_class("local-path", "example.com/other")):
+    for refused in (storage_class("own"), storage_class("local-path", "cluster.local/nfs")):
         assert "updates to provisioner are forbidden" in apply(lab, refused, check=False).err
     lab.kubectl("create", "clusterrolebinding", "volumes", "--clusterrole=system:persistent-volume-provisioner", "--serviceaccount=default:default")
-    apply(lab, storage_class("local-path", reclaimPolicy="Retain"), *claim_and_pod("theirs", "local-path"))
+    assert "backups have none" in apply(lab, storage_class("local-path", reclaimPolicy="Retain"), *claim_and_pod("theirs", "local-path")).err
     lab.until("it is asked", lambda: RANCHER in get(lab, "pvc", "theirs")["metadata"]["annotations"].values())
     assert "updates to reclaimPolicy are forbidden" in apply(lab, storage_class("local-path", reclaimPolicy="Delete"), check=False).err
     assert len(get(lab, "pv")["items"]) == 1

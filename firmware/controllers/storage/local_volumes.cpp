@@ -1,7 +1,6 @@
 #include "firmware/controllers/storage/local_volumes.h"
 
 #include "firmware/controllers/storage/binding.h"
-#include "firmware/controllers/storage/rancher_claims.h"
 #include "firmware/kube/class_change.h"
 #include "firmware/kube/ignored_class_settings.h"
 #include "firmware/kube/local_volume_jobs.h"
@@ -406,6 +405,12 @@ Decision provide_volume(const LocalView& view, std::string_view directory) {
   return decision;
 }
 
+bool has_begun_volume(const json::Value& claim, const kube::Store& volumes,
+                      const kube::Store& pods) {
+  return volumes.contains(volume_name(claim)) ||
+         pods.contains(kube::make_key(maker_namespace, maker_name(claim)));
+}
+
 LocalVolumeController::LocalVolumeController(Hub& hub, std::string directory)
     : Controller(hub, "local_volumes", std::string(local_provisioner)),
       directory_(std::move(directory)),
@@ -413,7 +418,8 @@ LocalVolumeController::LocalVolumeController(Hub& hub, std::string directory)
       volumes_(hub.informer(kube::resources::volumes).store()),
       classes_(hub.informer(kube::resources::storage_classes).store()),
       nodes_(hub.informer(kube::resources::nodes).store()),
-      pods_(hub.informer(kube::resources::pods).store()) {
+      pods_(hub.informer(kube::resources::pods).store()),
+      rancher_claims_(hub, [] {}) {
   const auto follow = [&](kube::Store& store, std::string (*claim)(const json::Value&),
                           std::string_view index = index_name) {
     store.add_index(std::string(index),
@@ -459,6 +465,13 @@ kube::ObjectPtr LocalVolumeController::source_volume_of(const json::Value& claim
   const bool is_bound =
       volume && json::get_string(*volume, "spec", "claimRef", "uid") == kube::uid_of(*source);
   return is_bound ? volume : nullptr;
+}
+
+Task<kube::ApiResult<>> LocalVolumeController::sync(std::string key) {
+  const bool awaits_binder = CO_TRY(co_await rancher_claims_.is_misassigned(key));
+  if (!awaits_binder) co_return co_await Controller::sync(std::move(key));
+  queue().add_after(std::move(key), failure_pause);
+  co_return kube::ApiResult<>{};
 }
 
 /// Keys are those of claims, and the name of the class.

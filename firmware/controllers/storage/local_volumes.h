@@ -8,6 +8,7 @@
 // the directory with its volume. A directory that any other kubelet has made stays on its node.
 
 #include "firmware/controllers/shell/controller.h"
+#include "firmware/controllers/storage/rancher_claims.h"
 #include "firmware/kube/client/store.h"
 #include "firmware/kube/local_volume_jobs.h"
 #include "firmware/kube/rancher_classes.h"
@@ -37,11 +38,16 @@ struct LocalView {
 /// The next step for one claim. `directory`: where nodes keep the volumes. Pure.
 Decision provide_volume(const LocalView& view, std::string_view directory);
 
+/// Whether the claim's volume exists, or the pod that makes its directory.
+bool has_begun_volume(const json::Value& claim, const kube::Store& volumes,
+                      const kube::Store& pods);
+
 class LocalVolumeController final : public Controller {
  public:
   LocalVolumeController(Hub& hub, std::string directory);
 
  private:
+  Task<kube::ApiResult<>> sync(std::string key) override;
   Decision reconcile(const std::string& key, WallTime now) override;
   Decision make_class() const;
   /// Null unless the claim clones one that is bound.
@@ -53,6 +59,7 @@ class LocalVolumeController final : public Controller {
   kube::Store& classes_;
   kube::Store& nodes_;
   kube::Store& pods_;
+  RancherClaims rancher_claims_;
 };
 
 }  // namespace tripod::controllers

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/controllers/storage/local_volumes.h"
 #include "firmware/kube/local_volume_jobs.h"
 #include "firmware/kube/rancher_classes.h"
 #include "firmware/kube/storage_class.h"
@@ -96,7 +97,9 @@ bool is_taken_from_rancher(const json::Value& claim, const json::Value& storage_
 RancherClaims::RancherClaims(Hub& hub, const std::function<void()>& changed)
     : hub_(hub),
       claims_(hub.informer(kube::resources::claims).store()),
-      classes_(hub.informer(kube::resources::storage_classes).store()) {
+      classes_(hub.informer(kube::resources::storage_classes).store()),
+      volumes_(hub.informer(kube::resources::volumes).store()),
+      pods_(hub.informer(kube::resources::pods).store()) {
   for (const kube::Resource* kind : {&kube::resources::deployments, &kube::resources::daemon_sets,
                                      &kube::resources::stateful_sets}) {
     kube::Store* store = workloads_.emplace_back(&hub.informer(*kind).store());
@@ -129,6 +132,24 @@ Task<kube::ApiResult<bool>> RancherClaims::is_installed() {
   co_return false;
 }
 
+Task<kube::ApiResult<bool>> RancherClaims::belongs_to_rancher(kube::ObjectPtr claim,
+                                                              kube::ObjectPtr storage_class) {
+  bool runs = kube::annotation(*storage_class, external_provisioner_annotation) == "true";
+  if (!runs) runs = CO_TRY(co_await is_installed());
+  co_return runs &&
+      !(is_taken_from_rancher(*claim, *storage_class) && has_begun_volume(*claim, volumes_, pods_));
+}
+
+Task<kube::ApiResult<bool>> RancherClaims::is_misassigned(std::string key) {
+  const kube::ObjectPtr claim = claims_.get(key);
+  const kube::ObjectPtr storage_class =
+      claim ? classes_.get(kube::storage_class_of(*claim)) : nullptr;
+  if (!storage_class || !awaits_rancher_volume(*claim, *storage_class) ||
+      !is_taken_from_rancher(*claim, *storage_class))
+    co_return false;
+  co_return co_await belongs_to_rancher(claim, storage_class);
+}
+
 Task<kube::ApiResult<RancherClaims::Choice>> RancherClaims::choose(std::string key) {
   const auto waiting = takeovers_.extract(key);
   const kube::ObjectPtr claim = claims_.get(key);
@@ -136,10 +157,7 @@ Task<kube::ApiResult<RancherClaims::Choice>> RancherClaims::choose(std::string k
       claim ? classes_.get(kube::storage_class_of(*claim)) : nullptr;
   if (!storage_class || !awaits_rancher_volume(*claim, *storage_class)) co_return Choice{};
   constexpr Choice built_in{.provisioner = kube::local_volume_jobs::provisioner};
-  if (is_taken_from_rancher(*claim, *storage_class)) co_return built_in;
-  if (kube::annotation(*storage_class, external_provisioner_annotation) == "true")
-    co_return Choice{};
-  const bool installed = CO_TRY(co_await is_installed());
+  const bool is_ranchers = CO_TRY(co_await belongs_to_rancher(claim, storage_class));
   // What has changed meanwhile has queued the claim again.
   const auto is_current = [](const kube::Store& store, const json::Value& object) {
     const kube::ObjectPtr current = store.get(kube::key_of(object));
@@ -147,7 +165,8 @@ Task<kube::ApiResult<RancherClaims::Choice>> RancherClaims::choose(std::string k
   };
   if (!is_current(claims_, *claim) || !is_current(classes_, *storage_class))
     co_return Choice{.provisioner = ""};
-  if (installed) co_return Choice{};
+  if (is_ranchers) co_return Choice{};
+  if (is_taken_from_rancher(*claim, *storage_class)) co_return built_in;
   const MonotonicTime now = hub_.clock().now();
   const Duration grace = chosen_provisioner(*claim) == rancher::provisioner ? rancher_removal_grace
                                                                             : rancher_install_grace;

@@ -60,6 +60,7 @@ kube::Outcome<> limit_events(Write& write);
 // DefaultStorageClass, DefaultIngressClass, StorageObjectInUseProtection,
 // PersistentVolumeClaimResize
 kube::Outcome<> set_storage_class(Write& write);
+kube::Outcome<> warn_of_replaced_class(Write& write);
 kube::Outcome<> set_ingress_class(Write& write);
 kube::Outcome<> protect_storage(Write& write);
 kube::Outcome<> check_claim_growth(Write& write);

@@ -5,6 +5,7 @@
 #include "firmware/apiserver/admission/plugins/plugins.h"
 #include "firmware/kube/class_change.h"
 #include "firmware/kube/object.h"
+#include "firmware/kube/rancher_classes.h"
 #include "firmware/kube/shared_claims.h"
 #include "firmware/kube/storage_class.h"
 #include "firmware/kube/validation/warnings.h"
@@ -100,6 +101,17 @@ kube::Outcome<> set_ingress_class(Write& write) {
   if (found) {
     json::set(write.object, {"spec", "ingressClassName"},
               json::Value(json::String(kube::name_of(*found))));
+  }
+  return {};
+}
+
+kube::Outcome<> warn_of_replaced_class(Write& write) {
+  if (write.old && write.is_of(storage_classes) &&
+      kube::rancher_classes::replaces_built_in(write.object, *write.old)) {
+    write.warnings.emplace_back(
+        "this replaces the built-in class local-path. If local-path-provisioner is installed, it "
+        "makes the new volumes, and backups have none of their files. To undo it, delete the "
+        "class");
   }
   return {};
 }

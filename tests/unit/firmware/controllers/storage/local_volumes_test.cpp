@@ -121,6 +121,24 @@ TEST_F(RancherClassTest, a_claim_waits_for_a_provisioner_that_comes_later_or_ret
   EXPECT_EQ(provisioner_after(10s), local_provisioner);
 }
 
+TEST_F(RancherClassTest, a_refused_claim_goes_to_a_provisioner_that_is_installed_later) {
+  claim("ReadWriteMany");
+  loop.run_for(1min);
+  EXPECT_GT(count_events("ProvisioningFailed"), 0U);
+  install();
+  EXPECT_EQ(provisioner_after(2s), kube::rancher_classes::provisioner);
+}
+
+TEST_F(RancherClassTest, the_author_of_a_claim_cannot_choose_the_provisioner) {
+  install();
+  loop.run_for(1s);
+  claim();
+  api.modify(claims, key, [](json::Value& object) {
+    kube::set_annotation(object, "volume.kubernetes.io/storage-provisioner", local_provisioner);
+  });
+  EXPECT_EQ(provisioner_after(2s), kube::rancher_classes::provisioner);
+}
+
 TEST_F(RancherClassTest, a_class_can_say_that_its_provisioner_runs) {
   api.modify("storageclasses", "local-path", [](json::Value& object) {
     kube::set_annotation(object, "tripod.dev/external-provisioner", "true");
