@@ -1,5 +1,6 @@
 #include "firmware/controllers/addresses/load_balancers.h"
 
+#include "firmware/controllers/addresses/address_annotations.h"
 #include "firmware/controllers/addresses/metallb.h"
 #include "firmware/kube/address_leases.h"
 #include "platform/base/text.h"
@@ -13,6 +14,7 @@ using kube::EventType;
 
 constexpr std::string_view by_lease = "address-lease";
 constexpr std::string_view by_type = "wants-pool-address";
+constexpr std::string_view by_sharing_key = "sharing-key";
 constexpr std::string_view by_node_address = "node-address";
 constexpr std::size_t sharing_services_max = 32;  // of one address
 
@@ -27,16 +29,17 @@ std::vector<int> families_of(const json::Value& service) {
 /// Nullopt: it asks for none of that family. The error is for the Service's owner to read.
 Result<std::optional<Cidr>> requested_address(const json::Value& service, int family,
                                               const AddressPool& pool, const AddressUser& user_of) {
-  const std::string_view in_spec = json::get_string(service, "spec", "loadBalancerIP");
-  const std::string_view list =
-      in_spec.empty() ? metallb_annotation(service, "loadBalancerIPs") : in_spec;
+  std::string source = "spec.loadBalancerIP";
+  std::string_view list = json::get_string(service, "spec", "loadBalancerIP");
+  for (const std::string_view name : address_annotations) {
+    if (!list.empty()) break;
+    list = kube::annotation(service, name);
+    source = std::format("annotation {}:", name);
+  }
   if (list.empty()) return std::nullopt;
   for (const std::string_view asked : split(list, ',')) {
     const auto refuse = [&](std::string_view why) {
-      return fail(ErrorCode::invalid, std::format("{} {} {}",
-                                                  in_spec.empty() ? "annotation loadBalancerIPs:"
-                                                                  : "spec.loadBalancerIP",
-                                                  trim(asked), why));
+      return fail(ErrorCode::invalid, std::format("{} {} {}", source, trim(asked), why));
     };
     const auto ip = kube::parse_ip(trim(asked));
     if (!ip || !std::ranges::contains(families_of(service), ip->family)) {
@@ -52,7 +55,8 @@ Result<std::optional<Cidr>> requested_address(const json::Value& service, int fa
 
 /// An annotation that cannot be honoured is only a warning for a Service that has an address.
 Result<Cidr> choose_address(const json::Value& service, int family, const AddressPool& pool,
-                            const AddressUser& user_of, std::vector<Error>& warnings) {
+                            const AddressUser& user_of, std::span<const Cidr> shared,
+                            std::vector<Error>& warnings) {
   const auto requested = requested_address(service, family, pool, user_of);
   if (requested && *requested) return **requested;
   if (!requested && !json::get_string(service, "spec", "loadBalancerIP").empty())
@@ -63,7 +67,17 @@ Result<Cidr> choose_address(const json::Value& service, int family, const Addres
     if (!requested) warnings.push_back(requested.error());
     return *ip;
   }
-  if (!requested) return std::unexpected(requested.error());
+  if (!requested) {
+    // Release 0.3.0 has given an address to the Services with the other annotations.
+    const auto is_binding = [&](std::string_view name) {
+      return name.starts_with("metallb.") && !kube::annotation(service, name).empty();
+    };
+    if (std::ranges::any_of(address_annotations, is_binding))
+      return std::unexpected(requested.error());
+    warnings.push_back(requested.error());
+  }
+  for (const Cidr& ip : shared)
+    if (ip.family == family && pool.contains(ip) && user_of(ip).empty()) return ip;
   const auto free = pool.first_free(family, [&](const Cidr& ip) { return !user_of(ip).empty(); });
   if (free) return *free;
   return fail(pool.has_family(family) ? ErrorCode::exhausted : ErrorCode::unsupported,
@@ -81,12 +95,12 @@ kube::Store& lease_store(Hub& hub) {
 }  // namespace
 
 Decision assign_addresses(const json::Value& service, const AddressPool& pool,
-                          const AddressUser& user_of) {
+                          const AddressUser& user_of, std::span<const Cidr> shared) {
   Decision decision;
   std::vector<std::string> ips;
   std::vector<Error> errors;
   for (const int family : families_of(service)) {
-    if (const auto ip = choose_address(service, family, pool, user_of, errors)) {
+    if (const auto ip = choose_address(service, family, pool, user_of, shared, errors)) {
       ips.push_back(kube::address_text(*ip));
     } else {
       errors.push_back(ip.error());
@@ -124,6 +138,10 @@ LoadBalancerController::LoadBalancerController(Hub& hub, AddressPool pool)
   services_.add_index(std::string(by_type), [](const json::Value& service, Values& out) {
     if (kube::wants_pool_address(service)) out.emplace_back();
   });
+  services_.add_index(std::string(by_sharing_key), [](const json::Value& service, Values& out) {
+    if (!sharing_key(service).empty() && !kube::pool_addresses_of(service).empty())
+      out.emplace_back(sharing_key(service));
+  });
   nodes_.add_index(std::string(by_node_address), [](const json::Value& node, Values& out) {
     for (const json::Value& address : json::items_of(node, "status", "addresses")) {
       out.emplace_back(json::get_string(address, "address"));
@@ -141,7 +159,7 @@ void LoadBalancerController::on_service(const kube::Change& change) {
   if (change.now && kube::wants_pool_address(*change.now)) queue().add(kube::key_of(*change.now));
   for (const std::string_view ip : now) queue().add(kube::address_lease_name(ip));
   const auto shares = [](const kube::ObjectPtr& service) {
-    return service && !metallb_annotation(*service, "allow-shared-ip").empty();
+    return service && !sharing_key(*service).empty();
   };
   for (const std::string_view ip :
        change.before ? kube::pool_addresses_of(*change.before) : Addresses()) {
@@ -194,7 +212,16 @@ Decision LoadBalancerController::reconcile(const std::string& key, WallTime) {
                            [&](std::string_view ip) { return is_ours(ip); })) {
     return {};
   }
-  return assign_addresses(*service, pool_, [&](const Cidr& ip) { return user_of(ip, *service); });
+  std::vector<Cidr> shared;
+  if (kube::pool_addresses_of(*service).empty()) {
+    for (const kube::ObjectPtr& other : services_.by_index(by_sharing_key, sharing_key(*service))) {
+      for (const std::string_view text : kube::pool_addresses_of(*other))
+        if (const auto ip = kube::parse_ip(text); ip && !std::ranges::contains(shared, *ip))
+          shared.push_back(*ip);
+    }
+  }
+  return assign_addresses(
+      *service, pool_, [&](const Cidr& ip) { return user_of(ip, *service); }, shared);
 }
 
 Decision LoadBalancerController::keep_lease(const std::string& name) const {

@@ -14,9 +14,10 @@ namespace tripod::controllers {
 using AddressUser = std::function<std::string(const kube::Cidr&)>;
 
 /// The Service keeps what it has, unless that has left the pool, somebody else uses it, or
-/// spec.loadBalancerIP or MetalLB's annotation asks for another address.
+/// spec.loadBalancerIP or an annotation asks for another address. If it needs any address, it first
+/// tries `shared`, those of the Services with its sharing key.
 Decision assign_addresses(const json::Value& service, const AddressPool& pool,
-                          const AddressUser& user_of);
+                          const AddressUser& user_of, std::span<const kube::Cidr> shared = {});
 
 class LoadBalancerController final : public Controller {
  public:

@@ -1,9 +1,11 @@
 #include "firmware/controllers/addresses/metallb.h"
 
+#include <algorithm>
 #include <format>
 #include <set>
 
 #include "firmware/kube/object.h"
+#include "platform/base/text.h"
 #include "platform/json/items.h"
 
 namespace tripod::controllers {
@@ -25,19 +27,47 @@ bool have_same_nodes(const json::Value& service, const json::Value& other) {
                               json::find(other, "spec", "selector"));
 }
 
+std::string_view either_annotation(const json::Value& service, std::string_view name,
+                                   std::string_view older_name) {
+  const std::string_view value = kube::annotation(service, name);
+  return value.empty() ? kube::annotation(service, older_name) : value;
+}
+
+std::string_view metallb_sharing_key(const json::Value& service) {
+  return either_annotation(service, "metallb.io/allow-shared-ip",
+                           "metallb.universe.tf/allow-shared-ip");
+}
+
+/// MetalLB's key holds in all namespaces, and Cilium's only in those that the Service lists.
+bool shares_with_namespace(const json::Value& service, std::string_view name_space) {
+  if (kube::namespace_of(service) == name_space || !metallb_sharing_key(service).empty())
+    return true;
+  const std::string_view listed =
+      either_annotation(service, "lbipam.cilium.io/sharing-cross-namespace",
+                        "io.cilium/lb-ipam-sharing-cross-namespace");
+  return std::ranges::any_of(split(listed, ','), [&](std::string_view each) {
+    return trim(each) == "*" || trim(each) == name_space;
+  });
+}
+
 }  // namespace
 
-std::string_view metallb_annotation(const json::Value& service, std::string_view name) {
-  const std::string_view value = kube::annotation(service, std::format("metallb.io/{}", name));
-  return value.empty() ? kube::annotation(service, std::format("metallb.universe.tf/{}", name))
-                       : value;
+std::string_view sharing_key(const json::Value& service) {
+  if (const std::string_view key = metallb_sharing_key(service); !key.empty()) return key;
+  return either_annotation(service, "lbipam.cilium.io/sharing-key",
+                           "io.cilium/lb-ipam-sharing-key");
 }
 
 std::optional<std::string> sharing_conflict(const json::Value& service, const json::Value& other) {
-  const std::string_view key = metallb_annotation(service, "allow-shared-ip");
+  const std::string_view key = sharing_key(service);
   if (key.empty()) return "";
-  if (key != metallb_annotation(other, "allow-shared-ip"))
-    return ", which does not have the same allow-shared-ip annotation";
+  if (key != sharing_key(other))
+    return std::format(", which does not have the same {} annotation",
+                       metallb_sharing_key(service).empty() ? "sharing-key" : "allow-shared-ip");
+  if (!shares_with_namespace(service, kube::namespace_of(other)) ||
+      !shares_with_namespace(other, kube::namespace_of(service)))
+    return "; to share it, each must list the other's namespace in "
+           "lbipam.cilium.io/sharing-cross-namespace";
   if (!have_same_nodes(service, other))
     return "; to share it, both need externalTrafficPolicy Cluster, or Local and the same pods";
   std::set<std::pair<std::int64_t, std::string_view>> taken;

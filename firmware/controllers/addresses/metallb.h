@@ -1,13 +1,13 @@
 #pragma once
-// MetalLB's annotations on Services, under metallb.io and under the older metallb.universe.tf
-// (metallb.io/usage). Pure.
+// Which Services may share a load balancer address, by the annotations of MetalLB
+// (metallb.io/usage) and of Cilium's LB IPAM. Pure.
 
 #include "platform/json/json.h"
 
 namespace tripod::controllers {
 
-/// `name`: "loadBalancerIPs". Empty if the Service has neither form.
-std::string_view metallb_annotation(const json::Value& service, std::string_view name);
+/// Empty if the Service does not ask to share.
+std::string_view sharing_key(const json::Value& service);
 
 /// Why `service` cannot have the address of `other`, as the end of a sentence that names `other`;
 /// it is empty if `service` does not ask to share. Nullopt: it can.

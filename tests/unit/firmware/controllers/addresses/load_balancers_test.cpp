@@ -130,8 +130,35 @@ TEST_F(LoadBalancerTest, an_annotation_asks_for_addresses_and_a_wrong_one_takes_
     });
     EXPECT_EQ(state(), "a=10.0.0.7,fd00::7 | 10.0.0.7 fd00--7");
   }
-  EXPECT_TRUE(
-      was_told("annotation loadBalancerIPs: 10.0.1.7 is not in [services] load-balancer-pool"));
+  EXPECT_TRUE(was_told(
+      "annotation metallb.io/loadBalancerIPs: 10.0.1.7 is not in [services] load-balancer-pool"));
+}
+
+TEST_F(LoadBalancerTest, the_annotations_of_cilium_and_kube_vip_work_too) {
+  begin({"10.0.0.0/24"});
+  const auto annotated = [&](std::string_view ns, std::string_view name,
+                             std::string_view annotations) {
+    api.put("services", parse(std::format(R"({{"metadata":{{"namespace":"{}","name":"{}",
+      "annotations":{{{}}}}},"spec":{{"type":"LoadBalancer"}}}})",
+                                          ns, name, annotations)));
+    loop.run_for(1s);
+  };
+  const std::string key = R"("lbipam.cilium.io/sharing-key":"k")";
+  const std::string across = key + R"(,"lbipam.cilium.io/sharing-cross-namespace":)";
+  annotated("default", "a", across + R"("x,y","lbipam.cilium.io/ips":"10.0.0.7")");
+  annotated("default", "b",
+            R"("io.cilium/lb-ipam-ips":"10.0.0.8","io.cilium/lb-ipam-sharing-key":"old")");
+  annotated("default", "c", R"("lbipam.cilium.io/sharing-key":"old")");
+  annotated("default", "d", R"("kube-vip.io/loadbalancerIPs":"10.0.0.9")");
+  annotated("x", "e", across + R"("*")");
+  annotated("y", "f", key);
+  annotated("z", "g", across + R"("*")");
+  EXPECT_EQ(split(state(), '|')[0],
+            "a=10.0.0.7 b=10.0.0.8 c=10.0.0.8 d=10.0.0.9 e=10.0.0.7 f=10.0.0.1 g=10.0.0.2 ");
+  annotated("default", "h", R"("kube-vip.io/loadbalancerIPs":"0.0.0.0")");
+  EXPECT_TRUE(state().contains("h=10.0.0.3"));
+  EXPECT_TRUE(was_told(
+      "annotation kube-vip.io/loadbalancerIPs: 0.0.0.0 is not in [services] load-balancer-pool"));
 }
 
 TEST_F(LoadBalancerTest, without_a_pool_a_pending_service_is_told_why) {
