@@ -1,6 +1,7 @@
 # Pure: from objects of the API to routes and rules.
 tripod_library(network_rules COLD
   SOURCES filter/dns_rules.cpp filter/rule_budget.cpp filter/ruleset.cpp node_rules.cpp pods/addresses.cpp
+          policies/api_access.cpp
           policies/policy_rules.cpp routes/routing.cpp services/frontends.cpp services/service_rules.cpp tables.cpp
   DEPS tripod_kube_client tripod_kube tripod_json tripod_os tripod_base)
 

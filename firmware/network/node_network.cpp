@@ -43,6 +43,14 @@ void keep_own_host_ports(std::map<std::string, std::vector<Frontend>>& host_port
   }
 }
 
+DnsServer::Options dns_options(const Options& options) {
+  auto zones = kube::ForwardZones::parse(options.dns_forward_zones, options.cluster_domain);
+  auto hosts = kube::FixedHosts::parse(options.dns_hosts, options.cluster_domain);
+  CHECK(zones && hosts);  // the configuration was checked before the start
+  return {options.cluster_domain, options.resolv_conf, options.dns_queries_per_second,
+          std::move(*zones), std::move(*hosts)};
+}
+
 Task<Result<>> wait_for(async::Oneshot<void> done) {
   co_return co_await done;
 }
@@ -69,7 +77,7 @@ NodeNetwork::NodeNetwork(http::Transport& api, http::Transport& node_api, os::Wo
               {.documents_max = documents_open_max}),
       service_ranges_(api_, world.entropy, log_, service_cidrs, {}),
       namespaces_(api_, world.entropy, log_, kube::resources::namespaces, {.documents_max = 1}),
-      dns_({options_.cluster_domain, options_.resolv_conf, options_.dns_queries_per_second},
+      dns_(dns_options(options_),
            {services_.store(), slices_.store(), namespaces_.store(),
             [this] { return is_synced_ && namespaces_.has_synced(); }},
            world, machine.datagrams, metrics),
@@ -115,6 +123,11 @@ void NodeNetwork::watch() {
   address_holder_.observe(
       [this](const std::string& ip, bool is_held) { local_names_.set_held(ip, is_held); });
   dns_.set_local_hosts(local_names_.table());
+  for (kube::Informer* informer : {&services_, &slices_}) {
+    informer->store().add_handler([this](const kube::Change& change) {
+      if (kube::key_of(change.latest()) == api_service_key) touch(&Pending::policies);
+    });
+  }
   if (!options_.services) return;
   services_.store().add_handler(
       [this](const kube::Change& change) { touch_service(kube::key_of(change.latest())); });
@@ -123,6 +136,11 @@ void NodeNetwork::watch() {
       if (slice) touch_service(service_key_of(*slice));
   });
   service_ranges_.store().add_handler([this](const kube::Change&) { touch(&Pending::routes); });
+}
+
+void NodeNetwork::set_virtual_ips(std::vector<std::string> addresses) {
+  virtual_ips_ = std::move(addresses);
+  touch(&Pending::policies);
 }
 
 void NodeNetwork::touch(bool Pending::* what) {
@@ -476,7 +494,11 @@ Task<Result<>> NodeNetwork::sync(Pending* work) {
   Tables::Update update{.frontends = std::move(work->host_ports),
                         .check = work->check,
                         .new_addresses = std::move(work->new_addresses)};
-  if (work->policies && options_.policies) update.policies = policies_.input(pods_);
+  if (work->policies && options_.policies) {
+    update.policies = policies_.input(pods_);
+    update.policies->api = api_addresses(services_.store().get(api_service_key).get(),
+                                         slices_.store().get(api_service_key).get(), virtual_ips_);
+  }
   if (update.policies && update.policies->has_quarantined) pending_.policies = true;
   if (work->routes || work->check || work->node_rules) {
     update.node = node_rules_input();

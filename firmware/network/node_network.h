@@ -48,6 +48,9 @@ class NodeNetwork final : public PodNetwork {
   Task<Result<std::vector<std::string>>> name_servers() override;
   void resume() override { resumed_.notify(); }
 
+  /// Policies may name the API by these addresses. Each may have a prefix length.
+  void set_virtual_ips(std::vector<std::string> addresses);
+
   kube::Informer& nodes() { return nodes_; }
   const Peers& peers() const { return peers_; }
 
@@ -98,6 +101,7 @@ class NodeNetwork final : public PodNetwork {
   void report(std::string_view what, const Result<>& outcome, std::string& last);
 
   Options options_;
+  std::vector<std::string> virtual_ips_;
   os::World world_;
   NetworkMachine machine_;
   Logger log_;

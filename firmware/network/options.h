@@ -23,6 +23,8 @@ struct Options {
   bool policies = true;               // likewise
   bool dns = true;                    // likewise
   int dns_queries_per_second = 2000;  // of one pod
+  std::vector<std::string> dns_forward_zones = {};  // as written; kube/dns/settings.h reads them
+  std::vector<std::string> dns_hosts = {};          // likewise
   Tunnel tunnel = Tunnel::automatic;
   std::string cni_conf_dir = "/etc/cni/net.d";
   std::vector<std::string> cni_bin_dir = {"/opt/cni/bin", "/usr/lib/cni"};

@@ -4,7 +4,7 @@ tripod_library(node_config COLD
     config/board_settings.cpp config/config.cpp config/contradictions.cpp config/keys.cpp config/plausible.cpp
     config/backup.cpp config/registries.cpp config/smb.cpp config/stored_data.cpp
           config/update_channel.cpp
-  DEPS tripod_alerts tripod_base tripod_boards tripod_controllers tripod_https tripod_ini tripod_kube
+  DEPS tripod_alerts tripod_base tripod_boards tripod_controllers tripod_https tripod_ini tripod_kube tripod_kube_dns
        tripod_kubelet_thresholds tripod_linux)
 
 tripod_library(node COLD

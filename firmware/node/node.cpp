@@ -635,6 +635,7 @@ Result<> Node::start_balancer() {
 void Node::share(std::vector<std::string> addresses) {
   Parts& p = *parts_;
   p.config.balancer.virtual_ip = std::move(addresses);
+  if (p.pods) p.pods->network().set_virtual_ips(p.config.balancer.virtual_ip);
   if (p.renewal) p.renewal->look_soon();
 }
 
@@ -653,6 +654,10 @@ Task<Result<>> Node::start_kubelet() {
   }
   p.pods = CO_TRY(PodRole::create(p.config, *p.pod_machine, p.world, std::move(api), p.metrics,
                                   p.prefer_chacha20));
+  // A worker knows the virtual IP only as its API server.
+  const auto server = parse_endpoint(p.config.kubelet.api_server);
+  p.pods->network().set_virtual_ips(p.worker && server ? std::vector{server->host}
+                                                       : p.config.balancer.virtual_ip);
   p.pods_http = p.serve(p.pods->door(), "kubelet", accept_with(p.world, p.pods->context(), &p.door),
                         api_caller);
   const kubelet::Options options = kubelet_options(p.config);

@@ -54,9 +54,10 @@ std::optional<Message> read_answer(const Message& query, BytesView bytes) {
 
 }  // namespace
 
-Forwarder::Forwarder(std::string resolv_conf, os::World world, os::Datagrams& datagrams,
-                     metrics::Registry& metrics)
+Forwarder::Forwarder(std::string resolv_conf, kube::ForwardZones zones, os::World world,
+                     os::Datagrams& datagrams, metrics::Registry& metrics)
     : resolv_conf_(std::move(resolv_conf)),
+      zones_(std::move(zones)),
       world_(world),
       datagrams_(datagrams),
       logger_(world.log, "network.dns"),
@@ -76,18 +77,28 @@ void Forwarder::refresh_servers() {
   refresh_at_ = world_.clock.now() + refresh_interval;
   const auto text = world_.storage.read_file(resolv_conf_, resolv_conf_bytes_max);
   std::vector<std::string> servers = dns::ResolvConf::parse(text.value_or("")).nameservers;
-  std::erase_if(servers,
-                [&](const std::string& ip) { return std::ranges::contains(own_addresses_, ip); });
-  if (servers == servers_) return;
+  std::erase_if(servers, [&](const std::string& ip) { return is_own({ip, dns::port}); });
+  if (servers == listed_servers_) return;
   if (servers.empty()) {
     logger_.warn(
         "pods cannot resolve names outside the cluster: the board has no name server; expected one "
         "in the file, or in [board] nameservers",
         LogField("file", resolv_conf_));
   }
-  servers_ = std::move(servers);
-  first_server_.clear();
+  default_servers_.clear();
+  for (const std::string& ip : servers) default_servers_.push_back({ip, dns::port});
+  listed_servers_ = std::move(servers);
   cache_.clear();
+}
+
+bool Forwarder::is_own(const os::Address& server) const {
+  return server.port == dns::port && std::ranges::contains(own_addresses_, server.ip);
+}
+
+std::vector<os::Address>& Forwarder::servers_for(std::string_view name) {
+  if (std::vector<os::Address>* servers = zones_.find(name)) return *servers;
+  refresh_servers();
+  return default_servers_;
 }
 
 std::optional<Message> Forwarder::cached(const Message& query) {
@@ -121,9 +132,9 @@ Task<Result<Message>> Forwarder::ask(Message query) {
 }
 
 Task<Result<Message>> Forwarder::ask_in_turn(Message query) {
-  refresh_servers();
-  std::vector<std::string> queue = *servers_;  // the servers that have not failed, the next first
-  std::ranges::rotate(queue, std::ranges::find(queue, first_server_));
+  std::vector<os::Address>& servers = servers_for(query.questions.front().name);
+  std::vector<os::Address> queue = servers;  // the servers that have not failed, the next first
+  std::erase_if(queue, [this](const os::Address& server) { return is_own(server); });
   const MonotonicTime deadline = world_.clock.now() + exchange_timeout;
   async::Channel<Outcome> outcomes(attempts_max);
   async::ChildScope attempts(co_await async::current_scope());
@@ -143,7 +154,7 @@ Task<Result<Message>> Forwarder::ask_in_turn(Message query) {
       // A lost datagram must not cost a validating client its signatures (RFC 6891, 6.2.2).
       if (!wants_dnssec(query)) query.edns.reset();
     } else if (outcome->answer && is_conclusive(*outcome->answer)) {
-      first_server_ = std::move(outcome->server);
+      std::ranges::rotate(servers, std::ranges::find(servers, outcome->server));
       answer = std::move(outcome->answer);
     } else {
       std::erase(queue, outcome->server);
@@ -155,9 +166,9 @@ Task<Result<Message>> Forwarder::ask_in_turn(Message query) {
   co_return answer;
 }
 
-Task<void> Forwarder::attempt(std::string server, Message query,
+Task<void> Forwarder::attempt(os::Address server, Message query,
                               async::Channel<Outcome>* outcomes) {
-  auto answer = co_await ask_server({server, dns::port}, std::move(query));
+  auto answer = co_await ask_server(server, std::move(query));
   const bool had_room = outcomes->try_push({std::move(server), std::move(answer)});
   CHECK(had_room);
 }

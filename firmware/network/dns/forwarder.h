@@ -1,5 +1,6 @@
 #pragma once
-// Asks the board's name servers (/etc/resolv.conf) and caches what they say.
+// Asks the board's name servers (/etc/resolv.conf), or those of a forwarded zone, and caches what
+// they say. A name in such a zone is never sent to other servers.
 //
 // Against forged answers (RFC 5452): each attempt has a socket with a random port and a random id,
 // the answer must repeat the question, and equal questions share one exchange. The sharing also
@@ -13,6 +14,7 @@
 #include <map>
 #include <memory>
 
+#include "firmware/kube/dns/settings.h"
 #include "firmware/network/dns/cache.h"
 #include "platform/async/sync.h"
 #include "platform/base/metrics.h"
@@ -30,8 +32,8 @@ class Forwarder {
   /// All attempts end before a client's resolver gives up, which is after 5 s.
   static constexpr Duration exchange_timeout = Milliseconds(4500);
 
-  Forwarder(std::string resolv_conf, os::World world, os::Datagrams& datagrams,
-            metrics::Registry& metrics);
+  Forwarder(std::string resolv_conf, kube::ForwardZones zones, os::World world,
+            os::Datagrams& datagrams, metrics::Registry& metrics);
 
   /// Name servers at these addresses are this server itself, and are never asked.
   void set_own_addresses(std::vector<std::string> ips);
@@ -43,24 +45,28 @@ class Forwarder {
 
  private:
   struct Outcome {
-    std::string server;
+    os::Address server;
     Result<dns::Message> answer;
   };
 
   void refresh_servers();
+  bool is_own(const os::Address& server) const;
+  /// The one that answered last comes first.
+  std::vector<os::Address>& servers_for(std::string_view name);
   Task<Result<dns::Message>> ask_in_turn(dns::Message query);
-  Task<void> attempt(std::string server, dns::Message query, async::Channel<Outcome>* outcomes);
+  Task<void> attempt(os::Address server, dns::Message query, async::Channel<Outcome>* outcomes);
   Task<Result<dns::Message>> ask_server(os::Address server, dns::Message query);
   Task<Result<dns::Message>> ask_by_udp(os::Address server, dns::Message query);
   Task<Result<dns::Message>> ask_by_tcp(os::Address server, dns::Message query);
 
   std::string resolv_conf_;  // the path
+  kube::ForwardZones zones_;
   os::World world_;
   os::Datagrams& datagrams_;
   Logger logger_;
   std::vector<std::string> own_addresses_;
-  std::optional<std::vector<std::string>> servers_;
-  std::string first_server_;  // the one that answered last
+  std::optional<std::vector<std::string>> listed_servers_;  // in the order of the file
+  std::vector<os::Address> default_servers_;
   MonotonicTime refresh_at_;
   AnswerCache cache_;
   std::map<std::string, std::vector<async::Oneshot<dns::Message>>> exchanges_;  // who else waits

@@ -80,7 +80,7 @@ struct DnsServer::Reply {
   void take(ZoneAnswer own) {
     message.authoritative = own.rcode != Rcode::refused;
     message.rcode = own.rcode;
-    message.answers = std::move(own.answers);
+    std::ranges::move(own.answers, std::back_inserter(message.answers));
     message.authorities = std::move(own.authorities);
     message.additionals = std::move(own.additionals);
   }
@@ -118,11 +118,12 @@ DnsServer::DnsServer(const Options& options, Cluster cluster, os::World world,
       logger_(world.log, "network.dns"),
       has_synced_(std::move(cluster.has_synced)),
       zone_(options.cluster_domain, cluster.services, cluster.slices, cluster.namespaces),
+      fixed_hosts_(options.hosts),
       pods_{.limits = QueryLimits(options.queries_per_second), .connections = {16, 128}},
       lan_{.is_for_lan = true,
            .limits = QueryLimits(lan_queries_per_second),
            .connections = {16, 64}},
-      forwarder_(options.resolv_conf, world, datagrams, metrics),
+      forwarder_(options.resolv_conf, options.forward_zones, world, datagrams, metrics),
       dropped_strangers_(dropped(metrics, "stranger")),
       dropped_over_limit_(dropped(metrics, "limit")) {}
 
@@ -272,30 +273,26 @@ std::optional<DnsServer::Reply> DnsServer::begin(Listeners& listeners, const std
 
 void DnsServer::look_up(const std::string& client, Reply& reply) {
   Message& message = reply.message;
-  const dns::Question& question = message.questions.front();
-  if (!has_synced_() && zone_.contains(question.name)) {
-    message.rcode = Rcode::server_failure;
-    return;
-  }
-  auto own = zone_.answer(question);
-  if (!own && local_hosts_ != nullptr) own = answer_local_host(*local_hosts_, question);
-  if (!own || !own->continues_at.empty()) {
-    reply.to_forward = message;
-    if (own) reply.to_forward->questions.front().name = std::move(own->continues_at);
-  }
-  if (own) {
-    reply.limits->charge(client, own->endpoints / endpoints_per_query, world_.clock.now());
-    reply.take(std::move(*own));
-    rotate_addresses(message.answers, message.id);
-  }
-  if (!reply.to_forward) return;
-  if (own && local_hosts_ != nullptr) {  // an ExternalName may point to a local host
-    if (auto target = answer_local_host(*local_hosts_, reply.to_forward->questions.front())) {
-      return reply.complete(
-          {.answers = std::move(target->answers), .authorities = std::move(target->authorities)},
-          Source::cluster);
+  dns::Question question = message.questions.front();
+  // An ExternalName and a fixed host may point to each other.
+  for (int aliases = 0;; ++aliases) {
+    if (aliases > kube::FixedHosts::aliases_max ||
+        (!has_synced_() && zone_.contains(question.name))) {
+      message.rcode = Rcode::server_failure;
+      message.answers.clear();
+      return;
     }
+    auto own = zone_.answer(question);
+    if (!own) own = answer_fixed_host(fixed_hosts_, question);
+    if (!own && local_hosts_ != nullptr) own = answer_local_host(*local_hosts_, question);
+    if (!own) break;
+    reply.limits->charge(client, own->endpoints / endpoints_per_query, world_.clock.now());
+    question.name = std::move(own->continues_at);
+    reply.take(std::move(*own));
+    if (question.name.empty()) return rotate_addresses(message.answers, message.id);
   }
+  reply.to_forward = message;
+  reply.to_forward->questions.front() = std::move(question);
   if (auto cached = forwarder_.cached(*reply.to_forward)) {
     reply.complete(std::move(*cached), Source::cache);
   }

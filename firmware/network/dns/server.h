@@ -1,7 +1,7 @@
 #pragma once
 // The DNS server of a node: UDP and TCP, for this node and its pods. Names of the
-// cluster come from the informers' stores, also while the API is away; all others from the board's
-// name servers. Strangers, and clients over their limit, get no answer at all.
+// cluster come from the informers' stores, also while the API is away; all others from the settings
+// or other name servers. Strangers, and clients over their limit, get no answer at all.
 //
 // It also has listeners for the LAN, with limits of their own. Those answer everybody, but only for
 // home.arpa, and never ask another server.
@@ -28,6 +28,8 @@ class DnsServer {
     std::string cluster_domain = "cluster.local";
     std::string resolv_conf = "/etc/resolv.conf";
     int queries_per_second = 2000;  // of one client
+    kube::ForwardZones forward_zones = {};
+    kube::FixedHosts hosts = {};
   };
   /// The stores must be empty: they get indexes.
   struct Cluster {
@@ -104,6 +106,7 @@ class DnsServer {
   Logger logger_;
   std::function<bool()> has_synced_;
   ClusterZone zone_;
+  kube::FixedHosts fixed_hosts_;
   std::vector<kube::Cidr> clients_;
   const kube::LocalHostTable* local_hosts_ = nullptr;
   Listeners pods_;

@@ -109,6 +109,7 @@ class Compiler {
       if (!spend(rule_steps)) break;
       add_rule(rule, name_space, direction, std::format("{}/_{}", chain, ++number), rules);
     }
+    if (direction.peer == Field::destination && steps_ <= steps_max_) add_api_rules(policy, rules);
     // The work of one that does not fit counts, too.
     budget_.set(name_space, chain, std::min(steps_, steps_max_) / steps_per_unit);
     if (steps_ > steps_max_) return false;
@@ -116,6 +117,20 @@ class Compiler {
     out_.sets.merge(draft_.sets);
     for (const Bytes& address : selected) isolated[address].push_back({filter::Jump{chain}});
     return true;
+  }
+
+  /// At most one rule for each API server.
+  void add_api_rules(const json::Value& policy, std::vector<filter::Rule>& rules) {
+    std::set<Bytes> servers;
+    for (const json::Value& rule : items_of(policy, "spec", "egress")) {
+      for (const kube::Cidr& server : api_servers_opened_by(rule, input_.api))
+        if (family_of(server) == family_) servers.insert(bytes_of(server));
+    }
+    if (!spend(servers.size() * rule_steps)) return;
+    const std::uint16_t port = input_.api.server_port;
+    for (const Bytes& server : servers)
+      rules.push_back({filter::InRange{Field::destination, server, server}, has_protocol(tcp),
+                       has_port(port, port), Do::accept});
   }
 
   /// Null: there is one of that name already, or no step is left.

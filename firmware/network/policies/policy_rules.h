@@ -9,6 +9,7 @@
 #include "firmware/kube/client/objects.h"
 #include "firmware/kube/match/labels.h"
 #include "firmware/network/filter/ruleset.h"
+#include "firmware/network/policies/api_access.h"
 
 namespace tripod::kube {
 struct Quarantine;
@@ -54,6 +55,7 @@ struct PolicyInput {
   std::map<std::string, kube::Labels> namespaces = {};
   const kube::Quarantine* quarantine = nullptr;  // records which policy is being compiled
   bool has_quarantined = false;  // a policy is here without its rules, and so allows nothing
+  ApiAddresses api = {};
 };
 
 /// Making the rules of this policy, as the quarantine names it.

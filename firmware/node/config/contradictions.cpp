@@ -8,6 +8,7 @@
 #include "firmware/controllers/addresses/address_pool.h"
 #include "firmware/controllers/nodes/pod_ranges.h"
 #include "firmware/kube/bootstrap/token.h"
+#include "firmware/kube/dns/settings.h"
 #include "firmware/kube/values/quantity.h"
 #include "firmware/kubelet/guard/thresholds.h"
 #include "firmware/kubelet/pods/sysctls.h"
@@ -48,6 +49,7 @@ class Checker {
     check_election(config_.controller_manager.leader_election);
     check_election(config_.scheduler.leader_election);
     check_controllers();
+    check_dns();
     check_alerts();
     check_outgoing();
     if (const std::string& channel = config_.update.channel; !channel.empty()) {
@@ -314,6 +316,19 @@ class Checker {
       wrong(&options.local_volume_dir,
             "expected an absolute path, for example /var/lib/tripod/volumes");
     check_load_balancer_pool();
+  }
+
+  void check_dns() {
+    const network::Options& options = config_.network;
+    const std::string& domain = config_.kubelet.options.cluster_domain;
+    if (const auto zones = kube::ForwardZones::parse(options.dns_forward_zones, domain); !zones)
+      wrong(&options.dns_forward_zones, zones.error().message);
+    if (const auto hosts = kube::FixedHosts::parse(options.dns_hosts, domain); !hosts)
+      wrong(&options.dns_hosts, hosts.error().message);
+    for (const auto* items : {&options.dns_forward_zones, &options.dns_hosts}) {
+      if (!options.dns && !items->empty())
+        wrong(items, "is for the built-in DNS server, and [network] dns is false");
+    }
   }
 
   void check_load_balancer_pool() {

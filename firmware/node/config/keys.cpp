@@ -305,6 +305,8 @@ constexpr ini::Setting keys[] = {
     {"network", "dns", AT(network.dns), Kind::boolean, "true"},
     {"network", "dns-queries-per-second", AT(network.dns_queries_per_second), Kind::integer, "2000",
      100, 1'000'000},
+    {"network", "dns-forward-zones", AT(network.dns_forward_zones), Kind::list, ""},
+    {"network", "dns-hosts", AT(network.dns_hosts), Kind::list, ""},
     {"network", "tunnel", AT(network.tunnel), Kind::text, "auto", 0, 0, "auto|always"},
     {"network", "cni-conf-dir", AT(network.cni_conf_dir), Kind::path, "/etc/cni/net.d"},
     {"network", "cni-bin-dir", AT(network.cni_bin_dir), Kind::list, "/opt/cni/bin, /usr/lib/cni"},

@@ -1,6 +1,7 @@
 add_subdirectory(operations)
 add_subdirectory(etcd)
 add_subdirectory(kube)
+add_subdirectory(kube/dns)
 add_subdirectory(kubelet/images)
 add_subdirectory(alerts)
 add_subdirectory(apps)

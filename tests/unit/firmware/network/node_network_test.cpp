@@ -711,5 +711,21 @@ TEST(PodAddresses, each_has_its_turn) {
   EXPECT_EQ(next(), "all addresses of the node's range 10.244.1.0/29 are taken");
 }
 
+TEST_F(NodeNetworkTest, a_rule_for_the_api_opens_its_servers_and_nothing_else) {
+  const std::string ip = attach("web");
+  api.put("networkpolicies", document(R"({"metadata":{"name":"api","namespace":"default"},
+      "spec":{"policyTypes":["Egress"],"egress":[{"ports":[{"port":443}]}]}})"));
+  service({endpoint("192.168.1.66", "")}, R"({"metadata":{"name":"kubernetes"}})");
+  EXPECT_EQ(send(ip, "192.168.1.66", 8080), "dropped") << "the slice is not the servers' own";
+  api.put("endpointslices", document(R"({"metadata":{"name":"kubernetes","namespace":"default"},
+      "ports":[{"port":6444}],"endpoints":[{"addresses":["192.168.1.12"]}]})"));
+  settle();
+  EXPECT_EQ(send(ip, "192.168.1.12", 6444), "192.168.1.12:6444 masqueraded");
+  EXPECT_EQ(send(ip, "192.168.1.12", 6445), "dropped");
+  EXPECT_EQ(send(ip, laptop, 6444), "dropped");
+  protocol = udp;
+  EXPECT_EQ(send(ip, "192.168.1.12", 6444), "dropped");
+}
+
 }  // namespace
 }  // namespace tripod::network

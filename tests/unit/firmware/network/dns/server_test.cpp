@@ -107,7 +107,17 @@ struct DnsServerTest : testing::Test, DnsStores {
   std::uint16_t port = 53;  // that send() asks
   kube::LocalHostTable local_hosts{
       .hosts = {{.host = "notes.home.arpa", .addresses = {"1.2.3.4"}}}};
-  DnsServer server{{.queries_per_second = 1000},
+  const std::vector<std::string> zones{"corp=192.168.1.9", "corp=192.168.1.1:5353",
+                                       "self=10.244.0.1"};
+  const std::vector<std::string> hosts{"nas.lan=10.0.0.5",
+                                       "nas.lan=fd00::5",
+                                       "*.lan=10.0.0.6",
+                                       "out.lan=example.org",
+                                       "shop.lan=web.shop.svc.cluster.local",
+                                       "loop.lan=loop.shop.svc.cluster.local"};
+  DnsServer server{{.queries_per_second = 1000,
+                    .forward_zones = *kube::ForwardZones::parse(zones, "cluster.local"),
+                    .hosts = *kube::FixedHosts::parse(hosts, "cluster.local")},
                    {services, slices, namespaces, [this] { return synced; }},
                    node.world(),
                    datagrams,
@@ -347,6 +357,41 @@ TEST(AnswerCache, keeps_what_was_asked_for_last) {
   EXPECT_LE(cache.bytes(), AnswerCache::bytes_max);
   EXPECT_FALSE(cache.get("1", now));
   EXPECT_TRUE(cache.get("4999", now));
+}
+
+TEST_F(DnsServerTest, a_forwarded_zone_goes_only_to_its_own_servers) {
+  for (const char* name : {"a.corp", "a.self"})
+    EXPECT_EQ(ask(query_for(name)).rcode, Rcode::server_failure);
+  std::unique_ptr<os::DatagramSocket> second;
+  second = *datagrams.listen({router, 5353}, [&](const os::Address& from, BytesView bytes) {
+    second->send(from, dns::encode(answer_to(*dns::decode(bytes), 2)));
+  });
+  EXPECT_EQ(addresses("a.CORP"), "1.2.3.1 | 1.2.3.2");
+  EXPECT_TRUE(asked.empty());
+  EXPECT_EQ(addresses("acorp"), "1.2.3.1");
+}
+
+TEST_F(DnsServerTest, fixed_hosts_have_addresses_pointers_and_aliases) {
+  const auto records = [&](std::string name, dns::Type type) {
+    Message query = query_for(std::move(name));
+    query.questions[0].type = type;
+    return text_of(ask(query).answers);
+  };
+  external("nas", "nas.lan");
+  external("loop", "loop.lan");
+  EXPECT_EQ(addresses("NAS.lan"), "10.0.0.5");
+  EXPECT_EQ(records("nas.lan", dns::Type::aaaa), "fd00::5");
+  EXPECT_EQ(records("5.0.0.10.in-addr.arpa", dns::Type::ptr), "nas.lan");
+  EXPECT_EQ(addresses("a.b.lan"), "10.0.0.6");
+  EXPECT_EQ(records("a.b.lan", dns::Type::aaaa), "");
+  EXPECT_EQ(addresses("shop.lan"), "10.96.0.5 | web.shop.svc.cluster.local");
+  EXPECT_EQ(addresses("nas.shop.svc.cluster.local"), "10.0.0.5 | nas.lan");
+  EXPECT_EQ(ask(query_for("loop.lan")).rcode, Rcode::server_failure);
+  EXPECT_TRUE(asked.empty());
+  EXPECT_EQ(addresses("out.lan"), "1.2.3.1 | example.org");
+  EXPECT_EQ(addresses("lan"), "1.2.3.1");
+  records("_acme-challenge.lan", dns::Type::txt);
+  EXPECT_EQ(asked.back().questions[0].type, dns::Type::txt);
 }
 
 }  // namespace
