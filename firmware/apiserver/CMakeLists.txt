@@ -1,6 +1,6 @@
 tripod_library(admission COLD
   SOURCES
-    admission/plugins/events.cpp admission/plugins/local_names.cpp
+    admission/plugins/events.cpp admission/plugins/local_names.cpp admission/plugins/traefik_rule.cpp
     admission/plugins/certificates.cpp admission/plugins/limits.cpp admission/plugins/namespace.cpp
     admission/plugins/node_references.cpp
     admission/plugins/node_restriction.cpp admission/plugins/pods.cpp admission/plugins/quota.cpp
@@ -38,6 +38,7 @@ tripod_library(apiserver
     auth/tokens/legacy auth/tokens/requests auth/tokens/static auth/tokens/tokens
     bootstrap cluster_documents custom/ default_roles discovery/ doors/ fairness/defaults health identity_lease
     kinds/api_service kinds/autoscaler kinds/certificate kinds/definition kinds/namespace kinds/reviews kinds/secret
+    kinds/config_map
     kinds/service kinds/storage kinds/workloads printers/ resources/components resources/encryption resources/eviction
     resources/messages
     resources/rewrite resources/subresources usage/ version watch_cache/direct_watch
@@ -62,7 +63,7 @@ tripod_library(apiserver
     fairness/defaults.cpp fairness/fairness.cpp fairness/levels.cpp fairness/schemas.cpp
     answer/encoding.cpp health.cpp heavy_writes.cpp cluster_documents.cpp
     kinds/api_service.cpp kinds/autoscaler.cpp kinds/certificate.cpp kinds/definition.cpp kinds/event.cpp
-    kinds/namespace.cpp kinds/pod.cpp kinds/reviews.cpp
+    kinds/config_map.cpp kinds/namespace.cpp kinds/pod.cpp kinds/reviews.cpp
     kinds/rows.cpp kinds/secret.cpp kinds/service.cpp kinds/storage.cpp kinds/workloads.cpp
     answer/negotiate.cpp
     printers/cells.cpp printers/cluster.cpp printers/format.cpp printers/jobs.cpp
@@ -84,5 +85,6 @@ tripod_library(apiserver
     watch_cache/event.cpp watch_cache/feed.cpp
     watch_cache/label_index.cpp watch_cache/object.cpp watch_cache/recent_events.cpp watch_cache/watcher.cpp
     watch_cache/watchers.cpp
-  DEPS tripod_admission tripod_kube tripod_http tripod_https tripod_tls tripod_pki tripod_spdy tripod_websocket
+  DEPS tripod_admission tripod_kube_dns
+    tripod_kube tripod_http tripod_https tripod_tls tripod_pki tripod_spdy tripod_websocket
        tripod_async tripod_os tripod_base tripod_json tripod_yaml)

@@ -4,6 +4,7 @@ import json
 
 from harness import tripod_cluster
 from local_hosts import TABLE, ingress, owners
+from traefik_kinds import definition, traefik_object
 
 BOARDS = 1
 OVERRIDES = {("ingress", "local-names"): "true"}
@@ -85,6 +86,26 @@ def test_a_gateway_route_cannot_name_the_host_of_others(t):
     for host in ("wiki.local", "*.wiki.home.arpa"):
         assert f"belongs to the namespace {first}" in refusal(t, second, route | {"spec": {"hostnames": [host]}})
     refusal(t, second, route | {"spec": {"hostnames": ["*.arpa"]}})
+
+
+def test_a_route_of_traefik_cannot_take_the_host_of_others(t):
+    def route(match: str, kind: str = "IngressRoute", **more: int) -> dict:
+        return traefik_object(kind, "git", routes=[{"match": match, **more}])
+    first, second = t.namespace(), t.namespace()
+    apply(t, first, ingress("git", "git.local"))
+    for kind, match in (("IngressRoute", "Host(`git.local`)"), ("IngressRouteTCP", "HostSNI(`git.local`)")):
+        apply(t, first, definition(kind))
+        assert not t.eventually("the kind is served", lambda: apply(t, first, route(match, kind))).err
+        assert f"belongs to the namespace {first}" in refusal(t, second, route(match, kind))
+    for match in ('Path(`/`) && (Host(`a.test`) ||\n host ("GIT.local."))', "Host(`a.test`, `git.local`)"):
+        assert f"belongs to the namespace {first}" in refusal(t, second, route(match))
+    for match in ("HostRegexp(`.+`)", "Host(`a.test`) || PathPrefix(`/`)", "!Host(`a.test`)", 'Host("git.loca\\x6c")', "Host(`*`)"):
+        assert "priority from 1 to 14" in apply(t, second, route(match)).err
+    assert "priority from 1 to 14" in apply(t, second, route("PathPrefix(`/`)", priority=100)).err
+    for allowed in (route("HostRegexp(`.+`)", priority=1), route("PathPrefix(`/a`)"),
+                    route("Host(`a.test`) && (Path(`/a`) || !Host(`git.local`))", priority=100)):
+        assert not apply(t, second, allowed).err
+    assert "only if an Ingress has it" in apply(t, second, route("Host(`free.local`)")).err
 
 
 def test_what_was_stored_with_the_setting_off_stays_editable(t):

@@ -7,6 +7,7 @@
 #include <array>
 
 #include "firmware/apiserver/kinds/columns.h"
+#include "firmware/apiserver/kinds/config_map.h"
 #include "firmware/apiserver/kinds/rows/cluster.h"
 #include "firmware/apiserver/kinds/rows/extensions.h"
 #include "firmware/apiserver/kinds/rows/reviews.h"
@@ -118,7 +119,8 @@ constexpr std::array first_core{
              .short_names = short_configmaps,
              .storage_prefix = "/registry/configmaps/",
              .columns = columns::config_map,
-             .cells = printers::config_map},
+             .cells = printers::config_map,
+             .warn = kinds::warn_of_config_map},
     Resource{.kind = {"", "v1", "Endpoints"},
              .plural = "endpoints",
              .singular = "endpoints",

@@ -5,6 +5,7 @@
 #include <format>
 
 #include "firmware/apiserver/admission/plugins/plugins.h"
+#include "firmware/apiserver/admission/plugins/traefik_rule.h"
 #include "firmware/kube/host_claims.h"
 #include "firmware/kube/object.h"
 #include "platform/base/text.h"
@@ -14,6 +15,9 @@ namespace tripod::apiserver::admission {
 namespace {
 
 constexpr kube::GroupResource ingress_resource{"networking.k8s.io", "ingresses"};
+constexpr kube::GroupResource traefik_http_routes{"traefik.io", "ingressroutes"};
+constexpr kube::GroupResource traefik_tcp_routes{"traefik.io", "ingressroutetcps"};
+constexpr auto shortest_rule = std::ssize(std::string_view("Host(`a.local`)"));
 constexpr std::size_t host_warnings_max = 8;
 
 bool is_gateway_route(const Write& write) {
@@ -29,7 +33,11 @@ std::vector<std::string> routed_hosts(const Write& write, const json::Value& obj
   std::vector<std::string> hosts;
   for (const json::Value& host : json::items_of(object, "spec", "hostnames"))
     hosts.push_back(lower(json::as_string(host)));
+  for (const json::Value& route : json::items_of(object, "spec", "routes"))
+    std::ranges::move(parse_traefik_rule(json::get_string(route, "match")).hosts,
+                      std::back_inserter(hosts));
   std::ranges::sort(hosts);
+  hosts.erase(std::ranges::unique(hosts).begin(), hosts.end());
   return hosts;
 }
 
@@ -38,7 +46,6 @@ std::vector<std::string> routed_hosts(const Write& write, const json::Value& obj
 std::string why_it_outranks_hosts(const json::Value& ingress) {
   constexpr std::string_view priority = "traefik.ingress.kubernetes.io/router.priority";
   constexpr std::string_view matcher = "traefik.ingress.kubernetes.io/router.pathmatcher";
-  constexpr auto shortest_rule = std::ssize(std::string_view("Host(`a.local`)"));
   const auto has_host = [](const json::Value& rule) {
     return !json::get_string(rule, "host").empty();
   };
@@ -59,6 +66,21 @@ std::string why_it_outranks_hosts(const json::Value& ingress) {
       "a rule without a host can take the requests for the local names of other namespaces if "
       "Traefik's router.priority is above {} or its router.pathmatcher is a pattern",
       shortest_rule - 1);
+}
+
+/// The same for an IngressRoute. Without a priority, that of a route is the length of its rule.
+std::string why_route_outranks_hosts(const json::Value& object) {
+  for (const json::Value& route : json::items_of(object, "spec", "routes")) {
+    const TraefikRule rule = parse_traefik_rule(json::get_string(route, "match"));
+    const std::int64_t priority = json::get_int(route, "priority").value_or(0);
+    if (rule.is_limited_to_hosts || (priority == 0 ? rule.is_plain_path : priority < shortest_rule))
+      continue;
+    return std::format(
+        "a rule that Host() does not limit can take the requests for the local names of other "
+        "namespaces unless its route has a priority from 1 to {}",
+        shortest_rule - 1);
+  }
+  return "";
 }
 
 kube::LocalHostTable published_host_table(Cluster& cluster) {
@@ -113,7 +135,7 @@ kube::Outcome<> check_host_owners(Write& write, std::vector<std::string> hosts,
   for (const std::string& host : hosts) {
     std::string objection = host_objection(write, table, host);
     if (objection.empty()) {
-      if (is_gateway_route(write) && table.match(host) == nullptr)
+      if (!write.is_of(ingress_resource) && table.match(host) == nullptr)
         warnings.push_back(std::format("the host {} is announced only if an Ingress has it", host));
       if (table.find(host) != nullptr) continue;
       // It counts against the limit of the next one.
@@ -136,7 +158,9 @@ kube::Outcome<> check_host_owners(Write& write, std::vector<std::string> hosts,
 
 kube::Outcome<> check_local_names(Write& write) {
   const bool is_ingress = write.is_of(ingress_resource);
-  if (write.operation == Operation::remove || !(is_ingress || is_gateway_route(write))) return {};
+  const bool is_route = is_gateway_route(write) || write.is_of(traefik_http_routes) ||
+                        write.is_of(traefik_tcp_routes);
+  if (write.operation == Operation::remove || !(is_ingress || is_route)) return {};
   std::vector<std::string> hosts = routed_hosts(write, write.object);
   std::vector<std::string> warnings;
   for (const std::string& host : hosts) {
@@ -154,6 +178,11 @@ kube::Outcome<> check_local_names(Write& write) {
       if (!write.old || why_it_outranks_hosts(*write.old).empty())
         return write.refuse(why + "; give the rule a host");
       warnings.push_back(std::move(why));
+    }
+    // Only a warning: such rules are common, and the role `edit` cannot write IngressRoutes.
+    if (write.is_of(traefik_http_routes)) {
+      if (std::string why = why_route_outranks_hosts(write.object); !why.empty())
+        warnings.push_back(std::move(why));
     }
     TRY(check_host_owners(write, std::move(hosts), warnings));
   }
