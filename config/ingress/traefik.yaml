@@ -34,6 +34,10 @@ rules:
 - apiGroups: [gateway.networking.k8s.io]
   resources: [backendtlspolicies/status, gatewayclasses/status, gateways/status, grpcroutes/status, httproutes/status, tlsroutes/status]
   verbs: [update]
+- apiGroups: [traefik.io]
+  resources: [ingressroutes, ingressroutetcps, ingressrouteudps, middlewares, middlewaretcps, serverstransports, serverstransporttcps,
+              tlsoptions, tlsstores, traefikservices]
+  verbs: [get, list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
@@ -79,7 +83,13 @@ kind: DaemonSet
 metadata:
   name: traefik
   namespace: ingress
+  annotations:
+    # The boards turn on Traefik's own kinds once they are defined, and annotate the Services that it must not reach by a cluster IP.
+    tripod.dev/adapt-traefik: "true"
 spec:
+  # The new pod comes first, so an update leaves no gap and does not wait for a board that is off.
+  updateStrategy:
+    rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
   selector:
     matchLabels:
       app.kubernetes.io/name: traefik
@@ -112,6 +122,7 @@ spec:
         - {name: TRAEFIK_PING_ENTRYPOINT, value: ping}
         - {name: TRAEFIK_GLOBAL_CHECKNEWVERSION, value: "false"}
         - {name: TRAEFIK_PROVIDERS_KUBERNETESINGRESS_INGRESSENDPOINT_PUBLISHEDSERVICE, value: ingress/traefik}
+        - {name: TRAEFIK_PROVIDERS_KUBERNETESINGRESS_ALLOWEXTERNALNAMESERVICES, value: "true"}
         # These two keep requests away from the pods of a dead board: see docs/ingress.md.
         - {name: TRAEFIK_PROVIDERS_KUBERNETESINGRESS_NATIVELBBYDEFAULT, value: "true"}
         - {name: TRAEFIK_SERVERSTRANSPORT_MAXIDLECONNSPERHOST, value: "-1"}

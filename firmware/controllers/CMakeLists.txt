@@ -1,7 +1,7 @@
 tripod_library(controllers COLD
   SOURCES
     addresses/address_pool.cpp addresses/dns_service.cpp addresses/load_balancers.cpp addresses/service_ranges.cpp
-    addresses/metallb.cpp ingress/traefik.cpp
+    addresses/metallb.cpp ingress/traefik.cpp ingress/traefik_adapter.cpp
     ingress/local_names.cpp
     admission/policy_types.cpp
     autoscaling/autoscaler.cpp autoscaling/behavior.cpp autoscaling/metrics.cpp autoscaling/replicas.cpp

@@ -19,6 +19,7 @@
 #include "firmware/controllers/ingress/certificates/controller.h"
 #include "firmware/controllers/ingress/local_names.h"
 #include "firmware/controllers/ingress/traefik.h"
+#include "firmware/controllers/ingress/traefik_adapter.h"
 #include "firmware/controllers/limits/disruption_budget.h"
 #include "firmware/controllers/limits/resource_quota.h"
 #include "firmware/controllers/migration/migrator.h"
@@ -155,6 +156,7 @@ class ControllerManager::Session {
       add<TraefikController>(TraefikController::Goal::installed);
     if (config.ingress.controller == "none")
       add<TraefikController>(TraefikController::Goal::removed);
+    add<TraefikAdapter>();
     if (config.ingress.has_local_names) add<LocalNameController>(config);
     if (!config.ingress.has_local_names) add<LocalNameRemover>();
     const auto pool = AddressPool::parse(config.load_balancer_pool);

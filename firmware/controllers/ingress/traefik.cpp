@@ -74,7 +74,27 @@ bool has_shipped_daemon_set(std::span<const TraefikObject> objects) {
          json::equal(*selector, *json::find(daemon_set.wanted, "spec", "selector"));
 }
 
+void keep_external_names_off(TraefikObject& object) {
+  if (traefik_variable(object.stored, traefik_external_names_variable) != "false") return;
+  json::Value& container =
+      json::ensure_array(object.wanted, {"spec", "template", "spec", "containers"}).at(0);
+  for (json::Value& variable : json::ensure_array(container, {"env"})) {
+    if (json::get_string(variable, "name") == traefik_external_names_variable)
+      json::set(variable, {"value"}, json::Value("false"));
+  }
+}
+
 }  // namespace
+
+std::string_view traefik_variable(const json::Value& daemon_set, std::string_view name) {
+  for (const json::Value& container :
+       json::items_of(daemon_set, "spec", "template", "spec", "containers")) {
+    if (json::get_string(container, "name") != "traefik") continue;
+    for (const json::Value& variable : json::items_of(container, "env"))
+      if (json::get_string(variable, "name") == name) return json::get_string(variable, "value");
+  }
+  return {};
+}
 
 std::vector<TraefikObject> traefik_objects(std::span<const json::Value> classes) {
   auto documents = yaml::parse_all(traefik_manifest);
@@ -103,7 +123,8 @@ std::vector<TraefikObject> traefik_objects(std::span<const json::Value> classes)
 Result<std::vector<TraefikObject>> traefik_objects_to_apply(
     std::span<const TraefikObject> objects) {
   std::vector<TraefikObject> outdated;
-  for (const TraefikObject& object : objects) {
+  for (TraefikObject object : objects) {
+    keep_external_names_off(object);
     const bool is_foreign = is_managed_by_tool(object.stored) ||
                             (applied_revision(object) == 0 && !has_shipped_daemon_set(objects));
     if (!object.stored.is_null() && object.resource != kube::resources::namespaces && is_foreign)
@@ -112,7 +133,7 @@ Result<std::vector<TraefikObject>> traefik_objects_to_apply(
                               object.resource.kind, kube::key_of(object.stored)));
     if (applied_revision(object) <= traefik_revision &&
         !has_all_fields(object.stored, object.wanted))
-      outdated.push_back(object);
+      outdated.push_back(std::move(object));
   }
   return outdated;
 }

@@ -12,7 +12,13 @@ namespace tripod::controllers {
 inline constexpr std::string_view traefik_revision_annotation = "tripod.dev/ingress-revision";
 /// Raise it with each change of the manifest. During an update, a board of the earlier release
 /// then leaves the newer objects alone.
-inline constexpr int traefik_revision = 1;
+inline constexpr int traefik_revision = 2;
+
+/// The one value of the manifest that the owner may change, to "false".
+inline constexpr std::string_view traefik_external_names_variable =
+    "TRAEFIK_PROVIDERS_KUBERNETESINGRESS_ALLOWEXTERNALNAMESERVICES";
+/// Of the container `traefik`. Empty if it is not set.
+std::string_view traefik_variable(const json::Value& daemon_set, std::string_view name);
 
 struct TraefikObject {
   kube::Resource resource;

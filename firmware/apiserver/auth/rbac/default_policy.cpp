@@ -444,6 +444,7 @@ bind tripod:workers tripod:workers group:system:nodes
 role tripod:controllers
 read patch update delete deletecollection; *; *
 create; core; configmaps endpoints endpoints/restricted events namespaces persistentvolumeclaims persistentvolumes pods pods/binding pods/eviction secrets serviceaccounts serviceaccounts/token services
+create; apiextensions.k8s.io; customresourcedefinitions
 create; apps; controllerrevisions replicasets
 create; authentication.k8s.io authorization.k8s.io; subjectaccessreviews tokenreviews
 create; batch; jobs

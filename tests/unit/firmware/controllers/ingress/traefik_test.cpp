@@ -39,7 +39,7 @@ struct TraefikTest : testing::Test {
 };
 
 TEST_F(TraefikTest, a_changed_manifest_needs_a_new_revision) {
-  const std::vector<std::string> digest_of_each_revision{"61731c17d692"};
+  const std::vector<std::string> digest_of_each_revision{"61731c17d692", "366f4c7f2e22"};
   std::string text;
   for (const TraefikObject& each : objects) text += json::serialize(each.wanted);
   EXPECT_EQ(std::ssize(digest_of_each_revision), traefik_revision);
@@ -110,6 +110,19 @@ TEST_F(TraefikTest, says_why_it_does_not_serve) {
   EXPECT_EQ(traefik_problem(objects), "Traefik's update has not reached all boards");
   json::set(stored("DaemonSet"), {"status", "updatedNumberScheduled"}, 3);
   EXPECT_EQ(traefik_problem(objects), "");
+}
+
+TEST_F(TraefikTest, external_names_stay_off_once_the_owner_has_turned_them_off) {
+  install();
+  for (json::Value& variable : json::ensure_array(container(), {"env"})) {
+    if (json::get_string(variable, "name") == traefik_external_names_variable)
+      json::set(variable, {"value"}, json::Value("false"));
+  }
+  EXPECT_EQ(to_apply(), "");
+  json::set(container(), {"image"}, json::Value("traefik:v2"));
+  EXPECT_EQ(traefik_variable(traefik_objects_to_apply(objects)->at(0).wanted,
+                             traefik_external_names_variable),
+            "false");
 }
 
 }  // namespace
