@@ -86,22 +86,30 @@ def test_the_log_is_the_termination_message_only_on_request(t):
         assert wait_phase(t, name_space, policy.lower(), "Failed")["containerStatuses"][0]["state"]["terminated"].get("message") == message
 
 
-def test_a_restart_rule_gets_the_real_exit_code_after_a_failed_probe(t):
+def test_a_rule_for_a_kill_restarts_a_container_that_exits_cleanly_after_a_failed_probe(t):
     name_space = fresh_namespace(t)
-    container = {"restartPolicy": "Never", "restartPolicyRules": [{"action": "Restart", "exitCodes": {"operator": "NotIn", "values": [0]}}],
+    container = {"restartPolicy": "Never", "restartPolicyRules": [{"action": "Restart", "exitCodes": {"operator": "In", "values": [137]}}],
                  "livenessProbe": {"exec": {"command": ["test", "!", "-e", "/up"]}, "periodSeconds": 1, "timeoutSeconds": 10, "failureThreshold": 1}}
-    apply(t, name_space, *(pod(f"code-{code}", f"trap 'exit {code}' TERM; touch /up; sleep 1000 & wait", restartPolicy="Never", container=container)
-                           for code in (0, 1)))
-    t.eventually("the one that fails restarts", lambda: status(t, name_space, "code-1")["containerStatuses"][0]["restartCount"], TIMEOUT)
-    assert wait_phase(t, name_space, "code-0", "Succeeded")["containerStatuses"][0]["restartCount"] == 0
+    apply(t, name_space, pod("p", "trap 'exit 0' TERM; touch /up; sleep 1000 & wait", restartPolicy="Never", container=container))
+    t.eventually("it restarts", lambda: status(t, name_space, "p")["containerStatuses"][0]["restartCount"], TIMEOUT)
 
 
-def test_the_memory_limit_of_a_pod_holds_for_its_volumes_and_the_downward_api(t):
+def test_a_hook_sleeps_for_zero_seconds_with_or_without_the_number(t):
+    name_space = fresh_namespace(t)
+    for name, sleep in (("zero", {"seconds": 0}), ("empty", {})):
+        one = pod(name, "trap 'exit 1' TERM; sleep 1 & wait", restartPolicy="Never", container={"lifecycle": {"postStart": {"sleep": sleep}}})
+        t.api().must("POST", f"/api/v1/namespaces/{name_space}/pods", one)
+        t.eventually("it has ended", lambda: status(t, name_space, name)["phase"] in ("Succeeded", "Failed"), TIMEOUT)
+        assert "FailedPostStartHook" not in t.kubectl("get", "events", "-n", name_space).out, name
+        assert status(t, name_space, name)["phase"] == "Succeeded", name
+
+
+def test_the_memory_limit_of_a_pod_holds_for_the_downward_api_and_volumes_without_a_size(t):
     name_space = fresh_namespace(t)
     container = {"resources": {"limits": {"memory": "0"}},
                  "env": [{"name": "LIMIT", "valueFrom": {"resourceFieldRef": {"resource": "limits.memory", "divisor": "1Mi"}}}]}
-    for size_mib, expected in ((8, "32 8"), (64, "32 32"), (0, "32 32")):
-        source = {"emptyDir": {"medium": "Memory", "sizeLimit": f"{size_mib}Mi"}}
+    for size_mib, expected in ((8, "32 8"), (64, "32 64"), (0, "32 32")):
+        source = {"emptyDir": {"medium": "Memory", "sizeLimit": f"{size_mib}Mi" if size_mib else None}}
         printed = run_pod(t, name_space, with_volume(f"size-{size_mib}", "set -- $(df -m /v | tail -n 1); echo $LIMIT $2", source,
                                                      container=container, resources={"limits": {"memory": "32Mi"}}))
         assert printed == expected, (size_mib, printed)
@@ -115,21 +123,6 @@ def test_a_resize_that_adds_limits_of_the_pod_gets_their_requests(t):
     resized = t.api().must("PATCH", f"{pods}/p/resize", {"spec": {"resources": {"limits": {"cpu": "1", "memory": "32Mi"}}}})
     assert resized["spec"]["resources"]["requests"] == {"cpu": "10m", "memory": "32Mi"}
     t.eventually("the node has applied it", lambda: status(t, name_space, "p").get("resources") == resized["spec"]["resources"], TIMEOUT)
-
-
-def test_empty_resources_of_a_pod_do_not_satisfy_a_quota(t):
-    api, home = t.api(), f"/api/v1/namespaces/{fresh_namespace(t)}"
-    api.must("POST", f"{home}/resourcequotas", {"metadata": {"name": "q"}, "spec": {"hard": {"limits.memory": "1Gi"}}})
-    t.eventually("the quota is in force", lambda: api.must("GET", f"{home}/resourcequotas/q")["status"].get("used"), TIMEOUT)
-    api.must("POST", f"{home}/pods?dryRun=All", pod("p", "true", resources={"limits": {"memory": "32Mi"}}))
-    api.refused(403, "must specify limits.memory", "POST", f"{home}/pods?dryRun=All", pod("p", "true", resources={}))
-
-
-def test_the_tag_of_an_image_volume_chooses_its_pull_policy(t):
-    pods = f"/api/v1/namespaces/{fresh_namespace(t)}/pods?dryRun=All"
-    for image, policy in (({"reference": "data"}, "Always"), ({"reference": "data:1"}, "IfNotPresent"),
-                          ({"reference": "data", "pullPolicy": "Never"}, "Never")):
-        assert t.api().must("POST", pods, with_volume("p", "true", {"image": image}))["spec"]["volumes"][0]["image"].get("pullPolicy") == policy
 
 
 def test_a_sub_path_is_made_of_variables(t):

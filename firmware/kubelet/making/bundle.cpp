@@ -117,6 +117,15 @@ std::vector<std::string> capabilities_of(const BundleFacts& facts) {
   return allowed;
 }
 
+/// Only x86 has the throttle counters, which are a side channel. The runtime skips missing paths.
+json::Array masked_paths(const os::MachineFacts& machine) {
+  json::Array paths = texts(hidden_paths);
+  if (machine.architecture != "amd64") return paths;
+  for (unsigned cpu = 0; cpu < machine.processors; ++cpu)
+    paths.emplace_back(std::format("/sys/devices/system/cpu/cpu{}/thermal_throttle", cpu));
+  return paths;
+}
+
 json::Object make_own_process(const BundleFacts& facts) {
   json::Object process;
   process["terminal"] = json::get_bool(facts.container, "tty");
@@ -234,7 +243,7 @@ json::Object make_linux(const BundleFacts& facts) {
   if (!devices.empty()) out["devices"] = std::move(devices);
   if (!is_privileged(facts.container) &&
       json::get_string(facts.container, "securityContext", "procMount") != "Unmasked") {
-    out["maskedPaths"] = texts(hidden_paths);
+    out["maskedPaths"] = masked_paths(facts.machine);
     out["readonlyPaths"] = texts(read_only_paths);
   }
   if (const json::Value* profile = security(facts.pod, facts.container, "seccompProfile");
@@ -308,7 +317,7 @@ json::Value make_pause_bundle(const PauseFacts& facts) {
   json::ensure_array(bundle, {"mounts"}).back().as_object()["source"] = facts.program;
   json::Object& out = json::ensure_object(bundle, {"linux"});
   out["cgroupsPath"] = facts.group;
-  out["maskedPaths"] = texts(hidden_paths);
+  out["maskedPaths"] = masked_paths(facts.machine);
   out["readonlyPaths"] = texts(read_only_paths);
   add_users(out, facts.place, facts.first_user);
   return bundle;

@@ -39,8 +39,11 @@ void set_options(std::vector<std::string>& options, std::span<const json::Value>
 }
 
 /// A pod with hostnameOverride has no domain. Its subdomain then only names its DNS record.
+/// With setHostnameAsFQDN, which Kubernetes refuses, it keeps the name that release 0.3.0 gave it.
 std::string_view host_subdomain_of(const json::Value& pod) {
-  if (!json::get_string(pod, "spec", "hostnameOverride").empty()) return {};
+  if (!json::get_string(pod, "spec", "hostnameOverride").empty() &&
+      !json::get_bool(pod, "spec", "setHostnameAsFQDN"))
+    return {};
   return json::get_string(pod, "spec", "subdomain");
 }
 

@@ -16,15 +16,6 @@ RunEnd end_of_terminated(const json::Value& state) {
           .message = std::string(json::get_string(state, "message"))};
 }
 
-/// Whether a main container starts again by its own policy or rules, whatever the pod's policy is.
-bool restarts_a_main_container(const json::Value& pod, const PodView& view) {
-  if (kube::is_pod_finished(pod) || must_restart_all(pod, view)) return false;
-  return std::ranges::any_of(members_of(pod), [&](const Member& member) {
-    const std::optional<Run>& run = view.of(member.name).latest;
-    return member.kind == Member::Kind::regular && run && starts_again(pod, member, run->end->code);
-  });
-}
-
 }  // namespace
 
 json::Value to_json(const Run& run, std::string_view pod_uid) {
@@ -132,10 +123,6 @@ PodView view_of_status(const json::Value& pod) {
         own.before = end_of_terminated(*last);
       }
     }
-  }
-  // The init containers must prepare the new sandbox for it.
-  if (!runs_again && restarts_a_main_container(pod, view)) {
-    for (auto& [name, own] : view.containers) own.earlier = true;
   }
   return view;
 }

@@ -63,6 +63,23 @@ json::Array mount_statuses(const json::Value& container) {
   return all;
 }
 
+/// A completed init container runs again after a reboot. Unless the pod's policy is Always, the API
+/// server refuses a status that takes its end back, so the state stays its most recent end.
+json::Object reported_state(const json::Value& pod, const Member& member,
+                            const ContainerView& view) {
+  if (member.kind != Kind::init || json::get_string(pod, "spec", "restartPolicy") == "Always" ||
+      may_restart_all(pod))
+    return state_of(pod, member, view);
+  for (const json::Value& stored : json::items_of(pod, "status", "initContainerStatuses")) {
+    if (json::get_string(stored, "name") != member.name ||
+        json::get_int(stored, "state", "terminated", "exitCode") != 0)
+      continue;
+    if (!view.latest || view.runs()) return *json::get_object(stored, "state");
+    return {{"terminated", terminated(*view.latest->end, view.latest->started, view.latest->id)}};
+  }
+  return state_of(pod, member, view);
+}
+
 json::Object container_status(const json::Value& pod, const Member& member,
                               const ContainerView& view) {
   json::Object status;
@@ -88,7 +105,7 @@ json::Object container_status(const json::Value& pod, const Member& member,
     status["user"].emplace_object()["linux"] = user_status(*view.latest->user);
   if (json::Array mounts = mount_statuses(member.spec); !mounts.empty())
     status["volumeMounts"] = std::move(mounts);
-  status["state"] = state_of(pod, member, view);
+  status["state"] = reported_state(pod, member, view);
   json::Object last;
   if (awaits_run(pod, member, view) && view.latest) {
     last["terminated"] = terminated(*view.latest->end, view.latest->started, view.latest->id);

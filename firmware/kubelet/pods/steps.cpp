@@ -23,11 +23,6 @@ bool matches(const json::Value& rule, int code) {
   return (json::get_string(rule, "exitCodes", "operator") == "NotIn") != listed;
 }
 
-std::string_view restart_policy_of(const json::Value& pod, const Member& member) {
-  const std::string_view own = json::get_string(member.spec, "restartPolicy");
-  return own.empty() ? json::get_string(pod, "spec", "restartPolicy") : own;
-}
-
 bool restarts_all(const json::Value& rule) {
   return json::get_string(rule, "action") == "RestartAllContainers";
 }
@@ -109,7 +104,8 @@ bool starts_again(const json::Value& pod, const Member& member, int code) {
   if (rules != nullptr &&
       std::ranges::any_of(*rules, [&](const auto& rule) { return matches(rule, code); }))
     return true;
-  const std::string_view policy = restart_policy_of(pod, member);
+  std::string_view policy = json::get_string(member.spec, "restartPolicy");
+  if (policy.empty()) policy = json::get_string(pod, "spec", "restartPolicy");
   if (policy == "Never") return false;
   return code != 0 || (policy != "OnFailure" && member.kind == Kind::regular);
 }
@@ -120,11 +116,10 @@ const Member* find_member(const std::vector<Member>& members, std::string_view n
 }
 
 bool outlives_a_kill(const json::Value& pod, std::string_view container) {
+  constexpr int killed = 137;
   const std::vector<Member> members = members_of(pod);
   const Member* member = find_member(members, container);
-  // Restart rules are left to starts_again(), which gets the real exit code.
-  return member != nullptr && member->kind != Kind::ephemeral &&
-         restart_policy_of(pod, *member) != "Never";
+  return member != nullptr && starts_again(pod, *member, killed);
 }
 
 bool must_restart_all(const json::Value& pod, const PodView& view) {

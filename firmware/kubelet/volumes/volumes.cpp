@@ -223,10 +223,9 @@ Task<Result<>> PodVolumes::make_empty(kube::ObjectPtr pod, const json::Value* vo
     co_return fail(ErrorCode::unsupported,
                    std::format("the medium {} is not supported by this node", medium));
   const auto size = kube::Quantity::parse(json::get_string(*volume, "emptyDir", "sizeLimit"));
-  // The smaller of the two limits holds. Zero is no limit.
-  const auto size_bytes = static_cast<std::uint64_t>(size ? size->value() : 0);
-  std::uint64_t bytes_max = pod_limits(*pod, commons_.options, commons_.machine).memory_bytes;
-  if (size_bytes != 0 && (bytes_max == 0 || size_bytes < bytes_max)) bytes_max = size_bytes;
+  const std::uint64_t bytes_max =
+      size ? static_cast<std::uint64_t>(size->value())
+           : pod_limits(*pod, commons_.options, commons_.machine).memory_bytes;
   const os::FileOwner owner = volume_owner(*pod);
   CO_TRY(co_await commons_.on_lane([&]() -> Result<> {
     // Its containers run, and may have given it another mode or owner.

@@ -4,6 +4,8 @@
 #include <format>
 #include <memory>
 
+#include "firmware/kube/validation/validation.h"
+#include "firmware/kubelet/making/bundle.h"
 #include "firmware/kubelet/making/environment.h"
 #include "firmware/kubelet/making/names.h"
 #include "firmware/kubelet/making/user.h"
@@ -146,10 +148,26 @@ TEST(PodFields, name_the_host) {
 }
 
 TEST(PodFields, an_overridden_host_name_has_no_domain) {
-  const json::Value pod =
-      pod_with(R"("hostnameOverride":"a.example","subdomain":"all","setHostnameAsFQDN":true)");
+  const json::Value pod = pod_with(R"("hostnameOverride":"a.example","subdomain":"all")");
   EXPECT_EQ(full_host_name_of(pod, "home"), "a.example");
   EXPECT_TRUE(hosts_text(pod, {"10.244.1.2"}, "home", "").ends_with("10.244.1.2\ta.example\n"));
+}
+
+TEST(PodFields, an_overridden_host_name_keeps_the_domain_that_it_asks_for) {
+  const json::Value pod =
+      pod_with(R"("hostnameOverride":"a","subdomain":"all","setHostnameAsFQDN":true)");
+  EXPECT_EQ(full_host_name_of(pod, "home"), "a.all.ns.svc.home");
+}
+
+TEST(PodFields, the_throttle_counters_of_each_processor_are_masked) {
+  os::MachineFacts machine;
+  machine.architecture = "amd64";
+  machine.processors = 2;
+  const json::Value container = json_of(R"({"name":"c","command":["a"]})");
+  const auto bundle = make_bundle(
+      {pod_with(""), container, ImageConfig(), User(), Variables(), {}, "/r", "/p", "g", machine});
+  for (const char* path : {"/cpu0/thermal_throttle", "/cpu1/thermal_throttle"})
+    EXPECT_TRUE(json::serialize(bundle.value()).contains(path));
 }
 
 TEST(PodFields, aliases_and_the_subdomain_are_in_the_hosts_file) {
@@ -398,7 +416,7 @@ TEST_F(KubeletTest, a_rule_restarts_a_container_only_for_its_exit_codes) {
   EXPECT_EQ(machine.started, 2);
 }
 
-TEST_F(KubeletTest, a_container_that_restarts_after_a_power_cut_gets_its_init_container_first) {
+TEST_F(KubeletTest, a_power_cut_does_not_repeat_the_init_container_of_a_never_pod) {
   std::string starts;
   machine.fate = [&starts](const os::ContainerOrder& order) {
     const bool is_init = order.log.contains("/init/");
@@ -410,8 +428,30 @@ TEST_F(KubeletTest, a_container_that_restarts_after_a_power_cut_gets_its_init_co
   ASSERT_TRUE(becomes("p", "Running"));
   cut_power();
   loop.run_for(60s);
-  EXPECT_EQ(starts, "init main init main ");
+  EXPECT_EQ(starts, "init main main ");
   EXPECT_EQ(phase("p"), "Running");
+}
+
+TEST_F(KubeletTest, each_status_is_valid_while_an_init_container_runs_again) {
+  int init_runs = 0;
+  machine.fate = [&init_runs](const os::ContainerOrder& order) {
+    if (!order.log.contains("/init/")) return sim::PodMachine::Fate{};
+    ++init_runs;
+    return sim::PodMachine::Fate{.lives = 5s, .code = init_runs == 2 || init_runs == 3 ? 1 : 0};
+  };
+  pod("p", R"({"restartPolicy":"OnFailure","initContainers":[{"name":"init","image":"web"}]})");
+  ASSERT_TRUE(becomes("p", "Running"));
+  json::Value old = *api.find("pods", "default/p");
+  const auto& type = kube::schema::must_find_type("", "v1", "Pod");
+  const auto runs_again = [&] {
+    const json::Value& now = *api.find("pods", "default/p");
+    for (const kube::FieldError& error : kube::validate({type, now, &old, "status"}))
+      EXPECT_FALSE(error.field.contains("Statuses")) << error.field << ": " << error.body();
+    old = now;
+    return init_runs == 4 && phase("p") == "Running";
+  };
+  cut_power();
+  EXPECT_TRUE(loop.run_until(runs_again, 300s));
 }
 
 }  // namespace
