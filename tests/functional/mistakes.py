@@ -103,11 +103,87 @@ def tolerated(warnings: list[str]) -> list[tuple[str, str]]:
 
 def test_what_a_release_accepted_gets_a_warning(t):
     api, wrong = t.api(), []
-    api.request(*GROUND[0])  # the service account, unless another test has made it
+    for request in GROUND:
+        api.request(*request)  # unless another test has made it
     for line, method, path, body, form, fields in questions("mistakes_tolerated.txt"):
         api.connection.request(method, path, body, {"Content-Type": form})
         answer = api.connection.getresponse()
         text, warned = answer.read(), tolerated(answer.headers.get_all("Warning", []))
-        if answer.status != 201 or {field.removeprefix("spec.") for field, _ in warned} != fields:
-            wrong.append(f"{line}\n  {answer.status} {warned if answer.status == 201 else text}")
+        if answer.status not in (200, 201) or {field.removeprefix("spec.") for field, _ in warned} != fields:
+            wrong.append(f"{line}\n  {answer.status} {warned if answer.status < 300 else text}")
     assert not wrong, "\n".join(wrong)
+
+
+def write(api, method: str, path: str, fields: str) -> tuple[dict, str]:
+    """The object and the warnings of a write that must succeed. A PATCH takes JSON, and the others YAML."""
+    api.must("GET", "/version")  # opens the connection
+    api.connection.request(method, path, "{" + fields + "}", {"Content-Type": "application/merge-patch+json" if method == "PATCH" else MADE})
+    answer = api.connection.getresponse()
+    body = json.loads(answer.read())
+    assert answer.status in (200, 201), body
+    return body, "\n".join(answer.headers.get_all("Warning", []))
+
+
+def new_namespace(api, name: str) -> str:
+    api.must("POST", "/api/v1/namespaces", {"metadata": {"name": name}})
+    api.must("POST", f"/api/v1/namespaces/{name}/serviceaccounts", {"metadata": {"name": "default"}})
+    return f"/api/v1/namespaces/{name}"
+
+
+def test_an_image_volume_gets_a_warning_instead_of_the_policy_always(t):
+    api = t.api()
+    pods = new_namespace(api, "images") + "/pods?dryRun=All"
+    for image, warns in (({"reference": "data"}, True), ({"reference": "data:latest"}, True), ({"reference": "data:1"}, False),
+                         ({"reference": "data", "pullPolicy": "Never"}, False)):
+        pod, warnings = write(api, "POST", pods, FORMS["volume"][1] % f"image: {json.dumps(image)}")
+        assert (pod["spec"]["volumes"][0]["image"], "image.pullPolicy" in warnings) == (image, warns), image
+
+
+def test_empty_resources_of_a_pod_pass_a_quota_with_a_warning(t):
+    api, hard, limits = t.api(), {"limits.memory": "1Gi"}, "resources: {limits: {memory: 1Mi}}"
+    home = new_namespace(api, "quota")
+    pods = f"{home}/pods?dryRun=All"
+    api.must("POST", f"{home}/resourcequotas", {"metadata": {"name": "q"}, "spec": {"hard": hard}})
+    api.must("PATCH", f"{home}/resourcequotas/q/status", {"status": {"hard": hard, "used": {"limits.memory": "0"}}})
+    t.eventually("the quota is in force", lambda: api.request("POST", pods, "{" + POD % ("", "") + "}", MADE)[0] == 403)
+    for container, own, count in (("", "resources: {}", 1), ("", "resources: {limits: {}}", 1), (limits, "resources: {}", 0), ("", limits, 0)):
+        assert write(api, "POST", pods, POD % (container, own))[1].count("must specify limits.memory") == count, (container, own)
+
+
+def test_a_resize_warns_of_changes_to_containers_and_claims(t):
+    api, c, d = t.api(), {"name": "c", "image": "i"}, {"name": "d", "image": "i"}
+    pods = new_namespace(api, "resize") + "/pods"
+    api.must("POST", pods, {"metadata": {"name": "a"}, "spec": {"containers": [c, d], "resourceClaims": [{"name": "r", "resourceClaimName": "r"}]}})
+    for containers, count in (([c, d], 0), ([d, c], 1), ([c], 1), ([c, d | {"resources": {"claims": [{"name": "r"}]}}], 1)):
+        pod, warnings = write(api, "PATCH", f"{pods}/a/resize?dryRun=All", f'"spec": {json.dumps({"containers": containers})}')
+        assert warnings.count("spec.containers: Kubernetes refuses this") == count, containers
+        assert [each["name"] for each in pod["spec"]["containers"]] == ["c", "d"]
+
+
+def test_the_removal_of_an_attributes_class_in_use_gets_a_warning(t):
+    api, (claims, claim), (volumes, volume) = t.api(), FORMS["claim"], FORMS["persistent"]
+
+    def warns(path: str, name: str | None) -> bool:
+        spec = json.dumps({"volumeAttributesClassName": name})
+        return "Kubernetes refuses this" in write(api, "PATCH", f"{path}/a?dryRun=All", f'"spec": {spec}')[1]
+    write(api, "POST", claims, claim % "volumeAttributesClassName: fast")
+    api.must("PATCH", f"{claims}/a/status", {"status": {"phase": "Bound"}})
+    assert not warns(claims, None)
+    api.must("PATCH", f"{claims}/a/status", {"status": {"currentVolumeAttributesClassName": "fast"}})
+    assert [warns(claims, name) for name in (None, "", "slow")] == [True, True, False]
+    write(api, "POST", volumes, volume % "volumeAttributesClassName: fast, csi: {driver: d, volumeHandle: h}")
+    assert [warns(volumes, name) for name in (None, "slow")] == [True, False]
+
+
+def test_the_group_annotation_of_a_volume_gets_a_warning(t):
+    volumes, volume = FORMS["persistent"]
+    annotated = volume.replace("name: a", 'name: b, annotations: {pv.beta.kubernetes.io/gid: "5"}') % "hostPath: {path: /a}"
+    assert "supplementalGroups" in write(t.api(), "POST", f"{volumes}?dryRun=All", annotated)[1]
+
+
+def test_a_csi_driver_is_advised_to_take_new_tokens_as_secrets(t):
+    api, drivers, advice = t.api(), "/apis/storage.k8s.io/v1/csidrivers", "serviceAccountTokenInSecrets is unset"
+    assert advice in write(api, "POST", drivers, "metadata: {name: tokens}, spec: {tokenRequests: [{audience: a}]}")[1]
+    other = {"tokenRequests": [{"audience": "b"}]}
+    for spec, warns in (({"requiresRepublish": True}, False), (other, True), (other | {"serviceAccountTokenInSecrets": False}, False)):
+        assert (advice in write(api, "PATCH", f"{drivers}/tokens?dryRun=All", f'"spec": {json.dumps(spec)}')[1]) == warns, spec

@@ -62,7 +62,7 @@ constexpr Plugin rows[] = {
      .mutate = drop_deallocated_devices,
      .validate = check_claim_status_rights},
     {.name = "ConversionCABundle", .validate = check_conversion_ca_bundle},
-    {.name = "PodResizeValidator", .validate = check_pod_resize},
+    {.name = "PodResizeValidator", .mutate = warn_of_resize_mistakes, .validate = check_pod_resize},
     {.name = "NodeDeclaredFeatureValidator", .validate = check_declared_features},
     {.name = "MutatingAdmissionPolicy", .mutate = change_by_policies},
     {.name = "MutatingAdmissionWebhook", .hooks = Hook::Kind::mutating},

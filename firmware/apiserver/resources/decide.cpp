@@ -110,7 +110,8 @@ kube::Outcome<> settle(Draft& draft) {
 
 kube::Outcome<> warn(Draft& draft) {
   Writing& writing = draft.writing;
-  if (!writing.context.subresource.empty()) return {};
+  const std::string_view subresource = writing.context.subresource;
+  if (!subresource.empty() && subresource != "ephemeralcontainers") return {};
   std::ranges::move(kube::warnings_of(writing.row.type(), draft.object, draft.old),
                     std::back_inserter(writing.warnings));
   const kube::GroupVersionKind kind = writing.row.type().gvk();

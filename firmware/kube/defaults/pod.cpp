@@ -53,25 +53,11 @@ void host_ports(json::Object& container) {
   }
 }
 
-/// Kubernetes also fills this into templates. That would change those that release 0.3.0 has
-/// stored, and so restart their pods in the middle of an update.
-void image_volume_policies(json::Object& spec) {
-  json::Value* volumes = spec.if_contains("volumes");
-  if (!volumes || !volumes->is_array()) return;
-  for (json::Value& each : volumes->get_array()) {
-    json::Value* image = json::find(each, "image");
-    if (!image || !image->is_object()) continue;
-    fill(image->get_object(), "pullPolicy",
-         default_pull_policy(json::get_string(*image, "reference")));
-  }
-}
-
 void pod(json::Object& object) {
   json::Object& spec = fill_object(object, "spec");
   const json::Value* grace = spec.if_contains("terminationGracePeriodSeconds");
   if (grace && json::as_int(*grace).value_or(0) < 0) spec["terminationGracePeriodSeconds"] = 1;
   each_container(spec, request_limits);
-  image_volume_policies(spec);
   fill(spec, "enableServiceLinks", true);
   const json::Value* host_network = spec.if_contains("hostNetwork");
   if (host_network && host_network->is_bool() && host_network->get_bool())

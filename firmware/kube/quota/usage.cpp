@@ -268,9 +268,7 @@ bool is_selected(const json::Value& quota, const GroupResource& resource,
 
 std::string missing_amounts(const json::Value& pod, const Amounts& hard) {
   const json::Value* spec = json::find(pod, "spec");
-  if (!spec) return {};
-  for (const std::string_view which : {"requests", "limits"})
-    if (!amounts_of(json::find(*spec, "resources", which)).empty()) return {};
+  if (!spec || json::find(*spec, "resources")) return {};
   std::map<std::string, std::set<std::string>> missing;
   for (std::string_view list : {"containers", "initContainers"}) {
     const json::Array* containers = json::get_array(*spec, list);

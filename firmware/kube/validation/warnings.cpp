@@ -1,9 +1,11 @@
 #include "firmware/kube/validation/warnings.h"
 
+#include <algorithm>
 #include <array>
 #include <format>
 #include <set>
 
+#include "firmware/kube/defaults/defaults.h"
 #include "firmware/kube/field_error.h"
 #include "firmware/kube/names.h"
 #include "firmware/kube/object.h"
@@ -11,6 +13,7 @@
 #include "firmware/kube/values/quantity.h"
 #include "firmware/kube/values/syntax.h"
 #include "platform/base/text.h"
+#include "platform/json/items.h"
 
 namespace tripod::kube {
 
@@ -163,11 +166,21 @@ void look_at_neighbours(const Place& spec) {
   });
 }
 
+/// The default of Kubernetes would keep a workload of release 0.3.0 from using an imported image.
+void warn_of_pull_policy(const Place& image) {
+  if (!json::get_string(image.value, "pullPolicy").empty() ||
+      default_pull_policy(json::get_string(image.value, "reference")) != "Always")
+    return;
+  image.say(image.path.child("pullPolicy"),
+            "unset means IfNotPresent here, but Always in Kubernetes; set one of them");
+}
+
 void look_at_volumes(const Place& spec) {
   spec.each("volumes", [](const Place& volume) {
     for (const Word& source : volume_sources) {
       if (volume.has(source.key)) volume.say(volume.path.child(source.key), source.text);
     }
+    volume.with("image", warn_of_pull_policy);
     volume.with("ephemeral", [](const Place& ephemeral) {
       ephemeral.with("volumeClaimTemplate", [](const Place& claim) {
         claim.with("spec", [](const Place& wish) { look_at_resources(wish, {"storage"}); });
@@ -216,11 +229,14 @@ void look_at_profile(const Place& container, const Place& pod) {
   }
 }
 
+void warn_of_refusal(const Place& place, const FieldError& error) {
+  place.say(FieldPath(error.field), "Kubernetes refuses this: " + error.body());
+}
+
 void warn_of_tolerated_mistakes(const Place& spec) {
   FieldErrors errors;
   validation::check_tolerated_mistakes({spec.value, spec.path, errors});
-  for (const FieldError& error : errors)
-    spec.say(FieldPath(error.field), "Kubernetes refuses this: " + error.body());
+  for (const FieldError& error : errors) warn_of_refusal(spec, error);
 }
 
 /// A pod, or the template of one.
@@ -321,6 +337,66 @@ void look_at_service(const Place& service) {
       R"(spec.externalName is ignored when spec.type is not "ExternalName")");
 }
 
+void warn_of_group_annotation(const Place& volume) {
+  constexpr std::string_view key = "pv.beta.kubernetes.io/gid";
+  if (!json::find(volume.value, "metadata", "annotations", key)) return;
+  volume.say(volume.path.child("metadata").child("annotations").key(key),
+             "has no effect; add the group to the supplementalGroups of the pods");
+}
+
+void warn_of_new_ephemeral_containers(const Place& spec, const json::Value& old) {
+  if (old.is_null() || json::items_of(spec.value, "ephemeralContainers").size() ==
+                           json::items_of(old, "spec", "ephemeralContainers").size())
+    return;
+  std::vector<std::string> known;
+  Place{old, {}, known}.with("spec", warn_of_tolerated_mistakes);
+  warn_of_tolerated_mistakes(spec);
+  std::erase_if(spec.words, [&](const auto& each) { return std::ranges::contains(known, each); });
+}
+
+constexpr std::string_view attributes_class_key = "volumeAttributesClassName";
+
+void warn_of_claim_class_removal(const Place& spec, const json::Value& old) {
+  if (!json::find(old, "status", "currentVolumeAttributesClassName") ||
+      json::get_string(old, "spec", attributes_class_key).empty() ||
+      !json::get_string(spec.value, attributes_class_key).empty())
+    return;
+  const std::string why = std::format(
+      "update to {} is forbidden when status.currentVolumeAttributesClassName is not nil",
+      spec.has(attributes_class_key) ? "empty string" : "nil");
+  warn_of_refusal(spec, forbidden(spec.path.child(attributes_class_key), why));
+}
+
+void warn_of_volume_class_removal(const Place& spec, const json::Value& old) {
+  if (!json::find(old, "spec", attributes_class_key) || spec.has(attributes_class_key)) return;
+  warn_of_refusal(spec, forbidden(spec.path.child(attributes_class_key),
+                                  "update from non-nil value to nil is forbidden"));
+}
+
+void warn_of_tokens_in_attributes(const Place& spec, const json::Value& old) {
+  constexpr std::string_view key = "tokenRequests";
+  if (spec.has("serviceAccountTokenInSecrets") || json::items_of(spec.value, key).empty() ||
+      json::equal_semantic(json::find(spec.value, key), json::find(old, "spec", key)))
+    return;
+  spec.words.emplace_back(
+      "spec.serviceAccountTokenInSecrets is unset; if supported by this CSI driver, set to true to "
+      "prevent possible logging of tokens in volume attributes");
+}
+
+/// Compares a spec with the stored object, which is null on create.
+struct ChangeWarning {
+  std::string_view group;
+  std::string_view kind;
+  void (*warn)(const Place& spec, const json::Value& old);
+};
+
+constexpr ChangeWarning change_warnings[] = {
+    {"", "Pod", warn_of_new_ephemeral_containers},
+    {"", "PersistentVolumeClaim", warn_of_claim_class_removal},
+    {"", "PersistentVolume", warn_of_volume_class_removal},
+    {"storage.k8s.io", "CSIDriver", warn_of_tokens_in_attributes},
+};
+
 /// When a change is worth as many words as a new object.
 enum class Again : std::uint8_t { never, with_generation, always };
 
@@ -356,6 +432,7 @@ constexpr Kind kinds[] = {
      Again::with_generation,
      pod_names},
     {"", "PersistentVolumeClaim", look_at_claim, {}, Again::always},
+    {"", "PersistentVolume", warn_of_group_annotation, {}, Again::always},
     {"", "Service", look_at_service, {}, Again::always},
     {"", "ServiceAccount", look_at_account, {}, Again::never},
     {"networking.k8s.io", "Ingress", look_at_ingress, {}, Again::never},
@@ -367,6 +444,12 @@ std::vector<std::string> warnings_of(const schema::Type& type, const json::Value
                                      const json::Value* old) {
   std::vector<std::string> words;
   const GroupVersionKind kind = type.gvk();
+  const json::Value none;
+  for (const ChangeWarning& row : change_warnings) {
+    if (row.group != kind.group || row.kind != kind.kind) continue;
+    if (const json::Value* spec = json::find(object, "spec"))
+      row.warn({*spec, FieldPath("spec"), words}, old ? *old : none);
+  }
   const auto found = std::ranges::find_if(
       kinds, [&](const Kind& each) { return each.group == kind.group && each.name == kind.kind; });
   if (found == std::end(kinds)) return words;

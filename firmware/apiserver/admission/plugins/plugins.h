@@ -40,6 +40,7 @@ kube::Outcome<> check_claim_status_rights(Write& write);
 kube::Outcome<> check_conversion_ca_bundle(Write& write);
 
 // PodResizeValidator, NodeDeclaredFeatureValidator
+kube::Outcome<> warn_of_resize_mistakes(Write& write);
 kube::Outcome<> check_pod_resize(Write& write);
 kube::Outcome<> check_declared_features(Write& write);
 

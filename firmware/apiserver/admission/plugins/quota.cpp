@@ -1,6 +1,7 @@
 // ResourceQuota: a write that takes something is charged in its own transaction, so that no number
 // of servers and writers together exceeds a quota. What ends gives back by the controller's count.
 
+#include <algorithm>
 #include <format>
 
 #include "firmware/apiserver/admission/plugins/plugins.h"
@@ -70,6 +71,24 @@ std::string lack_of(const json::Value& quota, const Write& write) {
   return std::format("failed quota: {}: must specify {}", kube::name_of(quota), missing);
 }
 
+/// In release 0.3.0, even empty `resources` of a pod exempted its containers from stating amounts.
+/// Its workloads must still be able to replace their pods.
+void warn_of_empty_resources(const json::Value& quota, Write& write) {
+  if (write.old || write.row.group_resource() != pods) return;
+  const json::Value* own = json::find(write.object, "spec", "resources");
+  if (!own) return;
+  for (const std::string_view which : {"requests", "limits"})
+    if (!kube::amounts_of(json::find(*own, which)).empty()) return;
+  json::Value pod = write.object;
+  json::erase(pod, {"spec", "resources"});
+  const std::string missing = kube::missing_amounts(pod, concerned_by(quota, write));
+  if (missing.empty()) return;
+  std::string text =
+      std::format("spec.resources: Kubernetes refuses this: failed quota: {}: must specify {}",
+                  kube::name_of(quota), missing);
+  if (!std::ranges::contains(write.warnings, text)) write.warnings.push_back(std::move(text));
+}
+
 /// Why the quota does not bear it, and else what it is when it does. Nothing at all: it says
 /// nothing about this write.
 struct Bill {
@@ -122,6 +141,7 @@ kube::Outcome<> charge_quotas(Write& write) {
   const Amounts added = taken_by(write, write.old);
   const Amounts whole = write.old ? taken_by(write, nullptr) : added;
   for (const json::Value* quota : all) {
+    warn_of_empty_resources(*quota, write);
     const std::string lack = lack_of(*quota, write);
     if (lack.empty()) continue;
     if (!write.cluster.is_confirmed(quotas, *quota)) return {};  // to be asked again

@@ -1,6 +1,7 @@
 // PodResizeValidator and NodeDeclaredFeatureValidator: a resize that the pod's node can never
 // grant is refused at once.
 
+#include <algorithm>
 #include <format>
 
 #include "firmware/apiserver/admission/plugins/plugins.h"
@@ -10,6 +11,33 @@
 #include "platform/json/items.h"
 
 namespace tripod::apiserver::admission {
+
+/// Runs with the mutating plugins, because the validating ones no longer see what is dropped.
+kube::Outcome<> warn_of_resize_mistakes(Write& write) {
+  if (write.row.group_resource() != pods || write.context.subresource != "resize" || !write.old)
+    return {};
+  const auto same_name = [](const json::Value& a, const json::Value& b) {
+    return json::get_string(a, "name") == json::get_string(b, "name");
+  };
+  const auto same_claims = [](const json::Value& a, const json::Value& b) {
+    return json::equal_semantic(json::find(a, "resources", "claims"),
+                                json::find(b, "resources", "claims"));
+  };
+  for (const std::string_view list : {"initContainers", "containers"}) {
+    const auto warn = [&](std::string_view why) {
+      std::string text = std::format("spec.{}: Kubernetes refuses this: {}", list, why);
+      if (!std::ranges::contains(write.warnings, text)) write.warnings.push_back(std::move(text));
+    };
+    const auto wanted = json::items_of(write.object, "spec", list);
+    const auto stored = json::items_of(*write.old, "spec", list);
+    if (!std::ranges::equal(wanted, stored, same_name)) {
+      warn("a resize cannot add, remove, rename or reorder containers; that part is dropped");
+    } else if (!std::ranges::equal(wanted, stored, same_claims)) {
+      warn("a resize may not change resources.claims");
+    }
+  }
+  return {};
+}
 
 kube::Outcome<> check_pod_resize(Write& write) {
   if (write.row.group_resource() != pods || write.context.subresource != "resize") return {};

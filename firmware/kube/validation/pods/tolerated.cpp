@@ -51,6 +51,15 @@ void check_volume_uses(const Scope& container, const json::Value& spec, const Vo
     container.add(forbidden(container.path.child("volumeDevices"), "when `hostUsers` is false"));
 }
 
+/// Other unknown values of these fields of a securityContext are refused.
+void check_empty_choice(const Scope& owner, std::string_view key,
+                        std::initializer_list<std::string_view> supported) {
+  owner.with("securityContext", [&](const Scope& context) {
+    if (context.find(key) && context.text(key).empty())
+      context.add(not_supported(context.path.child(key), context.text(key), supported));
+  });
+}
+
 void check_init_resize_policy(const Scope& container) {
   if (container.text("restartPolicy") == "Always") return;
   container.each("resizePolicy", [](const Scope& policy, std::size_t) {
@@ -111,16 +120,17 @@ void check_pod_selectors(const Scope& spec) {
 
 void check_tolerated_mistakes(const Scope& spec) {
   check_hostname_override(spec);
+  check_empty_choice(spec, "supplementalGroupsPolicy", {"Merge", "Strict"});
   check_pod_selectors(spec);
   spec.with("resources", [&](const Scope& own) { check_pod_level_resources(own, spec.value); });
   const Volumes volumes = by_name(json::get_array(spec.value, "volumes"));
-  spec.each("initContainers", [&](const Scope& container, std::size_t) {
-    check_volume_uses(container, spec.value, volumes);
-    check_init_resize_policy(container);
-  });
-  spec.each("containers", [&](const Scope& container, std::size_t) {
-    check_volume_uses(container, spec.value, volumes);
-  });
+  for (const std::string_view list : {"initContainers", "containers", "ephemeralContainers"}) {
+    spec.each(list, [&](const Scope& container, std::size_t) {
+      check_volume_uses(container, spec.value, volumes);
+      check_empty_choice(container, "procMount", {"Default", "Unmasked"});
+      if (list == "initContainers") check_init_resize_policy(container);
+    });
+  }
 }
 
 }  // namespace tripod::kube::validation
