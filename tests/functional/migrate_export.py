@@ -160,7 +160,7 @@ def test_a_pod_that_passes_the_hold_fails_only_its_claims(t: Harness) -> None:
     before = pods(lab)
     done = lab.tripod("export", folder, "--yes", "--live=default/a", "--skip-claims=default/b", "-o=json").json()
     assert done["complete"] and done["claims"][0] == index["claims"][0] and done["claims"][1]["live"] and pods(lab) == before, done
-    assert [each["claim"] for each in done["notSaved"]] == ["default/b", "default/unbound"], done
+    assert [each["claim"] for each in done["notSaved"] if "claim" in each] == ["default/b", "default/unbound"], done
     lab.kubectl("delete", "pod", "bare")
 
 
@@ -177,14 +177,14 @@ def test_signals_release_the_pods_at_once(t: Harness) -> None:
 def test_no_more_pods_stop_after_one_is_not_back(t: Harness) -> None:
     lab = prepared(t.cluster)
     folder, database = lab.folder / "not-back", pods(lab, "app=db")
-    with export_in_pause(lab, folder, "--timeout=8s") as export:
+    with export_in_pause(lab, folder, "--timeout=8s", f"--image={pod_lab.IMAGE}") as export:
         lab.kubectl("cordon", "board-2")
         (files(lab, "default/a") / "slow").unlink()
         export.wait_for_line("end", lambda line: "vault/c: it was not begun" in line, 40)
         assert export.child.wait(5) == 1 and "These applications are NOT back:" in export.lines and pods(lab, "app=db") == database
     assert "is not ready" in lab.refused("nothing was changed", "export", folder, "--skip-claims=vault/c").err
     lab.kubectl("uncordon", "board-2")
-    lab.tripod("export", folder, "--yes")
+    assert "a part of default/a: the image has no GNU tar" in lab.tripod("export", folder, "--yes").out
     check_folder(lab, folder)
 
 

@@ -223,10 +223,15 @@ Result<ReaderPlan> plan_reader(Objects cluster, const ClaimGroup& group,
 }
 
 bool takes_successor(json::Value node, const json::Value& pod, Objects volumes) {
+  // This taint follows the field only after a moment.
+  constexpr std::string_view cordon = "node.kubernetes.io/unschedulable";
+  json::Array taints;
+  for (const json::Value& taint : json::items_of(node, "spec", "taints")) {
+    if (json::get_string(taint, "key") != cordon) taints.push_back(taint);
+  }
   if (json::get_bool(node, "spec", "unschedulable"))
-    json::ensure_array(node, {"spec", "taints"})
-        .push_back(
-            json::Object{{"key", "node.kubernetes.io/unschedulable"}, {"effect", "NoSchedule"}});
+    taints.push_back(json::Object{{"key", cordon}, {"effect", "NoSchedule"}});
+  json::set(node, {"spec", "taints"}, std::move(taints));
   return is_node_ready(node) && kube::selects_node(pod, node) &&
          kube::untolerated_taint(node, pod, {"NoSchedule", "NoExecute"}) == nullptr &&
          std::ranges::all_of(volumes,

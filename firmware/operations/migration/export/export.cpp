@@ -240,6 +240,12 @@ class Exporter {
                     ": its archive is damaged or missing, so it is copied again");
       co_return false;
     }
+    for (const ExportOmission& each : folder_->index().not_saved) {
+      const auto subject = [](const ExportedClaim& saved) {
+        return subject_of_losses(saved.claim);
+      };
+      if (std::ranges::contains(kept, each.what, subject)) index_.not_saved.push_back(each);
+    }
     std::ranges::move(kept, std::back_inserter(index_.claims));
     co_return true;
   }
@@ -281,6 +287,7 @@ class Exporter {
   /// One group's failure does not end the export.
   Task<Result<>> note_failure(std::vector<ExportOmission>* list, std::string label, Error error) {
     if ((co_await async::current_scope()).cancelled()) co_return std::unexpected(error);
+    if (error.message.starts_with(label + ": ")) error.message.erase(0, label.size() + 2);
     context_.warn(label + ": " + error.message);
     list->push_back({label, error.message});
     co_return Result<>{};

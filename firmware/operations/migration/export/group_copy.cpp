@@ -237,7 +237,9 @@ Task<Result<>> GroupCopy::stop_pods() {
 
 Task<Result<>> GroupCopy::download(ExportFolder* folder, TransferPod* reader, GroupedClaim claim) {
   const std::string path = CO_TRY(folder->prepare_archive(group_.key_of(claim)));
-  if (const auto earlier = archives_.find(claim.name); earlier != archives_.end()) {
+  // Only a download tells what another tar loses.
+  if (const auto earlier = archives_.find(claim.name);
+      earlier != archives_.end() && reader->tools().has_gnu_tar) {
     const bool is_equal =
         CO_TRY(co_await claim_equals_archive(reader, claim.name, earlier->second));
     if (is_equal) co_return Result<>{};
@@ -247,7 +249,7 @@ Task<Result<>> GroupCopy::download(ExportFolder* folder, TransferPod* reader, Gr
   if (storage.exists(path) &&
       storage.free_bytes(path).value_or(0) < 2 * measured_bytes_[claim.name])
     CO_TRY(storage.remove_file(path));
-  const DownloadOptions options{measured_bytes_[claim.name], group_.is_live};
+  const DownloadOptions options{measured_bytes_[claim.name], group_.is_live, &losses_[claim.name]};
   ArchiveSummary archive = CO_TRY(co_await download_claim(reader, claim.name, path, options));
   archives_[claim.name] = std::move(archive);
   co_return Result<>{};
@@ -295,6 +297,8 @@ Task<Result<>> GroupCopy::stop_and_download(ExportFolder* folder) {
   ExportIndex index = folder->index();
   for (const GroupedClaim& claim : group_.claims) {
     CHECK(index.find_claim(group_.key_of(claim)) == nullptr);
+    for (const std::string& loss : losses_[claim.name])
+      index.not_saved.push_back({subject_of_losses(group_.key_of(claim)), loss});
     const ArchiveSummary& archive = archives_.at(claim.name);
     index.claims.push_back({.claim = group_.key_of(claim),
                             .uid = claim.uid,

@@ -10,6 +10,11 @@
 
 namespace tripod::operations::exporting {
 
+/// ExportOmission::what for the things that a claim's archive lacks.
+inline std::string subject_of_losses(const std::string& claim) {
+  return "a part of " + claim;
+}
+
 struct CopyEnvironment {
   Context& context;
   objects::ObjectApi& api;
@@ -65,6 +70,7 @@ class GroupCopy {
   CopyPlan plan_;
   std::map<std::string, std::uint64_t> measured_bytes_;  // by the claim's name
   std::map<std::string, ArchiveSummary> archives_;       // in the folder, by the claim's name
+  std::map<std::string, TextList> losses_;               // of those archives
   std::list<TransferPod> readers_;
   std::optional<TransferPod> hold_;
   std::set<std::string, std::less<>> earlier_pods_;  // uids of those placed before the stop
