@@ -39,7 +39,8 @@ tripod_library(operations COLD
   DEPS
     tripod_management tripod_node tripod_alerts tripod_update tripod_etcd_backup tripod_kube_client tripod_archive
     tripod_apps tripod_linux tripod_boards_replication
-    tripod_protocol tripod_pki tripod_ini tripod_async tripod_web tripod_yaml)
+    tripod_protocol tripod_pki tripod_ini tripod_async tripod_web tripod_yaml tripod_migration tripod_websocket)
+add_subdirectory(migration)
 target_include_directories(tripod_operations PRIVATE ${CMAKE_BINARY_DIR}/generated)
 
 # The console describes each setting by the same comment as docs/settings.md does.
@@ -49,10 +50,3 @@ foreach(example ${CMAKE_SOURCE_DIR}/config/board-1.ini ${CMAKE_SOURCE_DIR}/confi
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${example})
 endforeach()
 configure_file(settings/examples.h.in ${CMAKE_BINARY_DIR}/generated/firmware/operations/settings/examples.h @ONLY)
-
-foreach(part folder transfer export import)
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/migration/${part}/CMakeLists.txt)
-    add_subdirectory(migration/${part})
-    target_link_libraries(tripod_operations PUBLIC tripod_migration_${part})
-  endif()
-endforeach()

@@ -13,12 +13,10 @@ SMOKE_PEERS = ["kubectl", "kubectl-1.32", "etcdctl", "busybox", "crun", "nft"]  
 
 # Files that overload a cluster or measure it, slow ones about rare events, and the one whose client takes minutes to compile.
 STRESS = {"outside", "fairness", "etcdctl_load", "attack_api", "api_bench", "balancer_bench", "etcd_bench", "kubernetes_client_go",
-          "migrate_data", "migrate_stalls",
-          "ingress_kinds",
           "image_forms_original", "image_outage", "oidc_forms_original", "console_backups", "console_care", "console_changes", "console_name",
-          "kubelet_certificates", "storage_classes",
           "tls_table_go", "time_lapse", "alerts_faults", "manage_missed_rotation", "name_service", "console_jobs", "console_rescue",
-          "apps_commands", "apps_verdicts", "console_apps", "local_authority", "local_names_lan", "migrate_import", "migrate_export"}
+          "apps_commands", "apps_verdicts", "console_apps", "local_authority", "local_names_lan", "ingress_kinds", "kubelet_certificates",
+          "storage_classes", "migrate_data", "migrate_export", "migrate_import", "migrate_stalls"}
 STRESS_PEERS = ["go", "go-kubernetes", "go-tls", "ntfy", "avahi"]  # no other tier needs them
 
 TIERS = ("smoke", "ci", "stress")

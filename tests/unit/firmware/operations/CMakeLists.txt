@@ -3,10 +3,9 @@ tripod_test(firmware_operations_test LABEL unit
     claim_retention_test.cpp release_test.cpp restic_test.cpp volume_test.cpp workers_test.cpp
   DEPS tripod_cli tripod_node_config dep_lzma)
 
-tripod_test(migration_folder_test LABEL unit SOURCES migration/folder_test.cpp DEPS tripod_operations)
 tripod_test(firmware_objects_test LABEL unit SOURCES manifest_test.cpp objects_test.cpp DEPS tripod_operations)
-tripod_test(migration_transfer_test LABEL unit SOURCES migration/transfer_test.cpp DEPS tripod_operations)
-tripod_test(firmware_import_test LABEL unit SOURCES migration/import_test.cpp DEPS tripod_operations)
 tripod_test(firmware_settings_test LABEL unit SOURCES settings_test.cpp DEPS tripod_operations)
 tripod_test(firmware_class_change_test LABEL unit SOURCES class_change_test.cpp DEPS tripod_operations)
-tripod_test(firmware_export_test LABEL unit SOURCES migration/export_test.cpp DEPS tripod_operations)
+tripod_test(firmware_export_import_test LABEL unit
+  SOURCES migration/export_test.cpp migration/folder_test.cpp migration/import_test.cpp migration/transfer_test.cpp
+  DEPS tripod_operations)

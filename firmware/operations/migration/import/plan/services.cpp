@@ -193,8 +193,7 @@ void assign_new_addresses(Planner& planner) {
       service.notes.push_back(
           record_change(planner, service.saved, "it no longer asks for its old address"));
     if (!kube::wants_pool_address(service.object) || !service.status.is_null() ||
-        asks_for_address(service.object) ||
-        !controllers::metallb_annotation(service.object, "allow-shared-ip").empty())
+        asks_for_address(service.object) || !controllers::sharing_key(service.object).empty())
       continue;
     const json::Value* existing = destination.find(service.saved);
     std::string address = existing != nullptr ? lasting_address(planner, *existing) : "";
