@@ -36,11 +36,23 @@ tripod_library(operations COLD
     backup/namespaces/choose_backup.cpp backup/namespaces/claim_plan.cpp backup/namespaces/claim_steps.cpp
     backup/namespaces/namespace_plan.cpp backup/namespaces/report.cpp backup/namespaces/restore_namespace.cpp
     backup/namespaces/saved_namespace.cpp backup/list.cpp backup/targets/target_probe.cpp
+    migration/export/check_command.cpp migration/export/copy_plan.cpp migration/export/export.cpp
+    migration/export/group_copy.cpp migration/export/hold.cpp migration/export/interruption.cpp
+    migration/export/selection.cpp migration/export/source_cluster.cpp migration/folder/export_folder.cpp
+    migration/folder/export_index.cpp migration/folder/object_edits.cpp migration/folder/object_files.cpp
+    migration/folder/read_folder.cpp migration/import/claim_data.cpp migration/import/import.cpp
+    migration/import/plan/claims.cpp migration/import/plan/classes.cpp migration/import/plan/manifests.cpp
+    migration/import/plan/nodes.cpp migration/import/plan/phases.cpp migration/import/plan/placement.cpp
+    migration/import/plan/plan.cpp migration/import/plan/selection.cpp migration/import/plan/services.cpp
+    migration/import/plan/settings.cpp migration/import/plan/workloads.cpp migration/import/readiness.cpp
+    migration/import/report.cpp migration/import/steps.cpp migration/transfer/archive_inspector.cpp
+    migration/transfer/claim_scripts.cpp migration/transfer/claim_transfer.cpp migration/transfer/exec.cpp
+    migration/transfer/partial_archive.cpp migration/transfer/pod_manifest.cpp migration/transfer/progress.cpp
+    migration/transfer/transfer_pod.cpp
   DEPS
     tripod_management tripod_node tripod_alerts tripod_update tripod_etcd_backup tripod_kube_client tripod_archive
     tripod_apps tripod_linux tripod_boards_replication
     tripod_protocol tripod_pki tripod_ini tripod_async tripod_web tripod_yaml tripod_migration tripod_websocket)
-add_subdirectory(migration)
 target_include_directories(tripod_operations PRIVATE ${CMAKE_BINARY_DIR}/generated)
 
 # The console describes each setting by the same comment as docs/settings.md does.

@@ -38,7 +38,7 @@ class ExportFolder {
   /// `claim` is "namespace/name".
   std::string archive_path(std::string_view claim) const;
 
-  /// Records the progress durably, and marks the export as incomplete. It precedes all other writes.
+  /// Records the progress durably, and marks the export as incomplete. It precedes other writes.
   Result<> save_index(ExportIndex index);
   /// Replaces all objects. Every run that is to finish() calls it.
   Result<> save_objects(std::span<const json::Value> objects);
