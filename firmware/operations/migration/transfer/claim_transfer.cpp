@@ -205,8 +205,8 @@ class MountedClaim {
     if (!outcome.warnings.empty()) losses.push_back(printable(outcome.warnings));
     if (!pod_.tools().has_gnu_tar) {
       losses.emplace_back(
-          "the image has no GNU tar, so extended attributes, ACLs, the holes of sparse files and "
-          "exact times were not copied");
+          "the image has no GNU tar, so extended attributes, ACLs, the holes of sparse files, "
+          "the owners of symbolic links and exact times were not copied");
     }
     for (const std::string& loss : losses) context_.warn(std::format("{}: {}", title_, loss));
     return losses;
