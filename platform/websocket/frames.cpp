@@ -22,13 +22,16 @@ void apply_mask(std::span<char> data, Mask mask, std::size_t offset) {
   std::array<char, sizeof(std::uint64_t)> key{};
   for (std::size_t i = 0; i < key.size(); ++i) key[i] = mask[(offset + i) % mask.size()];
   const auto wide_key = std::bit_cast<std::uint64_t>(key);
-  for (; data.size() >= key.size(); data = data.subspan(key.size())) {
+  char* at = data.data();
+  const char* const end = at + data.size();
+  for (std::size_t words = data.size() / sizeof(wide_key); words > 0; --words) {
     std::uint64_t word = 0;
-    std::memcpy(&word, data.data(), sizeof(word));
+    std::memcpy(&word, at, sizeof(word));
     word ^= wide_key;
-    std::memcpy(data.data(), &word, sizeof(word));
+    std::memcpy(at, &word, sizeof(word));
+    at += sizeof(word);
   }
-  for (std::size_t i = 0; i < data.size(); ++i) data[i] = static_cast<char>(data[i] ^ key[i]);
+  for (std::size_t i = 0; at != end; ++at, ++i) *at = static_cast<char>(*at ^ key[i]);
 }
 
 /// Of a head whose first two bytes are there.

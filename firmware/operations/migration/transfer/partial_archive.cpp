@@ -11,6 +11,8 @@ namespace tripod::operations {
 namespace {
 
 constexpr std::size_t archive_batch_bytes = 1 << 20;
+// Waking the lane for each TLS record would cost more than hashing it.
+constexpr std::chrono::milliseconds archive_batch_delay{2};
 
 }  // namespace
 
@@ -58,11 +60,14 @@ Task<void> PartialArchive::write_queued() {
       return file_->append(*batch);
     });
     if (!written_ || inspector_->has_ended()) ended_.set(written_);
+    if (queued_.bytes().size() < archive_batch_bytes / 4)
+      std::ignore = co_await async::sleep_for(world_.clock, archive_batch_delay);
   }
 }
 
 Task<Result<>> PartialArchive::append(Bytes piece) {
   CO_TRY(written_);
+  queued_.bytes().reserve(archive_batch_bytes);
   queued_.bytes() += piece;
   queued_.notify();
   co_return co_await queued_.room();
