@@ -80,7 +80,8 @@ def visit(lab, method="GET", body=None):
 
 
 def recipe(eggs):
-    return json.dumps({"apiVersion": "example.com/v1", "kind": "Recipe", "metadata": {"name": "cake", "namespace": "recipes"}, "spec": {"eggs": eggs}})
+    return json.dumps({"apiVersion": "example.com/v1", "kind": "Recipe", "metadata": {"name": "cake", "namespace": "recipes"},
+                       "spec": {"eggs": eggs}})
 
 
 def state_of(lab, cluster, edition):

@@ -71,7 +71,7 @@ def round_trips(lab: PodMachines) -> Iterator[tuple[str, Sample]]:
 
 def compare(lab: PodMachines, mib: int, link: str, rounds: int) -> Iterator[str]:
     def checksums() -> str:
-        return run(["sh", "-ec", 'cd "$1"; cksum *', "sh", transfer_lab.claim_folder(lab)]).out
+        return str(run(["sh", "-ec", 'cd "$1"; cksum *', "sh", transfer_lab.claim_folder(lab)]).out)
     transfer_lab.start_shell(lab)
     data = transfer_lab.claim_folder(lab)
     for number in range(len(list(data.iterdir())), mib // FILE_MIB):

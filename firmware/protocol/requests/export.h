@@ -9,7 +9,7 @@ struct Export {
   static constexpr std::string_view command = "export";
   static constexpr std::string_view summary =
       "Save the objects and the claims' files of any Kubernetes cluster.";
-  static constexpr std::string_view example = "tripod export --kubeconfig k3s.yaml homelab";
+  static constexpr std::string_view example = "tripod export homelab --kubeconfig k3s.yaml";
 
   TextList paths = {};
   bool check = {};
