@@ -5,6 +5,7 @@
 
 #include "firmware/kube/claim_hold.h"
 #include "firmware/kube/match/node_fit.h"
+#include "firmware/kube/replicated_volumes.h"
 #include "firmware/kube/storage_class.h"
 #include "firmware/kube/values/quantity.h"
 #include "firmware/operations/explanation.h"
@@ -192,7 +193,7 @@ Result<> check_no_pod_is_missing(const std::vector<apps::Workload>& workloads,
 }
 
 std::vector<std::string> manifest_advice(const json::Value& claim, const json::Value& stateful_sets,
-                                         bool is_for_page) {
+                                         const json::Value& classes, bool is_for_page) {
   const std::string_view size = json::get_string(claim, "spec", "resources", "requests", "storage");
   const auto [set, pattern] = template_of_claim(claim, stateful_sets);
   if (set == nullptr) {
@@ -205,7 +206,11 @@ std::vector<std::string> manifest_advice(const json::Value& claim, const json::V
           "Keep Flux's Kustomization {} suspended until it has the new manifest.", flux));
     return advice;
   }
-  if (kube::storage_class_of(*pattern) == storage::replicated_class) return {};
+  for (const json::Value& each : json::items_of(classes, "items")) {
+    if (kube::name_of(each) == kube::storage_class_of(*pattern) &&
+        json::get_string(each, "provisioner") == kube::replicated::driver)
+      return {};
+  }
   const std::string removal =
       is_for_page ? "have the StatefulSet deleted without its pods"
                   : std::format("run `kubectl delete statefulset -n {} {} --cascade=orphan`",

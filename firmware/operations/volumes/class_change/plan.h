@@ -44,8 +44,8 @@ Result<> check_no_pod_is_missing(const std::vector<apps::Workload>& workloads,
                                  const json::Value& claim);
 
 /// What to change in the chart or manifest of a claim, which is given as it is after the change.
-/// `stateful_sets`: the list of its namespace.
+/// `stateful_sets`: the list of its namespace. `classes`: the list of StorageClasses.
 std::vector<std::string> manifest_advice(const json::Value& claim, const json::Value& stateful_sets,
-                                         bool is_for_page);
+                                         const json::Value& classes, bool is_for_page);
 
 }  // namespace tripod::operations

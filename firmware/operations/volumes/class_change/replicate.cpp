@@ -380,7 +380,9 @@ Command Replication::finish() {
 
 Command Replication::report(std::string text, json::Value claim, json::Value boards) {
   const json::Value sets = CO_TRY(co_await get(path_of("statefulsets", "apis/apps")));
-  const std::vector<std::string> advice = manifest_advice(claim, sets, context_->console.is_page());
+  const json::Value classes = CO_TRY(co_await get("/apis/storage.k8s.io/v1/storageclasses"));
+  const std::vector<std::string> advice =
+      manifest_advice(claim, sets, classes, context_->console.is_page());
   for (const std::string& sentence : advice) text += "\n" + printable(sentence);
   co_return Output{
       text + "\n",

@@ -108,5 +108,19 @@ TEST(ClassChangeListing, a_backup_sees_one_volume_of_the_claim_at_each_step) {
   }
 }
 
+TEST(ManifestAdvice, a_template_is_replicated_by_the_provisioner_of_its_class) {
+  const auto advice = [](std::string_view provisioner) {
+    const json::Value sets = *json::parse(R"({"items":[{"metadata":{"name":"db"},"spec":{
+        "volumeClaimTemplates":[{"metadata":{"name":"data"},
+                                 "spec":{"storageClassName":"longhorn"}}]}}]})");
+    const json::Value classes = *json::parse(std::format(
+        R"({{"items":[{{"metadata":{{"name":"longhorn"}},"provisioner":"{}"}}]}})", provisioner));
+    return manifest_advice(*json::parse(R"({"metadata":{"name":"data-db-0"}})"), sets, classes,
+                           false);
+  };
+  EXPECT_THAT(advice("replicated.tripod.dev"), testing::IsEmpty());
+  EXPECT_THAT(advice("tripod.dev/local"), testing::Contains(HasSubstr("follow its template")));
+}
+
 }  // namespace
 }  // namespace tripod::operations
