@@ -6,6 +6,7 @@ import io
 import json
 import os
 import random
+import re
 import shlex
 import signal
 import subprocess
@@ -116,7 +117,7 @@ def old_cluster(subnet: str) -> list[Json]:
             "conditions": [{"type": "Complete", "status": "True"}]})]  # as before Kubernetes 1.31
 
 
-def write_folder(folder: Path, objects: list[Json], claims: dict[str, dict[str, bytes]]) -> Path:
+def write_folder(folder: Path, objects: list[Json], claims: dict[str, dict[str, bytes]], **source: str) -> Path:
     """See docs/export-format.md."""
     contents, entries = {"source.jsonl": "".join(json.dumps({"object": each}) + "\n" for each in objects).encode()}, []
     for claim, files in claims.items():
@@ -129,7 +130,7 @@ def write_folder(folder: Path, objects: list[Json], claims: dict[str, dict[str, 
         entries.append({"claim": claim, "sha256": hashlib.sha256(data).hexdigest(), "archiveBytes": len(data), "unpackedBytes": len(data),
                         "files": len(files), "time": SAVED_AT})
     index = {"format": 1, "clusterUID": "old", "server": "https://k3s.test:6443", "time": SAVED_AT, "claims": entries, "complete": True}
-    index["sourceSHA256"] = hashlib.sha256(contents["source.jsonl"]).hexdigest()
+    index |= {"sourceSHA256": hashlib.sha256(contents["source.jsonl"]).hexdigest(), **source}
     contents["export.json"] = json.dumps(index).encode()
     contents["SHA256SUMS"] = "".join(f"{hashlib.sha256(data).hexdigest()}  {name}\n" for name, data in contents.items()).encode()
     folder.mkdir(0o700)
@@ -192,7 +193,7 @@ def remove_imported(lab: Any) -> None:
     run(["rm", "-rf", lab.node.data / "media"])
 
 
-def test_nothing_changes_before_all_is_checked(t: Any) -> None:
+def test_services_get_their_addresses_back_if_the_pool_is_set_too_late(t: Any) -> None:
     lab = t.cluster
     lab.wait_discovered(2)
     lab.tripod("adopt", "--dir", lab.home, "--workers=1", "--yes")
@@ -200,8 +201,57 @@ def test_nothing_changes_before_all_is_checked(t: Any) -> None:
         lab.import_image(pod_lab.busybox_image(), pod_lab.IMAGE, machine)
         lab.import_image(lab.images["transfer"], transfer_image.NAME, machine)
     lab.until("both are nodes", lambda: lab.kubectl("wait", "--for=condition=Ready", "node/board-1", "node/board-2"))
+    old = {"a": f"{lab.subnet}.222", "b": f"{lab.subnet}.220", "c": f"{lab.subnet}.221"}
+    objects = [saved("v1", "Namespace", "late"),
+               saved("networking.k8s.io/v1", "Ingress", "late/web", spec={"defaultBackend": {"service": {"name": "a", "port": {"number": 80}}}}),
+               *(saved("v1", "Service", f"late/{name}", spec={"type": "LoadBalancer", "ports": [{"port": 80}]},
+                       status={"loadBalancer": {"ingress": [{"ip": address}]}}) for name, address in old.items())]
+    words = ("import", write_folder(lab.folder / "late", objects, {}), "--yes")
+    first = lab.tripod(*words).out
+    assert "no ingress controller has given an address to Ingress.networking.k8s.io/late/web" in first, first
+    assert "1. tripod config set" in first and "2. Run this import again" in first, first
+
+    def addresses() -> dict[str, str]:
+        return {each["metadata"]["name"]: entry["ip"] for each in get(lab, "-n=late", "services")["items"]
+                for entry in each["status"]["loadBalancer"].get("ingress", [])}
+    lab.tripod("config", "set", f"services.load-balancer-pool={lab.subnet}.220-{lab.subnet}.222")
+    lab.until("each has an address", lambda: len(addresses()) == len(old))
+    assert addresses() != old
+    for remedy in re.findall("run: kubectl (.*)", lab.tripod(*words).out):
+        lab.kubectl(*shlex.split(remedy))
+    lab.until("each has its old address", lambda: addresses() == old)
+    assert "Service/" not in lab.tripod(*words).out
+    lab.kubectl("delete", "namespace/late")
+
+
+def test_the_kubeconfig_of_the_exported_cluster_is_recognized(t: Any) -> None:
+    """With a token it reaches no management API, as in another distribution."""
+    lab, file = t.cluster, t.cluster.folder / "old.conf"
+    config = lab.kubectl("config", "view", "--flatten", "--minify", "-o=json").json()
+    folder = write_folder(lab.folder / "same", [saved("v1", "Namespace", "same")], {}, server=config["clusters"][0]["cluster"]["server"],
+                          clusterUID=get(lab, "namespace/kube-system")["metadata"]["uid"])
+    lab.kubectl("create", "clusterrolebinding", "old", "--clusterrole=view", "--serviceaccount=default:default")
+    for token, message in ((lab.kubectl("create", "token", "default").out.strip(), "the cluster"), ("expired", "the server")):
+        config["users"][0]["user"] = {"token": token}
+        file.write_text(json.dumps(config))
+        lab.refused(f"{message} that was exported; name the new cluster's", "import", folder, "--kubeconfig", file, "--yes")
+    lab.kubectl("delete", "clusterrolebinding/old")
+
+
+def test_busybox_is_warned_of_before_anything_is_created(t: Any) -> None:
+    lab = t.cluster
+    objects = [saved("v1", "Namespace", "small"), *bound_claim("small/small", "", local_volume("/var/lib/tripod/small", "board-2"))]
+    done = lab.tripod("import", write_folder(lab.folder / "small", objects, {"small/small": {"a": b"a"}}), "--image", pod_lab.IMAGE, "--yes")
+    assert done.err.index("no GNU tar") < done.err.index("creating the namespaces"), done
+    lab.kubectl("delete", "namespace/small", "pv/pv-small")
+
+
+def test_nothing_changes_before_all_is_checked(t: Any) -> None:
+    lab = t.cluster
     folder = write_folder(lab.folder / "old", old_cluster(lab.subnet), {f"shop/{claim}": files for claim, files in FILES.items()})
     lab.refused("--class longhorn=local-path", "import", folder, "--yes")
+    lab.refused("such as --skip PersistentVolumeClaim/shop/uploads", "import", folder, "--yes")
+    assert "  2 objects of the old cluster itself\n" in lab.tripod(*command(lab, "--dry-run")).out
     for flag, message in (("--node=pi-1=board-9", "no board"), ("--node=pi-1", "OLD=NEW"), ("--class=nfs=local-path", "had no class"),
                           ("--namespace=none", "no such namespace"), ("--skip=Job/none", "no such object"), ("--without-data=a", "no such claim"),
                           ("--skip=CustomResourceDefinition", "does not serve Base")):
@@ -288,6 +338,7 @@ def test_a_kill_and_an_interrupt_in_the_middle_of_an_upload(t: Any) -> None:
             wait_for("the upload has begun", (inner / "file-0").exists, 30, 0.002)
             running.child.send_signal(number)
             assert running.child.wait(30) == code, running.lines
+        assert str(running.lines).count("command again") == (number == signal.SIGINT), running.lines
         assert get(lab, "-n=large", "pvc/inner")["metadata"]["annotations"][HOLD] == "filling" and not (inner / "file-4999").exists()
         assert len(get(lab, "-n=large", "pods")["items"]) == (number == signal.SIGKILL)
     lab.tripod("import", folder, "--yes")

@@ -1,5 +1,7 @@
 // Gives claims their files through transfer pods.
 
+#include <format>
+
 #include "firmware/kube/claim_hold.h"
 #include "firmware/operations/migration/import/run.h"
 #include "firmware/operations/migration/transfer/claim_transfer.h"
@@ -107,6 +109,11 @@ Task<Result<>> try_transfer_image(Run* run) {
       const Result<> removed = co_await pod.remove();
       CO_TRY(started);
       CO_TRY(removed);
+      if (has_gnu_tar.empty() && !pod.tools().has_gnu_tar)
+        run->context->warn(
+            std::format("the image has no GNU tar, so extended attributes, ACLs and exact times "
+                        "will not be copied; to keep them, press Ctrl-C and {}",
+                        transfer_image_remedy));
       has_gnu_tar[claim.board] = pod.tools().has_gnu_tar;
     }
     if (run->archives.at(claim.key).needs_gnu_tar && !has_gnu_tar[claim.board])

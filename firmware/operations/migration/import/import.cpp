@@ -85,10 +85,13 @@ Task<Result<>> plan_and_check(Run* run, const Cluster* cluster, const Source* so
   if (obstacles_of(plan).empty()) CO_TRY(co_await check_claim_data(run));
   const std::vector<std::string> obstacles = obstacles_of(plan);
   if (obstacles.empty()) co_return Result<>{};
+  const auto example = std::ranges::find(plan.objects, Action::refuse, &PlannedObject::action);
   co_return refuse(
       "nothing was changed, because these objects cannot be imported:\n  {}\n"
-      "--skip with an object's name, as it stands there, leaves that one out.",
-      printable(join(obstacles, "\n  ")));
+      "To leave an object out, add a flag such as --skip {}",
+      printable(join(obstacles, "\n  ")),
+      example != plan.objects.end() ? printable(objects::identity_of(example->saved))
+                                    : "pvc/NAMESPACE/NAME");
 }
 
 bool changes_anything(const Plan& plan) {
@@ -113,8 +116,40 @@ Command plan_and_import(Run* run, const Cluster* cluster, const Source* source,
   if (run->request->dry_run) co_return report(*run);
   if (changes_anything(run->plan)) CO_TRY(co_await run->context->confirm(describe_plan(*run)));
   const Result<> done = co_await run_interruptibly(run->context, import_and_wait(run));
-  if (!done) run->errors.push_back(done.error().message);
+  // The report says how to go on.
+  if (!done)
+    run->errors.push_back(done.error() == ErrorCode::cancelled ? "interrupted"
+                                                               : done.error().message);
   co_return report(*run);
+}
+
+/// Fails if the kubeconfig leads to the exported cluster.
+Task<Result<>> check_not_source(Context* context, const ExportIndex* index) {
+  CO_TRY(context->log_in_to_api());
+  const Session session = CO_TRY(context->server());
+  const auto system = co_await ask(session, "GET", "/api/v1/namespaces/kube-system", nullptr);
+  constexpr std::string_view remedy =
+      "name the new cluster's admin.conf by --kubeconfig or KUBECONFIG";
+  if (system && kube::uid_of(*system) == index->cluster_uid)
+    co_return refuse("{} is a kubeconfig of the cluster that was exported; {}", session.file,
+                     remedy);
+  if (!system && session.url == index->server)
+    co_return refuse(
+        "{} names {}, the server that was exported; {}. If the new cluster has the same address, "
+        "see `tripod status`",
+        session.file, session.url, remedy);
+  co_return Result<>{};
+}
+
+Task<Result<Cluster>> find_target(Context* context, const protocol::Import* request,
+                                  const ExportIndex* index) {
+  auto finding = request->dry_run ? find_cluster(context) : lock_cluster(context);
+  auto cluster = co_await std::move(finding);
+  // An import into the exported cluster is fine if that has boards.
+  if (cluster || !context->confirmed_id.empty()) co_return cluster;
+  if (cluster.error() == ErrorCode::unavailable || context->admin.client_certificate_data.empty())
+    CO_TRY(co_await check_not_source(context, index));
+  co_return cluster;
 }
 
 }  // namespace
@@ -134,8 +169,7 @@ Command import_cluster(Context* context, protocol::Import request) {
   const importing::Source source{std::move(contents.objects), folder.index(),
                                  std::move(contents.edited)};
   importing::Selection selection = CO_TRY(importing::select_objects(source, request));
-  auto finding = request.dry_run ? find_cluster(context) : lock_cluster(context);
-  const Cluster cluster = CO_TRY(co_await std::move(finding));
+  const Cluster cluster = CO_TRY(co_await importing::find_target(context, &request, &source.index));
   const Session session = CO_TRY(cluster.api(*context));
   objects::ObjectApi api(*context, session);
   importing::Run run{context, &request, &folder, session, &api};

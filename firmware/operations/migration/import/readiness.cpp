@@ -4,6 +4,7 @@
 
 #include "firmware/migration/objects/workloads.h"
 #include "firmware/operations/migration/import/run.h"
+#include "platform/base/text.h"
 #include "platform/json/items.h"
 
 namespace tripod::operations::importing {
@@ -107,16 +108,33 @@ std::string reason_of(const json::Value& workload, std::span<const json::Value> 
                                                 : "its operator has not made all its pods";
 }
 
+bool has_balancer_address(const json::Value& object) {
+  return !json::items_of(object, "status", "loadBalancer", "ingress").empty();
+}
+
 Task<Result<>> check_addresses(Run* run) {
+  std::vector<std::string> ingresses;
   for (const PlannedObject& object : run->plan.objects) {
+    const bool is_ingress = objects::kind_name(object.saved) == "Ingress.networking.k8s.io";
     if ((!object.is_wanted() && object.action != Action::keep) ||
-        json::items_of(object.saved, "status", "loadBalancer", "ingress").empty())
+        (!is_ingress && !has_balancer_address(object.saved)))
       continue;
     const json::Value stored = CO_TRY(co_await run->api->find(objects::object_path(object)));
-    if (json::items_of(stored, "status", "loadBalancer", "ingress").empty())
+    if (has_balancer_address(stored)) continue;
+    if (is_ingress) {
+      ingresses.push_back(objects::identity_of(object.saved));
+    } else {
       run->plan.warnings.push_back(objects::identity_of(object.saved) +
                                    " had an address, and has none yet");
+    }
   }
+  if (ingresses.empty()) co_return Result<>{};
+  const auto classes = CO_TRY(co_await run->api->list("/apis/networking.k8s.io/v1/ingressclasses"));
+  run->plan.warnings.push_back(std::format(
+      "no ingress controller has given an address to {} yet; {}", join(ingresses, ", "),
+      classes.empty() ? "`tripod config set ingress.controller=traefik` starts the built-in one"
+                      : "check that `kubectl get ingressclasses` lists the class, and that its "
+                        "controller runs and has an address"));
   co_return Result<>{};
 }
 

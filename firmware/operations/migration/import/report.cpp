@@ -69,12 +69,16 @@ std::string list_left_out(const Plan& plan) {
       by_reason[object.notes.front()].push_back(objects::identity_of(object.saved));
   }
   std::string text = by_reason.empty() ? "" : "Left out (-o json names each):\n";
-  for (const auto& [reason, names] : by_reason)
-    text += std::format("  {}: {}\n",
-                        names.size() > left_out_names_max
-                            ? std::format("{} (and {} more)", names.front(), names.size() - 1)
-                            : join(names, ", "),
-                        reason);
+  for (const auto& [reason, names] : by_reason) {
+    if (const auto origin = plan.origins.find(reason); origin != plan.origins.end()) {
+      text += std::format("  {} object{} of {}\n", names.size(), names.size() == 1 ? "" : "s",
+                          origin->second);
+    } else if (names.size() > left_out_names_max) {
+      text += std::format("  {} objects, such as {}: {}\n", names.size(), names.front(), reason);
+    } else {
+      text += std::format("  {}: {}\n", join(names, ", "), reason);
+    }
+  }
   return text;
 }
 
@@ -96,8 +100,6 @@ std::string list_notes(const Plan& plan) {
 std::string describe_result(const Run& run) {
   const Plan& plan = run.plan;
   std::string text = list_claims(plan) + list_notes(plan);
-  if (!plan.settings_command.empty())
-    text += std::format("The cluster still lacks these settings:\n  {}\n", plan.settings_command);
   for (const WorkloadState& state : run.workloads) {
     if (!state.is_ready)
       text += std::format("{} is not ready: {}\n", objects::identity_of(state.object->saved),
@@ -115,6 +117,16 @@ std::string describe_result(const Run& run) {
                     std::ranges::count(plan.objects, Action::keep, &PlannedObject::action),
                     std::ranges::count_if(run.workloads, &WorkloadState::is_ready),
                     run.workloads.size());
+}
+
+std::string list_next_steps(const Plan& plan) {
+  if (plan.settings_command.empty()) return "";
+  return std::format(
+      "The cluster still lacks settings. Do this next:\n"
+      "  1. {}\n"
+      "  2. Run this import again. It names each Service that has not got its old address.\n"
+      "  3. Run the commands that it prints for those.\n",
+      plan.settings_command);
 }
 
 json::Object name_fields(const PlannedObject& object) {
@@ -192,9 +204,9 @@ Output report(const Run& run) {
                       {"errors", json::write_fields(run.errors)}};
   const bool is_well =
       run.errors.empty() && std::ranges::all_of(run.workloads, &WorkloadState::is_ready);
-  return {
-      is_dry ? describe_plan(run) + "\nNothing was changed.\n" : printable(describe_result(run)),
-      std::move(result), is_well ? 0 : 1};
+  return {is_dry ? describe_plan(run) + "\nNothing was changed.\n"
+                 : printable(describe_result(run) + list_next_steps(run.plan)),
+          std::move(result), is_well ? 0 : 1};
 }
 
 }  // namespace tripod::operations::importing

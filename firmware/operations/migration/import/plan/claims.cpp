@@ -59,6 +59,23 @@ std::string old_node_of(const json::Value& claim, const Source& source) {
   return allowed == source.objects.end() ? "" : std::string(kube::name_of(*allowed));
 }
 
+/// " (board-1, board-2: not ready)". Empty if every board can hold copies.
+std::string why_no_copies(const Target& target) {
+  std::map<std::string_view, std::vector<std::string_view>> by_reason;
+  for (const TargetNode& node : target.nodes) {
+    if (node.is_ready && kube::replicated::holds_copies(node.object)) continue;
+    const std::string_view why =
+        node.is_ready ? kube::annotation(node.object, kube::replicated::problem_annotation)
+                      : "not ready";
+    by_reason[why.empty() ? "no replicated volumes offered" : why].push_back(
+        kube::name_of(node.object));
+  }
+  std::set<std::string> parts;
+  for (const auto& [why, names] : by_reason)
+    parts.insert(std::format("{}: {}", join(names, ", "), why));
+  return parts.empty() ? "" : std::format(" ({})", join(parts, "; "));
+}
+
 class ClaimPlanner {
  public:
   ClaimPlanner(Planner& planner, PlannedObject& object)
@@ -85,7 +102,7 @@ class ClaimPlanner {
     if (saved_.data == migration::ClaimData::unbound) {
       if (const json::Value* name = json::find(object_.saved, "spec", "volumeName"))
         json::set(object_.object, {"spec", "volumeName"}, *name);
-      claim_.detail = "it had no volume";
+      claim_.detail = "it had no volume" + missing_class_note();
       return claim_;
     }
     TRY(choose_data());
@@ -113,18 +130,31 @@ class ClaimPlanner {
             : std::string(kube::annotation(*existing_, objects::selected_node_annotation));
   }
 
+  std::string missing_class_note() const {
+    const std::string_view name =
+        kube::storage_class_of(existing_ != nullptr ? *existing_ : object_.saved);
+    if (name.empty() || find_named(planner_.target.classes, name) != nullptr ||
+        planner_.plan.find(class_kind, name) != nullptr)
+      return "";
+    return std::format(", and its class {} does not exist", name);
+  }
+
   Result<ClaimImport> keep() {
     claim_.outcome = ClaimOutcome::kept;
     repeat_earlier_changes();
     const std::string_view time = kube::annotation(*existing_, imported_annotation);
     if (!time.empty())
       claim_.detail = std::format("an earlier import gave it the files of {}", time);
+    if (saved_.data == migration::ClaimData::unbound && !claim_.has_volume &&
+        !missing_class_note().empty())
+      claim_.detail = "it has no volume" + missing_class_note();
     if (archive_ != nullptr && !skips_data_ && time != archive_->time &&
         kube::uid_of(*existing_) != kube::uid_of(object_.saved))
       return refuse(
-          "it exists, and would not get the saved files; delete it to get those, or keep its own "
-          "by --without-data {}",
-          claim_.key);
+          "it exists, and would not get the files that were saved at {}{}. --without-data {} keeps "
+          "its present files, which may be newer. To erase those and get the saved ones, stop its "
+          "workload and delete the claim",
+          archive_->time, time.empty() ? "" : "; " + claim_.detail, claim_.key);
     return claim_;
   }
 
@@ -137,7 +167,8 @@ class ClaimPlanner {
     }
     if (kube::annotation(*existing_, kube::import_hold_key) == hold_new) return {};
     const std::string remedy = std::format(
-        "delete the claim to begin anew, or remove its annotation {} to keep it as it is",
+        "remove its annotation {} to keep it as it is; to erase its files and begin anew, stop its "
+        "pods and delete the claim",
         kube::import_hold_key);
     if (archive_ == nullptr || skips_data_)
       return refuse("an interrupted import has given it a part of its files; {}", remedy);
@@ -293,8 +324,8 @@ class ClaimPlanner {
     if (holders < 2 && !claim_.has_volume)
       return refuse(
           "a replicated volume needs two ready boards that can hold a copy, and the cluster has "
-          "{}; --class {}=local-path keeps its files on one board",
-          holders, saved_.storage_class);
+          "{}{}; --class {}=local-path keeps its files on one board",
+          holders, why_no_copies(planner_.target), saved_.storage_class);
     std::uint64_t size_bytes = TRY(storage::requested_bytes(object_.object));
     const std::uint64_t needed_bytes =
         claim_.outcome == ClaimOutcome::filled

@@ -144,6 +144,7 @@ Result<Plan> make_plan(const Source& source, Selection selection, Target target,
   Planner planner{source, request, std::move(target), migration::plan_storage(source.objects)};
   Plan& plan = planner.plan;
   plan.left_out = std::move(selection.left_out);
+  plan.origins = std::move(selection.origins);
   plan.settings_command =
       settings_command(migration::check_cluster(source.objects).setup, planner.target);
   TRY(map_nodes(planner));
@@ -169,6 +170,7 @@ Result<Plan> make_plan(const Source& source, Selection selection, Target target,
     check_namespace(planner, object);
   }
   assign_new_addresses(planner);
+  check_existing_addresses(planner);
   plan_claims(planner);
   place_claims(planner);
   suspend_appliers(planner, selection.reinstalls);

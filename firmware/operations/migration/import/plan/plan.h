@@ -38,6 +38,7 @@ struct Selection {
   /// Each has its reason as its note. Its action is `omit` if it was skipped, else `derive`.
   std::vector<PlannedObject> left_out;
   NameMap reinstalls;  // by identity: the names of left-out components
+  NameMap origins;     // by the note of left-out objects: what they are a part of
 };
 
 struct TargetNode {
@@ -101,6 +102,7 @@ struct Plan {
   std::map<Phase, std::vector<PlannedObject*>> phases;  // the objects to create
   std::set<std::string> converted_kinds;                // they have a conversion webhook
   std::vector<PlannedObject> left_out;
+  NameMap origins;                              // as in Selection
   std::vector<std::string> placeholders;        // definitions of the boards that saved ones replace
   std::vector<ClaimImport> claims;              // in the order in which they are filled
   NameMap boards;                               // by the name or host name of an old node

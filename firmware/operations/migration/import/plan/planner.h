@@ -32,6 +32,8 @@ Result<NameMap> adapt_classes(Planner& planner, std::vector<json::Value>& select
 // These change the planned objects.
 
 void assign_new_addresses(Planner& planner);
+/// A pool that is set after an import gives out its addresses in any order.
+void check_existing_addresses(Planner& planner);
 void plan_claims(Planner& planner);
 void place_claims(Planner& planner);
 /// Keeps Flux and Argo CD from undoing the import. `reinstalls` is the selection's.

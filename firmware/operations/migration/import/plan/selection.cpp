@@ -3,11 +3,14 @@
 #include "firmware/operations/migration/export/selection.h"
 
 #include <algorithm>
+#include <format>
 
+#include "firmware/apiserver/kinds/rows.h"
 #include "firmware/migration/classify.h"
 #include "firmware/operations/explanation.h"
 #include "firmware/operations/migration/import/plan/plan.h"
 #include "platform/base/text.h"
+#include "platform/json/items.h"
 
 namespace tripod::operations::importing {
 namespace {
@@ -21,6 +24,76 @@ bool matches_skip(std::string_view pattern, const json::Value& object) {
   return objects::matches_label(pattern, objects::label_of(object)) ||
          (!name_space.empty() &&
           objects::matches_label(pattern, std::format("Namespace/{}", name_space)));
+}
+
+/// The kinds that have this plural or short name, which may be followed by their group.
+std::vector<std::string> kinds_with_alias(const Source& source, std::string_view alias) {
+  std::vector<std::string> kinds;
+  const auto add = [&](std::string_view name, std::string_view kind, std::string_view group) {
+    const std::string suffix = group.empty() ? "" : std::format(".{}", group);
+    if (alias == name || alias == std::string(name) + suffix)
+      kinds.push_back(std::string(kind) + suffix);
+  };
+  for (const apiserver::Resource& row : apiserver::kinds::all_rows()) {
+    add(row.plural, row.kind.kind, row.kind.group);
+    for (const std::string_view name : row.short_names) add(name, row.kind.kind, row.kind.group);
+  }
+  for (const json::Value& object : source.objects) {
+    if (objects::kind_name(object) != definition_kind) continue;
+    const std::string_view kind = json::get_string(object, "spec", "names", "kind");
+    const std::string_view group = json::get_string(object, "spec", "group");
+    add(json::get_string(object, "spec", "names", "plural"), kind, group);
+    for (const json::Value& name : json::items_of(object, "spec", "names", "shortNames"))
+      add(json::as_string(name), kind, group);
+  }
+  return kinds;
+}
+
+/// Returns the pattern as matches_skip() takes it. Fails if it matches nothing.
+Result<std::string> resolve_skip(const Source& source, const std::string& pattern) {
+  const auto matches_any = [&](std::string_view tried) {
+    return std::ranges::any_of(source.objects,
+                               [&](const json::Value& each) { return matches_skip(tried, each); });
+  };
+  if (matches_any(pattern)) return pattern;
+  const std::string alias = lower(pattern.substr(0, pattern.find('/')));
+  for (const std::string& kind : kinds_with_alias(source, alias)) {
+    if (std::string full = kind + pattern.substr(alias.size()); matches_any(full)) return full;
+  }
+  std::vector<std::string> same_name;
+  for (const json::Value& object : source.objects) {
+    if (kube::name_of(object) == split(pattern, '/').back())
+      same_name.push_back(objects::identity_of(object));
+  }
+  return refuse("--skip {}: the folder has no such object; {}", pattern,
+                same_name.empty() ? "expected KIND, KIND/NAME or KIND/NAMESPACE/NAME"
+                                  : "it has " + join(same_name, ", "));
+}
+
+/// Looks at any depth, because custom objects have templates of claims in forms of their own.
+void collect_class_names(const json::Value& value, std::set<std::string>& names) {
+  if (const json::Array* items = value.if_array()) {
+    for (const json::Value& item : *items) collect_class_names(item, names);
+  }
+  if (!value.is_object()) return;
+  for (const auto& field : value.get_object()) {
+    const std::string key = lower(std::string_view(field.key()));
+    if (key.contains("storageclass") || key.ends_with("storage-class"))
+      names.emplace(json::as_string(field.value()));
+    collect_class_names(field.value(), names);
+  }
+}
+
+/// A class cannot change, so it is left to the import that needs it, and to that one's --class.
+void drop_unused_classes(std::vector<json::Value>& selected) {
+  std::set<std::string> used;
+  for (const json::Value& object : selected) {
+    if (!kube::namespace_of(object).empty()) collect_class_names(object, used);
+  }
+  std::erase_if(selected, [&](const json::Value& object) {
+    return objects::kind_name(object) == class_kind &&
+           !used.contains(std::string(kube::name_of(object)));
+  });
 }
 
 Result<> check_names(const Source& source, const protocol::Import& request) {
@@ -44,14 +117,6 @@ Result<> check_names(const Source& source, const protocol::Import& request) {
       return refuse("--without-data {}: the folder has no such claim; expected NAMESPACE/CLAIM",
                     key);
   }
-  for (const std::string& pattern : request.skip.value_or(protocol::TextList())) {
-    if (std::ranges::none_of(source.objects,
-                             [&](const json::Value& each) { return matches_skip(pattern, each); }))
-      return refuse(
-          "--skip {}: the folder has no such object; expected KIND, KIND/NAME or "
-          "KIND/NAMESPACE/NAME",
-          pattern);
-  }
   return {};
 }
 
@@ -59,6 +124,8 @@ Result<> check_names(const Source& source, const protocol::Import& request) {
 
 Result<Selection> select_objects(const Source& source, const protocol::Import& request) {
   TRY(check_names(source, request));
+  protocol::TextList skipped = request.skip.value_or(protocol::TextList());
+  for (std::string& pattern : skipped) pattern = TRY(resolve_skip(source, pattern));
   std::set<std::string> chosen;
   if (request.namespaces) {
     std::vector<json::Value> kept = source.objects;
@@ -75,12 +142,14 @@ Result<Selection> select_objects(const Source& source, const protocol::Import& r
     if (origins[i].is_left_out() && !is_compared) {
       selection.left_out.push_back(
           {.saved = object, .action = Action::derive, .notes = {origins[i].reason()}});
+      selection.origins[origins[i].reason()] = origins[i].origin == migration::Origin::cluster
+                                                   ? "the old cluster itself"
+                                                   : origins[i].component;
       continue;
     }
     if (request.namespaces && !chosen.contains(objects::identity_of(object))) continue;
-    if (request.skip && std::ranges::any_of(*request.skip, [&](const std::string& each) {
-          return matches_skip(each, object);
-        })) {
+    if (std::ranges::any_of(skipped,
+                            [&](const std::string& each) { return matches_skip(each, object); })) {
       selection.left_out.push_back(
           {.saved = object, .action = Action::omit, .notes = {"it is skipped"}});
       continue;
@@ -89,6 +158,7 @@ Result<Selection> select_objects(const Source& source, const protocol::Import& r
     if (!origins[i].reinstalls.empty())
       selection.reinstalls[objects::identity_of(object)] = join(origins[i].reinstalls, ", ");
   }
+  if (request.namespaces) drop_unused_classes(selection.objects);
   return selection;
 }
 

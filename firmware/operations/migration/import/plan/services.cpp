@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <format>
+#include <ranges>
 
 #include "firmware/controllers/addresses/address_annotations.h"
 #include "firmware/controllers/addresses/metallb.h"
@@ -67,13 +68,23 @@ bool asks_for_address(const json::Value& service) {
          });
 }
 
+bool is_in_pool(const objects::ServiceAddresses& cluster, std::string_view address) {
+  const auto ip = kube::parse_ip(address);
+  return ip && cluster.pool.contains(*ip) &&
+         !std::ranges::contains(cluster.node_addresses, address);
+}
+
+/// Null if it is off.
+json::Value* built_in_ingress(Target& target) {
+  auto& services = target.destination.addresses.services;
+  const auto found = std::ranges::find(services, "ingress/traefik", kube::key_of);
+  return found != services.end() && target.settings["ingress.controller"] == "traefik" ? &*found
+                                                                                       : nullptr;
+}
+
 /// Empty unless an ingress controller that is left out had an address that ours can take.
-std::string old_ingress_address(const Planner& planner, const json::Value& ours) {
+std::string old_ingress_address(const Planner& planner, const Reservations& taken) {
   const objects::ServiceAddresses& cluster = planner.target.destination.addresses;
-  Reservations taken;
-  for (const json::Value& service : cluster.services) {
-    if (&service != &ours) taken.add(service);
-  }
   // A dashboard, such as Longhorn's, may have port 80 too.
   std::vector<const json::Value*> candidates;
   for (const int port : {443, 80}) {
@@ -87,9 +98,7 @@ std::string old_ingress_address(const Planner& planner, const json::Value& ours)
     for (const json::Value& ingress :
          json::items_of(*service, "status", "loadBalancer", "ingress")) {
       const std::string_view address = json::get_string(ingress, "ip");
-      const auto ip = kube::parse_ip(address);
-      if (ip && cluster.pool.contains(*ip) && !taken.addresses.contains(address) &&
-          !std::ranges::contains(cluster.node_addresses, address))
+      if (is_in_pool(cluster, address) && !taken.addresses.contains(address))
         return std::string(address);
     }
   }
@@ -121,6 +130,42 @@ std::string lasting_address(const Planner& planner, const json::Value& service) 
              : std::string(present.front());
 }
 
+/// By the key of each Service that exists already. Empty for one that had none.
+NameMap old_addresses(Planner& planner) {
+  NameMap addresses;
+  for (const PlannedObject& service : planner.plan.objects) {
+    if (service.action != Action::keep || objects::kind_name(service.saved) != "Service") continue;
+    std::string& old = addresses[kube::key_of(service.saved)];
+    for (const std::string_view address : kube::pool_addresses_of(service.saved)) {
+      if (!is_in_pool(planner.target.destination.addresses, old)) old = address;
+    }
+  }
+  if (const json::Value* ours = built_in_ingress(planner.target))
+    addresses.try_emplace(kube::key_of(*ours), old_ingress_address(planner, {}));
+  return addresses;
+}
+
+/// Why the Service cannot get its old address, even if the others of `old` move. Empty if it can.
+std::string obstacle_to_return(const json::Value& service, const NameMap& old,
+                               const objects::ServiceAddresses& cluster) {
+  const std::string& address = old.at(kube::key_of(service));
+  if (!is_in_pool(cluster, address)) return "the pool does not offer";
+  for (const json::Value& other : cluster.services) {
+    if ((!old.contains(kube::key_of(other)) || asks_for_address(other)) &&
+        std::ranges::contains(kube::pool_addresses_of(other), address) &&
+        controllers::sharing_conflict(service, other).has_value())
+      return kube::key_of(other) + " has";
+  }
+  return "";
+}
+
+/// With this field, unlike the annotations, a Service gives up its address while it waits for the
+/// other one. So two can swap theirs.
+std::string address_command(const json::Value& service, std::string_view address) {
+  return std::format(R"(kubectl patch service -n {} {} -p '{{"spec":{{"loadBalancerIP":"{}"}}}}')",
+                     kube::namespace_of(service), kube::name_of(service), address);
+}
+
 }  // namespace
 
 json::Value load_balancer_status(std::string_view address) {
@@ -132,13 +177,14 @@ json::Value load_balancer_status(std::string_view address) {
 
 void plan_ingress_address(Planner& planner) {
   objects::ServiceAddresses& cluster = planner.target.destination.addresses;
-  const auto ours = std::ranges::find(cluster.services, "ingress/traefik", kube::key_of);
+  json::Value* ours = built_in_ingress(planner.target);
   // Once it serves something, names point to its address.
-  if (ours == cluster.services.end() ||
-      planner.target.settings["ingress.controller"] != "traefik" || asks_for_address(*ours) ||
-      !planner.target.ingresses.empty())
-    return;
-  std::string address = old_ingress_address(planner, *ours);
+  if (ours == nullptr || asks_for_address(*ours) || !planner.target.ingresses.empty()) return;
+  Reservations taken;
+  for (const json::Value& service : cluster.services) {
+    if (&service != ours) taken.add(service);
+  }
+  std::string address = old_ingress_address(planner, taken);
   if (address.empty()) address = lasting_address(planner, *ours);
   if (address.empty()) address = reservations_of(planner).take_address(cluster.pool);
   if (address.empty() || std::ranges::contains(kube::pool_addresses_of(*ours), address)) return;
@@ -203,6 +249,42 @@ void assign_new_addresses(Planner& planner) {
     if (address.empty()) continue;
     service.status = load_balancer_status(address);
     service.notes.push_back("its new address is " + address);
+  }
+}
+
+void check_existing_addresses(Planner& planner) {
+  const objects::ServiceAddresses& cluster = planner.target.destination.addresses;
+  const NameMap old = old_addresses(planner);
+  Reservations reserved = reservations_of(planner);
+  for (const PlannedObject& object : planner.plan.objects) {
+    if (object.stage == objects::Stage::services)
+      reserved.add(json::Object{{"status", object.status}});
+  }
+  for (const json::Value& service : cluster.services) {
+    const auto own = old.find(kube::key_of(service));
+    if (own == old.end() || !kube::wants_pool_address(service) || asks_for_address(service))
+      continue;
+    const auto& [key, address] = *own;
+    const auto present = kube::pool_addresses_of(service);
+    if (std::ranges::contains(present, address)) continue;
+    const std::string state =
+        std::format("Service/{} has {}", key, present.empty() ? "no address" : present.front());
+    const std::string obstacle = obstacle_to_return(service, old, cluster);
+    const auto addresses = std::views::values(old);
+    if (obstacle.empty()) {
+      planner.plan.warnings.push_back(std::format("{} instead of {}; to get that back, run: {}",
+                                                  state, address,
+                                                  address_command(service, address)));
+    } else if (std::ranges::find_first_of(present, addresses) != present.end()) {
+      const std::string spare = reserved.take_address(cluster.pool);
+      planner.plan.warnings.push_back(
+          std::format("{}, the old address of another; to free it, {}", state,
+                      spare.empty() ? "first enlarge services.load-balancer-pool and import again"
+                                    : "run: " + address_command(service, spare)));
+    } else if (!present.empty() && !address.empty()) {
+      planner.plan.warnings.push_back(
+          std::format("{} instead of {}, which {}", state, address, obstacle));
+    }
   }
 }
 

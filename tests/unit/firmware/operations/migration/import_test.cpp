@@ -187,7 +187,9 @@ TEST_F(ImportPlan, longhorn_keeps_its_name_and_its_claims_fit_replicated_volumes
   target.nodes[1].room_bytes = gibibyte;
   EXPECT_THAT(make(), HasSubstr("no second board has room"));
   target.nodes[1].is_ready = false;
-  EXPECT_THAT(make(), HasSubstr("--class longhorn=local-path"));
+  kube::set_annotation(target.nodes[2].object, kube::replicated::problem_annotation, "no DRBD");
+  EXPECT_THAT(make(),
+              HasSubstr("(board-2: not ready; board-3: no DRBD); --class longhorn=local-path"));
   request.classes = {"longhorn=local-path"};
   ASSERT_EQ(make(), "");
   EXPECT_EQ(field("longhorn", "/provisioner"), R"("tripod.dev/local")");
@@ -259,7 +261,10 @@ TEST_F(ImportPlan, host_folders_are_filled_from_the_outside_in_and_never_mixed) 
 TEST_F(ImportPlan, only_a_held_claim_that_no_pod_has_reached_is_filled_again) {
   const json::Value claim = add_claim("data", "local-path", "pi-1");
   exists(claim, "metadata: {uid: new}");
-  EXPECT_THAT(make(), HasSubstr("would not get the saved files"));
+  EXPECT_THAT(make(),
+              testing::ContainsRegex("saved at then. --without-data.*erase.*stop its workload"));
+  exists(claim, "metadata: {uid: new, annotations: {tripod.dev/imported: yesterday}}");
+  EXPECT_THAT(make(), HasSubstr("an earlier import gave it the files of yesterday"));
   exists(claim,
          "metadata: {uid: new, annotations: {tripod.dev/imported: then}, managedFields: [{manager: "
          "tripod-restore}]}");
@@ -345,6 +350,61 @@ TEST_F(ImportPlan, an_unused_built_in_ingress_takes_the_old_address) {
   target.ingresses = {object_of("networking.k8s.io/v1 Ingress", "default/own")};
   ASSERT_EQ(make(), "");
   EXPECT_EQ(plan.ingress_address, "");
+  EXPECT_THAT(plan.warnings,
+              ElementsAre(HasSubstr(
+                  R"(-n ingress traefik -p '{"spec":{"loadBalancerIP":"192.0.2.205"}}')")));
+}
+
+TEST_F(ImportPlan, existing_services_without_their_old_addresses_are_named) {
+  for (const auto& [key, old, now] : {std::tuple("shop/same", 200, 200),
+                                      {"shop/moved", 201, 202},
+                                      {"shop/klipper", 1, 201},
+                                      {"shop/blocked", 203, 204}}) {
+    source.objects.push_back(balancer(key, old));
+    exists(balancer(key, now));
+  }
+  exists(balancer("other/own", 203));
+  ASSERT_EQ(make(), "");
+  EXPECT_THAT(plan.warnings,
+              ElementsAre(testing::ContainsRegex("shop moved -p .*192.0.2.201"),
+                          testing::ContainsRegex("shop klipper -p .*192.0.2.205"),
+                          testing::EndsWith("instead of 192.0.2.203, which other/own has")));
+}
+
+TEST_F(ImportPlan, a_namespace_brings_only_the_classes_that_it_uses) {
+  request.namespaces = {"shop"};
+  ASSERT_EQ(make(), "");
+  EXPECT_EQ(plan.find(class_kind, "longhorn"), nullptr);
+  add("apps/v1 StatefulSet", "shop/db",
+      "spec: {template: {spec: {}}, volumeClaimTemplates: [{spec: {storageClassName: longhorn}}]}");
+  ASSERT_EQ(make(), "");
+  EXPECT_NE(plan.find(class_kind, "longhorn"), nullptr);
+}
+
+TEST_F(ImportPlan, skip_takes_short_names_and_plurals) {
+  add_claim("x", "local-path", "pi-1");
+  add_deployment("x", "");
+  add("apiextensions.k8s.io/v1 CustomResourceDefinition", "bases.web.test",
+      "spec: {group: web.test, names: {kind: Base, plural: bases, shortNames: [bs]}}");
+  add("web.test/v1 Base", "shop/x");
+  for (const auto& [pattern, kind] : {std::pair("pvc/x", "PersistentVolumeClaim"),
+                                      {"deploy/shop/x", "Deployment.apps"},
+                                      {"deployments.apps", "Deployment.apps"},
+                                      {"bs/x", "Base.web.test"}}) {
+    request.skip = protocol::TextList{pattern};
+    ASSERT_EQ(make(), "");
+    EXPECT_EQ(plan.find(kind, "shop/x"), nullptr) << pattern;
+    EXPECT_EQ(std::ranges::count(plan.left_out, Action::omit, &PlannedObject::action), 1);
+  }
+  request.skip = {"claim/x"};
+  EXPECT_THAT(make(), HasSubstr("it has PersistentVolumeClaim/shop/x, Deployment.apps/shop/x"));
+}
+
+TEST_F(ImportPlan, a_pending_claim_names_its_missing_class) {
+  add("v1 PersistentVolumeClaim", "shop/typo",
+      "spec: {storageClassName: lnoghorn}, status: {phase: Pending}");
+  ASSERT_EQ(make(), "");
+  EXPECT_THAT(plan.claims[0].detail, HasSubstr("its class lnoghorn does not exist"));
 }
 
 TEST_F(ImportPlan, what_would_reinstall_a_component_is_suspended) {
