@@ -21,6 +21,8 @@ constexpr Dependency dependency_table[] = {
                 "Endpoint*/default/kubernetes *Role*/system:*@kubernetes.io/bootstrapping=* "
                 "ClusterRole*//cluster-admin ClusterRole//admin ClusterRole//edit "
                 "ClusterRole//view */kube-system/extension-apiserver-authentication* "
+                "Service/kube-system/kube-dns Endpoints/kube-system/kube-dns "
+                "EndpointSlice/kube-system/*@kubernetes.io/service-name=kube-dns "
                 "ConfigMap/*/kube-root-ca.crt ConfigMap/kube-public/cluster-info "
                 "ConfigMap/kube-system/kube-apiserver-legacy-service-account-token-tracking "
                 "Secret/kube-system/bootstrap-token-* PriorityClass//system-* "
@@ -52,7 +54,7 @@ constexpr Dependency dependency_table[] = {
      .name = "tripod's own objects",
      .verdict = Verdict::replaced,
      .origin = Origin::cluster,
-     .objects = "*Role*/tripod:*@kubernetes.io/bootstrapping=* "
+     .objects = "*Role*/tripod:*@kubernetes.io/bootstrapping=* ClusterRoleBinding//tripod:worker:* "
                 "ConfigMap/kube-system/tripod-quarantine "
                 "ConfigMap/kube-system/tripod-local-names "
                 "*/kube-system/tripod-local*@tripod.dev/local-certificate=* "
@@ -211,7 +213,7 @@ constexpr Dependency dependency_table[] = {
      .images = "k8s-dns-node-cache",
      .charts = "kube-system/coredns node-local-dns",
      .objects = "Deployment/kube-system/coredns DaemonSet/kube-system/coredns "
-                "ConfigMap/kube-system/coredns Service/kube-system/kube-dns",
+                "ConfigMap/kube-system/coredns",
      .addons = "coredns/coredns",
      .remedy = "Every board answers the DNS queries of its pods."},
     {.id = "kube-proxy",

@@ -55,5 +55,10 @@ def test_a_cluster_is_checked_without_printing_secrets(t):
     assert {each["name"]: each["value"] for each in report["setup"]} == {
         "--service-cidr": "10.43.0.0/16", "controller-manager.cluster-cidr": "10.42.0.0/16",
         "--load-balancer-pool": f"{lab.subnet}.200", "ingress.controller": "traefik"}, report["setup"]
+    assert lab.tripod(*command, "-n=default", "-o=json").json()["setup"] == report["setup"]
+    folder = lab.folder / "one-namespace"
+    lab.tripod("export", folder, "-n=default", "--yes")
+    assert [path.relative_to(folder).parts[0] for path in folder.rglob("IngressClass*/*")] == ["old-cluster"]
+    assert "a part of the bundled Traefik" in lab.tripod("import", folder, "--yes", "-o=json").out
     printed = " ".join((done.out + lab.tripod(*command).out).split())
     assert "cannot be seen through the API" in printed and "hunter2" not in printed and "10.43.7.7" not in printed

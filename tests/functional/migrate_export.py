@@ -121,7 +121,9 @@ def test_checks_and_refusals_change_nothing(t: Harness) -> None:
     report = lab.tripod("export", "--check", folder, "-o=json").json()
     assert [each["claim"] for each in report["copied"]] == ["default/a", "default/b", "vault/c"] and report["room"]["freeBytes"] > 0, report
     question = lab.refused("nothing was changed", "export", folder).err
-    assert "default/a,default/b: stops web-" in question and question.count("default/unbound") == 1, question
+    assert "default/a,default/b: stops web-" in question and "default/unbound" not in question, question
+    assert "2 workloads and 4 claims of yours, in the namespaces default, vault." in question, question
+    assert "tripod:worker" not in str(report) and "CoreDNS" not in str(report["findings"]), report
     lab.refused("no such claim", "export", folder, "--yes", "--live=a")
     lab.refused("has no volume", "export", folder, "--yes", "--copy-claims=default/unbound")
     lab.refused("no such namespace", "export", folder, "--yes", "-n=shop")
@@ -160,7 +162,7 @@ def test_a_pod_that_passes_the_hold_fails_only_its_claims(t: Harness) -> None:
     before = pods(lab)
     done = lab.tripod("export", folder, "--yes", "--live=default/a", "--skip-claims=default/b", "-o=json").json()
     assert done["complete"] and done["claims"][0] == index["claims"][0] and done["claims"][1]["live"] and pods(lab) == before, done
-    assert [each["claim"] for each in done["notSaved"] if "claim" in each] == ["default/b", "default/unbound"], done
+    assert [each["claim"] for each in done["notSaved"] if "claim" in each] == ["default/b"], done
     lab.kubectl("delete", "pod", "bare")
 
 
@@ -178,11 +180,12 @@ def test_no_more_pods_stop_after_one_is_not_back(t: Harness) -> None:
     lab = prepared(t.cluster)
     folder, database = lab.folder / "not-back", pods(lab, "app=db")
     with export_in_pause(lab, folder, "--timeout=8s", f"--image={pod_lab.IMAGE}") as export:
+        assert "has no GNU tar" in "".join(export.lines).partition("stopping web")[0], export.lines
         lab.kubectl("cordon", "board-2")
         (files(lab, "default/a") / "slow").unlink()
         export.wait_for_line("end", lambda line: "vault/c: it was not begun" in line, 40)
         assert export.child.wait(5) == 1 and "These applications are NOT back:" in export.lines and pods(lab, "app=db") == database
-    assert "is not ready" in lab.refused("nothing was changed", "export", folder, "--skip-claims=vault/c").err
+    assert "is not ready" in lab.refused("nothing was changed", "export", folder, "--skip-claims=vault/c", "--timeout=5s").err
     lab.kubectl("uncordon", "board-2")
     assert "a part of default/a: the image has no GNU tar" in lab.tripod("export", folder, "--yes").out
     check_folder(lab, folder)
@@ -193,6 +196,22 @@ def test_pods_come_back_without_a_second_run(t: Harness) -> None:
     with export_in_pause(lab, lab.folder / "abandoned") as export:
         export.child.kill()
     wait_running(lab, 90)
+
+
+def test_a_second_run_saves_the_stopped_workload_as_ready(t: Harness) -> None:
+    lab = prepared(t.cluster)
+    folder = lab.folder / "resumed"
+    container = {"name": "main", "readinessProbe": {"exec": {"command": ["true"]}, "initialDelaySeconds": 2, "periodSeconds": 1}}
+    lab.kubectl("patch", "deployment/web", "-p", json.dumps({"spec": {"template": {"spec": {"containers": [container]}}}}))
+    lab.kubectl("rollout", "status", "deployment/web")
+    wait_running(lab)
+    with export_in_pause(lab, folder) as export:
+        export.child.kill()
+    done = lab.tripod("export", folder, "--yes")
+    check_folder(lab, folder)
+    objects = [json.loads(line)["object"] for line in (folder / "source.jsonl").read_text().splitlines()]
+    assert [each["status"].get("readyReplicas") for each in objects if each["kind"] in ("Deployment", "StatefulSet")] == [1, 1], done
+    assert "ARCHIVE" in done.out and "2 workloads and 4 claims" in done.out, done
 
 
 def test_killed_at_random_points(t: Harness) -> None:

@@ -102,7 +102,8 @@ def test_no_object_is_silently_missing(t: Harness) -> None:
         export(t, 1, "secrets is forbidden", source, folder, "--yes")
         assert not folder.exists()
         server.has_expired = False
-        assert "all secrets" in export(t, 0, "v1.dead.example is not available", source, folder, "--yes", "--skip-kinds=secrets").out
+        done = export(t, 0, "v1.dead.example is not available", source, folder, "--yes", "--skip-kinds=secrets")
+        assert "all secrets" in done.out and all("NO workloads and NO claims" in each for each in (done.err, done.out)), done
         names = [json.loads(line)["object"]["metadata"]["name"] for line in (folder / "source.jsonl").read_text().splitlines()]
         assert names == ["first", "second"] and server.has_expired, names
         export(t, 1, "was begun without --namespace", source, folder, "-n=default")

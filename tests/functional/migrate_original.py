@@ -3,10 +3,12 @@ commands. The tests build on each other. Replicated volumes are in tests/qemu/bo
 
 import contextlib
 import copy
+import functools
 import http.client
 import json
 import os
 import re
+import signal
 import types
 from pathlib import Path
 
@@ -135,14 +137,30 @@ def test_the_check_changes_nothing(t):
     report = lab.tripod("export", "--check", "--kubeconfig", lab.old.home / "admin.conf", check=False)
     print(report.out)
     assert all(each in report.out for each in ("/var/lib/media", "pi-b", *lab.balancers.values(), "postgres", "traefik")), report
+    part = lab.tripod("export", "--check", "--kubeconfig", lab.old.home / "admin.conf", "-n=recipes").out
+    assert all(each in part for each in ("the bundled Traefik", "ingress.controller=traefik", lab.balancers["traefik"])), part
     assert identities(lab.old, kinds) == before
 
 
 def test_the_old_cluster_serves_after_the_export(t):
     lab, kinds = t.cluster, "deployments,statefulsets,pvc,pv,secrets,services,recipes"
     before, pods = identities(lab.old, kinds), len(identities(lab.old, "pods"))
-    done = lab.tripod("export", "--kubeconfig", lab.old.home / "admin.conf", lab.folder / "moved", "--image", TRANSFER_IMAGE, "--yes")
-    print(done.err, done.out)
+    kubectl = functools.partial(lab.old.kubectl, "-n=recipes")
+    pod = pod_lab.pod("backup", "true", restartPolicy="Never", container={"volumeMounts": [{"name": "data", "mountPath": "/data"}]},
+                      volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "notes"}}])
+    job = {"spec": {"backoffLimit": 0, "template": {"spec": pod["spec"]}}}
+    kubectl("create", "-f-", stdin=json.dumps({"apiVersion": "batch/v1", "kind": "CronJob", "metadata": {"name": "backup"},
+                                               "spec": {"schedule": "@daily", "suspend": True, "jobTemplate": job}}))
+    with lab.background("export", "--kubeconfig", lab.old.home / "admin.conf", lab.folder / "moved", "--image", TRANSFER_IMAGE, "--yes") as export:
+        export.wait_for_line("the pause", lambda line: "recipes/notes: stopping" in line, 200)
+        export.child.send_signal(signal.SIGSTOP)
+        kubectl("create", "job", "backup", "--from=cronjob/backup")
+        lab.until("the Job's pod is held", lambda: "anti-affinity" in kubectl("get", "pods", "-l=job-name", "-o=json").out)
+        export.child.send_signal(signal.SIGCONT)
+        assert export.child.wait(200) == 0, export.lines
+    print(*export.lines, sep="\n")
+    kubectl("wait", "job/backup", "--for=condition=Complete", "--timeout=30s")
+    kubectl("delete", "pods", "-l=job-name")
     assert state_of(lab, lab.old, "first") == lab.state
     assert (identities(lab.old, kinds), len(identities(lab.old, "pods"))) == (before, pods)
     lab.old.close()

@@ -86,7 +86,9 @@ void check_claims(const Source& source, const ClaimUsage& usage, Findings& findi
     if (plan.data == ClaimData::block) findings.add("block-claim", subject);
     if (plan.data == ClaimData::external) findings.add("shares", subject);
     if (plan.data != ClaimData::copied) {
-      findings.not_saved.insert(subject.remark(plan.reason));
+      // Unlike a Lost claim, a Pending one has never had data.
+      if (json::get_string(source.objects[index], "status", "phase") != "Pending")
+        findings.not_saved.insert(subject.remark(plan.reason));
       continue;
     }
     check_copied_claim(plan, subject, source, findings);

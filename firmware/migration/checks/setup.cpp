@@ -49,10 +49,22 @@ bool is_bundled_traefik(const Source& source, std::size_t index) {
   return source.classifications[index].component == dependency("traefik").name;
 }
 
+/// An export of some namespaces may have only its class.
+bool has_own_traefik(const Source& source, const Findings& findings) {
+  const auto is_own_class = [&](std::size_t index) {
+    return !source.is_of_manifests && !source.classifications[index].is_left_out() &&
+           json::get_string(source.objects[index], "spec", "controller") ==
+               "traefik.io/ingress-controller";
+  };
+  return findings.has("own-traefik") ||
+         std::ranges::any_of(source.objects.of_kind("IngressClass.networking.k8s.io"),
+                             is_own_class);
+}
+
 /// The limits of the built-in Traefik matter only if it is to serve the routes.
 bool needs_built_in_traefik(const Source& source, Findings& findings) {
   bool is_needed =
-      !findings.has("own-traefik") &&
+      !has_own_traefik(source, findings) &&
       (findings.has("traefik") || findings.has("traefik-kinds") || findings.has("traefik-2"));
   for (std::size_t i = 0; i < source.objects.size(); ++i)
     is_needed =

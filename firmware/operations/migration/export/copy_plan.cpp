@@ -353,6 +353,32 @@ json::Array held_selectors(Objects cluster, const ClaimGroup& group) {
   return selectors;
 }
 
+/// A null value if there is none.
+const json::Value& find_by_uid(Objects cluster, std::string_view uid) {
+  static const json::Value absent;
+  const auto found = std::ranges::find(cluster, uid, kube::uid_of);
+  return found == cluster.end() ? absent : *found;
+}
+
+bool is_workload_back(const kube::OwnerReference& controller, Objects earlier, Objects now) {
+  const json::Value& owner = find_by_uid(now, controller.uid);
+  if (owner.is_null() && !controller.api_version.contains('.')) return true;  // it was deleted
+  const auto is_ready_replica = [&](const json::Value& pod) {
+    return is_a(pod, resources::pods) && kube::controller_uid(pod) == controller.uid &&
+           kube::is_pod_ready(pod) && !kube::is_deleting(pod);
+  };
+  std::int64_t wanted = std::ranges::count_if(earlier, is_ready_replica);
+  std::int64_t ready = std::ranges::count_if(now, is_ready_replica);
+  // Import reads the status of the workload, which follows that of the pods after a moment.
+  for (const json::Value* workload : {&owner, &find_by_uid(now, kube::controller_uid(owner))}) {
+    const auto replicas = json::get_int(*workload, "spec", "replicas");
+    if (!replicas) continue;
+    wanted = std::min(wanted, *replicas);
+    ready = std::min(ready, json::get_int(*workload, "status", "readyReplicas").value_or(0));
+  }
+  return ready >= wanted;
+}
+
 }  // namespace
 
 std::string ClaimGroup::label() const {
@@ -466,6 +492,21 @@ Result<> check_start_order(Objects cluster, const CopyPlan& plan) {
 
 bool is_replaceable(const json::Value& pod) {
   return kube::controller_of(pod) && json::get_string(pod, "spec", "restartPolicy") == "Always";
+}
+
+std::vector<std::string> pods_not_replaced(Objects earlier, Objects now) {
+  const auto is_claim = [](const json::Value& volume) { return !claim_of(volume).empty(); };
+  std::vector<std::string> keys;
+  for (const json::Value& pod : earlier) {
+    const auto controller = kube::controller_of(pod);
+    if (!controller || !is_replaceable(pod) || !kube::is_pod_ready(pod) ||
+        std::ranges::none_of(json::items_of(pod, "spec", "volumes"), is_claim))
+      continue;
+    const json::Value& same = find_by_uid(now, kube::uid_of(pod));
+    if ((same.is_null() || kube::is_deleting(same)) && !is_workload_back(*controller, earlier, now))
+      keys.push_back(kube::key_of(pod));
+  }
+  return keys;
 }
 
 std::string describe_stop(const json::Value& pod) {

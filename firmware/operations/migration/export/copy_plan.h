@@ -23,8 +23,8 @@ inline constexpr kube::Resource planned_resources[] = {
     kube::resources::resource_quotas};
 
 inline constexpr std::string_view obstacle_remedy =
-    "Correct that, or name the claims in --live to copy them while their pods run, or in "
-    "--skip-claims to leave their files out";
+    "Try again when that has changed, or name the claims in --live to copy them while their pods "
+    "run, or in --skip-claims to leave their files out";
 
 using Objects = std::span<const json::Value>;
 using ClaimKeys = std::set<std::string>;  // "namespace/name"
@@ -76,6 +76,9 @@ Result<CopyPlan> plan_copy(Objects cluster, const ClaimGroup& group);
 Result<> check_start_order(Objects cluster, const CopyPlan& plan);
 /// Whether a controller makes a new pod if this one is deleted, and no work is lost by that.
 bool is_replaceable(const json::Value& pod);
+/// The ready pods with claims that were deleted since `earlier`, and whose workloads are not yet as
+/// ready as they were. `now` has the pods and the workloads.
+std::vector<std::string> pods_not_replaced(Objects earlier, Objects now);
 /// The pod's name, and what its stop costs.
 std::string describe_stop(const json::Value& pod);
 

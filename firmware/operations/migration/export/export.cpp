@@ -8,6 +8,7 @@
 #include "firmware/operations/migration/export/group_copy.h"
 #include "firmware/operations/migration/export/hold.h"
 #include "firmware/operations/migration/export/interruption.h"
+#include "firmware/operations/migration/export/selection.h"
 #include "firmware/operations/migration/export/source_cluster.h"
 #include "platform/base/human_size.h"
 #include "platform/base/text.h"
@@ -18,6 +19,10 @@ namespace exporting {
 namespace {
 
 constexpr std::string_view flags_for_copy = "--copy-claims, --skip-claims, --live and --image";
+constexpr kube::Resource restarted_resources[] = {
+    kube::resources::pods,         kube::resources::deployments,
+    kube::resources::replica_sets, kube::resources::stateful_sets,
+    kube::resources::daemon_sets,  kube::resources::replication_controllers};
 
 bool has_flags_for_copy(const protocol::Export& request) {
   return request.external_claims || request.skipped_claims || request.live_claims || request.image;
@@ -49,6 +54,29 @@ Task<Result<>> warn_of_unready_pods(const Context* context, objects::ObjectApi* 
                                 kube::key_of(pod)));
   }
   co_return Result<>{};
+}
+
+/// Import waits only for workloads that were saved as ready, so an earlier pause must be over.
+Task<Result<>> wait_for_stopped_pods(const Context* context, objects::ObjectApi* api,
+                                     Objects earlier) {
+  const MonotonicTime deadline = context->world.clock.now() + context->timeout;
+  for (bool is_first = true;; is_first = false) {
+    std::vector<json::Value> now;
+    for (const kube::Resource& resource : restarted_resources) {
+      auto items = CO_TRY(co_await api->list(kube::path_of(resource, {}, {}, {})));
+      std::ranges::move(items, std::back_inserter(now));
+    }
+    const TextList pods = pods_not_replaced(earlier, now);
+    if (pods.empty()) co_return Result<>{};
+    const std::string text =
+        std::format("no ready pod has replaced {} since the earlier run", join(pods, ", "));
+    if (context->world.clock.now() > deadline) {
+      context->warn(text + "; the import will not wait for one");
+      co_return Result<>{};
+    }
+    if (is_first) context->progress(std::format("{}; waiting up to {}", text, context->timeout));
+    CO_TRY(co_await context->pause());
+  }
 }
 
 std::string size_text(std::uint64_t bytes) {
@@ -84,7 +112,7 @@ std::string describe_age(const ExportIndex& index, WallTime now) {
 
 Output describe_index(const ExportIndex& index) {
   TextList empty;
-  Table rows{{"CLAIM", "FILES", "SIZE", "COPIED"}};
+  Table rows{{"CLAIM", "FILES", "ARCHIVE", "COPIED"}};
   for (const ExportedClaim& each : index.claims) {
     if (each.files == 0) empty.push_back(each.claim);
     rows.push_back({each.claim, std::to_string(each.files), size_text(each.archive_bytes),
@@ -126,11 +154,12 @@ Command verify_complete(Context* context, const ExportFolder* folder, protocol::
     if (!cleaned) context->warn(cleaned.error().message);
     co_await api.close();
   }
-  CO_TRY(folder->read_contents(ExportEdits::refused));
+  const auto contents = CO_TRY(folder->read_contents(ExportEdits::refused));
   for (const ExportedClaim& claim : index.claims)
     CO_TRY(co_await folder->verify_archive(context, claim));
   Output output = describe_index(index);
   json::set(output.json, {"refreshed"}, false);
+  output.text += describe_contents(contents.objects) + "\n";
   output.text += std::format(
       "{} already has a complete export of {}, and its checksums are right.\n"
       "It was NOT refreshed. {} For newer or more data, export into a new folder.\n",
@@ -151,7 +180,12 @@ class Exporter {
   Command run(SourceCluster cluster) {
     if (folder_) CO_TRY(check_same_export(*folder_, cluster.uid, request_));
     // What a killed run has stopped starts again, whatever happens next.
-    if (folder_ && !folder_->index().cluster_uid.empty()) CO_TRY(co_await take_over());
+    if (folder_ && !folder_->index().cluster_uid.empty()) {
+      CO_TRY(co_await take_over());
+      // A run that has saved no objects has stopped no pod.
+      if (const auto earlier = folder_->read_contents(ExportEdits::refused))
+        CO_TRY(co_await wait_for_stopped_pods(&context_, &environment_.api, earlier->objects));
+    }
     index_ = {.cluster_uid = cluster.uid,
               .server = cluster.session.url,
               .version = cluster.version,
@@ -171,10 +205,10 @@ class Exporter {
     CO_TRY(co_await warn_of_unready_pods(&context_, &environment_.api, index_.claims));
     if (is_on_a_node(context_.world.storage, source_.objects) ||
         cluster.session.server.host == "127.0.0.1")
-      context_.warn(
-          std::format("this computer seems to be a node of the cluster; {} must be on another disk "
-                      "before you erase it",
-                      path()));
+      context_.warn(std::format(
+          "this computer seems to be a node of the cluster; copy the folder {} to another "
+          "computer before you install tripod on this one",
+          path()));
     CO_TRY(co_await context_.confirm(question(steps)));
     CO_TRY(co_await run_interruptibly(&context_, save()));
     co_return output();
@@ -203,6 +237,7 @@ class Exporter {
     const ClaimKeys skipped = TRY(named_claims("skip-claims", request_.skipped_claims));
     const ClaimKeys live = TRY(named_claims("live", request_.live_claims));
     const ClaimKeys external = TRY(named_claims("copy-claims", request_.external_claims));
+    const migration::Report report = migration::check_cluster(source_.objects);
     ClaimKeys copied;
     std::set<std::string> subjects;
     for (const auto& [key, claim] : source_.storage.claims) {
@@ -217,9 +252,10 @@ class Exporter {
       const std::string reason = has_files ? "--skip-claims leaves its files out" : claim.reason;
       if (live.contains(key)) return refuse("--live {}: {}", key, reason);
       if (external.contains(key)) return refuse("--copy-claims {}: {}", key, reason);
-      index_.not_saved.push_back({subject, reason, key});
+      if (has_files ||
+          std::ranges::contains(report.not_saved, subject, &migration::Remark::subject))
+        index_.not_saved.push_back({subject, reason, key});
     }
-    const migration::Report report = migration::check_cluster(source_.objects);
     for (const migration::Remark& each : report.not_saved) {
       if (!subjects.contains(each.subject)) index_.not_saved.push_back({each.subject, each.detail});
     }
@@ -273,12 +309,14 @@ class Exporter {
     for (const ExportedClaim& each : index_.claims) kept.push_back(each.claim + " of " + each.time);
     std::string text = std::format("This saves {} objects of {} into {}, with their Secrets.\n",
                                    source_.objects.size(), index_.server, path());
+    text += describe_contents(source_.objects) + "\n";
     text += titled_list("It keeps the archives of an earlier run", kept);
-    text += titled_list("It copies these claims, one line at a time", steps);
+    text +=
+        titled_list("It copies the files of these claims, one application after another", steps);
     if (!steps.empty())
       text +=
           "Stopped pods start again after their copy. If this command is killed, that takes about "
-          "a minute, and up to 7 on Kubernetes 1.32 to 1.34.\n";
+          "a minute, or about 6 minutes on Kubernetes 1.32 to 1.34.\n";
     text += titled_list("These need a change on tripod, which --check explains", changes_);
     text += titled_list("It does NOT save", index_.not_saved);
     return std::string(trim(text));
@@ -349,6 +387,7 @@ class Exporter {
           "{} is NOT complete, so keep the cluster. Run the command again to continue.\n", path());
       return output;
     }
+    output.text += describe_contents(source_.objects) + "\n";
     output.text += std::format(
         "{} is complete. It holds Secrets, so keep it private. {}\n"
         "What applications have written since their copy, or write from now on, is not in it.\n",

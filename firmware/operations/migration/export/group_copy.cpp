@@ -153,6 +153,12 @@ Task<Result<>> GroupCopy::measure_one(std::size_t index) {
   if (!must_wait_for_stop(claim)) manifest = CO_TRY(co_await reader_manifest(index));
   TransferPod& pod = readers_.emplace_back(context_, environment_.session, std::move(manifest));
   CO_TRY(co_await pod.start());
+  if (index == 0 && !pod.tools().has_gnu_tar)
+    context_.warn(
+        std::format("{}: {} has no GNU tar, so the copy will lack extended attributes, ACLs, the "
+                    "holes of sparse files, the owners of symbolic links and exact times; to keep "
+                    "them, press Ctrl-C and name another --image",
+                    group_.label(), environment_.image));
   if (must_wait_for_stop(claim)) {
     context_.warn(group_.key_of(claim) +
                   " has ReadWriteOncePod, so its size is not known before its pod stops");

@@ -13,7 +13,16 @@ namespace tripod::operations::exporting {
 namespace {
 
 constexpr std::string_view required_terms = "requiredDuringSchedulingIgnoredDuringExecution";
+constexpr std::string_view job_finalizer = "batch.kubernetes.io/job-tracking";
 constexpr std::chrono::seconds scheduler_retry_timeout{2};
+
+std::string api_path_of(const json::Value& pod) {
+  return kube::path_of(kube::resources::pods, kube::namespace_of(pod), kube::name_of(pod), {});
+}
+
+bool is_gone_or_changed(const Error& error) {
+  return error == ErrorCode::not_found || error == ErrorCode::conflict;
+}
 
 Objects terms_of(const json::Value& hold) {
   return json::items_of(hold, "spec", "affinity", "podAntiAffinity", required_terms);
@@ -24,9 +33,35 @@ bool waits_for_hold(const json::Value& pod, const json::Value& hold) {
     const auto selector = kube::LabelSelector::from_object(json::find(term, "labelSelector"));
     return selector && selector->matches(kube::labels_of(pod));
   };
-  return text_at(pod, "spec", "nodeName").empty() &&
+  return text_at(pod, "spec", "nodeName").empty() && kube::is_pod_active(pod) &&
          kube::created_at(pod) >= kube::created_at(hold) &&
          std::ranges::any_of(terms_of(hold), selects_pod);
+}
+
+/// Deletes a pod that has never run, if its controller makes another at no cost.
+Task<Result<>> replace_waiting_pod(const Context* context, objects::ObjectApi* api,
+                                   json::Value pod) {
+  if (is_replaceable(pod)) {
+    json::Value options;
+    json::set(options, {"preconditions", "resourceVersion"},
+              json::Value(kube::resource_version_of(pod)));
+    co_return co_await delete_pod(api, pod, std::move(options));
+  }
+  json::Array& finalizers = json::ensure_array(pod, {"metadata", "finalizers"});
+  const auto tracking = std::ranges::find(finalizers, job_finalizer, json::as_string);
+  if (tracking == finalizers.end() || !kube::controller_of(pod)) {
+    context->warn(std::format(
+        "the pod {} had to wait for the copy; Kubernetes may need another 5 minutes to start it",
+        kube::key_of(pod)));
+    co_return Result<>{};
+  }
+  // Without the finalizer, its Job counts no failure. It would count no success either, so the
+  // deletion that follows has no precondition.
+  finalizers.erase(tracking);
+  const auto updated = co_await api->send("PUT " + api_path_of(pod), pod);
+  if (updated) co_return co_await delete_pod(api, pod);
+  if (is_gone_or_changed(updated.error())) co_return Result<>{};
+  co_return std::unexpected(updated.error());
 }
 
 }  // namespace
@@ -47,19 +82,16 @@ Task<Result<>> release_hold(const Context* context, objects::ObjectApi* api, jso
   do {
     CO_TRY(co_await short_pause(*context));
     waiting = CO_TRY(co_await list_pods(api, std::string(kube::namespace_of(hold))));
-    std::erase_if(waiting, [&](const json::Value& pod) {
-      return !waits_for_hold(pod, hold) || !is_replaceable(pod);
-    });
+    std::erase_if(waiting, [&](const json::Value& pod) { return !waits_for_hold(pod, hold); });
   } while (!waiting.empty() && context->world.clock.now() < deadline);
   // Kubernetes 1.32 to 1.34 would try these pods only after five minutes (kubernetes#134393), but
-  // tries new ones at once. The precondition ensures that they have never run.
+  // tries new ones at once. No update wakes them: InterPodAffinity ignores unscheduled pods.
+  Result<> outcome;
   for (const json::Value& pod : waiting) {
-    json::Value options;
-    json::set(options, {"preconditions", "resourceVersion"},
-              json::Value(kube::resource_version_of(pod)));
-    CO_TRY(co_await delete_pod(api, pod, std::move(options)));
+    const Result<> replaced = co_await replace_waiting_pod(context, api, pod);
+    if (outcome) outcome = replaced;
   }
-  co_return Result<>{};
+  co_return outcome;
 }
 
 Task<Result<>> remove_leftovers(const Context* context, objects::ObjectApi* api,
@@ -96,11 +128,8 @@ Task<Result<std::vector<json::Value>>> list_pods(objects::ObjectApi* api, std::s
 
 Task<Result<>> delete_pod(objects::ObjectApi* api, json::Value pod, json::Value options) {
   json::set(options, {"preconditions", "uid"}, json::Value(kube::uid_of(pod)));
-  const std::string path =
-      kube::path_of(kube::resources::pods, kube::namespace_of(pod), kube::name_of(pod), {});
-  const auto answer = co_await api->send("DELETE " + path, std::move(options));
-  if (answer || answer.error() == ErrorCode::not_found || answer.error() == ErrorCode::conflict)
-    co_return Result<>{};
+  const auto answer = co_await api->send("DELETE " + api_path_of(pod), std::move(options));
+  if (answer || is_gone_or_changed(answer.error())) co_return Result<>{};
   co_return std::unexpected(answer.error());
 }
 

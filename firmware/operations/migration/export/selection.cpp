@@ -2,8 +2,12 @@
 
 #include <algorithm>
 #include <format>
+#include <ranges>
 #include <set>
 
+#include "firmware/migration/dependencies.h"
+#include "firmware/migration/objects/workloads.h"
+#include "platform/base/text.h"
 #include "platform/json/items.h"
 
 namespace tripod::operations::exporting {
@@ -36,6 +40,21 @@ bool belongs_to(const json::Value& object, std::span<const std::string> namespac
   if (kind == "Namespace") return std::ranges::contains(namespaces, kube::name_of(object));
   return std::ranges::contains(kinds_for_all_namespaces, kind) ||
          names_namespace(object, namespaces);
+}
+
+/// Not all parts do: Longhorn's Volumes and k3s's HelmCharts describe the applications of other
+/// namespaces, and the values of a chart may have their passwords.
+bool describes_cluster(const json::Value& object, const migration::Classification& origin) {
+  constexpr migration::Patterns telling_parts =
+      "Deployment.apps/* DaemonSet.apps/* StatefulSet.apps/* Pod/kube-system/* Service/* "
+      "ConfigMap/* IPAddressPool.metallb.io/* CiliumLoadBalancerIPPool.cilium.io/* "
+      "HelmChartConfig.helm.cattle.io/kube-system/traefik";
+  constexpr migration::Patterns settings =
+      "ConfigMap/kube-system/coredns-custom ConfigMap/kube-system/kubevip";
+  const std::string id = migration::object_id(object);
+  if (!origin.is_left_out()) return migration::matches_any(settings, id);
+  return migration::matches_any(telling_parts, id) && kube::name_of(object) != "kube-root-ca.crt" &&
+         origin.component != migration::dependency("helm-controller").name;
 }
 
 }  // namespace
@@ -90,6 +109,54 @@ void select_namespaces(std::vector<json::Value>& all, std::span<const std::strin
                                             json::get_string(object, "spec", "names", "kind"),
                                             json::get_string(object, "spec", "group")));
   });
+}
+
+void select_namespaces_with_components(std::vector<json::Value>& all,
+                                       std::span<const std::string> namespaces) {
+  std::set<std::string> kept;
+  std::set<std::string> foreign_parts;
+  std::vector<json::Value> selected = all;
+  select_namespaces(selected, namespaces);
+  for (const json::Value& object : selected) kept.insert(migration::object_id(object));
+  std::vector<migration::Classification> origins = migration::classify(all);
+  for (const auto& [object, origin] : std::views::zip(all, origins)) {
+    if (describes_cluster(object, origin)) kept.insert(migration::object_id(object));
+    if (origin.is_left_out() && objects::kind_name(object) != "Namespace" &&
+        !std::ranges::contains(namespaces, kube::namespace_of(object)))
+      foreign_parts.insert(migration::object_id(object));
+  }
+  // A part that only its release's Secret has identified would be imported as the user's own.
+  const auto is_dropped = [&](const auto& each) {
+    return !kept.contains(migration::object_id(each));
+  };
+  while (std::erase_if(all, is_dropped) > 0) {
+    origins = migration::classify(all);
+    for (const auto& [object, origin] : std::views::zip(all, origins)) {
+      const std::string id = migration::object_id(object);
+      if (!origin.is_left_out() && foreign_parts.contains(id)) kept.erase(id);
+    }
+  }
+}
+
+std::string describe_contents(std::span<const json::Value> saved) {
+  std::size_t workloads = 0;
+  std::size_t claims = 0;
+  std::set<std::string_view> namespaces;
+  const std::vector<migration::Classification> origins = migration::classify(saved);
+  for (const auto& [object, origin] : std::views::zip(saved, origins)) {
+    if (origin.is_left_out() || migration::is_made_by_workload(object)) continue;
+    const bool is_claim = objects::kind_name(object) == "PersistentVolumeClaim";
+    if (!is_claim && migration::pod_of(object) == nullptr) continue;
+    ++(is_claim ? claims : workloads);
+    namespaces.insert(kube::namespace_of(object));
+  }
+  if (namespaces.empty())
+    return "The export has NO workloads and NO claims of yours; check that this is the right "
+           "cluster.";
+  const auto ending = [](std::size_t count) { return count == 1 ? "" : "s"; };
+  return std::format("The export has {} workload{} and {} claim{} of yours, in the namespace{} {}.",
+                     workloads, ending(workloads), claims, ending(claims),
+                     ending(namespaces.size()), join(namespaces, ", "));
 }
 
 std::optional<std::int64_t> used_bytes_of(const json::Value& stats, std::int64_t capacity_bytes) {

@@ -121,7 +121,7 @@ class SourceReader {
       if (!std::ranges::contains(source_.objects, "Namespace/" + name, objects::label_of))
         return refuse("--namespace {}: the cluster has no such namespace", name);
     }
-    select_namespaces(source_.objects, namespaces);
+    select_namespaces_with_components(source_.objects, namespaces);
     std::erase_if(source_.storage.claims, [&](const auto& claim) {
       return !std::ranges::contains(namespaces, kube::split_key(claim.first).first);
     });

@@ -183,9 +183,9 @@ Task<Result<>> TransferPod::wait_until_running() {
       next_report = std::min<Duration>(waited + pod_report_interval, context_.timeout);
       std::string reason = co_await latest_warning();
       if (reason.empty()) reason = state.reason;
-      if (reason.empty())
-        reason =
-            std::format("its node {} has not reported it", text_at(object_, "spec", "nodeName"));
+      if (const std::string node = text_at(object_, "spec", "nodeName"); reason.empty())
+        reason = node.empty() ? "the scheduler has not given it a node"
+                              : std::format("its node {} has not reported it", node);
       if (waited >= context_.timeout) {
         co_return fail(ErrorCode::timeout, std::format("{} did not start within {} s: {}", title,
                                                        context_.timeout.count(), reason));

@@ -130,6 +130,25 @@ TEST(Check, names_an_empty_dir_unless_it_is_for_scratch_files) {
   EXPECT_EQ(check_cluster(old.objects).not_saved.at(0).detail, "emptyDir at /data");
 }
 
+TEST(Check, a_pending_claim_has_no_data_to_lose) {
+  OldCluster old;
+  old.add("PersistentVolumeClaim shop/new", "status: {phase: Pending}");
+  EXPECT_TRUE(check_cluster(old.objects).not_saved.empty());
+  old.add("PersistentVolumeClaim shop/old", "status: {phase: Lost}");
+  EXPECT_EQ(check_cluster(old.objects).not_saved.size(), 1U);
+}
+
+TEST(Check, tripods_own_objects_are_no_findings) {
+  OldCluster old;
+  old.add("ClusterRoleBinding.rbac.authorization.k8s.io tripod:worker:board-4");
+  old.add("Service kube-system/kube-dns");
+  old.add("Endpoints kube-system/kube-dns");
+  old.add("EndpointSlice.discovery.k8s.io kube-system/kube-dns-x", "",
+          "labels: {kubernetes.io/service-name: kube-dns}");
+  EXPECT_EQ(old.kept(), Texts{});
+  EXPECT_TRUE(check_cluster(old.objects).findings.empty());
+}
+
 TEST(Check, names_what_waits_for_a_replaced_component) {
   OldCluster old;
   old.add("HelmRelease.helm.toolkit.fluxcd.io a/disks", "spec: {chartRef: {name: longhorn}}");

@@ -3,6 +3,7 @@
 
 #include <format>
 
+#include "firmware/migration/check.h"
 #include "firmware/operations/migration/export/copy_plan.h"
 #include "firmware/operations/migration/export/selection.h"
 #include "platform/yaml/yaml.h"
@@ -209,6 +210,60 @@ TEST_F(ExportPlan, a_namespace_takes_its_cluster_wide_objects) {
   const std::vector<json::Value> of_shop(cluster.begin(), cluster.begin() + 5);
   select_namespaces(cluster, std::vector<std::string>{"shop"});
   EXPECT_EQ(cluster, of_shop);
+}
+
+TEST_F(ExportPlan, a_namespace_has_the_settings_of_the_whole_cluster) {
+  add("apps/v1 Deployment", "kube-system", "traefik");
+  add("networking.k8s.io/v1 IngressClass", "", "class",
+      "spec: {controller: traefik.io/ingress-controller}");
+  add("v1 ConfigMap", "kube-system", "dashboards");
+  for (const char* part : {"traefik", "class", "dashboards"})
+    change(part,
+           "metadata: {annotations: {meta.helm.sh/release-name: traefik, "
+           "meta.helm.sh/release-namespace: kube-system}}");
+  add("v1 Secret", "kube-system", "release",
+      "{type: helm.sh/release.v1, metadata: {labels: {name: traefik}}}");
+  add("networking.k8s.io/v1 Ingress", "shop", "route", "spec: {ingressClassName: traefik}");
+  add("metallb.io/v1beta1 IPAddressPool", "metallb-system", "pool",
+      "spec: {addresses: [192.0.2.8/29]}");
+  add("v1 ConfigMap", "kube-system", "coredns-custom",
+      R"(data: {a.server: "lan:53 {\nforward . 192.0.2.1\n}"})");
+  add("longhorn.io/v1beta2 Volume", "longhorn-system", "foreign");
+  const auto setup_of = [](Objects saved) {
+    std::map<std::string, std::string> setup;
+    for (const auto& each : migration::check_cluster(saved).setup) setup[each.name] = each.value;
+    return setup;
+  };
+  for (const std::string image : {"rancher/mirrored-library-traefik", "traefik"}) {
+    const bool is_bundled = image != "traefik";
+    change("traefik", "spec: {template: {spec: {containers: [{image: " + image + "}]}}}");
+    std::vector<json::Value> saved = cluster;
+    select_namespaces_with_components(saved, std::vector<std::string>{"shop"});
+    EXPECT_EQ(setup_of(saved), setup_of(cluster));
+    EXPECT_EQ(setup_of(saved).contains("ingress.controller"), is_bundled);
+    EXPECT_NE(std::ranges::contains(saved, object("class")), is_bundled);
+    for (const char* name : {"release", "dashboards", "foreign"})
+      EXPECT_FALSE(std::ranges::contains(saved, object(name))) << name;
+    EXPECT_THAT(describe_contents(saved),
+                HasSubstr("1 workload and 3 claims of yours, in the namespace shop."));
+  }
+}
+
+TEST_F(ExportPlan, a_pause_lasts_until_the_workload_reports_its_new_pod) {
+  change("web", "status: {conditions: [{type: Ready, status: 'True'}]}");
+  change("web-set", "{spec: {replicas: 1}, status: {readyReplicas: 1}}");
+  const std::vector<json::Value> earlier = cluster;
+  EXPECT_THAT(pods_not_replaced(earlier, cluster), IsEmpty());
+  change("web", "metadata: {deletionTimestamp: now}");
+  EXPECT_THAT(pods_not_replaced(earlier, cluster), ElementsAre("shop/web"));
+  cluster = earlier;
+  change("web", "metadata: {uid: successor}");
+  EXPECT_THAT(pods_not_replaced(earlier, cluster), IsEmpty());
+  change("web-set", "status: {readyReplicas: 0}");
+  EXPECT_THAT(pods_not_replaced(earlier, cluster), ElementsAre("shop/web"));
+  change("web-set", "spec: {replicas: 0}");
+  EXPECT_THAT(pods_not_replaced(earlier, cluster), IsEmpty());
+  EXPECT_THAT(pods_not_replaced(earlier, {}), IsEmpty());
 }
 
 TEST(ExportSelection, takes_stored_kinds_in_their_storage_version) {
