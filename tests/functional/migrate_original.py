@@ -163,6 +163,7 @@ def test_the_old_cluster_serves_after_the_export(t):
     kubectl("delete", "pods", "-l=job-name")
     assert state_of(lab, lab.old, "first") == lab.state
     assert (identities(lab.old, kinds), len(identities(lab.old, "pods"))) == (before, pods)
+    lab.refused("the cluster that was exported", "import", lab.folder / "moved", "--kubeconfig", lab.old.home / "admin.conf", "--yes")
     lab.old.close()
 
 

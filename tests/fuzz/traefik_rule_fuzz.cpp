@@ -1,5 +1,7 @@
 // The rules of IngressRoutes: an alternative without a host is never overlooked.
 
+#include <cstdint>
+
 #include "firmware/apiserver/admission/plugins/traefik_rule.h"
 #include "platform/base/check.h"
 

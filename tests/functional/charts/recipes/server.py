@@ -12,10 +12,12 @@ import threading
 
 class Handler(http.server.BaseHTTPRequestHandler):
     def answer(self, document):
+        text = json.dumps(document).encode()
         self.send_response(200)
+        self.send_header("Content-Length", len(text))
         self.send_header("Content-Type", "application/json")
         self.end_headers()
-        self.wfile.write(json.dumps(document).encode())
+        self.wfile.write(text)
 
     def body(self):
         return self.rfile.read(int(self.headers["Content-Length"])).decode()
