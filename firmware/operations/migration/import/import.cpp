@@ -17,6 +17,8 @@ namespace tripod::operations {
 namespace importing {
 namespace {
 
+constexpr std::chrono::seconds starting_board_timeout{30};
+
 void add_node(Target& target, const json::Value& object, const Cluster& cluster) {
   for (const json::Value& each : json::items_of(object, "status", "addresses"))
     target.destination.addresses.node_addresses.push_back(text_at(each, "address"));
@@ -33,6 +35,18 @@ void add_node(Target& target, const json::Value& object, const Cluster& cluster)
             : boards::replication::room_for_copies(disk.total_bytes, disk.free_bytes));
   }
   target.nodes.push_back(std::move(node));
+}
+
+/// A worker is not ready for some seconds after the `config set` that the plan asks for. A board
+/// that stays so gets no claims.
+Task<void> await_starting_boards(Context* context, Cluster* cluster) {
+  Context briefly = *context;
+  briefly.timeout = std::min(context->timeout, starting_board_timeout);
+  for (Board& board : cluster->boards) {
+    if (!board.answers() || board.is_ready() || board.is_removed) continue;
+    auto ready = co_await wait_ready(&briefly, board);
+    if (ready) board.status = std::move(ready->status);
+  }
 }
 
 Task<Result<Target>> read_target(Run* run, const Cluster* cluster, const Selection* selection) {
@@ -169,7 +183,8 @@ Command import_cluster(Context* context, protocol::Import request) {
   const importing::Source source{std::move(contents.objects), folder.index(),
                                  std::move(contents.edited)};
   importing::Selection selection = CO_TRY(importing::select_objects(source, request));
-  const Cluster cluster = CO_TRY(co_await importing::find_target(context, &request, &source.index));
+  Cluster cluster = CO_TRY(co_await importing::find_target(context, &request, &source.index));
+  co_await importing::await_starting_boards(context, &cluster);
   const Session session = CO_TRY(cluster.api(*context));
   objects::ObjectApi api(*context, session);
   importing::Run run{context, &request, &folder, session, &api};
