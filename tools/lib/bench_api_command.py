@@ -136,10 +136,10 @@ class Original(Servers):
 
 def arguments():
     parser = argparse.ArgumentParser(prog="tools/bench api", description=__doc__)
-    other = parser.add_mutually_exclusive_group()
-    other.add_argument("--against", metavar="PRESET", help="in turn with another build, build/PRESET/firmware/tripod")
-    other.add_argument("--original", metavar="PROGRAM", type=lambda path: Path(path).resolve(),
-                       help="in turn with this kube-apiserver over three etcds; `tools/peers path kube-apiserver` brings one")
+    parser.add_argument("--preset", default="release", help="the build to measure, build/PRESET/firmware/tripod")
+    parser.add_argument("--against", metavar="PRESET", action="append", default=[], help="in turn with another build; may be repeated")
+    parser.add_argument("--original", metavar="PROGRAM", type=lambda path: Path(path).resolve(),
+                        help="in turn with this kube-apiserver over three etcds; `tools/peers path kube-apiserver` brings one")
     parser.add_argument("--rounds", type=int, default=1)
     parser.add_argument("--seconds", type=int, default=3, help="of each load that is not counted in pods")
     parser.add_argument("--pods", type=int, default=2000)
@@ -157,6 +157,9 @@ def arguments():
             parser.error(f"--{name}: at least 1 is expected")
     if options.original and not os.access(options.original, os.X_OK):
         parser.error(f"--original: {options.original} is no program")
+    for preset in (options.preset, *options.against):
+        if not tripod_cluster.program("tripod", preset).exists():
+            parser.error(f"{tripod_cluster.program('tripod', preset)} is not built")
     if options.crowd < 0:
         parser.error("--crowd: a number of watchers is expected")
     if options.pods < 10:
@@ -166,7 +169,7 @@ def arguments():
 
 def main():
     options = arguments()
-    sides = ["release", *([options.against] if options.against else []), *(["original"] if options.original else [])]
+    sides = [options.preset, *options.against, *(["original"] if options.original else [])]
     table = Table(sides, "Kubernetes API", "load", COLUMNS)
     crowded = Table(sides, f"One writer beside lists of everything and {options.crowd:,} watchers", "watchers", CROWD_COLUMNS)
     begin, load_average = datetime.datetime.now(datetime.UTC), os.getloadavg()[0]

@@ -1,4 +1,4 @@
-"""Tables of measurements, of one side or of two that take turns."""
+"""Tables of measurements, of one side or of several that take turns."""
 
 import statistics
 import sys
@@ -14,7 +14,7 @@ def note(text):
 
 
 class Table:
-    """Rows of runs of the sides; a cell is the medians and, of two sides, their ratio."""
+    """Rows of runs of the sides; a cell is the medians, and the ratio of each to the last."""
 
     def __init__(self, sides, title, first_column, columns):
         self.sides, self.title, self.first_column, self.columns = list(sides), title, first_column, columns
@@ -29,12 +29,12 @@ class Table:
             return ""
         if len(found) == 1:
             return form.format(statistics.median(found[0]))
-        ours, theirs = map(statistics.median, found)
-        ratio = f"**{ours / theirs:.{3 if ours < theirs / 8 else 2}f}**" if theirs > 0 else "-"
-        return f"{form.format(ours)} / {form.format(theirs)} = {ratio}"
+        *ours, theirs = map(statistics.median, found)
+        ratios = "; ".join(f"**{each / theirs:.{3 if each < theirs / 8 else 2}f}**" for each in ours) if theirs > 0 else "-"
+        return f"{'; '.join(map(form.format, ours))} / {form.format(theirs)} = {ratios}"
 
     def __str__(self):
-        what = f" ({' / '.join(self.sides)} = ratio)" if len(self.sides) == 2 else ""
+        what = f" ({'; '.join(self.sides[:-1])} / {self.sides[-1]} = ratio)" if len(self.sides) > 1 else ""
         lines = [f"## {self.title}", "", f"| {self.first_column}{what} | " +
                  " | ".join(c[0] for c in self.columns) + " |", "|---" * (len(self.columns) + 1) + "|"]
         for row, runs in self.rows.items():
