@@ -401,8 +401,11 @@ PEERS = {peer.name: peer for peer in [
     Program("chronyd", "bookworm", "chrony", "4.", "usr/sbin/chronyd"),
     Program("chronyc", "bookworm", "chrony", "4.", "usr/bin/chronyc"),
     Program("cni-plugins", "bookworm", "containernetworking-plugins", "1.1.", "usr/lib/cni"),
+    # Debian 12's qemu-user lacks openat2(2). Debian 13's is linked statically, so it loads no plugin.
+    Packages("qemu-user", "trixie", ("qemu-user",)),
+    CondaProgram("qemu-with-plugins", "qemu-execve-aarch64", "10.2.2", "qemu-execve-aarch64"),
 ]}
-ONLY_BY_NAME = {"chronyc", "chronyd",
+ONLY_BY_NAME = {"chronyc", "chronyd", "qemu-user", "qemu-with-plugins",
                 "cni-plugins", "containerd", "coredns", "dnsperf", "haproxy", "iperf3", "kube-apiserver", "kube-proxy", "kubelet", "runc",
                 "containerd-2", "device-plugin", "oracle", "traefik", "kube-controller-manager", "kube-scheduler", "operator-load",
                 "rclone", "weed", "election-load", "javascript-linters", "smbd", "firefox", "certutil", "geckodriver"}
