@@ -1,8 +1,7 @@
 #include "platform/pki/passphrase.h"
 
-#include <mbedtls/pkcs5.h>
-
 #include "platform/base/check.h"
+#include "platform/base/hash/pbkdf2.h"
 #include "platform/pki/value_cipher.h"
 
 namespace tripod::pki {
@@ -16,13 +15,9 @@ constexpr std::size_t sealed_chunk_bytes = chunk_bytes + 16;
 
 Bytes file_key(std::string_view passphrase, BytesView salt) {
   constexpr unsigned iterations = 600'000;
-  constexpr std::uint32_t key_bytes = 32;
+  constexpr std::size_t key_bytes = 32;
   Bytes key(key_bytes, '\0');
-  const int code = mbedtls_pkcs5_pbkdf2_hmac_ext(
-      MBEDTLS_MD_SHA256, reinterpret_cast<const unsigned char*>(passphrase.data()),
-      passphrase.size(), reinterpret_cast<const unsigned char*>(salt.data()), salt.size(),
-      iterations, key_bytes, reinterpret_cast<unsigned char*>(key.data()));
-  CHECK(code == 0);
+  pbkdf2_sha256(passphrase, salt, iterations, std::as_writable_bytes(std::span(key)));
   return key;
 }
 

@@ -1,7 +1,6 @@
 #include "platform/pki/password_hash.h"
 
 #include <mbedtls/base64.h>
-#include <mbedtls/pkcs5.h>
 
 #include <format>
 #include <optional>
@@ -9,6 +8,7 @@
 
 #include "platform/base/bytes.h"
 #include "platform/base/check.h"
+#include "platform/base/hash/pbkdf2.h"
 #include "platform/base/text.h"
 
 extern "C" {  // the header does not say so itself
@@ -31,10 +31,7 @@ std::string_view view(std::span<const unsigned char> bytes) {
 
 Derived derive(std::string_view password, const PasswordSalt& salt, unsigned iterations) {
   Derived derived{};
-  const int failed = mbedtls_pkcs5_pbkdf2_hmac_ext(
-      MBEDTLS_MD_SHA256, octets(password), password.size(), salt.data(), salt.size(), iterations,
-      static_cast<std::uint32_t>(derived.size()), derived.data());
-  CHECK(failed == 0, "PBKDF2 fails on bad parameters alone");
+  pbkdf2_sha256(password, view(salt), iterations, std::as_writable_bytes(std::span(derived)));
   return derived;
 }
 
