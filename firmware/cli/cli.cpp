@@ -146,9 +146,7 @@ Task<void> begin(Running* running, node::Config config, Result<>* done) {
   if (!*done) co_return;
   if (config.has(node::Role::kubelet))
     running->pods = std::make_unique<Pods>(*running->machine, config);
-  auto created =
-      node::Node::create(world, std::move(config), !linux_os::Machine::has_aes_instructions(),
-                         linux_os::Machine::memory_bytes());
+  auto created = node::Node::create(world, std::move(config), linux_os::Machine::memory_bytes());
   if (!created) {
     *done = std::unexpected(created.error());
     co_return;

@@ -22,8 +22,7 @@ Result<std::shared_ptr<const tls::Context>> Identity::open(os::Entropy& entropy)
                              .key_pem = key_pem,
                              .authority_pem = authority_pem,
                              .peers = claimed() ? required : none,
-                             .alpn = {"h2", "http/1.1"},
-                             .prefer_chacha20 = true},
+                             .alpn = {"h2", "http/1.1"}},
                             entropy);
 }
 

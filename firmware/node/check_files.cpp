@@ -30,7 +30,7 @@ class FileCheck {
   FileCheck(const Config& config, os::World world) : config_(config), world_(world) {}
 
   ini::Problems run() {
-    note(load_credentials(config_, world_, false));
+    note(load_credentials(config_, world_));
     note(Authorities::load(config_, world_));
     check_own_certificate();
     if (const std::string& file = config_.update.key_file; !file.empty())
@@ -154,7 +154,7 @@ class FileCheck {
       note(&file, read(file).and_then(
                       [](const std::string& text) { return kubelet::PullSecrets().add(text); }));
     if (!config_.has(Role::apiserver) && !config_.is_worker())
-      note(kubelet_connection(config_, world_, false));
+      note(kubelet_connection(config_, world_));
     const std::string& cni_directory = config_.network.cni_conf_dir;
     note(&cni_directory, network::read_cni_network(
                              world_.storage, cni_folder(config_, boards::is_root_in_memory())));

@@ -17,13 +17,11 @@ constexpr std::size_t pem_file_bytes_max = 64 * 1024;
 
 class Loader {
  public:
-  Loader(const Config& config, os::World world, bool prefer_chacha20)
-      : config_(config), world_(world), prefer_chacha20_(prefer_chacha20) {}
+  Loader(const Config& config, os::World world) : config_(config), world_(world) {}
 
   Result<Credentials::Context> open(tls::Context::Side side, const TlsFiles& files,
                                     tls::PeerCertificates peers, std::vector<std::string> alpn) {
-    tls::Options options{
-        .peers = peers, .alpn = std::move(alpn), .prefer_chacha20 = prefer_chacha20_};
+    tls::Options options{.peers = peers, .alpn = std::move(alpn)};
     // Whoever has such a name has it from the proxies' authority.
     options.further_prefix = apiserver::proxy_prefix;
     ini::Problems problems;
@@ -82,7 +80,6 @@ class Loader {
 
   const Config& config_;
   os::World world_;
-  bool prefer_chacha20_;
 };
 
 /// One context: its place, and what it is made of.
@@ -146,7 +143,7 @@ void report_unusable_cas(const Config& config, os::World world) {
   }
 }
 
-Result<Credentials> load_credentials(const Config& config, os::World world, bool prefer_chacha20) {
+Result<Credentials> load_credentials(const Config& config, os::World world) {
   using enum tls::Context::Side;
   using enum tls::PeerCertificates;
   const EtcdSection& etcd = config.etcd;
@@ -201,7 +198,7 @@ Result<Credentials> load_credentials(const Config& config, os::World world, bool
   };
   Credentials credentials;
   ini::Problems problems;
-  Loader loader(config, world, prefer_chacha20);
+  Loader loader(config, world);
   for (const Wanted& one : wanted) {
     if (!one.needed) continue;
     auto context = loader.open(one.side, one.files, one.peers, one.alpn);
@@ -217,8 +214,7 @@ Result<Credentials> load_credentials(const Config& config, os::World world, bool
   return credentials;
 }
 
-Result<KubeletConnection> kubelet_connection(const Config& config, os::World world,
-                                             bool prefer_chacha20) {
+Result<KubeletConnection> kubelet_connection(const Config& config, os::World world) {
   const std::string& file = config.kubelet.kubeconfig;
   auto read = kube::Kubeconfig::load(world.storage, std::span(&file, 1));
   if (!read) return wrap(config.where(&file), read.error());
@@ -230,8 +226,7 @@ Result<KubeletConnection> kubelet_connection(const Config& config, os::World wor
                                     {.certificate_pem = read->client_certificate_data,
                                      .key_pem = read->client_key_data,
                                      .authority_pem = read->certificate_authority_data,
-                                     .alpn = {"h2", "http/1.1"},
-                                     .prefer_chacha20 = prefer_chacha20},
+                                     .alpn = {"h2", "http/1.1"}},
                                     world.entropy);
   if (!context) return wrap(config.where(&file), context.error());
   return KubeletConnection{std::move(*read), std::move(*context)};

@@ -35,15 +35,14 @@ struct Credentials {
 /// Reads every file that a role of this board needs. Fails with a line for each that
 /// cannot be read, else with what makes a certificate of no use: the key, the file and what is
 /// wrong with it: not there, unreadable, expired, not the certificate's key.
-Result<Credentials> load_credentials(const Config& config, os::World world, bool prefer_chacha20);
+Result<Credentials> load_credentials(const Config& config, os::World world);
 
 /// How a kubelet reaches an API server on another board: what [kubelet] kubeconfig says.
 struct KubeletConnection {
   kube::Kubeconfig kubeconfig;
   std::shared_ptr<const tls::Context> context;
 };
-Result<KubeletConnection> kubelet_connection(const Config& config, os::World world,
-                                             bool prefer_chacha20);
+Result<KubeletConnection> kubelet_connection(const Config& config, os::World world);
 
 /// Sets a fault for each CA file of the settings that has an unreadable certificate.
 void report_unusable_cas(const Config& config, os::World world);

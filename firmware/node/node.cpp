@@ -84,13 +84,12 @@ etcd::PeerTls peer_tls(os::World world, const Credentials& credentials, quota::D
 
 /// In the order they are started; destroyed in the opposite one.
 struct Node::Parts {
-  Parts(os::World given, Config read, Credentials loaded, Authorities held, bool chacha20_first,
+  Parts(os::World given, Config read, Credentials loaded, Authorities held,
         std::uint64_t memory_bytes)
       : world(given),
         config(std::move(read)),
         credentials(std::move(loaded)),
         authorities(std::move(held)),
-        prefer_chacha20(chacha20_first),
         log(given.log, "node"),
         journal(given.clock, metrics, log.named("quota")),
         ledger(limits_of(config, memory_bytes),
@@ -108,7 +107,6 @@ struct Node::Parts {
   Config config;
   Credentials credentials;
   Authorities authorities;
-  bool prefer_chacha20;
   Logger log;
   metrics::Registry metrics;
   metrics::Histogram& turns =
@@ -282,15 +280,15 @@ struct Node::Parts {
 Node::Node(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
 Node::~Node() = default;
 
-Result<std::unique_ptr<Node>> Node::create(os::World world, Config config, bool prefer_chacha20,
+Result<std::unique_ptr<Node>> Node::create(os::World world, Config config,
                                            std::uint64_t memory_bytes) {
-  auto credentials = TRY(load_credentials(config, world, prefer_chacha20));
+  auto credentials = TRY(load_credentials(config, world));
   report_unusable_cas(config, world);
   auto authorities = TRY(Authorities::load(config, world));
   config.apiserver.options.objects_bytes_max = objects_bytes_of(config, memory_bytes);
   config.controller_manager.pod_memory_bytes_max = config.apiserver.options.objects_bytes_max / 2;
   auto parts = std::make_unique<Parts>(world, std::move(config), std::move(credentials),
-                                       std::move(authorities), prefer_chacha20, memory_bytes);
+                                       std::move(authorities), memory_bytes);
   register_process_metrics(parts->metrics, world, memory_limit_of(parts->config, memory_bytes));
   return std::unique_ptr<Node>(new Node(std::move(parts)));
 }
@@ -457,8 +455,7 @@ Task<Result<>> Node::start_apiserver() {
                                             .key_pem = {},
                                             .authority_pem = {},
                                             .peers = tls::PeerCertificates::none,
-                                            .alpn = {"http/1.1"},
-                                            .prefer_chacha20 = p.prefer_chacha20},
+                                            .alpn = {"http/1.1"}},
                                            p.world.entropy));
   p.api->reach_nodes([world = p.world, kubelet = p.credentials.kubelet, anybody](
                          std::unique_ptr<os::Stream> lower, std::string host,
@@ -603,7 +600,7 @@ void Node::start_watching() {
 void Node::take_new_certificates() {
   Parts& p = *parts_;
   report_unusable_cas(p.config, p.world);
-  auto fresh = load_credentials(p.config, p.world, p.prefer_chacha20);
+  auto fresh = load_credentials(p.config, p.world);
   p.log.set_fault(protocol::faults::certificate_reload, fresh ? "" : fresh.error().message);
   if (!fresh) {
     p.log.error("certificates stay as they were", LogField("why", fresh.error().message));
@@ -652,8 +649,7 @@ Task<Result<>> Node::start_kubelet() {
         p.world.executor, *p.api, "system:tripod:network:" + p.config.name,
         std::vector<std::string>{"tripod:node-network", "system:authenticated"});
   }
-  p.pods = CO_TRY(PodRole::create(p.config, *p.pod_machine, p.world, std::move(api), p.metrics,
-                                  p.prefer_chacha20));
+  p.pods = CO_TRY(PodRole::create(p.config, *p.pod_machine, p.world, std::move(api), p.metrics));
   // A worker knows the virtual IP only as its API server.
   const auto server = parse_endpoint(p.config.kubelet.api_server);
   p.pods->network().set_virtual_ips(p.worker && server ? std::vector{server->host}

@@ -3,7 +3,7 @@
 // and stops them in the opposite order. Holds no decisions of its own.
 //
 //   auto prepared = co_await prepare(world, &config, tell);        // provisioning/join.h
-//   auto node = Node::create(world, config, prefer_chacha20, memory_bytes);  // reads certificates
+//   auto node = Node::create(world, config, memory_bytes);         // reads certificates
 //   auto started = co_await (*node)->start();                      // one clear error, or serving
 //   co_await (*node)->stop();                                      // before it dies
 //
@@ -42,7 +42,7 @@ struct PodMachine;
 class Node {
  public:
   /// What it may hold for callers follows from the machine's memory.
-  static Result<std::unique_ptr<Node>> create(os::World world, Config config, bool prefer_chacha20,
+  static Result<std::unique_ptr<Node>> create(os::World world, Config config,
                                               std::uint64_t memory_bytes);
   /// CHECKs that stop() has ended, when start() was called.
   ~Node();

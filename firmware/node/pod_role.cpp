@@ -32,15 +32,13 @@ Result<pki::KeyPair> self_signed(const kubelet::Options& options, os::World worl
 }
 
 Result<std::shared_ptr<const tls::Context>> door_context(pki::KeyPair pair, std::string authority,
-                                                         bool prefer_chacha20,
                                                          os::Entropy& entropy) {
   return tls::Context::open(tls::Context::Side::server,
                             {.certificate_pem = std::move(pair.certificate_pem),
                              .key_pem = std::move(pair.key_pem),
                              .authority_pem = std::move(authority),
                              .peers = tls::PeerCertificates::optional,
-                             .alpn = {"http/1.1"},
-                             .prefer_chacha20 = prefer_chacha20},
+                             .alpn = {"http/1.1"}},
                             entropy);
 }
 
@@ -139,7 +137,7 @@ class PodRole::RemoteApi {
       const auto read =
           kube::Kubeconfig::load(world_.storage, std::span(&config_.kubelet.kubeconfig, 1));
       if (!read || read->client_certificate_data == current.certificate_pem) continue;
-      if (const auto fresh = kubelet_connection(config_, world_, current.prefer_chacha20)) {
+      if (const auto fresh = kubelet_connection(config_, world_)) {
         context_->now = fresh->context;
       } else {
         Logger(world_.log, "certificates")
@@ -161,7 +159,7 @@ PodRole::~PodRole() = default;
 
 Result<std::unique_ptr<PodRole>> PodRole::create(const Config& config, PodMachine machine,
                                                  os::World world, Api api,
-                                                 metrics::Registry& metrics, bool prefer_chacha20) {
+                                                 metrics::Registry& metrics) {
   std::unique_ptr<PodRole> role(new PodRole);
   kubelet::Options options = kubelet_options(config);
   options.quarantine = api.quarantine;
@@ -175,12 +173,11 @@ Result<std::unique_ptr<PodRole>> PodRole::create(const Config& config, PodMachin
     role->board_ = std::move(api.board);
     TRY(role->show(nullptr, world.entropy));
   } else {
-    const KubeletConnection connection = TRY(kubelet_connection(config, world, prefer_chacha20));
+    const KubeletConnection connection = TRY(kubelet_connection(config, world));
     role->remote_api_ = std::make_unique<RemoteApi>(config, world, connection);
     pki::KeyPair pair = TRY(self_signed(options, world));
-    role->context_->now =
-        TRY(door_context(std::move(pair), connection.kubeconfig.certificate_authority_data,
-                         prefer_chacha20, world.entropy));
+    role->context_->now = TRY(door_context(
+        std::move(pair), connection.kubeconfig.certificate_authority_data, world.entropy));
     api.kubelet = api.network = role->remote_api();
   }
   role->images_ = std::make_unique<kubelet::Images>(
@@ -196,11 +193,9 @@ Result<std::unique_ptr<PodRole>> PodRole::create(const Config& config, PodMachin
                           recorded(machine.lane, role->lane_), *role->network_},
       *role->images_, options, api.texts);
   if (config.registries.peers) {
-    auto client = TRY(tls::Context::open(tls::Context::Side::client,
-                                         {.peers = tls::PeerCertificates::none,
-                                          .alpn = {"http/1.1"},
-                                          .prefer_chacha20 = prefer_chacha20},
-                                         world.entropy));
+    auto client = TRY(tls::Context::open(
+        tls::Context::Side::client, {.peers = tls::PeerCertificates::none, .alpn = {"http/1.1"}},
+        world.entropy));
     role->image_sharing_ = std::make_unique<kubelet::ImageSharing>(
         *role->kubelet_, *api.network,
         kubelet::ImageSharing::Options{role->context_->now->options().certificate_pem,
@@ -216,8 +211,7 @@ Result<> PodRole::show(const pki::KeyPair* pair, os::Entropy& entropy) {
   CHECK(board_ != nullptr);
   const tls::Options& board = board_->now->options();
   pki::KeyPair shown = pair != nullptr ? *pair : pki::KeyPair{board.certificate_pem, board.key_pem};
-  context_->now =
-      TRY(door_context(std::move(shown), board.authority_pem, board.prefer_chacha20, entropy));
+  context_->now = TRY(door_context(std::move(shown), board.authority_pem, entropy));
   if (image_sharing_) image_sharing_->set_certificate(context_->now->options().certificate_pem);
   return {};
 }

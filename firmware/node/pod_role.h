@@ -53,7 +53,7 @@ class PodRole {
   };
   static Result<std::unique_ptr<PodRole>> create(const Config& config, PodMachine machine,
                                                  os::World world, Api api,
-                                                 metrics::Registry& metrics, bool prefer_chacha20);
+                                                 metrics::Registry& metrics);
   ~PodRole();
 
   http::Handler& door() { return *door_; }

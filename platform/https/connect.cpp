@@ -67,7 +67,6 @@ Outgoing outgoing_from_environment(const os::Board& board, Outgoing outgoing) {
 Result<ClientContext> open_context(os::World world, const Outgoing& outgoing, tls::Options own) {
   if (own.authority_pem.empty()) own.ca_bundles = TRY(read_ca_bundles(world.storage, outgoing));
   if (own.alpn.empty()) own.alpn = {"http/1.1"};
-  own.prefer_chacha20 = outgoing.prefer_chacha20;
   own.extends_backdating = false;
   return tls::Context::open(tls::Context::Side::client, std::move(own), world.entropy);
 }

@@ -1,5 +1,5 @@
 #pragma once
-// What all requests to servers outside the cluster share: trust, proxy and ciphers. connect.h makes
+// What all requests to servers outside the cluster share: trust and proxy. connect.h makes
 // connections by it.
 
 #include <optional>
@@ -15,7 +15,6 @@ struct Outgoing {
   std::string proxy = {};                       // as parse_proxy() takes it; empty: none
   std::optional<std::string> plain_proxy = {};  // replaces it for http URLs
   std::vector<std::string> no_proxy = {};       // as bypasses_proxy() takes it
-  bool prefer_chacha20 = false;                 // for CPUs without AES instructions
 
   /// Trusts the CAs of that file, too. An empty path changes nothing.
   void trust_also(const std::string& file) {

@@ -15,6 +15,7 @@
 #include <cpuid.h>
 #endif
 
+#include <algorithm>
 #include <array>
 #include <format>
 
@@ -84,6 +85,26 @@ void ask_for_short_slices() {
   std::ignore = sched_setattr(0, &attributes, 0);
 }
 
+/// Nettle computes AES-GCM. If NETTLE_FAT_OVERRIDE is set, it uses only the features listed there.
+[[maybe_unused]] bool nettle_may_use(std::string_view feature) {
+  const char* features = secure_getenv("NETTLE_FAT_OVERRIDE");
+  return features == nullptr || std::ranges::contains(split(features, ','), feature);
+}
+
+/// GCM also needs carry-less multiplication, which some virtual CPUs with AES lack.
+bool detect_aes_instructions() {
+#if defined(__x86_64__)
+  unsigned a = 0, b = 0, c = 0, d = 0;
+  return __get_cpuid(1, &a, &b, &c, &d) != 0 && (c & bit_AES) != 0 && (c & bit_PCLMUL) != 0 &&
+         nettle_may_use("aesni") && nettle_may_use("pclmul");
+#elif defined(__aarch64__)
+  constexpr unsigned long both = HWCAP_AES | HWCAP_PMULL;
+  return (getauxval(AT_HWCAP) & both) == both && nettle_may_use("aes") && nettle_may_use("pmull");
+#else
+  return false;  // on 32-bit ARM, Nettle does not use them even if the CPU has them
+#endif
+}
+
 }  // namespace
 
 void KernelEntropy::fill(std::span<std::byte> out) {
@@ -105,6 +126,8 @@ void ErrorLog::write(LogLevel level, std::string_view component, std::string_vie
       std::format("{} {:<5} {} {}\n", to_rfc3339_micro(now), name_of(level), component, line);
   std::ignore = ::write(STDERR_FILENO, text.data(), text.size());
 }
+
+LinuxBoard::LinuxBoard() : has_aes_instructions_(detect_aes_instructions()) {}
 
 std::string LinuxBoard::hostname() const {
   std::array<char, 256> name{};
@@ -170,18 +193,6 @@ std::uint64_t Machine::memory_bytes() {
   return pages > 0 && page_bytes > 0
              ? static_cast<std::uint64_t>(pages) * static_cast<std::uint64_t>(page_bytes)
              : 0;
-}
-
-bool Machine::has_aes_instructions() {
-#if defined(__x86_64__)
-  unsigned a = 0, b = 0, c = 0, d = 0;
-  return __get_cpuid(1, &a, &b, &c, &d) != 0 && (c & bit_AES) != 0;
-#elif defined(__aarch64__)
-  constexpr unsigned long hwcap_aes = 1UL << 3;
-  return (getauxval(AT_HWCAP) & hwcap_aes) != 0;
-#else
-  return false;
-#endif
 }
 
 }  // namespace tripod::linux_os

@@ -39,10 +39,15 @@ class ErrorLog final : public LogSink {
 
 class LinuxBoard final : public os::Board {
  public:
+  LinuxBoard();
   std::string hostname() const override;
   os::ProcessUsage usage() const override;
   std::string environment(const std::string& name) const override;
+  bool has_aes_instructions() const override { return has_aes_instructions_; }
   void release_memory() override;
+
+ private:
+  bool has_aes_instructions_;
 };
 
 class Machine {
@@ -55,9 +60,6 @@ class Machine {
   Loop& loop() { return loop_; }
   os::Relay& relay() { return relay_; }
   ErrorLog& log() { return log_; }
-  /// True when the CPU encrypts AES in hardware; without it ChaCha20-Poly1305 is several times
-  /// faster.
-  static bool has_aes_instructions();
   /// Of the machine; 0 when it does not say.
   static std::uint64_t memory_bytes();
 

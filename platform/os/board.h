@@ -29,6 +29,8 @@ class Board {
   virtual ProcessUsage usage() const = 0;
   /// Of this process, as whoever started it has set it; empty when it is not set.
   virtual std::string environment(const std::string& name) const = 0;
+  /// Whether the CPU computes AES-GCM for this program. If not, ChaCha20 is several times faster.
+  virtual bool has_aes_instructions() const = 0;
   /// Hands freed memory back to the operating system, where the allocator can.
   virtual void release_memory() = 0;
 };

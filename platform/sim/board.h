@@ -120,6 +120,7 @@ class SimMachine final : public os::Board, public LogSink {
   std::string hostname() const override { return hostname_; }
   os::ProcessUsage usage() const override { return {}; }
   std::string environment(const std::string&) const override { return ""; }
+  bool has_aes_instructions() const override { return true; }
   void release_memory() override {}
   LogLevel level() const override { return level_; }
   void write(LogLevel level, std::string_view component, std::string_view line) override;

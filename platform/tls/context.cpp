@@ -14,7 +14,7 @@
 namespace tripod::tls {
 namespace {
 
-// ECDHE with AEAD only (RFC 9325, section 4.2); the order is the server's preference.
+// ECDHE with AEAD only (RFC 9325, section 4.2).
 constexpr int aes_first[] = {MBEDTLS_TLS1_3_AES_128_GCM_SHA256,
                              MBEDTLS_TLS1_3_AES_256_GCM_SHA384,
                              MBEDTLS_TLS1_3_CHACHA20_POLY1305_SHA256,
@@ -35,6 +35,14 @@ constexpr int chacha20_first[] = {MBEDTLS_TLS1_3_CHACHA20_POLY1305_SHA256,
                                   MBEDTLS_TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384,
                                   MBEDTLS_TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384,
                                   0};
+constexpr int chacha20_only_in_tls13[] = {MBEDTLS_TLS1_3_CHACHA20_POLY1305_SHA256,
+                                          MBEDTLS_TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256,
+                                          MBEDTLS_TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256,
+                                          MBEDTLS_TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,
+                                          MBEDTLS_TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,
+                                          MBEDTLS_TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384,
+                                          MBEDTLS_TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384,
+                                          0};
 
 // Without the finite fields that the library would take too: one handshake over ffdhe8192 keeps the
 // crypto lane busy for seconds.
@@ -99,8 +107,24 @@ Result<> load_trust(Context::State& state, Context::Side side, const Options& op
   return {};
 }
 
-Result<> configure(mbedtls_ssl_config& config, const Context& context, os::Entropy& entropy) {
+void set_ciphers(mbedtls_ssl_config& config, Ciphers ciphers) {
+  switch (ciphers) {
+    case Ciphers::aes_first:
+      mbedtls_ssl_conf_ciphersuites(&config, aes_first);
+      mbedtls_ssl_conf_preference_order(&config, MBEDTLS_SSL_SRV_CIPHERSUITE_ORDER_CLIENT);
+      break;
+    case Ciphers::chacha20_first: mbedtls_ssl_conf_ciphersuites(&config, chacha20_first); break;
+    case Ciphers::chacha20_only_in_tls13:
+      mbedtls_ssl_conf_ciphersuites(&config, chacha20_only_in_tls13);
+      break;
+  }
+}
+
+Result<> add_config(const Context& context, Offer offer, os::Entropy& entropy) {
   Context::State& state = context.state();
+  CHECK(!state.configs.contains(offer));
+  mbedtls_ssl_config& config = state.configs[offer];
+  mbedtls_ssl_config_init(&config);
   const Options& options = context.options();
   const bool is_server = context.side() == Context::Side::server;
   int code = mbedtls_ssl_config_defaults(&config,
@@ -109,7 +133,8 @@ Result<> configure(mbedtls_ssl_config& config, const Context& context, os::Entro
   if (code != 0) return std::unexpected(mbedtls_error(code, "setting up TLS"));
   mbedtls_ssl_conf_rng(&config, draw, &entropy);
   mbedtls_ssl_conf_min_tls_version(&config, MBEDTLS_SSL_VERSION_TLS1_2);
-  mbedtls_ssl_conf_ciphersuites(&config, options.prefer_chacha20 ? chacha20_first : aes_first);
+  set_ciphers(config, offer.ciphers);
+  if (!offer.has_pss) mbedtls_ssl_conf_sig_algs(&config, signatures_without_pss);
   mbedtls_ssl_conf_groups(&config, groups);
   // The library gets no CA, and only checks that the peer has its certificate's key. Session asks
   // the TrustStore about the chain, and refuses the peer by itself.
@@ -139,16 +164,13 @@ Error mbedtls_error(int code, std::string_view doing) {
 }
 
 Context::State::State() {
-  mbedtls_ssl_config_init(&config);
-  mbedtls_ssl_config_init(&config_without_pss);
   mbedtls_x509_crt_init(&certificate);
   mbedtls_x509_crt_init(&hints);
   mbedtls_pk_init(&key);
 }
 
 Context::State::~State() {
-  mbedtls_ssl_config_free(&config);
-  mbedtls_ssl_config_free(&config_without_pss);
+  for (auto& [offer, config] : configs) mbedtls_ssl_config_free(&config);
   mbedtls_x509_crt_free(&certificate);
   mbedtls_x509_crt_free(&hints);
   mbedtls_pk_free(&key);
@@ -170,13 +192,15 @@ Result<std::shared_ptr<const Context>> Context::open(Side side, Options options,
   if (!own.certificate_pem.empty()) TRY(load_identity(state, own, entropy));
   for (const std::string& name : own.alpn) state.alpn.push_back(name.c_str());
   state.alpn.push_back(nullptr);
-  TRY(configure(state.config, *context, entropy));
   state.has_pss_fallback =
       side == Side::client && mbedtls_version_get_number() == version_with_pss_bug;
-  if (state.has_pss_fallback) {
-    TRY(configure(state.config_without_pss, *context, entropy));
-    mbedtls_ssl_conf_sig_algs(&state.config_without_pss, signatures_without_pss);
+  for (const Ciphers ciphers : {Ciphers::aes_first, Ciphers::chacha20_first}) {
+    TRY(add_config(*context, {.ciphers = ciphers}, entropy));
+    if (state.has_pss_fallback)
+      TRY(add_config(*context, {.ciphers = ciphers, .has_pss = false}, entropy));
   }
+  if (side == Side::server)
+    TRY(add_config(*context, {.ciphers = Ciphers::chacha20_only_in_tls13}, entropy));
   return context;
 }
 

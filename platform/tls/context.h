@@ -28,7 +28,6 @@ struct Options {
   std::string authority_pem;  // who may vouch for the peer
   PeerCertificates peers = PeerCertificates::required;
   std::vector<std::string> alpn;  // in order of preference
-  bool prefer_chacha20 = false;   // for CPUs without AES instructions
   /// Servers: others who may vouch for clients, of another kind. Their certificates are told apart
   /// by the common name, which begins with `further_prefix` here; organizations do not count.
   std::string further_authority_pem = {};

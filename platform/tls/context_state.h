@@ -6,6 +6,7 @@
 #include <mbedtls/ssl.h>
 #include <mbedtls/x509_crt.h>
 
+#include <map>
 #include <set>
 
 #include "platform/tls/context.h"
@@ -13,13 +14,27 @@
 
 namespace tripod::tls {
 
+enum class Ciphers : std::uint8_t {
+  aes_first,  // a server follows its client's order
+  chacha20_first,
+  chacha20_only_in_tls13,  // servers only; see Session::shake_hands()
+};
+
+/// The settings that differ between the sessions of one context.
+struct Offer {
+  Ciphers ciphers = Ciphers::aes_first;
+  bool has_pss = true;
+
+  friend auto operator<=>(const Offer&, const Offer&) = default;
+};
+
 struct Context::State {
   State();
   ~State();
   State(const State&) = delete;
   State& operator=(const State&) = delete;
 
-  mbedtls_ssl_config config;
+  std::map<Offer, mbedtls_ssl_config> configs;  // they share the certificates and the key
   mbedtls_x509_crt certificate;
   x509::TrustStore authority;
   x509::TrustStore further;  // authorities of servers
@@ -33,7 +48,6 @@ struct Context::State {
   // (Mbed-TLS/mbedtls#10668). Such a server gets another handshake without that offer. TLS 1.3 is
   // still offered, so nobody can force a lower version this way.
   bool has_pss_fallback = false;
-  mbedtls_ssl_config config_without_pss;
   std::set<std::string> servers_without_pss;  // loop thread only
 };
 

@@ -13,8 +13,9 @@ namespace tripod::tls {
 namespace {
 
 constexpr std::size_t record_bytes_max = 16 * 1024;
-constexpr std::size_t arrived_bytes_max = 64 * 1024;  // then the peer waits for the handshake
-constexpr std::size_t greeting_bytes_max = 8 * 1024;  // from a client, before it was answered
+constexpr std::size_t arrived_bytes_max = 64 * 1024;     // then the peer waits for the handshake
+constexpr std::size_t greeting_bytes_max = 8 * 1024;     // from a client, before it was answered
+constexpr std::size_t kept_hello_bytes_max = 20 * 1024;  // beyond it, the client picks the cipher
 // A peer may say much that is no data: empty records, warnings, wishes for another handshake, each
 // of which the library answers, whether the peer reads that or not.
 constexpr std::size_t empty_bytes_max = 64 * 1024;
@@ -45,10 +46,15 @@ Session::~Session() {
   mbedtls_ssl_free(&ssl_);
 }
 
-Result<> Session::set_up() {
+Ciphers Session::preferred_ciphers() const {
+  if (world_.board.has_aes_instructions()) return Ciphers::aes_first;
+  return is_client() ? Ciphers::chacha20_first : Ciphers::chacha20_only_in_tls13;
+}
+
+Result<> Session::set_up(Ciphers ciphers) {
   const Context::State& state = context_->state();
   offers_pss_ = !state.has_pss_fallback || !state.servers_without_pss.contains(pss_fallback_key());
-  int code = mbedtls_ssl_setup(&ssl_, offers_pss_ ? &state.config : &state.config_without_pss);
+  int code = mbedtls_ssl_setup(&ssl_, &state.configs.at({ciphers, offers_pss_}));
   if (code == 0 && is_client()) {
     // SNI has neither addresses nor a final dot (RFC 6066, section 3).
     const std::string name = server_name_.substr(0, server_name_.find_last_not_of('.') + 1);
@@ -126,13 +132,27 @@ Task<Result<>> Session::come_in() {
   co_return Result<>{};
 }
 
+/// In TLS 1.3, mbedTLS's server takes the first of the client's ciphers that it has. So a server
+/// that prefers ChaCha20 begins with no other, and keeps the ClientHello until it has answered. If
+/// the library refuses it, it gets the same bytes again with AES. The client sees one handshake.
 Task<Result<>> Session::shake_hands() {
-  CO_TRY(set_up());
+  const Ciphers ciphers = preferred_ciphers();
+  CO_TRY(set_up(ciphers));
+  std::optional<Bytes> hello;
+  if (ciphers == Ciphers::chacha20_only_in_tls13) hello.emplace();
   std::size_t taken = 0;
   while (true) {
+    if (hello) *hello += arrived_;
     input_ += std::exchange(arrived_, {});
     unread_ = input_;
     int code = co_await async::run_on(world_.crypto_lane, [this] { return advance_handshake(); });
+    if (hello && should_restart_with_aes(code, hello->size())) {
+      CO_TRY(restart_with_aes(std::move(*hello)));
+      hello.reset();
+      taken = 0;
+      continue;
+    }
+    if (!output_.empty()) hello.reset();
     taken += input_.size() - unread_.size();
     keep_unread();
     send_output();
@@ -155,6 +175,22 @@ Task<Result<>> Session::shake_hands() {
   if (!is_client())
     verdict_ = co_await async::run_on(world_.crypto_lane, [this] { return verify_client(); });
   co_return take_peer();
+}
+
+/// Never after a ServerHello, so no client causes two key exchanges.
+bool Session::should_restart_with_aes(int code, std::size_t hello_bytes) const {
+  if (output_.empty()) return hello_bytes > kept_hello_bytes_max;
+  return code == MBEDTLS_ERR_SSL_HANDSHAKE_FAILURE && output_.front() == MBEDTLS_SSL_MSG_ALERT;
+}
+
+Result<> Session::restart_with_aes(Bytes hello) {
+  CHECK(!is_client());
+  mbedtls_ssl_free(&ssl_);
+  mbedtls_ssl_init(&ssl_);
+  output_.clear();
+  input_ = std::move(hello);
+  unread_ = input_;
+  return set_up(Ciphers::chacha20_first);
 }
 
 /// Returns a code of mbedTLS. A client stops at a bad certificate, before it shows its own. On the

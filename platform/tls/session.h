@@ -9,7 +9,7 @@
 #include "platform/os/board.h"
 #include "platform/os/network.h"
 #include "platform/quota/door.h"
-#include "platform/tls/context.h"
+#include "platform/tls/context_state.h"
 #include "platform/tls/peer.h"
 
 namespace tripod::tls {
@@ -47,7 +47,10 @@ class Session final : public os::Stream, os::StreamObserver {
 
   /// The server's first steps: a place, the peer's first bytes, a turn.
   Task<Result<>> come_in();
-  Result<> set_up();
+  Ciphers preferred_ciphers() const;
+  Result<> set_up(Ciphers ciphers);
+  bool should_restart_with_aes(int code, std::size_t hello_bytes) const;
+  Result<> restart_with_aes(Bytes hello);
   Task<Result<>> shake_hands();
   Task<Result<>> wait_for_input();
   int advance_handshake();

@@ -5,6 +5,8 @@
 // what arrives. After it, records are protected on the loop thread. A session costs about 34 KiB, a
 // record each way: the library has these sizes built in. A server sets them up with the first bytes
 // from the peer. Sessions are not resumed.
+//
+// Both sides prefer ChaCha20 if `world.board` has no AES instructions.
 
 #include <memory>
 #include <string>

@@ -236,7 +236,7 @@ class Run {
 
 Result<bool> run(linux_os::Machine& machine, const Options& options) {
   const os::World world = machine.world();
-  auto tls = TRY(make_tls(world, options, linux_os::Machine::has_aes_instructions()));
+  auto tls = TRY(make_tls(world, options));
   Run all(world, options, tls);
   Scope running(machine.loop());
   Scope closing(machine.loop());

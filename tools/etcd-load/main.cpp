@@ -29,7 +29,7 @@ Task<void> run_load(Bench* bench) {
 
 Result<bool> run(linux_os::Machine& machine, const Options& options) {
   const os::World world = machine.world();
-  auto tls = TRY(make_tls(world, options, linux_os::Machine::has_aes_instructions()));
+  auto tls = TRY(make_tls(world, options));
   Fleet fleet(world, options, tls);
   Report report;
   Bench bench{options, world, fleet, report, [&] {

@@ -24,8 +24,7 @@ Result<std::shared_ptr<const tls::Context>> client_context(os::World world,
                             {.certificate_pem = config.client_certificate_data,
                              .key_pem = config.client_key_data,
                              .authority_pem = config.certificate_authority_data,
-                             .alpn = {"h2", "http/1.1"},
-                             .prefer_chacha20 = !linux_os::Machine::has_aes_instructions()},
+                             .alpn = {"h2", "http/1.1"}},
                             world.entropy);
 }
 
@@ -39,8 +38,7 @@ Result<std::shared_ptr<const tls::Context>> door_context(os::World world, std::s
                              .key_pem = std::move(pair.key_pem),
                              .authority_pem = std::move(authority),
                              .peers = tls::PeerCertificates::optional,
-                             .alpn = {"http/1.1"},
-                             .prefer_chacha20 = !linux_os::Machine::has_aes_instructions()},
+                             .alpn = {"http/1.1"}},
                             world.entropy);
 }
 

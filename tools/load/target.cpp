@@ -76,7 +76,7 @@ Result<> set_number(int& into, const Flag& flag, int min, int max) {
   return {};
 }
 
-Result<TlsConnect> make_tls(os::World world, const Target& target, bool has_aes_instructions) {
+Result<TlsConnect> make_tls(os::World world, const Target& target) {
   if (target.authority_file.empty()) return TlsConnect();
   std::vector<Bytes> pem;
   for (const auto& path : {target.authority_file, target.certificate_file, target.key_file}) {
@@ -84,13 +84,10 @@ Result<TlsConnect> make_tls(os::World world, const Target& target, bool has_aes_
     if (!text) return wrap(path, text.error());
     pem.push_back(std::move(*text));
   }
-  auto context = TRY(tls::Context::open(tls::Context::Side::client,
-                                        {.certificate_pem = pem[1],
-                                         .key_pem = pem[2],
-                                         .authority_pem = pem[0],
-                                         .alpn = {"h2"},
-                                         .prefer_chacha20 = !has_aes_instructions},
-                                        world.entropy));
+  auto context = TRY(tls::Context::open(
+      tls::Context::Side::client,
+      {.certificate_pem = pem[1], .key_pem = pem[2], .authority_pem = pem[0], .alpn = {"h2"}},
+      world.entropy));
   return [world, context](std::unique_ptr<os::Stream> stream, std::string host) {
     return tls::connect(world, context, std::move(stream), std::move(host));
   };

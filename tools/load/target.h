@@ -38,6 +38,6 @@ Result<> set_number(int& into, const Flag& flag, int min, int max);
 using TlsConnect = std::function<Task<Result<std::unique_ptr<os::Stream>>>(
     std::unique_ptr<os::Stream>, std::string host)>;
 /// Empty for a target without certificates. Reads its files.
-Result<TlsConnect> make_tls(os::World world, const Target& target, bool has_aes_instructions);
+Result<TlsConnect> make_tls(os::World world, const Target& target);
 
 }  // namespace tripod::load

@@ -77,9 +77,8 @@ Task<Result<std::string>> remove(kubelet::Images* images, std::string name) {
 }
 
 kubelet::ImageOptions image_options(os::World world, const std::optional<std::string>& dir) {
-  kubelet::ImageOptions options{
-      .outgoing = {.prefer_chacha20 = !linux_os::Machine::has_aes_instructions()},
-      .unpack_memory_bytes = std::size_t{1} << archive::ZstdReader::window_bits_max};
+  kubelet::ImageOptions options;
+  options.unpack_memory_bytes = std::size_t{1} << archive::ZstdReader::window_bits_max;
   options.folder = dir.value_or(options.folder);
   if (!dir && !world.board.environment("KUBECONFIG").empty()) {
     const std::string warning = std::format(

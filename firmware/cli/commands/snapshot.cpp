@@ -36,8 +36,7 @@ etcd::backup::Files files_of(linux_os::Machine& machine) {
 Result<std::shared_ptr<const tls::Context>> tls_context(linux_os::Machine& machine,
                                                         const protocol::EtcdClientOptions& files) {
   const os::World world = machine.world();
-  tls::Options options{.alpn = {"h2"},
-                       .prefer_chacha20 = !linux_os::Machine::has_aes_instructions()};
+  tls::Options options{.alpn = {"h2"}};
   for (const auto& [flag, file, out] : {std::tuple("cacert", &files.cacert, &options.authority_pem),
                                         std::tuple("cert", &files.cert, &options.certificate_pem),
                                         std::tuple("key", &files.key, &options.key_pem)}) {

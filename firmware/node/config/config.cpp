@@ -8,7 +8,6 @@
 #include "firmware/node/config/problems.h"
 #include "platform/base/text.h"
 #include "platform/ini/form.h"
-#include "platform/linux/machine.h"
 
 namespace tripod::node {
 namespace {
@@ -35,7 +34,6 @@ void add_cluster_hosts(const Config& config, std::vector<std::string>& hosts) {
 void share_outgoing(Config& config) {
   if (!config.outgoing.proxy.empty()) add_cluster_hosts(config, config.outgoing.no_proxy);
   config.outgoing.trust_also(config.outgoing_ca_file);
-  config.outgoing.prefer_chacha20 = !linux_os::Machine::has_aes_instructions();
   config.apiserver.options.outgoing = config.outgoing;
   config.alerts.outgoing = config.outgoing;
   config.backup.outgoing = config.outgoing;

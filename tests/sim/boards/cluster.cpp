@@ -171,7 +171,7 @@ void Cluster::start(std::size_t board) {
                         own.storage_lane, own.log_lane, own.crypto_lane,  own.entropy,
                         own.board,        own.log};
   Config config = must(load_config(configuration(board), "tripod.ini", {}));
-  process->node = must(Node::create(world, std::move(config), false, memory_bytes));
+  process->node = must(Node::create(world, std::move(config), memory_bytes));
   process->node->use_addresses(process->addresses);
   process->node->use_relay(process->relay);
   process->starting.spawn(start_node(process->node.get()));

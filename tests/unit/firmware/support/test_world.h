@@ -55,6 +55,7 @@ class NamedBoard final : public os::Board {
   std::string hostname() const override { return name_; }
   os::ProcessUsage usage() const override { return {}; }
   std::string environment(const std::string&) const override { return ""; }
+  bool has_aes_instructions() const override { return true; }
   void release_memory() override {}
 
  private:

@@ -62,8 +62,11 @@ class NetworkTest : public testing::Test {
                                    .server = server,
                                    .client = !server},
                                   world_.clock.wall_now(), world_.entropy);
-    return {pair->certificate_pem,           pair->key_pem,      authority_->pair().certificate_pem,
-            tls::PeerCertificates::required, {"h2", "http/1.1"}, false};
+    return {pair->certificate_pem,
+            pair->key_pem,
+            authority_->pair().certificate_pem,
+            tls::PeerCertificates::required,
+            {"h2", "http/1.1"}};
   }
   /// Starts the server on a free port.
   void serve(bool secure, Handler* handler = nullptr) {

@@ -194,6 +194,7 @@ TEST_F(HttpsTest, asks_within_its_bounds_and_only_whom_it_should) {
 struct Workstation final : os::Board {
   std::string hostname() const override { return "laptop"; }
   os::ProcessUsage usage() const override { return {}; }
+  bool has_aes_instructions() const override { return true; }
   void release_memory() override {}
   std::string environment(const std::string& name) const override {
     if (name == "https_proxy") return "proxy.test:3128";

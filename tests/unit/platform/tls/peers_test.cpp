@@ -168,18 +168,64 @@ TEST_F(TlsPeersTest, old_versions_are_refused) {
   EXPECT_NE(exit_code_, 0);
 }
 
-TEST_F(TlsPeersTest, chacha20_is_preferred_where_asked_for) {
+TEST_F(TlsPeersTest, openssl_client_gets_the_cipher_that_suits_both_cpus) {
   if (!installed("openssl")) GTEST_SKIP() << "no openssl here";
   put("request", "hello\n");
-  Options server = options(true);
-  server.prefer_chacha20 = true;
-  talk_to(server, openssl_client("-tls1_2"), "good day\n");
-  EXPECT_TRUE(printed_.contains("ECDHE-ECDSA-CHACHA20-POLY1305")) << printed_;
+  const std::string aes13 = "TLS_AES_256_GCM_SHA384";
+  const std::string chacha13 = "TLS_CHACHA20_POLY1305_SHA256";
+  const std::string aes12 = "ECDHE-ECDSA-AES256-GCM-SHA384";
+  const std::string chacha12 = "ECDHE-ECDSA-CHACHA20-POLY1305";
+  const std::string retried = " -groups ffdhe8192:P-256";
+  const std::string fragmented =
+      std::format(" -max_send_frag 512 -alpn {0},{0},{0},h2", std::string(250, 'x'));
+  const struct {
+    std::string flags, with_aes, without_aes;
+  } rows[] = {
+      {"", aes13, chacha13},
+      {retried, aes13, chacha13},
+      {fragmented, aes13, chacha13},
+      {"-ciphersuites " + chacha13 + ":" + aes13, chacha13, chacha13},
+      {"-ciphersuites " + aes13, aes13, aes13},  // with ChaCha20 for TLS 1.2 only
+      {"-ciphersuites " + aes13 + retried, aes13, aes13},
+      {"-ciphersuites " + aes13 + fragmented, aes13, aes13},
+      {"-psk 0123456789abcdef0123456789abcdef", aes13, chacha13},  // like an attempt to resume
+      {"-tls1_2", aes12, chacha12},
+      {"-tls1_2" + fragmented, aes12, chacha12},
+      {"-tls1_2 -cipher " + chacha12 + ":" + aes12, chacha12, chacha12},
+      {"-tls1_2 -cipher " + aes12, aes12, aes12},
+      {"-tls1_2 -cipher ECDHE-RSA-CHACHA20-POLY1305:" + aes12, aes12, aes12},
+  };
+  const Options server = options(true);
+  for (const auto& row : rows) {
+    for (const bool has_aes : {true, false}) {
+      SCOPED_TRACE(std::format("{}; has_aes: {}", row.flags, has_aes));
+      board_.has_aes = has_aes;
+      const Served served = talk_to(server, openssl_client(row.flags), "good day\n");
+      EXPECT_EQ(served.request, "hello\n");
+      EXPECT_EQ(served.common_name, "anna");
+      EXPECT_EQ(served.alpn, "h2");
+      EXPECT_TRUE(printed_.contains("Cipher is " + (has_aes ? row.with_aes : row.without_aes)))
+          << printed_;
+    }
+  }
 }
 
 TEST_F(TlsPeersTest, openssl_server_is_verified_and_verifies) {
   if (!installed("openssl")) GTEST_SKIP() << "no openssl here";
-  for (std::string version : {"-tls1_3", "-tls1_2"}) {
+  const struct {
+    bool has_aes;
+    std::string flags, cipher;
+  } rows[] = {
+      {true, "-tls1_3", "TLS_AES_128_GCM_SHA256"},
+      {true, "-tls1_2", "ECDHE-ECDSA-AES128-GCM-SHA256"},
+      {false, "-tls1_3", "TLS_CHACHA20_POLY1305_SHA256"},
+      {false, "-tls1_2", "ECDHE-ECDSA-CHACHA20-POLY1305"},
+      {false, "-serverpref", "TLS_AES_256_GCM_SHA384"},
+      {false, "-serverpref -prioritize_chacha", "TLS_CHACHA20_POLY1305_SHA256"},
+      {false, "-tls1_2 -cipher AESGCM", "ECDHE-ECDSA-AES128-GCM-SHA256"},
+  };
+  for (const auto& row : rows) {
+    board_.has_aes = row.has_aes;
     auto talk = [](os::World world, std::shared_ptr<const Context> context, std::string command,
                    std::string output) -> Task<void> {
       std::uint16_t port = 0;
@@ -212,8 +258,10 @@ TEST_F(TlsPeersTest, openssl_server_is_verified_and_verifies) {
     std::string command = std::format(
         "openssl s_server -accept {{}} -CAfile {} -cert {} -key {} -Verify 1 -verify_return_error "
         "-alpn h2 -rev {}",
-        path("ca.crt"), path("server.crt"), path("server.key"), version);
+        path("ca.crt"), path("server.crt"), path("server.key"), row.flags);
     run(talk(world_, open(Context::Side::client, options(false)), command, path("output")));
+    const Bytes printed = world_.storage.read_file(path("output"), 1 << 20).value_or("");
+    EXPECT_TRUE(printed.contains("Ciphersuite: " + row.cipher)) << row.flags << printed;
   }
 }
 

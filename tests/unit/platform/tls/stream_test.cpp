@@ -315,7 +315,7 @@ void warn_without_end(const Context& context, std::uint16_t port) {
   ASSERT_EQ(::connect(descriptor, reinterpret_cast<sockaddr*>(&address), sizeof address), 0);
   mbedtls_ssl_context ssl;
   mbedtls_ssl_init(&ssl);
-  EXPECT_EQ(mbedtls_ssl_setup(&ssl, &context.state().config), 0);
+  EXPECT_EQ(mbedtls_ssl_setup(&ssl, &context.state().configs.at({})), 0);
   EXPECT_EQ(mbedtls_ssl_set_hostname(&ssl, "127.0.0.1"), 0);
   mbedtls_ssl_set_bio(
       &ssl, &descriptor,

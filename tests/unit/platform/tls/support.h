@@ -26,6 +26,21 @@ struct Recorder final : os::StreamObserver {
   async::Signal changed;
 };
 
+/// Its kind of CPU is the test's choice.
+struct FakeBoard final : os::Board {
+  std::string hostname() const override { return "board-1"; }
+  os::ProcessUsage usage() const override { return {}; }
+  std::string environment(const std::string&) const override { return ""; }
+  bool has_aes_instructions() const override { return has_aes; }
+  void release_memory() override {}
+  bool has_aes = true;
+};
+
+inline os::World with_board(os::World world, os::Board& board) {
+  return {world.executor, world.clock,       world.network, world.storage, world.storage_lane,
+          world.log_lane, world.crypto_lane, world.entropy, board,         world.log};
+}
+
 using StreamResult = Result<std::unique_ptr<os::Stream>>;
 
 /// Both ends of one handshake over a loopback connection.
@@ -50,8 +65,11 @@ class TlsTest : public testing::Test {
                                .server = server,
                                .client = !server},
                               when, world_.entropy);
-    return {pair->certificate_pem,      pair->key_pem,      authority_->pair().certificate_pem,
-            PeerCertificates::required, {"h2", "http/1.1"}, false};
+    return {pair->certificate_pem,
+            pair->key_pem,
+            authority_->pair().certificate_pem,
+            PeerCertificates::required,
+            {"h2", "http/1.1"}};
   }
   Options options(bool server) { return options(authority_, server, world_.clock.wall_now()); }
 
@@ -94,7 +112,8 @@ class TlsTest : public testing::Test {
   }
 
   std::unique_ptr<linux_os::Machine> machine_ = linux_os::Machine::create(LogLevel::error);
-  os::World world_ = machine_->world();
+  FakeBoard board_;
+  os::World world_ = with_board(machine_->world(), board_);
   std::optional<pki::Authority> authority_;
   std::optional<pki::Authority> stranger_;
 };
