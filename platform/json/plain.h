@@ -9,17 +9,12 @@
 
 namespace tripod::json {
 
-enum class Plain : std::uint8_t { ascii, any };  // whether bytes beyond ASCII count as plain
-
 /// How many bytes stand as they are, from the first on.
-template <Plain plain>
-std::size_t plain_bytes(std::string_view text) {
+inline std::size_t plain_bytes(std::string_view text) {
   using Block = unsigned char __attribute__((vector_size(16)));
   static_assert(std::endian::native == std::endian::little);
   const auto is_special = [](auto bytes) {
-    const auto special = (bytes < 0x20) | (bytes == '"') | (bytes == '\\');
-    if constexpr (plain == Plain::ascii) return special | (bytes >= 0x80);
-    return special;
+    return (bytes < 0x20) | (bytes == '"') | (bytes == '\\');
   };
   std::size_t at = 0;
   for (; text.size() - at >= sizeof(Block); at += sizeof(Block)) {

@@ -121,7 +121,7 @@ void append_string(Output& out, std::string_view text) {
   if (out.quote_short(text)) return;
   out.put('"');
   while (true) {
-    const std::size_t clean = plain_bytes<Plain::any>(text);
+    const std::size_t clean = plain_bytes(text);
     out.append(text.substr(0, clean));
     if (clean == text.size()) break;
     append_escaped(out, static_cast<unsigned char>(text[clean]));

@@ -38,6 +38,11 @@ json::Value some_of(const json::Value& value) {
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const BytesView text(reinterpret_cast<const char*>(data), size);
+  (void)json::find_text(text, {"metadata", "name"});
+  if (json::Skimmer skimmer(text); skimmer.any() && skimmer.at_end()) {
+    const auto skimmed = json::parse(text, {.bytes_max = size});
+    CHECK(skimmed && json::serialize(*skimmed) == text, text);
+  }
   auto document = json::parse(text, {.depth_max = 20, .bytes_max = 8192});
   if (!document) return 0;
   (void)json::find_duplicates(text);
@@ -56,6 +61,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     json::Value left = *document;
     drop(left, unwanted);
     CHECK(json::without(written, unwanted) == json::serialize(left), written);
+    for (const auto& [key, below] : unwanted.get_object())
+      CHECK(json::find_text(written, {key}) == json::serialize(document->at(key)), written);
   }
   json::Value merged = *document;
   json::merge_over(merged, *again);

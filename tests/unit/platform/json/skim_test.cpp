@@ -30,6 +30,36 @@ TEST(Skimmer, finds_a_key_that_is_there_twice_among_many) {
   EXPECT_FALSE(Skimmer(text + "\"k7\":0}").any());
 }
 
+TEST(Skimmer, finds_a_repeated_key_at_any_place_in_sorted_and_unsorted_objects) {
+  for (const int step : {1, -1}) {
+    std::string text = "{";
+    for (int count = 1; count < 40; ++count) {
+      text += std::format(R"("k{}":{{"":0}},)", 500 + step * count);
+      EXPECT_TRUE(Skimmer(text + R"("k999":0})").any()) << text;
+      for (int i = 1; i <= count; ++i)
+        EXPECT_FALSE(Skimmer(std::format(R"({}"k{}":0}})", text, 500 + step * i)).any()) << text;
+    }
+  }
+}
+
+TEST(Skimmer, gives_up_on_a_bad_byte_wherever_it_stands) {
+  for (const std::string_view bad : {"\x01", "\x80", "\xc3", "\xc3\\n\xa4", "\\n\xff", "\\x"}) {
+    for (std::size_t before = 0; before < 140; ++before)
+      EXPECT_FALSE(Skimmer(std::format(R"(["a","{}{}"])", Bytes(before, 'x'), bad)).any());
+  }
+}
+
+TEST(find_text, follows_only_the_path) {
+  constexpr BytesView text = R"({"x":{"a":{"b":1}},"a":{"c":"\"b\":2","bb":[3],"b":"4"},"e":{}})";
+  EXPECT_EQ(find_text(text, {"a", "b"}), R"("4")");
+  EXPECT_EQ(find_text(text, {"x", "a"}), R"({"b":1})");
+  EXPECT_EQ(find_text(text, {}), text);
+  for (const Path absent : {Path{"b"}, Path{"x", "e"}, Path{"e", "b"}, Path{"a", "bb", "b"}})
+    EXPECT_EQ(find_text(text, absent), "");
+  for (std::size_t size = 0; size < text.size(); ++size)
+    EXPECT_EQ(find_text(text.substr(0, size), {"e"}), "");
+}
+
 std::optional<Bytes> without_b_and_x(BytesView text) {
   return without(text, *parse(R"({"a":{"b":null,"x":null}})"));
 }
@@ -49,6 +79,19 @@ TEST(without, leaves_out_those_members_alone) {
     EXPECT_EQ(without_b_and_x(text), left);
     for (std::size_t size = 0; size < text.size(); ++size)
       EXPECT_FALSE(without_b_and_x(text.substr(0, size))) << text.substr(0, size);
+  }
+}
+
+TEST(without, is_not_misled_by_escapes_and_brackets_at_the_edge_of_a_block) {
+  for (const std::string_view tail : {"", "\"", "\"]}", "]}", "[{"}) {
+    for (const std::size_t backslashes : {0U, 1U, 2U, 3U, 70U}) {
+      for (std::size_t before = 0; before < 140; ++before) {
+        const Value tricky(Bytes(before, 'x').append(backslashes, '\\').append(tail));
+        const Bytes text =
+            std::format(R"({{"a":{{"b":[{0},{{{0}:[]}}],"d":"]"}}}})", serialize(tricky));
+        ASSERT_EQ(without_b_and_x(text), R"({"a":{"d":"]"}})") << text;
+      }
+    }
   }
 }
 
