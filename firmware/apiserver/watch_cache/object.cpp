@@ -162,13 +162,14 @@ Result<ObjectRef> decode_object(const Codec& codec, const Resource& resource,
 }
 
 ObjectRef at_revision(const StoredObject& object, etcd::Revision revision) {
-  auto document = json::parse(object.json);
-  CHECK(document.has_value());
-  json::set(*document, {"metadata", "resourceVersion"}, json::Value(std::to_string(revision)));
+  const BytesView text = object.json;
+  const BytesView version = json::find_text(text, {"metadata", "resourceVersion"});
+  CHECK(!version.empty());
+  const auto start = static_cast<std::size_t>(version.data() - text.data());
   auto moved = std::make_shared<StoredObject>(object);
   moved->revision = revision;
-  moved->json = json::serialize(*document);
-  shrink(moved->json);
+  moved->json = concat({text.substr(0, start), "\"", std::to_string(revision), "\"",
+                        text.substr(start + version.size())});
   return moved;
 }
 

@@ -51,6 +51,17 @@ TEST(CacheEvent, what_one_watcher_had_written_is_there_for_the_next) {
   EXPECT_EQ(event->find(form), nullptr) << "nobody holds it";
 }
 
+TEST(at_revision, changes_only_the_version_in_the_metadata_of_the_object_itself) {
+  const auto text = [](int revision) {
+    return std::format(R"({{"spec":{{"metadata":{{"resourceVersion":"9"}}}},"metadata":)"
+                       R"({{"labels":{{"resourceVersion":"9"}},"resourceVersion":"{}"}}}})",
+                       revision);
+  };
+  const auto moved = apiserver::at_revision({.revision = 9, .json = text(9)}, 10);
+  EXPECT_EQ(moved->revision, 10);
+  EXPECT_EQ(moved->json, text(10));
+}
+
 TEST(CacheEvent, counts_a_large_state_that_a_small_one_has_replaced) {
   auto large = std::make_shared<apiserver::StoredObject>();
   large->json = Bytes(1'000'000, ' ');
