@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "firmware/kube/fields/apply.h"
+#include "firmware/kube/fields/places.h"
 #include "firmware/kube/patch/patch.h"
 #include "firmware/kube/quota/usage.h"
 #include "firmware/kube/validation/validation.h"
@@ -315,6 +316,24 @@ TEST(Bounds, affinity_terms_are_limited_but_stored_objects_can_be_changed) {
   EXPECT_TRUE(is_refused(with_terms(501), nullptr));
   EXPECT_TRUE(is_refused(with_terms(501), &allowed));
   EXPECT_FALSE(is_refused(with_terms(501), &stored));
+}
+
+TEST(Growth, an_apply_copies_a_value_once_however_deep_it_lies) {
+  const auto nested = [](int count) {
+    json::Value value = document("[%]", {list(count, R"({"k#":1})")});
+    for (int depth = 0; depth < count / 20; ++depth) value = json::Object{{"a", std::move(value)}};
+    return value;
+  };
+  expect_linear(nested, [](const json::Value& value) {
+    kube::fields::merge(kube::fields::Shape::anything(), value, value);
+  });
+}
+
+TEST(Growth, the_check_of_an_applied_object_makes_no_text_of_valid_values) {
+  const json::Value pod = document(R"({"spec":{"containers":[{"name":"c","args":[%]}]}})",
+                                   {list(1000, R"("--an-argument-with-a-long-name=#")")});
+  const auto shape = kube::fields::Shape::of(core_type("Pod"));
+  EXPECT_LT(cost_of([&] { EXPECT_EQ(kube::fields::complaints(shape, pod), ""); }).allocations, 20);
 }
 
 }  // namespace

@@ -53,12 +53,17 @@ json::Value write_manager(const Manager& manager) {
 }  // namespace
 
 std::string Manager::identity() const {
-  json::Object identity;
-  if (!name.empty()) identity["manager"] = name;
-  identity["operation"] = applies ? "Apply" : "Update";
-  if (!applies) identity["apiVersion"] = api_version;
-  if (!subresource.empty()) identity["subresource"] = subresource;
-  return json::serialize(identity);
+  std::string text;
+  const auto add = [&text](std::string_view key, std::string_view value) {
+    text.append(text.empty() ? "{\"" : ",\"").append(key).append("\":");
+    json::serialize_string_to(text, value);
+  };
+  if (!name.empty()) add("manager", name);
+  add("operation", applies ? "Apply" : "Update");
+  if (!applies) add("apiVersion", api_version);
+  if (!subresource.empty()) add("subresource", subresource);
+  text += '}';
+  return text;
 }
 
 std::string Manager::shown() const {

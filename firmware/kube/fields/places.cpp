@@ -4,6 +4,7 @@
 #include <format>
 #include <map>
 #include <set>
+#include <variant>
 
 #include "platform/base/shrink.h"
 #include "platform/base/text.h"
@@ -19,9 +20,16 @@ struct Before {
 /// Where a walk is; costs nothing until somebody wants to read it.
 struct Way {
   const Way* above = nullptr;
-  std::string step = {};
+  std::variant<std::string_view, std::size_t, const Step*> step = {};  // a name, an index or a key
 
-  std::string text() const { return above ? above->text() + step : step; }
+  std::string text() const {
+    if (!above) return {};
+    if (const auto* name = std::get_if<std::string_view>(&step))
+      return std::format("{}.{}", above->text(), *name);
+    if (const auto* index = std::get_if<std::size_t>(&step))
+      return std::format("{}[{}]", above->text(), *index);
+    return above->text() + std::get<const Step*>(step)->shown();
+  }
 };
 
 class Judge {
@@ -51,7 +59,7 @@ class Judge {
 
   void members(const Shape& shape, const json::Object& object, const Way& way) {
     for (const auto& [name, value] : object) {
-      const Way here{&way, "." + std::string(name)};
+      const Way here{&way, std::string_view(name)};
       const auto member = shape.member(name);
       if (!member) return add(here, "field not declared in schema");
       judge(member->shape, value, here);
@@ -61,15 +69,16 @@ class Judge {
   void elements(const Shape& shape, const json::Array& list, const Way& way) {
     std::set<Step, Before> known;
     for (std::size_t i = 0; i < list.size(); ++i) {
-      std::string step = std::format("[{}]", i);
-      if (shape.kind() != Shape::Kind::list) {
-        auto to = shape.step_to(list[i]);
-        if (!to) return add(way, std::format("element {}: {}", i, to.error().message));
-        step = to->shown();
-        if (!known.insert(std::move(*to)).second)
-          add(way, std::format("duplicate entries for key {}", step));
+      if (shape.kind() == Shape::Kind::list) {
+        judge(shape.element(), list[i], Way{&way, i});
+        continue;
       }
-      judge(shape.element(), list[i], Way{&way, std::move(step)});
+      auto step = shape.step_to(list[i]);
+      if (!step) return add(way, std::format("element {}: {}", i, step.error().message));
+      if (known.contains(*step))
+        add(way, std::format("duplicate entries for key {}", step->shown()));
+      judge(shape.element(), list[i], Way{&way, &*step});
+      known.insert(std::move(*step));
     }
   }
 
@@ -220,7 +229,7 @@ struct Found {
       Kind& one = child.*kind;
       if (one.empty()) continue;
       std::vector<Node>& below = (this->*kind).below;
-      if (below.empty()) below.reserve(usual_count);
+      if (below.capacity() == 0) below.reserve(usual_count);
       if (below.size() > usual_count) shrink(one.below);  // in a long list, unused room adds up
       Node& node = attached ? below.emplace_back(*attached) : below.emplace_back(std::move(step));
       node.is_member = one.itself;
@@ -330,6 +339,7 @@ class Comparison {
       if (child.empty()) return;
       found.attach({.name = std::string(name)}, std::move(child));
     };
+    if (!before && after) found.added.below.reserve(after->size());
     if (before) {
       for (const auto& [name, value] : *before)
         visit(name, &value, after ? after->if_contains(name) : nullptr);
@@ -351,6 +361,7 @@ class Comparison {
                 Found& found) const {
     Elements before(shape, old);
     Elements after(shape, now);
+    if (before.empty() && now) found.added.below.reserve(elements_in(*now).size());
     while (!before.empty() || !after.empty()) {
       const int which = before.empty()  ? 1
                         : after.empty() ? -1
@@ -385,16 +396,17 @@ class Comparison {
 
 json::Value merge_members(const Shape& shape, const json::Object& live,
                           const json::Object& wanted) {
-  json::Object merged = live;
-  for (const auto& [name, value] : wanted) {
-    json::Value* present = merged.if_contains(name);
-    if (!present) {
-      merged[name] = value;
+  json::Object merged(live.size());
+  for (const auto& [name, present] : live) {
+    const json::Value* value = wanted.if_contains(name);
+    if (!value) {
+      merged.emplace(name, present);
       continue;
     }
     const auto member = shape.member(name);
-    *present = merge(member ? member->shape : Shape::anything(), *present, value);
+    merged.emplace(name, merge(member ? member->shape : Shape::anything(), present, *value));
   }
+  for (const auto& [name, value] : wanted) merged.emplace(name, value);  // only what is new
   return merged;
 }
 
@@ -436,7 +448,7 @@ json::Value merge_elements(const Shape& shape, const json::Array& live, const js
   std::size_t next_shared = 0;  // of `wanted`
   const auto take_wanted = [&] {
     const json::Value* partner = matches.of_wanted[w];
-    merged.push_back(partner ? merge(element, *partner, wanted[w]) : wanted[w]);
+    merged.push_back(partner ? merge(element, *partner, wanted[w]) : json::Value(wanted[w]));
     ++w;
   };
   while (l < live.size() || w < wanted.size()) {

@@ -32,10 +32,11 @@ int order(const T& left, const T& right) {
 }
 
 int compare_values(const json::Value& left, const json::Value& right) {
+  if (left.is_string() && right.is_string())
+    return order(left.get_string().compare(right.get_string()), 0);
   if (const int by_rank = order(rank_of(left), rank_of(right)); by_rank != 0) return by_rank;
   if (left.is_int64() && right.is_int64()) return order(left.get_int64(), right.get_int64());
   if (left.is_number()) return order(left.to_number<double>(), right.to_number<double>());
-  if (left.is_string()) return order(left.get_string().compare(right.get_string()), 0);
   if (left.is_bool()) return order(left.get_bool(), right.get_bool());
   return order(json::serialize(left), json::serialize(right));
 }
@@ -56,7 +57,8 @@ std::string shown_value(const json::Value& value) {
   return value.is_string() ? go_quote(json::as_string(value)) : json::serialize(value);
 }
 
-json::Value sorted_keys(const json::Object& keys) {
+json::Value sorted_keys(json::Object keys) {
+  if (keys.size() < 2) return keys;
   std::vector<std::string_view> names;
   for (const auto& [name, value] : keys) names.push_back(name);
   std::ranges::sort(names);
@@ -71,18 +73,46 @@ void absorb(Node& node, Node& other) {
   node.below = std::move(node.below) | std::move(other.below);
 }
 
-void add_to(json::Object& object, const Set& set, int steps_left) {
+void append_go_text(std::string& text, const json::Value& value) {
+  const std::size_t start = text.size();
+  json::serialize_to(text, value);
+  const auto is_html = [](char c) { return c == '<' || c == '>' || c == '&'; };
+  if (std::ranges::none_of(std::string_view(text).substr(start), is_html)) return;
+  const std::string plain = text.substr(start);
+  text.resize(start);
+  for (const char c : plain) {
+    if (is_html(c)) {
+      text += std::format("\\u{:04x}", static_cast<unsigned>(c));
+    } else {
+      text += c;
+    }
+  }
+}
+
+void append_step(std::string& text, const Step& step) {
+  switch (step.kind) {
+    case Step::Kind::field: text.append("f:").append(step.name); return;
+    case Step::Kind::key: text += "k:"; break;
+    case Step::Kind::value: text += "v:"; break;
+    case Step::Kind::index: text += "i:"; break;
+  }
+  append_go_text(text, step.value);
+}
+
+/// `key` is a buffer that all steps share.
+void add_to(json::Object& object, const Set& set, int steps_left, std::string& key) {
   object.reserve(object.size() + set.nodes().size());
   for (const Node& node : set.nodes()) {
-    json::Object below;
-    if (steps_left > 1) {
-      if (node.is_member && !node.below.empty()) {
-        below.reserve(node.below.nodes().size() + 1);
-        below["."] = json::Object();
-      }
-      add_to(below, node.below, steps_left - 1);
+    key.clear();
+    append_step(key, node.step);
+    json::Object& below =
+        object.insert_or_assign(key, boost::json::object_kind).first->value().get_object();
+    if (steps_left == 1 || node.below.empty()) continue;
+    if (node.is_member) {
+      below.reserve(node.below.nodes().size() + 1);
+      below.emplace(".", boost::json::object_kind);
     }
-    object.insert_or_assign(node.step.to_string(), std::move(below));
+    add_to(below, node.below, steps_left - 1, key);
   }
 }
 
@@ -127,19 +157,8 @@ bool is_much_smaller(const Set& few, const Set& many) {
 }  // namespace
 
 std::string go_text(const json::Value& value) {
-  std::string plain;
-  plain.reserve(usual_step_bytes);
-  json::serialize_to(plain, value);
-  const auto is_html = [](char c) { return c == '<' || c == '>' || c == '&'; };
-  if (std::ranges::none_of(plain, is_html)) return plain;
   std::string text;
-  for (const char c : plain) {
-    if (is_html(c)) {
-      text += std::format("\\u{:04x}", static_cast<unsigned>(c));
-    } else {
-      text += c;
-    }
-  }
+  append_go_text(text, value);
   return text;
 }
 
@@ -162,9 +181,9 @@ Result<Step> Step::parse(std::string_view text) {
     case 'f': return Step{.name = std::string(rest)};
     case 'v': return Step{.kind = Kind::value, .value = TRY(json::parse(rest))};
     case 'k': {
-      const json::Value keys = TRY(json::parse(rest));
+      json::Value keys = TRY(json::parse(rest));
       if (!keys.is_object()) return fail(ErrorCode::invalid, std::format("no keys: {}", text));
-      return Step{.kind = Kind::key, .value = sorted_keys(keys.get_object())};
+      return Step{.kind = Kind::key, .value = sorted_keys(std::move(keys.get_object()))};
     }
     case 'i': {
       const auto index = to_number<std::int64_t>(rest);
@@ -176,13 +195,9 @@ Result<Step> Step::parse(std::string_view text) {
 }
 
 std::string Step::to_string() const {
-  switch (kind) {
-    case Kind::field: return "f:" + name;
-    case Kind::key: return "k:" + go_text(value);
-    case Kind::value: return "v:" + go_text(value);
-    case Kind::index: return "i:" + go_text(value);
-  }
-  return {};
+  std::string text;
+  append_step(text, *this);
+  return text;
 }
 
 std::string Step::shown() const {
@@ -248,6 +263,7 @@ const Node* Set::find(const Step& step) const {
 Result<Set> Set::parse(const json::Value& fields_v1) {
   if (!fields_v1.is_object()) return fail(ErrorCode::invalid, "the fields are no object");
   std::vector<Node> nodes;
+  nodes.reserve(fields_v1.get_object().size());
   for (const auto& [key, below] : fields_v1.get_object()) {
     if (key == ".") continue;
     auto step = Step::parse(key);
@@ -270,7 +286,9 @@ Set Set::must_parse(std::string_view fields_v1) {
 
 json::Value Set::to_json() const {
   json::Object object;
-  add_to(object, *this, steps_max);
+  std::string key;
+  key.reserve(usual_step_bytes);
+  add_to(object, *this, steps_max, key);
   return object;
 }
 

@@ -207,12 +207,13 @@ Result<Step> Shape::step_to(const json::Value& element) const {
 
 std::string Shape::complaint(const json::Value& value) const {
   if (value.is_null() || kind_ == Kind::open) return {};
-  const std::string found =
-      value.is_string() ? std::string(json::as_string(value)) : json::serialize(value);
+  const auto found = [&value] {
+    return value.is_string() ? std::string(json::as_string(value)) : json::serialize(value);
+  };
   if (kind_ == Kind::object || kind_ == Kind::map)
-    return value.is_object() ? "" : std::format("expected map, got &{{{}}}", found);
+    return value.is_object() ? "" : std::format("expected map, got &{{{}}}", found());
   if (kind_ != Kind::scalar)
-    return value.is_array() ? "" : std::format("expected list, got &{{{}}}", found);
+    return value.is_array() ? "" : std::format("expected list, got &{{{}}}", found());
   switch (field_ ? field_->kind : kind_of(structure_->type)) {
     case schema::Kind::int32:
     case schema::Kind::int64:
@@ -220,11 +221,11 @@ std::string Shape::complaint(const json::Value& value) const {
       if (value.is_number()) return {};
       return std::format("expected numeric (int or float), got {}", go_type_of(value));
     case schema::Kind::boolean:
-      return value.is_bool() ? "" : std::format("expected boolean, got &{{{}}}", found);
+      return value.is_bool() ? "" : std::format("expected boolean, got &{{{}}}", found());
     case schema::Kind::string:
     case schema::Kind::bytes:
       if (value.is_string()) return {};
-      return std::format("expected string, got &value.valueUnstructured{{Value:{}}}", found);
+      return std::format("expected string, got &value.valueUnstructured{{Value:{}}}", found());
     case schema::Kind::time:
     case schema::Kind::micro_time:
     case schema::Kind::quantity:
@@ -234,7 +235,7 @@ std::string Shape::complaint(const json::Value& value) const {
     case schema::Kind::any: break;
   }
   if (!value.is_object() && !value.is_array()) return {};
-  return std::format("expected any scalar, got &{{{}}}", found);
+  return std::format("expected any scalar, got &{{{}}}", found());
 }
 
 }  // namespace tripod::kube::fields
