@@ -81,13 +81,17 @@ std::string FieldError::to_string() const {
 
 FieldPath FieldPath::child(std::string_view name) const {
   if (text_.empty()) return FieldPath(name);
-  return FieldPath(concat({text_, ".", name}));
+  FieldPath path;
+  path.text_ = concat({text_, ".", name});
+  return path;
 }
 FieldPath FieldPath::index(std::size_t index) const {
   return key(std::to_string(index));
 }
 FieldPath FieldPath::key(std::string_view key) const {
-  return FieldPath(concat({text_, "[", key, "]"}));
+  FieldPath path;
+  path.text_ = concat({text_, "[", key, "]"});
+  return path;
 }
 
 FieldError required(const FieldPath& path, std::string_view detail) {

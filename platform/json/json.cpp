@@ -9,6 +9,7 @@
 
 #include "platform/base/check.h"
 #include "platform/base/text.h"
+#include "platform/json/member.h"
 #include "platform/json/prune.h"
 
 namespace boost {
@@ -73,17 +74,6 @@ Result<Value> parse(BytesView text, const Limits& limits, Storage storage) {
 }
 
 namespace {
-
-/// Most objects are small, and most of their keys differ in length from the wanted one.
-template <typename O>
-auto* member_of(O& object, std::string_view key) {
-  constexpr std::size_t small_max = 18;  // Boost.JSON has no hash table for these either
-  if (object.size() > small_max) return object.if_contains(key);
-  for (auto& member : object) {
-    if (std::string_view(member.key().data(), member.key().size()) == key) return &member.value();
-  }
-  return decltype(object.if_contains(key)){};
-}
 
 template <typename V>
 V* walk(V& root, Path path) {

@@ -1,7 +1,10 @@
 #include "platform/json/prune.h"
 
+#include <algorithm>
+
 #include "platform/base/check.h"
 #include "platform/base/concat.h"
+#include "platform/json/member.h"
 
 namespace tripod::json {
 namespace {
@@ -33,9 +36,14 @@ std::string marker_of(const Object& object) {
 
 void keep_fields(Value* object, FieldNames fields) {
   if (object == nullptr || !object->is_object()) return;
+  Object& members = object->get_object();
+  const auto is_present = [&](std::string_view field) {
+    return member_of(members, field) != nullptr;
+  };
   Object kept;
+  kept.reserve(static_cast<std::size_t>(std::ranges::count_if(fields, is_present)));
   if (is_test_build()) {
-    const std::string before = marker_of(object->get_object());
+    const std::string before = marker_of(members);
     std::string marker = "+ ";
     for (const std::string_view field : fields) {
       if (is_readable(before, field)) marker.append(field) += ' ';
@@ -43,7 +51,7 @@ void keep_fields(Value* object, FieldNames fields) {
     kept[marker_key] = marker;
   }
   for (const std::string_view field : fields) {
-    if (Value* value = object->get_object().if_contains(field)) kept[field] = std::move(*value);
+    if (Value* value = member_of(members, field)) kept.emplace(field, std::move(*value));
   }
   *object = std::move(kept);
 }

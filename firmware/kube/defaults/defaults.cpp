@@ -5,6 +5,7 @@
 #include "firmware/kube/structural/shape.h"
 #include "firmware/kube/values/quantity.h"
 #include "platform/base/check.h"
+#include "platform/json/member.h"
 
 namespace tripod::kube {
 
@@ -47,7 +48,7 @@ Hook hook_of(const schema::Type& type) {
 
 /// To Go an empty text is none.
 void fill_constant(json::Object& object, std::string_view name, std::string_view json_text) {
-  const json::Value* present = object.if_contains(name);
+  const json::Value* present = json::member_of(object, name);
   if (present && !(present->is_string() && present->get_string().empty())) return;
   if (json_text.starts_with('"') && !json_text.contains('\\')) {
     object[name] = json_text.substr(1, json_text.size() - 2);
@@ -73,7 +74,8 @@ void fill_zero(const schema::Field& field, json::Object& object) {
                       field.kind == Kind::int_or_string;
   if (field.pointer || field.container != schema::Container::single) return;
   if (field.omit_empty && !always) return;
-  if (const json::Value* present = object.if_contains(field.name); present && !present->is_null())
+  if (const json::Value* present = json::member_of(object, field.name);
+      present && !present->is_null())
     return;
   if (json::Value zero = zero_of(field.kind); !zero.is_null()) object[field.name] = std::move(zero);
 }
@@ -122,9 +124,9 @@ void apply(const schema::Type& type, json::Object& object) {
     if (has_default(field)) fill_constant(object, field.name, field.extra->default_json);
     fill_zero(field, object);
     if (field.kind == schema::Kind::quantity && field.is_map() && type.package->group.empty()) {
-      if (json::Value* amounts = object.if_contains(field.name)) round_up(*amounts);
+      if (json::Value* amounts = json::member_of(object, field.name)) round_up(*amounts);
     }
-    if (json::Value* present = field.type ? object.if_contains(field.name) : nullptr)
+    if (json::Value* present = field.type ? json::member_of(object, field.name) : nullptr)
       apply_below(field, *present);
   }
 }

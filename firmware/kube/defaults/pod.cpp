@@ -35,9 +35,10 @@ void request_limits(json::Object& container) {
   json::Object& resources = fill_object(container, "resources");
   const json::Value* limits = resources.if_contains("limits");
   if (!limits || !limits->is_object() || limits->get_object().empty()) return;
-  const json::Object copy = limits->get_object();
   json::Object& requests = fill_object(resources, "requests");
-  for (const auto& [name, quantity] : copy) fill(requests, name, quantity);
+  // `limits` may have moved.
+  for (const auto& [name, quantity] : resources.at("limits").get_object())
+    fill(requests, name, quantity);
 }
 
 /// Ports of the host network are the host's ports. Of pods only: templates leave it open.

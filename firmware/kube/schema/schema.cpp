@@ -4,6 +4,7 @@
 
 #include "firmware/kube/schema/tables.h"
 #include "platform/base/check.h"
+#include "platform/json/member.h"
 
 namespace tripod::kube::schema {
 
@@ -11,7 +12,7 @@ const Field* Type::field(std::string_view json_name) const {
   for (const Field& one : fields) {
     if (one.inlined) {
       if (const Field* inner = one.type->field(json_name)) return inner;
-    } else if (one.name == json_name) {
+    } else if (json::same_name(one.name, json_name)) {
       return &one;
     }
   }

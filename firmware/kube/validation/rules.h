@@ -42,8 +42,9 @@ struct Scope {
   void each(std::string_view key, const Visit& visit) const {
     const json::Array* list = json::get_array(value, key);
     if (!list) return;
+    const FieldPath list_path = path.child(key);
     for (std::size_t i = 0; i < list->size(); ++i)
-      visit(Scope{(*list)[i], path.child(key).index(i), errors}, i);
+      visit(Scope{(*list)[i], list_path.index(i), errors}, i);
   }
   /// visit(Scope of the object) when `key` is an object.
   template <typename Visit>

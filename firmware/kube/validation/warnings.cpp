@@ -92,13 +92,16 @@ struct Place {
   template <typename Visit>
   void each(std::string_view key, const Visit& visit) const {
     const json::Array* list = json::get_array(value, key);
-    for (std::size_t i = 0; list && i < list->size(); ++i)
-      visit(Place{(*list)[i], path.child(key).index(i), words});
+    if (!list) return;
+    const FieldPath list_path = path.child(key);
+    for (std::size_t i = 0; i < list->size(); ++i)
+      visit(Place{(*list)[i], list_path.index(i), words});
   }
 };
 
 void look_at_bytes(const Place& amounts, std::initializer_list<std::string_view> names) {
   for (std::string_view name : names) {
+    if (!amounts.has(name)) continue;
     const auto amount = Quantity::parse(json::get_string(amounts.value, name));
     if (!amount || amount->milli_value() % 1000 == 0) continue;
     amounts.say(amounts.path.key(name),
