@@ -1,5 +1,5 @@
 """A home lab on tripod and on the whole of Kubernetes: three nodes, 100 large CRDs, 60 pods, 30 informers and 10 leader elections.
-The two start one after the other, and are then measured idle side by side. Needs root, micromamba and 12 GiB of memory. Takes 47 minutes.
+The clusters start one after the other, and are then measured idle side by side. Needs root, micromamba and 12 GiB of memory. Takes 47 minutes.
 Meanwhile, this machine has the kernel's default write-back times."""
 
 import argparse
@@ -29,24 +29,25 @@ from homelab_clusters import ORIGINAL_PEERS, install_original, install_tripod  #
 from homelab_machine import Machine  # noqa: E402
 from netlab import Lab, inside, ip  # noqa: E402
 
-SIDES = {"tripod": install_tripod, "original": install_original}
+SIDES = ("tripod", "original")
 TIMEOUT, RESTARTS_MAX, MEMORY_SAMPLES = 900, 30, 10
 DEFAULT_WRITEBACK_CENTISECS = {"dirty_expire_centisecs": 3000, "dirty_writeback_centisecs": 500}
 
 
 class Homelab(contextlib.ExitStack):
-    def __init__(self, side: str, folder: Path) -> None:
+    def __init__(self, side: str, binary: Path, folder: Path) -> None:
         super().__init__()
-        self.side, self.folder, self.home = side, folder / side, folder / side / "home"
+        self.side, self.binary, self.folder, self.home = side, binary, folder / side, folder / side / "home"
         self.machines: list[Machine] = []
         self.apis: list[Api] = []
         self.restarts = 0
 
-    def prepare(self, network: Lab, hosts: slice) -> None:
+    def prepare(self, network: Lab, index: int) -> None:
         self.folder.mkdir()
+        hosts = slice(3 * index, 3 * index + 3)
         names, addresses = network.names[hosts], network.addresses[hosts]
-        run([program("tripod"), "init", "--dir", self.home, "--address", f"{addresses[0]}/24", "--boards", "3", "--pods",
-             "--virtual-ip", f"{network.subnet}.10"])
+        run([self.binary, "init", "--dir", self.home, "--address", f"{addresses[0]}/24", "--boards", "3", "--pods",
+             "--virtual-ip", f"{network.subnet}.{10 + index}"])
         tls = ssl.create_default_context(cafile=self.home / "pki/ca.crt")
         tls.load_cert_chain(self.home / "pki/admin.crt", self.home / "pki/admin.key")
         image = image_files.Image(pod_lab.busybox_image().layers, {"Cmd": ["/bin/sleep", "1000000"]})  # containerd's sandbox, too
@@ -59,7 +60,10 @@ class Homelab(contextlib.ExitStack):
             self.machines.append(machine)
             self.apis.append(Api(tls, address, API_PORT, 90))
         for machine in self.machines:
-            SIDES[self.side](machine, self.machines, self.home)
+            if self.side == "original":
+                install_original(machine, self.machines, self.home)
+            else:
+                install_tripod(machine, self.binary, self.home)
         self.written_bytes()
 
     def restart_services(self) -> None:
@@ -136,6 +140,10 @@ class Homelab(contextlib.ExitStack):
     def written_bytes(self) -> int:
         return sum(machine.written_bytes() for machine in self.machines)
 
+    def flush_times(self) -> list[float]:
+        """When each of tripod's nodes last wrote its state.db."""
+        return [path.stat().st_mtime for machine in self.machines for path in machine.disk.glob("var/lib/tripod/*/state.db")]
+
 
 def is_ready(item: workload.Object) -> bool:
     return any((each["type"], each["status"]) == ("Ready", "True") for each in item["status"].get("conditions", []))
@@ -148,8 +156,11 @@ class IdleMeasurement:
         self.lab, self.incarnations = lab, lab.incarnations()
         self.written, self.cpu, self.began = lab.written_bytes(), lab.cpu_seconds(), time.monotonic()
         self.memory: collections.Counter[str] = collections.Counter()
+        self.flush_times = [{each} for each in lab.flush_times()]
 
-    def sample_memory(self) -> None:
+    def sample(self) -> None:
+        for seen, latest in zip(self.flush_times, self.lab.flush_times()):
+            seen.add(latest)
         for machine in self.lab.machines:
             self.memory.update({name: size // MEMORY_SAMPLES for name, size in machine.pss_bytes().items()})
 
@@ -158,11 +169,16 @@ class IdleMeasurement:
         figures = {"memory (PSS), MiB": self.memory.total() / 2**20, "idle CPU, % of a core": 100 * (lab.cpu_seconds() - self.cpu) / seconds,
                    "written a day, GB": (lab.written_bytes() - self.written) / seconds * 86400 / 1e9}
         note(f"{lab.side}: {figures}; MiB: " + ", ".join(f"{name} {size / 2**20:.0f}" for name, size in self.memory.most_common()))
+        if self.flush_times:
+            note(f"{lab.side}: flushes of state.db during the measurement, by node: {[len(seen) - 1 for seen in self.flush_times]}")
+        return figures
+
+    def check(self) -> None:
+        lab = self.lab
         lab.check_operators()
         ended = any(machine.start_services() for machine in lab.machines)
         if ended or lab.incarnations() != self.incarnations or lab.count_ready("pods") != workload.PODS:
             raise ClusterError(f"{lab.side}: a service or a pod failed during the measurement")
-        return figures
 
 
 def measure(labs: list[Homelab], options: argparse.Namespace) -> list[dict[str, float]]:
@@ -183,8 +199,11 @@ def measure(labs: list[Homelab], options: argparse.Namespace) -> list[dict[str, 
     for _ in range(MEMORY_SAMPLES):
         time.sleep(options.idle_seconds / MEMORY_SAMPLES)
         for measurement in measurements:
-            measurement.sample_memory()
-    return [measurement.figures() | start for measurement, start in zip(measurements, starts)]
+            measurement.sample()
+    figures = [measurement.figures() | start for measurement, start in zip(measurements, starts)]
+    for measurement in measurements:
+        measurement.check()
+    return figures
 
 
 def use_default_writeback(stack: contextlib.ExitStack) -> None:
@@ -197,15 +216,15 @@ def use_default_writeback(stack: contextlib.ExitStack) -> None:
             stack.callback(setting.write_text, str(before))
 
 
-def run_sides(sides: list[str], options: argparse.Namespace) -> list[dict[str, float]]:
+def run_sides(sides: dict[str, Path], options: argparse.Namespace) -> list[dict[str, float]]:
     with contextlib.ExitStack() as stack:
         use_default_writeback(stack)
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="tripod-bench-")))
         network = stack.enter_context(Lab(3 * len(sides)))
-        labs = [stack.enter_context(Homelab(side, folder)) for side in sides]
+        labs = [stack.enter_context(Homelab(side, binary, folder)) for side, binary in sides.items()]
         try:
             for number, lab in enumerate(labs):
-                lab.prepare(network, slice(3 * number, 3 * number + 3))
+                lab.prepare(network, number)
             figures = measure(labs, options)
         except (ClusterError, RuntimeError):
             for machine in (machine for lab in labs for machine in lab.machines):
@@ -214,24 +233,39 @@ def run_sides(sides: list[str], options: argparse.Namespace) -> list[dict[str, f
     return figures
 
 
+def chosen_sides(options: argparse.Namespace) -> dict[str, Path]:
+    """The clusters in the order of their starts, each with the tripod that sets it up. The original comes last, because its start is slow:
+    so ours are of nearly the same age, and the flush of each falls into the measurement."""
+    presets = {options.against: options.against} if options.against else {}
+    presets |= {side: options.preset if side == "tripod" else "release" for side in SIDES if options.only in (None, side)}
+    return {side: program("tripod", preset) for side, preset in presets.items()}
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(prog="tools/bench homelab", description=__doc__)
     choice = parser.add_mutually_exclusive_group()
-    choice.add_argument("--only", choices=SIDES, help="one side")
+    choice.add_argument("--only", choices=SIDES, help="leave the other side out")
     choice.add_argument("--write", action="store_true", help=bench_page.HELP)
+    parser.add_argument("--preset", default="release", help="measure build/PRESET/firmware/tripod")
+    parser.add_argument("--against", metavar="PRESET", help="measure that build too, as one more cluster")
     parser.add_argument("--settle-seconds", type=int, default=940,
-                        help="from the later start to the idle measurement; by default, the history of the start is compacted and vacuumed")
+                        help="from the last start to the idle measurement; by default, the history of the start is compacted and vacuumed")
     parser.add_argument("--idle-seconds", type=int, default=1800, help="a shorter time can miss the flush of state.db")
     options = parser.parse_args()
     if options.idle_seconds < 1 or options.settle_seconds < 0:
         parser.error("expected --idle-seconds of at least 1, and --settle-seconds of at least 0")
+    if options.against in SIDES or "/" in (options.against or ""):
+        parser.error(f"expected --against to name a folder of build/ other than {' and '.join(SIDES)}")
+    sides = chosen_sides(options)
+    if missing := [binary for binary in sides.values() if not binary.is_file()]:
+        parser.error(f"{missing[0]} is not built")
     if reason := pod_lab.Boards(3).why_not():
         sys.exit(f"tools/bench: {reason}")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("tools/bench: ended"))
-    sides = [options.only] if options.only else list(SIDES)
     for name in ("busybox", "crun", "kubernetes-api", "operator-load", *((*ORIGINAL_PEERS, "cni-plugins", "nft") if "original" in sides else ())):
         peer(name)
-    table = Table(sides, "Three nodes together", "figure", [("measured", "value", "{:,.2f}")])
+    reference_last = sides if "original" in sides else reversed(sides)
+    table = Table(reference_last, "Three nodes together", "figure", [("measured", "value", "{:,.2f}")])
     for side, figures in zip(sides, run_sides(sides, options)):
         for row, value in figures.items():
             table.add(row, side, {"value": value})

@@ -13,10 +13,10 @@ CLUSTER_CIDR = "10.244.0.0/16"
 ORIGINAL_PEERS = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy", "containerd-2", "runc")
 
 
-def install_tripod(machine: Machine, _: list[Machine], home: Path) -> None:
+def install_tripod(machine: Machine, binary: Path, home: Path) -> None:
     """As the Debian package runs it."""
-    machine.install(program("tripod"))
-    run([program("tripod"), "install", home / machine.name, "--root", machine.disk])
+    machine.install(binary)
+    run([binary, "install", home / machine.name, "--root", machine.disk])
     config = machine.disk / "etc/tripod/tripod.ini"
     config.write_text(render_ini(config.read_text(), machine.changes | {("network", "cni-conf-dir"): str(machine.disk / "etc/net.d")}))
     machine.add_service("tripod", "supervise", "--config", config)
