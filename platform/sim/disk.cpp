@@ -64,7 +64,10 @@ void DiskFile::truncate(std::size_t size) {
 }
 
 void DiskFile::sync() {
-  for (const Change& change : changes_) apply(durable_, change);
+  for (const Change& change : changes_) {
+    apply(durable_, change);
+    synced_bytes_ += change.data.size();
+  }
   changes_.clear();
   ever_synced_ = true;
 }

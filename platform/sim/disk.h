@@ -42,6 +42,8 @@ class DiskFile {
   void write(std::size_t offset, BytesView data);
   void truncate(std::size_t size);
   void sync();
+  /// The size of all writes that a sync has followed.
+  std::uint64_t synced_bytes() const { return synced_bytes_; }
 
   /// Changes synced bytes. If `is_cached`, only read_uncached() sees that, until the power goes.
   void damage(std::size_t offset, BytesView data, bool is_cached);
@@ -71,6 +73,7 @@ class DiskFile {
   Bytes current_;
   Bytes durable_;
   bool ever_synced_ = false;
+  std::uint64_t synced_bytes_ = 0;
   std::vector<Change> changes_;
   std::size_t unreadable_begin_ = 0;
   std::size_t unreadable_end_ = 0;
