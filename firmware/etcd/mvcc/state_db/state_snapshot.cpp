@@ -1,5 +1,6 @@
 #include "firmware/etcd/mvcc/state_db/state_snapshot.h"
 
+#include <algorithm>
 #include <format>
 #include <limits>
 
@@ -74,6 +75,7 @@ Result<SnapshotReader> SnapshotReader::open(const std::string& path,
   auto size = TRY(reader.database_->size_bytes());
   reader.size_bytes_ = static_cast<std::uint64_t>(size) + Sha256::digest_bytes;
   reader.facts_ = TRY(read_facts(*reader.database_));
+  reader.free_pages_ = TRY(reader.database_->free_pages(std::numeric_limits<std::size_t>::max()));
   reader.pages_ = TRY(reader.database_->prepare("SELECT data FROM sqlite_dbpage ORDER BY pgno"));
   reader.rows_ = TRY(reader.database_->prepare(
       "SELECT id, key, created, version, lease, sum, value FROM kv ORDER BY id"));
@@ -112,7 +114,11 @@ Result<Bytes> SnapshotReader::read(std::size_t bytes_max) {
     const BytesView data = pages_.column_blob(0);
     page = data.size();
     CHECK(page > 0);
-    piece += data;
+    if (std::ranges::binary_search(free_pages_, read_bytes_ / page + 1)) {
+      piece.append(page, '\0');
+    } else {
+      piece += data;
+    }
     read_bytes_ += page;
   }
   hash_.update(piece);

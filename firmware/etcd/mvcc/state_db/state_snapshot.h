@@ -53,6 +53,7 @@ class SnapshotReader {
   sqlite::Statement pages_, rows_;  // die before their database
   Sha256 hash_;
   SnapshotFacts facts_;
+  std::vector<sqlite::Page> free_pages_;  // go out as zeros, for they hold deleted values
   std::uint64_t size_bytes_ = 0;
   std::uint64_t read_bytes_ = 0;
 };

@@ -58,6 +58,19 @@ TEST_F(StateSnapshotTest, shows_one_commit_while_writers_go_on) {
   store_.swap(*copy);
 }
 
+TEST_F(StateSnapshotTest, free_pages_go_out_without_their_deleted_values) {
+  const Bytes padding(20'000, 'v');
+  store_->db().set_blob("gone", padding + "a deleted value" + padding);
+  store_->db().set_blob("kept", padding + "a kept value" + padding);
+  ASSERT_TRUE(store_->db().make_durable());
+  store_->db().erase_blob("gone");
+  store_->commit();
+  SnapshotReader source = reader();
+  const Bytes whole = stream(source);
+  EXPECT_TRUE(whole.contains("a kept value"));
+  EXPECT_FALSE(whole.contains("a deleted value"));
+}
+
 TEST_F(StateSnapshotTest, what_was_changed_on_the_way_is_refused) {
   put("a", "1");
   store_->commit();
