@@ -151,12 +151,21 @@ void WatchHub::remember(const SharedEvent& event) {
   recent_.push_back(event);
   recent_bytes_ += event->memory_bytes();
   while (recent_.size() > limits_.recent_events_max || recent_bytes_ > limits_.recent_bytes_max) {
-    recent_from_ = recent_.front()->revision() + 1;
-    while (!recent_.empty() && recent_.front()->revision() < recent_from_) {
-      recent_bytes_ -= recent_.front()->memory_bytes();
-      recent_.pop_front();
-    }
+    drop_recent_before(recent_.front()->revision() + 1);
   }
+}
+
+void WatchHub::drop_recent_before(Revision revision) {
+  while (!recent_.empty() && recent_.front()->revision() < revision) {
+    recent_from_ = recent_.front()->revision() + 1;
+    recent_bytes_ -= recent_.front()->memory_bytes();
+    recent_.pop_front();
+  }
+}
+
+void WatchHub::expire_recent() {
+  drop_recent_before(expires_before_);
+  expires_before_ = space_.revision() + 1;
 }
 
 void WatchHub::offer(HubWatch& watch, const SharedEvent& event) {

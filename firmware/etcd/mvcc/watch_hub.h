@@ -103,6 +103,8 @@ class WatchHub {
   /// The key space is another one now. Watches that were synced have been told everything up to
   /// `delivered`, and go on from there.
   void restart(Revision delivered);
+  /// Frees the recent events from before the last call. A watch that wants them reads the rows.
+  void expire_recent();
 
   std::size_t watch_count() const { return watch_count_; }
   std::size_t behind_count() const { return behind_.size(); }
@@ -126,6 +128,7 @@ class WatchHub {
   void add_to_batch(HubWatch& watch, const SharedEvent& event);
   void deliver(HubWatch& watch);
   void remember(const SharedEvent& event);
+  void drop_recent_before(Revision revision);
   void want_work();
   void forget(HubWatch& watch);
 
@@ -142,7 +145,8 @@ class WatchHub {
   std::deque<SharedEvent> recent_;  // the newest, without a gap
   std::size_t recent_bytes_ = 0;
   Revision recent_from_ = 0;  // recent_ holds every event from this revision on
-  Events pending_;            // published, not flushed
+  Revision expires_before_ = 0;
+  Events pending_;  // published, not flushed
   std::size_t watch_count_ = 0;
 };
 

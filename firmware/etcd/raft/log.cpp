@@ -136,10 +136,7 @@ void Log::compact(LogIndex index) {
     runs_.erase(runs_.begin(), keep);
   }
   std::erase_if(conf_changes_, [&](LogIndex at) { return at <= index; });
-  while (!cache_.empty() && cache_.front().index <= index) {
-    cache_bytes_ -= cache_.front().size_bytes();
-    cache_.pop_front();
-  }
+  drop_cache_up_to(index);
   if (!window_.empty() && window_.front().index <= index) window_.clear();
 }
 
@@ -221,6 +218,21 @@ void Log::shrink_cache() {
     cache_bytes_ -= cache_.front().size_bytes();
     cache_.pop_front();
   }
+}
+
+void Log::drop_cache_up_to(LogIndex index) {
+  while (!cache_.empty() && cache_.front().index <= index) {
+    cache_bytes_ -= cache_.front().size_bytes();
+    cache_.pop_front();
+  }
+}
+
+void Log::expire_cache(MonotonicTime now) {
+  if (now < expires_at_) return;
+  CHECK(expires_up_to_ <= settled_);
+  drop_cache_up_to(expires_up_to_);
+  expires_up_to_ = std::min(settled_, applied_);
+  expires_at_ = now + cache_period;
 }
 
 bool Log::conf_change_within(LogIndex from, LogIndex to) const {

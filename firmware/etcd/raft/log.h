@@ -7,7 +7,7 @@
 //   base <= durable <= last
 //
 // Entries that are not durable are always in memory; the rest of the stretch is bounded by
-// Limits::cache_*.
+// Limits::cache_* and by its age.
 
 #include <deque>
 #include <optional>
@@ -21,6 +21,8 @@ namespace tripod::etcd::raft {
 
 class Log {
  public:
+  static constexpr Duration cache_period = std::chrono::seconds(15);
+
   Log(const Recovered& recovered, LogIndex applied, const Limits& limits);
 
   LogPosition base() const { return base_; }
@@ -74,6 +76,8 @@ class Log {
   std::vector<Entry> entries(LogIndex first, std::size_t bytes_max, std::size_t count_max) const;
   /// Keeps entries read from disk until the next ones come; drops them if they are not of this log.
   void offer(std::vector<Entry> entries);
+  /// Frees the entries that have been applied and durable for one to two cache periods.
+  void expire_cache(MonotonicTime now);
 
   /// Bytes that are not both committed and durable.
   std::size_t unsettled_bytes() const { return unsettled_bytes_; }
@@ -84,6 +88,7 @@ class Log {
   void cut_from(LogIndex index);
   void settle();
   void shrink_cache();
+  void drop_cache_up_to(LogIndex index);
   const Entry* find(LogIndex index) const;
 
   Limits limits_;
@@ -101,6 +106,8 @@ class Log {
   LogIndex settled_;  // committed and durable, or there when this life began
   LogIndex handed_out_;
   LogIndex applied_;
+  LogIndex expires_up_to_;
+  MonotonicTime expires_at_;
 };
 
 }  // namespace tripod::etcd::raft

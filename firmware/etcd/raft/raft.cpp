@@ -290,6 +290,7 @@ void Raft::collect_apply() {
 
 void Raft::on(Applied event) {
   log_.applied_to(event.index);
+  log_.expire_cache(moment_.now);
 }
 
 /// Asks for a stretch of the log that left memory: for the state machine first, then for who is

@@ -12,6 +12,7 @@ class Recorder final : public WatchSink {
   bool ready() const override { return ready_; }
   void on_events(Revision revision, const Events& events) override {
     ++calls;
+    if (!events.empty()) last = events.back();
     if (events.empty()) seen += std::format("progress@{} ", revision);
     for (const SharedEvent& event : events) {
       seen +=
@@ -29,6 +30,7 @@ class Recorder final : public WatchSink {
 
   bool ready_ = true;
   int calls = 0;
+  std::weak_ptr<const StoredEvent> last;
   std::string seen;
 };
 
@@ -105,6 +107,22 @@ TEST_F(WatchHubTest, history_is_read_from_the_rows_after_a_restart) {
   auto old = hub().add({.key = "a", .start_revision = 10, .prev_kv = true}, sink_);
   settle();
   EXPECT_EQ(sink_.take(), "a=8@10(7) a=9@11(8) -a@12(9) ");
+}
+
+TEST_F(WatchHubTest, old_events_leave_memory_and_come_from_the_rows) {
+  auto first = watch("a");
+  put("a", "1");
+  settle();
+  hub().expire_recent();
+  EXPECT_FALSE(sink_.last.expired());
+  put("b", "2");
+  settle();
+  hub().expire_recent();
+  EXPECT_TRUE(sink_.last.expired());
+  sink_.take();
+  auto second = watch("a", "c", 2);
+  settle();
+  EXPECT_EQ(sink_.take(), "a=1@2 b=2@3 ");
 }
 
 TEST_F(WatchHubTest, a_start_in_the_future_waits_for_it) {

@@ -59,6 +59,25 @@ TEST(Log, what_was_cut_off_while_being_persisted_does_not_count_as_durable) {
   EXPECT_EQ(log.durable(), LogIndex{2});
 }
 
+TEST(Log, entries_leave_memory_a_period_after_they_are_applied_and_durable) {
+  Log log = log_of({1});
+  log.take_unpersisted();
+  log.persisted();
+  log.append(entry(2, 1));
+  log.commit_to({2});
+  const auto expire = [&](int periods) {
+    log.expire_cache(MonotonicTime() + periods * Log::cache_period);
+  };
+  expire(1);
+  log.applied_to(log.take_committed(1000, true).back().index);
+  expire(2);
+  expire(2);
+  EXPECT_TRUE(log.in_memory({1}));
+  expire(3);
+  EXPECT_FALSE(log.in_memory({1}));
+  EXPECT_TRUE(log.in_memory({2})) << "it is not durable";
+}
+
 TEST(Log, hands_out_only_what_is_committed_and_durable) {
   Log log = log_of({1, 1, 1});
   log.commit_to({2});
