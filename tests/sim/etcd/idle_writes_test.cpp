@@ -25,6 +25,8 @@ class IdleWritesTest : public testing::Test {
     options.state_commit_interval = defaults.state_commit_interval;
     options.state_commit_bytes = defaults.state_commit_bytes;
     options.state_flush_interval = defaults.state_flush_interval;
+    options.compaction_slice_work_max = defaults.compaction_slice_work_max;
+    options.log_store = defaults.log_store;
   }
   static Task<void> send(Member* member, TxnRequest txn, Answer* answer) {
     const auto reply = co_await member->txn(std::move(txn), Credentials::board());
@@ -175,36 +177,11 @@ TEST_F(IdleWritesTest, history_stays_in_memory_and_the_log_brings_it_back) {
 }
 
 TEST_F(IdleWritesTest, a_flush_writes_only_what_compaction_has_left) {
-  for (int round = 0; round < 6; ++round) churn_and_compact();
+  for (int round = 0; round < 5; ++round) churn_and_compact();
   EXPECT_GT(file("state.db").size(), 300'000U) << "the last five minutes";
-  EXPECT_LT(file("state.db").size(), 500'000U) << "and no free pages";
+  EXPECT_LT(file("state.db").size(), 900'000U) << "and room for the next five";
   EXPECT_EQ(file("state.db-scratch").size(), 0U);
   expect_all_kept_after_a_power_cut();
-}
-
-TEST_F(IdleWritesTest, only_the_first_flush_pays_for_free_pages_from_before) {
-  for (const char* prefix : {"gone", "kept"}) {
-    for (int number = 0; number < 15; ++number) {
-      create(leader_, std::format("{}-{}", prefix, number), {}, 175'000);
-      ASSERT_TRUE(all_succeed_within(seconds(5)));
-    }
-  }
-  ASSERT_TRUE(cluster_.wait(
-      cluster_.member(leader_).delete_range({.key = "g", .range_end = "h"}, Credentials::board())));
-  const auto bytes_changed_in_half_an_hour = [this] {
-    constexpr std::size_t page = 4096;
-    Bytes before = file("state.db");
-    for (int round = 0; round < 6; ++round) churn_and_compact(1900);  // 0.6 MB each
-    const Bytes after = file("state.db");
-    before.resize(after.size());
-    std::size_t bytes = 0;
-    for (std::size_t at = 0; at < after.size(); at += page)
-      bytes += before.compare(at, page, after, at, page) != 0 ? page : 0;
-    return bytes;
-  };
-  EXPECT_GT(bytes_changed_in_half_an_hour(), 2'000'000U);
-  for (int flush = 0; flush < 2; ++flush)
-    EXPECT_NEAR(static_cast<double>(bytes_changed_in_half_an_hour()), 650'000, 100'000);
 }
 
 TEST_F(IdleWritesTest, data_that_grow_slowly_do_not_pile_up_in_memory) {
@@ -216,6 +193,80 @@ TEST_F(IdleWritesTest, a_last_write_is_flushed_without_a_compaction) {
   create(follower_, "the last key", {});
   cluster_.run_for(minutes(36));
   EXPECT_TRUE(file("state.db").contains("the last key"));
+}
+
+/// The keys of `tools/bench homelab`, by number and size.
+class HomeLabWritesTest : public IdleWritesTest {
+ protected:
+  struct Written {
+    std::uint64_t log = 0;
+    std::uint64_t state = 0;
+  };
+
+  void write(TxnRequest txn) {
+    ASSERT_TRUE(cluster_.wait(cluster_.member(leader_).txn(std::move(txn), Credentials::board())));
+  }
+  void write_versions(const Bytes& key, int versions, std::size_t bytes) {
+    TxnRequest txn;
+    txn.success.push_back(put_op(key, Bytes(bytes, 'v')));
+    for (int version = 0; version < versions; ++version) write(txn);
+  }
+  void install() {
+    for (int number = 0; number < 100; ++number) {
+      const std::size_t kb = number % 10 == 0 ? 400 : number % 10 < 4 ? 120 : 40;
+      write_versions(std::format("crd-{}", number), 2, kb * 1020);
+    }
+    for (int number = 0; number < 100; ++number) {
+      write_versions(std::format("workload-{}", number), 6, 9500);
+      for (int other = 0; other < 10; ++other)
+        write_versions(std::format("other-{}-{}", number, other), 1, 1000);
+    }
+  }
+  /// Thirteen Leases are renewed every 4 s, in an entry that compresses to 2.3 kB. A few
+  /// other writes make each period differ.
+  void idle_for_five_minutes() {
+    const Revision before = cluster_.member(leader_).revision();
+    TxnRequest txn;
+    for (std::uint32_t key = 1; key <= 13; ++key)
+      txn.success.push_back(
+          put_op(std::format("lease-{}", key), noise(130, key) + Bytes(580, 'v')));
+    for (int round = 0; round < 75; ++round) {
+      write(txn);
+      if (random_.chance(0.05)) write_versions("node", 1, 3500);
+      cluster_.run_for(seconds(4));
+    }
+    ASSERT_TRUE(cluster_.wait(
+        cluster_.member(leader_).compact({.revision = before}, Credentials::board())));
+    cluster_.run_for(seconds(5));
+  }
+  Written written() {
+    Written sum;
+    const sim::Disk& disk = cluster_.board(follower_).disk();
+    for (const std::string& path : disk.paths())
+      (path.contains("state.db") ? sum.state : sum.log) += disk.find(path)->synced_bytes();
+    return sum;
+  }
+  Written written_while_idle(minutes time) {
+    const Written before = written();
+    for (; time > minutes(0); time -= minutes(5)) idle_for_five_minutes();
+    const Written after = written();
+    return {after.log - before.log, after.state - before.state};
+  }
+
+  sim::Random random_{1};
+};
+
+TEST_F(HomeLabWritesTest, a_flush_costs_little_more_than_five_minutes_of_history) {
+  install();
+  EXPECT_LT(written_while_idle(minutes(10)).state, 13'000'000U) << "the vacuum of 10 MB";
+  for (int flush = 0; flush < 5; ++flush) {
+    const Written bytes = written_while_idle(minutes(25));
+    EXPECT_LT(bytes.log, 2'300'000U) << flush;
+    EXPECT_GT(bytes.state, 700'000U) << flush;
+    EXPECT_LT(bytes.state, 1'200'000U) << flush;
+    EXPECT_EQ(file("state.db-scratch").size(), 0U) << "or the kernel writes it, too";
+  }
+  expect_all_kept_after_a_power_cut();
 }
 
 }  // namespace
