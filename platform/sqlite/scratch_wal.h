@@ -5,8 +5,8 @@
 // SQLite writes every page twice: into the WAL, which is synced before a checkpoint, and into the
 // database file. Here the WAL (PATH-scratch) is never synced and is forgotten by the next open().
 // What makes a checkpoint whole or undone is PATH-undo: the old content of the pages that the
-// checkpoint is about to overwrite, synced before the first of them is touched. Free pages, and those
-// behind the end of the file, have no old content. So new rows are written once.
+// checkpoint is about to overwrite, synced before the first of them is touched. Free pages and
+// those behind the end of the file have no old content. So new rows are written once.
 //
 // After a crash the database is as the last whole checkpoint left it: Database::checkpoint() with
 // all of the pages moved is what makes commits last; COMMIT alone does not.
