@@ -10,7 +10,7 @@ tripod_library(operations COLD
     backup/restic/restore_claim.cpp backup/restic/retention.cpp backup/restic/sparse_files.cpp
     backup/restic/catalog.cpp backup/restic/claim_job.cpp backup/restic/output.cpp
     backup/restic/repository_backup.cpp backup/restic/restic.cpp backup/restic/restore_files.cpp backup/restic/save.cpp
-    backup/restic/verify.cpp
+    backup/restic/verify.cpp backup/targets/repository_files.cpp
     backup/restic/claim_save.cpp backup/restic/consistency/capture.cpp
     client/admin.cpp client/authorities.cpp client/board.cpp client/changes.cpp client/connection.cpp
     client/connection_pool.cpp client/identity.cpp client/jobs.cpp

@@ -9,6 +9,7 @@ import subprocess
 import time
 
 import claim_folders
+import rest_mock
 import s3_mock
 from harness import Background, peer, run, wait_for
 from managed_lab import Place
@@ -53,6 +54,7 @@ def prepare(lab):
     if lab.home.exists():
         return
     claim_folders.install_restic(lab)
+    claim_folders.record_starts(lab)
     lab.insert_blank(1)
     lab.wait_discovered(1)
     lab.tripod("adopt", "--dir", lab.home, "--no-pods", "--yes")
@@ -175,6 +177,34 @@ def test_restic_on_a_rest_server(t):
     exercise_repository(t, rest_server, "rest:{}/")
 
 
+def make_certificate(t, address):
+    certificate, key = t.folder / "rest.crt", t.folder / "rest.key"
+    run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=nas",
+         "-addext", f"subjectAltName=IP:{address}", "-keyout", key, "-out", certificate])
+    return certificate, key
+
+
+def test_packs_are_read_back_over_tls_without_restic(t):
+    lab, address = t.cluster, f"{t.cluster.subnet}.1"
+    prepare(lab)
+    machine, (certificate, key) = lab.boards[0], make_certificate(t, address)
+    (machine.root / "ca").write_text(certificate.read_text())
+    (machine.root / "words").write_text(claim_folders.PASSPHRASE)
+    store = rest_mock.Store()
+    store.add_quick_repository("bucket/lab")
+    store.files |= {f"bucket/lab/data/{name[:2]}/{name}": data for name, data in claim_folders.unused_packs().items()}
+    for make_command, folder, kind, more in ((rclone, "rclone", "s3", "s3-credentials-file = /key"), (rest_server, "rest", "rest", "")):
+        store.write_to(t.folder / folder)
+        job = machine.backup_job(f"target = restic:{kind}:https://{address}:{PORT}/bucket/lab\npassphrase-file = /words\nvolumes = false\n"
+                                 f"{kind}-ca-file = /ca\n{more}")
+        job[1:1] = ["--mount", "--mount-proc"]
+        with running(t, [*make_command(t, address), f"--cert={certificate}", f"--key={key}"]):
+            claim_folders.take_starts(lab)
+            for _ in range(2):
+                done = run(job, env={"PATH": "/bin"}, timeout=200)
+        assert "reading back pack 2" in done.err and not claim_folders.take_starts(lab)["cat"], done
+
+
 def try_target(t, target, *settings, fault=None):
     """`fault` is the key of [backup] that the failure must name."""
     lab = t.cluster
@@ -199,9 +229,7 @@ def test_targets_are_probed(t):
             try_target(t, f"{prefix}none/probed", *settings, fault="target")
             try_target(t, f"{prefix}bucket/probed", *settings, f"backup.s3-credentials-file=@{wrong_key}", fault="s3-credentials-file")
     assert not list(t.folder.glob("rclone/bucket/probed/*"))
-    certificate, key = t.folder / "rest.crt", t.folder / "rest.key"
-    run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=nas",
-         "-addext", f"subjectAltName=IP:{address}", "-keyout", key, "-out", certificate])
+    certificate, key = make_certificate(t, address)
     run([peer("restic"), "init", "--no-cache", "-r", t.folder / "rest/old", "-p", t.write("old-words", "old words")])
     login, trust = f"backup.rest-credentials-file=@{t.write('login', 'lab:secret')}", f"backup.rest-ca-file=@{certificate}"
     with running(t, [*rest_server(t, address), "--user=lab", "--pass=secret", f"--cert={certificate}", f"--key={key}"]):

@@ -29,12 +29,16 @@ void mark_shrunk(RepositorySnapshots& history) {
   }
 }
 
+/// From the name of a backup, or from its prefix.
+std::string host_flag(const std::string& name) {
+  return "--host=" + name.substr(0, name.rfind('-'));
+}
+
 }  // namespace
 
 std::vector<std::string> snapshot_flags(const std::string& backup) {
   // restic compares with the last snapshot of the same host and path, whichever board made it.
-  return {"--json", "--host=" + backup.substr(0, backup.rfind('-')), "--tag=tripod",
-          "--tag=" + backup};
+  return {"--json", host_flag(backup), "--tag=tripod", "--tag=" + backup};
 }
 
 std::vector<std::string> claim_snapshot_flags(const std::string& backup,
@@ -50,6 +54,11 @@ std::vector<std::string> state_snapshot_flags(std::size_t claims, const StoredBa
                                  std::format("--tag={}{}", sequence_tag, backup.sequence)};
   if (!backup.is_complete) flags.emplace_back("--tag=incomplete");
   return flags;
+}
+
+std::vector<std::string> latest_state_arguments(const std::string& prefix) {
+  const std::string path = state_snapshot_path;
+  return {"dump", host_flag(prefix), "--tag=tripod", "--path=" + path, "latest", path};
 }
 
 std::vector<std::string> snapshot_list_arguments() {

@@ -39,6 +39,8 @@ std::vector<std::string> snapshot_flags(const std::string& backup);
 std::vector<std::string> claim_snapshot_flags(const std::string& backup, const std::string& volume);
 /// Those that a state snapshot has besides.
 std::vector<std::string> state_snapshot_flags(std::size_t claims, const StoredBackup& backup);
+/// The arguments that print the state of that cluster with the latest date.
+std::vector<std::string> latest_state_arguments(const std::string& prefix);
 /// The arguments that list the snapshots for parse_snapshots().
 std::vector<std::string> snapshot_list_arguments();
 /// Leaves out the snapshots that tripod has not made.

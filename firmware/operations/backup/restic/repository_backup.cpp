@@ -18,19 +18,25 @@ Task<Result<RepositorySnapshots>> list_snapshots(const Restic* restic, std::stri
   co_return parse_snapshots(CO_TRY(co_await restic->read(snapshot_list_arguments(), skipped)));
 }
 
+Result<RepositoryState> parse_repository_state(os::World world, BytesView content) {
+  RepositoryState state{TRY(boards::make_memory_file(content))};
+  BackupReader reader(boards::path_of_open_file(state.file), "");
+  state.time = TRY(reader.read_cluster(world)).time;
+  TRY(reader.check_volumes());
+  json::read_fields(reader.repository_index(), state.index);
+  return state;
+}
+
 Task<Result<RepositoryBackup>> RepositoryBackup::open(Context* context, const Restic* restic,
                                                       RepositorySnapshots snapshots,
                                                       std::string name) {
   const RepositorySnapshot* state = find_snapshot(snapshots, name, state_snapshot_path);
   if (state == nullptr) co_return refuse("the repository does not list {}", name);
   const Bytes content = CO_TRY(co_await restic->read({"dump", state->id, state_snapshot_path}));
-  RepositoryBackup backup{
-      std::move(name), std::move(snapshots), CO_TRY(boards::make_memory_file(content)), {}};
-  BackupReader reader(boards::path_of_open_file(backup.state_file), "");
-  if (const auto read = reader.read_cluster(context->world); !read)
-    co_return wrap(backup.name, read.error());
-  CO_TRY(reader.check_volumes());
-  json::read_fields(reader.repository_index(), backup.index);
+  auto parsed = parse_repository_state(context->world, content);
+  if (!parsed) co_return wrap(name, parsed.error());
+  RepositoryBackup backup{std::move(name), std::move(snapshots), std::move(parsed->file),
+                          std::move(parsed->index)};
   backup.siblings =
       backups_of_cluster(backups_in(backup.snapshots, context->world.clock.wall_now()),
                          parse_backup_name(backup.name).value().prefix);

@@ -11,6 +11,14 @@ namespace tripod::operations {
 /// `skipped` gets restic's words about the snapshots that it could not read, if any.
 Task<Result<RepositorySnapshots>> list_snapshots(const Restic* restic, std::string* skipped);
 
+struct RepositoryState {
+  boards::Descriptor file;  // in memory
+  WallTime time = {};
+  RepositoryIndex index = {};
+};
+/// Checks what restic has printed of a state snapshot.
+Result<RepositoryState> parse_repository_state(os::World world, BytesView content);
+
 struct RepositoryBackup {
   std::string name;
   RepositorySnapshots snapshots;

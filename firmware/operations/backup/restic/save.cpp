@@ -12,6 +12,7 @@
 #include "firmware/operations/client/jobs.h"
 #include "firmware/operations/status/cluster_facts.h"
 #include "firmware/operations/volumes/transfer.h"
+#include "platform/async/child_scope.h"
 #include "platform/base/text.h"
 #include "platform/json/fields.h"
 #include "platform/os/text_file.h"
@@ -26,6 +27,7 @@ constexpr std::size_t namespace_tags_max = 500;
 struct RepositoryJob {
   Context* context;
   const Cluster* cluster;
+  BackupLease* lease;
   const node::BackupSection& settings;
   RepositoryAccess access;
   Restic restic;
@@ -41,8 +43,40 @@ std::string first_and_count(const std::vector<std::string>& items) {
   return BackupSummary{.saved = {}, .missing = items}.brief_missing();
 }
 
-/// Makes the repository if there is none. Takes over from its last backup what was verified.
+/// Takes over what that backup has verified.
+void continue_from(RepositoryJob& job, std::string name, RepositoryIndex index) {
+  job.last_name = std::move(name);
+  job.index.verified_packs = std::move(index.verified_packs);
+  job.index.checks = index.checks;
+}
+
+/// Starts restic only if the job has not read that backup yet.
+Task<void> continue_from_last_backup(RepositoryJob* job, const RepositorySnapshots* snapshots) {
+  const std::vector<StoredBackup> backups =
+      backups_in(*snapshots, job->context->world.clock.wall_now());
+  if (backups.empty()) co_return;
+  const auto own = std::ranges::find(backups, job->backup.prefix, &StoredBackup::prefix);
+  const std::string& name = own != backups.end() ? own->name : backups.front().name;
+  if (name == job->last_name) co_return;
+  auto last = co_await RepositoryBackup::open(job->context, &job->restic, *snapshots, name);
+  // If that is damaged, all data are read.
+  continue_from(*job, name, last ? std::move(last->index) : RepositoryIndex());
+}
+
+Task<Result<>> continue_from_latest_state(RepositoryJob* job) {
+  const std::string& prefix = job->backup.prefix;
+  const Bytes content = CO_TRY(co_await job->restic.read(latest_state_arguments(prefix)));
+  RepositoryState state = CO_TRY(parse_repository_state(job->context->world, content));
+  continue_from(*job, prefix + https::compact_time(state.time), std::move(state.index));
+  co_return Result<>{};
+}
+
+/// Makes the repository if there is none. Fails if it cannot be opened, so that no containers are
+/// paused in vain.
 Task<Result<>> open_repository(RepositoryJob* job, MissingRepository missing) {
+  const Result<> continued = co_await continue_from_latest_state(job);
+  if (continued) co_return continued;
+  // restic has one exit code for a missing snapshot, a damaged one and a server that is down.
   const auto snapshots = co_await list_snapshots(&job->restic, nullptr);
   if (!snapshots && snapshots.error() == ErrorCode::not_found &&
       missing == MissingRepository::refuse)
@@ -53,16 +87,8 @@ Task<Result<>> open_repository(RepositoryJob* job, MissingRepository missing) {
       job->warnings.emplace_back("the repository was gone, and the new one has no earlier backups");
     co_return co_await job->restic.create();
   }
-  const std::vector<StoredBackup> backups =
-      backups_in(CO_TRY(snapshots), job->context->world.clock.wall_now());
-  if (backups.empty()) co_return Result<>{};
-  const auto own = std::ranges::find(backups, job->backup.prefix, &StoredBackup::prefix);
-  const std::string& name = own != backups.end() ? own->name : backups.front().name;
-  job->last_name = name;
-  // If that is damaged, all data are read.
-  if (auto last = co_await RepositoryBackup::open(job->context, &job->restic, *snapshots, name))
-    job->index = {.verified_packs = std::move(last->index.verified_packs),
-                  .checks = last->index.checks};
+  if (!snapshots) co_return std::unexpected(snapshots.error());
+  co_await continue_from_last_backup(job, &*snapshots);
   co_return Result<>{};
 }
 
@@ -135,6 +161,36 @@ Task<Result<protocol::BackupRecord>> save_claims(RepositoryJob* job, ClaimListin
   }
   made.unsupported = first_and_count(unsupported);
   co_return made;
+}
+
+struct RepositoryListing {
+  RepositorySnapshots snapshots;
+  std::string skipped;  // as by list_snapshots()
+  Result<std::vector<std::string>> packs = fail(ErrorCode::cancelled, "interrupted");
+};
+
+Task<void> add_packs(const Restic* restic, RepositoryListing* listing) {
+  listing->packs = co_await list_packs(restic);
+}
+
+/// Neither command loads the repository's index, so the memory suffices for both at once.
+Task<Result<RepositoryListing>> list_repository(const Restic* restic) {
+  RepositoryListing listing;
+  async::ChildScope scope(co_await async::current_scope());
+  scope.spawn(add_packs(restic, &listing));
+  auto snapshots = co_await list_snapshots(restic, &listing.skipped);
+  co_await scope.join();
+  listing.snapshots = CO_TRY(std::move(snapshots));
+  co_return listing;
+}
+
+Task<Result<>> verify_packs(RepositoryJob* job, Result<std::vector<std::string>> packs,
+                            std::int64_t parts) {
+  if (!packs) co_return std::unexpected(packs.error());
+  co_return co_await verify_repository(
+      {job->context, &job->restic, job->access, job->settings.outgoing, job->lease,
+       std::move(*packs), parts},
+      &job->index);
 }
 
 /// The claims that the backup lacks, each with the reason.
@@ -276,7 +332,7 @@ Task<Result<std::string>> apply_retention(RepositoryJob* job,
   const Result<> pruned =
       co_await job->restic.run("removing unused data", {"prune", "--max-repack-size=2G"});
   // It has moved data of the new backup into new packs.
-  const Result<> verified = co_await verify_repository(job->context, &job->restic, 0, &job->index);
+  const Result<> verified = co_await verify_packs(job, co_await list_packs(&job->restic), 0);
   if (!verified)
     co_return wrap("after old backups were removed, the check of the repository has failed",
                    verified.error());
@@ -294,13 +350,16 @@ Task<Result<protocol::BackupRecord>> save_to_repository(Context* context, const 
       CO_TRY(repository_access_of(settings, [&](const std::string& path) {
         return os::read_text_file(context->world.storage, path, management::profile_file_bytes_max);
       }));
-  RepositoryJob job{context, cluster, settings, access,
-                    CO_TRY(co_await Restic::open_on_board(context, access, config))};
+  RepositoryJob job{context, cluster,
+                    lease,   settings,
+                    access,  CO_TRY(co_await Restic::open_on_board(context, access, config))};
   if (!access.passphrase_warning.empty()) job.warnings.push_back(access.passphrase_warning);
   job.backup.prefix = CO_TRY(co_await backup_prefix(context, cluster));
   CO_TRY(co_await open_repository(&job, missing));
-  // A backup's name has whole seconds, and must not be that of the one before.
-  if (job.last_name.ends_with(https::compact_time(context->world.clock.wall_now())))
+  // A backup's name has whole seconds, and must not be that of the one before, which a state that
+  // is dated ahead may hide.
+  if (job.last_name.starts_with(job.backup.prefix) &&
+      job.last_name >= job.backup.prefix + https::compact_time(context->world.clock.wall_now()))
     CO_TRY(co_await context->pause());
   ClaimListing earlier;
   if (settings.volumes) earlier = CO_TRY(co_await list_claims(context, cluster));
@@ -308,13 +367,15 @@ Task<Result<protocol::BackupRecord>> save_to_repository(Context* context, const 
   job.namespace_flags = (co_await make_namespace_flags(context, cluster)).value_or(TextList());
   job.backup = parse_backup_name(job.backup.prefix + https::compact_time(state.time)).value();
   protocol::BackupRecord made = CO_TRY(co_await save_claims(&job, std::move(earlier)));
-  std::string unremoved;  // if a snapshot cannot be read, the retention cannot tell what it needs
-  const RepositorySnapshots snapshots = CO_TRY(co_await list_snapshots(&job.restic, &unremoved));
+  RepositoryListing listing = CO_TRY(co_await list_repository(&job.restic));
+  const RepositorySnapshots& snapshots = listing.snapshots;
+  // After a wrong clock, the state with the latest date is not that of the last backup.
+  co_await continue_from_last_backup(&job, &snapshots);
   made.missing = first_and_count(note_missing_claims(job, snapshots));
   made.claims = assess_claims(job, snapshots);
   const std::int64_t parts = std::clamp<std::int64_t>(
       settings.restic_check_interval / settings.interval, 1, check_parts_max);
-  const Result<> verified = co_await verify_repository(context, &job.restic, parts, &job.index);
+  const Result<> verified = co_await verify_packs(&job, std::move(listing.packs), parts);
   job.backup.is_complete = verified && made.missing.empty();
   CO_TRY(co_await lease->renew_when_due());
   if (!verified) {
@@ -324,6 +385,8 @@ Task<Result<protocol::BackupRecord>> save_to_repository(Context* context, const 
     co_return wrap("the check of the repository has failed", verified.error());
   }
   CO_TRY(co_await save_state(&job, std::move(state)));
+  // If a snapshot cannot be read, the retention cannot tell what it needs.
+  std::string unremoved = listing.skipped;
   if (unremoved.empty()) unremoved = CO_TRY(co_await apply_retention(&job, &snapshots));
   if (!unremoved.empty()) job.warnings.push_back("old ones were not removed: " + unremoved);
   made.warning = join(job.warnings, "; ");

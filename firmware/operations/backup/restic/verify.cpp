@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "firmware/operations/backup/targets/repository_files.h"
 #include "platform/async/child_scope.h"
 #include "platform/base/check.h"
 #include "platform/base/hash/sha256.h"
@@ -10,22 +11,48 @@
 namespace tripod::operations {
 namespace {
 
-/// restic reads single packs only with one start for each, which takes about as long as this many
-/// packs in a run over all.
+/// If restic has to read single packs, it needs one start for each, which takes about as long as
+/// this many packs in a run over all.
 constexpr std::size_t packs_per_start = 4;
 /// Each start derives a key for half a second, on one core. A reader holds that key's memory and
 /// one pack, but no index, so two fit into the least [backup] restic-memory-mib.
 constexpr int pack_readers = 2;
+constexpr Duration direct_read_timeout = std::chrono::minutes(5);  // for one pack
 
-/// Sorted.
-Task<Result<std::vector<std::string>>> list_packs(const Restic* restic) {
-  const Bytes printed = CO_TRY(co_await restic->read({"list", "packs"}));
-  std::vector<std::string> packs;
-  for (const std::string_view line : split(printed, '\n')) {
-    if (line.size() == 2 * Sha256::digest_bytes) packs.emplace_back(line);
+class PackDigest final : public Sink {
+ public:
+  Task<Result<>> write(Bytes bytes) override {
+    hash.update(bytes);
+    co_return Result<>{};
   }
-  std::ranges::sort(packs);
-  co_return packs;
+  Sha256 hash;
+};
+
+/// The id of a pack is the SHA-256 of its file, so the comparison needs no key. Returns the packs
+/// that were not seen to be intact. restic decides about those, because it repeats requests and may
+/// reach a server that tripod's client does not.
+Task<std::vector<std::string>> read_packs_directly(const Verification* job,
+                                                   std::vector<std::string> packs) {
+  const auto reader = co_await PackReader::open(job->context, job->access, job->outgoing);
+  if (!reader) co_return packs;
+  std::vector<std::string> intact;
+  for (std::size_t i = 0; i < packs.size(); ++i) {
+    job->context->progress(std::format("reading back pack {} of {}", i + 1, packs.size()));
+    // No timer runs while a folder is read.
+    std::ignore = co_await job->lease->renew_when_due();
+    PackDigest found;
+    const Result<> read = co_await async::with_timeout(
+        job->context->world.clock, direct_read_timeout, (*reader)->read(packs[i], &found));
+    if (!read) {
+      job->context->progress(printable(read.error().message) + "; restic reads the other packs");
+      break;
+    }
+    if (to_hex(found.hash.finish()) == packs[i]) intact.push_back(packs[i]);
+  }
+  co_await (*reader)->close();
+  std::vector<std::string> rest;
+  std::ranges::set_difference(packs, intact, std::back_inserter(rest));
+  co_return rest;
 }
 
 struct PackReading {
@@ -35,7 +62,7 @@ struct PackReading {
   Result<> outcome = {};
 };
 
-/// The id of a pack is the SHA-256 of its file. Several readers may share the work.
+/// Several readers may share the work.
 Task<void> read_packs(const Context* context, const Restic* restic, PackReading* reading) {
   while (reading->outcome && reading->begun < reading->packs.size()) {
     const std::string id = reading->packs[reading->begun++];
@@ -60,29 +87,40 @@ Task<Result<>> remove_if_unused(const Restic* restic, std::string id) {
 
 }  // namespace
 
-Task<Result<>> verify_repository(Context* context, const Restic* restic, std::int64_t parts,
-                                 RepositoryIndex* index) {
-  std::vector<std::string> packs = CO_TRY(co_await list_packs(restic));
+Task<Result<std::vector<std::string>>> list_packs(const Restic* restic) {
+  const Bytes printed = CO_TRY(co_await restic->read({"list", "packs"}));
+  std::vector<std::string> packs;
+  for (const std::string_view line : split(printed, '\n')) {
+    if (line.size() == 2 * Sha256::digest_bytes) packs.emplace_back(line);
+  }
+  std::ranges::sort(packs);
+  co_return packs;
+}
+
+Task<Result<>> verify_repository(Verification job, RepositoryIndex* index) {
+  CHECK(std::ranges::is_sorted(job.packs));
   std::vector<std::string> fresh;
   std::ranges::sort(index->verified_packs);
-  std::ranges::set_difference(packs, index->verified_packs, std::back_inserter(fresh));
-  const bool reads_all = parts == 1 || fresh.size() * packs_per_start >= packs.size();
+  std::ranges::set_difference(job.packs, index->verified_packs, std::back_inserter(fresh));
+  const bool reads_all = job.parts == 1 || fresh.size() * packs_per_start >= job.packs.size();
   std::vector<std::string> check{"check", "--no-lock"};
   if (reads_all) check.emplace_back("--read-data");
-  if (!reads_all && parts > 0)
-    check.push_back(std::format("--read-data-subset={}/{}", index->checks % parts + 1, parts));
-  context->progress("checking the repository");
-  CO_TRY(co_await restic->run("checking the repository", std::move(check)));
+  if (!reads_all && job.parts > 0)
+    check.push_back(
+        std::format("--read-data-subset={}/{}", index->checks % job.parts + 1, job.parts));
+  job.context->progress("checking the repository");
+  CO_TRY(co_await job.restic->run("checking the repository", std::move(check)));
   PackReading reading;
-  if (!reads_all) reading.packs = std::move(fresh);
+  if (!reads_all) reading.packs = co_await read_packs_directly(&job, std::move(fresh));
   async::ChildScope readers(co_await async::current_scope());
-  for (int i = 0; i < pack_readers; ++i) readers.spawn(read_packs(context, restic, &reading));
+  for (int i = 0; i < pack_readers; ++i)
+    readers.spawn(read_packs(job.context, job.restic, &reading));
   co_await readers.join();
   CO_TRY(reading.outcome);
   if (readers.cancelled()) co_return fail(ErrorCode::cancelled, "interrupted");
   CHECK(reading.begun == reading.packs.size());
-  for (const std::string& id : reading.differing) CO_TRY(co_await remove_if_unused(restic, id));
-  index->verified_packs = std::move(packs);
+  for (const std::string& id : reading.differing) CO_TRY(co_await remove_if_unused(job.restic, id));
+  index->verified_packs = std::move(job.packs);
   ++index->checks;
   co_return Result<>{};
 }

@@ -1,15 +1,28 @@
 #pragma once
 // Reads back what a repository has been sent.
 
+#include "firmware/operations/backup/lease.h"
 #include "firmware/operations/backup/restic/claims.h"
 #include "firmware/operations/backup/restic/restic.h"
 
 namespace tripod::operations {
 
-/// Reads each pack that `index` does not have as verified, the repository's index and trees, and
-/// the next of `parts` parts of all data, unless that is 0. Then `index` says so. Fails with
+/// Their ids, sorted.
+Task<Result<std::vector<std::string>>> list_packs(const Restic* restic);
+
+struct Verification {
+  Context* context;
+  const Restic* restic;
+  RepositoryAccess access;
+  https::Outgoing outgoing;
+  BackupLease* lease;
+  std::vector<std::string> packs;  // from list_packs(), after the last write
+  std::int64_t parts;
+};
+
+/// Reads each of `packs` that `index` does not have as verified, the repository's index and trees,
+/// and the next of `parts` parts of all data, unless that is 0. Then `index` says so. Fails with
 /// `corrupt` if it finds damage.
-Task<Result<>> verify_repository(Context* context, const Restic* restic, std::int64_t parts,
-                                 RepositoryIndex* index);
+Task<Result<>> verify_repository(Verification job, RepositoryIndex* index);
 
 }  // namespace tripod::operations

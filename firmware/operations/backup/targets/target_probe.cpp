@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "firmware/management/changes/probe_runner.h"
+#include "firmware/operations/backup/targets/repository_files.h"
 #include "firmware/operations/backup/targets/target_access.h"
 #include "firmware/operations/settings/problems.h"
 #include "platform/async/sync.h"
-#include "platform/base/encoding/base64.h"
 #include "platform/base/hash/sha256.h"
 #include "platform/https/connect.h"
 
@@ -68,8 +68,7 @@ class RestProbeFile final : public ProbeFile {
       : server_(server), repository_(std::move(repository)), headers_(std::move(headers)) {}
 
   Task<Result<>> write(Bytes content) override {
-    path_ = std::format("{}{}data/{}", repository_, repository_.ends_with('/') ? "" : "/",
-                        to_hex(sha256(content)));
+    path_ = rest_pack_path(repository_, to_hex(sha256(content)));
     CO_TRY(co_await send("POST", std::move(content)));
     co_return Result<>{};
   }
@@ -146,8 +145,7 @@ class TargetProbe {
     if (!target_.is_restic)
       return open_store(&context_, settings_.target, {},
                         profile_.text_of(settings_.smb_credentials_file));
-    // Restic::open() has mounted the share.
-    return open_store(&context_, target_.needs_mount() ? share_mount_point : target_.path, {}, "");
+    return open_repository_store(&context_, target_, {});
   }
 
   Task<Result<std::unique_ptr<BackupStore>>> open_bucket() {
@@ -157,18 +155,15 @@ class TargetProbe {
     const auto server = CO_TRY(co_await reach(url, access.authority_pem, "s3-ca-file"));
     co_await server->close();
     if (!target_.is_restic) co_return co_await open_store(&context_, settings_.target, access, "");
-    access.endpoint = https::origin_of(url);
-    const std::string path = CO_TRY(http::percent_decode(url.path, false));
-    co_return co_await open_store(&context_, "s3:/" + path, access, "");
+    co_return co_await open_repository_store(&context_, target_, std::move(access));
   }
 
   Task<Result<>> try_rest_server() {
     const https::Url url = CO_TRY(https::parse_web_url(target_.url));
     http::Headers headers{{"content-type", "application/octet-stream"}};
     if (!settings_.rest_credentials_file.empty()) {
-      const auto login =
-          CO_TRY(node::parse_rest_login(profile_.text_of(settings_.rest_credentials_file)));
-      headers.add("authorization", "Basic " + to_base64(login.user + ":" + login.password));
+      headers.add("authorization",
+                  CO_TRY(rest_authorization(profile_.text_of(settings_.rest_credentials_file))));
     }
     const auto server =
         CO_TRY(co_await reach(url, profile_.text_of(settings_.rest_ca_file), "rest-ca-file"));
