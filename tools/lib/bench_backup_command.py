@@ -1,13 +1,15 @@
 """A board's backup of a local-path claim, beside restic run by hand on the same files. Both go to rclone's REST server on this machine.
-Needs root and conda-forge, and four times the size on the disk."""
+The ratios are to restic by hand with `check` and `forget --prune`. Needs root and conda-forge, and four times the size on the disk."""
 
 import argparse
 import concurrent.futures
 import contextlib
+import itertools
 import os
 import random
 import re
 import shlex
+import shutil
 import statistics
 import subprocess
 import tempfile
@@ -22,10 +24,10 @@ from project import use_fixtures
 use_fixtures()
 
 import claim_folders  # noqa: E402
-from harness import peer, run  # noqa: E402
+from harness import peer, run, tripod_cluster  # noqa: E402
 from managed_lab import Machines, Place  # noqa: E402
 
-PORT = 8000
+PORT, PASSPHRASE = 8000, "a b"
 SIDES = ("`restic backup` by hand", "by hand with `check` and `forget --prune`", "`tripod backup --now`")
 
 
@@ -66,9 +68,10 @@ def measure(repository: Path, work: Callable[[], object]) -> Sample:
 
 
 @contextlib.contextmanager
-def board_with_server(folder: Path) -> Iterator[Machines]:
-    with Place(1, ("restic", "rclone")).cluster(folder, "release", {}) as lab, contextlib.ExitStack() as cleanups:
+def board_with_server(folder: Path, preset: str) -> Iterator[Machines]:
+    with Place(1, ("restic", "rclone")).cluster(folder, preset, {}) as lab, contextlib.ExitStack() as cleanups:
         cleanups.callback(lab.destroy)
+        lab.binary = tripod_cluster.program("tripod", preset)
         lab.prepare()
         board = lab.boards[0]
         claim_folders.install_restic(lab)
@@ -94,29 +97,30 @@ def board_with_server(folder: Path) -> Iterator[Machines]:
         yield lab
 
 
-def compare(folder: Path, count: int, options: argparse.Namespace) -> Iterator[str]:
-    with board_with_server(folder) as lab:
+def compare(folder: Path, empty_repository: Path, count: int, preset: str, options: argparse.Namespace) -> Iterator[str]:
+    with board_with_server(folder, preset) as lab:
         data, passphrase = claim_folders.add_claim(lab, "data", lab.boards[0]), folder / "passphrase"
         files, size = [data / f"{number // 100}/{number}" for number in range(count)], (options.mib << 20) // count
         for file in files:
             file.parent.mkdir(exist_ok=True)
             file.write_bytes(os.urandom(size))
-        passphrase.write_text("a b")
+        passphrase.write_text(PASSPHRASE)
         server = f"rest:http://{lab.subnet}.1:{PORT}"
 
         def restic(repository: int, *words: object) -> None:
             run([peer("restic"), "-r", f"{server}/{repository}", "-p", passphrase, "--cache-dir", folder / "own-cache", *words], timeout=3000)
 
         def with_upkeep() -> None:
-            for words in (("backup", data), ("check", "--read-data-subset=1/30"), ("forget", "--keep-last=7", "--prune")):
+            for words in (("backup", data), ("check", "--read-data-subset=1/30"), ("forget", f"--keep-last={options.keep}", "--prune")):
                 restic(1, *words)
 
         def first_scheduled() -> None:
-            lab.tripod("config", "set", f"backup.target=restic:{server}/2", f"backup.passphrase-file=@{passphrase}")
+            lab.tripod("config", "set", f"backup.target=restic:{server}/2", f"backup.passphrase-file=@{passphrase}",
+                       f"backup.retention={options.keep}")
             lab.until("the first backup", lambda: lab.status()["lastBackup"])
         lab.timeout = 3000
-        for repository in (0, 1):
-            restic(repository, "init")
+        for repository in range(len(SIDES)):
+            shutil.copytree(empty_repository, folder / f"served/{repository}")
         sides = [lambda: restic(0, "backup", data), with_upkeep, lambda: lab.tripod("backup", "--now")]
         first = [measure(folder / f"served/{n}", work) for n, work in enumerate([*sides[:2], first_scheduled])]
         rounds = []
@@ -125,10 +129,11 @@ def compare(folder: Path, count: int, options: argparse.Namespace) -> Iterator[s
                 file.write_bytes(os.urandom(size))
             os.sync()
             rounds.append([measure(folder / f"served/{n}", work) for n, work in enumerate(sides)])
-        by_hand = statistics.median(each[0].seconds for each in rounds)
-        for side, whole, samples in zip(SIDES, first, zip(*rounds)):
+        by_hand = statistics.median(each[1].seconds for each in rounds)
+        names = (*SIDES[:2], f"{SIDES[2]}, {preset}") if options.against else SIDES
+        for side, whole, samples in zip(names, first, zip(*rounds)):
             seconds, sent, _ = (statistics.median(values) for values in zip(*samples))
-            yield (f"| {count:,} | {side} | {100 * sent / (count * size):.2f} % | {seconds:.1f} s | {seconds / by_hand:.1f} | "
+            yield (f"| {count:,} | {side} | {100 * sent / (count * size):.2f} % | {seconds:.1f} s | {seconds / by_hand:.2f} | "
                    f"{max(each.memory_bytes for each in (whole, *samples)) >> 20} MiB |")
 
 
@@ -137,12 +142,22 @@ def main() -> None:
     parser.add_argument("--mib", type=int, default=2048, help="the size of the claim")
     parser.add_argument("--files", type=int, default=10_000, help="their number; a second run has ten times as many")
     parser.add_argument("--rounds", type=int, default=3, help="in each, 1 %% of the files get new content")
+    parser.add_argument("--keep", type=int, default=7, help="how many backups stay; restic prunes only in rounds that exceed it")
+    parser.add_argument("--preset", default="release", help="the build to measure, build/PRESET/firmware/tripod")
+    parser.add_argument("--against", metavar="PRESET", help="another build, which is measured first, with its own runs by hand")
     parser.add_argument("--write", action="store_true", help=bench_page.HELP)
     options = parser.parse_args()
+    presets = [options.against, options.preset] if options.against else [options.preset]
+    for preset in presets:
+        if not tripod_cluster.program("tripod", preset).exists():
+            parser.error(f"there is no build/{preset}/firmware/tripod")
     lines = ["| files | | sent | time | ratio | peak memory |", "|---|---|---|---|---|---|"]
-    for count in (options.files, 10 * options.files):
-        with tempfile.TemporaryDirectory(prefix="tripod-bench-backup-") as folder:
-            lines += compare(Path(folder), count, options)
+    with tempfile.TemporaryDirectory(prefix="tripod-bench-backup-") as empty:
+        # restic chooses the cost of a new key by a short measurement. So all sides get the same key.
+        run([peer("restic"), "--no-cache", "-r", empty, "init"], env={"RESTIC_PASSWORD": PASSPHRASE})
+        for count, preset in itertools.product((options.files, 10 * options.files), presets):
+            with tempfile.TemporaryDirectory(prefix="tripod-bench-backup-") as folder:
+                lines += compare(Path(folder), Path(empty), count, preset, options)
     print(*lines, sep="\n")
     if options.write:
         bench_page.write("backup", "\n".join(lines), f"{options.mib:,} MiB of random data; medians of {options.rounds} rounds")
