@@ -79,11 +79,8 @@ tripod_library(kube
   SELDOM
     bootstrap/ defaults/groups local_hosts
     openapi/ patch/json_patch schema/descriptions structural/definition structural/formats
-    validation/core validation/groups/ validation/network validation/pods/annotations validation/pods/demands
-    validation/pods/downward validation/pods/mounts validation/pods/probes validation/pods/security
-    validation/pods/subresources validation/pods/volumes validation/resources validation/scheduling validation/status
-    validation/pods/tolerated
-    validation/warnings validation/workloads values/cron values/json_path values/time_zone
+    validation/core validation/groups/ validation/network validation/pods/annotations validation/pods/subresources
+    validation/workloads values/cron values/json_path values/time_zone
   SOURCES
     ${CMAKE_CURRENT_BINARY_DIR}/schema_tables.cpp ${CMAKE_CURRENT_BINARY_DIR}/support_rows.cpp
     bootstrap/token.cpp
