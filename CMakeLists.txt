@@ -7,6 +7,7 @@ option(TRIPOD_UNITY "Compile sources in groups" ON)
 option(TRIPOD_FUZZ "Build the libFuzzer targets of tests/fuzz" OFF)
 option(TRIPOD_COVERAGE "Instrument for source coverage" OFF)
 set(TRIPOD_SANITIZE "" CACHE STRING "Sanitizers, as for -fsanitize=; empty builds the static product")
+set(TRIPOD_PGO "" CACHE STRING "The stage of profile-guided optimization: instrumented, optimized, or empty for none")
 
 include(toolchains/rules.cmake)
 include(toolchains/dependencies.cmake)

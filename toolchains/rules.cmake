@@ -51,6 +51,8 @@ if(NOT TRIPOD_SANITIZE AND NOT TRIPOD_COVERAGE)
   set(tripod_small -Oz)  # a quarter less code than with -O2
 endif()
 
+include(${CMAKE_CURRENT_LIST_DIR}/pgo.cmake)
+
 # Headers that are parsed once per build instead of once per file. tripod_precompiled(NAME "OPTIONS" HEADER...): the set
 # NAME. A precompiled header is good only for files that are compiled alike: hence Boost.JSON's definitions for
 # everybody (above), and the set with _small for code that is compiled to be small.
@@ -69,7 +71,7 @@ set(tripod_headers <platform/base/format.h>
   <list> <map>
   <memory> <numeric> <optional> <ranges> <set> <span> <string> <string_view> <unordered_map> <unordered_set> <utility>
   <variant> <vector> <boost/json/monotonic_resource.hpp> <boost/json/value.hpp> <toolchains/instantiations.h>)
-tripod_precompiled(tripod_pch "" ${tripod_headers})
+tripod_precompiled(tripod_pch "${tripod_pgo_options}" ${tripod_headers})
 if(tripod_small)
   tripod_precompiled(tripod_pch_small "${tripod_small}" ${tripod_headers})
 endif()
@@ -95,8 +97,26 @@ function(tripod_library name)
   if(arg_COLD AND tripod_small)
     set(suffix _small)
     target_compile_options(tripod_${name} PRIVATE ${tripod_small})
+    set_property(GLOBAL APPEND PROPERTY tripod_cold_libraries tripod_${name})
+  else()
+    target_compile_options(tripod_${name} PRIVATE ${tripod_pgo_options})
+    set_property(GLOBAL APPEND PROPERTY tripod_fast_libraries tripod_${name})
   endif()
   target_precompile_headers(tripod_${name} REUSE_FROM tripod_pch${suffix})
+endfunction()
+
+# tripod_order_code(TARGET EXCEPT library...): links the objects of the libraries that are declared so far: first the
+# fast ones, then the COLD ones, each in the order of declaration. The linker keeps the first copy of a template. In its
+# usual order that is a slow copy amid the commands' code, whose pages a server would then keep resident.
+function(tripod_order_code target)
+  cmake_parse_arguments(arg "" "" "EXCEPT" ${ARGN})
+  foreach(kind fast cold)
+    get_property(libraries GLOBAL PROPERTY tripod_${kind}_libraries)
+    list(REMOVE_ITEM libraries ${arg_EXCEPT})
+    foreach(library ${libraries})
+      target_link_libraries(${target} PRIVATE $<TARGET_OBJECTS:${library}>)
+    endforeach()
+  endforeach()
 endfunction()
 
 # tripod_program(NAME SOURCES file... DEPS target...): an executable. A release build moves its symbols to NAME.debug.
@@ -104,9 +124,10 @@ function(tripod_program name)
   cmake_parse_arguments(arg "" "" "SOURCES;DEPS" ${ARGN})
   add_executable(${name} ${arg_SOURCES})
   target_link_libraries(${name} PRIVATE tripod_flags ${arg_DEPS})
-  target_compile_options(${name} PRIVATE -Xclang -fno-pch-timestamp)
+  target_compile_options(${name} PRIVATE -Xclang -fno-pch-timestamp ${tripod_pgo_options})
   target_precompile_headers(${name} REUSE_FROM tripod_pch)
   if(NOT TRIPOD_SANITIZE AND NOT TRIPOD_COVERAGE)
+    target_link_options(${name} PRIVATE -Wl,--icf=safe)  # equal functions whose addresses nobody compares become one
     add_custom_command(TARGET ${name} POST_BUILD
       COMMAND llvm-objcopy-19 --only-keep-debug $<TARGET_FILE:${name}> $<TARGET_FILE:${name}>.debug
       COMMAND llvm-objcopy-19 --strip-all --add-gnu-debuglink=$<TARGET_FILE:${name}>.debug $<TARGET_FILE:${name}>)

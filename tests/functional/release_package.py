@@ -78,6 +78,23 @@ def test_the_list_for_imager_describes_the_images_of_raspberry_pis(t):
         assert message in run([ROOT / "tools/release", "-o", t.folder / "none", *words], check=False).err
 
 
+def test_a_useless_profile_is_refused(t):
+    def refusal(*flags):
+        done = run([ROOT / "tools/release", "--arch", project.HOST_ARCH, "--no-images", "-o", t.folder / "none", "--profiles", t.folder, *flags],
+                   check=False)
+        assert done.code != 0 and not (t.folder / "none").exists(), done
+        return done.err
+    profile, text = t.folder / f"{NAME}.profdata", t.folder / "profile.txt"
+    assert "together with --optimize" in refusal() and "no such file" in refusal("--optimize")
+    for content in (b"", os.urandom(1000)):
+        profile.write_bytes(content)
+        assert "expected a profile" in refusal("--optimize")
+    for function, count in (("main", 5), ("_ZN6tripod9apiserver1fEv", 0)):
+        text.write_text(f":ir\n{function}\n1\n1\n{count}\n")
+        run(["llvm-profdata-19", "merge", "-o", profile, text])
+        assert "expected a profile" in refusal("--optimize")
+
+
 def test_the_binary_is_hardened(t):
     binary = release(t) / NAME
     headers = run(["llvm-readelf-19", "--program-headers", "--dynamic-table", "--notes", binary]).out

@@ -34,8 +34,8 @@ def first_built(source: str, packages: Iterable[Package]) -> int:
         return int(record["number"])
 
 
-def export(packages: Iterable[Package], release_key: bytes = b"") -> None:
-    """Sets SOURCE_DATE_EPOCH for this commit with these packages, unless the user has."""
+def export(packages: Iterable[Package], release_key: bytes = b"", optimized: bool = False) -> None:
+    """Sets SOURCE_DATE_EPOCH for this commit with these packages, unless the user has. An optimized build has a number of its own."""
     if "SOURCE_DATE_EPOCH" not in os.environ:
         commit = debian_archive.run(["git", "-C", project.ROOT, "rev-parse", "HEAD"])
-        os.environ["SOURCE_DATE_EPOCH"] = str(first_built(commit + release_key.decode(), packages))
+        os.environ["SOURCE_DATE_EPOCH"] = str(first_built(commit + release_key.decode() + "optimized" * optimized, packages))

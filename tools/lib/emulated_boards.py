@@ -11,6 +11,7 @@ board-N.pid, disk-N.*, switch.*, host.*, admin.conf, etcdctl.env.
 import contextlib
 import http.client
 import json
+import os
 import re
 import shutil
 import socket
@@ -324,6 +325,8 @@ class EmulatedCluster:
 
     def binary_of(self, row):
         given = (self.options.binaries or {}).get(row.text("board", "preset"))
+        if not given and os.environ.get("TRIPOD_OPTIMIZED"):
+            return program("tripod", row.text("board", "preset"))
         return given() if callable(given) else given
 
     def write_client_files(self):

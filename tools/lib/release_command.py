@@ -4,6 +4,7 @@ generic image; a list for Raspberry Pi Imager; and SHA256SUMS. It first asks Deb
 import argparse
 import hashlib
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -18,17 +19,22 @@ import debian_package
 import disk_image
 import image_command
 import imager_list
+import optimize_command
 import project
 import release_index
 import third_party
 
 ERRORS = (image_command.CommandError, board_rows.RowError, debian_archive.ArchiveError, disk_image.ImageError,
-          release_index.SigningError, subprocess.CalledProcessError, OSError)
+          release_index.SigningError, subprocess.CalledProcessError, OSError, *optimize_command.ERRORS)
 VALID_DAYS, VALID_DAYS_MAX = 180, 3650
 
 
-def add_programs(arch: str, epoch: int, folder: Path, release_key: bytes = b"") -> None:
-    preset, name = project.preset_for(arch), f"tripod-{project.version()}-{arch}"
+def profile_in(folder: Path, arch: str) -> Path:
+    return folder / f"tripod-{project.version()}-{arch}.profdata"
+
+
+def add_programs(arch: str, epoch: int, folder: Path, release_key: bytes = b"", preset: str | None = None) -> None:
+    preset, name = preset or project.preset_for(arch), f"tripod-{project.version()}-{arch}"
     subprocess.run([project.ROOT / "tools/build", preset, "tripod"], check=True)
     binary = project.ROOT / "build" / preset / "firmware/tripod"
     shutil.copy(binary, folder / name)
@@ -38,9 +44,9 @@ def add_programs(arch: str, epoch: int, folder: Path, release_key: bytes = b"") 
         (folder / f"{name}.{suffix}").write_bytes(content)
 
 
-def add_image(board: str, folder: Path, release_key: bytes = b"") -> None:
+def add_image(board: str, folder: Path, release_key: bytes = b"", binary: Path | None = None) -> None:
     image = folder / f"tripod-{project.version()}-{board}.img"
-    parts = image_command.write_generic(board, image, release_key=release_key)
+    parts = image_command.write_generic(board, image, binary=binary, release_key=release_key)
     image.with_suffix(f".{third_party.SBOM}").write_bytes(parts.slot[third_party.SBOM])
     image.unlink()  # the compressed one stays
 
@@ -66,7 +72,11 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--sign", action="append", type=Path, default=[], metavar="KEY",
                         help="sign an index for `tripod update URL` with this private key; if repeated, the release itself trusts the first")
     parser.add_argument("--valid-days", type=int, metavar="N", help=f"the index expires after this time; {VALID_DAYS} by default")
+    parser.add_argument("--optimize", action="store_true", help="use profile-guided optimization and ThinLTO, which takes longer")
+    parser.add_argument("--profiles", type=Path, metavar="FOLDER", help="with --optimize: reproduce the release in this folder from its profiles")
     options = parser.parse_args()
+    if options.profiles and not options.optimize:
+        parser.error("--profiles: expected together with --optimize")
     if options.valid_days is not None and not (options.sign and 1 <= options.valid_days <= VALID_DAYS_MAX):
         parser.error(f"--valid-days: expected 1 to {VALID_DAYS_MAX}, together with --sign")
     if len(options.sign) > release_index.KEYS_MAX:
@@ -93,14 +103,18 @@ def renew_packages(options: argparse.Namespace) -> list[debian_archive.Package]:
 
 def main() -> None:
     options = parse_arguments()
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit("tools/release: ended"))  # so that the boards of a training load are stopped
     try:
         image_command.epoch_of_build()  # fails early
+        profiles = {arch: profile_in(options.profiles, arch) for arch in options.arch if options.profiles}
+        for profile in profiles.values():
+            optimize_command.check_profile(profile)
         release_key, *_ = [*map(release_index.public_key, options.sign), b""]
         if image_command.tree_is_changed():
             print("warning: uncommitted changes go into this release, under the version of the last commit", file=sys.stderr)
         if options.board:
             subprocess.run([project.ROOT / "tools/install-deps", "image"], check=True)
-        build_number.export(renew_packages(options), release_key)
+        build_number.export(renew_packages(options), release_key, options.optimize)
         epoch = image_command.epoch_of_build()
         options.output.parent.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory(dir=options.output.parent) as temporary:
@@ -108,10 +122,13 @@ def main() -> None:
             folder.mkdir()
             for arch in options.arch:
                 print(f"binary and package for {arch}", file=sys.stderr)
-                add_programs(arch, epoch, folder, release_key)
+                if options.optimize:
+                    optimize_command.optimize(arch, profiles.get(arch))
+                    shutil.copyfile(optimize_command.profile_of(arch), profile_in(folder, arch))
+                add_programs(arch, epoch, folder, release_key, optimize_command.preset_for(arch) if options.optimize else None)
             for board in options.board:
                 print(f"image for {board}", file=sys.stderr)
-                add_image(board, folder, release_key)
+                add_image(board, folder, release_key, folder / f"tripod-{project.version()}-{arch_of(board)}")
             imager_list.write(folder, options.board, options.url or options.output.as_uri(), epoch)
             if options.sign:
                 (folder / release_index.PUBLIC_KEY).write_bytes(release_key)
