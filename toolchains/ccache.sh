@@ -18,6 +18,12 @@ if [[ " $* " == *" -o $output "* && -n $output ]]; then
     "$1" --version; } | sha256sum >"$output.sum"
   exit
 fi
+# Profiles and ThinLTO name a file-local function after its source's path, which must be the same in every clone.
+source_file=${!#}
+if [[ " $* " =~ \ -fprofile-(generate|use) && $source_file != "$PWD"/* ]]; then
+  up=$(realpath --relative-to=. "$source_dir")
+  set -- "${@:1:$#-1}" "$up${source_file#"$source_dir"}" "-ffile-prefix-map=$up/="
+fi
 export CCACHE_BASEDIR=$source_dir CCACHE_NOHASHDIR=1 CCACHE_PCH_EXTSUM=1 CCACHE_SLOPPINESS=pch_defines,time_macros
 # The compiler names the headers that it has read, so a miss needs no separate run of the preprocessor.
 export CCACHE_DEPEND=1

@@ -2,14 +2,12 @@
 # compiled for speed. COLD libraries are the same objects as in a plain build.
 
 set(tripod_pgo_options)
-# A profile names file-local functions without their folder, so that it fits any checkout.
-set(short_names -mllvm=-static-func-full-module-prefix=false)
 if(TRIPOD_PGO STREQUAL "instrumented")
   set(runtime ${CMAKE_BINARY_DIR}/profile-runtime.a)  # clang brings only that of this machine's architecture
   if(NOT EXISTS ${runtime})
     message(FATAL_ERROR "no ${runtime}; run: tools/optimize ${tripod_debian_arch}")
   endif()
-  set(tripod_pgo_options -fprofile-generate ${short_names})
+  set(tripod_pgo_options -fprofile-generate)
   target_link_options(tripod_flags INTERFACE -Wl,--undefined=__llvm_profile_runtime)
   target_link_libraries(tripod_flags INTERFACE ${runtime})
 elseif(TRIPOD_PGO STREQUAL "optimized")
@@ -22,8 +20,7 @@ elseif(TRIPOD_PGO STREQUAL "optimized")
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${profile})
   # A board keeps the program in memory, and LLVM's own limits for inlining would add a tenth to it.
   set(inlining -mllvm=-hot-callsite-threshold=600 -mllvm=-inline-threshold=75 -mllvm=-import-instr-limit=10)
-  set(tripod_pgo_options
-    -fprofile-use=tripod.profdata -DTRIPOD_PROFILE_DIGEST=${digest} -flto=thin ${short_names} ${inlining})
+  set(tripod_pgo_options -fprofile-use=tripod.profdata -DTRIPOD_PROFILE_DIGEST=${digest} -flto=thin ${inlining})
   list(TRANSFORM inlining PREPEND -Wl,)
   target_link_options(tripod_flags INTERFACE
     ${inlining} -Wl,--thinlto-cache-dir=thinlto -Wl,-z,keep-text-section-prefix)

@@ -157,9 +157,10 @@ def arguments():
             parser.error(f"--{name}: at least 1 is expected")
     if options.original and not os.access(options.original, os.X_OK):
         parser.error(f"--original: {options.original} is no program")
-    for preset in (options.preset, *options.against):
-        if not tripod_cluster.program("tripod", preset).exists():
-            parser.error(f"{tripod_cluster.program('tripod', preset)} is not built")
+    binaries = [tripod_cluster.program("tripod", preset) for preset in (options.preset, *options.against)]
+    for binary in binaries:
+        if not binary.exists() or binaries.count(binary) > 1:
+            parser.error(f"{binary} is {'named twice' if binary.exists() else 'not built'}")
     if options.crowd < 0:
         parser.error("--crowd: a number of watchers is expected")
     if options.pods < 10:

@@ -325,7 +325,7 @@ class EmulatedCluster:
 
     def binary_of(self, row):
         given = (self.options.binaries or {}).get(row.text("board", "preset"))
-        if not given and os.environ.get("TRIPOD_OPTIMIZED"):
+        if not given and os.environ.get("TRIPOD_OPTIMIZED") == "1":
             return program("tripod", row.text("board", "preset"))
         return given() if callable(given) else given
 

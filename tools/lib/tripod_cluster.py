@@ -62,7 +62,7 @@ def program(name, preset="release"):
               "faulty_board": "tests/functional/faulty_board/faulty_board"}
     if os.environ.get("TRIPOD_CHECKED"):  # the product with the checks of a test build
         places["tripod"] = "tests/unit/firmware/support/tripod-checked"
-    if name == "tripod" and os.environ.get("TRIPOD_OPTIMIZED") and preset in ("release", *project.CROSS_PRESETS.values()):
+    if name == "tripod" and os.environ.get("TRIPOD_OPTIMIZED") == "1" and preset in ("release", *project.CROSS_PRESETS.values()):
         preset = f"{project.preset_for(project.HOST_ARCH) if preset == 'release' else preset}-optimized"  # by tools/optimize
     return ROOT / "build" / preset / places[name]
 
