@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/auxv.h>
+#include <sys/prctl.h>
 #include <sys/random.h>
 #include <sys/resource.h>
 #include <time.h>
@@ -49,6 +50,16 @@ void limit_thread_stacks() {
   pthread_attr_setstacksize(&attributes, thread_stack_bytes);
   pthread_setattr_default_np(&attributes);
   pthread_attr_destroy(&attributes);
+}
+
+/// Where the kernel uses transparent huge pages always, khugepaged fills the gaps again that
+/// release_memory() makes in the heap. The setting covers all threads and mappings, and outlasts
+/// fork and exec. So a forked child undoes it, and containers get what this process was started
+/// with. Tools that are started by posix_spawn keep it.
+void disable_huge_pages() {
+  if (prctl(PR_GET_THP_DISABLE, 0L, 0L, 0L, 0L) != 0) return;
+  if (pthread_atfork(nullptr, nullptr, [] { prctl(PR_SET_THP_DISABLE, 0L, 0L, 0L, 0L); }) == 0)
+    prctl(PR_SET_THP_DISABLE, 1L, 0L, 0L, 0L);
 }
 
 /// The n-th blank-separated number of a line, from 0; 0 when there is none.
@@ -175,6 +186,7 @@ std::unique_ptr<Machine> Machine::create(LogLevel level) {
   mallopt(M_MMAP_THRESHOLD, malloc_mapped_bytes);
   mallopt(M_MXFAST, 0);  // small blocks are kept by allocation.h, which need not merge them later
   limit_thread_stacks();
+  disable_huge_pages();
   disable_nss_modules();
   keep_freed_blocks(kept_blocks_bytes);
   signal(SIGPIPE, SIG_IGN);

@@ -5,7 +5,7 @@ import signal
 from pathlib import Path
 
 import image_files
-from harness import peer
+from harness import Skip, peer, run
 from pod_features import PATIENCE as TIMEOUT, events, logs
 from pod_lab import IMAGE, apply, busybox_image, fresh_namespace, pod, status, wait_phase
 from pod_volumes import USER, run_pod, with_volume
@@ -38,6 +38,18 @@ def test_low_ports_ping_and_allowed_sysctls(t):
     assert run_pod(t, name_space, allowed).split() == ["0", "2147483647", "1"]
     apply(t, name_space, other)
     assert wait_phase(t, name_space, "other", "Failed")["reason"] == "SysctlForbidden"
+
+
+def test_huge_pages_are_off_for_the_server_and_the_shim_but_not_for_pods(t):
+    name_space, show = fresh_namespace(t), ["grep", "THP_enabled"]
+    if run([*show, "/proc/self/status"], check=False).out.split()[1:] != ["1"]:
+        raise Skip("this process has no transparent huge pages")
+    apply(t, name_space, pod("p", "echo $$$$ $PPID; exec sleep 1000", hostPID=True))
+    container, shim = t.eventually("it has printed", lambda: logs(t, name_space, "p"), TIMEOUT).split()
+    processes = {"server": t.cluster.board(1).pid(), "shim": shim, "container": container, "exec": "self"}
+    enabled = {name: int(t.kubectl("exec", "p", "-n", name_space, "--", *show, f"/proc/{pid}/status").out.split()[1])
+               for name, pid in processes.items()}
+    assert enabled == {"server": 0, "shim": 0, "container": 1, "exec": 1}, enabled
 
 
 def test_a_followed_log_loses_no_line_when_it_is_rotated(t):
