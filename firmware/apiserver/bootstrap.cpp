@@ -196,7 +196,7 @@ Task<void> Bootstrap::settle(const char* group, const char* plural, json::Value 
   // The cache may lag; a needless look at etcd is avoided when it already shows what is wanted.
   const CacheRef cache = backend_.caches.use(*catalog, *row);
   if (ObjectRef known = cache->find("default", "kubernetes")) {
-    const auto document = json::parse(known->json);
+    const auto document = json::parse(*known->json.read());
     const auto decision = decide(*document);
     if (decision && decision->action == Decision::Action::keep) co_return;
   }

@@ -39,7 +39,7 @@ Task<std::optional<std::vector<json::Value>>> DefaultRoles::repair() {
       missing.push_back(std::move(expected));
       continue;
     }
-    const auto existing = json::parse(known->json);
+    const auto existing = json::parse(*known->json.read());
     if (!existing || !rbac::reconciled(*existing, expected)) continue;
     const auto decide = [&](const json::Value& current) -> kube::Outcome<Decision> {
       auto better = rbac::reconciled(current, expected);
@@ -77,7 +77,7 @@ Task<bool> DefaultRoles::gather() {
   const Cache& cache = *cache_of("ClusterRole");
   std::vector<json::Value> roles;
   for (const auto& [key, object] : cache.objects()) {
-    if (auto document = json::parse(object->json)) roles.push_back(std::move(*document));
+    if (auto document = json::parse(*object->json.read())) roles.push_back(std::move(*document));
   }
   bool done = true;
   for (std::size_t index : rbac::aggregate(roles)) {

@@ -228,7 +228,8 @@ json::Value answer_object(const json::Value& question, const json::Value& theirs
   auto definition = as_read(type_of_definitions(), *json::find(question, "definition"), unknown);
   const json::Value names = definition->at("spec").at("names");
   json::set(*definition, {"status", "acceptedNames"}, names);
-  const auto rows = apiserver::custom::rows_of(share(json::serialize(*definition)));
+  const auto rows = apiserver::custom::rows_of(
+      *definition, std::make_shared<CompressibleText>(json::serialize(*definition)));
   if (rows.empty()) return failed("no kind");
   const schema::Type& type = rows.front()->type();
   const json::Value* old = json::find(question, "old");

@@ -140,7 +140,7 @@ Result<AddressRange> AddressRange::parse(std::string_view cidr) {
 std::vector<kube::Cidr> ServiceAddresses::ranges() const {
   std::vector<kube::Cidr> found{*kube::parse_cidr(options_.cluster_ips.text)};
   for (const auto& [name, object] : ranges_.objects()) {
-    const auto range = json::parse(object->json);
+    const auto range = json::parse(*object->json.read());
     if (!range || kube::is_deleting(*range) || kube::condition_status(*range, "Ready") != "True")
       continue;
     for (const json::Value& text : json::items_of(*range, "spec", "cidrs")) {
@@ -181,7 +181,7 @@ ServiceAddresses::Taken ServiceAddresses::taken(const Claims& claims) {
     if (known != before.end() && known->second.revision == object->revision) {
       read = std::move(known->second);
     } else {
-      const auto service = json::parse(object->json);
+      const auto service = json::parse(*object->json.read());
       read = {object->revision, holding_of(service ? &*service : nullptr)};
     }
     taken.addresses.insert(read.holding.addresses.begin(), read.holding.addresses.end());

@@ -81,7 +81,7 @@ Aggregator::Aggregator(const Backend& backend, CacheRef cache, Options options)
 }
 
 void Aggregator::read(const StoredObject& object) {
-  const auto document = json::parse(object.json);
+  const auto document = json::parse(*object.json.read());
   CHECK(document.has_value());
   KnownRef& known = known_[object.name];
   std::optional<Claim> claim = read_claim(*document);
@@ -178,7 +178,7 @@ std::optional<json::Value> Aggregator::cached(std::string_view plural,
   const CacheRef cache = backend_.caches.use(*catalog, catalog->must_find("", "v1", plural));
   const ObjectRef object = cache->find(name_space, name);
   if (!object) return std::nullopt;
-  auto document = json::parse(object->json);
+  auto document = json::parse(*object->json.read());
   CHECK(document.has_value());
   return std::move(*document);
 }

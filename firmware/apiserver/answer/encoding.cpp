@@ -88,7 +88,7 @@ Result<Bytes> encode_document(Media media, const json::Value& document) {
 Result<> add_item(ListEncoder& list, const Reply& reply, const StoredObject& object) {
   if (reply.item_form) return list.add(reply.item_form(object));
   json::Arena arena;
-  return list.add(TRY(json::parse(object.json, {}, &arena)));
+  return list.add(TRY(json::parse(*object.json.read(), {}, &arena)));
 }
 
 Task<Result<Bytes>> encode_list(os::Clock* clock, const Reply* reply, Media media) {

@@ -61,7 +61,7 @@ std::shared_ptr<const PackedRuns::Run> PackedRuns::make(const std::vector<Object
   Bytes text;
   for (std::size_t i = first; i < items.size(); ++i) {
     if (i > first) text += ',';
-    text += items[i]->json;
+    text += *items[i]->json.read();
     run->items.push_back(items[i]);
     if (ends_run(*items[i]) || text.size() >= bytes_most) break;
   }

@@ -135,7 +135,7 @@ Task<Result<>> send_items(Body* body, Reply* reply) {
     if (reply->item_form) {
       json::serialize_to(piece, reply->item_form(*item));
     } else {
-      piece += item->json;
+      piece += *item->json.read();
     }
     work += item->json.size();
     item.reset();

@@ -66,7 +66,7 @@ std::optional<Bytes> text_of(const Reply& reply) {
   Bytes text = reply.body;
   for (const ObjectRef& item : reply.items) {
     if (&item != &reply.items.front()) text += ',';
-    text += reply.item_form ? json::serialize(reply.item_form(*item)) : item->json;
+    text += reply.item_form ? json::serialize(reply.item_form(*item)) : Bytes(*item->json.read());
   }
   return text + reply.tail;
 }

@@ -22,7 +22,8 @@ std::size_t node_field_of(const Resource& row) {
 /// A bound pod gains references only through ephemeral containers and generated claims. Searching
 /// its text for their keys spares parsing the pod on every change of its status.
 bool may_change_references(const StoredObject& pod) {
-  return pod.json.contains("\"ephemeralContainers\"") || pod.json.contains("esourceClaimStatus");
+  const auto text = pod.json.read();
+  return (*text).contains("\"ephemeralContainers\"") || (*text).contains("esourceClaimStatus");
 }
 
 }  // namespace
@@ -65,7 +66,7 @@ void NodePods::on_change(const StoredObject* now, const StoredObject* before) {
     graph_.remove(before->name_space, before->name);
     return;
   }
-  const auto pod = json::parse(now->json);
+  const auto pod = json::parse(*now->json.read());
   CHECK(pod.has_value());
   graph_.put(*pod);
 }
@@ -80,7 +81,7 @@ void NodePods::Volumes::on_change(const StoredObject* now, const StoredObject* b
     graph_.remove_volume(before->name);
     return;
   }
-  const auto volume = json::parse(now->json);
+  const auto volume = json::parse(*now->json.read());
   CHECK(volume.has_value());
   graph_.put_volume(*volume);
 }
@@ -95,7 +96,7 @@ void NodePods::Assigned::on_change(const StoredObject* now, const StoredObject* 
     graph_.assign(resource_, before->name, {});
     return;
   }
-  const auto object = json::parse(now->json);
+  const auto object = json::parse(*now->json.read());
   CHECK(object.has_value());
   graph_.assign(resource_, now->name, json::get_string(*object, "spec", "nodeName"));
 }

@@ -182,6 +182,7 @@ struct Resource {
   bool has_renewals = false;         // updates may wait for each other (RenewalPolicy)
   bool orphans = false;              // dependents stay when a deletion does not say what to do
   bool returns_deleted = false;      // a deletion answers with the object, not with a Status
+  bool cached_compressed = false;    // its objects are large, always cached and seldom read
 
   void (*prepare_create)(json::Value& object, const WriteContext&) = nullptr;
   void (*prepare_update)(json::Value& object, const json::Value& old,

@@ -47,7 +47,7 @@ void Definitions::on_change(const StoredObject* /*now*/, const StoredObject* /*b
 
 bool Definitions::read(const ObjectRef& object, Known& known) const {
   json::Arena arena;
-  const auto definition = json::parse(object->json, {}, &arena);
+  const auto definition = json::parse(*object->json.read(), {}, &arena);
   CHECK(definition.has_value());
   known.revision = object->revision;
   const json::Value* accepted = json::find(*definition, "status", "acceptedNames");
@@ -65,8 +65,8 @@ bool Definitions::read(const ObjectRef& object, Known& known) const {
   if (print == known.print) return false;
   known.print = print;
   const std::vector<RowRef> before = std::move(known.rows);
-  known.rows = print == 0 ? std::vector<RowRef>()
-                          : rows_of(SharedBytes(object, &object->json));  // keeps the object
+  known.rows =
+      print == 0 ? std::vector<RowRef>() : rows_of(*definition, SharedText(object, &object->json));
   return !before.empty() || !known.rows.empty();
 }
 

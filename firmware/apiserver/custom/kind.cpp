@@ -83,7 +83,7 @@ struct Version {
 class Kind {
  public:
   /// False when it lacks what validation demands.
-  bool read(SharedBytes definition);
+  bool read(const json::Value& definition, const SharedText& text);
   const std::list<Version>& versions() const { return versions_; }
 
  private:
@@ -92,7 +92,7 @@ class Kind {
     return keep(std::string(json::get_string(value, key)));
   }
   std::span<const std::string_view> list_at(const json::Value& value, std::string_view key);
-  void make_type(Version& version, const SharedBytes& definition, std::string_view name);
+  void make_type(Version& version, const SharedText& definition, std::string_view name);
   void make_columns(Version& version, const json::Value& source);
   void make_row(Version& version, const json::Value& source, const json::Array& versions);
   void make_selectable();
@@ -116,11 +116,9 @@ std::span<const std::string_view> Kind::list_at(const json::Value& value, std::s
   return list;
 }
 
-bool Kind::read(SharedBytes definition) {
-  json::Arena arena;
-  const auto object = json::parse(*definition, {}, &arena);
-  const json::Value* spec = object ? json::find(*object, "spec") : nullptr;
-  const json::Value* names = object ? json::find(*object, "status", "acceptedNames") : nullptr;
+bool Kind::read(const json::Value& definition, const SharedText& text) {
+  const json::Value* spec = json::find(definition, "spec");
+  const json::Value* names = json::find(definition, "status", "acceptedNames");
   const json::Array* versions = spec ? json::get_array(*spec, "versions") : nullptr;
   if (!names || !versions) return false;
   common_.kind.group = text_at(*spec, "group");
@@ -144,7 +142,7 @@ bool Kind::read(SharedBytes definition) {
     const json::Value* open_api_schema = json::find(source, "schema", "openAPIV3Schema");
     if (!open_api_schema) return false;
     Version& version = versions_.emplace_back(*open_api_schema);
-    make_type(version, definition, text_at(source, "name"));
+    make_type(version, text, text_at(source, "name"));
     types_.push_back(&version.type);
     make_columns(version, source);
     make_row(version, source, *versions);
@@ -162,7 +160,7 @@ bool Kind::read(SharedBytes definition) {
   return stored != nullptr;
 }
 
-void Kind::make_type(Version& version, const SharedBytes& definition, std::string_view name) {
+void Kind::make_type(Version& version, const SharedText& definition, std::string_view name) {
   const auto meta = [](std::string_view of) {
     return schema::Field{.name = "metadata",
                          .type = &schema::must_find_type("meta.k8s.io", "v1", of),
@@ -346,9 +344,9 @@ RowRef as_stored(const RowRef& row) {
   return {copy, &copy->row};
 }
 
-std::vector<RowRef> rows_of(SharedBytes definition) {
+std::vector<RowRef> rows_of(const json::Value& definition, const SharedText& text) {
   const auto kind = std::make_shared<Kind>();
-  if (!kind->read(std::move(definition))) return {};
+  if (!kind->read(definition, text)) return {};
   std::vector<RowRef> rows;
   for (const Version& version : kind->versions()) rows.emplace_back(kind, &version.row);
   return rows;

@@ -5,13 +5,13 @@
 #include <vector>
 
 #include "firmware/apiserver/catalog/catalog.h"
-#include "platform/base/bytes.h"
+#include "platform/snappy/compressible_text.h"
 
 namespace tripod::apiserver::custom {
 
-/// `definition` is a CustomResourceDefinition that was validated, as JSON; empty when it is not.
-/// The rows keep each other, and all that they point at, alive.
-std::vector<RowRef> rows_of(SharedBytes definition);
+/// `definition` is a CustomResourceDefinition that was validated; empty when it is not. `text` is
+/// its JSON. The rows keep each other, that text and all that they point at alive.
+std::vector<RowRef> rows_of(const json::Value& definition, const SharedText& text);
 
 /// The same row, by which objects stay in the versions that they lie in: a kind that goes must not
 /// wait for the webhook that converted it, which may be gone.

@@ -121,7 +121,7 @@ Task<std::optional<PodNetwork::Place>> PodNetwork::find(std::string ip) {
     if (wanted.matches(pods, *each)) pod = each;
     return !pod;
   });
-  const auto document = pod ? json::parse(pod->json) : json::Value();
+  const auto document = pod ? json::parse(*pod->json.read()) : json::Value();
   if (!document || document->is_null()) co_return std::nullopt;
   co_return Place{std::format("{}/{}", pod->name_space, pod->name),
                   std::string(json::get_string(*document, "spec", "nodeName"))};
@@ -132,7 +132,7 @@ Task<PodNetwork::Found> PodNetwork::pass_kubelet(Place place, os::Address addres
   const CacheRef nodes = caches_.use(*catalog, catalog->must_find("", "v1", "nodes"));
   if (!nodes->ready()) (void)co_await caches_.catch_up(nodes);
   const ObjectRef node = nodes->find({}, place.node);
-  const auto document = node ? json::parse(node->json) : json::Value();
+  const auto document = node ? json::parse(*node->json.read()) : json::Value();
   auto kubelet = kubelet_of(document ? *document : json::Value());
   if (!kubelet) co_return fail(ErrorCode::unavailable, std::string(kubelet.error().message()));
   kubelet->path = "/portForward/" + place.pod;

@@ -287,7 +287,7 @@ class Keeper {
       json::set(desired, {"spec"}, *spec);
       return Decision{Decision::Action::write, std::move(desired)};
     };
-    const auto document = json::parse(known->json);
+    const auto document = json::parse(*known->json.read());
     if (!document || decide(*document)->action == Decision::Action::keep) co_return true;
     const auto done = co_await backend_.store.change(row, {}, name, decide, false);
     co_return done || done.error().code == 404;
@@ -305,7 +305,7 @@ class Keeper {
         if (!set_dangling(desired, levels_->find({}, level) == nullptr, now)) return Decision{};
         return Decision{Decision::Action::write, std::move(desired)};
       };
-      const auto document = json::parse(object->json);
+      const auto document = json::parse(*object->json.read());
       if (!document || decide(*document)->action == Decision::Action::keep) continue;
       const auto done =
           co_await backend_.store.change(&schemas_->resource(), {}, object->name, decide, false);

@@ -19,7 +19,8 @@ constexpr std::string_view last_resort = "catch-all";  // of schemas and of leve
 std::vector<json::Value> documents_of(const Cache& cache, std::vector<json::Value> defaults) {
   std::vector<json::Value> documents;
   for (const auto& [key, object] : cache.objects()) {
-    if (auto document = json::parse(object->json)) documents.push_back(std::move(*document));
+    if (auto document = json::parse(*object->json.read()))
+      documents.push_back(std::move(*document));
   }
   for (json::Value& each : defaults) {
     const std::string name(kube::name_of(each));

@@ -279,7 +279,7 @@ Task<kube::Outcome<Store::Current>> Store::current(const Resource* resource, std
   if (!fresh) {
     const Cache* cache = caches_.find(*resource);
     if (ObjectRef known = cache ? cache->find(name_space, name) : nullptr) {
-      auto object = json::parse(known->json);
+      auto object = json::parse(*known->json.read());
       CHECK(object.has_value());
       fill_in(*resource, *object);
       resource->to_served(*object);

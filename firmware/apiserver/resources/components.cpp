@@ -69,7 +69,7 @@ Task<kube::Outcome<Reply>> list_components(const Backend* backend, const Call* c
   for (const json::Value& component : found) {
     auto object = std::make_shared<StoredObject>();
     object->name = kube::name_of(component);
-    object->json = json::serialize(component);
+    object->json = CompressibleText(json::serialize(component));
     if (options.selection.matches(*call->row, *object)) page.objects.push_back(std::move(object));
   }
   co_return list_reply(*call, std::move(page));

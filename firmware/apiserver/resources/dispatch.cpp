@@ -42,10 +42,10 @@ Task<kube::Outcome<Reply>> get(const Backend* backend, const Call* call) {
         call->info.query.get("pretty").empty()) {
       Reply reply;
       reply.body.reserve(known->json.size() + 1);
-      reply.body.append(known->json).append("\n");
+      reply.body.append(*known->json.read()).append("\n");
       co_return reply;
     }
-    auto document = json::parse(known->json);
+    auto document = json::parse(*known->json.read());
     CHECK(document.has_value());
     call->row->to_served(*document);
     co_return object_reply(*call, std::move(*document));

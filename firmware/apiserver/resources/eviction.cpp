@@ -66,7 +66,7 @@ std::vector<ObjectRef> budgets_of(const Cache& budgets, const json::Value& pod) 
   const std::string prefix = std::format("{}/", kube::namespace_of(pod));
   for (auto at = budgets.objects().lower_bound(prefix);
        at != budgets.objects().end() && at->first.starts_with(prefix); ++at) {
-    const auto budget = json::parse(at->second->json);
+    const auto budget = json::parse(*at->second->json.read());
     if (!budget) continue;
     const auto selector = kube::LabelSelector::from_object(json::find(*budget, "spec", "selector"));
     if (selector && !selector->everything() && selector->matches(kube::labels_of(pod)))

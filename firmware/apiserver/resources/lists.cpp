@@ -214,7 +214,7 @@ json::Object list_metadata(const Page& page) {
 }
 
 json::Value document_of(const Resource& row, const StoredObject& object) {
-  auto document = json::parse(object.json);
+  auto document = json::parse(*object.json.read());
   CHECK(document.has_value());
   row.to_served(*document);
   return std::move(*document);

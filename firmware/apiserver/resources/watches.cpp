@@ -47,11 +47,12 @@ class Encoder {
   void append(Bytes& out, EventType type, const StoredObject& object) {
     if (media() == Media::json && call_.render.accepted.form == Form::object &&
         !call_.row->is_view()) {
-      Bytes event = concat({R"({"type":")", name_of(type), R"(","object":)", object.json, "}\n"});
+      Bytes event =
+          concat({R"({"type":")", name_of(type), R"(","object":)", *object.json.read(), "}\n"});
       out = out.empty() ? std::move(event) : std::move(out) + event;
       return;
     }
-    auto document = json::parse(object.json);
+    auto document = json::parse(*object.json.read());
     CHECK(document.has_value());
     call_.row->to_served(*document);
     append_document(out, name_of(type), std::move(*document));

@@ -96,7 +96,7 @@ Task<Result<Reading>> Usage::ask(std::string node) {
     object = cache->find({}, node);
   }
   if (!object) co_return fail(ErrorCode::not_found, "there is no such node");
-  const json::Value document = CO_TRY(json::parse(object->json));
+  const json::Value document = CO_TRY(json::parse(*object->json.read()));
   const auto target = kubelet_of(document);
   if (!target) co_return fail(ErrorCode::unavailable, std::string(target.error().message()));
   http::NetworkTransport kubelet(world.executor, world.clock, world.network,
@@ -211,7 +211,7 @@ Task<kube::Outcome<Reply>> Usage::answer(const Call* call) {
     auto item = std::make_shared<StoredObject>();
     item->name_space = object.name_space;
     item->name = object.name;
-    item->json = json::serialize(document);
+    item->json = CompressibleText(json::serialize(document));
     measured.objects.push_back(std::move(item));
   }
   if (is_one && measured.objects.empty()) {
@@ -221,7 +221,7 @@ Task<kube::Outcome<Reply>> Usage::answer(const Call* call) {
     co_return std::unexpected(
         kube::errors::not_found({call->row->kind.group, call->row->singular}, name));
   }
-  Reply reply = is_one ? object_reply(*call, *json::parse(measured.objects.front()->json))
+  Reply reply = is_one ? object_reply(*call, *json::parse(*measured.objects.front()->json.read()))
                        : list_reply(*call, std::move(measured));
   reply.only_json = true;
   co_return reply;

@@ -25,6 +25,12 @@ std::size_t memory_of(const StoredObject& object) {
   return object.cost_bytes() + LabelIndex::cost_bytes(object);
 }
 
+ObjectRef compressed(const StoredObject& object) {
+  auto copy = std::make_shared<StoredObject>(object);
+  copy->json.compress();
+  return copy;
+}
+
 }  // namespace
 
 Cache::Cache(RowRef row, CacheGround ground)
@@ -189,7 +195,7 @@ ObjectRef Cache::read(const etcd::KeyValue& stored) {
   auto object = decode_object(ground_.codec, *row_, stored);
   if (object) {
     if (unreadable_.erase(suffix) > 0) report_unreadable();
-    return std::move(*object);
+    return row_->cached_compressed ? compressed(**object) : std::move(*object);
   }
   if (!retired_) decode_errors_total_.add();
   if (unreadable_.insert(suffix).second && unreadable_.size() <= unreadable_said_max) {

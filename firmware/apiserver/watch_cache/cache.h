@@ -60,7 +60,7 @@ class Cache final : private etcd::WatchObserver {
     return ready() ? std::max(joined_, ground_.feed.revision()) : reached_;
   }
   const Objects& objects() const { return objects_; }
-  /// What they take of this board's memory.
+  /// What they would take of this board's memory if none were compressed.
   std::size_t bytes() const { return bytes_; }
   /// The objects are those of `revision`: none has changed since.
   bool unchanged_since(etcd::Revision revision) const {

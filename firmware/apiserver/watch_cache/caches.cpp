@@ -106,7 +106,7 @@ const Cache* Caches::find(const Resource& row) const {
 }
 
 bool Caches::has_texts_of(const Resource& row) const {
-  return !row.is_view() && find(row);
+  return !row.is_view() && !row.cached_compressed && find(row);
 }
 
 SharedBytes Caches::text_of(const Resource& row, std::string_view name_space, std::string_view name,
@@ -114,7 +114,8 @@ SharedBytes Caches::text_of(const Resource& row, std::string_view name_space, st
   const Cache* cache = row.is_view() ? nullptr : find(row);
   const ObjectRef known = cache ? cache->find(name_space, name) : nullptr;
   if (!known || known->revision != revision) return nullptr;
-  return {known, &known->json};
+  const Bytes* text = known->json.if_plain();
+  return text ? SharedBytes(known, text) : nullptr;
 }
 
 SharedBytes Caches::text_of(const Resource& row, const json::Value& object) const {

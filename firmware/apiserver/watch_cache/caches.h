@@ -39,15 +39,16 @@ class Caches final : private FeedSink {
   /// The revision of some seconds ago, for use(): a client may go on from an object that it is
   /// shown first, which is older than the cache.
   etcd::Revision earlier() const { return feed_.earlier(); }
-  /// The text of an object as `row` serves it, if the cache has it at that revision; else null.
+  /// The text of an object as `row` serves it, if the cache has it uncompressed at that revision;
+  /// else null.
   SharedBytes text_of(const Resource& row, std::string_view name_space, std::string_view name,
                       etcd::Revision revision) const;
   /// At the revision that `object` names.
   SharedBytes text_of(const Resource& row, const json::Value& object) const;
-  /// False: text_of() has none at all.
+  /// False: text_of() is not worth waiting for.
   bool has_texts_of(const Resource& row) const;
   DocumentRef document_of(const ObjectRef& object) { return documents_.open(object); }
-  /// What all objects take of this board's memory.
+  /// What all objects would take of this board's memory if none were compressed.
   std::size_t bytes() const;
   /// An event as it was just written stays for the next watchers: of thousands many come to it
   /// after the first have sent it.

@@ -11,7 +11,7 @@ DocumentRef Documents::open(const ObjectRef& object) {
     std::rotate(kept_.begin(), at, at + 1);
     return kept_.front().document;
   }
-  auto parsed = json::parse(object->json);
+  auto parsed = json::parse(*object->json.read());
   CHECK(parsed.has_value());
   auto document = std::make_shared<const json::Value>(std::move(*parsed));
   if (object->json.size() > text_bytes_max) return document;

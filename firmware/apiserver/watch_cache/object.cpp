@@ -71,8 +71,9 @@ ObjectRef take_as_it_is(const Codec& codec, const Resource& resource,
     object->fields.push_back(field_value(*outline, field));
   const BytesView text = stored.value;
   const auto brace = static_cast<std::size_t>(&outline->at("metadata").back() - text.data());
-  object->json = concat({text.substr(0, brace), R"(,"resourceVersion":")",
-                         std::to_string(stored.mod_revision), "\"", text.substr(brace)});
+  object->json =
+      CompressibleText(concat({text.substr(0, brace), R"(,"resourceVersion":")",
+                               std::to_string(stored.mod_revision), "\"", text.substr(brace)}));
   return object;
 }
 
@@ -139,8 +140,9 @@ ObjectRef make_object(const Resource& resource, json::Value document, etcd::Revi
   object->fields.reserve(resource.fields.size());
   for (const SelectableField& field : resource.fields)
     object->fields.push_back(field_value(document, field));
-  object->json = json::serialize(document);
-  shrink(object->json);
+  Bytes text = json::serialize(document);
+  shrink(text);
+  object->json = CompressibleText(std::move(text));
   return object;
 }
 
@@ -162,14 +164,15 @@ Result<ObjectRef> decode_object(const Codec& codec, const Resource& resource,
 }
 
 ObjectRef at_revision(const StoredObject& object, etcd::Revision revision) {
-  const BytesView text = object.json;
+  const auto contents = object.json.read();
+  const BytesView text = *contents;
   const BytesView version = json::find_text(text, {"metadata", "resourceVersion"});
   CHECK(!version.empty());
   const auto start = static_cast<std::size_t>(version.data() - text.data());
   auto moved = std::make_shared<StoredObject>(object);
   moved->revision = revision;
-  moved->json = concat({text.substr(0, start), "\"", std::to_string(revision), "\"",
-                        text.substr(start + version.size())});
+  moved->json = CompressibleText(concat({text.substr(0, start), "\"", std::to_string(revision),
+                                         "\"", text.substr(start + version.size())}));
   return moved;
 }
 

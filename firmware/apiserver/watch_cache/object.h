@@ -12,6 +12,7 @@
 #include "firmware/kube/match/labels.h"
 #include "firmware/kube/match/selector.h"
 #include "platform/base/bytes.h"
+#include "platform/snappy/compressible_text.h"
 
 namespace tripod::apiserver {
 
@@ -19,11 +20,12 @@ struct StoredObject {
   std::string name_space;
   std::string name;
   etcd::Revision revision = 0;
-  Bytes json;  // with metadata.resourceVersion
+  CompressibleText json;  // with metadata.resourceVersion
   kube::Labels labels;
   std::vector<std::string> fields;  // values of Resource::fields, in that order
 
-  /// With the copies of its labels and selectable fields.
+  /// With the copies of its labels and selectable fields. A compressed text counts in full,
+  /// as it does in an answer.
   std::size_t cost_bytes() const;
 };
 

@@ -84,7 +84,7 @@ Task<Result<json::Value>> Client::look(const Resource* row, std::string name_spa
     object = cache->find(name_space, name);
   }
   if (!object) co_return json::Value();
-  co_return json::parse(object->json);
+  co_return json::parse(*object->json.read());
 }
 
 Task<Result<https::Service>> Client::locate(const ClientConfig* to) {

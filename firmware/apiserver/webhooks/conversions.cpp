@@ -94,7 +94,7 @@ Task<kube::Outcome<std::vector<ObjectRef>>> Conversions::convert(const Resource*
   auto originals = co_await async::run_on(world_.crypto_lane, [&objects] {
     std::vector<json::Value> parsed;
     for (const ObjectRef& object : objects) {
-      auto document = json::parse(object->json);
+      auto document = json::parse(*object->json.read());
       CHECK(document.has_value());
       parsed.push_back(std::move(*document));
     }

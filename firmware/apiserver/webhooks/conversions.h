@@ -31,7 +31,7 @@ class Conversions {
   Task<kube::Outcome<>> bring(const Resource* row, std::vector<ObjectRef>* objects);
 
  private:
-  using Key = std::tuple<ObjectRef, SharedBytes, std::string>;  // definition, version
+  using Key = std::tuple<ObjectRef, SharedText, std::string>;  // definition, version
   struct Remembered {
     Key key;
     MonotonicTime until;

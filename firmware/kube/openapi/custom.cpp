@@ -12,7 +12,7 @@ namespace {
 
 /// The item of spec.versions in its definition, or null.
 json::Value version_of(const schema::Type& type) {
-  const auto definition = json::parse(*type.structure->definition);
+  const auto definition = json::parse(*type.structure->definition->read());
   if (!definition) return nullptr;
   for (const json::Value& version : json::items_of(*definition, "spec", "versions"))
     if (json::get_string(version, "name") == type.package->version) return version;

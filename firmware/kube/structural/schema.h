@@ -16,8 +16,8 @@
 #include <vector>
 
 #include "firmware/kube/schema/schema.h"
-#include "platform/base/bytes.h"
 #include "platform/json/json.h"
+#include "platform/snappy/compressible_text.h"
 
 namespace tripod::kube::cel {
 class RuleTree;
@@ -103,7 +103,7 @@ struct Structure {
   const Schema* root;
   const schema::Type* list;    // of objects of the kind
   const cel::RuleTree* rules;  // x-kubernetes-validations; null when there are none
-  SharedBytes definition;      // the CustomResourceDefinition, which also has the descriptions
+  SharedText definition;       // the CustomResourceDefinition, which also has the descriptions
   /// spec.conversion.webhook: only that service can convert between the versions. A null value:
   /// nobody can. Null: they differ in their schemas alone.
   const json::Value* conversion = nullptr;

@@ -92,7 +92,7 @@ Task<kube::Outcome<Hooked>> Hooks::current(Source* source, Known* known) {
     log_.set_fault(protocol::faults::webhook, "", item);
   auto hooks = std::make_shared<std::vector<Hook>>();
   for (const auto& [name, object] : source->cache->objects()) {
-    const auto document = json::parse(object->json);
+    const auto document = json::parse(*object->json.read());
     const json::Array* all = document ? json::get_array(*document, "webhooks") : nullptr;
     for (std::size_t i = 0; all && i < all->size(); ++i)
       hooks->emplace_back(source->kind, name, (*all)[i]);

@@ -5,7 +5,7 @@
 namespace tripod::apiserver::rbac {
 
 void GrantsObserver::put(const StoredObject& object) {
-  const auto document = json::parse(object.json);
+  const auto document = json::parse(*object.json.read());
   CHECK(document.has_value());
   if (binds()) {
     grants_.put_binding(object.name_space, object.name, *document);

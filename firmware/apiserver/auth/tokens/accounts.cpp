@@ -47,7 +47,7 @@ std::optional<kube::GroupResource> missing_object(const Claims& claims, std::str
     const ObjectRef found = cache.find(home, bound.name);
     if (!found) return kind;
     if (found->revision == seen[i]) continue;
-    const auto object = json::parse(found->json);
+    const auto object = json::parse(*found->json.read());
     bool lasting = false;
     if (!object || !is_meant(*object, bound, now, lasting)) return kind;
     const bool secret = claims.legacy && parts[i].plural == "secrets";

@@ -24,7 +24,7 @@ kube::Outcome<std::optional<Caller>> identify_bootstrap(std::string_view text, c
   const ObjectRef stored =
       secrets.find("kube-system", std::format("{}{}", kube::token_secret_prefix, token->id));
   if (!stored) return refused();
-  const auto document = json::parse(stored->json);
+  const auto document = json::parse(*stored->json.read());
   if (!document || json::find(*document, "metadata", "deletionTimestamp") != nullptr) {
     return refused();
   }

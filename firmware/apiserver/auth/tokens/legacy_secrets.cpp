@@ -87,7 +87,7 @@ void LegacySecrets::note_account(const StoredObject& account) {
 
 Task<kube::Outcome<>> LegacySecrets::look_at(std::string name_space, std::string name) {
   const ObjectRef known = secrets_.find(name_space, name);
-  const auto secret = known ? json::parse(known->json) : fail(ErrorCode::not_found, "");
+  const auto secret = known ? json::parse(*known->json.read()) : fail(ErrorCode::not_found, "");
   if (!secret || kube::is_deleting(*secret)) co_return kube::Outcome<>{};
   const std::string account(kube::annotation(*secret, name_annotation));
   if (account.empty()) co_return kube::Outcome<>{};

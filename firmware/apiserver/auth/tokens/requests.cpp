@@ -106,7 +106,7 @@ Task<kube::Outcome<json::Value>> bind(Tokens* tokens, Store* store, const TokenO
     const std::string node(json::get_string(found.object, "spec", "nodeName"));
     const Cache& nodes = *tokens->sources().of({"", "nodes"});
     if (const ObjectRef known = node.empty() ? nullptr : nodes.find({}, node))
-      claims->node = {node, std::string(kube::uid_of(*json::parse(known->json)))};
+      claims->node = {node, std::string(kube::uid_of(*json::parse(*known->json.read())))};
   }
   co_return std::move(found.object);
 }

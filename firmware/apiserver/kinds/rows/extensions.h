@@ -133,6 +133,7 @@ inline constexpr std::array extensions{
              .has_status = true,
              .has_generation = true,
              .unconditional_update = false,
+             .cached_compressed = true,
              .prepare_create = kinds::create_definition,
              .prepare_update = kinds::update_definition,
              .prepare_delete = kinds::delete_definition,

@@ -57,14 +57,14 @@ TEST(at_revision, changes_only_the_version_in_the_metadata_of_the_object_itself)
                        R"({{"labels":{{"resourceVersion":"9"}},"resourceVersion":"{}"}}}})",
                        revision);
   };
-  const auto moved = apiserver::at_revision({.revision = 9, .json = text(9)}, 10);
+  const auto moved = apiserver::at_revision({.revision = 9, .json = CompressibleText(text(9))}, 10);
   EXPECT_EQ(moved->revision, 10);
-  EXPECT_EQ(moved->json, text(10));
+  EXPECT_EQ(*moved->json.read(), text(10));
 }
 
 TEST(CacheEvent, counts_a_large_state_that_a_small_one_has_replaced) {
   auto large = std::make_shared<apiserver::StoredObject>();
-  large->json = Bytes(1'000'000, ' ');
+  large->json = CompressibleText(Bytes(1'000'000, ' '));
   const CacheEvent event(EventType::modified, std::make_shared<apiserver::StoredObject>(), large);
   EXPECT_GE(event.cost_bytes(), 1'000'000U);
 }

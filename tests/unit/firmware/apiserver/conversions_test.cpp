@@ -43,7 +43,8 @@ class ConversionReviews : public testing::Test {
     json::Value made = *json::parse(definition());
     const json::Value names = *json::find(made, "spec", "names");
     json::set(made, {"status", "acceptedNames"}, names);
-    rows_ = apiserver::custom::rows_of(share(json::serialize(made)));
+    rows_ =
+        apiserver::custom::rows_of(made, std::make_shared<CompressibleText>(json::serialize(made)));
     conversion_ = *json::find(made, "spec", "conversion", "webhook");
   }
   /// What an answer with these objects comes to.
@@ -83,13 +84,14 @@ TEST_F(ConversionReviews, change_content_labels_and_annotations_alone) {
 }
 
 TEST_F(ConversionReviews, add_no_defaults_but_a_read_adds_those_of_the_stored_version) {
-  json::Value made = *json::parse(*rows_[0]->type().structure->definition);
+  json::Value made = *json::parse(*rows_[0]->type().structure->definition->read());
   for (json::Value& each : json::find(made, "spec", "versions")->get_array()) {
     json::Value* fields = json::find(each, "schema", "openAPIV3Schema", "properties");
     json::set(*fields, {json::get_string(each, "name")},
               json::Object{{"type", "string"}, {"default", "d"}});
   }
-  rows_ = apiserver::custom::rows_of(share(json::serialize(made)));
+  rows_ =
+      apiserver::custom::rows_of(made, std::make_shared<CompressibleText>(json::serialize(made)));
   const std::string converted = R"({"apiVersion":"example.com/v2","kind":"Place",)"
                                 R"("metadata":{"name":"a","namespace":"n","uid":"u"}})";
   EXPECT_EQ(outcome("[" + converted + "]"), converted);

@@ -3,6 +3,7 @@
 #include "firmware/apiserver/custom/kind.h"
 #include "firmware/apiserver/custom/names.h"
 #include "firmware/kube/object.h"
+#include "platform/http/gzip.h"
 #include "tests/unit/firmware/apiserver/fixture.h"
 
 namespace tripod::test {
@@ -46,6 +47,29 @@ class CustomKinds : public ApiServerTest {
     ASSERT_EQ(kube::condition_status(now.body, "Established"), "True") << now.text;
   }
 };
+
+TEST_F(CustomKinds, a_definition_is_cached_compressed_and_served_whole) {
+  const std::string description(200'000, 'd');
+  const std::string path = std::string(definitions) + "/widgets.example.com";
+  Watching& watching = watch(std::string(definitions) + "?watch=1");
+  define(std::format(R"({{"name":"v1","served":true,"storage":true,"schema":{{)"
+                     R"("openAPIV3Schema":{{"type":"object","description":"{}"}}}}}})",
+                     description));
+  const Answer changed = patch(path, "merge-patch", R"({"metadata":{"labels":{"a":"b"}}})");
+  EXPECT_TRUE(changed.text.contains(description));
+  EXPECT_TRUE(json::equal(get(path).body, changed.body));
+  EXPECT_FALSE(
+      server_.text_of("apiextensions.k8s.io", "v1", "customresourcedefinitions", changed.body));
+  EXPECT_TRUE(get(std::string(definitions) + "?labelSelector=a").text.contains(description));
+  const Answer packed = send({.path = definitions, .accept_encoding = "gzip"});
+  EXPECT_TRUE(http::unpack_gzip(packed.text).contains(description));
+  EXPECT_TRUE(get("/openapi/v3/apis/example.com/v1").text.contains(description));
+  ASSERT_EQ(remove(path).code, 200);
+  ASSERT_TRUE(loop_.run_until([&] { return std::ranges::contains(watching.types(), "DELETED"); },
+                              std::chrono::seconds(5)));
+  for (const json::Value& event : watching.events)
+    EXPECT_TRUE(json::serialize(event).contains(description));
+}
 
 TEST_F(CustomKinds, live_like_others) {
   define(version("v1", true));

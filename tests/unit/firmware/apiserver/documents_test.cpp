@@ -8,7 +8,7 @@ namespace {
 ObjectRef object_with(std::string_view text) {
   auto made = std::make_shared<StoredObject>();
   made->name = "same";
-  made->json = std::format(R"({{"text":"{}"}})", text);
+  made->json = CompressibleText(std::format(R"({{"text":"{}"}})", text));
   return made;
 }
 

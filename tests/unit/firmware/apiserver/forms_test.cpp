@@ -204,7 +204,7 @@ TEST(Encoding, a_list_that_is_made_as_a_whole_counts_for_who_asks) {
   quota::Ledger ledger(limits);
   const quota::Owner anna = ledger.owner(quota::Caller::user, "anna");
   auto object = std::make_shared<apiserver::StoredObject>();
-  object->json = R"({"metadata":{"name":"a"}})";
+  object->json = CompressibleText(R"({"metadata":{"name":"a"}})");
   const auto status = [&] {
     apiserver::Reply reply;
     reply.body = R"({"kind":"ConfigMapList","apiVersion":"v1","items":[)";

@@ -15,7 +15,8 @@ struct PackedRunsTest : testing::Test {
   static ObjectRef object(int number) {
     auto made = std::make_shared<StoredObject>();
     made->name = std::format("m{:03}", number);
-    made->json = std::format(R"({{"name":"{}","filler":"{}"}})", made->name, std::string(900, 'x'));
+    made->json = CompressibleText(
+        std::format(R"({{"name":"{}","filler":"{}"}})", made->name, std::string(900, 'x')));
     return made;
   }
   /// Goes through the list as an answer does; how many runs it had to pack.
@@ -49,7 +50,7 @@ TEST_F(PackedRunsTest, long_objects_that_are_alike_fit_into_an_eighth_of_their_b
   const Bytes text = noise(2500) + Bytes(3000, 'x') + noise(1000, 2) + Bytes(3500, 'y');
   for (ObjectRef& item : items) {
     auto longer = std::make_shared<StoredObject>(*item);
-    longer->json = longer->name + text;
+    longer->json = CompressibleText(longer->name + text);
     item = longer;
   }
   runs.limit(items.size() * text.size() / 8);
