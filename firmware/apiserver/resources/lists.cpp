@@ -1,10 +1,12 @@
 #include "firmware/apiserver/resources/lists.h"
 
+#include <algorithm>
 #include <format>
 
 #include "firmware/apiserver/catalog/etcd_errors.h"
 #include "firmware/apiserver/resources/converted_selection.h"
 #include "firmware/kube/structural/schema.h"
+#include "platform/json/skim.h"
 
 namespace tripod::apiserver {
 
@@ -232,9 +234,29 @@ Reply with_items(json::Value head, std::string_view items_key, Page page) {
   return reply;
 }
 
+bool shows_only_metadata(const Resource& row, const RenderOptions& options) {
+  const Form form = options.accepted.form;
+  if (row.is_view()) return false;
+  if (form == Form::partial || form == Form::partial_list) return true;
+  return form == Form::table && options.include != IncludeObject::object && !row.cells &&
+         std::ranges::all_of(row.columns, [](const Column& column) {
+           return !column.make && column.path.starts_with("metadata.");
+         });
+}
+
+/// A document that has only the object's metadata.
+json::Value metadata_document_of(const StoredObject& object) {
+  auto metadata = json::parse(json::find_text(*object.json.read(), {"metadata"}));
+  CHECK(metadata.has_value());
+  json::Object document;
+  document["metadata"] = std::move(*metadata);
+  return document;
+}
+
 /// Rows of a Table, or the metadata alone.
 json::Value shown(const Resource& row, const StoredObject& object, const RenderOptions& options) {
-  json::Value document = document_of(row, object);
+  json::Value document =
+      shows_only_metadata(row, options) ? metadata_document_of(object) : document_of(row, object);
   switch (options.accepted.form) {
     case Form::table: return table_row(row, document, options);
     case Form::partial:

@@ -64,6 +64,12 @@ TEST_F(CustomKinds, a_definition_is_cached_compressed_and_served_whole) {
   const Answer packed = send({.path = definitions, .accept_encoding = "gzip"});
   EXPECT_TRUE(http::unpack_gzip(packed.text).contains(description));
   EXPECT_TRUE(get("/openapi/v3/apis/example.com/v1").text.contains(description));
+  const std::string as_table = "application/json;as=Table;v=v1;g=meta.k8s.io";
+  for (const std::string query : {"", "?includeObject=Object"}) {
+    const Answer all = send({.path = definitions + query, .accept = as_table});
+    const Answer one = send({.path = path + query, .accept = as_table});
+    EXPECT_TRUE(json::equal(all.body.at("rows"), one.body.at("rows"))) << query;
+  }
   ASSERT_EQ(remove(path).code, 200);
   ASSERT_TRUE(loop_.run_until([&] { return std::ranges::contains(watching.types(), "DELETED"); },
                               std::chrono::seconds(5)));
