@@ -50,17 +50,54 @@ bool processor_has_it() {
 #endif
 
 #ifdef TRIPOD_CRC32C_TARGET
+constexpr std::size_t stripe_bytes = 680;  // six of them nearly fill a page of 4 KiB
+
+/// [n][b]: what byte n of a state becomes after a stripe of zeros, if its value is b.
+constexpr std::array<Table, 4> make_stripe_tables() {
+  std::array<Table, 4> result{};
+  for (unsigned bit = 0; bit < 32; ++bit) {
+    std::uint32_t state = 1U << bit;
+    for (std::size_t i = 0; i < stripe_bytes; ++i) state = tables[0][state & 0xFFU] ^ (state >> 8U);
+    Table& table = result[bit / 8];
+    const unsigned value = 1U << (bit % 8);
+    for (unsigned lower = 0; lower < value; ++lower) table[value | lower] = state ^ table[lower];
+  }
+  return result;
+}
+constexpr std::array<Table, 4> stripe_tables = make_stripe_tables();
+
+std::uint32_t add_zero_stripe(std::uint32_t state) {
+  return stripe_tables[0][state & 0xFFU] ^ stripe_tables[1][(state >> 8U) & 0xFFU] ^
+         stripe_tables[2][(state >> 16U) & 0xFFU] ^ stripe_tables[3][state >> 24U];
+}
+
+__attribute__((target(TRIPOD_CRC32C_TARGET))) std::uint32_t add_word(std::uint32_t state,
+                                                                     const char* bytes) {
+  std::uint64_t word = 0;
+  std::memcpy(&word, bytes, 8);
+#if defined(__x86_64__)
+  return static_cast<std::uint32_t>(_mm_crc32_u64(state, word));
+#else
+  return __crc32cd(state, word);
+#endif
+}
+
+/// The instruction takes up to three cycles, but one can start in each. So three stripes are summed
+/// side by side. The sum is linear, which lets them be combined afterwards.
 __attribute__((target(TRIPOD_CRC32C_TARGET))) std::uint32_t add_by_instruction(std::uint32_t state,
                                                                                BytesView bytes) {
-  for (; bytes.size() >= 8; bytes.remove_prefix(8)) {
-    std::uint64_t word = 0;
-    std::memcpy(&word, bytes.data(), 8);
-#if defined(__x86_64__)
-    state = static_cast<std::uint32_t>(_mm_crc32_u64(state, word));
-#else
-    state = __crc32cd(state, word);
-#endif
+  static_assert(stripe_bytes % 8 == 0);
+  for (; bytes.size() >= 3 * stripe_bytes; bytes.remove_prefix(3 * stripe_bytes)) {
+    std::uint32_t second = 0;
+    std::uint32_t third = 0;
+    for (std::size_t at = 0; at < stripe_bytes; at += 8) {
+      state = add_word(state, bytes.data() + at);
+      second = add_word(second, bytes.data() + stripe_bytes + at);
+      third = add_word(third, bytes.data() + 2 * stripe_bytes + at);
+    }
+    state = add_zero_stripe(add_zero_stripe(state) ^ second) ^ third;
   }
+  for (; bytes.size() >= 8; bytes.remove_prefix(8)) state = add_word(state, &bytes.front());
   for (const char byte : bytes) {
 #if defined(__x86_64__)
     state = _mm_crc32_u8(state, static_cast<std::uint8_t>(byte));

@@ -30,6 +30,21 @@ TEST(Crc32c, does_not_depend_on_how_the_bytes_come) {
   }
 }
 
+TEST(Crc32c, equals_the_bitwise_definition_at_every_length) {
+  Bytes text;
+  std::uint32_t state = 0xFFFFFFFFU;
+  while (text.size() < 9000) {
+    const auto byte = static_cast<std::uint8_t>((state >> 13U) + text.size());
+    text.push_back(static_cast<char>(byte));
+    state ^= byte;
+    for (int bit = 0; bit < 8; ++bit) state = (state >> 1U) ^ ((state & 1U) * 0x82F63B78U);
+    ASSERT_EQ(sum_of(text), ~state) << text.size();
+    Crc32c unaligned(sum_of(text.substr(0, 1)));
+    unaligned.add(BytesView(text).substr(1));
+    ASSERT_EQ(unaligned.value(), ~state) << text.size();
+  }
+}
+
 TEST(Crc32c, notices_every_flipped_bit) {
   const Bytes text(100, 'x');
   for (std::size_t bit = 0; bit < 8 * text.size(); ++bit) {
