@@ -142,7 +142,10 @@ void Link::on_data(BytesView data) {
     return;
   }
   while (take(data)) continue;
-  if (!end_) partial_ = data;
+  if (end_) return;
+  partial_ = data;
+  // Between frames, an idle link must not keep room for its largest one.
+  if (partial_.empty()) Bytes().swap(partial_);
 }
 
 }  // namespace tripod::etcd::peer
