@@ -14,11 +14,18 @@
 
 #include "platform/base/check.h"
 #include "platform/sqlite/database.h"
+#include "platform/sqlite/mutex.h"
+#include "platform/sqlite/page_buffers.h"
 #include "platform/sqlite/page_checksums.h"
+#include "platform/sqlite/undo_format.h"
 #include "platform/sqlite/vfs_file.h"
 
 namespace tripod::sqlite {
 namespace {
+
+using undo_format::add_to_sum;
+using undo_format::Batch;
+using undo_format::batch_header_bytes;
 
 constexpr sqlite3_int64 wal_header_bytes = 32;
 constexpr sqlite3_int64 frame_header_bytes = 24;
@@ -27,110 +34,11 @@ constexpr std::size_t held_bytes_max = 60 * 1024;  // of frames that go out in o
 /// An undo file larger than that is cut after use.
 constexpr sqlite3_int64 undo_kept_bytes = 1024 * 1024;
 
-// --- the undo file's batches ---
-
-constexpr std::uint64_t magic = 0x316f646e75647074;  // "tpdundo1"
-constexpr std::size_t batch_header_bytes = 48;
-
-struct Batch {
-  std::uint32_t page_bytes = 0;
-  std::uint32_t place = 0;
-  std::uint32_t pages = 0;
-  std::uint64_t generation = 0;
-  std::uint64_t file_pages = 0;
-  std::uint64_t sum = 0;
-
-  sqlite3_int64 numbers_at() const { return batch_header_bytes; }
-  sqlite3_int64 content_at() const { return numbers_at() + sqlite3_int64{4} * pages; }
-  sqlite3_int64 size() const { return content_at() + sqlite3_int64{page_bytes} * pages; }
-};
-
-template <typename Integer>
-void put(char* out, Integer value) {
-  for (std::size_t i = 0; i < sizeof value; ++i) {
-    out[i] = static_cast<char>(value >> (8 * i));
-  }
-}
-
-template <typename Integer>
-Integer get(const char* in) {
-  Integer value = 0;
-  for (std::size_t i = 0; i < sizeof value; ++i) {
-    value |= static_cast<Integer>(Integer{static_cast<unsigned char>(in[i])} << (8 * i));
-  }
-  return value;
-}
-
 std::uint32_t big_endian(const char* in) {
   std::uint32_t value = 0;
   for (int i = 0; i < 4; ++i) value = value << 8U | static_cast<unsigned char>(in[i]);
   return value;
 }
-
-std::uint64_t add_to_sum(std::uint64_t sum, BytesView bytes) {
-  return std::rotl(sum, 17) * 0x9e3779b97f4a7c15ULL ^ fnv1a(bytes);
-}
-
-/// Everything of the header but the sum itself.
-std::uint64_t sum_of_header(const Batch& batch) {
-  std::array<char, 28> bytes{};
-  put(bytes.data(), batch.page_bytes);
-  put(bytes.data() + 4, batch.place);
-  put(bytes.data() + 8, batch.pages);
-  put(bytes.data() + 12, batch.generation);
-  put(bytes.data() + 20, batch.file_pages);
-  return add_to_sum(magic, {bytes.data(), bytes.size()});
-}
-
-std::array<char, batch_header_bytes> encode(const Batch& batch) {
-  std::array<char, batch_header_bytes> out{};
-  put(out.data(), magic);
-  put(out.data() + 8, batch.page_bytes);
-  put(out.data() + 12, batch.place);
-  put(out.data() + 16, batch.pages);
-  put(out.data() + 24, batch.generation);
-  put(out.data() + 32, batch.file_pages);
-  put(out.data() + 40, batch.sum);
-  return out;
-}
-
-std::optional<Batch> decode(const std::array<char, batch_header_bytes>& in) {
-  if (get<std::uint64_t>(in.data()) != magic) return std::nullopt;
-  Batch batch{.page_bytes = get<std::uint32_t>(in.data() + 8),
-              .place = get<std::uint32_t>(in.data() + 12),
-              .pages = get<std::uint32_t>(in.data() + 16),
-              .generation = get<std::uint64_t>(in.data() + 24),
-              .file_pages = get<std::uint64_t>(in.data() + 32),
-              .sum = get<std::uint64_t>(in.data() + 40)};
-  const bool sane = std::has_single_bit(batch.page_bytes) && batch.page_bytes >= 512 &&
-                    batch.page_bytes <= 65536 && batch.pages <= batch.file_pages;
-  return sane ? std::optional(batch) : std::nullopt;
-}
-
-/// SQLite's own, for it is SQLite that calls from two threads: the writer of the loop, and the
-/// checkpoint of a lane.
-class Mutex {
- public:
-  Mutex() : handle_(sqlite3_mutex_alloc(SQLITE_MUTEX_FAST)) {}
-  ~Mutex() { sqlite3_mutex_free(handle_); }
-  Mutex(const Mutex&) = delete;
-  Mutex& operator=(const Mutex&) = delete;
-  sqlite3_mutex* handle() const { return handle_; }
-
- private:
-  sqlite3_mutex* handle_;
-};
-
-class Lock {
- public:
-  explicit Lock(const Mutex& mutex) : mutex_(mutex) { sqlite3_mutex_enter(mutex_.handle()); }
-  ~Lock() { sqlite3_mutex_leave(mutex_.handle()); }
-  Lock(const Lock&) = delete;
-  Lock& operator=(const Lock&) = delete;
-
- private:
-  const Mutex& mutex_;
-};
 
 std::string with_zeros(std::string name) {
   name.append(2, '\0');
@@ -176,6 +84,14 @@ struct ScratchWal::State {
   Batch next;                           // place, generation and file_pages of the batch to come
   sqlite3_int64 undo_bytes = 0;         // up to which it is used
   std::optional<sqlite3_int64> cut_to;  // the database file, once nothing can be undone
+  /// Holds pages only while `undoable`, so settle() will write them.
+  WriteBuffer main_buffer{[this](BytesView pages, std::size_t bytes, std::int64_t offset) {
+    const int result = main_file.write(offset, pages.data(), pages.size());
+    for (std::size_t at = 0; at < pages.size(); at += bytes)
+      track_write(pages.substr(at, bytes), offset + static_cast<std::int64_t>(at), result);
+    return result;
+  }};
+  ReadBuffer wal_buffer;  // under SQLite's checkpoint lock, which keeps those frames as they are
 
   Mutex sums_mutex;
   std::size_t summed_bytes = 0;  // of a page
@@ -216,6 +132,10 @@ struct ScratchWal::State {
       return sums.get(page) == sum;
     sums.set(page, access == Access::lost ? PageChecksums::unknown : sum);
     return true;
+  }
+
+  void track_write(BytesView page, sqlite3_int64 offset, int result) {
+    track(false, page, offset, result == SQLITE_OK ? Access::written : Access::lost);
   }
 
   /// True if the page had to be written again.
@@ -324,7 +244,8 @@ struct ScratchWal::State {
     batch.page_bytes = page_bytes;
     batch.pages = static_cast<std::uint32_t>(pages.size());
     Bytes numbers(4 * pages.size(), '\0');
-    for (std::size_t i = 0; i < pages.size(); ++i) put(numbers.data() + 4 * i, pages[i]);
+    for (std::size_t i = 0; i < pages.size(); ++i)
+      undo_format::put(numbers.data() + 4 * i, pages[i]);
     batch.sum = add_to_sum(sum_of_header(batch), numbers);
     if (int result =
             undo_file.write(undo_bytes + batch.numbers_at(), numbers.data(), numbers.size());
@@ -363,6 +284,7 @@ struct ScratchWal::State {
       });
     }
     if (!undoable) return SQLITE_OK;
+    if (int result = main_buffer.flush()) return result;
     if (int result = main_file.sync()) return result;
     if (int result = forget_undo()) return result;
     if (cut_to) return main_file.truncate(*std::exchange(cut_to, std::nullopt));
@@ -384,6 +306,7 @@ struct ScratchWal::State {
     if (const Lock sums_lock(sums_mutex); summed_bytes > 0)
       main_sums.truncate(static_cast<std::size_t>(size / static_cast<sqlite3_int64>(summed_bytes)));
     if (!undoable) return file.pMethods->xTruncate(&file, size);
+    main_buffer.truncate(size);
     cut_to = size;
     return SQLITE_OK;
   }
@@ -412,7 +335,7 @@ struct ScratchWal::State {
     if (int result = undo_file.size(size)) return result;
     if (at + std::ssize(header) > size) return SQLITE_OK;
     if (int result = undo_file.read(at, header.data(), header.size())) return result;
-    auto batch = decode(header);
+    auto batch = undo_format::decode(header);
     if (!batch || at + batch->size() > size) return SQLITE_OK;
     Bytes bytes(std::size_t{4} * batch->pages, '\0');
     if (!bytes.empty()) {
@@ -440,7 +363,7 @@ struct ScratchWal::State {
       }
       const sqlite3_int64 from = at + batch.content_at() + place * batch.page_bytes;
       if (int result = undo_file.read(from, bytes.data(), bytes.size())) return result;
-      const Page page = get<Page>(number.data());
+      const Page page = undo_format::get<Page>(number.data());
       if (page == 0 || page > batch.file_pages) return SQLITE_CORRUPT;
       const sqlite3_int64 to = sqlite3_int64{page - 1} * batch.page_bytes;
       if (int result = main_file.write(to, bytes.data(), bytes.size())) return result;
@@ -496,7 +419,9 @@ namespace {
 struct alignas(8) Handle {
   sqlite3_file file;
   ScratchWal::State* state;
-  bool appends;  // to the WAL: it is the writer's, and State::held is its own
+  bool appends;            // to the WAL: it is the writer's, and State::held is its own
+  bool checkpoints;        // the database file's connection is copying pages into it
+  const Handle* database;  // for a WAL, the database file of the same connection
 };
 
 ScratchWal::State& state_of(sqlite3_file* file) {
@@ -511,12 +436,17 @@ using Access = ScratchWal::State::Access;
 BytesView view_of(const void* data, int size) {
   return {static_cast<const char*>(data), static_cast<std::size_t>(size)};
 }
+std::span<char> span_of(void* data, int size) {
+  return {static_cast<char*>(data), static_cast<std::size_t>(size)};
+}
 
 int main_write(sqlite3_file* file, const void* data, int size, sqlite3_int64 offset) {
-  if (state_of(file).is_skipped(static_cast<Page>(offset / size + 1))) return SQLITE_OK;
+  ScratchWal::State& state = state_of(file);
+  if (state.is_skipped(static_cast<Page>(offset / size + 1))) return SQLITE_OK;
+  const Lock lock(state.checkpoint_mutex);
+  if (state.undoable) return state.main_buffer.write(view_of(data, size), offset);
   const int result = below(file)->pMethods->xWrite(below(file), data, size, offset);
-  state_of(file).track(false, view_of(data, size), offset,
-                       result == SQLITE_OK ? Access::written : Access::lost);
+  state.track_write(view_of(data, size), offset, result);
   return result;
 }
 /// A write that enters a block fills it up. Else the kernel would first read what an earlier
@@ -560,12 +490,23 @@ int file_close(sqlite3_file* file) {
   if (reinterpret_cast<Handle*>(file)->appends) state_of(file).held.clear();  // never committed
   return below(file)->pMethods->xClose(below(file));
 }
-template <bool in_wal>
-int file_read(sqlite3_file* file, void* out, int size, sqlite3_int64 offset) {
-  if (int result = write_held(file)) return result;
+int main_read(sqlite3_file* file, void* out, int size, sqlite3_int64 offset) {
+  ScratchWal::State& state = state_of(file);
+  if (auto result = state.main_buffer.read(*below(file), span_of(out, size), offset))
+    return *result;
   if (int result = below(file)->pMethods->xRead(below(file), out, size, offset)) return result;
-  const bool is_whole = state_of(file).track(in_wal, view_of(out, size), offset, Access::read);
-  return is_whole ? SQLITE_OK : SQLITE_IOERR_DATA;
+  return state.track(false, view_of(out, size), offset, Access::read) ? SQLITE_OK
+                                                                      : SQLITE_IOERR_DATA;
+}
+int wal_read(sqlite3_file* file, void* out, int size, sqlite3_int64 offset) {
+  ScratchWal::State& state = state_of(file);
+  if (int result = write_held(file)) return result;
+  const int result = reinterpret_cast<Handle*>(file)->database->checkpoints
+                         ? state.wal_buffer.read(*below(file), span_of(out, size), offset)
+                         : below(file)->pMethods->xRead(below(file), out, size, offset);
+  if (result != SQLITE_OK) return result;
+  return state.track(true, view_of(out, size), offset, Access::read) ? SQLITE_OK
+                                                                     : SQLITE_IOERR_DATA;
 }
 int main_truncate(sqlite3_file* file, sqlite3_int64 size) {
   return state_of(file).truncate_main(*below(file), size);
@@ -575,12 +516,18 @@ int wal_truncate(sqlite3_file* file, sqlite3_int64 size) {
   return below(file)->pMethods->xTruncate(below(file), size);
 }
 int main_sync(sqlite3_file* file, int flags) {
+  if (const Lock lock(state_of(file).checkpoint_mutex);
+      int result = state_of(file).main_buffer.flush())
+    return result;
   return below(file)->pMethods->xSync(below(file), flags);
 }
 int wal_sync(sqlite3_file* file, int) {
   return state_of(file).before_checkpoint();
 }
-int file_size(sqlite3_file* file, sqlite3_int64* size) {
+int main_size(sqlite3_file* file, sqlite3_int64* size) {
+  return state_of(file).main_buffer.size(*below(file), *size);
+}
+int wal_size(sqlite3_file* file, sqlite3_int64* size) {
   return below(file)->pMethods->xFileSize(below(file), size);
 }
 int file_lock(sqlite3_file* file, int level) {
@@ -593,6 +540,10 @@ int file_check_reserved(sqlite3_file* file, int* reserved) {
   return below(file)->pMethods->xCheckReservedLock(below(file), reserved);
 }
 int file_control(sqlite3_file* file, int what, void* argument) {
+  if (what == SQLITE_FCNTL_CKPT_START || what == SQLITE_FCNTL_CKPT_DONE) {
+    reinterpret_cast<Handle*>(file)->checkpoints = what == SQLITE_FCNTL_CKPT_START;
+    state_of(file).wal_buffer.clear();
+  }
   return below(file)->pMethods->xFileControl(below(file), what, argument);
 }
 int file_sector_size(sqlite3_file* file) {
@@ -618,11 +569,11 @@ constexpr sqlite3_io_methods methods_of(bool wal) {
   return {
       .iVersion = 2,  // without memory mapping of the file
       .xClose = file_close,
-      .xRead = wal ? file_read<true> : file_read<false>,
+      .xRead = wal ? wal_read : main_read,
       .xWrite = wal ? wal_write : main_write,
       .xTruncate = wal ? wal_truncate : main_truncate,
       .xSync = wal ? wal_sync : main_sync,
-      .xFileSize = file_size,
+      .xFileSize = wal ? wal_size : main_size,
       .xLock = file_lock,
       .xUnlock = file_unlock,
       .xCheckReservedLock = file_check_reserved,
@@ -657,6 +608,8 @@ int vfs_open(sqlite3_vfs* vfs, const char* name, sqlite3_file* file, int flags, 
   auto* handle = reinterpret_cast<Handle*>(file);
   handle->state = &state;
   handle->appends = false;
+  handle->checkpoints = false;
+  handle->database = wal ? reinterpret_cast<Handle*>(sqlite3_database_file_object(name)) : nullptr;
   std::memset(below(file), 0, static_cast<std::size_t>(state.base->szOsFile));
   const char* real = wal ? state.scratch.c_str() : name;
   const int result = state.base->xOpen(state.base, real, below(file), flags, out_flags);

@@ -158,7 +158,7 @@ std::optional<std::string> found_after_crash(const std::string& vfs) {
 TEST(ScratchWalTest, a_crash_at_any_operation_leaves_a_commit_since_the_last_whole_checkpoint) {
   constexpr int steps = 60;
   std::size_t crashes = 0, whole = 0, partial = 0, restored = 0;
-  for (std::uint64_t seed = 1; seed <= 2; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 3; ++seed) {
     for (std::uint64_t point = 0;; ++point) {
       sim::Random random(seed * 100'000 + point);
       sim::Disk disk(std::format("scratch-{}-{}", seed, point), random);
