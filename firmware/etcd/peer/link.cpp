@@ -144,7 +144,7 @@ void Link::on_data(BytesView data) {
   while (take(data)) continue;
   if (end_) return;
   partial_ = data;
-  // Between frames, an idle link must not keep room for its largest one.
+  // The room for split frames lasts through a burst. The next whole frame frees it.
   if (partial_.empty()) Bytes().swap(partial_);
 }
 
