@@ -1,5 +1,7 @@
 #include "firmware/operations/backup/restic/restic.h"
 
+#include <algorithm>
+
 #include "firmware/operations/backup/restic/output.h"
 #include "firmware/operations/backup/targets/targets.h"
 #include "platform/async/sync.h"
@@ -34,6 +36,31 @@ Result<> check_restic_version(std::string_view printed) {
                           "Debian 13, run `apt install restic`; for older systems, download it "
                           "from https://github.com/restic/restic/releases into /usr/local/bin",
                           restic_minor_version_min, printed.empty() ? "none" : printed));
+}
+
+/// The entries by which tripod's client decides about `url` as Go does by this NO_PROXY. For Go,
+/// ".home" does not cover "home" itself, and "home:8000" covers "nas.home:8000".
+std::vector<std::string> translate_no_proxy(std::string_view variable, const https::Url& url) {
+  const std::string host = lower(url.host);
+  const std::string address = std::format("{}:{}", host, url.port);
+  std::vector<std::string> entries;
+  for (const std::string_view entry : split(variable, ',')) {
+    const std::size_t start = std::min(entry.find_first_not_of("*."), entry.size());
+    const std::string domain = lower(entry.substr(start));
+    if (entry.empty() || (start > 0 && (domain == host || domain == address))) continue;
+    entries.push_back(address.ends_with("." + domain) ? host : std::string(entry));
+  }
+  return entries;
+}
+
+/// Go reads none of its default CAs if SSL_CERT_FILE and SSL_CERT_DIR both name others. It accepts
+/// that the file is missing.
+void remove_cas_that_go_skips(const os::World& world, https::Outgoing& outgoing) {
+  const std::string folders = world.board.environment("SSL_CERT_DIR");
+  if (!outgoing.ca_files.empty() && !folders.empty() && !folders.contains("/etc/ssl/certs"))
+    outgoing.system_ca_file.clear();
+  std::erase_if(outgoing.ca_files,
+                [&](const std::string& file) { return !world.storage.exists(file); });
 }
 
 }  // namespace
@@ -128,12 +155,18 @@ Result<> Restic::use_access(const RepositoryAccess& access) {
     environment_.push_back(prefix + std::string(value));
   };
   for (const char* name : inherited_variables) set(name, context_->world.board.environment(name));
-  const https::Outgoing inherited = https::outgoing_from_environment(context_->world.board);
-  if (!access.proxy.empty() && inherited.proxy.empty()) {
+  outgoing_ = https::outgoing_from_environment(context_->world.board);
+  std::string no_proxy = join(outgoing_.no_proxy, ",");
+  if (!access.proxy.empty() && outgoing_.proxy.empty()) {
+    outgoing_.proxy = access.proxy;
+    outgoing_.plain_proxy = access.proxy;
+    no_proxy.insert(0, access.no_proxy);
     set("HTTP_PROXY", access.proxy);
     set("HTTPS_PROXY", access.proxy);
-    set("NO_PROXY", access.no_proxy + join(inherited.no_proxy, ","));
+    set("NO_PROXY", no_proxy);
   }
+  if (const auto url = https::parse_web_url(place.url))
+    outgoing_.no_proxy = translate_no_proxy(no_proxy, *url);
   // A variable ends at a zero byte. Release 0.3.0 has made repositories with such a part.
   may_create_ = node::check_new_restic_passphrase(access.passphrase);
   if (access.passphrase.starts_with('\0')) return may_create_;
@@ -167,7 +200,9 @@ Result<> Restic::use_access(const RepositoryAccess& access) {
     // Go reads the public CAs in /etc/ssl/certs beside this file.
     authority_file_ = TRY(boards::make_memory_file(access.further_ca_pem));
     set("SSL_CERT_FILE", boards::path_of_open_file(authority_file_));
+    outgoing_.ca_files = {boards::path_of_open_file(authority_file_)};
   }
+  remove_cas_that_go_skips(context_->world, outgoing_);
   // Each connection has a pack of 16 MiB in memory.
   if (place.kind == s3 || place.kind == rest)
     flags_.emplace_back(place.kind == s3 ? "--option=s3.connections=2"

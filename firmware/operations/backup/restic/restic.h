@@ -4,6 +4,7 @@
 #include "firmware/node/config/config.h"
 #include "firmware/operations/context.h"
 #include "platform/boards/system/files.h"
+#include "platform/https/outgoing.h"
 
 namespace tripod::operations {
 
@@ -48,6 +49,10 @@ class Restic {
   static Task<Result<Restic>> open_on_board(Context* context, RepositoryAccess access,
                                             const node::Config* config);
 
+  /// The proxy and the CAs that restic uses, for tripod's own requests to the repository. It lacks
+  /// the CAs that restic finds only in a folder.
+  const https::Outgoing& outgoing() const { return outgoing_; }
+
   /// Makes the repository, unless only a part of the passphrase would protect it.
   Task<Result<>> create() const;
 
@@ -76,6 +81,7 @@ class Restic {
   std::vector<std::string> flags_;
   std::vector<std::string> environment_;  // with the secrets, which `ps` would show in flags
   std::string cache_flag_ = "--no-cache";
+  https::Outgoing outgoing_;
   Result<> may_create_;
   boards::Descriptor authority_file_;
 };

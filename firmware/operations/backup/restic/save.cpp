@@ -188,9 +188,7 @@ Task<Result<>> verify_packs(RepositoryJob* job, Result<std::vector<std::string>>
                             std::int64_t parts) {
   if (!packs) co_return std::unexpected(packs.error());
   co_return co_await verify_repository(
-      {job->context, &job->restic, job->access, job->settings.outgoing, job->lease,
-       std::move(*packs), parts},
-      &job->index);
+      {job->context, &job->restic, job->access, job->lease, std::move(*packs), parts}, &job->index);
 }
 
 /// The claims that the backup lacks, each with the reason.

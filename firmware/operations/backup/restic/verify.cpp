@@ -33,7 +33,7 @@ class PackDigest final : public Sink {
 /// reach a server that tripod's client does not.
 Task<std::vector<std::string>> read_packs_directly(const Verification* job,
                                                    std::vector<std::string> packs) {
-  const auto reader = co_await PackReader::open(job->context, job->access, job->outgoing);
+  const auto reader = co_await PackReader::open(job->context, job->access, job->restic->outgoing());
   if (!reader) co_return packs;
   std::vector<std::string> intact;
   for (std::size_t i = 0; i < packs.size(); ++i) {

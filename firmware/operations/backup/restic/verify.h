@@ -14,7 +14,6 @@ struct Verification {
   Context* context;
   const Restic* restic;
   RepositoryAccess access;
-  https::Outgoing outgoing;
   BackupLease* lease;
   std::vector<std::string> packs;  // from list_packs(), after the last write
   std::int64_t parts;

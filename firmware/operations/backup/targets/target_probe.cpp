@@ -155,6 +155,7 @@ class TargetProbe {
     const auto server = CO_TRY(co_await reach(url, access.authority_pem, "s3-ca-file"));
     co_await server->close();
     if (!target_.is_restic) co_return co_await open_store(&context_, settings_.target, access, "");
+    access.outgoing = restic_->outgoing();
     co_return co_await open_repository_store(&context_, target_, std::move(access));
   }
 
@@ -177,7 +178,8 @@ class TargetProbe {
   Task<Result<std::unique_ptr<Connection>>> reach(https::Url url, std::string authority_pem,
                                                   std::string ca_key) {
     const os::World& world = context_.world;
-    const https::Outgoing outgoing = profile_.with_ca_content(settings_.outgoing);
+    const https::Outgoing outgoing =
+        restic_ ? restic_->outgoing() : profile_.with_ca_content(settings_.outgoing);
     https::ClientContext tls;
     if (url.tls)
       tls = CO_TRY(explain(
