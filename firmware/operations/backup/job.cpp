@@ -158,7 +158,9 @@ Task<Result<protocol::BackupRecord>> store_backup(const BackupJob* job, BackupSt
                               .missing = summary.brief_missing(),
                               .warning = *warning,
                               .claims = summary.claims_in(backup.name)};
-  if (const Result<> pruned = co_await prune(store, backup, summary, settings.retention); !pruned) {
+  Result<> pruned = co_await job->lease->confirm();
+  if (pruned) pruned = co_await prune(store, backup, summary, settings.retention);
+  if (!pruned) {
     made.warning += std::format("{}old ones were not removed: {}", warning->empty() ? "" : "; ",
                                 pruned.error().message);
   }

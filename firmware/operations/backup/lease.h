@@ -14,9 +14,13 @@ class BackupLease {
   Task<Result<>> acquire();
   /// To be called often. Fails only if another board has taken over.
   Task<Result<>> renew_when_due();
+  /// The same outcome, but it always asks the cluster. To be called before data are deleted.
+  Task<Result<>> confirm();
   Task<void> release();
 
  private:
+  /// Fails with `conflict` while another board holds it.
+  Task<Result<json::Value>> read();
   Task<Result<>> write(std::string holder);
 
   Session session_;

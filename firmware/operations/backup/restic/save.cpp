@@ -313,6 +313,7 @@ Task<Result<bool>> forget_surplus(const RepositoryJob* job, const RepositorySnap
   ids.resize(std::min(ids.size(), forgotten_snapshots_max));
   std::vector<std::string> arguments = ids;
   arguments.insert(arguments.begin(), "forget");
+  CO_TRY(co_await job->lease->confirm());
   CO_TRY(co_await job->restic.run("removing old backups", std::move(arguments)));
   // restic 0.18.0 succeeds where it may not delete. With --prune, it would delete their data then.
   const RepositorySnapshots left = CO_TRY(co_await list_snapshots(&job->restic, nullptr));
@@ -327,6 +328,7 @@ Task<Result<std::string>> apply_retention(RepositoryJob* job,
                                           const RepositorySnapshots* snapshots) {
   const Result<bool> forgotten = co_await forget_surplus(job, snapshots);
   if (!forgotten || !*forgotten) co_return forgotten ? "" : forgotten.error().message;
+  if (const Result<> held = co_await job->lease->confirm(); !held) co_return held.error().message;
   const Result<> pruned =
       co_await job->restic.run("removing unused data", {"prune", "--max-repack-size=2G"});
   // It has moved data of the new backup into new packs.

@@ -31,15 +31,17 @@ class PackDigest final : public Sink {
 /// The id of a pack is the SHA-256 of its file, so the comparison needs no key. Returns the packs
 /// that were not seen to be intact. restic decides about those, because it repeats requests and may
 /// reach a server that tripod's client does not.
-Task<std::vector<std::string>> read_packs_directly(const Verification* job,
-                                                   std::vector<std::string> packs) {
+Task<Result<std::vector<std::string>>> read_packs_directly(const Verification* job,
+                                                           std::vector<std::string> packs) {
   const auto reader = co_await PackReader::open(job->context, job->access, job->restic->outgoing());
   if (!reader) co_return packs;
   std::vector<std::string> intact;
+  Result<> held;
   for (std::size_t i = 0; i < packs.size(); ++i) {
     job->context->progress(std::format("reading back pack {} of {}", i + 1, packs.size()));
     // No timer runs while a folder is read.
-    std::ignore = co_await job->lease->renew_when_due();
+    held = co_await job->lease->renew_when_due();
+    if (!held) break;
     PackDigest found;
     const Result<> read = co_await async::with_timeout(
         job->context->world.clock, direct_read_timeout, (*reader)->read(packs[i], &found));
@@ -50,6 +52,7 @@ Task<std::vector<std::string>> read_packs_directly(const Verification* job,
     if (to_hex(found.hash.finish()) == packs[i]) intact.push_back(packs[i]);
   }
   co_await (*reader)->close();
+  CO_TRY(held);
   std::vector<std::string> rest;
   std::ranges::set_difference(packs, intact, std::back_inserter(rest));
   co_return rest;
@@ -76,11 +79,12 @@ Task<void> read_packs(const Context* context, const Restic* restic, PackReading*
   }
 }
 
-Task<Result<>> remove_if_unused(const Restic* restic, std::string id) {
+Task<Result<>> remove_if_unused(const Verification* job, std::string id) {
+  CO_TRY(co_await job->lease->confirm());
   // An upload that was interrupted may have left a part of a pack, which nothing uses.
   const Result<> pruned =
-      co_await restic->run("removing unused data", {"prune", "--max-repack-size=0"});
-  if (pruned && !std::ranges::contains(CO_TRY(co_await list_packs(restic)), id))
+      co_await job->restic->run("removing unused data", {"prune", "--max-repack-size=0"});
+  if (pruned && !std::ranges::contains(CO_TRY(co_await list_packs(job->restic)), id))
     co_return Result<>{};
   co_return fail(ErrorCode::corrupt, std::format("the pack {} differs from what was sent", id));
 }
@@ -111,7 +115,7 @@ Task<Result<>> verify_repository(Verification job, RepositoryIndex* index) {
   job.context->progress("checking the repository");
   CO_TRY(co_await job.restic->run("checking the repository", std::move(check)));
   PackReading reading;
-  if (!reads_all) reading.packs = co_await read_packs_directly(&job, std::move(fresh));
+  if (!reads_all) reading.packs = CO_TRY(co_await read_packs_directly(&job, std::move(fresh)));
   async::ChildScope readers(co_await async::current_scope());
   for (int i = 0; i < pack_readers; ++i)
     readers.spawn(read_packs(job.context, job.restic, &reading));
@@ -119,7 +123,7 @@ Task<Result<>> verify_repository(Verification job, RepositoryIndex* index) {
   CO_TRY(reading.outcome);
   if (readers.cancelled()) co_return fail(ErrorCode::cancelled, "interrupted");
   CHECK(reading.begun == reading.packs.size());
-  for (const std::string& id : reading.differing) CO_TRY(co_await remove_if_unused(job.restic, id));
+  for (const std::string& id : reading.differing) CO_TRY(co_await remove_if_unused(&job, id));
   index->verified_packs = std::move(job.packs);
   ++index->checks;
   co_return Result<>{};

@@ -21,7 +21,7 @@ struct Verification {
 
 /// Reads each of `packs` that `index` does not have as verified, the repository's index and trees,
 /// and the next of `parts` parts of all data, unless that is 0. Then `index` says so. Fails with
-/// `corrupt` if it finds damage.
+/// `corrupt` if it finds damage, and with `conflict` if it sees that another board has the Lease.
 Task<Result<>> verify_repository(Verification job, RepositoryIndex* index);
 
 }  // namespace tripod::operations
