@@ -16,7 +16,7 @@ STORE = rest_mock.Store()
 STATE = "/tripod-cluster.backup"
 # With two claims. `backup` runs for each and for the state, and `dump` reads the last state and the new one.
 USUAL = Counter(dump=2, backup=3, snapshots=1, list=1, check=1)
-RETENTION = Counter(forget=1, snapshots=1, prune=1, list=1, check=1)
+RETENTION = Counter(forget=1, prune=1, list=1, check=1)
 
 
 def serve(t):

@@ -316,10 +316,9 @@ Task<Result<bool>> forget_surplus(const RepositoryJob* job, const RepositorySnap
   CO_TRY(co_await job->lease->confirm());
   CO_TRY(co_await job->restic.run("removing old backups", std::move(arguments)));
   // restic 0.18.0 succeeds where it may not delete. With --prune, it would delete their data then.
-  const RepositorySnapshots left = CO_TRY(co_await list_snapshots(&job->restic, nullptr));
-  if (std::ranges::none_of(left,
-                           [&](const auto& each) { return std::ranges::contains(ids, each.id); }))
-    co_return true;
+  const bool are_gone =
+      CO_TRY(co_await are_snapshots_gone(job->context, &job->restic, job->access, std::move(ids)));
+  if (are_gone) co_return true;
   co_return fail(ErrorCode::denied, "the server does not let restic delete");
 }
 

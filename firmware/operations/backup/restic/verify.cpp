@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "firmware/operations/backup/restic/repository_backup.h"
 #include "firmware/operations/backup/targets/repository_files.h"
 #include "platform/async/child_scope.h"
 #include "platform/base/check.h"
@@ -17,9 +18,9 @@ constexpr std::size_t packs_per_start = 4;
 /// Each start derives a key for half a second, on one core. A reader holds that key's memory and
 /// one pack, but no index, so two fit into the least [backup] restic-memory-mib.
 constexpr int pack_readers = 2;
-constexpr Duration direct_read_timeout = std::chrono::minutes(5);  // for one pack
+constexpr Duration direct_read_timeout = std::chrono::minutes(5);
 
-class PackDigest final : public Sink {
+class FileDigest final : public Sink {
  public:
   Task<Result<>> write(Bytes bytes) override {
     hash.update(bytes);
@@ -33,7 +34,8 @@ class PackDigest final : public Sink {
 /// reach a server that tripod's client does not.
 Task<Result<std::vector<std::string>>> read_packs_directly(const Verification* job,
                                                            std::vector<std::string> packs) {
-  const auto reader = co_await PackReader::open(job->context, job->access, job->restic->outgoing());
+  const auto reader =
+      co_await RepositoryReader::open(job->context, job->access, job->restic->outgoing());
   if (!reader) co_return packs;
   std::vector<std::string> intact;
   Result<> held;
@@ -42,9 +44,10 @@ Task<Result<std::vector<std::string>>> read_packs_directly(const Verification* j
     // No timer runs while a folder is read.
     held = co_await job->lease->renew_when_due();
     if (!held) break;
-    PackDigest found;
-    const Result<> read = co_await async::with_timeout(
-        job->context->world.clock, direct_read_timeout, (*reader)->read(packs[i], &found));
+    FileDigest found;
+    const Result<> read =
+        co_await async::with_timeout(job->context->world.clock, direct_read_timeout,
+                                     (*reader)->read((*reader)->pack_path(packs[i]), &found));
     if (!read) {
       job->context->progress(printable(read.error().message) + "; restic reads the other packs");
       break;
@@ -89,6 +92,17 @@ Task<Result<>> remove_if_unused(const Verification* job, std::string id) {
   co_return fail(ErrorCode::corrupt, std::format("the pack {} differs from what was sent", id));
 }
 
+Task<Result<bool>> lacks_snapshot_files(RepositoryReader* reader, std::vector<std::string> ids) {
+  FileDigest unused;
+  for (const std::string& id : ids) {
+    const Result<> read = co_await reader->read("snapshots/" + id, &unused);
+    if (read || read.error() != ErrorCode::not_found) co_return false;
+  }
+  // A server that hides the repository from this client gives the same answers.
+  CO_TRY(co_await reader->read("config", &unused));
+  co_return true;
+}
+
 }  // namespace
 
 Task<Result<std::vector<std::string>>> list_packs(const Restic* restic) {
@@ -99,6 +113,20 @@ Task<Result<std::vector<std::string>>> list_packs(const Restic* restic) {
   }
   std::ranges::sort(packs);
   co_return packs;
+}
+
+Task<Result<bool>> are_snapshots_gone(Context* context, const Restic* restic,
+                                      RepositoryAccess access, std::vector<std::string> ids) {
+  if (const auto reader =
+          co_await RepositoryReader::open(context, std::move(access), restic->outgoing())) {
+    const Result<bool> lacks = co_await async::with_timeout(
+        context->world.clock, direct_read_timeout, lacks_snapshot_files(reader->get(), ids));
+    co_await (*reader)->close();
+    if (lacks.value_or(false)) co_return true;
+  }
+  const RepositorySnapshots left = CO_TRY(co_await list_snapshots(restic, nullptr));
+  co_return std::ranges::none_of(
+      left, [&](const auto& each) { return std::ranges::contains(ids, each.id); });
 }
 
 Task<Result<>> verify_repository(Verification job, RepositoryIndex* index) {

@@ -10,6 +10,11 @@ namespace tripod::operations {
 /// Their ids, sorted.
 Task<Result<std::vector<std::string>>> list_packs(const Restic* restic);
 
+/// Whether the repository has none of these snapshots. It starts restic only if tripod's own client
+/// does not see that.
+Task<Result<bool>> are_snapshots_gone(Context* context, const Restic* restic,
+                                      RepositoryAccess access, std::vector<std::string> ids);
+
 struct Verification {
   Context* context;
   const Restic* restic;

@@ -7,12 +7,15 @@
 namespace tripod::operations {
 namespace {
 
-class StorePackReader final : public PackReader {
+class StoreRepositoryReader final : public RepositoryReader {
  public:
-  explicit StorePackReader(std::unique_ptr<BackupStore> store) : store_(std::move(store)) {}
+  explicit StoreRepositoryReader(std::unique_ptr<BackupStore> store) : store_(std::move(store)) {}
 
-  Task<Result<>> read(std::string id, Sink* sink) override {
-    return store_->read(std::format("data/{:.2}/{}", id, id), sink);
+  Task<Result<>> read(std::string path, Sink* sink) override {
+    return store_->read(std::move(path), sink);
+  }
+  std::string pack_path(std::string_view id) const override {
+    return std::format("data/{:.2}/{}", id, id);
   }
   Task<void> close() override { return store_->close(); }
 
@@ -20,25 +23,29 @@ class StorePackReader final : public PackReader {
   std::unique_ptr<BackupStore> store_;
 };
 
-class RestPackReader final : public PackReader {
+class RestRepositoryReader final : public RepositoryReader {
  public:
-  RestPackReader(os::World world, http::NetworkOptions route, std::string repository,
-                 http::Headers headers)
+  RestRepositoryReader(os::World world, http::NetworkOptions route, std::string repository,
+                       http::Headers headers)
       : server_(world, std::move(route)),
         repository_(std::move(repository)),
         headers_(std::move(headers)) {}
 
-  Task<Result<>> read(std::string id, Sink* sink) override {
+  Task<Result<>> read(std::string path, Sink* sink) override {
     const auto call = CO_TRY(co_await server_.open(
-        {.method = "GET", .path = rest_pack_path(repository_, id), .headers = headers_}, Bytes()));
+        {.method = "GET", .path = rest_file_path(repository_, path), .headers = headers_},
+        Bytes()));
     const int status = CO_TRY(co_await call->head()).status;
-    if (status != 200) co_return refuse("the server answers with the status {}", status);
+    if (status != 200)
+      co_return fail(status == 404 ? ErrorCode::not_found : ErrorCode::io,
+                     std::format("the server answers with the status {}", status));
     while (true) {
       auto piece = CO_TRY(co_await call->read());
       if (!piece) co_return Result<>{};
       CO_TRY(co_await sink->write(std::move(*piece)));
     }
   }
+  std::string pack_path(std::string_view id) const override { return std::format("data/{}", id); }
   Task<void> close() override { return server_.close(); }
 
  private:
@@ -62,8 +69,8 @@ Task<Result<std::unique_ptr<BackupStore>>> open_repository_store(Context* contex
   co_return co_await open_store(context, std::move(address), std::move(access), "");
 }
 
-std::string rest_pack_path(std::string_view repository, std::string_view id) {
-  return std::format("{}{}data/{}", repository, repository.ends_with('/') ? "" : "/", id);
+std::string rest_file_path(std::string_view repository, std::string_view path) {
+  return std::format("{}{}{}", repository, repository.ends_with('/') ? "" : "/", path);
 }
 
 Result<std::string> rest_authorization(std::string_view credentials) {
@@ -71,14 +78,14 @@ Result<std::string> rest_authorization(std::string_view credentials) {
   return "Basic " + to_base64(login.user + ":" + login.password);
 }
 
-Task<Result<std::unique_ptr<PackReader>>> PackReader::open(Context* context,
-                                                           RepositoryAccess access,
-                                                           https::Outgoing outgoing) {
+Task<Result<std::unique_ptr<RepositoryReader>>> RepositoryReader::open(Context* context,
+                                                                       RepositoryAccess access,
+                                                                       https::Outgoing outgoing) {
   const node::BackupTarget target = CO_TRY(node::parse_backup_target(access.target));
   if (target.kind != node::BackupTarget::Kind::rest) {
     auto store = CO_TRY(co_await open_repository_store(
         context, target, {"", access.region, access.credentials, access.authority_pem, outgoing}));
-    co_return std::make_unique<StorePackReader>(std::move(store));
+    co_return std::make_unique<StoreRepositoryReader>(std::move(store));
   }
   const os::World& world = context->world;
   const https::Url url = CO_TRY(https::parse_web_url(target.url));
@@ -89,7 +96,8 @@ Task<Result<std::unique_ptr<PackReader>>> PackReader::open(Context* context,
   http::Headers headers;
   if (!access.credentials.empty())
     headers.add("authorization", CO_TRY(rest_authorization(access.credentials)));
-  co_return std::make_unique<RestPackReader>(world, std::move(route), url.path, std::move(headers));
+  co_return std::make_unique<RestRepositoryReader>(world, std::move(route), url.path,
+                                                   std::move(headers));
 }
 
 }  // namespace tripod::operations

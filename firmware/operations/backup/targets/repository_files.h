@@ -12,18 +12,21 @@ Task<Result<std::unique_ptr<BackupStore>>> open_repository_store(Context* contex
                                                                  node::BackupTarget target,
                                                                  S3Access access);
 /// `repository` is the path of its URL.
-std::string rest_pack_path(std::string_view repository, std::string_view id);
+std::string rest_file_path(std::string_view repository, std::string_view path);
 /// The value of that header, from the text of a rest-credentials-file.
 Result<std::string> rest_authorization(std::string_view credentials);
 
-class PackReader {
+class RepositoryReader {
  public:
   /// Restic::open() must have mounted a share.
-  static Task<Result<std::unique_ptr<PackReader>>> open(Context* context, RepositoryAccess access,
-                                                        https::Outgoing outgoing);
-  virtual ~PackReader() = default;
-  /// For a folder or a share, it blocks the loop thread.
-  virtual Task<Result<>> read(std::string id, Sink* sink) = 0;
+  static Task<Result<std::unique_ptr<RepositoryReader>>> open(Context* context,
+                                                              RepositoryAccess access,
+                                                              https::Outgoing outgoing);
+  virtual ~RepositoryReader() = default;
+  /// `path` is relative to the repository. Fails with `not_found` if there is no such file. For a
+  /// folder or a share, it blocks the loop thread.
+  virtual Task<Result<>> read(std::string path, Sink* sink) = 0;
+  virtual std::string pack_path(std::string_view id) const = 0;
   /// To be awaited before it dies.
   virtual Task<void> close() = 0;
 };

@@ -68,7 +68,7 @@ class RestProbeFile final : public ProbeFile {
       : server_(server), repository_(std::move(repository)), headers_(std::move(headers)) {}
 
   Task<Result<>> write(Bytes content) override {
-    path_ = rest_pack_path(repository_, to_hex(sha256(content)));
+    path_ = rest_file_path(repository_, "data/" + to_hex(sha256(content)));
     CO_TRY(co_await send("POST", std::move(content)));
     co_return Result<>{};
   }
