@@ -196,13 +196,13 @@ def test_packs_are_read_back_over_tls_without_restic(t):
     for make_command, folder, kind, more in ((rclone, "rclone", "s3", "s3-credentials-file = /key"), (rest_server, "rest", "rest", "")):
         store.write_to(t.folder / folder)
         job = machine.backup_job(f"target = restic:{kind}:https://{address}:{PORT}/bucket/lab\npassphrase-file = /words\nvolumes = false\n"
-                                 f"{kind}-ca-file = /ca\n{more}")
+                                 f"{kind}-ca-file = /ca\nretention = 1\nrestic-keep-daily = 0\nrestic-keep-weekly = 0\nrestic-keep-monthly = 0\n{more}")
         job[1:1] = ["--mount", "--mount-proc"]
         with running(t, [*make_command(t, address), f"--cert={certificate}", f"--key={key}"]):
-            claim_folders.take_starts(lab)
             for _ in range(2):
                 done = run(job, env={"PATH": "/bin"}, timeout=200)
-        assert "reading back pack 2" in done.err and not claim_folders.take_starts(lab)["cat"], done
+                starts = claim_folders.take_starts(lab)
+        assert "reading back pack 2" in done.err and (starts["cat"], starts["snapshots"], starts["prune"]) == (0, 1, 1), (done, starts)
 
 
 def try_target(t, target, *settings, fault=None):

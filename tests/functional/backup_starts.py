@@ -1,8 +1,11 @@
 """How often a backup starts restic, which derives its key each time, and when it needs further starts. The tests build on each other."""
 
+import json
 import os
 import subprocess
+import time
 from collections import Counter
+from unittest import mock
 
 import claim_folders
 import drills
@@ -108,6 +111,45 @@ def test_an_append_only_server_is_not_pruned(t):
     assert "old ones were not removed" in said and starts == USUAL + Counter(forget=1, snapshots=1), (said, starts)
 
 
+def test_a_server_that_hides_its_files_does_not_pass_for_one_that_deletes(t):
+    lab = serve(t)
+    STORE.modes = {"append-only", "hides"}
+    said, starts = back_up(lab, retention=1)
+    assert "old ones were not removed" in said and not starts["prune"], (said, starts)
+
+
+def give_lease(lab, holder):
+    spec = {"holderIdentity": holder, "renewTime": time.strftime("%Y-%m-%dT%H:%M:%S.000000Z", time.gmtime())}
+    lab.kubectl("-n", "kube-system", "patch", "lease", "tripod-backup", "-p", json.dumps({"spec": spec}))
+
+
+def lose_lease(t, at_method, at_folder, **settings):
+    """Another board takes the Lease during the first such request of a backup. Afterwards, the repository is as before."""
+    lab, pending = serve(t), ["board-2"]
+
+    def take(method, path):
+        if method == at_method and path.startswith(at_folder) and pending:
+            give_lease(lab, pending.pop())
+    t.cleanups.callback(give_lease, lab, "")
+    with mock.patch.multiple(STORE, on_request=take, files=dict(STORE.files)):
+        said, starts = back_up(lab, retention=1, **settings)
+    assert "board-2 is making a backup" in said, (said, starts)
+    return starts
+
+
+def test_nothing_is_forgotten_without_the_lease(t):
+    assert lose_lease(t, "POST", "/lab/snapshots/") == USUAL
+
+
+def test_nothing_is_pruned_without_the_lease(t):
+    assert lose_lease(t, "DELETE", "/lab/snapshots/") == USUAL + Counter(forget=1)
+
+
+def test_a_partial_pack_is_not_pruned_without_the_lease(t):
+    with mock.patch.dict(STORE.files, {f"/lab/data/{'0' * 64}": b"a part"}):
+        assert not lose_lease(t, "POST", "/lab/snapshots/", check=False)["prune"]
+
+
 def test_retention_removes_a_stale_lock_and_checks_again(t):
     lab = serve(t)
     # A lock is stale at once if its process is gone and its host name is that of the board's jobs.
@@ -136,3 +178,5 @@ def test_packs_in_a_folder_need_no_start_either(t):
     for _ in range(2):
         said, starts = back_up(lab, target="restic:/srv", rest_credentials_file=None, volumes="false")
     assert "reading back pack 2 of 2" in said and starts == USUAL - Counter(backup=2), (said, starts)
+    said, starts = back_up(lab, target="restic:/srv", rest_credentials_file=None, volumes="false", retention=1)
+    assert starts == USUAL - Counter(backup=2) + RETENTION, (said, starts)

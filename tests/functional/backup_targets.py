@@ -3,6 +3,7 @@
 import json
 import re
 import time
+from unittest import mock
 
 import drills
 import s3_mock
@@ -88,6 +89,14 @@ def test_the_holder_of_the_lease_makes_the_backup(t):
     assert "board-2 is making a backup" in back_up(lab, store).out and not store.objects
     hold(600)
     assert back_up(lab, store).code == 0 and len(store.objects) == 1
+
+    def lose_lease(key, content):
+        hold(0)
+        return s3_mock.Store.keep(store, key, content)
+    with mock.patch.object(store, "keep", lose_lease):
+        done = back_up(lab, store, retention=1)
+    hold(600)
+    assert "old ones were not removed: board-2 is making a backup" in done.err and len(store.objects) == 2, done
     _, endpoint, _, key = target_of(t)
     lab.tripod("config", "set", "backup.target=s3://bucket/new", f"backup.{endpoint[2:]}", f"backup.s3-credentials-file=@{key}")
     listed = lab.until("a scheduled backup", lambda: lab.tripod("backup", "list", "-o", "json").json()["backups"])
