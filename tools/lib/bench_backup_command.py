@@ -1,5 +1,6 @@
 """A board's backup of a local-path claim, beside restic run by hand on the same files. Both go to rclone's REST server on this machine.
-The ratios are to restic by hand with `check` and `forget --prune`. Needs root and conda-forge, and four times the size on the disk."""
+The ratios are to restic by hand with `check` and `forget --prune`. In the first rounds all backups stay, and in each later one the oldest
+expires. Needs root and conda-forge, and four times the size on the disk."""
 
 import argparse
 import concurrent.futures
@@ -35,6 +36,7 @@ class Sample(NamedTuple):
     seconds: float
     sent_bytes: int
     memory_bytes: int
+    has_forgotten: bool
 
 
 def restic_memory_bytes() -> int:
@@ -64,7 +66,8 @@ def measure(repository: Path, work: Callable[[], object]) -> Sample:
         while not seconds.done():
             memory = max(memory, restic_memory_bytes())
             time.sleep(0.1)
-    return Sample(seconds.result(), sum(size for path, size in files().items() if path not in before), memory)
+    return Sample(seconds.result(), sum(size for path, size in files().items() if path not in before), memory,
+                  any(path.parent.name == "snapshots" and not path.exists() for path in before))
 
 
 @contextlib.contextmanager
@@ -106,17 +109,18 @@ def compare(folder: Path, empty_repository: Path, count: int, preset: str, optio
             file.write_bytes(os.urandom(size))
         passphrase.write_text(PASSPHRASE)
         server = f"rest:http://{lab.subnet}.1:{PORT}"
+        keep = 1 + options.rounds
 
         def restic(repository: int, *words: object) -> None:
             run([peer("restic"), "-r", f"{server}/{repository}", "-p", passphrase, "--cache-dir", folder / "own-cache", *words], timeout=3000)
 
         def with_upkeep() -> None:
-            for words in (("backup", data), ("check", "--read-data-subset=1/30"), ("forget", f"--keep-last={options.keep}", "--prune")):
+            for words in (("backup", data), ("check", "--read-data-subset=1/30"), ("forget", f"--keep-last={keep}", "--prune")):
                 restic(1, *words)
 
         def first_scheduled() -> None:
             lab.tripod("config", "set", f"backup.target=restic:{server}/2", f"backup.passphrase-file=@{passphrase}",
-                       f"backup.retention={options.keep}")
+                       f"backup.retention={keep}", *(f"backup.restic-keep-{period}=0" for period in ("daily", "weekly", "monthly")))
             lab.until("the first backup", lambda: lab.status()["lastBackup"])
         lab.timeout = 3000
         for repository in range(len(SIDES)):
@@ -124,25 +128,28 @@ def compare(folder: Path, empty_repository: Path, count: int, preset: str, optio
         sides = [lambda: restic(0, "backup", data), with_upkeep, lambda: lab.tripod("backup", "--now")]
         first = [measure(folder / f"served/{n}", work) for n, work in enumerate([*sides[:2], first_scheduled])]
         rounds = []
-        for _ in range(options.rounds):
+        for expires in [False] * options.rounds + [True] * options.rounds:
             for file in random.sample(files, count // 100):
                 file.write_bytes(os.urandom(size))
             os.sync()
             rounds.append([measure(folder / f"served/{n}", work) for n, work in enumerate(sides)])
-        by_hand = statistics.median(each[1].seconds for each in rounds)
+            if any(each.has_forgotten != expires for each in rounds[-1][1:]):
+                raise SystemExit(f"tools/bench: expected that {'a' if expires else 'no'} backup expires in round {len(rounds)}")
+        cases = rounds[:options.rounds], rounds[options.rounds:]
+        medians = [[statistics.median(each.seconds for each in samples) for samples in zip(*case)] for case in cases]
         names = (*SIDES[:2], f"{SIDES[2]}, {preset}") if options.against else SIDES
-        for side, whole, samples in zip(names, first, zip(*rounds)):
-            seconds, sent, _ = (statistics.median(values) for values in zip(*samples))
-            yield (f"| {count:,} | {side} | {100 * sent / (count * size):.2f} % | {seconds:.1f} s | {seconds / by_hand:.2f} | "
-                   f"{max(each.memory_bytes for each in (whole, *samples)) >> 20} MiB |")
+        for side, name in enumerate(names):
+            sent = statistics.median(each[side].sent_bytes for each in cases[0])
+            times = " | ".join(f"{seconds[side]:.1f} s | {seconds[side] / seconds[1]:.2f}" for seconds in medians)
+            memory = max(each[side].memory_bytes for each in (first, *rounds))
+            yield f"| {count:,} | {name} | {100 * sent / (count * size):.2f} % | {times} | {memory >> 20} MiB |"
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="tools/bench backup", description=__doc__)
     parser.add_argument("--mib", type=int, default=2048, help="the size of the claim")
     parser.add_argument("--files", type=int, default=10_000, help="their number; a second run has ten times as many")
-    parser.add_argument("--rounds", type=int, default=3, help="in each, 1 %% of the files get new content")
-    parser.add_argument("--keep", type=int, default=7, help="how many backups stay; restic prunes only in rounds that exceed it")
+    parser.add_argument("--rounds", type=int, default=3, help="for each of the two cases; in a round, 1 %% of the files get new content")
     parser.add_argument("--preset", default="release", help="the build to measure, build/PRESET/firmware/tripod")
     parser.add_argument("--against", metavar="PRESET", help="another build, which is measured first, with its own runs by hand")
     parser.add_argument("--write", action="store_true", help=bench_page.HELP)
@@ -151,7 +158,7 @@ def main() -> None:
     for preset in presets:
         if not tripod_cluster.program("tripod", preset).exists():
             parser.error(f"there is no build/{preset}/firmware/tripod")
-    lines = ["| files | | sent | time | ratio | peak memory |", "|---|---|---|---|---|---|"]
+    lines = ["| files | | sent | no backup expires | ratio | one expires | ratio | peak memory |", "|---|---|---|---|---|---|---|---|"]
     with tempfile.TemporaryDirectory(prefix="tripod-bench-backup-") as empty:
         # restic chooses the cost of a new key by a short measurement. So all sides get the same key.
         run([peer("restic"), "--no-cache", "-r", empty, "init"], env={"RESTIC_PASSWORD": PASSPHRASE})
@@ -160,7 +167,8 @@ def main() -> None:
                 lines += compare(Path(folder), Path(empty), count, preset, options)
     print(*lines, sep="\n")
     if options.write:
-        bench_page.write("backup", "\n".join(lines), f"{options.mib:,} MiB of random data; medians of {options.rounds} rounds")
+        bench_page.write("backup", "\n".join(lines),
+                         f"{options.mib:,} MiB of random data; {1 + options.rounds} backups are kept; medians of {options.rounds} rounds")
 
 
 if __name__ == "__main__":
