@@ -325,7 +325,6 @@ Result<CheckpointCounts> Database::checkpoint(Checkpoint mode) {
   if (scratch_) scratch_->checkpoint_begins();
   int result = sqlite3_wal_checkpoint_v2(handle_, "main", wanted, &counts.wal_pages,
                                          &counts.checkpointed_pages);
-  if (scratch_) scratch_->checkpoint_ends();
   if (result != SQLITE_OK) return std::unexpected(error_of(handle_, path_, result));
   if (scratch_ && counts.checkpointed_pages == counts.wal_pages) {
     TRY(scratch_->checkpoint_is_whole(counts.wal_pages));
@@ -381,24 +380,6 @@ Result<std::int64_t> Database::size_bytes() {
 Result<std::int64_t> Database::free_bytes() {
   return query_int64(
       "SELECT freelist_count * page_size FROM pragma_freelist_count, pragma_page_size");
-}
-
-Result<std::vector<Page>> Database::free_pages(std::size_t trunks_max) {
-  auto select = TRY(prepare("SELECT data FROM sqlite_dbpage WHERE pgno = ?"));
-  const auto read = [&select](Page page) -> Result<Bytes> {
-    select.reset();
-    select.bind(1, page);
-    return TRY(select.step()) ? Bytes(select.column_blob(0)) : Bytes();
-  };
-  auto pages = read_free_pages(read, trunks_max);
-  if (!pages) return wrap(path_, pages.error());
-  return pages;
-}
-
-Result<> Database::skip_free_pages() {
-  CHECK(!in_transaction());
-  if (scratch_) scratch_->mark_free(TRY(free_pages(ScratchWal::trunks_max)));
-  return {};
 }
 
 Result<Transaction> Transaction::begin(Database& database) {

@@ -11,11 +11,9 @@
 #include <memory>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "platform/base/bytes.h"
 #include "platform/base/result.h"
-#include "platform/sqlite/freelist.h"
 
 struct sqlite3;
 struct sqlite3_stmt;
@@ -157,11 +155,6 @@ class Database {
   /// The database file without the WAL, and the part of it that is free for reuse.
   Result<std::int64_t> size_bytes();
   Result<std::int64_t> free_bytes();
-  /// As read_free_pages().
-  Result<std::vector<Page>> free_pages(std::size_t trunks_max);
-  /// With Options::scratch, checkpoints leave out the pages that are free now, until those are used
-  /// again. For the file's only writer, between two transactions.
-  Result<> skip_free_pages();
 
   const std::string& path() const { return path_; }
   /// For what this wrapper does not offer (online backup); stays owned by this object.

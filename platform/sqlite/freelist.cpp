@@ -16,7 +16,7 @@ std::uint32_t integer_at(BytesView page, std::size_t index) {
 
 }  // namespace
 
-Result<std::vector<Page>> read_free_pages(const ReadPage& read, std::size_t trunks_max) {
+Result<std::vector<FreePage>> read_free_pages(const ReadPage& read) {
   constexpr std::size_t page_bytes_min = 512;
   constexpr std::size_t page_count_at = 7, first_trunk_at = 8;                // in page 1
   constexpr std::size_t next_trunk_at = 0, leaf_count_at = 1, leaves_at = 2;  // in a trunk
@@ -24,21 +24,24 @@ Result<std::vector<Page>> read_free_pages(const ReadPage& read, std::size_t trun
 
   const Bytes first = TRY(read(1));
   if (first.size() < page_bytes_min) return malformed();
-  std::set<Page> trunks;
-  std::vector<Page> leaves;
-  for (Page next = integer_at(first, first_trunk_at); next != 0 && trunks.size() < trunks_max;) {
+  std::set<std::uint32_t> trunks;
+  std::vector<FreePage> pages;
+  for (std::uint32_t next = integer_at(first, first_trunk_at); next != 0;) {
     const Bytes trunk = TRY(read(next));
     if (trunk.size() != first.size() || trunks.contains(next)) return malformed();
     trunks.insert(next);
     const std::size_t count = integer_at(trunk, leaf_count_at);
     if (count > trunk.size() / 4 - leaves_at) return malformed();
-    for (std::size_t i = 0; i < count; ++i) leaves.push_back(integer_at(trunk, leaves_at + i));
+    pages.push_back({next, static_cast<std::uint32_t>(4 * (leaves_at + count))});
+    for (std::size_t i = 0; i < count; ++i) pages.push_back({integer_at(trunk, leaves_at + i), 0});
     next = integer_at(trunk, next_trunk_at);
   }
-  std::ranges::sort(leaves);
-  if (!leaves.empty() && (leaves.front() < 2 || leaves.back() > integer_at(first, page_count_at)))
+  if (pages.empty()) return pages;
+  std::ranges::sort(pages, {}, &FreePage::number);
+  if (pages.front().number < 2 || pages.back().number > integer_at(first, page_count_at) ||
+      std::ranges::adjacent_find(pages, {}, &FreePage::number) != pages.end())
     return malformed();
-  return leaves;
+  return pages;
 }
 
 }  // namespace tripod::sqlite

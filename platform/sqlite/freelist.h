@@ -11,10 +11,14 @@
 
 namespace tripod::sqlite {
 
-using Page = std::uint32_t;  // from 1
-using ReadPage = std::function<Result<Bytes>(Page)>;
+struct FreePage {
+  std::uint32_t number = 0;      // from 1
+  std::uint32_t used_bytes = 0;  // the list at the start of a trunk; the rest is old content
+};
 
-/// The leaves of the first `trunks_max` trunks, sorted. Fails with `corrupt`, or as `read` does.
-Result<std::vector<Page>> read_free_pages(const ReadPage& read, std::size_t trunks_max);
+using ReadPage = std::function<Result<Bytes>(std::uint32_t number)>;
+
+/// Trunks and leaves, sorted by number. Fails with `corrupt`, or as `read` does.
+Result<std::vector<FreePage>> read_free_pages(const ReadPage& read);
 
 }  // namespace tripod::sqlite

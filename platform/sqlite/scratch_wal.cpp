@@ -26,6 +26,7 @@ namespace {
 using undo_format::add_to_sum;
 using undo_format::Batch;
 using undo_format::batch_header_bytes;
+using Page = std::uint32_t;
 
 constexpr sqlite3_int64 wal_header_bytes = 32;
 constexpr sqlite3_int64 frame_header_bytes = 24;
@@ -57,7 +58,6 @@ struct ScratchWal::State {
   struct Frame {
     std::uint64_t generation = 0;  // of the WAL, which begins anew from time to time
     std::int64_t number = 0;       // from 1
-    bool is_free = false;
   };
   Mutex wal_mutex;
   std::uint32_t page_bytes = 0;
@@ -65,7 +65,6 @@ struct ScratchWal::State {
   bool wal_is_new = false;  // a header, no frame
   /// Pages whose newest content may not be in the database file.
   std::unordered_map<Page, Frame> pending;
-  int checkpoints_running = 0;
 
   /// Of the writer alone. Nothing behind this place belongs to the WAL's present generation.
   sqlite3_int64 wal_end = 0;
@@ -80,7 +79,6 @@ struct ScratchWal::State {
   std::uint64_t began_in = 0;  // generation of the WAL
   bool undoable = false;       // the undo file says something
   std::unordered_set<Page> saved;
-  std::unordered_set<Page> skipped;     // free in the commit that is being moved
   Batch next;                           // place, generation and file_pages of the batch to come
   sqlite3_int64 undo_bytes = 0;         // up to which it is used
   std::optional<sqlite3_int64> cut_to;  // the database file, once nothing can be undone
@@ -157,19 +155,6 @@ struct ScratchWal::State {
                                                 stored ? "has changed" : "cannot be read"));
   }
 
-  /// While the file is as a whole checkpoint left it. None if its freelist is damaged.
-  std::vector<Page> free_pages_of_file(std::size_t bytes) {
-    const auto read = [&](Page page) -> Result<Bytes> {
-      const std::uint64_t at = std::uint64_t{page - 1} * bytes;
-      Bytes content = TRY(main_file.read_some(at, bytes));
-      if (content.size() < bytes ||
-          !track(false, content, static_cast<sqlite3_int64>(at), Access::read))
-        return fail(ErrorCode::corrupt, "the page has changed");
-      return content;
-    };
-    return read_free_pages(read, trunks_max).value_or(std::vector<Page>());
-  }
-
   // --- the WAL ---
 
   int wrote(const char* data, int size, sqlite3_int64 offset) {
@@ -191,7 +176,6 @@ struct ScratchWal::State {
     const std::int64_t number = (offset - wal_header_bytes) / frame_bytes + 1;
     if (frame.generation != wal_generation) frame = {wal_generation, number};
     frame.number = std::max(frame.number, number);
-    frame.is_free = false;
     return SQLITE_OK;
   }
 
@@ -204,17 +188,14 @@ struct ScratchWal::State {
     }
     const Lock lock(checkpoint_mutex);
     std::vector<Page> pages;
-    skipped.clear();
     {
       const Lock wal_lock(wal_mutex);
       for (const auto& [page, frame] : pending) {
         if (!saved.contains(page)) pages.push_back(page);
-        if (frame.is_free) skipped.insert(page);
       }
     }
     if (pages.empty()) return SQLITE_OK;
     if (int result = open_files()) return result;
-    std::vector<Page> free;
     if (!undoable) {
       sqlite3_int64 bytes = 0;
       if (int result = main_file.size(bytes)) return result;
@@ -222,20 +203,10 @@ struct ScratchWal::State {
       next.place = 0;
       ++next.generation;
       undo_bytes = 0;
-      free = free_pages_of_file(page_bytes);
     }
-    std::erase_if(pages, [&](Page page) {
-      return page > next.file_pages || skipped.contains(page) ||
-             std::ranges::binary_search(free, page);
-    });
+    std::erase_if(pages, [this](Page page) { return page > next.file_pages; });
     std::ranges::sort(pages);
     return save(pages);
-  }
-
-  /// Never behind the end of the file, which must grow all the same.
-  bool is_skipped(Page page) const {
-    const Lock lock(checkpoint_mutex);
-    return page <= next.file_pages && skipped.contains(page);
   }
 
   /// Even without a page: how long the file was is worth knowing.
@@ -297,7 +268,6 @@ struct ScratchWal::State {
     if (int result = undo_file.sync()) return result;
     undoable = false;
     saved.clear();
-    skipped.clear();
     return undo_bytes > undo_kept_bytes ? undo_file.truncate(0) : SQLITE_OK;
   }
 
@@ -371,18 +341,6 @@ struct ScratchWal::State {
     return SQLITE_OK;
   }
 
-  /// A torn write can leave a sector unreadable until it is written again.
-  int mend_free_pages(std::uint32_t bytes) {
-    Bytes content(bytes, '\0');
-    for (const Page page : free_pages_of_file(bytes)) {
-      const sqlite3_int64 at = sqlite3_int64{page - 1} * bytes;
-      if (main_file.read(at, content.data(), bytes) == SQLITE_OK) continue;
-      if (int result = main_file.write(at, Bytes(bytes, '\0').data(), bytes)) return result;
-    }
-    main_sums = {};  // open() may yet move a WAL of SQLite's own into the file
-    return SQLITE_OK;
-  }
-
   int recover() {
     if (there(scratch)) {
       if (int result = base->xDelete(base, scratch.c_str(), 1)) return result;
@@ -404,7 +362,6 @@ struct ScratchWal::State {
       }
       const auto bytes = static_cast<sqlite3_int64>(first->file_pages * first->page_bytes);
       if (int result = main_file.truncate(bytes)) return result;
-      if (int result = mend_free_pages(first->page_bytes)) return result;
       if (int result = main_file.sync()) return result;
     }
     // Batches of an earlier process must not stand behind one of this.
@@ -442,7 +399,6 @@ std::span<char> span_of(void* data, int size) {
 
 int main_write(sqlite3_file* file, const void* data, int size, sqlite3_int64 offset) {
   ScratchWal::State& state = state_of(file);
-  if (state.is_skipped(static_cast<Page>(offset / size + 1))) return SQLITE_OK;
   const Lock lock(state.checkpoint_mutex);
   if (state.undoable) return state.main_buffer.write(view_of(data, size), offset);
   const int result = below(file)->pMethods->xWrite(below(file), data, size, offset);
@@ -715,22 +671,6 @@ void ScratchWal::checkpoint_begins() {
   state_->began_in = state_->wal_generation;
   // Of a checkpoint that was not settled; the file may have grown since. Too long does no harm.
   state_->cut_to.reset();
-  ++state_->checkpoints_running;
-}
-
-void ScratchWal::checkpoint_ends() {
-  const Lock lock(state_->wal_mutex);
-  --state_->checkpoints_running;
-}
-
-void ScratchWal::mark_free(std::span<const Page> pages) {
-  const Lock lock(state_->wal_mutex);
-  // It may be moving an earlier commit, in which these pages are used.
-  if (state_->checkpoints_running > 0) return;
-  for (const Page page : pages) {
-    const auto found = state_->pending.find(page);
-    if (found != state_->pending.end()) found->second.is_free = true;
-  }
 }
 
 Result<> ScratchWal::checkpoint_is_whole(int frames) {

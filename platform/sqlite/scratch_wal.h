@@ -5,8 +5,8 @@
 // SQLite writes every page twice: into the WAL, which is synced before a checkpoint, and into the
 // database file. Here the WAL (PATH-scratch) is never synced and is forgotten by the next open().
 // What makes a checkpoint whole or undone is PATH-undo: the old content of the pages that the
-// checkpoint is about to overwrite, synced before the first of them is touched. Free pages and
-// those behind the end of the file have no old content. So new rows are written once.
+// checkpoint is about to overwrite, synced before the first of them is touched. Pages behind the
+// end of the file have no old content, so a database that grows at its end writes its rows once.
 //
 // After a crash the database is as the last whole checkpoint left it: Database::checkpoint() with
 // all of the pages moved is what makes commits last; COMMIT alone does not.
@@ -23,20 +23,15 @@
 // Any thread; several connections of one process at a time, no second process.
 
 #include <memory>
-#include <span>
 #include <string>
 
 #include "platform/base/result.h"
 #include "platform/os/uncached_file.h"
-#include "platform/sqlite/freelist.h"
 
 namespace tripod::sqlite {
 
 class ScratchWal {
  public:
-  /// Bounds what is read of the freelist: 32 MiB with pages of 4 KiB. The rest counts as used.
-  static constexpr std::size_t trunks_max = 8;
-
   /// Undoes a checkpoint that was broken off, drops what was in the WAL, and stands ready for
   /// connections to the database at `path`, which nobody has open. A WAL of SQLite's own
   /// (PATH-wal) is moved into the file first. `vfs`: of the files, as Options::vfs.
@@ -52,10 +47,7 @@ class ScratchWal {
   /// Around SQLite's checkpoint, by Database::checkpoint(). `frames`: how many the WAL had, all of
   /// them moved; durable on return.
   void checkpoint_begins();
-  void checkpoint_ends();
   Result<> checkpoint_is_whole(int frames);
-  /// These pages are free as of the last commit; by Database::skip_free_pages().
-  void mark_free(std::span<const Page> pages);
   /// The database file has every page of the WAL.
   bool is_moved() const;
 

@@ -10,11 +10,14 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   using namespace tripod;
   constexpr std::size_t page_bytes = 512;
   const BytesView file(reinterpret_cast<const char*>(data), size);
-  const auto read = [file](sqlite::Page page) {
+  const auto read = [file](std::uint32_t page) {
     if (page > file.size() / page_bytes) return Bytes();
     return Bytes(file.substr((page - 1) * page_bytes, page_bytes));
   };
-  const auto pages = sqlite::read_free_pages(read, SIZE_MAX);
-  CHECK(!pages || pages->empty() || (std::ranges::is_sorted(*pages) && pages->front() > 1));
+  const auto pages = sqlite::read_free_pages(read);
+  if (!pages) return 0;
+  CHECK(std::ranges::is_sorted(*pages, {}, &sqlite::FreePage::number));
+  for (const sqlite::FreePage& page : *pages)
+    CHECK(page.number > 1 && page.used_bytes <= page_bytes);
   return 0;
 }

@@ -177,11 +177,36 @@ TEST_F(IdleWritesTest, history_stays_in_memory_and_the_log_brings_it_back) {
 }
 
 TEST_F(IdleWritesTest, a_flush_writes_only_what_compaction_has_left) {
-  for (int round = 0; round < 5; ++round) churn_and_compact();
+  for (int round = 0; round < 6; ++round) churn_and_compact();
   EXPECT_GT(file("state.db").size(), 300'000U) << "the last five minutes";
-  EXPECT_LT(file("state.db").size(), 900'000U) << "and room for the next five";
+  EXPECT_LT(file("state.db").size(), 500'000U) << "and no free pages";
   EXPECT_EQ(file("state.db-scratch").size(), 0U);
   expect_all_kept_after_a_power_cut();
+}
+
+TEST_F(IdleWritesTest, only_the_first_flush_pays_for_free_pages_from_before) {
+  for (const char* prefix : {"gone", "kept"}) {
+    for (int number = 0; number < 15; ++number) {
+      create(leader_, std::format("{}-{}", prefix, number), {}, 175'000);
+      ASSERT_TRUE(all_succeed_within(seconds(5)));
+    }
+  }
+  ASSERT_TRUE(cluster_.wait(
+      cluster_.member(leader_).delete_range({.key = "g", .range_end = "h"}, Credentials::board())));
+  const auto bytes_changed_in_half_an_hour = [this] {
+    constexpr std::size_t page = 4096;
+    Bytes before = file("state.db");
+    for (int round = 0; round < 6; ++round) churn_and_compact(1900);  // 0.6 MB each
+    const Bytes after = file("state.db");
+    before.resize(after.size());
+    std::size_t bytes = 0;
+    for (std::size_t at = 0; at < after.size(); at += page)
+      bytes += before.compare(at, page, after, at, page) != 0 ? page : 0;
+    return bytes;
+  };
+  EXPECT_GT(bytes_changed_in_half_an_hour(), 2'000'000U);
+  for (int flush = 0; flush < 2; ++flush)
+    EXPECT_NEAR(static_cast<double>(bytes_changed_in_half_an_hour()), 650'000, 100'000);
 }
 
 TEST_F(IdleWritesTest, data_that_grow_slowly_do_not_pile_up_in_memory) {
@@ -256,14 +281,15 @@ class HomeLabWritesTest : public IdleWritesTest {
   sim::Random random_{1};
 };
 
-TEST_F(HomeLabWritesTest, a_flush_costs_little_more_than_five_minutes_of_history) {
+TEST_F(HomeLabWritesTest, a_flush_costs_five_minutes_of_history_and_an_undo_copy) {
   install();
-  EXPECT_LT(written_while_idle(minutes(10)).state, 13'000'000U) << "the vacuum of 10 MB";
-  for (int flush = 0; flush < 5; ++flush) {
-    const Written bytes = written_while_idle(minutes(25));
-    EXPECT_LT(bytes.log, 2'300'000U) << flush;
-    EXPECT_GT(bytes.state, 700'000U) << flush;
-    EXPECT_LT(bytes.state, 1'200'000U) << flush;
+  EXPECT_LT(written_while_idle(minutes(10)).state, 18'000'000U) << "the vacuum of 10 MB";
+  EXPECT_LT(written_while_idle(minutes(30)).state, 5'800'000U) << "and of the last 4 MB";
+  for (int flush = 0; flush < 3; ++flush) {
+    const Written bytes = written_while_idle(minutes(30));
+    EXPECT_LT(bytes.log, 2'700'000U) << flush;
+    EXPECT_GT(bytes.state, 1'600'000U) << flush;
+    EXPECT_LT(bytes.state, 1'950'000U) << flush;
     EXPECT_EQ(file("state.db-scratch").size(), 0U) << "or the kernel writes it, too";
   }
   expect_all_kept_after_a_power_cut();

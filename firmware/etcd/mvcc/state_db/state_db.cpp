@@ -165,7 +165,6 @@ void StateDb::commit() {
   read_head_.reset();
   must(write_digest(*database_, sum_of_rows_), *this);
   must(database_->execute("COMMIT"), *this);
-  must(database_->skip_free_pages(), *this);
   writing_ = false;
   uncommitted_bytes_ = 0;
 }

@@ -52,6 +52,17 @@ sqlite::Options existing(const std::string& vfs) {
   return options;
 }
 
+Result<std::vector<sqlite::FreePage>> free_pages_of(sqlite::Database& database) {
+  auto select = TRY(database.prepare("SELECT data FROM sqlite_dbpage WHERE pgno = ?"));
+  auto pages = sqlite::read_free_pages([&select](std::uint32_t number) -> Result<Bytes> {
+    select.reset();
+    select.bind(1, number);
+    return TRY(select.step()) ? Bytes(select.column_blob(0)) : Bytes();
+  });
+  if (!pages) return wrap(database.path(), pages.error());
+  return pages;
+}
+
 }  // namespace
 
 Result<SnapshotReader> SnapshotReader::open(const std::string& path,
@@ -75,7 +86,7 @@ Result<SnapshotReader> SnapshotReader::open(const std::string& path,
   auto size = TRY(reader.database_->size_bytes());
   reader.size_bytes_ = static_cast<std::uint64_t>(size) + Sha256::digest_bytes;
   reader.facts_ = TRY(read_facts(*reader.database_));
-  reader.free_pages_ = TRY(reader.database_->free_pages(std::numeric_limits<std::size_t>::max()));
+  reader.free_pages_ = TRY(free_pages_of(*reader.database_));
   reader.pages_ = TRY(reader.database_->prepare("SELECT data FROM sqlite_dbpage ORDER BY pgno"));
   reader.rows_ = TRY(reader.database_->prepare(
       "SELECT id, key, created, version, lease, sum, value FROM kv ORDER BY id"));
@@ -114,11 +125,11 @@ Result<Bytes> SnapshotReader::read(std::size_t bytes_max) {
     const BytesView data = pages_.column_blob(0);
     page = data.size();
     CHECK(page > 0);
-    if (std::ranges::binary_search(free_pages_, read_bytes_ / page + 1)) {
-      piece.append(page, '\0');
-    } else {
-      piece += data;
-    }
+    const auto free = std::ranges::equal_range(free_pages_, read_bytes_ / page + 1, {},
+                                               &sqlite::FreePage::number);
+    const std::size_t used = free.empty() ? page : free.front().used_bytes;
+    piece += data.substr(0, used);
+    piece.append(page - used, '\0');
     read_bytes_ += page;
   }
   hash_.update(piece);

@@ -15,6 +15,7 @@
 #include "platform/base/hash/sha256.h"
 #include "platform/os/storage.h"
 #include "platform/sqlite/database.h"
+#include "platform/sqlite/freelist.h"
 
 namespace tripod::etcd {
 
@@ -53,7 +54,7 @@ class SnapshotReader {
   sqlite::Statement pages_, rows_;  // die before their database
   Sha256 hash_;
   SnapshotFacts facts_;
-  std::vector<sqlite::Page> free_pages_;  // go out as zeros, for they hold deleted values
+  std::vector<sqlite::FreePage> free_pages_;  // their old content goes out as zeros
   std::uint64_t size_bytes_ = 0;
   std::uint64_t read_bytes_ = 0;
 };

@@ -105,14 +105,16 @@ void Housekeeper::end_interval() {
   commit_if_busy();
 }
 
+/// SQLite would write the pages that compaction has freed, unless they are cut off first.
 void Housekeeper::flush() {
-  if (vacuum_timer_) return;  // it ends with a checkpoint
+  if (vacuum_timer_ || flushing_) return;
   const bool is_disk_full = no_space_ && disk_free_bytes_ < 3 * options_.state_dirty_bytes_max;
   if (is_disk_full && store_.db().cache_bytes() < options_.state_dirty_bytes_max) return;
+  flushing_ = true;
   checkpointed_at_ = world_.clock.now();  // one that fails is not repeated at once
-  rest_waiters_.emplace_back([this] { discard_wal(); });
-  commit();
-  checkpoint();  // beside the applies, so that the rest() after it has next to nothing left
+  vacuum_bytes_left_ = std::min(store_.db().free_bytes(), free_bytes_kept);
+  vacuum_waiters_.emplace_back([this] { discard_wal(); });
+  vacuum_soon({});
 }
 
 /// The kernel has not written the WAL yet, and never does if it is truncated now.
@@ -198,11 +200,11 @@ void Housekeeper::compacted() {
   for (auto& done : std::exchange(compaction_waiters_, {})) done();
   const std::int64_t free = store_.db().free_bytes();
   if (free <= free_bytes_kept || free <= store_.db().size_bytes() / 4) {
-    // Now there is the least history to write. It alternates between two sets of pages, so after
-    // an odd number of compactions, by default five, its pages need no undo copy.
-    if (world_.clock.now() - checkpointed_at_ >= options_.state_flush_interval * 2 / 3) flush();
+    // Now there is the least history to write.
+    if (world_.clock.now() - checkpointed_at_ >= options_.state_flush_interval * 3 / 4) flush();
     return;
   }
+  flushing_ = false;
   vacuum_bytes_left_ = std::max(vacuum_bytes_left_, free / 2);
   if (!vacuum_timer_) vacuum_soon(vacuum_pause);
 }
@@ -222,6 +224,7 @@ void Housekeeper::vacuum_soon(Duration pause) {
 
 void Housekeeper::defragment(std::function<void()> done) {
   vacuum_waiters_.push_back(std::move(done));
+  flushing_ = false;  // this may be too much for one transaction
   vacuum_bytes_left_ = std::max(vacuum_bytes_left_, store_.db().free_bytes());
   if (!vacuum_timer_) vacuum_soon({});
 }
@@ -234,12 +237,16 @@ void Housekeeper::vacuum() {
       const std::int64_t pages = vacuum_bytes_left_ / store_.db().page_bytes() + 1;
       store_.db().vacuum(static_cast<int>(std::min<std::int64_t>(pages, vacuum_pages_per_slice)));
       vacuum_bytes_left_ -= vacuum_pages_per_slice * store_.db().page_bytes();
-      commit_if_busy();
+      if (!flushing_) commit_if_busy();
     }
     vacuum_soon(vacuum_pause);
     return;
   }
   vacuum_bytes_left_ = 0;
+  if (std::exchange(flushing_, false)) {
+    commit();
+    checkpoint();  // beside the applies, so that rest() has next to nothing left
+  }
   std::ranges::move(std::exchange(vacuum_waiters_, {}), std::back_inserter(rest_waiters_));
   rest();
 }
@@ -412,7 +419,6 @@ Result<> Housekeeper::resume(const std::string& path) {
   auto checkpointer = TRY(open_checkpointer(store_.db(), path));
   checkpointer_ = std::make_unique<sqlite::Database>(std::move(checkpointer));
   paused_ = false;
-  checkpointed_at_ = world_.clock.now();
   bytes_since_checkpoint_ = 0;
   committed_index_ = store_.applied_index();
   lane_idle_ = {};

@@ -7,7 +7,7 @@
 // So once it is large, the entries to apply wait for one more checkpoint, of what came meanwhile;
 // the next write begins it anew.
 //
-// A member with few writes does not commit at all for 25 minutes. Its rows stay in SQLite's page
+// A member with few writes does not commit at all for half an hour. Its rows stay in SQLite's page
 // cache, and most are compacted there. Then a flush writes what is left.
 //
 // Lives on the loop thread.
@@ -141,6 +141,7 @@ class Housekeeper {
   bool waits_for_log_ = false;
   bool checkpointing_ = false;
   bool checkpoints_fail_ = false;
+  bool flushing_ = false;      // the vacuum under way is that of flush()
   bool wal_is_moved_ = false;  // the file has every commit
   bool resting_ = false;
   bool rest_wanted_ = false;  // once an entry is applied to its end, and is in the log

@@ -101,7 +101,7 @@ class Workload {
     const std::string now = content(*writer_);
     if (!transaction->commit()) return false;
     acceptable.push_back(now);
-    return writer_->skip_free_pages().has_value();
+    return true;
   }
 
   bool checkpoint() {

@@ -59,16 +59,22 @@ TEST_F(StateSnapshotTest, shows_one_commit_while_writers_go_on) {
 }
 
 TEST_F(StateSnapshotTest, free_pages_go_out_without_their_deleted_values) {
-  const Bytes padding(20'000, 'v');
-  store_->db().set_blob("gone", padding + "a deleted value" + padding);
-  store_->db().set_blob("kept", padding + "a kept value" + padding);
+  store_->db().set_blob("gone", Bytes(3'000'000, 'g'));
+  store_->db().set_blob("gone, too", Bytes(2'000'000, 'g'));  // the freelist needs two trunks
+  store_->db().set_blob("kept", Bytes(20'000, 'k'));
   ASSERT_TRUE(store_->db().make_durable());
   store_->db().erase_blob("gone");
+  store_->db().erase_blob("gone, too");
   store_->commit();
   SnapshotReader source = reader();
   const Bytes whole = stream(source);
-  EXPECT_TRUE(whole.contains("a kept value"));
-  EXPECT_FALSE(whole.contains("a deleted value"));
+  EXPECT_FALSE(whole.contains("gggggggg"));
+  ASSERT_TRUE(
+      storage_.replace_file("copy.db", whole.substr(0, whole.size() - Sha256::digest_bytes), 0600));
+  auto copy = StateDb::open("copy.db", disk_.vfs_name());
+  ASSERT_TRUE(copy);
+  EXPECT_EQ(copy->check(1'000'000), true);
+  EXPECT_EQ(copy->blob("kept"), Bytes(20'000, 'k'));
 }
 
 TEST_F(StateSnapshotTest, what_was_changed_on_the_way_is_refused) {
