@@ -64,10 +64,7 @@ class Workload {
     if (what < 12) return commit();
     if (what < 16) return checkpoint();
     if (what < 18) return begin_reading();
-    if (what < 19) {
-      reader_.reset();
-      return true;
-    }
+    if (what < 19) return end_reading();
     return writer_->vacuum_some(5).has_value();
   }
 
@@ -80,18 +77,27 @@ class Workload {
 
   /// What may be found after a crash: every commit from the last whole checkpoint on.
   std::vector<std::string> acceptable{""};
-  std::size_t whole = 0, partial = 0;
+  std::size_t whole = 0, partial = 0, late_reads = 0;
   std::string failure;
 
  private:
+  /// One value in eight has overflow pages. No two pages are alike, so that a stale one shows.
+  std::string insert_statement() {
+    const std::uint64_t bytes =
+        random_.below(8) == 0 ? 1100 + random_.below(2500) : random_.below(400);
+    ++next_;
+    std::string value;
+    while (value.size() < bytes) value += std::format("<{} at {:20}>", next_, value.size());
+    return std::format("INSERT INTO t VALUES({}, '{}')", next_, value);
+  }
+
   bool commit() {
     auto transaction = Transaction::begin(*writer_);
     if (!transaction) return false;
     for (std::uint64_t i = random_.below(12); i > 0; --i) {
       const std::uint64_t old = random_.below(next_ + 1);
       const std::string sql =
-          random_.below(3) != 0 ? std::format("INSERT INTO t VALUES({}, hex(zeroblob({})))",
-                                              ++next_, random_.below(200))
+          random_.below(3) != 0 ? insert_statement()
           : random_.below(2) != 0
               ? std::format("DELETE FROM t WHERE id <= {}", next_ > 40 ? next_ - 40 : 0)
               : std::format("UPDATE t SET value = 'u{}' WHERE id = {}", random_.below(1000), old);
@@ -123,14 +129,25 @@ class Workload {
     return true;
   }
 
+  /// The reader still sees its commit, whatever was written and moved since.
+  bool end_reading() {
+    const std::unique_ptr<Database> reader = std::move(reader_);
+    if (!reader) return true;
+    if (!reader->execute("PRAGMA shrink_memory")) return false;
+    EXPECT_EQ(content(*reader), reader_content_);
+    if (reader_content_ != acceptable.back()) ++late_reads;
+    return true;
+  }
+
   bool begin_reading() {
-    reader_.reset();
+    if (!end_reading()) return false;
     auto reader = Database::open("t.db", options_of(scratch_));
     if (!reader) {
       failure = reader.error().to_string();
       return false;
     }
     reader_ = std::make_unique<Database>(std::move(*reader));
+    reader_content_ = acceptable.back();
     return reader_->execute("BEGIN; SELECT count(*) FROM t").has_value();
   }
 
@@ -141,6 +158,7 @@ class Workload {
   bool writing_ = false;
   std::shared_ptr<ScratchWal> scratch_;
   std::unique_ptr<Database> writer_, checkpointer_, reader_;
+  std::string reader_content_;
 };
 
 /// What is found after the power went; nullopt before the table was durable.
@@ -157,7 +175,7 @@ std::optional<std::string> found_after_crash(const std::string& vfs) {
 
 TEST(ScratchWalTest, a_crash_at_any_operation_leaves_a_commit_since_the_last_whole_checkpoint) {
   constexpr int steps = 60;
-  std::size_t crashes = 0, whole = 0, partial = 0, restored = 0;
+  std::size_t crashes = 0, whole = 0, partial = 0, restored = 0, late_reads = 0;
   for (std::uint64_t seed = 1; seed <= 3; ++seed) {
     for (std::uint64_t point = 0;; ++point) {
       sim::Random random(seed * 100'000 + point);
@@ -175,6 +193,7 @@ TEST(ScratchWalTest, a_crash_at_any_operation_leaves_a_commit_since_the_last_who
       const auto found = found_after_crash(disk.vfs_name());
       whole += workload.whole;
       partial += workload.partial;
+      late_reads += workload.late_reads;
       if (!found) {
         EXPECT_EQ(workload.whole, 0U) << seed << " " << point;
       } else {
@@ -191,6 +210,7 @@ TEST(ScratchWalTest, a_crash_at_any_operation_leaves_a_commit_since_the_last_who
   EXPECT_GT(restored, crashes / 2);
   EXPECT_GT(whole, crashes);
   EXPECT_GT(partial, crashes / 4);
+  EXPECT_GT(late_reads, crashes / 4);
 }
 
 TEST(ScratchWalTest, an_orderly_end_leaves_one_file) {
