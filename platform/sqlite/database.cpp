@@ -202,11 +202,11 @@ Result<> Database::configure(const Options& options) {
   // No file shall reach full-text search or R-trees. Snapshots read sqlite_dbpage.
   const char* kept_modules[] = {"sqlite_dbpage", nullptr};
   sqlite3_drop_modules(handle_, kept_modules);
-  // Debian's SQLite would write zeros over what is freed.
+  // FAST zeroes deleted rows in pages that are written anyway. ON would write every freed page.
   std::string pragmas = std::format(
       "PRAGMA locking_mode={}; PRAGMA page_size={}; PRAGMA cache_size=-{}; PRAGMA mmap_size=0;"
       "PRAGMA temp_store=MEMORY; PRAGMA foreign_keys=OFF; PRAGMA busy_timeout=0;"
-      "PRAGMA trusted_schema=OFF; PRAGMA cell_size_check=ON; PRAGMA secure_delete=OFF;",
+      "PRAGMA trusted_schema=OFF; PRAGMA cell_size_check=ON; PRAGMA secure_delete=FAST;",
       options.exclusive ? "EXCLUSIVE" : "NORMAL", options.page_size_bytes, options.cache_kib);
   if (options.transaction_kib > 0) {
     // SQLite also reads the number's lowest byte as on or off.

@@ -209,6 +209,18 @@ TEST_F(IdleWritesTest, only_the_first_flush_pays_for_free_pages_from_before) {
     EXPECT_NEAR(static_cast<double>(bytes_changed_in_half_an_hour()), 650'000, 100'000);
 }
 
+TEST_F(IdleWritesTest, a_flush_erases_a_compacted_value_from_the_file) {
+  const auto put_and_flush = [this](Bytes value) {
+    ASSERT_TRUE(cluster_.wait(cluster_.member(leader_).put(
+        {.key = "secret", .value = std::move(value)}, Credentials::board())));
+    for (int round = 0; round < 6; ++round) churn_and_compact(10);
+  };
+  put_and_flush(Bytes(500'000, 'P'));
+  ASSERT_TRUE(file("state.db").contains(Bytes(16, 'P')));
+  put_and_flush("another");
+  EXPECT_FALSE(file("state.db").contains(Bytes(16, 'P')));
+}
+
 TEST_F(IdleWritesTest, data_that_grow_slowly_do_not_pile_up_in_memory) {
   churn(20'000);
   EXPECT_GT(file("state.db").size(), 4'000'000U);

@@ -2,6 +2,7 @@
 // compaction, scheduled snapshots.
 #include <gtest/gtest.h>
 
+#include <array>
 #include <format>
 #include <limits>
 
@@ -46,6 +47,13 @@ class UpkeepTest : public testing::Test {
   std::size_t file_bytes(std::size_t node, const std::string& name) {
     auto file = cluster_.board(node).disk().find("/data/" + name);
     return file ? file->content().size() : 0;
+  }
+  Bytes snapshot() {
+    const auto stream = cluster_.wait(cluster_.member(0).snapshot()).value();
+    Bytes whole;
+    while (whole.size() < stream->size_bytes())
+      whole += cluster_.wait(stream->read(1U << 20U)).value();
+    return whole;
   }
   void settle() {
     ASSERT_TRUE(cluster_.run_until(
@@ -119,6 +127,30 @@ TEST_F(UpkeepTest, defragmenting_makes_the_file_smaller_while_writes_go_on) {
   ASSERT_TRUE(cluster_.run_until([&] { return cluster_.scope().idle(); }, minutes(1)));
   settle();
   EXPECT_EQ(cluster_.member(0).hash(0)->hash, cluster_.member(1).hash(0)->hash);
+}
+
+TEST_F(UpkeepTest, compacting_and_defragmenting_erase_overwritten_values) {
+  const Bytes plaintext(16, 'P');
+  const auto put_secret = [this](std::size_t number, char letter) {
+    constexpr std::array<std::size_t, 4> sizes{100, 800, 9000, 30'000};
+    put(std::format("secret-{}", number), Bytes(sizes[number % sizes.size()], letter));
+  };
+  const auto defragmented_file = [this] {
+    EXPECT_TRUE(cluster_.wait(cluster_.member(0).defragment({})));
+    return Bytes(cluster_.board(0).disk().find("/data/state.db")->content());
+  };
+  for (std::size_t number = 0; number < 40; ++number) {
+    put_secret(number, 'P');
+    for (int other = 0; other < 3; ++other)
+      put(std::format("other-{}-{}", number, other), Bytes(900, 'o'));
+  }
+  ASSERT_TRUE(defragmented_file().contains(plaintext));
+  for (std::size_t number = 0; number < 40; ++number) put_secret(number, 'e');
+  ASSERT_TRUE(snapshot().contains(plaintext)) << "in the history";
+  compact_all();
+  EXPECT_FALSE(snapshot().contains(plaintext));
+  EXPECT_FALSE(defragmented_file().contains(plaintext));
+  EXPECT_FALSE(snapshot().contains(plaintext));
 }
 
 /// Member 0 leads, and its log takes five seconds for a write. The rest of its disk is quick.
