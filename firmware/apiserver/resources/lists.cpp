@@ -69,8 +69,8 @@ Task<kube::Outcome<Page>> page_from_cache(const Backend* backend, CacheRef cache
     return true;
   });
   if (everything && builder.more()) page.remaining = rest;
-  const std::size_t count_max =
-      options.limit > 0 ? static_cast<std::size_t>(options.limit) + 1 : SIZE_MAX;
+  const bool is_limited = options.limit > 0 && options.limit < std::ssize(candidates);
+  const std::size_t count_max = is_limited ? static_cast<std::size_t>(options.limit) + 1 : SIZE_MAX;
   const auto selected = CO_TRY(co_await select(&backend->world.clock, row, &options.selection,
                                                std::move(candidates), count_max));
   for (const ObjectRef& object : selected) {

@@ -191,7 +191,8 @@ grpc::Reply<RangeResponse> KeySpace::range_at(const RangeRequest& request, Revis
     return response;
   }
   const bool filters = has_filters(request);
-  const auto limit = static_cast<std::size_t>(std::max<std::int64_t>(request.limit, 0));
+  const auto limit =
+      static_cast<std::size_t>(std::clamp<std::int64_t>(request.limit, 0, PTRDIFF_MAX));
   // What is asked for in another order than that of keys has to be looked at whole. Without any
   // order etcd takes the first keys, and one more, before it sorts them by the target.
   std::size_t wanted = std::numeric_limits<std::size_t>::max();

@@ -261,6 +261,10 @@ TEST_F(ApiServerTest, dry_run_changes_nothing) {
 
 TEST_F(ApiServerTest, lists_in_pages_of_one_revision) {
   for (char name = 'a'; name <= 'e'; ++name) post(config_maps, config_map(std::string(1, name)));
+  for (const std::int64_t limit : {(1LL << 32) - 1, 1LL << 32}) {
+    const Answer all = get(std::format("{}?limit={}&labelSelector=!x", config_maps, limit));
+    EXPECT_EQ(json::get_array(all.body, "items")->size(), 5U) << limit;
+  }
   const Answer first = get(std::string(config_maps) + "?limit=2");
   ASSERT_EQ(json::get_array(first.body, "items")->size(), 2U);
   EXPECT_EQ(json::get_int(first.body, "metadata", "remainingItemCount"), 3);

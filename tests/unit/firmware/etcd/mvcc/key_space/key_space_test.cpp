@@ -76,6 +76,8 @@ TEST_F(KeySpaceTest, limit_count_and_more_tell_of_the_whole_range) {
   for (const char* key : {"a", "b", "c", "d"}) put(key, "v");
   EXPECT_EQ(list({.key = "a", .range_end = everything, .limit = 2}), "a=v b=v more #4");
   EXPECT_EQ(list({.key = "a", .range_end = everything, .limit = 4}), "a=v b=v c=v d=v #4");
+  EXPECT_EQ(list({.key = "a", .range_end = everything, .limit = (1LL << 32) + 1}),
+            "a=v b=v c=v d=v #4");
   EXPECT_EQ(list({.key = "a", .range_end = everything, .count_only = true}), " #4");
   EXPECT_EQ(list({.key = "b", .range_end = everything, .keys_only = true}), "b= c= d= #3");
 }
