@@ -217,11 +217,12 @@ def main() -> None:
     options = parser.parse_args()
     if options.idle_seconds < 1:
         parser.error("--idle-seconds: at least 1 is expected")
-    if options.against == options.preset:
+    # The environment can make a preset stand for another build.
+    presets = [program("tripod", preset).parents[1].name for preset in (options.preset, options.against) if preset]
+    if len(set(presets)) < len(presets):
         parser.error("--against: another build than that of --preset is expected")
     if reason := netlab.why_not():
         raise ClusterError(reason)
-    presets = [options.preset, *filter(None, [options.against])]
     for preset in presets:
         if preset != "aarch64" and not is_arm64_program(program("tripod", preset)):
             parser.error(f"{program('tripod', preset)} is not an arm64 program")
