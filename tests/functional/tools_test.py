@@ -31,6 +31,7 @@ def test_all_has_every_file_and_ci_and_stress_share_theirs(t):
     everything, ci, stress = left(t, "all"), left(t, "ci"), left(t, "stress")
     assert len(files) > 150 and not (missing := files - {name.partition("[")[0] for name in everything}), missing
     assert all(any(word in name for name in everything) for word in ("siege.py", "tsan ", "ctest dev ")), everything
+    assert {"ctest aarch64-tests unit vectors", "ctest armhf-tests unit vectors"} <= everything - ci
     assert not ci & stress and left(t, "functional", "boot") <= ci | stress
 
 

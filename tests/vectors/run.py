@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the program of this folder over upstream's vectors: run.py PROGRAM"""
+"""Runs the program of this folder over upstream's vectors: run.py [EMULATOR...] PROGRAM"""
 
 import subprocess
 import sys
@@ -14,4 +14,4 @@ def path_of(peer):
     return done.stdout.strip() if done.returncode == 0 else sys.exit(done.returncode)
 
 
-sys.exit(subprocess.run([sys.argv[1], *(f"{path_of(peer)}/{folder}" for peer, folder in FOLDERS.items())]).returncode)
+sys.exit(subprocess.run([*sys.argv[1:], *(f"{path_of(peer)}/{folder}" for peer, folder in FOLDERS.items())]).returncode)

@@ -10,7 +10,7 @@ sys.dont_write_bytecode = True
 import peers_command  # noqa: E402
 from project import ROOT  # noqa: E402
 from stopwatch import Stopwatch, machine_cpu_seconds  # noqa: E402
-from test_labels import BUILDS, EMULATED, EMULATORS, GROUPS, expand, targets_of  # noqa: E402
+from test_labels import BUILDS, CROSS_TESTS, EMULATED, EMULATORS, GROUPS, expand, targets_of  # noqa: E402
 from test_results import Outcome, Results, source_state  # noqa: E402
 from test_steps import Step, compiled_steps, end_to_end_steps, execute, lint_steps, on_sigterm  # noqa: E402
 from tiers import SMOKE_PEERS, STRESS_PEERS  # noqa: E402
@@ -52,13 +52,15 @@ class Lane:
 
 def peers_of(chosen: set[str]) -> list[str]:
     peers = ["oracle"] if "oracle" in chosen else []
+    if chosen.intersection(CROSS_TESTS):
+        peers.append("qemu-user")
     if chosen & {"functional-stress", "long"}:
         return peers + peers_command.for_tests()
     if chosen & {"functional-ci", "qemu"}:
         return peers + [name for name in peers_command.for_tests() if name not in STRESS_PEERS]
     if chosen & {"functional-smoke", *EMULATED}:
         return peers + SMOKE_PEERS
-    return peers + (["kubectl"] if chosen & {"unit", "sanitizers"} else [])
+    return peers + (["kubectl"] if chosen & {"unit", "sanitizers", *CROSS_TESTS} else [])
 
 
 def fetch(lane: Lane, chosen: set[str]) -> None:
@@ -71,7 +73,7 @@ def fetch(lane: Lane, chosen: set[str]) -> None:
 
 def build(lane: Lane, chosen: set[str]) -> bool:
     return all(lane.prepare(f"tools/build {preset}", *targets)
-               for preset in ("release", "dev", "tsan", *EMULATORS) if (targets := targets_of(preset, chosen)))
+               for preset in ("release", "dev", "tsan", *EMULATORS, *CROSS_TESTS) if (targets := targets_of(preset, chosen)))
 
 
 def run_all(lane: Lane, chosen: set[str], lints: list[Step], tests: list[Step]) -> None:

@@ -5,6 +5,7 @@ from project import HOST_ARCH, preset_for
 SANITIZED = ["unit", "scenario", "sim", "fuzz-smoke", "vectors"]
 CTEST_LABELS = [*SANITIZED, "oracle"]
 EMULATORS = {"aarch64": "qemu-aarch64-static", "armhf": "qemu-arm-static"}
+CROSS_TESTS, CROSS_TESTED = [f"{preset}-tests" for preset in EMULATORS], ["unit", "vectors"]  # presets, and their labels of ctest
 # Only platform/linux starts threads. So ThreadSanitizer watches its tests, and real boards that use all their worker queues.
 TSAN_PROGRAM, TSAN_FILES = "platform_linux_test", ["etcdctl_basics", "crash_recovery", "server_side_apply"]
 
@@ -25,6 +26,7 @@ BUILDS: dict[str, dict[str, list[str]]] = {
     "functional-stress": {"release": CLIENTS},
     "siege": {"release": BOARD},
     **{preset: {preset: ["tripod"]} for preset in EMULATORS},
+    **{preset: {preset: [f"tests-{label}" for label in CROSS_TESTED]} for preset in CROSS_TESTS},
     "boot-native": NATIVE | {"release": BOARD},
     "boot-arm64": {"release": BOARD, "aarch64": ["tripod"]},
     "boot-arm64-cluster": {"release": BOARD, "aarch64": ["tripod"]},
@@ -43,6 +45,7 @@ GROUPS = {
     "functional-rest": ["functional-ci", "functional-stress"],
     "boot": ["boot-native", "boot-arm64-cluster"],
     "cross": list(EMULATORS),
+    "cross-tests": CROSS_TESTS,
     "all": list(BUILDS),
 }
 

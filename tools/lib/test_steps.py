@@ -14,7 +14,7 @@ from pathlib import Path
 import project
 from peers_command import BIN
 from project import ROOT
-from test_labels import BOOT_FILES, CTEST_LABELS, EMULATORS, SANITIZED, TSAN_FILES, TSAN_PROGRAM
+from test_labels import BOOT_FILES, CROSS_TESTED, CROSS_TESTS, CTEST_LABELS, EMULATORS, SANITIZED, TSAN_FILES, TSAN_PROGRAM
 from test_results import Outcome
 from tiers import TIERS
 
@@ -136,6 +136,9 @@ def compiled_steps(chosen: set[str], fail_fast: bool) -> Iterator[Step]:
         yield Step(" ".join(["ctest release", *labels, "sim-smoke"]), partial(run_ctest, "release", [*labels, "sim"], flags, SMOKE_SEEDS_PERCENT))
     elif labels:
         yield Step(" ".join(["ctest release", *labels]), partial(run_ctest, "release", labels, flags))
+    for preset in CROSS_TESTS:
+        if preset in chosen:
+            yield Step(" ".join(["ctest", preset, *CROSS_TESTED]), partial(run_ctest, preset, CROSS_TESTED, flags))
     if "sanitizers" in chosen:
         for label in CTEST_LABELS if "oracle" in chosen else SANITIZED:
             yield Step(f"ctest dev {label}", partial(run_ctest, "dev", [label], flags))

@@ -70,8 +70,9 @@ Bytes gpt_disk() {
 }
 
 Bytes apply(const GrownPartition& grown, std::uint64_t disk_sectors) {
-  Bytes disk(disk_sectors * sector_bytes, '\0');
-  for (const DiskEdit& edit : grown.edits) disk.replace(edit.offset, edit.bytes.size(), edit.bytes);
+  Bytes disk(static_cast<std::size_t>(disk_sectors * sector_bytes), '\0');
+  for (const DiskEdit& edit : grown.edits)
+    disk.replace(static_cast<std::size_t>(edit.offset), edit.bytes.size(), edit.bytes);
   return disk;
 }
 
@@ -140,14 +141,14 @@ TEST(PartitionTable, moves_the_second_gpt_to_the_new_end) {
   EXPECT_EQ(grown->size_sectors, 62 * mib_sectors);
   Bytes disk = apply(*grown, disk_sectors);
   for (std::uint64_t lba : {std::uint64_t{1}, disk_sectors - 1}) {
-    Bytes header = disk.substr(lba * sector_bytes, sector_bytes);
+    Bytes header = disk.substr(static_cast<std::size_t>(lba * sector_bytes), sector_bytes);
     EXPECT_EQ(read_le<std::uint64_t>(header, 24), lba);
     EXPECT_EQ(read_le<std::uint64_t>(header, 32), lba == 1 ? disk_sectors - 1 : 1);
     auto checksum = read_le<std::uint32_t>(header, 16);
     write_le<std::uint32_t>(header, 16, 0);
     EXPECT_EQ(crc32(BytesView(header).substr(0, 92)), checksum);
     auto entries_lba = read_le<std::uint64_t>(header, 72);
-    Bytes entries = disk.substr(entries_lba * sector_bytes, 128 * 128);
+    Bytes entries = disk.substr(static_cast<std::size_t>(entries_lba * sector_bytes), 128 * 128);
     EXPECT_EQ(crc32(entries), read_le<std::uint32_t>(header, 88));
     EXPECT_EQ(read_le<std::uint64_t>(entries, 40), mib_sectors + grown->size_sectors - 1);
   }

@@ -29,7 +29,7 @@ class LogStoreTest : public testing::Test {
   }
   std::string path() const { return folder_ + "/raft.db"; }
   Result<LogStore> open() { return LogStore::open(path(), "", {0xc1, {0xa1}}, small); }
-  std::size_t wal_bytes() const { return std::filesystem::file_size(path() + "-wal"); }
+  std::uint64_t wal_bytes() const { return std::filesystem::file_size(path() + "-wal"); }
   std::int64_t number_in_file(const char* sql) const {
     auto database = sqlite::Database::open(path(), {});
     return *database->query_int64(sql);
@@ -66,7 +66,7 @@ class LogStoreTest : public testing::Test {
     auto entries = store.read({1}, {1'000'000}, 64 * mib);
     ASSERT_TRUE(entries) << entries.error().to_string();
     ASSERT_EQ(entries->size(), last + 1 - first);
-    for (std::uint64_t i = 0; i < entries->size(); ++i) {
+    for (std::size_t i = 0; i < entries->size(); ++i) {
       const Entry& found = (*entries)[i];
       EXPECT_EQ(found.index, LogIndex{first + i});
       EXPECT_TRUE(found.view().starts_with(std::format("{}:{}.", found.term.value, first + i)));
@@ -214,7 +214,7 @@ TEST_F(LogStoreTest, a_segment_is_given_back_without_writing_it) {
   ASSERT_TRUE(store->found({{}, {{0xa1}}, {}}));
   ASSERT_TRUE(store->append(batch_of(1, 4000, 1)));
   ASSERT_TRUE(store->append(batch_of(4001, 4010, 1)));
-  const std::size_t before = wal_bytes();
+  const std::uint64_t before = wal_bytes();
   ASSERT_GT(before, large);
   PersistBatch batch;
   batch.compact = LogIndex{4005};
