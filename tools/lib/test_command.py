@@ -56,7 +56,7 @@ def peers_of(chosen: set[str]) -> list[str]:
         peers.append("qemu-user")
     if chosen & {"functional-stress", "long"}:
         return peers + peers_command.for_tests()
-    if chosen & {"functional-ci", "qemu"}:
+    if chosen & {"functional-ci", "qemu", "optimized"}:
         return peers + [name for name in peers_command.for_tests() if name not in STRESS_PEERS]
     if chosen & {"functional-smoke", *EMULATED}:
         return peers + SMOKE_PEERS

@@ -31,11 +31,12 @@ BUILDS: dict[str, dict[str, list[str]]] = {
     "boot-arm64": {"release": BOARD, "aarch64": ["tripod"]},
     "boot-arm64-cluster": {"release": BOARD, "aarch64": ["tripod"]},
     "qemu": {"release": BOARD, "aarch64": BOARD},
+    "optimized": NATIVE | {"release": CLIENTS},  # and its steps run tools/optimize
     "original": {"release": BOARD},
     "long": {"release": [*CLIENTS, "property_sim"], "aarch64": BOARD, "armhf": BOARD},
 }
 BOOT_FILES = {"boot-native": "generic_image_native", "boot-arm64": "generic_image_single", "boot-arm64-cluster": "generic_image"}
-EMULATED = {*BOOT_FILES, "qemu", "long"}
+EMULATED = {*BOOT_FILES, "qemu", "optimized", "long"}
 
 DEFAULT = ["lint-changed", "unit", "scenario", "sim-smoke", "fuzz-smoke", "functional-smoke", "boot-native"]
 GROUPS = {

@@ -113,6 +113,12 @@ def run_with_tsan(file: str) -> Outcome:
         return outcome
 
 
+def run_optimized(arch: str, *selection: str) -> Outcome:
+    if execute([ROOT / "tools/optimize", arch]) != 0:
+        return Outcome(failed=[f"tools/optimize {arch}"])
+    return run_files(*selection, TRIPOD_OPTIMIZED="1")
+
+
 def run_cross_build(preset: str) -> Outcome:
     done = subprocess.run([EMULATORS[preset], ROOT / f"build/{preset}/firmware/tripod", "version"], capture_output=True, text=True, timeout=60)
     print(done.stdout + done.stderr, end="")
@@ -155,6 +161,9 @@ def end_to_end_steps(chosen: set[str], runner_flags: list[str]) -> Iterator[Step
     boots = {file for label, file in BOOT_FILES.items() if label in chosen}
     for file in sorted(boots.union(list_files("qemu", *long) if chosen & {"qemu", "long"} else [])):
         yield Step(f"qemu/{file}", partial(run_files, "qemu", file))
+    if "optimized" in chosen:  # the cards are set up by the binary of the first step
+        yield Step("optimized functional", partial(run_optimized, project.HOST_ARCH, "functional", "--tier=smoke", "--tier=ci"))
+        yield Step("optimized arm64 cards", partial(run_optimized, "arm64", "qemu", BOOT_FILES["boot-arm64-cluster"]))
     if "original" in chosen:
         yield Step("original", partial(run_files, "original", *runner_flags), list_files("original"))
         yield Step("original/node", partial(run_files, "original/node"))
