@@ -196,7 +196,8 @@ def test_packs_are_read_back_over_tls_without_restic(t):
     for make_command, folder, kind, more in ((rclone, "rclone", "s3", "s3-credentials-file = /key"), (rest_server, "rest", "rest", "")):
         store.write_to(t.folder / folder)
         job = machine.backup_job(f"target = restic:{kind}:https://{address}:{PORT}/bucket/lab\npassphrase-file = /words\nvolumes = false\n"
-                                 f"{kind}-ca-file = /ca\nretention = 1\nrestic-keep-daily = 0\nrestic-keep-weekly = 0\nrestic-keep-monthly = 0\n{more}")
+                                 f"{kind}-ca-file = /ca\nretention = 1\nrestic-keep-daily = 0\nrestic-keep-weekly = 0\n"
+                                 f"restic-keep-monthly = 0\n{more}")
         job[1:1] = ["--mount", "--mount-proc"]
         with running(t, [*make_command(t, address), f"--cert={certificate}", f"--key={key}"]):
             for _ in range(2):

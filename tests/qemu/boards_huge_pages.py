@@ -1,4 +1,5 @@
-"""A card of 1 GiB, whose kernel uses transparent huge pages always, holds the home lab's CRDs and ten pods. Prints the memory of tripod's processes."""
+"""A card of 1 GiB, whose kernel uses transparent huge pages always, holds the home lab's CRDs and ten pods.
+Prints the memory of tripod's processes."""
 
 import dataclasses
 import re
