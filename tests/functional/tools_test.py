@@ -47,7 +47,8 @@ class Checkout:
             (self.root / path).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(ROOT / path, self.root / path)
         (self.root / "build").mkdir()
-        (self.root / "build/release").symlink_to(ROOT / "build/release")
+        build = t.cluster.binary.parents[1]
+        (self.root / "build" / build.name).symlink_to(build)
         for tool in ("install-deps", "peers", "build"):
             (self.root / "tools" / tool).write_text("#!/bin/sh\n")
         with open(self.root / "tools/lib/tiers.py", "a") as tiers:
