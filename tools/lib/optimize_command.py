@@ -18,6 +18,7 @@ from tripod_cluster import ClusterError, program
 
 PROFDATA = "llvm-profdata-19"
 RUNTIME_ARCHES = {"amd64": "x86_64", "arm64": "aarch64", "armhf": "armhf"}
+EMULATOR_FLAGS = {"arm64": ["-cpu", "cortex-a72"]}  # the default CPU has pointer authentication, which is very slow to emulate
 
 
 class ProfileError(Exception):
@@ -60,7 +61,7 @@ def check_profile(file: Path) -> None:
 def record_profile(arch: str, output: Path) -> None:
     preset = f"{project.preset_for(arch)}-instrumented"
     build("release", *training_load.CLIENTS)
-    launcher = [] if arch == project.HOST_ARCH else [EMULATORS[arch]]
+    launcher = [] if arch == project.HOST_ARCH else [EMULATORS[arch], *EMULATOR_FLAGS.get(arch, [])]
     if launcher:
         subprocess.run([project.ROOT / "tools/install-deps", "qemu-user-static"], check=True)
     runtime, = (file for package in debian_archive.fetch(arch, sysroot_command.SUITE, "main", "libclang-rt-19-dev")
