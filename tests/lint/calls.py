@@ -21,10 +21,10 @@ HEADERS = [
 ]
 # The numbers of the signals that a program asks the loop to watch for; the lock on the keys that mbedTLS hands to Nettle.
 HEADER_EXCEPTIONS = {("firmware/cli/cli.cpp", "signal.h"), ("tools/hollow-node/main.cpp", "csignal"),
-                     ("platform/tls/aes_gcm.cpp", "mutex")}
+                     ("platform/tls/aead.cpp", "mutex")}
 # `operator new` has no object that could hold what its thread keeps. Neither has a signal handler, or a function of mbedTLS.
 # Only the console's processes open an ExplanationScope, and each of them serves one board.
-MAY_HAVE_GLOBALS = ("platform/linux/allocation.cpp", "platform/linux/crash/crash_file.cpp", "platform/tls/aes_gcm.cpp",
+MAY_HAVE_GLOBALS = ("platform/linux/allocation.cpp", "platform/linux/crash/crash_file.cpp", "platform/tls/aead.cpp",
                     "firmware/operations/explanation.cpp")
 CALLS = [
     (FREE + r"time\s*\(\s*(?:nullptr|NULL|0|&)|" + FREE + r"(?:gettimeofday|clock_gettime|localtime|gmtime)(?:_r)?\s*\(",

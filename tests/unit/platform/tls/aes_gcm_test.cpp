@@ -8,7 +8,7 @@
 #include <string>
 
 extern "C" {
-// The library's function; by its usual name everybody gets ours (platform/tls/aes_gcm.cpp).
+// The library's function; by its usual name everybody gets ours (platform/tls/aead.cpp).
 int __real_mbedtls_gcm_crypt_and_tag(mbedtls_gcm_context* context, int mode, std::size_t length,
                                      const unsigned char* iv, std::size_t iv_length,
                                      const unsigned char* extra, std::size_t extra_length,
