@@ -94,6 +94,7 @@ def test_keys_change_while_all_goes_on(t):
     assert stored(t, namespace, "two").startswith(b"k8s:enc:aesgcm:v1:aesgcm-a:")
     done = run([t.cluster.binary, "secrets", "rewrite", "--kubeconfig", t.cluster.admin_conf]).out
     assert "encrypted anew" in done and not done.startswith("0 "), done
+    assert "Old copies can remain" in done, done
     assert stored(t, namespace, "two").startswith(b"k8s:enc:aescbc:v1:aescbc-b:")
     again = run([t.cluster.binary, "secrets", "rewrite", "--kubeconfig", t.cluster.admin_conf]).out
     assert again.startswith("0 objects"), again

@@ -256,8 +256,9 @@ Task<Result<std::string>> rewrite_secrets(Session session) {
               "`tripod config get apiserver.encryption-provider-config`\n";
   }
   co_return std::format(
-      "{} object{} encrypted anew; what etcd has by an old key is gone with its history, in ten "
-      "minutes\n",
+      "{} object{} encrypted anew\n"
+      "Old copies can remain on the disks and in backups. If they were not encrypted, or their "
+      "key has leaked, replace the passwords, tokens and keys in them.\n",
       objects, objects == 1 ? "" : "s");
 }
 
