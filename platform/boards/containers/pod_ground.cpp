@@ -1,7 +1,6 @@
 #include "platform/boards/containers/pod_ground.h"
 
 #include <fcntl.h>
-#include <linux/openat2.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -16,6 +15,7 @@
 #include "platform/boards/net/route/own_addresses.h"
 #include "platform/boards/net/route/route_socket.h"
 #include "platform/boards/system/machine_state.h"
+#include "platform/linux/files/openat2.h"
 #include "platform/linux/files/tree_folder.h"
 
 namespace tripod::boards {
@@ -91,7 +91,7 @@ Result<Descriptor> open_below(int folder, const std::string& path, std::uint64_t
   open_how how{};
   how.flags = flags | O_CLOEXEC;
   how.resolve = resolve | RESOLVE_NO_MAGICLINKS;
-  Descriptor file(static_cast<int>(::syscall(SYS_openat2, folder, path.c_str(), &how, sizeof how)));
+  Descriptor file(linux_os::openat2(folder, path.c_str(), how));
   if (!file) return os_failure("opening " + path);
   return file;
 }

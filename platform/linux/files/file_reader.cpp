@@ -1,15 +1,14 @@
 #include "platform/linux/files/file_reader.h"
 
 #include <fcntl.h>
-#include <linux/openat2.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <format>
 
 #include "platform/linux/descriptor.h"
+#include "platform/linux/files/openat2.h"
 #include "platform/linux/uv_handle.h"
 
 namespace tripod::linux_os {
@@ -74,9 +73,7 @@ Result<std::unique_ptr<os::FileReader>> open_file_in_root(const std::string& roo
   open_how how{};
   how.flags = O_RDONLY | O_NONBLOCK | O_CLOEXEC;  // it may be a pipe
   how.resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS;
-  return make_reader(
-      static_cast<int>(::syscall(SYS_openat2, folder.get(), path.c_str(), &how, sizeof(how))),
-      path);
+  return make_reader(openat2(folder.get(), path.c_str(), how), path);
 }
 
 }  // namespace tripod::linux_os

@@ -1,9 +1,7 @@
 #include "platform/linux/files/implied_folders.h"
 
 #include <fcntl.h>
-#include <linux/openat2.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
@@ -11,6 +9,7 @@
 
 #include "platform/base/text.h"
 #include "platform/linux/descriptor.h"
+#include "platform/linux/files/openat2.h"
 
 namespace tripod::linux_os {
 namespace {
@@ -24,8 +23,7 @@ Descriptor open_without_links(const std::string& root, const std::string& path) 
   open_how how{};
   how.flags = O_RDONLY | O_DIRECTORY | O_CLOEXEC;
   how.resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS;
-  return Descriptor(
-      static_cast<int>(::syscall(SYS_openat2, top.get(), path.c_str(), &how, sizeof how)));
+  return Descriptor(openat2(top.get(), path.c_str(), how));
 }
 
 std::set<std::string> implied_in(const std::string& layer) {

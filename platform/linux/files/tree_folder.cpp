@@ -2,11 +2,9 @@
 
 #include <dirent.h>
 #include <fcntl.h>
-#include <linux/openat2.h>
 #include <sys/file.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -15,6 +13,7 @@
 #include <memory>
 #include <vector>
 
+#include "platform/linux/files/openat2.h"
 #include "platform/linux/uv_handle.h"
 
 namespace tripod::linux_os {
@@ -47,8 +46,7 @@ Descriptor open_bare(int parent, const std::string& name) {
   how.flags = O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC;
   how.resolve = RESOLVE_NO_XDEV;
   while (true) {
-    Descriptor folder(
-        static_cast<int>(::syscall(SYS_openat2, parent, name.c_str(), &how, sizeof(how))));
+    Descriptor folder(openat2(parent, name.c_str(), how));
     if (folder || errno != EXDEV || !uncover(parent, name)) return folder;
   }
 }

@@ -2,10 +2,8 @@
 // pages that running programs have mapped, and would slow those programs down.
 
 #include <fcntl.h>
-#include <linux/openat2.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -14,6 +12,7 @@
 
 #include "platform/linux/descriptor.h"
 #include "platform/linux/files/directory_trees.h"
+#include "platform/linux/files/openat2.h"
 #include "platform/linux/uv_handle.h"
 
 namespace tripod::linux_os {
@@ -122,8 +121,7 @@ class DirectoryInspector final : public os::TreeInspector {
     how.flags = flags | O_CLOEXEC;
     how.resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS;
     const char* name = path.empty() ? "." : path.c_str();
-    Opened file{
-        Descriptor(static_cast<int>(::syscall(SYS_openat2, root_.get(), name, &how, sizeof(how))))};
+    Opened file{Descriptor(openat2(root_.get(), name, how))};
     if (!file.descriptor || ::fstat(file.descriptor.get(), &file.status) != 0)
       return inspection_failed(path);
     return file;

@@ -1,11 +1,9 @@
 #include "platform/linux/files/tree_writer.h"
 
 #include <fcntl.h>
-#include <linux/openat2.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <sys/syscall.h>
 #include <sys/sysmacros.h>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -16,6 +14,7 @@
 
 #include "platform/base/check.h"
 #include "platform/base/text.h"
+#include "platform/linux/files/openat2.h"
 #include "platform/linux/uv_handle.h"
 
 namespace tripod::linux_os {
@@ -90,8 +89,7 @@ Descriptor DirectoryWriter::open_existing(const std::string& path) const {
   open_how how{};
   how.flags = O_PATH | O_DIRECTORY | O_CLOEXEC;
   how.resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS;
-  return Descriptor(static_cast<int>(
-      ::syscall(SYS_openat2, root_.folder.get(), path.c_str(), &how, sizeof(how))));
+  return Descriptor(openat2(root_.folder.get(), path.c_str(), how));
 }
 
 Result<Descriptor> DirectoryWriter::make_folder(int parent, const std::string& path) {

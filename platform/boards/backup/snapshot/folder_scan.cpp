@@ -4,10 +4,8 @@
 #include <fcntl.h>
 #include <linux/limits.h>
 #include <linux/magic.h>
-#include <linux/openat2.h>
 #include <signal.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <sys/vfs.h>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -18,6 +16,7 @@
 
 #include "platform/base/check.h"
 #include "platform/base/text.h"
+#include "platform/linux/files/openat2.h"
 
 namespace tripod::boards {
 namespace {
@@ -241,8 +240,7 @@ Result<Descriptor> FolderScan::open_directory(const ScannedFile::Details& folder
   const open_how how{.flags = O_RDONLY | O_DIRECTORY | O_CLOEXEC,
                      .mode = 0,
                      .resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS};
-  Descriptor opened(
-      static_cast<int>(::syscall(SYS_openat2, top_.get(), folder.path.c_str(), &how, sizeof how)));
+  Descriptor opened(linux_os::openat2(top_.get(), folder.path.c_str(), how));
   if (!opened && errno != ELOOP && errno != ENOTDIR && errno != EXDEV)
     return os_failure(std::format("opening {:.200}", folder.path));
   struct stat facts{};
