@@ -1,3 +1,7 @@
+if(CMAKE_SIZEOF_VOID_P EQUAL 4)  # tests use small 64-bit numbers as sizes; the 64-bit builds catch other narrowing
+  add_compile_options(-Wno-error=shorten-64-to-32)
+endif()
+
 add_subdirectory(unit)
 add_subdirectory(lint)
 add_subdirectory(fuzz)

@@ -3,9 +3,6 @@
 # Test code is not optimized, which cuts its compile time to about a third. Code that runs for long, such as the cluster
 # of a simulation, belongs in a tripod_library. A precompiled header needs the options of its users.
 set(tripod_test_options -O0 -U_FORTIFY_SOURCE)
-if(CMAKE_SIZEOF_VOID_P EQUAL 4)  # tests use small 64-bit numbers as sizes; the 64-bit builds catch other narrowing
-  list(APPEND tripod_test_options -Wno-error=shorten-64-to-32)
-endif()
 tripod_precompiled(tripod_pch_test "${tripod_test_options}" ${tripod_headers} <gtest/gtest.h> <gmock/gmock.h>)
 
 # A static PIE needs -R among the arguments, or it has almost no room for brk(2).

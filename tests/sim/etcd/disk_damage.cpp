@@ -66,7 +66,8 @@ std::size_t DiskDamage::draw_offset(const std::string& path, BytesView content) 
     return world_.lucky(6) ? end - 1 : random.below(end);  // the neighbour of the next write
   }
   if (const std::size_t at = content.find(name); at != BytesView::npos && world_.lucky(3))
-    return std::min(at + name.size() + random.below(at == 0 ? 100 : 2), content.size() - 1);
+    return std::min<std::size_t>(at + name.size() + random.below(at == 0 ? 100 : 2),
+                                 content.size() - 1);
   std::size_t at = random.below(content.size());
   for (int tries = 0; tries < 20 && content[at] == '\0'; ++tries) at = random.below(content.size());
   return at;
