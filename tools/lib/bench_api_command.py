@@ -28,7 +28,7 @@ CROWDS = [("each follows one pod", True, 0), ("each follows all pods; 25 writes 
 
 def loads(pods):
     """(what, arguments of api-load), in this order on one cluster."""
-    return [("create a pod of 4 KiB", ["create", f"--operations={pods}"]), ("get one", ["get"]), ("patch its status", ["patch"]),
+    return [("create a pod", ["create", f"--operations={pods}"]), ("get one", ["get"]), ("patch its status", ["patch"]),
             (f"list by label ({pods // 10:,} pods)", ["select"]), (f"list all ({pods:,})", ["list"]),
             ("delete one", ["delete", f"--operations={pods}"])]
 
