@@ -93,6 +93,10 @@ def test_a_useless_profile_is_refused(t):
         text.write_text(f":ir\n{function}\n1\n1\n{count}\n")
         run(["llvm-profdata-19", "merge", "-o", profile, text])
         assert "expected a profile" in refusal("--optimize")
+    assert "is not a folder" in refusal("--optimize", "--profiles", profile)
+    for given, wanted in ((t.folder, f"The folder has {profile.name}"), (profile, f"this profile is for {project.HOST_ARCH}")):
+        done = run([ROOT / "tools/optimize", "armhf", "--profile", given], check=False)
+        assert done.code != 0 and wanted in done.err, done
 
 
 def test_the_binary_is_hardened(t):

@@ -48,14 +48,20 @@ def copy_if_changed(source: Path, target: Path) -> None:
         target.write_bytes(content)
 
 
-def check_profile(file: Path) -> None:
+def check_profile(file: Path, arch: str) -> None:
     """The compiler accepts a profile without counts, or one of another program, and then optimizes nothing."""
     if not file.is_file():
-        raise ProfileError(f"{file}: no such file; expected the .profdata file of an optimized release")
+        found = ", ".join(sorted(each.name for each in (file if file.is_dir() else file.parent).glob("*.profdata"))) or "none"
+        raise ProfileError(f"{file}: {'is a folder' if file.is_dir() else 'no such file'}; expected the .profdata file of an optimized "
+                           f"release for {arch}. The folder has {found}.")
+    if (named := file.stem.rpartition("-")[2]) in RUNTIME_ARCHES and named != arch:
+        raise ProfileError(f"{file}: this profile is for {named}; expected one for {arch}")
     subprocess.run([project.ROOT / "tools/install-deps", "llvm-19"], check=True)
     shown = subprocess.run([PROFDATA, "show", "--counts", "--function=N6tripod9apiserver", file], capture_output=True, text=True, errors="replace")
-    if shown.returncode != 0 or not re.search(r"Block counts: \[.*[1-9]", shown.stdout):
-        raise ProfileError(f"{file}: expected a profile in which tripod's API server has run. {shown.stderr}".strip())
+    if shown.returncode != 0:
+        raise ProfileError(f"{file}: expected a profile, but this file is damaged or of another kind")
+    if not re.search(r"Block counts: \[.*[1-9]", shown.stdout):
+        raise ProfileError(f"{file}: expected a profile in which tripod's API server has run")
 
 
 def record_profile(arch: str, output: Path) -> None:
@@ -81,7 +87,7 @@ def optimize(arch: str, profile: Path | None = None) -> None:
         if profile is None:
             profile = Path(folder, "tripod.profdata")
             record_profile(arch, profile)
-        check_profile(profile)
+        check_profile(profile, arch)
         copy_if_changed(profile, profile_of(arch))
     build(preset_for(arch), "tripod")
 

@@ -77,6 +77,8 @@ def parse_arguments() -> argparse.Namespace:
     options = parser.parse_args()
     if options.profiles and not options.optimize:
         parser.error("--profiles: expected together with --optimize")
+    if options.profiles and not options.profiles.is_dir():
+        parser.error(f"--profiles: expected the folder of an optimized release, but {options.profiles} is not a folder")
     if options.valid_days is not None and not (options.sign and 1 <= options.valid_days <= VALID_DAYS_MAX):
         parser.error(f"--valid-days: expected 1 to {VALID_DAYS_MAX}, together with --sign")
     if len(options.sign) > release_index.KEYS_MAX:
@@ -107,8 +109,8 @@ def main() -> None:
     try:
         image_command.epoch_of_build()  # fails early
         profiles = {arch: profile_in(options.profiles, arch) for arch in options.arch if options.profiles}
-        for profile in profiles.values():
-            optimize_command.check_profile(profile)
+        for arch, profile in profiles.items():
+            optimize_command.check_profile(profile, arch)
         release_key, *_ = [*map(release_index.public_key, options.sign), b""]
         if image_command.tree_is_changed():
             print("warning: uncommitted changes go into this release, under the version of the last commit", file=sys.stderr)
@@ -142,6 +144,8 @@ def main() -> None:
                 print(f"{path.stat().st_size:>10}  {shutil.move(path, options.output)}")
     except ERRORS as error:
         sys.exit(f"tools/release: {error}")
+    except KeyboardInterrupt:
+        sys.exit("tools/release: interrupted")
 
 
 if __name__ == "__main__":
