@@ -97,7 +97,7 @@ def test_keys_change_while_all_goes_on(t):
     assert "Old copies can remain" in done, done
     assert stored(t, namespace, "two").startswith(b"k8s:enc:aescbc:v1:aescbc-b:")
     again = run([t.cluster.binary, "secrets", "rewrite", "--kubeconfig", t.cluster.admin_conf]).out
-    assert again.startswith("0 objects"), again
+    assert again.startswith("0 objects") and "All Secrets are encrypted" in again, again
     use_keys(t, new)
     for board in (1, 2, 3):
         shown = t.kubectl("get", "secret", "two", "-n", namespace, "-o", "jsonpath={.data.word}", board=board).out
@@ -218,3 +218,17 @@ def test_an_idle_cluster_writes_next_to_nothing(t):
         assert size() - before < 20_000, size() - before
         return True
     t.eventually("ten seconds with next to nothing", idle, 60)
+
+
+def test_a_rewrite_says_when_it_decrypts(t):
+    def rewrite():
+        return run([t.cluster.binary, "secrets", "rewrite", "--kubeconfig", t.cluster.admin_conf]).out
+    begin(t)
+    namespace = t.namespace()
+    t.kubectl("create", "secret", "generic", "one", "--from-literal=word=public", "-n", namespace)
+    use_keys(t, "  - identity: {}\n", provider("aesgcm", "a"), provider("aescbc", "b"))
+    done = rewrite()
+    assert not stored(t, namespace, "one").startswith(b"k8s:enc:")
+    assert " decrypted," in done and "encryption is off" in done and "encrypted anew" not in done, done
+    again = rewrite()
+    assert again.startswith("0 objects") and "encryption is off" in again, again

@@ -48,7 +48,11 @@ bool is_encryption_request(const RequestInfo& info) {
 Task<kube::Outcome<Reply>> answer_encryption(const Backend* backend, const RequestInfo* info) {
   if (info->verb == "post") {
     const Rewritten done = CO_TRY(co_await rewrite_stale(backend));
-    co_return json_reply(json::Object{{"objects", done.objects}, {"complete", done.complete}});
+    const Bytes sample = backend->caches.codec().seal_secret("/registry/secrets/", "{}");
+    co_return json_reply(json::Object{{"objects", done.objects},
+                                      {"decrypted", done.decrypted},
+                                      {"complete", done.complete},
+                                      {"encryptsSecrets", Encryption::is_sealed(sample)}});
   }
   const CatalogRef catalog = backend->catalog;
   Unreadable found;

@@ -1,7 +1,7 @@
 #pragma once
 // The routes about encryption at rest. Loop thread only.
 //
-//   POST /encryption/v1/rewrite     -> {objects, complete} (rewrite.h)
+//   POST /encryption/v1/rewrite     -> {objects, decrypted, complete, encryptsSecrets} (rewrite.h)
 //   GET  /encryption/v1/unreadable  -> {objects, first}: how many encrypted values this server has
 //                                      no key for, and the etcd key of one. It reads Secrets and
 //                                      the kinds that are encrypted now; with `?all=true` all kinds

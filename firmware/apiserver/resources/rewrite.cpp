@@ -12,7 +12,7 @@ constexpr Duration time_max = std::chrono::seconds(10);
 
 /// The store writes anew by itself what is stale and was not to change.
 Task<kube::Outcome<>> rewrite(const Backend* backend, const Resource* row, etcd::KeyValue stored,
-                              std::size_t* objects) {
+                              Rewritten* result) {
   const auto opened = backend->caches.codec().open(*row, stored.key, stored.value);
   if (!opened) co_return std::unexpected(corrupt_object(stored.key, opened.error()));
   if (!opened->stale) co_return kube::Outcome<>{};
@@ -23,7 +23,10 @@ Task<kube::Outcome<>> rewrite(const Backend* backend, const Resource* row, etcd:
       co_await backend->store.change(row, std::string(kube::namespace_of(opened->object)),
                                      std::string(kube::name_of(opened->object)), keep, false);
   if (!done && done.error().code != 404) co_return std::unexpected(std::move(done.error()));
-  if (done) ++*objects;
+  if (!done) co_return kube::Outcome<>{};
+  ++result->objects;
+  if (!Encryption::is_sealed(backend->caches.codec().seal(*row, opened->object)))
+    ++result->decrypted;
   co_return kube::Outcome<>{};
 }
 
@@ -47,7 +50,7 @@ Task<kube::Outcome<Rewritten>> rewrite_stale(const Backend* backend) {
         co_return std::unexpected(from_etcd(page.error(), row->group_resource(), "update"));
       for (etcd::KeyValue& stored : page->kvs) {
         request.key = stored.key + '\0';
-        CO_TRY(co_await rewrite(backend, row.get(), std::move(stored), &result.objects));
+        CO_TRY(co_await rewrite(backend, row.get(), std::move(stored), &result));
         // The next call begins anew, and passes those by that this one has written.
         if (result.objects > 0 && backend->world.clock.now() >= end) co_return result;
       }

@@ -8,7 +8,8 @@ namespace tripod::apiserver {
 
 struct Rewritten {
   std::size_t objects = 0;
-  bool complete = false;  // else there was no time for the rest: go on with another call
+  std::size_t decrypted = 0;  // those of them that are now stored without encryption
+  bool complete = false;      // else there was no time for the rest: go on with another call
 };
 
 Task<kube::Outcome<Rewritten>> rewrite_stale(const Backend* backend);

@@ -245,21 +245,35 @@ Task<Result<std::string>> renew_key(Session session) {
 // --- encryption at rest ---
 
 Task<Result<std::string>> rewrite_secrets(Session session) {
-  std::int64_t objects = 0;
-  while (true) {
-    const auto done = CO_TRY(co_await ask(session, "POST", "/encryption/v1/rewrite", {}));
+  std::int64_t objects = 0, decrypted = 0;
+  json::Value done;
+  while (!json::get_bool(done, "complete")) {
+    done = CO_TRY(co_await ask(session, "POST", "/encryption/v1/rewrite", {}));
     objects += json::get_int(done, "objects").value_or(0);
-    if (json::get_bool(done, "complete")) break;
+    decrypted += json::get_int(done, "decrypted").value_or(0);
   }
-  if (objects == 0) {
-    co_return "0 objects rewritten: all have the current key, or encryption is off; see "
-              "`tripod config get apiserver.encryption-provider-config`\n";
+  const auto counted = [](std::int64_t count) {
+    return std::format("{} object{}", count, count == 1 ? "" : "s");
+  };
+  if (json::find(done, "encryptsSecrets") == nullptr) {
+    co_return counted(objects) +
+        " rewritten; this board's release does not say whether they are encrypted\n";
   }
-  co_return std::format(
-      "{} object{} encrypted anew\n"
-      "Old copies can remain on the disks and in backups. If they were not encrypted, or their "
-      "key has leaked, replace the passwords, tokens and keys in them.\n",
-      objects, objects == 1 ? "" : "s");
+  std::string text = objects == 0 ? "0 objects rewritten\n" : "";
+  if (objects > decrypted) {
+    text +=
+        counted(objects - decrypted) +
+        " encrypted anew\n"
+        "Old copies can remain on the disks and in backups. If they were not encrypted, or their "
+        "key has leaked, replace the passwords, tokens and keys in them.\n";
+  }
+  if (decrypted > 0)
+    text += counted(decrypted) + " decrypted, because the first provider is identity\n";
+  co_return text + (json::get_bool(done, "encryptsSecrets")
+                        ? "All Secrets are encrypted with the current key.\n"
+                        : "For Secrets, encryption is off. To turn it on, make aesgcm their first "
+                          "provider in the file of "
+                          "apiserver.encryption-provider-config, and run this command again.\n");
 }
 
 }  // namespace
