@@ -109,6 +109,8 @@ class AeadRegistry {
   std::unordered_map<const void*, std::unique_ptr<NettleAead>> ciphers_;
 };
 
+// It is global because mbedTLS's functions have no argument that could lead to it.
+// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables)
 [[clang::no_destroy]] AeadRegistry aead_registry;
 
 }  // namespace
