@@ -278,7 +278,9 @@ Task<Result<Session>> session_for_removal(Context* context, std::string name, Bo
         name + " is running. This removes it from the cluster without moving its applications "
                "first. Erasing it would move them.")));
   }
-  co_return context->options.boards ? cluster.api(*context, name) : context->server();
+  // The kubeconfig's server may be the removed board, which can stop before it has answered.
+  const bool use_other = running->answers() && !running->is_worker() && cluster.ready_board(name);
+  co_return context->options.boards || use_other ? cluster.api(*context, name) : context->server();
 }
 
 /// etcd's refusals name no remedy. Its protocol identifies each by a fixed text.
