@@ -1,4 +1,4 @@
-# A page of notes that outlives a board (docs/first-application.md).
+# A page of notes that outlives a board (docs/tutorial.md).
 # It has no login, so everybody in your network can read it and write to it.
 apiVersion: apps/v1
 kind: StatefulSet

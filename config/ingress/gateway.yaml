@@ -1,4 +1,4 @@
-# Gateway API for the Traefik of traefik.yaml. Its definitions must be installed first: see docs/ingress.md.
+# Gateway API for the Traefik of traefik.yaml. Its definitions must be installed first: see docs/how-to/ingress.md.
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -1,4 +1,4 @@
-# Traefik on every board, as the default IngressClass, at one address of [services] load-balancer-pool. See docs/ingress.md.
+# Traefik on every board, as the default IngressClass, at one address of [services] load-balancer-pool. See docs/how-to/ingress.md.
 # With [ingress] controller = traefik, the boards apply this themselves.
 apiVersion: v1
 kind: Namespace
@@ -123,7 +123,7 @@ spec:
         - {name: TRAEFIK_GLOBAL_CHECKNEWVERSION, value: "false"}
         - {name: TRAEFIK_PROVIDERS_KUBERNETESINGRESS_INGRESSENDPOINT_PUBLISHEDSERVICE, value: ingress/traefik}
         - {name: TRAEFIK_PROVIDERS_KUBERNETESINGRESS_ALLOWEXTERNALNAMESERVICES, value: "true"}
-        # These two keep requests away from the pods of a dead board: see docs/ingress.md.
+        # These two keep requests away from the pods of a dead board: see docs/how-to/ingress.md.
         - {name: TRAEFIK_PROVIDERS_KUBERNETESINGRESS_NATIVELBBYDEFAULT, value: "true"}
         - {name: TRAEFIK_SERVERSTRANSPORT_MAXIDLECONNSPERHOST, value: "-1"}
         ports:

@@ -1,4 +1,4 @@
-# Three boards, scraped through their API servers. `token` and `ca.crt` lie beside this file: docs/monitoring.md has the two commands.
+# Three boards, scraped through their API servers. `token` and `ca.crt` lie beside this file: docs/how-to/monitoring.md has the two commands.
 global:
   scrape_interval: 30s
   evaluation_interval: 30s

@@ -10,7 +10,7 @@ namespace tripod::apps {
 /// On a workload: the worst verdict that its owner accepts.
 inline constexpr std::string_view accept_annotation = "tripod.dev/accept-risk";
 
-/// From the best to the worst (docs/applications.md).
+/// From the best to the worst (docs/concepts/applications.md).
 enum class Verdict : std::uint8_t {
   idle,
   keeps_serving,

@@ -1,6 +1,6 @@
 #pragma once
 // All commands: the catalogue of operations, and those that work on this machine. The parser,
-// `tripod help`, shell completion and docs/commands.md come from it.
+// `tripod help`, shell completion and docs/reference/commands.md come from it.
 
 #include <span>
 #include <variant>

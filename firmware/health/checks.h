@@ -1,5 +1,5 @@
 #pragma once
-// The table of health checks. docs/problems.md has a section for each. Pure.
+// The table of health checks. docs/reference/problems.md has a section for each. Pure.
 
 #include <cstdint>
 #include <span>

@@ -4,7 +4,7 @@ namespace tripod::migration {
 namespace {
 
 // The first row that matches counts, so an exception stands before its rule. tools/docs makes
-// docs/migrate-reference.md from this table, with its comments as headings.
+// docs/reference/migrate-reference.md from this table, with its comments as headings.
 constexpr Dependency dependency_table[] = {
     // The distribution
     {.id = "kubernetes",

@@ -55,7 +55,7 @@ tripod_library(operations COLD
     tripod_protocol tripod_pki tripod_ini tripod_async tripod_web tripod_yaml tripod_migration tripod_websocket)
 target_include_directories(tripod_operations PRIVATE ${CMAKE_BINARY_DIR}/generated)
 
-# The console describes each setting by the same comment as docs/settings.md does.
+# The console describes each setting by the same comment as docs/reference/settings.md does.
 foreach(example ${CMAKE_SOURCE_DIR}/config/board-1.ini ${CMAKE_SOURCE_DIR}/config/external/board-1.ini)
   file(READ ${example} text)
   string(APPEND example_settings "${text}\n")

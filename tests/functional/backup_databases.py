@@ -1,5 +1,5 @@
 """Databases on local-path claims of a worker are backed up while they commit. Each backup must restore to a sound database with every
-commit from before the backup. Prints the pauses for docs/backup-consistency.md. The repository is in memory, and grows to fifteen times
+commit from before the backup. Prints the pauses for docs/concepts/backup-consistency.md. The repository is in memory, and grows to fifteen times
 the database."""
 
 import concurrent.futures

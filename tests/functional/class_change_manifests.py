@@ -1,5 +1,5 @@
-"""What Helm and `kubectl apply` do after a claim has changed its class, as docs/replicate-a-claim.md says it. Hollow nodes have no DRBD, so the
-test itself makes the writes of the claim's board."""
+"""What Helm and `kubectl apply` do after a claim has changed its class, as docs/how-to/replicate-a-claim.md says it. Hollow nodes have no DRBD,
+so the test itself makes the writes of the claim's board."""
 
 from harness import run
 

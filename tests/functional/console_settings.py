@@ -45,7 +45,7 @@ def test_each_setting_has_the_meaning_of_the_manual(t: Any) -> None:
     listed = console.get("settings")
     meanings = {each["name"]: each["meaning"] for each in listed["settings"]}
     assert list(meanings) == listed["keys"] and listed["boards"] == []
-    for section, table in re.findall(r"## \[(.+)\]\n((?:[^#].*\n|\n)+?)(?=\n## |\Z)", (ROOT / "docs/settings.md").read_text()):
+    for section, table in re.findall(r"## \[(.+)\]\n((?:[^#].*\n|\n)+?)(?=\n## |\Z)", (ROOT / "docs/reference/settings.md").read_text()):
         for key, text in re.findall(r"^\| `(.+?)` .*\| (.+) \|$", table, re.MULTILINE):
             check_words(meaning := meanings.pop(f"{section}.{key}"))
             assert meaning == re.sub(r" \(\[.*?\)\)| `tripod .*|`", "", text), (meaning, text)

@@ -60,7 +60,7 @@ def test_a_volume_goes_into_a_new_claim(t):
     mock.faults = [("snapshot$", (409, {})), ("/7/0", (503, {})), (f"/7/{MIB}", (0, b""))]
     assert mock.tripod("backup", file, "-o=json").json()["volumes"] == ["shop/db"] and not mock.open and not mock.faults
     assert mock.tripod("backup", t.folder / "none.backup", "--no-volumes", "-o=json").json()["volumes"] == []
-    recipe = re.search(r"```sh\n(tar -xf .*?)```", (ROOT / "docs/backup.md").read_text(), re.DOTALL)[1]
+    recipe = re.search(r"```sh\n(tar -xf .*?)```", (ROOT / "docs/how-to/backup.md").read_text(), re.DOTALL)[1]
     run(["sh", "-ec", f"cd {t.folder}\n" + recipe.replace("lab.backup", file.name).replace("NAME", "pvc-1").replace("SIZE", str(SIZE))])
     with open(t.folder / "volume.img", "rb") as unpacked:
         assert all(unpacked.seek(offset) and unpacked.read(BLOCK) == data for offset, data in content.items())

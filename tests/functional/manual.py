@@ -23,11 +23,17 @@ def test_every_setting_has_a_text(t):
     assert not missing, f"no comment above these keys in config/board-1.ini or config/external/board-1.ini: {missing}"
 
 
+def example_commands(text):
+    """In a block with output, only the lines after a prompt are commands."""
+    for language, block in re.findall(r"(?ms)^ *```(\w*)(.*?)^ *```", text):
+        prompt = r"\$ " if language == "console" else ""
+        yield from re.findall(rf"(?m)^ *{prompt}(?:sudo )?tripod ([^#|\n]*)", block.replace("\\\n", ""))
+
+
 def test_examples_name_only_commands_flags_and_settings_that_exist(t):
     commands, settings, checked = list(docs_command.commands()), docs_command.settings(), 0
-    for page in [ROOT / "README.md", *(ROOT / "docs").glob("*.md")]:
-        blocks = "".join(re.findall(r"(?ms)^```.*?^```", page.read_text())).replace("\\\n", "")
-        for line in re.findall(r"(?m)^tripod ([^#|\n]*)", blocks):
+    for page in [ROOT / "README.md", *(ROOT / "docs").rglob("*.md")]:
+        for line in example_commands(page.read_text()):
             flags = [command.flags() for command in commands if f"{line} ".startswith(f"{command.name} ")]
             assert flags and set(re.findall(r"--[\w.-]+", line)) <= set().union(*flags), (page.name, line)
             assert set(re.findall(r"[ \[](\w[\w-]*)\.([\w-]+)=", line.partition(" --")[0])) <= set(settings), (page.name, line)

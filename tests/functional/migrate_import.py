@@ -118,7 +118,7 @@ def old_cluster(subnet: str) -> list[Json]:
 
 
 def write_folder(folder: Path, objects: list[Json], claims: dict[str, dict[str, bytes]], **source: str) -> Path:
-    """See docs/export-format.md."""
+    """See docs/reference/export-format.md."""
     contents, entries = {"source.jsonl": "".join(json.dumps({"object": each}) + "\n" for each in objects).encode()}, []
     for claim, files in claims.items():
         with tarfile.open(fileobj=(stream := io.BytesIO()), mode="w") as archive:

@@ -1,4 +1,4 @@
-"""docs/migrate.md from end to end: out of the real Kubernetes, into two members, a witness and a worker, and back with the guide's own
+"""docs/how-to/migrate.md from end to end: out of the real Kubernetes, into two members, a witness and a worker, and back with the guide's own
 commands. The tests build on each other. Replicated volumes are in tests/qemu/boards_migrate.py."""
 
 import contextlib
@@ -202,7 +202,7 @@ def test_the_way_back_needs_only_kubectl_and_tar(t):
     for name in lab.network.names:
         ip("link", "set", f"{name}o", "nomaster")
     new = start_original(lab, "new", {pinned_to: LAST_NODE})
-    guide = (ROOT / "docs/migrate.md").read_text().partition("## Move out of tripod")[2].partition("\n## ")[0]
+    guide = (ROOT / "docs/how-to/migrate.md").read_text().partition("## Move out of tripod")[2].partition("\n## ")[0]
     script = "".join(re.findall(r"```sh\n(.*?)```", guide, re.S)).replace("debian:13-slim", TRANSFER_IMAGE)
     path = f"{Path(peer('kubectl-1.32')).resolve().parent}:{os.environ['PATH']}"
     run(["sh", "-ec", f"cd {lab.folder / 'back'}\n{script}"], env=new.environment() | {"PATH": path}, timeout=400)

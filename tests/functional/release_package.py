@@ -52,7 +52,7 @@ def test_every_file_has_a_checksum(t):
 
 
 def test_the_commands_of_the_manual_verify_a_signed_package(t):
-    script, = re.findall(r"(?s)```sh\n(sed .*?)```", (ROOT / "docs/release.md").read_text())
+    script, = re.findall(r"(?s)```sh\n(sed .*?)```", (ROOT / "docs/project/release.md").read_text())
     copy = shutil.copytree(release(t), t.folder / "copy", ignore=shutil.ignore_patterns("*.debug"))
     assert (unpack(t, "signed") / "usr/share/tripod/release.pub").read_bytes() == (copy / "release.pub").read_bytes()
     assert ".deb: OK" in run(["env", "-C", copy, "LC_ALL=C", "sh", "-c", script]).out

@@ -1,4 +1,4 @@
-"""docs/first-application.md on three emulated cards, in Chromium alone: no command and no kubectl. The boards pull the real Traefik from a
+"""docs/tutorial.md on three emulated cards, in Chromium alone: no command and no kubectl. The boards pull the real Traefik from a
 registry of the test, and Avahi resolves the names. The tests build on each other."""
 
 import contextlib

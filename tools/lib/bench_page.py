@@ -1,4 +1,4 @@
-"""Puts a benchmark's tables into docs/performance.md, between `<!-- bench NAME -->` and `<!-- end -->`."""
+"""Puts a benchmark's tables into docs/reference/performance.md, between `<!-- bench NAME -->` and `<!-- end -->`."""
 
 import os
 import platform
@@ -8,7 +8,7 @@ import sys
 
 from project import ROOT
 
-PAGE = ROOT / "docs/performance.md"
+PAGE = ROOT / "docs/reference/performance.md"
 HELP = f"put the tables into {PAGE.relative_to(ROOT)}"
 
 

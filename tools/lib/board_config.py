@@ -1,4 +1,4 @@
-"""Values of a tripod.ini, read as the board reads them (docs/configuration.md). Finding mistakes is left to `tripod check-config`."""
+"""Values of a tripod.ini, read as the board reads them (docs/reference/configuration.md). Finding mistakes is left to `tripod check-config`."""
 
 import codecs
 import re

@@ -1,4 +1,4 @@
-"""tools/figures: measures the release build on this machine and prints the table of docs/performance.md. Takes ten minutes."""
+"""tools/figures: measures the release build on this machine and prints the table of docs/reference/performance.md. Takes ten minutes."""
 
 import argparse
 import contextlib

@@ -11,7 +11,7 @@ from urllib.parse import quote
 import board_rows
 import project
 
-ICON = project.ROOT / "docs/icon.svg"
+ICON = project.ROOT / "docs/pictures/icon.svg"
 CHUNK_BYTES = 1 << 20
 
 

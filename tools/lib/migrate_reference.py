@@ -1,4 +1,4 @@
-"""docs/migrate-reference.md, from the table in firmware/migration/dependencies.cpp."""
+"""docs/reference/migrate-reference.md, from the table in firmware/migration/dependencies.cpp."""
 
 import json
 import re

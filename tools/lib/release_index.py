@@ -1,4 +1,4 @@
-"""Writes the signed index of a release, in the format of docs/release.md. OpenSSL signs."""
+"""Writes the signed index of a release, in the format of docs/project/release.md. OpenSSL signs."""
 
 import base64
 import hashlib
@@ -29,7 +29,7 @@ class Fields:
 def public_key(key: Path) -> bytes:
     """PEM. OpenSSL asks on the terminal if the key has a passphrase."""
     if not key.is_file():
-        raise SigningError(f"--sign {key}: no such file; docs/release.md says how to make a key")
+        raise SigningError(f"--sign {key}: no such file; docs/project/release.md says how to make a key")
     done = subprocess.run(["openssl", "pkey", "-pubout", "-in", key], capture_output=True)
     if done.returncode != 0:
         raise SigningError(f"--sign {key}: expected a private key, and its passphrase if it has one")

@@ -31,7 +31,7 @@ PREFACE = """\
 Third-party software in {title}
 
 The tripod binary is linked statically with libnftnl, which is under the GPL, version 2 or later, and with libraries under the LGPL.
-docs/release.md says what follows for distributing it. Its tables of API types are derived from Kubernetes (Apache-2.0, copyright
+docs/project/release.md says what follows for distributing it. Its tables of API types are derived from Kubernetes (Apache-2.0, copyright
 The Kubernetes Authors).
 
 All packages below are Debian's, unmodified. `apt-get source PACKAGE=VERSION` gets the source of each.

@@ -1,5 +1,5 @@
 #pragma once
-// Which pods of a fenced node are replaced (docs/failover.md). Pure.
+// Which pods of a fenced node are replaced (docs/concepts/failover.md). Pure.
 
 #include "firmware/controllers/shell/decision.h"
 

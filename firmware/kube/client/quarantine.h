@@ -1,5 +1,5 @@
 #pragma once
-// Keeps one object from crashing a board again and again (docs/troubleshooting.md). A component
+// Keeps one object from crashing a board again and again (docs/concepts/quarantine.md). A component
 // records in the crash record which object it works on, and skips work that is in quarantine.
 // firmware/node/containment decides what is in quarantine.
 //

@@ -1,6 +1,6 @@
 #pragma once
 // `tripod pki init`: the two authorities and every certificate of a cluster, in one folder.
-// docs/certificates.md has the table.
+// docs/reference/certificates.md has the table.
 
 #include <chrono>
 #include <span>

@@ -61,7 +61,7 @@ Result<ReleaseImage> describe_image(os::Storage& storage, const std::string& fol
   return image;
 }
 
-/// Keeps partition 2 of a card's image that passes by (docs/images.md).
+/// Keeps partition 2 of a card's image that passes by (docs/project/images.md).
 class SlotCutter {
  public:
   Result<> take(BytesView piece) {

@@ -1,5 +1,5 @@
 #pragma once
-// The signed index of a release on a web server. docs/release.md has its format. Pure.
+// The signed index of a release on a web server. docs/project/release.md has its format. Pure.
 
 #include <functional>
 #include <map>

@@ -1,8 +1,8 @@
 #pragma once
-// The choice of the boot slot under systemd-boot (docs/images.md). loader/entries/default.conf
-// names the slot that is booted as a rule. trial+1.conf sorts before it, until the loader has
-// counted its one try by renaming it. No EFI variable is used, since U-Boot cannot store one at run
-// time.
+// The choice of the boot slot under systemd-boot (docs/project/images.md).
+// loader/entries/default.conf names the usual slot. trial+1.conf sorts before it, until the loader
+// has counted its one try by renaming it. No EFI variable is used, since U-Boot cannot store one at
+// run time.
 //
 // `esp` is where the first partition is mounted, writable for calls that write. Calls block.
 

@@ -1,5 +1,6 @@
 #pragma once
-// The file export.json, which says what an export has. Pure. docs/export-format.md has the format.
+// The file export.json, which says what an export has. Pure.
+// docs/reference/export-format.md has the format.
 
 #include <string>
 #include <vector>

@@ -3,7 +3,8 @@
 // time, so no link in it is followed. Calls block, and need root.
 //
 // If a scan finds no change, all entries were true together, from the end of the scan before it to
-// its own beginning. docs/backup-consistency.md says what a ctime proves of a file's content.
+// its own beginning. docs/concepts/backup-consistency.md says what a ctime proves of a file's
+// content.
 
 #include <chrono>
 #include <functional>

@@ -79,7 +79,7 @@ TEST(EveryCheck, reaches_each_outlet_and_is_resolved) {
 }
 
 TEST(EveryCheck, has_a_section_in_the_manual) {
-  const std::string manual = file_text("docs/problems.md");
+  const std::string manual = file_text("docs/reference/problems.md");
   for (const Check& check : checks())
     EXPECT_TRUE(manual.contains(std::format("\n### {}\n", check.name))) << check.name;
 }

@@ -1,6 +1,6 @@
 #pragma once
-// Takes the state of a local claim as of one moment (docs/backup-consistency.md). Calls block the
-// job's loop, and none uses the network.
+// Takes the state of a local claim as of one moment (docs/concepts/backup-consistency.md). Calls
+// block the job's loop, and none uses the network.
 
 #include "firmware/operations/backup/restic/claim_job.h"
 #include "platform/boards/backup/snapshot/staged_files.h"
