@@ -38,8 +38,8 @@ def test_all_has_every_file_and_ci_and_stress_share_theirs(t):
 class Checkout:
     """Has the runners and three samples. It installs and builds nothing."""
 
-    def __init__(self, t):
-        self.root, self.cache = t.folder / "checkout", t.folder / "cache"
+    def __init__(self, t, title="checkout"):
+        self.root, self.cache = t.folder / title, t.folder / f"{title}-cache"
         self.cache.mkdir()
         for folder in ("tools", "config"):
             shutil.copytree(ROOT / folder, self.root / folder)
@@ -61,6 +61,13 @@ class Checkout:
     def commit(self):
         for words in (["add", "."], ["-c", "user.name=test", "-c", "user.email=test@example.org", "-c", "commit.gpgsign=false", "commit", "-mtest"]):
             run(["git", "-C", self.root, *words])
+        self.head = run(["git", "-C", self.root, "rev-parse", "HEAD"]).out[:12]
+
+    def report(self):
+        """The rows of the samples."""
+        run(["python3", "-B", "-c", "import test_report; test_report.write([f'functional/{name}' for name in 'abcd'])"],
+            env={"XDG_CACHE_HOME": str(self.cache), "PYTHONPATH": str(self.root / "tools/lib")})
+        return [line.partition("` | ")[2] for line in (self.root / "tests/RESULTS.md").read_text().splitlines()[-4:]]
 
     def test(self, *flags, **actions):
         """Returns the exit code, and the samples that ran."""
@@ -86,3 +93,19 @@ def test_only_what_has_not_passed_on_these_sources_runs_again(t):
     assert checkout.test("--left") == (1, "") and "\n0 of 3 " in checkout.done.out, checkout.done
     checkout.commit()
     assert checkout.test("--left") == (1, "") and "\n0 of 3 " in checkout.done.out, checkout.done
+
+
+def test_the_report_has_the_newest_result_of_each_file(t):
+    checkout = Checkout(t, "reported")
+    assert checkout.test("--report") == (1, "") and "needs the label all" in checkout.done.err, checkout.done
+    checkout.test(c="raise Skip('no such device')")
+    first, rows = checkout.head, checkout.report()
+    assert rows == [f"passed | {first} | 1 |  |"] * 2 + [f"skipped | {first} | 0 | skipped: c.test_it: no such device |", "not run |  |  |  |"]
+    checkout.test()  # with an uncommitted page
+    assert checkout.report() == rows
+    checkout.commit()
+    checkout.test(a="assert False", b="time.sleep(2); os.killpg(0, signal.SIGINT); time.sleep(60)")
+    rows[0] = f"failed | {checkout.head} | 0 | failed: a.test_it |"
+    assert checkout.report() == rows
+    shutil.rmtree(next(checkout.cache.glob(f"tripod/test-results/{checkout.head}-*")))
+    assert checkout.report() == rows, "on another machine, an older pass must not hide the failure"

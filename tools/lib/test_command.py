@@ -8,10 +8,11 @@ from concurrent.futures import ThreadPoolExecutor
 
 sys.dont_write_bytecode = True
 import peers_command  # noqa: E402
+import test_report  # noqa: E402
 from project import ROOT  # noqa: E402
 from stopwatch import Stopwatch, machine_cpu_seconds  # noqa: E402
 from test_labels import BUILDS, CROSS_TESTS, EMULATED, EMULATORS, GROUPS, expand, targets_of  # noqa: E402
-from test_results import Outcome, Results, source_state  # noqa: E402
+from test_results import UNVERSIONED, Outcome, Results, source_state  # noqa: E402
 from test_steps import Step, compiled_steps, end_to_end_steps, execute, lint_steps, on_sigterm  # noqa: E402
 from tiers import SMOKE_PEERS, STRESS_PEERS  # noqa: E402
 
@@ -105,11 +106,13 @@ def parse(words):
     parser.add_argument("labels", nargs="*", metavar="LABEL")
     parser.add_argument("--fail-fast", action="store_true")
     modes = parser.add_mutually_exclusive_group()
-    for flag in ("--resume", "--restart", "--left"):
+    for flag in ("--resume", "--restart", "--left", "--report"):
         modes.add_argument(flag, action="store_true")
     options = parser.parse_intermixed_args(words)
     if unknown := expand(options.labels) - set(BUILDS):
         sys.exit(f"tools/test: no label {', '.join(sorted(unknown))}; there are {', '.join([*BUILDS, *GROUPS])}")
+    if options.report and ("all" not in options.labels or source_state() == UNVERSIONED):
+        sys.exit("tools/test: --report needs the label all, and a git checkout")
     options.resume |= "all" in options.labels
     return options
 
@@ -120,6 +123,8 @@ def main(words):
     runner_flags = ["--results", results.state, *["--resume"] * options.resume, *["--fail-fast"] * options.fail_fast]
     lints, tests = list(lint_steps(chosen)), [*compiled_steps(chosen, options.fail_fast), *end_to_end_steps(chosen, runner_flags)]
     names = [name for step in lints + tests for name in step.names]
+    if options.report:
+        return 0 if test_report.write(names) else 1
     if options.left:
         return 1 if print_left(results, names) else 0
     for name in names if options.restart else ():

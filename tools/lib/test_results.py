@@ -22,6 +22,11 @@ class Outcome:
     skipped: list[str] = dataclasses.field(default_factory=list)  # each is "TEST: REASON"
     lacks_peer: bool = False  # a test was skipped for a download that may work next time
 
+    @property
+    def is_pass(self) -> bool:
+        """A file whose tests were all skipped has not passed."""
+        return self.passed > 0 and not self.failed and not self.lacks_peer
+
     def add(self, other: "Outcome") -> None:
         self.passed += other.passed
         self.failed += other.failed
@@ -62,7 +67,7 @@ def source_state(root: Path = ROOT) -> str:
 
 
 class Results:
-    """The passes of one state of the sources. They are in the user's cache, so all clones share them. Root has its own, because
+    """The outcomes of one state of the sources. They are in the user's cache, so all clones share them. Root has its own, because
     it skips fewer tests."""
 
     def __init__(self, state: str, root: Path = ROOT, cache: Path = CACHE) -> None:
@@ -73,17 +78,15 @@ class Results:
 
     def pass_of(self, name: str) -> Outcome | None:
         outcome = Outcome.read(self.file_of(name))
-        return outcome if outcome and outcome.passed else None
+        return outcome if outcome and outcome.is_pass else None
 
     def forget(self, name: str) -> None:
         with contextlib.suppress(FileNotFoundError, NotADirectoryError):
             self.file_of(name).unlink()
 
     def record(self, name: str, outcome: Outcome) -> None:
-        """A file whose tests were all skipped has not passed."""
-        if outcome.failed or outcome.lacks_peer or not outcome.passed:
-            self.forget(name)
-        elif reason := self.save(name, outcome):
+        self.forget(name)
+        if (reason := self.save(name, outcome)) and outcome.is_pass:
             print(f"the pass of {name} is not remembered: {reason}", flush=True)
 
     def save(self, name: str, outcome: Outcome) -> str:
