@@ -10,32 +10,17 @@ from unittest import mock
 import image_command
 import postgres
 import volume_lab
+from adopted_lab import AdoptedLab
 from cluster_checks import cut_power
-from emulated_boards import LOCAL_NAMES, SEGMENT, SHARED_IP
-from harness import run, tripod_cluster
+from harness import run
 
 CLUSTER, ON_REQUEST, TEST_SECONDS_MAX = False, True, 1800
 OPTIONS = dataclasses.replace(volume_lab.options(syncs=200), boards=("qemu-q35",) * 4, own_memory_mib={3: 256, 4: 512})
 NODES = "/api/v1/nodes"
 
 
-class AdoptedLab(volume_lab.Lab):
-    def prepare_cards(self):
-        self.cluster.folder.mkdir(parents=True, exist_ok=True)
-        self.holders, image = self.cluster.boards[:2], self.cluster.folder / "generic.img"
-        image_command.write_generic("qemu-q35", image, compress=False)
-        for board in self.cluster.boards:
-            run(["cp", "--sparse=always", image, board.disk_file])
-
-    def command(self, *words, **how):
-        return run([tripod_cluster.program("tripod"), *words], env={"HOME": str(self.cluster.folder), "KUBECONFIG": ""}, timeout=900, **how)
-
-    def fingerprint(self, board):
-        """The one on its screen, once `tripod discover` shows it with an IPv4 address."""
-        def shown():
-            found = self.command("discover", "-o=json", check=False).json()["boards"]
-            return next((each["fingerprint"] for each in found if each["fingerprint"] in board.console_text() and "%" not in each["address"]), None)
-        return self.until(f"{board.name} is blank", shown)
+class WitnessLab(AdoptedLab):
+    members = 2
 
     def run_in(self, pod, script):
         """Through a member, wherever the pod is."""
@@ -43,31 +28,16 @@ class AdoptedLab(volume_lab.Lab):
                     "exec", pod, "--", "sh", "-ec", script], timeout=volume_lab.TIMEOUT, check=False).out.strip()
 
     def form_cluster(self):
-        cluster = self.cluster
-        first, second, witness = map(self.fingerprint, cluster.boards[:3])
-        self.command("adopt", "--dir", cluster.cards, "--with", f"{first},{second},{witness}", "--witness", witness, "--address", f"{SEGMENT}11/24",
-                     "--virtual-ip", SHARED_IP, "--names", ",".join(board.address for board in cluster.boards), "--yes",
-                     *(f"{section}.{key}={value}" for (section, key), value in (LOCAL_NAMES | OPTIONS.overrides).items()))
-        cluster.write_client_files()
-        return self.holders
+        return self.adopt(self.cluster.boards[:3], "--witness", self.fingerprint(self.cluster.board(3)))
 
 
 def lab_of(t):
-    return volume_lab.lab_of(t, AdoptedLab, postgres=postgres.image)
-
-
-def boards_of(lab):
-    def healthy():
-        done = lab.tripod("status", "-o=json", check=False)
-        if done.code != 0:
-            raise ValueError(done.json().get("problems"))
-        return {each["name"]: each for each in done.json()["boards"]}
-    return lab.until("status has no errors", healthy)
+    return volume_lab.lab_of(t, WitnessLab, postgres=postgres.image)
 
 
 def test_the_witness_votes_and_runs_no_pods(t):
     lab = lab_of(t)
-    boards = boards_of(lab)
+    boards = lab.wait_healthy()
     assert [each["role"] for each in boards.values()] == ["member", "member", "witness"], boards
     assert boards["board-3"]["memory"]["totalBytes"] < 256 << 20
     assert [each["metadata"]["name"] for each in lab.request("GET", NODES)["items"]] == ["board-1", "board-2"]
@@ -91,9 +61,9 @@ def test_each_of_the_three_is_cut_in_turn(t):
         lab.power_on(board)
         lab.wait_boards()
         lab.wait_state("data")
-        boards_of(lab)
+        lab.wait_healthy()
     lab.client.check()
-    memory = boards_of(lab)["board-3"]["memory"]
+    memory = lab.wait_healthy()["board-3"]["memory"]
     print(f"         all {len(lab.client.commits)} commits are kept; the witness has {memory['availableBytes'] >> 20} MiB available")
 
 
@@ -142,6 +112,6 @@ def test_the_pods_of_a_dead_worker_move(t):
     assert lab.request("GET", f"{NODES}/{worker.name}")["metadata"]["annotations"]["tripod.dev/fencing"] == "fenced"
     assert "tripod board replace board-4" in lab.wait_problem("does not answer")["fix"]
     lab.power_on(worker)
-    assert boards_of(lab)["board-4"]["state"] == "ready"
+    assert lab.wait_healthy()["board-4"]["state"] == "ready"
     lab.client.check()
     print(f"         all {len(lab.client.commits)} commits are kept")
