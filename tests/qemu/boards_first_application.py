@@ -9,6 +9,7 @@ import first_application as steps
 import ingress
 from avahi import Avahi
 from boards_console import wait_blank
+from browser import ENTER
 from console_client import PASSWORD
 from console_page import PEERS
 from emulated_boards import Options
@@ -29,11 +30,14 @@ def test_blank_cards_become_a_cluster(t):
     steps.wait_page(owner, "http://tripod.local", "Start the set-up")
     owner.press("Start the set-up")
     owner.open_setup(PASSWORD, 3)
+    owner.look("setup")
     owner.press("More options")
     owner.fill("Time servers", f"{lab.subnet}.1")
     owner.fill("Settings", "\n".join(lab.settings).replace("drills.test=", "docker.io="))
     owner.press("Make the cluster")
     owner.follow_move("Make the cluster", PASSWORD, lab.home)
+    owner.read("3 of 3 boards ready")
+    owner.look("overview")
 
 
 def test_the_example_is_served_without_a_warning(t):
@@ -83,3 +87,11 @@ def test_the_page_returns_with_its_data_when_its_board_dies(t):
     print(f"         the page is back {time.monotonic() - began:.0f} s after board-{number} lost its power")
     steps.write_note(owner, "It has survived")
     steps.wait_page(owner, DIARY, "Dear diary")
+    steps.wait_page(owner, steps.CONSOLE, "Password")
+    owner.fill("Password", PASSWORD + ENTER)
+    owner.read(f"board-{number} does not answer", "#problems")
+    owner.look("failure")
+    lab.power_on(int(number))
+    owner.read("3 of 3 boards ready")
+    steps.open_application(owner, "notes")
+    owner.read("Restarts elsewhere")
