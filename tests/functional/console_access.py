@@ -174,10 +174,10 @@ def test_an_unused_console_has_no_process_and_writes_nothing(t):
         return write_times() == before
     assert console.get("info")["mode"] == "cluster" and runs()
     lab.until("the process has ended", lambda: not runs())
-    kib = supervisor_kib(lab.boards[1])
-    print(f"         the supervisor has {kib} KiB, and had {lab.kib_without_console} without a console")
-    assert kib - lab.kib_without_console < 700  # it varies widely after the tests above
     assert is_quiet_for_a_round() or is_quiet_for_a_round()  # one round may still store the logouts of the tests above
+    kib = supervisor_kib(lab.boards[1])  # only now, because the supervisor returns freed memory to the kernel every 30 s
+    print(f"         the supervisor has {kib} KiB, and had {lab.kib_without_console} without a console")
+    assert kib - lab.kib_without_console < 700
     assert console.get("info")["mode"] == "cluster"
     lab.tripod("console", "disable")
     lab.until("the ports are closed", lambda: all(console.at(number).is_closed() for number in (1, 2, 3)))
