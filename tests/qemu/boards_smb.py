@@ -125,6 +125,7 @@ def test_no_pod_writes_to_a_persistent_volume_in_memory(t):
     for name in (*refused, "of-class"):
         lab.wait_event(name, "is in this node's memory")
         assert lab.request("GET", f"{volume_lab.PODS}/{name}")["status"]["phase"] == "Pending"
+    lab.tripod("config", "set", "--no-rollback", "controller-manager.local-volume-dir-")
 
 
 def test_volumes_in_empty_folders_of_the_root_outlive_a_power_cut(t):
