@@ -123,7 +123,7 @@ spec:
         - {name: TRAEFIK_GLOBAL_CHECKNEWVERSION, value: "false"}
         - {name: TRAEFIK_PROVIDERS_KUBERNETESINGRESS_INGRESSENDPOINT_PUBLISHEDSERVICE, value: ingress/traefik}
         - {name: TRAEFIK_PROVIDERS_KUBERNETESINGRESS_ALLOWEXTERNALNAMESERVICES, value: "true"}
-        # These two keep requests away from the pods of a dead board: see docs/how-to/ingress.md.
+        # These two keep requests away from the pods of a dead board: see docs/reference/ingress.md.
         - {name: TRAEFIK_PROVIDERS_KUBERNETESINGRESS_NATIVELBBYDEFAULT, value: "true"}
         - {name: TRAEFIK_SERVERSTRANSPORT_MAXIDLECONNSPERHOST, value: "-1"}
         ports:

@@ -1,4 +1,4 @@
-"""The procedures of docs/how-to/recovery.md that do without the management API, on machines that run the package's service.
+"""The procedures of docs/how-to/recovery.md and move-network.md that do without the management API, on machines that run the package's service.
 The tests build on each other."""
 
 from managed_lab import Place
