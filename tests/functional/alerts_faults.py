@@ -4,7 +4,6 @@ two members, a witness and a worker. The tests build on each other."""
 import base64
 import json
 import os
-import shlex
 import stat
 import time
 import urllib.request
@@ -180,7 +179,7 @@ def test_a_cordoned_node(t):
     lab = t.cluster
     lab.until("it is cordoned", lambda: lab.kubectl("cordon", "board-2"))
     with Problem(lab, "NodeCordoned", "board-2") as problem:
-        lab.kubectl(*shlex.split(problem.remedies[0]["text"])[1:])
+        problem.run("board uncordon")
 
 
 def test_an_invalid_static_pod(t):

@@ -6,6 +6,7 @@ import socket
 
 import volume_lab
 from cluster_checks import cut_power
+from harness import run, tripod_cluster
 from volume_lab import CLAIMS, PODS, lab_of
 
 CLUSTER, ON_REQUEST, TEST_SECONDS_MAX = False, True, 1200
@@ -147,7 +148,7 @@ def test_a_restore_of_the_cluster_keeps_the_newer_data(t):
     """The restored etcd names copies that have been replaced since."""
     lab = lab_of(t)
     newer = lab.shell("app-0", f"{WRITE}; cat /data/sum")
-    lab.tripod("restore", t.folder / "lab.backup", "--yes")
+    run([tripod_cluster.program("tripod"), "restore", t.folder / "lab.backup", "--dir", t.cluster.cards, "--yes"], timeout=900)
     lab.wait_boards()
     lab.delete_pod("writer")
     assert lab.until("the pod has the volume", lambda: lab.shell("app-0", f"{CHECK} > /dev/null; cat /data/sum", check=False)) == newer
