@@ -101,10 +101,12 @@ def test_the_report_has_the_newest_result_of_each_file(t):
     checkout.test(c="raise Skip('no such device')")
     first, rows = checkout.head, checkout.report()
     assert rows == [f"passed | {first} | 1 |  |"] * 2 + [f"skipped | {first} | 0 | skipped: c.test_it: no such device |", "not run |  |  |  |"]
-    checkout.test()  # with an uncommitted page
-    assert checkout.report() == rows
+    assert checkout.test("--left") == (1, "") and "\n2 of 3 " in checkout.done.out, checkout.done
+    (checkout.root / "tools/new").touch()
+    assert checkout.test() == (0, "abc") and checkout.report() == rows, "a run with uncommitted changes does not count"
     checkout.commit()
     checkout.test(a="assert False", b="time.sleep(2); os.killpg(0, signal.SIGINT); time.sleep(60)")
+    checkout.test(a="time.sleep(2); os.killpg(0, signal.SIGINT); time.sleep(60)")
     rows[0] = f"failed | {checkout.head} | 0 | failed: a.test_it |"
     assert checkout.report() == rows
     shutil.rmtree(next(checkout.cache.glob(f"tripod/test-results/{checkout.head}-*")))

@@ -1,6 +1,5 @@
 """The outcomes of test files, and which of them have passed on which state of the sources."""
 
-import contextlib
 import dataclasses
 import hashlib
 import json
@@ -13,6 +12,7 @@ from debian_archive import CACHE
 from project import ROOT
 
 UNVERSIONED = "sources-without-git"
+REPORT = "tests/RESULTS.md"  # is no source, so it may be written during a run
 
 
 @dataclasses.dataclass
@@ -56,8 +56,8 @@ def source_state(root: Path = ROOT) -> str:
 
     def git(*arguments: str) -> bytes:
         return subprocess.check_output(["git", "-C", root, *arguments])
-    changes = [git("diff", "--binary", "--no-ext-diff", "HEAD")]
-    for name in git("ls-files", "-z", "--others", "--exclude-standard").split(b"\0"):
+    changes = [git("diff", "--binary", "--no-ext-diff", "HEAD", "--", f":!{REPORT}")]
+    for name in git("ls-files", "-z", "--others", "--exclude-standard", "--", f":!{REPORT}").split(b"\0"):
         # A log of this very run, as from `tools/test all | tee log`, lies at the top. No source that is new does.
         if b"/" in name and (file := root / os.fsdecode(name)).is_file():
             changes += [name, file.read_bytes()]
@@ -81,8 +81,9 @@ class Results:
         return outcome if outcome and outcome.is_pass else None
 
     def forget(self, name: str) -> None:
-        with contextlib.suppress(FileNotFoundError, NotADirectoryError):
-            self.file_of(name).unlink()
+        """Forgets a pass. A failure stays until a run has ended, so that the report does not show an older commit's pass."""
+        if self.pass_of(name):
+            self.file_of(name).unlink(missing_ok=True)
 
     def record(self, name: str, outcome: Outcome) -> None:
         self.forget(name)
