@@ -190,5 +190,5 @@ def test_the_dashboard_has_the_same_pages_without_actions(t):
         for path in READ_ONLY_PAGES:
             owner.look_at_pages("dashboard", [path])
             assert not owner.text("main button, main .callout.warning"), path
-        owner.press("Replace board-2")
+        owner.press("History", "Replace board-2")
         owner.wait_job()
