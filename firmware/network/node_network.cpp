@@ -468,7 +468,11 @@ void NodeNetwork::sync_dns(const NodeRulesInput& node, Tables::Update& update) {
                       {.endpoints = {{bytes_of(address), dns_listen_port()}}}});
     }
   }
-  dns_.listen_at(std::move(addresses), dns_listen_port());
+  // A range that arrived during this sync has no gateway address yet. The next sync adds that.
+  const bool has_gateways = std::ranges::all_of(node.own_ranges, [this](const kube::Cidr& range) {
+    return std::ranges::contains(routing_.gateways, range_text(gateway_of(range)));
+  });
+  if (has_gateways) dns_.listen_at(std::move(addresses), dns_listen_port());
 }
 
 /// As at a gateway, port 53 is translated and not bound.

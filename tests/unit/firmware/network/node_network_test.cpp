@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "firmware/kube/client/quarantine.h"
+#include "firmware/network/filter/dns_rules.h"
 #include "platform/base/text.h"
 #include "platform/sim/addresses.h"
 #include "platform/sim/board.h"
@@ -41,6 +42,18 @@ std::string endpoint(std::string_view ip, std::string_view node, std::string_vie
   return std::format(R"({{"addresses":["{}"],"nodeName":"{}"{}}})", ip, node, more);
 }
 
+/// A worker that takes 100 ms for each job.
+struct SlowLane final : os::Lane {
+  explicit SlowLane(os::Clock& own) : clock(own) {}
+  void begin_now() override {}
+  void run(os::Callback work, os::Callback done) override {
+    for (os::Callback* step : {&work, &done})
+      timers.push_back(clock.call_at(clock.now() + 100ms, std::move(*step)));
+  }
+  os::Clock& clock;
+  std::vector<std::unique_ptr<os::Operation>> timers;
+};
+
 struct NodeNetworkTest : testing::Test {
   void SetUp() override {
     links.own_networks = {{"192.168.1.11/24", "eth0", 1500}};
@@ -56,10 +69,11 @@ struct NodeNetworkTest : testing::Test {
   }
   void TearDown() override { end(); }
 
-  void begin() {
+  void begin() { begin(plain.lane); }
+  void begin(os::Lane& lane) {
     scope = std::make_unique<Scope>(loop);
     network = std::make_unique<NodeNetwork>(
-        api, api, world, NetworkMachine{links, kernel, plain.lane, datagrams, addresses},
+        api, api, world, NetworkMachine{links, kernel, lane, datagrams, addresses},
         Options{.node_name = "a",
                 .node_ips = {std::string(board)},
                 .folder = "/data/cni",
@@ -156,6 +170,7 @@ struct NodeNetworkTest : testing::Test {
   const std::string there = endpoint("10.244.2.5", "b");
   test::VirtualLoop loop;
   test::TestWorld plain{loop, "a"};
+  SlowLane slow_lane{loop};
   sim::Random random{1};
   sim::Disk disk{"network_test", random};
   sim::SimStorage storage{disk};
@@ -709,6 +724,19 @@ TEST(PodAddresses, each_has_its_turn) {
   EXPECT_EQ(next(), "10.244.1.2 fd00:1::5") << "the broadcast address is nobody's";
   EXPECT_EQ(next(), "10.244.1.4 fd00:1::6");
   EXPECT_EQ(next(), "all addresses of the node's range 10.244.1.0/29 are taken");
+}
+
+TEST_F(NodeNetworkTest, dns_listens_at_a_gateway_only_when_the_kernel_has_it) {
+  end();
+  begin(slow_lane);
+  network->resume();
+  loop.run_for(3s);
+  node("c", "10.244.3.0/24", "192.168.1.13");
+  loop.run_for(150ms);  // the worker is setting the routes
+  node("a", "10.244.9.0/24", board);
+  ASSERT_TRUE(loop.run_until(
+      [&] { return !datagrams.listen({"10.244.9.1", gateway_dns_port}, [](auto&&...) {}); }, 5s));
+  EXPECT_THAT(links.routing.gateways, ElementsAre(HasSubstr("10.244.9.1")));
 }
 
 TEST_F(NodeNetworkTest, a_rule_for_the_api_opens_its_servers_and_nothing_else) {
