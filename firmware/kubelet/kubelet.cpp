@@ -29,6 +29,8 @@ constexpr Duration shutdown_poll_period = std::chrono::milliseconds(100);
 constexpr Duration sweep_pause = std::chrono::seconds(5);
 constexpr std::size_t open_pods_max = 16;  // in the informer; each worker holds its own pod
 constexpr Duration image_period = std::chrono::minutes(5);
+/// The verdicts of applications depend on the images that each Node lists.
+constexpr Duration image_list_period = std::chrono::seconds(30);
 
 }  // namespace
 
@@ -525,9 +527,13 @@ Task<void> Kubelet::follow_static_pods() {
 }
 
 Task<void> Kubelet::look_at_images() {
+  MonotonicTime collect_at = world_.clock.now();
   for (Duration pause = first_image_look; co_await async::sleep_for(world_.clock, pause);
-       pause = image_period) {
-    std::ignore = co_await commons_.images.collect({});
+       pause = image_list_period) {
+    if (world_.clock.now() >= collect_at) {
+      std::ignore = co_await commons_.images.collect({});
+      collect_at = world_.clock.now() + image_period;
+    }
     if (auto images = co_await commons_.images.list()) facts_.images = std::move(*images);
   }
 }

@@ -214,6 +214,8 @@ def test_an_image_of_an_older_release_is_prefetched_from_its_registry(t):
                 run(["cp", "-a", source, target])
     apply(t, fresh_namespace(t), replica_set("older", 1, name))
     wait_copies(t, name, registry.images["older"])
+    t.eventually("every Node lists the image", lambda: all(
+        any(name in image["names"] for image in node["status"].get("images", [])) for node in t.get("/api/v1/nodes")["items"]), 100)
 
 
 def test_pods_start_without_their_board_and_registry_but_not_without_their_secret(t):
