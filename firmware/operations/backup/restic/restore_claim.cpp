@@ -49,6 +49,9 @@ std::optional<std::string> backup_for(const Context& context,
   return last_good;
 }
 
+constexpr const char* deletion_remark =
+    "\nThe files that it has now are deleted, also those that are newer.";
+
 /// `remarks`: further lines for the question.
 Task<Result<>> confirm_claim_restore(const ClaimRestore* restore, Board board,
                                      std::string remarks) {
@@ -94,7 +97,8 @@ Command restore_replicated_claim(const ClaimRestore* restore) {
     co_return refuse(
         "the saved files take {} bytes, and {} has only {}; raise the claim's storage request",
         restore->saved.used_bytes, claim.claim, volume.size_bytes);
-  CO_TRY(co_await confirm_claim_restore(restore, *restore->cluster->ready_board(), ""));
+  CO_TRY(co_await confirm_claim_restore(restore, *restore->cluster->ready_board(),
+                                        restore->if_lost ? "" : deletion_remark));
   co_return report_restored(
       *restore, CO_TRY(co_await restore->pause.during(import_claim_files(
                     restore->context, &listing, volume, restore->source, restore->saved))));
@@ -136,8 +140,7 @@ Command restore_into_folder(const ClaimRestore* restore) {
   const Board board = CO_TRY(co_await board_for_claim(restore));
   const bool moves = board.name != claim.node;
   std::string remarks;
-  if (entry.folder && !entry.folder->is_empty)
-    remarks = "\nThe files that it has now are deleted, also those that are newer.";
+  if (entry.folder && !entry.folder->is_empty) remarks = deletion_remark;
   if (moves) remarks = std::format("\nThe claim moves from {} to {}.", claim.node, board.name);
   if (moves && (entry.presence == Presence::unknown || !restore->cluster->find(claim.node)))
     remarks += std::format(
