@@ -90,6 +90,7 @@ def test_the_page_returns_with_its_data_when_its_board_dies(t):
     steps.wait_page(owner, steps.CONSOLE, "Password")
     owner.fill("Password", PASSWORD + ENTER)
     owner.read(f"board-{number} does not answer", "#problems")
+    owner.read("If another board dies")
     owner.look("failure")
     lab.power_on(int(number))
     owner.read("3 of 3 boards ready")

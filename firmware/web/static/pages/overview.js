@@ -12,7 +12,7 @@ import {Resource, answers, boards, localName, pastJobs, status} from "../lib/sto
 import {isKitSaved, saveKit} from "../operations/access.js";
 import {boardTiles} from "../views/board_tiles.js";
 import {problemCard} from "../views/problems.js";
-import {appLink, hasRisk, verdictBadge} from "../views/verdicts.js";
+import {appLink, hasRisk, verdictBadge, verdictTitle} from "../views/verdicts.js";
 import {jobRows} from "./history.js";
 
 const hasSchedule = () => boards().some((board) => board.backupSeconds);
@@ -91,7 +91,7 @@ function applicationRisks(verdicts) {
   if (!apps) return verdicts.error && card("Applications", loaded(verdicts, () => []));
   const risky = apps.filter((app) => hasRisk(app) && !app.accepted);
   return risky.length > 0 && card("Applications at risk", loaded(verdicts,
-    () => table(risky, {"Application": appLink, "If a board dies": verdictBadge})));
+    () => table(risky, {"Application": appLink, [verdictTitle()]: verdictBadge})));
 }
 
 function unfinishedSetup() {

@@ -5,6 +5,7 @@ import {badge, link, muted, paragraph, row, rows, strong} from "../components/la
 import {element} from "../lib/dom.js";
 import {ago} from "../lib/format.js";
 import {pathOf} from "../lib/router.js";
+import {answers, boards} from "../lib/store.js";
 import {replicateClaim} from "../operations/applications.js";
 
 const ALTERNATIVES = new Intl.ListFormat("en-GB", {type: "disjunction"});
@@ -75,3 +76,7 @@ export function failureRows({failures}) {
         action("Keep its data on two boards…", () => replicateClaim(claim), "primary"));
   }));
 }
+
+/** While a board is off, the verdicts are about a further failure. */
+export const verdictTitle = () =>
+  (boards().every(answers) ? "If a board dies" : "If another board dies");

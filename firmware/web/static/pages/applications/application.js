@@ -7,7 +7,7 @@ import {listOf, sentence} from "../../lib/format.js";
 import {applications, events} from "../../lib/store.js";
 import {acceptRisk, warnAgain} from "../../operations/applications.js";
 import {eventTable, podLink, podState} from "../../views/pods.js";
-import {addressesOf, failureRows, hasRisk, lastBackup, readiness, verdictBadge}
+import {addressesOf, failureRows, hasRisk, lastBackup, readiness, verdictBadge, verdictTitle}
   from "../../views/verdicts.js";
 
 /**
@@ -26,9 +26,9 @@ const details = (app) => [
     "State": readiness(app),
     "Addresses": addressesOf(app),
     "Last backup": lastBackup(app.backup),
-    "If a board dies": verdictBadge(app),
+    [verdictTitle()]: verdictBadge(app),
   })),
-  card("If a board dies",
+  card(verdictTitle(),
     app.failures.length ? failureRows(app) : muted("No single board matters to it."),
     buttons(app.accepted
       ? action("Warn of it again", () => warnAgain(app))

@@ -9,7 +9,8 @@ import {applications, resource, settings} from "../../lib/store.js";
 import {hasLocalNames, removeOldData, runsTraefik, setUpIngress}
   from "../../operations/applications.js";
 import {presentAuthorities, trustAdvice} from "../../views/trust.js";
-import {addressesOf, appLink, lastBackup, readiness, verdictBadge} from "../../views/verdicts.js";
+import {addressesOf, appLink, lastBackup, readiness, verdictBadge, verdictTitle}
+  from "../../views/verdicts.js";
 
 /** @param {{apps: App[]}} list */
 const appTable = ({apps}) => table(apps, {
@@ -17,7 +18,7 @@ const appTable = ({apps}) => table(apps, {
   "Addresses": addressesOf,
   "State": (app) => [readiness(app), app.warning && muted(app.warning)],
   "Last backup": ({backup}) => lastBackup(backup),
-  "If a board dies": verdictBadge,
+  [verdictTitle()]: verdictBadge,
 }, "There is no application yet.");
 
 function names() {
