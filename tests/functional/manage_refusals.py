@@ -39,6 +39,12 @@ def test_a_repeated_flag_is_not_dropped(t):
     lab.refused("--board: expected", *change, "--board=")
 
 
+def test_a_setting_for_cards_gets_a_warning_on_a_machine(t):
+    done = t.cluster.tripod("config", "set", "board.ntp-servers=192.0.2.1", "board.mtu=1400", "board.memory-max=900Mi", "node.log-level=warning",
+                            "--board", "board-2", "--dry-run")
+    assert done.err.count("is not a card") == 1 and "board-2 is not a card, and ignores board.mtu, board.ntp-servers. " in done.err, done
+
+
 def test_adopt_gives_the_keys_of_a_cluster_to_no_other(t):
     lab = t.cluster
     for name, missing in (("id", ["board-*"]), ("boards", ["cluster-id"]), ("keys", ["board-*", "cluster-id"])):
