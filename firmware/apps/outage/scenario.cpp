@@ -92,10 +92,11 @@ Departure evict_by_taint(const Snapshot& snapshot, const Pod& pod, json::Value o
     return {node.is_fenced ? Finding(Cause::not_evicted, obstacle) : Finding(Cause::needs_fencing),
             false, remains};
   const std::int64_t delay_s = std::chrono::ceil<std::chrono::seconds>(*tolerated).count();
+  constexpr std::int64_t detection_time_s = 60;  // until the node counts as unreachable
   Finding finding =
       node.is_fenced
           ? Finding(Cause::slow_failover, std::format("{} s, because {}", delay_s, obstacle))
-          : Finding(Cause::no_fencing, std::format("a minute and {} s", delay_s));
+          : Finding(Cause::no_fencing, std::format("about {} s", detection_time_s + delay_s));
   finding.delay_s = delay_s;
   return {std::move(finding), true, remains};
 }

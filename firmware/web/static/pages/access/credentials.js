@@ -38,7 +38,7 @@ const systems = () => [
   },
   {
     value: "Linux", text: "Linux",
-    install: ["Install kubectl from your distribution. On Debian:",
+    install: ["Install kubectl from your distribution. On Debian 13 or later:",
       commands("sudo apt install kubernetes-client")],
     place: placeOnUnix(".bashrc"),
   },
