@@ -3,7 +3,9 @@
 On request, because it builds that release from the history first. TRIPOD_OLD_BINARY names a binary instead."""
 
 import os
+import time
 
+from etcdctl_membership import FOLLOWER_PATIENCE_SECONDS
 from lease_batching import DEFERRED, metric, start_holders
 from release_update import lead, no_conflict, restart, start_old_cluster, write_and_compare
 
@@ -36,6 +38,7 @@ def test_each_release_takes_the_other_ones_snapshot(t):
     for leader, behind in ((1, t.cluster.board(3)), (3, t.cluster.board(2))):
         lead(t, leader)
         behind.kill()
+        time.sleep(FOLLOWER_PATIENCE_SECONDS + 1)  # until then, the leader keeps its log for the follower
         seen = len(behind.log_file.read_text())
         for number in range(90):  # more than a leader keeps of its log
             t.etcdctl("put", f"large-{number}", stdin=f"{number:8}" * 125_000, boards=[leader])
