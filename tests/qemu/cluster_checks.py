@@ -38,7 +38,8 @@ def state_of(t):
 
 def lead(t, board):
     """Hands the leadership over to that board's member."""
-    names, now = state_of(t)
+    # A leader that takes the virtual IP transfers the leadership by itself, so there may be none just now.
+    names, now = t.eventually("the members agree on a leader", lambda: (state := state_of(t))[1] and state, 60, 1)
     if now == board.name:
         return
     target = next(number for number, name in names.items() if name == board.name)
