@@ -179,13 +179,13 @@ def test_a_time_server_answers_when_it_is_told_to(t):
 
     wanted = socket.inet_aton(server.ip)
     send(b"\xff" * 6 + address + bytes.fromhex("08060001080006040001") + address + own + bytes(6) + wanted)
-    if (answer := receive())[22:32] != server.ethernet + wanted or answer[:6] != address:
+    if (answer := receive())[22:32] != server.plug.own + wanted or answer[:6] != address:
         raise Failure(f"no address: {answer.hex()}")
     request = bytes([0x23]) + bytes(39) + b"whenever"
     datagram = struct.pack(">HHHH", 4000, 123, 8 + len(request), 0) + request
     packet = struct.pack(">BBHHHBBH", 0x45, 0, 20 + len(datagram), 0, 0, 64, 17, 0) + own + wanted + datagram
     server.offset = 7200
-    send(server.ethernet + address + b"\x08\0" + packet)
+    send(server.plug.own + address + b"\x08\0" + packet)
     answer = receive()[14 + 28:]
     seconds, = struct.unpack_from(">I", answer, 40)
     if answer[24:32] != b"whenever" or abs(seconds - 2_208_988_800 - time.time() - 7200) > 2:
