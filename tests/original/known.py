@@ -3,13 +3,14 @@
 KNOWN = [
     # tripod is Kubernetes 1.36, the other one 1.34
     (r"extendedResourceName|preferredHolder|nodeAllocatableUpdatePeriodSeconds|scaleUp.tolerance|rollingUpdate.maxUnavailable|"
-     r"hostnameOverride|allocationTimestamp|containers\[\].restartPolicy",
+     r"hostnameOverride|allocationTimestamp",
      "fields that are in use since"),
     (r"^HorizontalPodAutoscaler .*(must be greater than (0|or equal to 1)|must be set and greater than 0)", "other words since"),
     (r"^EndpointSlice .*must be an? (valid )?IP", "other words since"),
     (r"DNS-1035 label", "names of services may begin with a digit since"),
     (r'supported values: "Recursive"', "volumes may be relabelled by mount options since"),
     (r"^ServiceAccount table ", "the column of secrets is gone since"),
+    (r"^CSIDriver .*warnings.*serviceAccountTokenInSecrets is unset", "1.34 has neither that field nor its warning"),
     # Kubernetes is at odds with itself
     (r"^ControllerRevision ", "it compares data byte by byte, and so refuses to label what was written with blanks"),
     (r"^CSINode ", "it stores an empty list as none, and then sees a change"),

@@ -64,7 +64,7 @@ class Resources:
 def both(t):
     """The servers of this story, and all objects that it begins with."""
     if not BOTH:
-        real = original.Original(t.cluster).start()
+        real = original.Original(t.cluster, {"feature-gates": "ContainerRestartRules=true"}).start()  # on in 1.36
         apis = real.api(), t.api()
         pair = Pair(*(Speaker(api) for api in apis), known=KNOWN)
         resources = Resources(apis[0])
