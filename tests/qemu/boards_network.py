@@ -26,7 +26,7 @@ OPTIONS = Options(
     ips={3: LEASED}, names=tuple(f"fd77::1{n}" for n in (1, 2, 3)),
     own_overrides={
         1: own(1, f"{SEGMENT}11/24") | {("board", "gateway"): ROUTER}, 2: own(2, f"{SEGMENT}12/24"),
-        3: own(3, "dhcp") | {("board", "hostname"): "board-2", ("apiserver", "bind-address"): "0.0.0.0",
+        3: own(3, "dhcp") | {("board", "hostname"): "board-2", ("apiserver", "bind-address"): LEASED,
                              ("etcd", "listen-client-urls"): "https://0.0.0.0:2379"}})
 
 
