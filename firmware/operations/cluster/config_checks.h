@@ -11,7 +11,7 @@ namespace tripod::operations {
 Task<Result<>> check_cluster_settings(Context* context, const std::vector<Change>* changes,
                                       Overrides overrides);
 
-/// Warns of settings without effect, and of the problems that `tripod status` would name afterwards.
+/// Warns of ignored settings, and of the problems that `tripod status` would name afterwards.
 Task<void> warn_of_consequences(Context* context, const std::vector<Change>* changes);
 
 }  // namespace tripod::operations
