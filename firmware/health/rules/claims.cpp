@@ -150,7 +150,7 @@ std::optional<Problem> diagnose_claim_backup(const protocol::ClaimBackup& saved)
       {annotate_claim(saved.claim, protocol::pause_annotation, "DURATION",
                       "allow backups a longer pause for the claim")
            .after("if the pause was too short"),
-       remedy::back_up_now().after("or mend that cause, or stop its pods; then")}};
+       remedy::back_up_now().after("or fix that cause, or stop its pods; then")}};
 }
 
 void check_claims(const ClusterFacts& facts, WallTime now, Problems& found) {

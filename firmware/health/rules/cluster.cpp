@@ -19,7 +19,7 @@ void check_members(const ClusterFacts& facts, Problems& found) {
                      {remedy::advice("start the missing boards"),
                       remedy::recover().after("if they are lost for good")}}));
     if (facts.voters.size() == 1)
-      found.back().remedies = {remedy::advice("mend the problem of the only member")};
+      found.back().remedies = {remedy::advice("fix the problem of the only member")};
   }
   if (facts.voters.size() == 2) {
     found.push_back(with_detail("with two boards that vote, the cluster stops when either fails",

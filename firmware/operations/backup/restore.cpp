@@ -34,7 +34,7 @@ Result<Backup> open_backup(const Context& context, const protocol::Restore& requ
   return refuse(
       {.field = "FILE|TARGET",
        .reason = "This set-up has begun with the keys of another cluster. Choose the same backup "
-                 "as before, or write the cards anew."},
+                 "as before, or write the cards again."},
       "{} has other CAs than the backup, which is of another cluster or older than "
       "`tripod certs rotate`. It needs a new folder, and blank boards: `tripod board reset` "
       "erases a board, and a machine with the package then needs `tripod install --unclaimed` "

@@ -27,7 +27,7 @@ Result<Board> choose_survivor(const std::optional<std::string>& name, const Clus
   if (running.size() == 1) return running[0];
   if (running.empty())
     return refuse(
-        {.reason = "No board has a working copy of the cluster's database. Write the cards anew, "
+        {.reason = "No board has a working copy of the cluster's database. Rewrite the cards, "
                    "and restore a backup."},
         "no board has an etcd member that runs; see `tripod status`, or use `tripod restore`");
   return refuse({.field = "SURVIVOR",

@@ -122,7 +122,7 @@ Result<> check_worker_has_current_ca(const Cluster& cluster, const Member& worke
       "  rm /etc/tripod/tripod.ini\n"
       "  tripod install --unclaimed\n"
       "  systemctl start tripod\n"
-      "A card needs the image written anew, which erases its volumes. Use a second card, and keep "
+      "A card must be written again, which erases its volumes. Use a second card, and keep "
       "the old one until `tripod volume restore` has brought its claims back",
       worker.name, worker.address);
 }

@@ -74,7 +74,7 @@ void clean_secret(PlannedObject& secret) {
   erase_keys(secret.object, {"metadata", "annotations"}, {"kubernetes.io/service-account.uid"});
   erase_keys(secret.object, {"metadata", "labels"},
              {"kubernetes.io/legacy-token-last-used", "kubernetes.io/legacy-token-invalid-since"});
-  secret.notes.emplace_back("the cluster issues its token anew; give that to its users");
+  secret.notes.emplace_back("the cluster issues a new token; give that to its users");
 }
 
 void clean_deployment(PlannedObject& deployment) {

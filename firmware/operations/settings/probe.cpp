@@ -156,7 +156,7 @@ Task<Result<TextList>> run_probe(Context* context, std::vector<const Change*> ca
     if (has_lost_repository(*change, outcome.target)) {
       co_return refuse({words.setting,
                         "The earlier backups are gone from this target. Check the server's disk. "
-                        "To start anew there, make a backup now."},
+                        "To start over there, make a backup now."},
                        "{}: {}: the repository is gone. If its disk is mounted, `tripod backup "
                        "--now` makes a new one",
                        board, words.setting);

@@ -202,7 +202,7 @@ Task<Result<>> check_keys_unused(const Context* context) {
   }
   co_return refuse(
       {.reason = "An earlier attempt has left the keys of another cluster on this board. Write its "
-                 "card anew."},
+                 "card again."},
       "{0} has the keys of a cluster, but no admin.conf. A new cluster needs a new --dir. `tripod "
       "board add` adds a board to the old one. To finish its adoption, copy its kubeconfig to "
       "{0}/admin.conf. If no board has ever got these files, delete the folder",
@@ -280,7 +280,7 @@ Result<> check_recorded_roles(const Context& context, const protocol::Adopt& req
     return refuse(
         {.field = request.witness && witness_differs ? "witness" : "workers",
          .reason = "An earlier attempt has given the boards other roles. Choose those again, or "
-                   "write the cards anew."},
+                   "write the cards again."},
         "{} has other roles than --witness or --workers; `tripod board add` adds a board to its "
         "cluster",
         context.home());
@@ -341,7 +341,7 @@ Explanation explain_earlier_value(const protocol::RequestField& field, const std
   if (field.is_switch()) remedy = "Change this back";
   return {.field = std::string(field.name),
           .reason = std::format("An earlier attempt has made the keys with another value here. {}, "
-                                "or write the cards anew.",
+                                "or write the cards again.",
                                 remedy)};
 }
 
@@ -351,7 +351,7 @@ Result<> check_same_setup(const Context& context, protocol::Adopt request, bool 
   const std::string file = context.home() + ".flags.json";
   json::Value first = management::read_record(storage, file);
   if (has_keys && first.is_null())
-    return refuse("a restore has begun on this board; run it again, or write the cards anew");
+    return refuse("a restore has begun on this board; run it again, or rewrite the cards");
   std::string differing;
   Explanation shown;
   const protocol::RequestFields fields = protocol::fields_of(request);
@@ -368,7 +368,7 @@ Result<> check_same_setup(const Context& context, protocol::Adopt request, bool 
   if (!differing.empty()) {
     return refuse(
         std::move(shown),
-        "an earlier attempt has made the keys; write the cards anew, or enter its values again:{}",
+        "an earlier attempt has made the keys; rewrite the cards, or enter its values again:{}",
         differing);
   }
   return management::write_private(storage, file, json::serialize(first));

@@ -61,7 +61,7 @@ Task<Result<std::vector<os::Address>>> choose_servers(Context* context, const Cl
     co_return published;
   }
   co_return refuse(
-      {.reason = "The cluster does not say which boards it has. Mend its problems first."},
+      {.reason = "The cluster does not say which boards it has. Fix its problems first."},
       "asking {} which boards there are: {}; name them by --boards", context->admin.server,
       published ? "it names none" : published.error().message);
 }

@@ -31,12 +31,15 @@ std::string progress_in_line(std::string_view line) {
   const auto number = [&](std::string_view name) {
     return json::get_int(status, name).value_or(0);
   };
+  const auto files = [&](std::string_view name) {
+    return std::format("{} file{}", number(name), number(name) == 1 ? "" : "s");
+  };
   if (number("total_files") == 0 && number("total_bytes") == 0)  // with --no-scan
-    return std::format("{}, {} files", human_size(number("bytes_done")), number("files_done"));
-  return std::format("{} of {}, {} of {} files",
+    return std::format("{}, {}", human_size(number("bytes_done")), files("files_done"));
+  return std::format("{} of {}, {} of {}",
                      human_size(number("bytes_done") + number("bytes_restored")),
                      human_size(number("total_bytes")),
-                     number("files_done") + number("files_restored"), number("total_files"));
+                     number("files_done") + number("files_restored"), files("total_files"));
 }
 
 void ResticErrors::add(std::string_view line) {

@@ -90,7 +90,7 @@ Task<Result<>> send_credentials(Context* context, std::vector<Board> boards,
     }
   }
   if (failures.empty()) co_return Result<>{};
-  co_return refuse("{}; any other board is changed. Mend that, and do this again",
+  co_return refuse("{}; any other board is changed. Fix that, and do this again",
                    join(failures, "; "));
 }
 

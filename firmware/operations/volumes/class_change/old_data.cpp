@@ -28,7 +28,7 @@ std::string warning_for(const protocol::OldData& old, const json::Value& volume,
   const std::string_view successor = kube::annotation(volume, storage::successor_annotation);
   if (claim == all.end() || kube::is_deleting(*claim) || successor.empty() ||
       kube::class_change::bound_volume(*claim) != successor)
-    return "The claim was deleted or made anew since, so they may be the only data.";
+    return "The claim was deleted or created again since, so they may be the only data.";
   return "";
 }
 

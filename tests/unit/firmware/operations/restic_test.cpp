@@ -111,6 +111,8 @@ TEST(ResticOutput, progress_does_not_change_with_the_time_alone) {
       progress_in_line(
           R"({"message_type":"status","seconds_elapsed":9,"bytes_done":2000,"total_bytes":3000,"total_files":4})"),
       "2.0 kB of 3.0 kB, 0 of 4 files");
+  EXPECT_EQ(progress_in_line(R"({"message_type":"status","bytes_done":2000,"files_done":1})"),
+            "2.0 kB, 1 file");
   EXPECT_EQ(progress_in_line(R"({"message_type":"summary"})"), "");
 }
 

@@ -167,7 +167,7 @@ class ClaimPlanner {
     }
     if (kube::annotation(*existing_, kube::import_hold_key) == hold_new) return {};
     const std::string remedy = std::format(
-        "remove its annotation {} to keep it as it is; to erase its files and begin anew, stop its "
+        "remove its annotation {} to keep it as it is; to erase its files and start over, stop its "
         "pods and delete the claim",
         kube::import_hold_key);
     if (archive_ == nullptr || skips_data_)
