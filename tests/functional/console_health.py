@@ -3,13 +3,14 @@
 import os
 import signal
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from console_client import Console
 from console_cluster import adopt, plain, refused_field
-from harness import wait_for
+from harness import peer, run, wait_for
 from managed_lab import Place
 
-PLACE, CLUSTER, LONG = Place(4, ("crun",)), False, True
+PLACE, CLUSTER, LONG = Place(4, ("crun", "etcdctl")), False, True
 
 
 def prompt_status(console: Console) -> dict:
@@ -27,7 +28,38 @@ def test_a_healthy_cluster_would_survive(t) -> None:
     lab = t.cluster
     lab.console = adopt(lab)
     lab.until("it would survive", lambda: lab.console.get("status")["survival"]["level"] == "good")
-    assert "would survive the failure of any one board" in lab.tripod("status").out
+    shown = lab.tripod("status").out
+    assert "would survive the failure of any one board" in shown, shown
+
+
+def status_during_leader_change(lab, ask) -> dict:
+    """The new leader answers before the change, and the old one after it. `ask` gets the number of a follower."""
+    def etcdctl(*words):
+        return run([peer("etcdctl"), f"--endpoints={','.join(f'https://{lab.address(n)}:2379' for n in (1, 2, 3))}",
+                    f"--cacert={lab.pki}/etcd-ca.crt", f"--cert={lab.pki}/etcd-client.crt", f"--key={lab.pki}/etcd-client.key", *words])
+    # The holder of the virtual IP would give the leadership away by itself.
+    before = lab.until("another board than the leader has the virtual IP", lambda: (now := lab.status())["leader"] != now["holder"] and now)
+    leader = int(before["leader"].removeprefix("board-"))
+    follower = min({1, 2, 3} - {leader, int(before["holder"].removeprefix("board-"))})
+    target = next(each["ID"] for each in etcdctl("member", "list", "-w=json").json()["members"] if each["name"] == f"board-{follower}")
+    with ThreadPoolExecutor(1) as pool:
+        os.kill(lab.boards[leader - 1].pid(), signal.SIGSTOP)  # the supervisor, but not its server
+        try:
+            status = pool.submit(ask, follower)
+            time.sleep(1)  # the other boards answer meanwhile
+            etcdctl("move-leader", f"{target:x}")
+        finally:
+            os.kill(lab.boards[leader - 1].pid(), signal.SIGCONT)
+        return status.result()
+
+
+def test_a_change_of_the_leader_is_no_warning(t) -> None:
+    lab = t.cluster
+    asks = {"command": lambda _: lab.status(), "console": lambda number: lab.console.at(number).get("status")}
+    for number in (1, 2, 3):
+        lab.until("its console knows all boards", lambda n=number: asks["console"](n)["survival"]["level"] == "good")
+    found = {name: status_during_leader_change(lab, ask)["survival"] for name, ask in asks.items()}
+    assert all(each["level"] == "good" for each in found.values()), found
 
 
 def test_the_remedy_of_a_cordon_ends_it(t) -> None:

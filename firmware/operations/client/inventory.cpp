@@ -281,12 +281,12 @@ Task<Result<Cluster>> resolve_doubt(Context* context, Cluster cluster, Browse br
   co_return cluster;
 }
 
-/// Looks again while a board's state lags, and fails if no board answers.
+/// Asks again while a board's state lags or the leader was missed. Fails if no board answers.
 Task<Result<Cluster>> settle_survey(Context* context, Cluster cluster, Browse browse) {
   // A board's state is that of its last heartbeat, which may be from before an election ended.
   const auto lags = [](const Board& board) { return !board.is_ready() && board.has_leader(); };
-  for (int retry = 0; retry < state_retries_max && std::ranges::any_of(cluster.boards, lags);
-       ++retry) {
+  for (int retry = 0; retry < state_retries_max; ++retry) {
+    if (std::ranges::none_of(cluster.boards, lags) && !cluster.missed_leader()) break;
     CO_TRY(co_await context->pause());
     cluster = co_await survey(context, browse);
   }
@@ -367,6 +367,15 @@ bool Cluster::has_quorum() const {
   return std::ranges::any_of(boards, [](const Board& board) {
     return (board.is_ready() && !board.is_worker()) || board.has_leader();
   });
+}
+
+bool Cluster::missed_leader() const {
+  const auto has_reported = [this](const Member& member) {
+    const auto board = std::ranges::find(boards, member.name, &Board::name);
+    return member.learner || (board != boards.end() && board->status.etcd.has_value());
+  };
+  return has_quorum() && !members.empty() && std::ranges::all_of(members, has_reported) &&
+         std::ranges::none_of(boards, &Board::leads);
 }
 
 Result<> Cluster::check_spare_vote(std::string_view name, Overrides overrides) const {

@@ -123,6 +123,7 @@ bool ClusterPoller::must_wait(const Cluster& cluster, const std::set<std::string
 }
 
 Task<Result<Cluster>> ClusterPoller::survey(Context* context, std::vector<std::string> hosts) {
+  bool may_retry = true;
   while (true) {
     std::set<std::string> asked;
     CO_TRY(co_await ask_boards(context, hosts, &asked));
@@ -137,7 +138,10 @@ Task<Result<Cluster>> ClusterPoller::survey(Context* context, std::vector<std::s
     const bool has_unasked = std::ranges::any_of(cluster.boards, [&](const Board& board) {
       return !board.host.empty() && !asked.contains(board.host);
     });
-    if (!has_unasked && !must_wait(cluster, asked)) co_return cluster;
+    if (!has_unasked && !must_wait(cluster, asked)) {
+      if (!may_retry || !cluster.missed_leader()) co_return cluster;
+      may_retry = false;
+    }
     std::ranges::transform(cluster.boards, std::back_inserter(hosts), &Board::host);
     CO_TRY(co_await context->pause());
   }
