@@ -15,6 +15,7 @@ import json
 import os
 import re
 import shutil
+import signal
 import statistics
 import subprocess
 import sys
@@ -229,6 +230,7 @@ def main():
     if unknown := set(options.attacks) - set(ATTACKS):
         sys.exit(f"no such attack: {', '.join(sorted(unknown))}; there are {', '.join(ATTACKS)}")
     peer("kubectl-1.32")
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the boards are stopped
     folder = Path(tempfile.mkdtemp(prefix="tripod-siege-"))
     cluster = None
     try:
