@@ -15,6 +15,8 @@ from project import HOST_ARCH, ROOT
 sys.path.append(str(ROOT / "toolchains"))
 import unity  # noqa: E402
 
+PROGRAM = "clang-tidy-22"  # newer than the compiler, because it skips the system's headers and so takes half the time
+HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}  # they save most of its page faults
 CONFIGURATION = (".clang-tidy", "tests/.clang-tidy", "toolchains/rules.cmake", "toolchains/tests.cmake", "tools/lib/clang_tidy.py")
 
 
@@ -43,9 +45,10 @@ def check_group(members: list[str], checked_headers: set[str]) -> bool:
     """The last member is the main file, and the others are included before it."""
     shown = set(members).union(*(with_includes(member) & checked_headers for member in members))
     flags = [f"-I{ROOT}/build/tidy/generated", *(f"-include{ROOT / member}" for member in members[:-1])]
-    done = subprocess.run(["clang-tidy-19", "--quiet", "-p", "build/tidy", f"--header-filter=/({'|'.join(map(re.escape, sorted(shown)))})$",
+    done = subprocess.run([PROGRAM, "--quiet", "-p", "build/tidy", f"--header-filter=/({'|'.join(map(re.escape, sorted(shown)))})$",
                            "--checks=-bugprone-suspicious-include",  # it would report the members themselves
-                           *(f"--extra-arg={flag}" for flag in flags), members[-1]], capture_output=True, text=True)
+                           *(f"--extra-arg={flag}" for flag in flags), members[-1]],
+                          capture_output=True, text=True, env=HUGE_PAGES | dict(os.environ))
     if done.returncode != 0 and len(members) > 1 and "[clang-diagnostic-" in done.stdout:
         # Files of different programs may not compile together.
         middle = len(members) // 2
