@@ -32,15 +32,15 @@ def test_a_healthy_cluster_would_survive(t) -> None:
     assert "would survive the failure of any one board" in shown, shown
 
 
-def status_during_leader_change(lab, ask) -> dict:
+def status_during_leader_change(lab, ask, running=(1, 2, 3)) -> dict:
     """The new leader answers before the change, and the old one after it. `ask` gets the number of a follower."""
     def etcdctl(*words):
-        return run([peer("etcdctl"), f"--endpoints={','.join(f'https://{lab.address(n)}:2379' for n in (1, 2, 3))}",
+        return run([peer("etcdctl"), f"--endpoints={','.join(f'https://{lab.address(n)}:2379' for n in running)}",
                     f"--cacert={lab.pki}/etcd-ca.crt", f"--cert={lab.pki}/etcd-client.crt", f"--key={lab.pki}/etcd-client.key", *words])
     # The holder of the virtual IP would give the leadership away by itself.
     before = lab.until("another board than the leader has the virtual IP", lambda: (now := lab.status())["leader"] != now["holder"] and now)
     leader = int(before["leader"].removeprefix("board-"))
-    follower = min({1, 2, 3} - {leader, int(before["holder"].removeprefix("board-"))})
+    follower = min(set(running) - {leader}, key=lambda number: f"board-{number}" == before["holder"])
     target = next(each["ID"] for each in etcdctl("member", "list", "-w=json").json()["members"] if each["name"] == f"board-{follower}")
     with ThreadPoolExecutor(1) as pool:
         os.kill(lab.boards[leader - 1].pid(), signal.SIGSTOP)  # the supervisor, but not its server
@@ -60,6 +60,16 @@ def test_a_change_of_the_leader_is_no_warning(t) -> None:
         lab.until("its console knows all boards", lambda n=number: asks["console"](n)["survival"]["level"] == "good")
     found = {name: status_during_leader_change(lab, ask)["survival"] for name, ask in asks.items()}
     assert all(each["level"] == "good" for each in found.values()), found
+
+
+def test_a_change_of_the_leader_is_followed_while_a_board_is_off(t) -> None:
+    lab = t.cluster
+    lab.cut_power(3)
+    t.cleanups.callback(lab.until, "it would survive again", lambda: lab.console.get("status")["survival"]["level"] == "good")
+    t.cleanups.callback(lab.power_on, 3)
+    lab.until("the others have taken over", lambda: {(now := lab.status())["leader"], now["holder"]} == {"board-1", "board-2"})
+    status = status_during_leader_change(lab, lambda _: lab.status(), running=(1, 2))
+    assert status["leader"] in ("board-1", "board-2"), status
 
 
 def test_the_remedy_of_a_cordon_ends_it(t) -> None:

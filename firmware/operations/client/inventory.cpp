@@ -370,12 +370,13 @@ bool Cluster::has_quorum() const {
 }
 
 bool Cluster::missed_leader() const {
-  const auto has_reported = [this](const Member& member) {
+  const auto may_lead_unseen = [this](const Member& member) {
     const auto board = std::ranges::find(boards, member.name, &Board::name);
-    return member.learner || (board != boards.end() && board->status.etcd.has_value());
+    return !member.learner && member.connected && (board == boards.end() || !board->status.etcd);
   };
-  return has_quorum() && !members.empty() && std::ranges::all_of(members, has_reported) &&
-         std::ranges::none_of(boards, &Board::leads);
+  return std::ranges::any_of(boards, &Board::has_leader) &&
+         std::ranges::none_of(boards, &Board::leads) &&
+         std::ranges::none_of(members, may_lead_unseen);
 }
 
 Result<> Cluster::check_spare_vote(std::string_view name, Overrides overrides) const {

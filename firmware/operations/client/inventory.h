@@ -37,8 +37,8 @@ struct Cluster {
   /// A board whose API server is ready: by preference no witness, and the leader. Null without one.
   const Board* ready_board(std::string_view except = "") const;
   bool has_quorum() const;
-  /// Whether the leader changed while the boards were asked: they have a quorum, and each voter has
-  /// reported, but none as the leader.
+  /// Whether the leader changed while the boards were asked: a board knows of a leader, and each
+  /// connected voter has reported, but none as the leader.
   bool missed_leader() const;
   /// Fails if the cluster has a quorum that it would lose without that board.
   Result<> check_spare_vote(std::string_view name, Overrides overrides) const;
