@@ -22,9 +22,17 @@ def test_a_refused_adoption_leaves_no_folder(t):
     assert not lab.home.exists() and len(lab.wait_discovered(3)) == 3
 
 
+def test_adopt_warns_of_a_setting_for_cards(t):
+    lab = t.cluster
+    done = lab.tripod("adopt", "--dir", lab.home, "--virtual-ip", f"{lab.subnet}.10", "--encrypt-secrets", "--no-pods", "--yes",
+                      "board.ntp-servers=192.0.2.2")
+    lab.write_data()
+    assert re.findall(r"(board-\d) is not a card, and ignores (.*)\. Configure", done.err) == [
+        (f"board-{number}", "board.ntp-servers") for number in (1, 2, 3)], done
+
+
 def test_an_interrupted_change_can_be_run_again_at_once(t):
     lab = t.cluster
-    drills.adopt(lab, "--no-pods")
     words = ("config", "set", "node.log-level=debug", "--timeout", "1h")
     with lab.background(*words) as command:
         command.wait_for_line("a restart", lambda line: "with the new settings" in line, lab.timeout)

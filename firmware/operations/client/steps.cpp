@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "firmware/management/changes/validation.h"
 #include "firmware/management/identity.h"
 #include "firmware/management/protocol.h"
 #include "firmware/operations/cluster/address.h"
@@ -192,6 +193,21 @@ Result<> assign_all(const Context& context, Profile& profile, const TextList& se
   return {};
 }
 
+void warn_of_card_settings(const Context& context, const Board& board, BytesView before,
+                           BytesView after) {
+  if (board.is_card()) return;
+  const Profile next{.settings = Bytes(after)};
+  const std::vector<std::string> present = management::changed_names("", next);
+  std::vector<std::string> names = management::changed_names(before, next);
+  std::erase_if(names, [&](const std::string& name) {
+    return !name.starts_with("board.") || name == "board.memory-max" ||
+           !std::ranges::contains(present, name);
+  });
+  if (names.empty()) return;
+  context.warn(std::format("{} is not a card, and ignores {}. Configure its own system instead.",
+                           board.label(), join(names, ", ")));
+}
+
 namespace {
 
 /// `adopt` writes these keys unasked, so they must not keep out a spare card of an older release.
@@ -218,6 +234,7 @@ Result<> drop_unknown_lease_keys(Context& context, const Board& board, Profile& 
 Task<Result<Change>> prepare_board(Context* context, Board board, Profile profile, std::string data,
                                    TextList settings) {
   CO_TRY(drop_unknown_lease_keys(*context, board, profile));
+  const Bytes generated = profile.settings;
   CO_TRY(assign_all(*context, profile, settings));
   const node::Config config = CO_TRY(profile.config());
   if (board.owner == Board::Owner::nobody) {
@@ -231,6 +248,7 @@ Task<Result<Change>> prepare_board(Context* context, Board board, Profile profil
   }
   if (board.name.empty()) board.role = config.board_role();
   board.name = config.name;
+  warn_of_card_settings(*context, board, generated, profile.settings);
   Change change = CO_TRY(co_await draft_change(context, std::move(board)));
   CO_TRY(fit_to(profile, change.next));
   change.next = std::move(profile);

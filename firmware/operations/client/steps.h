@@ -31,6 +31,10 @@ Task<Result<>> check_virtual_ip_free(Context* context, std::string addresses,
 
 /// Applies each SECTION.KEY=VALUE; to a worker, only its own.
 Result<> assign_all(const Context& context, Profile& profile, const TextList& settings);
+/// Warns of each setting in [board] that `after` changes, if that board is no card. Release 0.3.0
+/// accepts them on every machine, so they are not refused.
+void warn_of_card_settings(const Context& context, const Board& board, BytesView before,
+                           BytesView after);
 /// Claims the board if it is unclaimed, and has it validate the change to `profile`.
 /// `settings` are assigned to the profile first.
 Task<Result<Change>> prepare_board(Context* context, Board board, Profile profile, std::string data,

@@ -3,15 +3,14 @@
 #include <algorithm>
 
 #include "firmware/management/backups/claim_folders.h"
-#include "firmware/management/changes/validation.h"
 #include "firmware/management/identity.h"
 #include "firmware/operations/backup/inventory.h"
 #include "firmware/operations/backup/targets/target_access.h"
 #include "firmware/operations/client/inventory.h"
 #include "firmware/operations/client/profiles.h"
+#include "firmware/operations/client/steps.h"
 #include "firmware/operations/settings/problems.h"
 #include "firmware/operations/status/cluster_facts.h"
-#include "platform/base/text.h"
 #include "platform/pki/authority.h"
 
 namespace tripod::operations {
@@ -111,21 +110,6 @@ void warn_of_foreign_pool(const Context& context, const std::vector<Change>& cha
   }
 }
 
-/// Release 0.3.0 has accepted these settings on every machine, so they are not refused.
-void warn_of_card_settings(const Context& context, const Change& change) {
-  if (change.board.is_card()) return;
-  const Profile next{.settings = change.next.settings};
-  const std::vector<std::string> present = management::changed_names("", next);
-  std::vector<std::string> names = management::changed_names(change.base.settings, next);
-  std::erase_if(names, [&](const std::string& name) {
-    return !name.starts_with("board.") || name == "board.memory-max" ||
-           !std::ranges::contains(present, name);
-  });
-  if (names.empty()) return;
-  context.warn(std::format("{} is not a card, and ignores {}. Configure its own system instead.",
-                           change.board.label(), join(names, ", ")));
-}
-
 }  // namespace
 
 Task<Result<>> check_cluster_settings(Context* context, const std::vector<Change>* changes,
@@ -165,7 +149,8 @@ Task<Result<>> check_cluster_settings(Context* context, const std::vector<Change
 }
 
 Task<void> warn_of_consequences(Context* context, const std::vector<Change>* changes) {
-  for (const Change& change : *changes) warn_of_card_settings(*context, change);
+  for (const Change& change : *changes)
+    warn_of_card_settings(*context, change.board, change.base.settings, change.next.settings);
   warn_of_foreign_pool(*context, *changes);
   co_await warn_of_unsaved_claims(context, changes);
 }
