@@ -197,23 +197,24 @@ def besiege(siege, options):
     return good
 
 
-def made_here(folder, preset):
-    """Three boards as processes."""
-    prefix = tripod_cluster.free_subnet()
-    cluster = tripod_cluster.Cluster(folder / "cluster", [f"{prefix}{10 + n}" for n in (1, 2, 3)], preset)
+def start(cluster, timeout, cleanups):
+    cleanups.callback(cluster.destroy)
     cluster.prepare()
     cluster.start()
-    cluster.wait_ready(30)
+    cluster.wait_ready(timeout)
     cluster.wait_balancer()
+    return cluster
+
+
+def made_here(folder, preset, cleanups):
+    """Three boards as processes."""
+    prefix = tripod_cluster.free_subnet()
+    cluster = start(tripod_cluster.Cluster(folder / "cluster", [f"{prefix}{10 + n}" for n in (1, 2, 3)], preset), 30, cleanups)
     return cluster, [board.address for board in cluster.boards], (API, CLIENT, BALANCER, PEER)
 
 
-def emulated(folder, _preset):
-    cluster = emulated_boards.EmulatedCluster(folder / "cluster")
-    cluster.prepare()
-    cluster.start()
-    cluster.wait_ready(240)
-    cluster.wait_balancer()
+def emulated(folder, _preset, cleanups):
+    cluster = start(emulated_boards.EmulatedCluster(folder / "cluster"), 240, cleanups)
     return cluster, cluster.start_stranger(), emulated_boards.FORWARDED
 
 
@@ -232,14 +233,10 @@ def main():
     peer("kubectl-1.32")
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the boards are stopped
     folder = Path(tempfile.mkdtemp(prefix="tripod-siege-"))
-    cluster = None
-    try:
-        cluster, doors, ports = (emulated if options.emulated else made_here)(folder, options.preset)
+    with contextlib.ExitStack() as cleanups:
+        cleanups.callback(shutil.rmtree, folder, ignore_errors=True)
+        cluster, doors, ports = (emulated if options.emulated else made_here)(folder, options.preset, cleanups)
         return 0 if besiege(Siege(Harness(cluster, folder), doors, ports), options) else 1
-    finally:
-        if cluster:
-            cluster.destroy()
-        shutil.rmtree(folder, ignore_errors=True)
 
 
 if __name__ == "__main__":

@@ -8,7 +8,7 @@ import hashlib
 import json
 import os
 import re
-import subprocess
+import signal
 import sys
 import tempfile
 import time
@@ -24,6 +24,7 @@ import pod_lab  # noqa: E402
 from harness import peer, tripod_cluster  # noqa: E402
 import bench_pods_command as nodes  # noqa: E402 - harness has put tools/lib on the path
 from test_results import Outcome  # noqa: E402
+from test_steps import execute, on_sigterm  # noqa: E402
 
 API = "/api/v1/namespaces/default"
 PEERS = ("kubelet", "containerd-2", "runc", "cni-plugins")
@@ -165,6 +166,7 @@ def main():
         if options.summary:
             Outcome(skipped=[f"original/node: {reason}"]).write(options.summary)
         return os.EX_UNAVAILABLE
+    signal.signal(signal.SIGTERM, on_sigterm)  # so that the nodes are stopped
     cases = [generator.Case(options.seed + number) for number in range(options.pods)]
     if kind := options.inside:
         if missing := [case for case in cases if kind == "Tripod" or not record_file(options.records, kind, case).exists()]:
@@ -174,7 +176,8 @@ def main():
         folder = options.records or Path(temporary)
         folder.mkdir(exist_ok=True)
         for kind in ("Original", "Tripod"):
-            subprocess.run([*nodes.UNSHARE, sys.executable, *sys.argv, "--records", folder, "--inside", kind], check=True)
+            if code := execute([*nodes.UNSHARE, sys.executable, *sys.argv, "--records", folder, "--inside", kind]):
+                return code
         good = compare(cases, folder)
     if options.summary:
         (Outcome(passed=1) if good else Outcome(failed=["original/node"])).write(options.summary)
