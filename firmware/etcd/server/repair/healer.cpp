@@ -231,7 +231,7 @@ void Healer::report(Damage::Stage stage, const std::string& progress, std::strin
 
 std::unexpected<Error> Healer::give_up(const std::string& why, const std::string& remedy) {
   report(Damage::Stage::stuck, why, remedy);
-  return fail(ErrorCode::corrupt, std::format("{}. To mend it: {}", reported_, remedy));
+  return fail(ErrorCode::corrupt, std::format("{}. To fix it: {}", reported_, remedy));
 }
 
 }  // namespace tripod::etcd::repair

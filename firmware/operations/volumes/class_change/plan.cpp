@@ -34,8 +34,9 @@ Result<std::uint64_t> choose_volume_size(const ClassChangeFacts& facts,
                                          std::optional<std::uint64_t> given) {
   const std::uint64_t least = smallest_volume_for(facts.used_bytes, facts.files);
   if (given && *given < least)
-    return refuse({.field = "size"}, "its {} files take {} MiB, and need a size of at least {}",
-                  facts.files, facts.used_bytes >> 20, volume_size_text(least));
+    return refuse(
+        {.field = "size"}, "its data takes {} MiB in {} file{}, and needs a size of at least {}",
+        facts.used_bytes >> 20, facts.files, facts.files == 1 ? "" : "s", volume_size_text(least));
   const std::uint64_t own = facts.spare_bytes.at(facts.board);
   std::uint64_t other = 0;
   for (const auto& [board, bytes] : facts.spare_bytes) {
