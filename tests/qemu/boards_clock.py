@@ -6,7 +6,7 @@ import re
 import time
 
 import segment
-from cluster_checks import PATIENCE
+from cluster_checks import PATIENCE, wait_for_leader_placement
 from emulated_boards import Options
 from harness import Failure
 
@@ -59,6 +59,7 @@ def test_boards_of_1970_without_time_servers_become_a_cluster(t):
 
 def jump(t, offset):
     """All boards are told another time while they serve; what leases had left before and after."""
+    wait_for_leader_placement(t)
     lease, term = grant(t), state_of(t)
     t.kubectl("create", "configmap", f"before-{offset}", timeout=120)
     before, begin = left(t, lease), time.monotonic()

@@ -99,7 +99,7 @@ def test_a_factory_reset_and_a_new_token_bring_it_in_as_new(t):
     board.stop()
     board.put_on_card("factory-reset", "")
     text = joining_ini(t)
-    board.put_on_card("tripod.ini", render_ini(text, t.cluster.overrides_of(board)))
+    board.put_on_card("tripod.ini", render_ini(text, t.cluster.overrides_of(board, "[balancer]" in text)))
     board.start()
     expect_four(t)
     if "factory reset" not in board.console_text():

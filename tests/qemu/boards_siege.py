@@ -10,7 +10,7 @@ import time
 import attackers
 import outside
 import siege
-from cluster_checks import state_of
+from cluster_checks import state_of, wait_for_leader_placement
 from emulated_boards import API_PORT, FORWARDED
 from harness import Failure
 
@@ -57,6 +57,7 @@ def withstand(t, name):
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     besieged = siege.Siege(t, t.cluster.start_stranger(), FORWARDED)
     bystanders = Bystanders(t, t.cluster.board(2))
+    wait_for_leader_placement(t)
     _, leader = state_of(t)
     small = resident_mib(t)
     usual, refused = bystanders.watch(USUAL_SECONDS)

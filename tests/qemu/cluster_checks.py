@@ -36,6 +36,16 @@ def state_of(t):
     return names, names[leaders.pop()]
 
 
+def wait_for_leader_placement(t):
+    """A leader that has the virtual IP transfers the leadership by itself. After this wait, a change of the leader is a fault."""
+    def is_placed():
+        metrics = {board.name: board.get("/metrics", timeout=60)[1].splitlines() for board in t.cluster.boards}
+        leaders, holders = ([name for name, lines in metrics.items() if f"{series} 1" in lines]
+                            for series in ("etcd_server_is_leader", "tripod_balancer_virtual_ip_held"))
+        return len(leaders) == len(holders) == 1 and leaders != holders
+    t.eventually("one board leads etcd, and another one has the virtual IP", is_placed, 180, 1)
+
+
 def lead(t, board):
     """Hands the leadership over to that board's member."""
     # A leader that takes the virtual IP transfers the leadership by itself, so there may be none just now.
