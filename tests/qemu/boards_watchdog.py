@@ -1,9 +1,10 @@
 """Boards that hang. The hang is made from outside, by an endless loop that the emulator's debugger writes into the memory of the
-running program: in the server's loop, which process 1 notices, and in process 1, which the hardware watchdog notices. A disk that
-is slow, or stands still for a while, is no hang; running out of memory ends the server and not the board."""
+running program. A server that spins ends itself. Process 1 notices a server that blocks, and the hardware watchdog notices a process 1
+that hangs. A disk that is slow, or stands still for a while, is no hang; running out of memory ends the server and not the board."""
 
 import re
 import socket
+import struct
 import subprocess
 import time
 
@@ -20,6 +21,8 @@ PROGRAM = ROOT / "build/aarch64/firmware/tripod"
 CODE_BYTES = 96
 RAM_BEGIN, RAM_BYTES, PAGE = 0x40000000, 256 << 20, 4096
 BRANCH_TO_ITSELF = bytes.fromhex("00000014")
+# x0 to x3 = 0; x8 = the number of ppoll(2); svc; branch to the beginning
+BLOCK_FOREVER = struct.pack("<7I", 0xd2800000, 0xd2800001, 0xd2800002, 0xd2800003, 0xd2800928, 0xd4000001, 0x17fffffa)
 BACK_SECONDS = 240
 DISK_STANDS_SECONDS = 45  # more than the silence that process 1 bears from a server
 
@@ -61,9 +64,10 @@ def code_of(symbol):
     return PROGRAM.read_bytes()[at:at + min(CODE_BYTES, PAGE - at % PAGE)], at % PAGE
 
 
-def hang(t, board, symbol):
-    """The function never returns from its next call on."""
+def hang(t, board, symbol, patch=BRANCH_TO_ITSELF):
+    """The function never returns from its next call on, also in a new process. Returns a function that restores its code."""
     code, in_page = code_of(symbol)
+    assert len(code) >= len(patch), f"{symbol} is too near the end of its page"
     memory = t.folder / "memory"
     emulated_boards.monitor(board.monitor, "pmemsave", {"val": RAM_BEGIN, "size": RAM_BYTES, "filename": str(memory)})
     data = memory.read_bytes()
@@ -75,10 +79,14 @@ def hang(t, board, symbol):
     places = [place for place in places if place % PAGE == in_page]
     if not places:
         raise Failure(f"the code of {symbol} is not in the board's memory")
-    debugger = Debugger(board)
-    for place in places:
-        debugger.write_physical(RAM_BEGIN + place, BRANCH_TO_ITSELF)
-    debugger.let_go()
+
+    def write(instructions):
+        debugger = Debugger(board)
+        for place in places:
+            debugger.write_physical(RAM_BEGIN + place, instructions)
+        debugger.let_go()
+    write(patch)
+    return lambda: write(code[:len(patch)])
 
 
 def started_again(t, board, boots, seconds):
@@ -126,10 +134,23 @@ def test_a_disk_that_stands_still_or_is_slow_reboots_nothing(t):
     print(f"         {len(acknowledged)} writes; the disk stood still for {DISK_STANDS_SECONDS} s, then made 3 flushes a second")
 
 
-def test_a_server_that_hangs_is_noticed_by_process_1(t):
+def test_a_server_that_spins_is_restarted_without_a_reboot(t):
+    board = t.cluster.board(1)
+    boots, ended, begin = board.boots(), board.console_text().count("server ended"), time.monotonic()
+    restore = hang(t, board, "tripod::boards::send_heartbeat")
+    t.eventually("the server has ended", lambda: board.console_text().count("server ended") > ended, 120, 0.5)
+    took = time.monotonic() - begin
+    restore()
+    t.cluster.wait_ready(BACK_SECONDS)
+    if board.boots() != boots or "the event loop hangs" not in board.console_text():
+        raise Failure(f"{board.boots() - boots} more starts, or it was not the hang detector:\n{board.log_tail(60)}")
+    print(f"         the server was restarted {took:.0f} s after its loop hung")
+
+
+def test_a_server_that_blocks_is_noticed_by_process_1(t):
     board = t.cluster.board(1)
     boots = board.boots()
-    hang(t, board, "tripod::boards::send_heartbeat")
+    hang(t, board, "tripod::boards::send_heartbeat", BLOCK_FOREVER)
     took = started_again(t, board, boots, 120)
     for text in ("the server's loop has hung for", "rebooting"):
         if text not in board.console_text():
