@@ -9,8 +9,8 @@ tripod_library(management COLD
           changes/changes.cpp changes/journal.cpp changes/probe_runner.cpp changes/validation.cpp
           console/activated_service.cpp console/console_launcher.cpp console/console_state.cpp
           console/local_name.cpp console/shared_facts.cpp
-          diagnostics/disk.cpp diagnostics/log_store.cpp diagnostics/selftest.cpp diagnostics/shared_settings.cpp
-          diagnostics/status.cpp diagnostics/trends.cpp
+          diagnostics/disk.cpp diagnostics/log_store.cpp diagnostics/profile_cache.cpp diagnostics/selftest.cpp
+          diagnostics/shared_settings.cpp diagnostics/status.cpp diagnostics/trends.cpp
           healing/damage_rules.cpp healing/file_healer.cpp healing/second_copies.cpp
           console/job_history.cpp console/local_ca.cpp releases/channel.cpp releases/channel_poller.cpp
           command_lock.cpp identity.cpp job_process.cpp profile.cpp

@@ -190,7 +190,8 @@ Task<void> Agent::sample_disk_writes() {
 
 Task<void> Agent::sample_trends() {
   while (co_await async::sleep_until(loop_, trends_.next_due())) {
-    const protocol::Status now = co_await read_status(world_, options_.layout, host_.host_facts());
+    const protocol::Status now =
+        co_await read_status(world_, options_.layout, host_.host_facts(), &profile_cache_);
     trends_.add(now, loop_.now());
   }
 }
@@ -301,7 +302,7 @@ Task<protocol::Status> Agent::status() {
   const protocol::ChangePhase phase = changes_.phase();
   const std::string generation = lock_.generation();
   const HostFacts facts = host_.host_facts();
-  protocol::Status status = co_await read_status(world_, options_.layout, facts);
+  protocol::Status status = co_await read_status(world_, options_.layout, facts, &profile_cache_);
   status.release = channel_.report(facts.built);
   status.console = co_await console_.status();
   status.run = run_id_;

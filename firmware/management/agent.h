@@ -7,6 +7,7 @@
 #include "firmware/management/changes/probe_runner.h"
 #include "firmware/management/command_lock.h"
 #include "firmware/management/console/console_launcher.h"
+#include "firmware/management/diagnostics/profile_cache.h"
 #include "firmware/management/diagnostics/trends.h"
 #include "firmware/management/healing/file_healer.h"
 #include "firmware/management/identity.h"
@@ -111,7 +112,8 @@ class Agent final : public http::Handler {
   Scope scope_;
   linux_os::WorkerLane disk_lane_;  // a walk over volumes may take minutes
 
-  FileHealer healer_;  // used on the storage lane
+  FileHealer healer_;           // used on the storage lane
+  ProfileCache profile_cache_;  // likewise
   CheckOutcome last_check_;
   MonotonicTime scrubbed_at_;
   Changes changes_;

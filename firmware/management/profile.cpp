@@ -88,18 +88,26 @@ std::vector<std::string> files_below(os::Storage& storage, const std::string& fo
   return files;
 }
 
+std::map<std::string, Bytes> read_profile_files(os::Storage& storage, const std::string& data_dir,
+                                                const node::Config* config) {
+  std::vector<std::string> paths = files_below(storage, data_dir + "/pki");
+  if (config != nullptr) std::ranges::move(input_files(*config), std::back_inserter(paths));
+  std::map<std::string, Bytes> files;
+  for (const std::string& path : paths) {
+    if (files.contains(path)) continue;
+    if (auto content = storage.read_file(path, profile_file_bytes_max))
+      files[path] = std::move(*content);
+  }
+  return files;
+}
+
 Profile read_profile(os::Storage& storage, const Layout& layout) {
   Profile profile{layout.settings_file,
                   layout.data_dir,
                   storage.read_file(layout.settings_file, ini::file_bytes_max).value_or(""),
                   {}};
-  std::vector<std::string> paths = files_below(storage, layout.data_dir + "/pki");
-  if (const auto config = profile.config())
-    std::ranges::move(input_files(*config), std::back_inserter(paths));
-  for (const std::string& path : paths) {
-    if (auto content = storage.read_file(path, profile_file_bytes_max))
-      profile.files[path] = std::move(*content);
-  }
+  const auto config = profile.config();
+  profile.files = read_profile_files(storage, layout.data_dir, config ? &*config : nullptr);
   return profile;
 }
 

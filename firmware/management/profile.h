@@ -38,6 +38,9 @@ std::vector<std::string> input_files(const node::Config& config);
 /// The paths of the files in a folder and its subfolders, three levels deep. Blocks.
 std::vector<std::string> files_below(os::Storage& storage, const std::string& folder,
                                      int depth = 3);
+/// The content of pki/, and of the files that `config` names if it is not null. Blocks.
+std::map<std::string, Bytes> read_profile_files(os::Storage& storage, const std::string& data_dir,
+                                                const node::Config* config);
 /// Blocks. Settings that are missing or wrong are no error.
 Profile read_profile(os::Storage& storage, const Layout& layout);
 

@@ -18,8 +18,13 @@ struct Quotes {
 constexpr Quotes all_quotes[] = {{"\"", "\""},         {"'", "'"},           {"\u201C", "\u201D"},
                                  {"\u2018", "\u2019"}, {"\u201E", "\u201C"}, {"\u201D", "\u201D"}};
 
+bool is_visible_ascii(char letter) {
+  return letter > ' ' && letter <= '~';
+}
+
 /// The length of the blank that `text` begins with, or 0.
 std::size_t leading_blank(std::string_view text) {
+  if (text.empty() || is_visible_ascii(text.front())) return 0;
   for (const std::string_view blank : blanks) {
     if (text.starts_with(blank)) return blank.size();
   }
@@ -27,6 +32,7 @@ std::size_t leading_blank(std::string_view text) {
 }
 
 std::size_t trailing_blank(std::string_view text) {
+  if (text.empty() || is_visible_ascii(text.back())) return 0;
   for (const std::string_view blank : blanks) {
     if (text.ends_with(blank)) return blank.size();
   }

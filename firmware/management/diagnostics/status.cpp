@@ -2,13 +2,10 @@
 
 #include "firmware/management/backups/claim_folders.h"
 #include "firmware/management/commit.h"
-#include "firmware/management/console/local_ca.h"
-#include "firmware/management/diagnostics/shared_settings.h"
 #include "firmware/management/healing/second_copies.h"
 #include "firmware/management/profile.h"
 #include "firmware/management/protocol.h"
 #include "firmware/node/damage/damage_record.h"
-#include "firmware/node/provisioning/certificates.h"
 #include "platform/base/encoding/utf8.h"
 #include "platform/base/text.h"
 #include "platform/boards/containers/pod_ground.h"
@@ -79,27 +76,9 @@ void add_machine(protocol::Status& status, os::Storage& storage, const Layout& l
     status.hardware_problem = found->message;
 }
 
-std::vector<protocol::CertificateStatus> certificate_status(const Profile& profile,
-                                                            const node::Config& config) {
-  std::map<std::string, std::string> paths = {{"ca", config.identity_files().authority},
-                                              {"etcd-ca", config.etcd.peer_files.authority}};
-  paths.emplace("next-ca", profile.data_dir + "/pki/next-ca.crt");  // during a rotation
-  paths.emplace(protocol::local_ca_name, profile.data_dir + "/pki/" + pki::local_certificate_file);
-  for (const node::CertificateFiles& files : node::certificate_files(config))
-    paths.emplace(files.use->name, files.certificate);
-  std::vector<protocol::CertificateStatus> certificates;
-  for (const auto& [name, path] : paths) {
-    if (const auto facts = pki::describe(profile.text_of(path)))
-      certificates.push_back(
-          {name, facts->is_authority, to_rfc3339(facts->not_after), to_rfc3339(facts->not_before)});
-  }
-  return certificates;
-}
-
 /// Returns the server's local address, if the settings are known.
 std::optional<os::Address> add_settings(protocol::Status& status, os::Storage& storage,
-                                        const Layout& layout) {
-  const Profile profile = read_profile(storage, layout);
+                                        const Layout& layout, const ProfileSummary& summary) {
   const json::Value change = read_record(storage, layout.state("last-change.json"));
   if (!change.is_null()) status.last_change.failure = "its outcome was not recorded";
   json::read_fields(change, status.last_change);
@@ -107,13 +86,8 @@ std::optional<os::Address> add_settings(protocol::Status& status, os::Storage& s
   const json::Value scheduled = read_record(storage, layout.state("last-scheduled-backup.json"));
   json::read_fields(backup, status.last_backup);
   if (scheduled != backup) json::read_fields(scheduled, status.last_scheduled_backup);
-  auto config = profile.config();
-  if (!config) {
-    const auto last_good = storage.read_file(layout.state("last-good.ini"), ini::file_bytes_max);
-    if (last_good || !profile.settings.empty())
-      status.settings_problem = to_utf8(config.error().message);
-    config = node::load_config(last_good.value_or(""), layout.settings_file, {});
-  }
+  status.settings_problem = summary.settings_problem;
+  const std::optional<node::Config>& config = summary.config;
   if (!config) return std::nullopt;
   status.name = config->name;
   status.role = config->board_role();
@@ -121,15 +95,13 @@ std::optional<os::Address> add_settings(protocol::Status& status, os::Storage& s
   status.api_port = config->apiserver.options.secure_port;
   status.initial_cluster = config->etcd.options.initial_cluster;
   status.forced = config->etcd.options.force_new_cluster;
-  status.recovering = status.forced && profile.is_recovering();
+  status.recovering = status.forced && summary.profile.is_recovering();
   status.joins = config->joins();
-  status.certificates = certificate_status(profile, *config);
-  status.local_ca = local_ca_status(profile, *config);
+  status.certificates = summary.certificates;
+  status.local_ca = summary.local_ca;
   status.backup_scope = backup_scope_of(*config);
   if (status.backup_scope) status.backup_interval_s = config->backup.interval.count();
-  if (status.settings_problem.empty() &&
-      (config->has(node::Role::apiserver) || config->is_worker()))
-    status.shared_settings = shared_settings(profile, *config);
+  status.shared_settings = summary.shared_settings;
   status.load_balancer_pool = config->controller_manager.load_balancer_pool;
   status.disk.eviction_bytes = node::disk_eviction_bytes(*config, status.disk.total_bytes);
   return config->metrics.listen;
@@ -183,7 +155,8 @@ Task<json::Value> ask_server(os::World world, os::Address address, http::Request
   co_return answer;
 }
 
-Task<protocol::Status> read_status(os::World world, Layout layout, HostFacts facts) {
+Task<protocol::Status> read_status(os::World world, Layout layout, HostFacts facts,
+                                   ProfileCache* cache) {
   protocol::Status status{.role = node::BoardRole::member,
                           .hostname = world.board.hostname(),
                           .version = facts.version,
@@ -201,7 +174,7 @@ Task<protocol::Status> read_status(os::World world, Layout layout, HostFacts fac
                           .unapplied_settings = to_utf8(join(facts.unapplied_settings, "; "))};
   const auto server = co_await async::run_on(world.storage_lane, [&] {
     add_machine(status, world.storage, layout, facts.server_pid);
-    return add_settings(status, world.storage, layout);
+    return add_settings(status, world.storage, layout, cache->read(world.storage, layout));
   });
   status.network.ntp_servers = join(facts.dhcp_time_servers, ", ");
   status.network.fallback_ntp_servers = join(facts.fallback_time_servers, ", ");
