@@ -8,7 +8,6 @@ import re
 import shutil
 import subprocess
 
-import drills
 from managed_lab import Place, files_of
 
 PLACE, CLUSTER, LONG, SECONDS_MAX = Place(), False, True, 480

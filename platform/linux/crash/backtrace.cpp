@@ -93,7 +93,8 @@ void log_backtrace(int number) {
 }  // namespace
 
 void log_backtrace_on_crash() {
-  if (__has_feature(address_sanitizer) || __has_feature(thread_sanitizer)) return;
+  if (__has_feature(address_sanitizer)) return;
+  if (__has_feature(thread_sanitizer)) return;
   struct sigaction action{};
   action.sa_handler = log_backtrace;
   action.sa_flags = static_cast<int>(SA_ONSTACK | SA_RESETHAND);
