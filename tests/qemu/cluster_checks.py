@@ -37,13 +37,14 @@ def state_of(t):
 
 
 def wait_for_leader_placement(t):
-    """A leader that has the virtual IP transfers the leadership by itself. After this wait, a change of the leader is a fault."""
+    """The first board takes the virtual IP, also from another one, and then transfers the leadership if it has that, too.
+    After this wait, a change of the leader is a fault."""
     def is_placed():
         metrics = {board.name: board.get("/metrics", timeout=60)[1].splitlines() for board in t.cluster.boards}
         leaders, holders = ([name for name, lines in metrics.items() if f"{series} 1" in lines]
                             for series in ("etcd_server_is_leader", "tripod_balancer_virtual_ip_held"))
-        return len(leaders) == len(holders) == 1 and leaders != holders
-    t.eventually("one board leads etcd, and another one has the virtual IP", is_placed, 180, 1)
+        return holders == [t.cluster.board(1).name] and len(leaders) == 1 and leaders != holders
+    t.eventually("the first board has the virtual IP, and another one leads etcd", is_placed, 180, 1)
 
 
 def lead(t, board):
