@@ -249,6 +249,7 @@ bool SimStorage::exists(const std::string& path) {
 }
 
 Result<std::vector<std::string>> SimStorage::list(const std::string& path) {
+  if (exists(path)) return fail(ErrorCode::io, std::format("listing {}: not a directory", path));
   std::vector<std::string> names;
   std::string prefix = path.ends_with('/') ? path : path + "/";
   for (const std::string& file : disk_.paths()) {

@@ -54,13 +54,16 @@ TEST_F(CachedProfile, keeps_the_summary_of_unchanged_files) {
 }
 
 TEST_F(CachedProfile, follows_a_file_that_appears_changes_and_disappears) {
-  EXPECT_EQ(reported_end("ca"), "none");
-  for (const int days : {100, 200}) {
-    const std::string end = write_authority("/elsewhere/ca.crt", days);
-    EXPECT_EQ(reported_end("ca"), end);
+  for (const auto& [name, path] :
+       {std::pair("ca", "/elsewhere/ca.crt"), std::pair("next-ca", "/data/pki/next-ca.crt")}) {
+    EXPECT_EQ(reported_end(name), "none");
+    for (const int days : {100, 200}) {
+      const std::string end = write_authority(path, days);
+      EXPECT_EQ(reported_end(name), end);
+    }
+    ASSERT_TRUE(world_.storage.remove_file(path));
+    EXPECT_EQ(reported_end(name), "none");
   }
-  ASSERT_TRUE(world_.storage.remove_file("/elsewhere/ca.crt"));
-  EXPECT_EQ(reported_end("ca"), "none");
 }
 
 TEST_F(CachedProfile, follows_the_settings_and_the_last_good_ones) {

@@ -213,6 +213,7 @@ TEST_F(MachineTest, replaced_file_holds_the_new_content) {
   EXPECT_TRUE(world_.storage.read_file(path, 2).error() == ErrorCode::too_large);
   EXPECT_EQ(world_.storage.list(std::string(folder) + "/a/b").value(),
             std::vector<std::string>{"file"});
+  EXPECT_TRUE(world_.storage.list(path).error() == ErrorCode::io);
   EXPECT_TRUE(world_.storage.read_file(path + "x", 2).error() == ErrorCode::not_found);
   EXPECT_TRUE(world_.storage.remove_file(path).has_value());
   EXPECT_EQ(system(("rm -r " + std::string(folder)).c_str()), 0);

@@ -78,6 +78,7 @@ TEST_F(BoardTest, storage_replaces_reads_and_lists) {
   EXPECT_EQ(world.storage.read_file("/etc/a", 100).value(), "one");
   EXPECT_EQ(world.storage.read_file("/etc/a", 2).error().code, ErrorCode::too_large);
   EXPECT_EQ(world.storage.list("/etc").value(), (std::vector<std::string>{"a", "b"}));
+  EXPECT_EQ(world.storage.list("/etc/a").error().code, ErrorCode::io);
   board_.disk().crash();
   EXPECT_EQ(world.storage.read_file("/etc/a", 100).value(), "one");
 }
