@@ -35,7 +35,8 @@ def test_adopt_proposes_workers_and_takes_a_witness(t):
     allow_kubelets(lab)
     lab.insert_blank(1, 2, 3, 4)
     lab.wait_discovered(4)
-    adopt = ("adopt", "--dir", lab.home, "--virtual-ip", f"{lab.subnet}.10", f"kubelet.cgroup-root={cgroup_root()}", "alerts.patience=4m")
+    adopt = ("adopt", "--dir", lab.home, "--virtual-ip", f"{lab.subnet}.10", f"kubelet.cgroup-root={cgroup_root()}", "alerts.patience=4m",
+             "board.ntp-servers=192.0.2.2")
     assert "These become workers" in lab.refused("nothing was changed", *adopt, stdin="no\n").err
     lab.refused("--workers: expected 0 to 3", *adopt, "--workers", "4")
     lab.refused("expected two members beside it", *adopt, "--workers", "2", "--witness", lab.address(3))
@@ -44,7 +45,7 @@ def test_adopt_proposes_workers_and_takes_a_witness(t):
     with lab.background(*adopt, "--witness", lab.address(3), "--yes") as command:
         command.wait_for_line("the members start", lambda line: "waiting until it is ready" in line, lab.timeout)
     lab.refused("has other roles", *adopt, "--workers", "0", "--yes")
-    lab.tripod(*adopt, "--yes")
+    assert "board-4 is not a card, and ignores board.ntp-servers." in lab.tripod(*adopt, "--yes").err
     assert roles(lab) == ROLES and "ROLE" in lab.tripod("status").out
     assert nodes(lab) == ["board-1", "board-2", "board-4"]
     published = lab.kubectl("get", "--raw=/api/v1/namespaces/default/endpoints/kubernetes").json()["subsets"][0]["addresses"]

@@ -229,13 +229,24 @@ Result<> drop_unknown_lease_keys(Context& context, const Board& board, Profile& 
   return {};
 }
 
+/// The settings of `profile` without the keys that `assignments` give a value.
+Result<Bytes> without_assigned(const Profile& profile, const TextList& assignments) {
+  Profile rest{.settings = profile.settings};
+  for (const std::string_view assignment : assignments) {
+    if (const std::size_t equals = assignment.find('='); equals != std::string_view::npos)
+      TRY(rest.set(assignment.substr(0, equals), std::nullopt));
+  }
+  return std::move(rest.settings);
+}
+
 }  // namespace
 
 Task<Result<Change>> prepare_board(Context* context, Board board, Profile profile, std::string data,
                                    TextList settings) {
   CO_TRY(drop_unknown_lease_keys(*context, board, profile));
-  const Bytes generated = profile.settings;
   CO_TRY(assign_all(*context, profile, settings));
+  // An assignment also counts if the profile has inherited the same value from another board.
+  const Bytes generated = CO_TRY(without_assigned(profile, settings));
   const node::Config config = CO_TRY(profile.config());
   if (board.owner == Board::Owner::nobody) {
     const auto identity = management::identity_in(profile);
