@@ -147,6 +147,21 @@ def test_the_package_alone_runs_a_cluster(t):
     t.eventually("it has its pods", lambda: len(run([*kubectl, "get", "pods", "-o", "name"]).out.split()) == 2, 90)
 
 
+def test_a_purge_keeps_the_data_and_asks_for_a_reboot(t):
+    root = t.folder / "purged"
+    (root / "var/lib/dpkg").mkdir(parents=True)
+
+    def install_and_purge():
+        dpkg = ["dpkg", f"--root={root}", "--log=/dev/null", "--force-script-chrootless,not-root,bad-path"]
+        run([*dpkg, "--install", *release(t).glob("*.deb")])
+        return run([*dpkg, "--purge", "tripod"]).err
+    assert "Reboot" not in install_and_purge(), "a machine that only has the command needs none"
+    run([t.cluster.binary, "install", "--root", root, init(t, "purged-home") / "board-1"])
+    before = contents(root / "etc") | contents(root / "var/lib/tripod")
+    assert install_and_purge().count("Reboot before you delete") == 1
+    assert contents(root / "etc") | contents(root / "var/lib/tripod") == before and not (root / "usr/bin/tripod").exists()
+
+
 def test_install_keeps_what_the_machine_has(t):
     home, other, root = init(t, "home"), init(t, "other"), t.folder / "system"
     root.mkdir()
