@@ -37,8 +37,13 @@ def status_during_leader_change(lab, ask, running=(1, 2, 3)) -> dict:
     def etcdctl(*words):
         return run([peer("etcdctl"), f"--endpoints={','.join(f'https://{lab.address(n)}:2379' for n in running)}",
                     f"--cacert={lab.pki}/etcd-ca.crt", f"--cert={lab.pki}/etcd-client.crt", f"--key={lab.pki}/etcd-client.key", *words])
-    # The holder of the virtual IP would give the leadership away by itself.
-    before = lab.until("another board than the leader has the virtual IP", lambda: (now := lab.status())["leader"] != now["holder"] and now)
+
+    def placed():
+        # The holder of the virtual IP gives the leadership away by itself, but only while the other boards are a majority.
+        now = lab.status()
+        chosen = {now["leader"], now["holder"]}
+        return chosen <= {f"board-{number}" for number in running} and (len(chosen) == 2 or len(running) == 2) and now
+    before = lab.until("the leader and the holder of the virtual IP are settled", placed)
     leader = int(before["leader"].removeprefix("board-"))
     follower = min(set(running) - {leader}, key=lambda number: f"board-{number}" == before["holder"])
     target = next(each["ID"] for each in etcdctl("member", "list", "-w=json").json()["members"] if each["name"] == f"board-{follower}")
@@ -67,9 +72,8 @@ def test_a_change_of_the_leader_is_followed_while_a_board_is_off(t) -> None:
     lab.cut_power(3)
     t.cleanups.callback(lab.until, "it would survive again", lambda: lab.console.get("status")["survival"]["level"] == "good")
     t.cleanups.callback(lab.power_on, 3)
-    lab.until("the others have taken over", lambda: {(now := lab.status())["leader"], now["holder"]} == {"board-1", "board-2"})
-    status = status_during_leader_change(lab, lambda _: lab.status(), running=(1, 2))
-    assert status["leader"] in ("board-1", "board-2"), status
+    leaders = [status_during_leader_change(lab, lambda _: lab.status(), running=(1, 2))["leader"] for _ in range(2)]
+    assert sorted(leaders) == ["board-1", "board-2"], leaders
 
 
 def test_the_remedy_of_a_cordon_ends_it(t) -> None:
