@@ -155,7 +155,8 @@ TEST_F(TlsPeersTest, openssl_client_is_asked_for_a_share_of_a_group_that_is_chea
       talk_to(options(true), openssl_client("-tls1_3 -groups ffdhe8192:P-256"), "good day\n");
   EXPECT_FALSE(served.error) << served.error->message << printed_;
   EXPECT_EQ(served.request, "hello\n") << printed_;
-  EXPECT_TRUE(printed_.contains("Server Temp Key: ECDH, prime256v1")) << printed_;
+  // The line begins with "Server" in OpenSSL 3.0, and with "Peer" in 3.5.
+  EXPECT_TRUE(printed_.contains(" Temp Key: ECDH, prime256v1")) << printed_;
   talk_to(options(true), openssl_client("-tls1_3 -groups ffdhe8192"), "");
   EXPECT_NE(exit_code_, 0) << "seconds of work for one stranger";
 }
