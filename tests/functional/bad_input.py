@@ -11,7 +11,7 @@ import shutil
 import socket
 import ssl
 
-from harness import Failure, run, tripod_cluster
+from harness import Failure, Skip, run, tripod_cluster
 from tripod_cluster import API_PORT, BALANCER_PORT, CLIENT_PORT, PEER_PORT, render_ini
 
 
@@ -445,7 +445,13 @@ def test_corrupted_page(t):
     assert t.etcdctl("put", "meanwhile", "1", boards=[1, 2]).out == "OK\n"
 
 
+def skip_without_root():
+    if os.geteuid() != 0:
+        raise Skip("mounting a file system needs root")
+
+
 def test_full_disk(t):
+    skip_without_root()
     board = replace_board(t, 3)
     saved = t.folder / "before-full"
     shutil.move(board.data, saved)
@@ -509,6 +515,7 @@ def small_disk(t, board):
 
 def test_read_only_disk(t):
     """Said in plain words when a board starts; and a board that runs stops, as soon as it would have to write."""
+    skip_without_root()
     board = replace_board(t, 3)
     with small_disk(t, board):
         run(["mount", "-o", "remount,ro", board.data])

@@ -17,6 +17,7 @@ import os
 import subprocess
 import sys
 import threading
+import time
 from pathlib import Path
 
 # Debian's own Python, which sees Debian's packages; tools/peers installs those that the stories import.
@@ -219,6 +220,13 @@ class Harness:
         key, request, certificate = (self.folder / f"{name}.{end}" for end in ("key", "csr", "crt"))
         run(["openssl", "req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-keyout", key,
              "-out", request, "-subj", subject])
+        if days < 0:  # `openssl x509` refuses that in 3.5, and cannot set the start in 3.0
+            start, end = (time.strftime("%Y%m%d%H%M%SZ", time.gmtime(time.time() + 86400 * day)) for day in (days - 1, days))
+            config = f"[ca]\ndatabase = {self.write(f'{name}.index', '')}\nrand_serial = yes\npolicy = any\n[any]\nCN = supplied\n"
+            run(["openssl", "ca", "-config", self.write(f"{name}.cnf", config), "-name", "ca", "-batch", "-notext", "-preserveDN",
+                 "-md", "sha256", "-cert", self.cluster.pki / f"{ca}.crt", "-keyfile", self.cluster.pki / f"{ca}.key",
+                 "-startdate", start, "-enddate", end, "-in", request, "-outdir", self.folder, "-out", certificate])
+            return certificate, key
         run(["openssl", "x509", "-req", "-in", request, "-CA", self.cluster.pki / f"{ca}.crt", "-CAkey",
              self.cluster.pki / f"{ca}.key", "-CAcreateserial", "-CAserial", self.folder / "serial", "-days", days, "-out",
              certificate])
