@@ -1,14 +1,13 @@
 #include "platform/linux/files/locked_folder.h"
 
 #include <fcntl.h>
-#include <fts.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 
 #include <algorithm>
 #include <cerrno>
-#include <memory>
 
+#include "platform/linux/files/file_storage.h"
 #include "platform/linux/files/tree_folder.h"
 #include "platform/linux/uv_handle.h"
 
@@ -32,18 +31,23 @@ bool LockedFolder::make_private() const {
 }
 
 Result<std::vector<std::string>> LockedFolder::list_files(const std::string& subfolder) const {
-  std::string root = path_ + "/" + subfolder;
-  char* const roots[] = {root.data(), nullptr};
-  const std::unique_ptr<FTS, int (*)(FTS*)> walk(
-      ::fts_open(roots, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, nullptr), ::fts_close);
-  if (!walk) return std::unexpected(file_error(errno, "listing", root));
+  // fts(3) would take a read error for the end of a folder. On 32-bit systems, an inode number or
+  // an offset of 64 bits is such an error.
   std::vector<std::string> files;
-  while (const FTSENT* entry = ::fts_read(walk.get())) {
-    const int kind = entry->fts_info;
-    if (kind == FTS_NS && entry->fts_errno == ENOENT) continue;
-    if (kind == FTS_NS || kind == FTS_DNR || kind == FTS_ERR)
-      return std::unexpected(file_error(entry->fts_errno, "listing", entry->fts_path));
-    if (kind != FTS_D && kind != FTS_DP) files.emplace_back(entry->fts_path + path_.size() + 1);
+  for (std::vector<std::string> pending = {subfolder}; !pending.empty();) {
+    const std::string entry = std::move(pending.back());
+    pending.pop_back();
+    const std::string path = path_ + "/" + entry;
+    struct stat status{};
+    if (::fstatat(AT_FDCWD, path.c_str(), &status, entry == subfolder ? 0 : AT_SYMLINK_NOFOLLOW) !=
+        0) {
+      if (errno != ENOENT) return std::unexpected(file_error(errno, "listing", path));
+    } else if (S_ISDIR(status.st_mode)) {
+      for (const std::string& name : TRY(FileStorage().list(path)))
+        pending.push_back(std::format("{}/{}", entry, name));
+    } else {
+      files.push_back(entry);
+    }
   }
   std::ranges::sort(files);
   return files;
