@@ -4,6 +4,7 @@
 
 #include "firmware/management/profile.h"
 #include "platform/linux/files/file_reader.h"
+#include "platform/linux/files/tree_listing.h"
 
 namespace tripod::appliance {
 namespace {
@@ -22,14 +23,18 @@ Result<> copy_large_file(os::Storage& storage, const std::string& from, const st
 }  // namespace
 
 Result<> hand_over_member(os::Storage& storage, const std::string& card, const std::string& disk) {
-  constexpr int depth_max = 8;  // the console's set-up keeps an owner's folder below /board
+  std::vector<std::pair<std::string, std::vector<std::string>>> folders;
+  for (const char* folder : {"etcd", "pki", "board"})
+    folders.emplace_back(folder, TRY(linux_os::list_tree(card, folder)));
   std::string aside = disk + "/etcd-replaced-1";
   for (int n = 2; storage.exists(aside); ++n) aside = std::format("{}/etcd-replaced-{}", disk, n);
   TRY(storage.make_directories(aside, 0700));
-  for (const char* folder : {"/etcd", "/pki", "/board"}) {
-    if (storage.exists(disk + folder)) TRY(storage.rename_file(disk + folder, aside + folder));
-    for (const std::string& file : management::files_below(storage, card + folder, depth_max))
-      TRY(copy_large_file(storage, file, disk + file.substr(card.size())));
+  for (const auto& [folder, files] : folders) {
+    if (const std::string own = std::format("{}/{}", disk, folder); storage.exists(own))
+      TRY(storage.rename_file(own, std::format("{}/{}", aside, folder)));
+    for (const std::string& file : files)
+      TRY(copy_large_file(storage, std::format("{}/{}", card, file),
+                          std::format("{}/{}", disk, file)));
   }
   return {};
 }

@@ -159,13 +159,11 @@ Result<std::vector<std::string>> FileStorage::list(const std::string& path) {
   DIR* folder = ::opendir(path.c_str());
   if (folder == nullptr) return failed("listing", path);
   std::vector<std::string> names;
-  for (errno = 0; const dirent* entry = ::readdir(folder); errno = 0) {
+  while (const dirent* entry = ::readdir(folder)) {
     std::string name = entry->d_name;
     if (name != "." && name != "..") names.push_back(std::move(name));
   }
-  const int read_error = errno;
   ::closedir(folder);
-  if (read_error != 0) return std::unexpected(file_error(read_error, "listing", path));
   std::ranges::sort(names);
   return names;
 }

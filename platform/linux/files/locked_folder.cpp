@@ -4,11 +4,10 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 
-#include <algorithm>
 #include <cerrno>
 
-#include "platform/linux/files/file_storage.h"
 #include "platform/linux/files/tree_folder.h"
+#include "platform/linux/files/tree_listing.h"
 #include "platform/linux/uv_handle.h"
 
 namespace tripod::linux_os {
@@ -31,26 +30,7 @@ bool LockedFolder::make_private() const {
 }
 
 Result<std::vector<std::string>> LockedFolder::list_files(const std::string& subfolder) const {
-  // fts(3) would take a read error for the end of a folder. On 32-bit systems, an inode number or
-  // an offset of 64 bits is such an error.
-  std::vector<std::string> files;
-  for (std::vector<std::string> pending = {subfolder}; !pending.empty();) {
-    const std::string entry = std::move(pending.back());
-    pending.pop_back();
-    const std::string path = path_ + "/" + entry;
-    struct stat status{};
-    if (::fstatat(AT_FDCWD, path.c_str(), &status, entry == subfolder ? 0 : AT_SYMLINK_NOFOLLOW) !=
-        0) {
-      if (errno != ENOENT) return std::unexpected(file_error(errno, "listing", path));
-    } else if (S_ISDIR(status.st_mode)) {
-      for (const std::string& name : TRY(FileStorage().list(path)))
-        pending.push_back(std::format("{}/{}", entry, name));
-    } else {
-      files.push_back(entry);
-    }
-  }
-  std::ranges::sort(files);
-  return files;
+  return list_tree(path_, subfolder);
 }
 
 Result<> LockedFolder::remove_tree(const std::string& subfolder) const {

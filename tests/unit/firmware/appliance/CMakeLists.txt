@@ -1,3 +1,3 @@
 tripod_test(firmware_appliance_test LABEL unit
-  SOURCES appliance_test.cpp hardware_test.cpp
+  SOURCES appliance_test.cpp handover_test.cpp hardware_test.cpp
   DEPS tripod_appliance tripod_linux)

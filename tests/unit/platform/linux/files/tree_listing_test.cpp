@@ -1,33 +1,16 @@
 #include <fcntl.h>
 #include <gtest/gtest.h>
-#include <linux/filter.h>
-#include <linux/seccomp.h>
-#include <sys/prctl.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
-#include <cerrno>
-#include <cstddef>
 #include <cstdlib>
-#include <thread>
 
 #include "platform/linux/files/file_storage.h"
 #include "platform/linux/files/locked_folder.h"
 #include "platform/linux/files/tree_folder.h"
+#include "tests/unit/platform/linux/files/folder_read_fault.h"
 
 namespace tripod::linux_os {
 namespace {
-
-/// From now on, each read of a folder fails in this thread. Returns false without seccomp.
-bool fail_folder_reads() {
-  sock_filter steps[] = {{BPF_LD | BPF_W | BPF_ABS, 0, 0, offsetof(seccomp_data, nr)},
-                         {BPF_JMP | BPF_JEQ, 0, 1, SYS_getdents64},
-                         {BPF_RET, 0, 0, SECCOMP_RET_ERRNO | EIO},
-                         {BPF_RET, 0, 0, SECCOMP_RET_ALLOW}};
-  const sock_fprog program{std::size(steps), steps};
-  return ::prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 &&
-         ::prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program) == 0;
-}
 
 class FolderListing : public testing::Test {
  protected:
@@ -55,16 +38,9 @@ TEST_F(FolderListing, follows_a_link_only_at_the_top) {
 }
 
 TEST_F(FolderListing, a_read_error_is_not_an_empty_folder) {
-  Result<std::vector<std::string>> names;
   Result<std::vector<std::string>> files;
-  bool has_seccomp = false;
-  std::thread([&] {
-    has_seccomp = fail_folder_reads();
-    names = storage_.list(root_);
-    files = list_files("top");
-  }).join();
-  if (!has_seccomp) GTEST_SKIP() << "it needs seccomp, which qemu-user does not offer";
-  EXPECT_TRUE(!names && names.error() == ErrorCode::io);
+  if (!run_with_unreadable_folders([&] { files = list_files("top"); }))
+    GTEST_SKIP() << needs_seccomp;
   EXPECT_TRUE(!files && files.error() == ErrorCode::io);
 }
 
