@@ -35,6 +35,7 @@ from outside import API, BALANCER, CLIENT, PEER, Heartbeats  # noqa: E402
 
 RESIDENT_MIB_MAX, SLOWER_MAX = 64, 2.0
 BEFORE_SECONDS = 15
+SETUP_SECONDS_MAX = 600  # 2,000 slow uploads may wait a second each, 20 at a time, and the attacker has the lowest priority
 FLOOR_SECONDS = 0.02  # of a p99: below it, twice as much is nothing that a client notices
 
 
@@ -158,7 +159,7 @@ def lay(siege, name, clients, watcher, options):
     usual = [client.between(begun - BEFORE_SECONDS, begun)[0] for client in clients]
     with contextlib.ExitStack() as attack:
         running = [attack.enter_context(attackers.Attack(*call)) for call in ATTACKS[name][1](siege, options.times)]
-        strength = " and ".join(each.wait(120) for each in running)
+        strength = " and ".join(each.wait(SETUP_SECONDS_MAX) for each in running)
         standing = time.monotonic()
         time.sleep(options.seconds)
     ended = time.monotonic()
