@@ -69,11 +69,11 @@ class Checkout:
             env={"XDG_CACHE_HOME": str(self.cache), "PYTHONPATH": str(self.root / "tools/lib")})
         return [line.partition("` | ")[2] for line in (self.root / "tests/RESULTS.md").read_text().splitlines()[-4:]]
 
-    def test(self, *flags, **actions):
+    def test(self, *flags, label="functional", **actions):
         """Returns the exit code, and the samples that ran."""
         for name in ("a", "b", "c", "ran"):
             (self.cache / name).write_text(actions.get(name, ""))
-        self.done = run(["setsid", "--wait", "env", "--default-signal=INT", self.root / "tools/test", "functional", *flags],
+        self.done = run(["setsid", "--wait", "env", "--default-signal=INT", self.root / "tools/test", label, *flags],
                         env={"XDG_CACHE_HOME": str(self.cache)}, check=False, timeout=200)
         return self.done.code, "".join((self.cache / "ran").read_text().split())
 
@@ -93,6 +93,26 @@ def test_only_what_has_not_passed_on_these_sources_runs_again(t):
     assert checkout.test("--left") == (1, "") and "\n0 of 3 " in checkout.done.out, checkout.done
     checkout.commit()
     assert checkout.test("--left") == (1, "") and "\n0 of 3 " in checkout.done.out, checkout.done
+
+
+def test_sanitized_simulations_resume_one_by_one(t):
+    checkout = Checkout(t, "simulated")
+    (checkout.root / "tests/CMakeLists.txt").write_text("tripod_test(a LABEL sim)\ntripod_ctest(b PROGRAM b LABEL sim)\n")
+    checkout.commit()
+    (checkout.root / "build/dev").mkdir()
+
+    def run_with(simulations, **actions):
+        labels = {name: "sim" for name in simulations} | {label: label for label in ("unit", "scenario", "fuzz-smoke", "vectors")}
+        (checkout.root / "build/dev/CTestTestfile.cmake").write_text("".join(
+            f'add_test({name} sh -c "cd {checkout.cache}; test {label} != sim || {{ echo {name} >>ran; . ./{name}; }}")\n'
+            f"set_tests_properties({name} PROPERTIES LABELS {label})\n" for name, label in labels.items()))
+        code, ran = checkout.test("--resume", label="sanitizers", **actions)
+        return code, "".join(sorted(ran))
+    interrupt = "until ls tripod/test-results/*/*sim%20a.json; do sleep 0.1; done; kill -INT -$(ps -o sid= $$ | tr -d ' '); sleep 60"
+    assert run_with("ab", b=interrupt) == (1, "ab"), checkout.done
+    assert run_with("ab", b="false") == (1, "b") and "\nleft: ctest dev sim b\n" in checkout.done.out, checkout.done
+    assert run_with("abc") == (1, "b") and "failed: ctest dev sim c: " in checkout.done.out, checkout.done
+    assert run_with("ab") == (0, ""), checkout.done
 
 
 def test_the_report_has_the_newest_result_of_each_file(t):

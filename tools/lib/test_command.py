@@ -121,7 +121,8 @@ def main(words):
     options = parse(words)
     stopwatch, chosen, results = Stopwatch(machine_cpu_seconds), expand(options.labels), Results(source_state())
     runner_flags = ["--results", results.state, *["--resume"] * options.resume, *["--fail-fast"] * options.fail_fast]
-    lints, tests = list(lint_steps(chosen)), [*compiled_steps(chosen, options.fail_fast), *end_to_end_steps(chosen, runner_flags)]
+    lints = list(lint_steps(chosen))
+    tests = [*compiled_steps(chosen, results, options.resume, options.fail_fast), *end_to_end_steps(chosen, runner_flags)]
     names = [name for step in lints + tests for name in step.names]
     if options.report:
         return 0 if test_report.write(names) else 1

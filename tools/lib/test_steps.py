@@ -2,7 +2,9 @@
 
 import dataclasses
 import json
+import multiprocessing
 import os
+import re
 import subprocess
 import sys
 import tempfile
@@ -15,10 +17,11 @@ import project
 from peers_command import BIN
 from project import ROOT
 from test_labels import BOOT_FILES, CROSS_TESTED, CROSS_TESTS, CTEST_LABELS, EMULATORS, SANITIZED, TSAN_FILES, TSAN_PROGRAM
-from test_results import Outcome
+from test_results import Outcome, Results
 from tiers import TIERS
 
 SMOKE_SEEDS_PERCENT = 20
+SANITIZED_SIM = "ctest dev sim"
 
 
 @dataclasses.dataclass
@@ -81,16 +84,58 @@ def count_ctest(reports: Path) -> Outcome:
     return outcome
 
 
+def ctest_command(preset: str, labels: list[str], *flags: str) -> list[str]:
+    return ["ctest", "--test-dir", f"{ROOT}/build/{preset}", "-L", f"^({'|'.join(labels)})$", *flags]
+
+
+def list_ctest(command: list[str]) -> dict[str, list[str]]:
+    """The labels of each program that the command would run."""
+    tests = json.loads(subprocess.check_output([*command, "--show-only=json-v1"]))["tests"]
+    return {test["name"]: [label for each in test["properties"] if each["name"] == "LABELS" for label in each["value"]] for test in tests}
+
+
 def run_ctest(preset: str, labels: list[str], flags: list[str], seeds_percent: int = 100) -> Outcome:
-    ctest = ["ctest", "--test-dir", f"{ROOT}/build/{preset}", "-L", f"^({'|'.join(labels)})$", *flags]
-    listed = json.loads(subprocess.check_output([*ctest, "--show-only=json-v1"]))
-    present = {label for test in listed["tests"] for each in test["properties"] if each["name"] == "LABELS" for label in each["value"]}
+    ctest = ctest_command(preset, labels, *flags)
+    present = {label for each in list_ctest(ctest).values() for label in each}
     if missing := set(labels) - present:
         return Outcome(failed=[f"no test with the label {label}" for label in sorted(missing)])
     with tempfile.TemporaryDirectory() as reports:
         execute([*ctest, "--output-on-failure", "-j", str(os.cpu_count()), "--output-junit", f"{reports}/ctest.xml"],
                 GTEST_OUTPUT=f"xml:{reports}/", TRIPOD_SEEDS_PERCENT=str(seeds_percent), PATH=f"{BIN}:{os.environ['PATH']}")
         return count_ctest(Path(reports))
+
+
+def list_simulations() -> list[str]:
+    """From the sources, because --left and --report work without a build."""
+    definitions = "".join(file.read_text() for file in ROOT.glob("tests/**/CMakeLists.txt"))
+    return sorted(f"{SANITIZED_SIM} {name}" for name in re.findall(r"tripod_c?test\((\w+) .*LABEL sim\b", definitions))
+
+
+def run_simulation(name: str) -> tuple[str, Outcome]:
+    try:
+        return name, run_ctest("dev", ["sim"], ["-R", f"^{name.split()[-1]}$"])
+    except KeyboardInterrupt:
+        sys.exit(1)  # the pool's owner reports the interruption
+
+
+def run_simulations(results: Results, resume: bool, fail_fast: bool) -> Outcome:
+    """With sanitizers, the simulations take hours together, so the result of each is remembered when it ends."""
+    names = list_simulations()
+    built = {f"{SANITIZED_SIM} {name}" for name in list_ctest(ctest_command("dev", ["sim"]))}
+    total = Outcome(failed=[f"{name}: list_simulations() does not find its definition" for name in sorted(built.difference(names))])
+    names = [name for name in names if not (resume and results.pass_of(name))]
+    for name in names:
+        results.forget(name)
+    with multiprocessing.get_context("fork").Pool() as pool:
+        for name, outcome in pool.imap_unordered(run_simulation, names):
+            results.record(name, outcome)
+            total.add(outcome)
+            if total.failed and fail_fast:
+                break
+        else:
+            pool.close()
+            pool.join()
+    return total
 
 
 def run_files(folder: str, *arguments: str, **environment: str) -> Outcome:
@@ -132,7 +177,7 @@ def lint_steps(chosen: set[str]) -> Iterator[Step]:
         yield program_step("tools/lint", *([] if "lint" in chosen else ["--changed"]))
 
 
-def compiled_steps(chosen: set[str], fail_fast: bool) -> Iterator[Step]:
+def compiled_steps(chosen: set[str], results: Results, resume: bool, fail_fast: bool) -> Iterator[Step]:
     flags = ["--stop-on-failure"] if fail_fast else []
     for preset in EMULATORS:
         if preset in chosen:
@@ -147,7 +192,10 @@ def compiled_steps(chosen: set[str], fail_fast: bool) -> Iterator[Step]:
             yield Step(" ".join(["ctest", preset, *CROSS_TESTED]), partial(run_ctest, preset, CROSS_TESTED, flags))
     if "sanitizers" in chosen:
         for label in CTEST_LABELS if "oracle" in chosen else SANITIZED:
-            yield Step(f"ctest dev {label}", partial(run_ctest, "dev", [label], flags))
+            if label == "sim":
+                yield Step(SANITIZED_SIM, partial(run_simulations, results, resume, fail_fast), list_simulations())
+            else:
+                yield Step(f"ctest dev {label}", partial(run_ctest, "dev", [label], flags))
     if "tsan" in chosen:
         yield Step(f"tsan {TSAN_PROGRAM}", partial(run_ctest, "tsan", ["unit"], ["-R", TSAN_PROGRAM]))
         yield from (Step(f"tsan functional/{file}", partial(run_with_tsan, file)) for file in TSAN_FILES)
