@@ -24,8 +24,11 @@ Result<> copy_large_file(os::Storage& storage, const std::string& from, const st
 
 Result<> hand_over_member(os::Storage& storage, const std::string& card, const std::string& disk) {
   std::vector<std::pair<std::string, std::vector<std::string>>> folders;
-  for (const char* folder : {"etcd", "pki", "board"})
+  for (const char* folder : {"etcd", "pki", "board"}) {
     folders.emplace_back(folder, TRY(linux_os::list_tree(card, folder)));
+    for (const std::string& file : folders.back().second)
+      TRY(linux_os::open_file(std::format("{}/{}", card, file)));
+  }
   std::string aside = disk + "/etcd-replaced-1";
   for (int n = 2; storage.exists(aside); ++n) aside = std::format("{}/etcd-replaced-{}", disk, n);
   TRY(storage.make_directories(aside, 0700));

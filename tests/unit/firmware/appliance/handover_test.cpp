@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
+#include <unistd.h>
 
 #include <cstdlib>
 
@@ -43,6 +44,12 @@ TEST_F(MemberHandover, gives_the_disk_the_cards_member_and_keeps_its_own_files) 
 TEST_F(MemberHandover, changes_nothing_if_the_card_cannot_be_listed) {
   if (!linux_os::run_with_unreadable_folders([&] { EXPECT_FALSE(hand_over()); }))
     GTEST_SKIP() << linux_os::needs_seccomp;
+  EXPECT_EQ(on_disk(), (Paths{"disk/etcd/raft.db", "disk/volumes/photo"}));
+}
+
+TEST_F(MemberHandover, changes_nothing_if_a_file_of_the_card_cannot_be_opened) {
+  ASSERT_EQ(::symlink("../etcd", (root_ + "/card/pki/link").c_str()), 0);
+  EXPECT_FALSE(hand_over());
   EXPECT_EQ(on_disk(), (Paths{"disk/etcd/raft.db", "disk/volumes/photo"}));
 }
 
