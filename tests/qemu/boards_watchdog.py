@@ -136,15 +136,16 @@ def test_a_disk_that_stands_still_or_is_slow_reboots_nothing(t):
 
 def test_a_server_that_spins_is_restarted_without_a_reboot(t):
     board = t.cluster.board(1)
-    boots, ended, begin = board.boots(), board.console_text().count("server ended"), time.monotonic()
+    boots, ended = board.boots(), board.console_text().count("server ended")
     restore = hang(t, board, "tripod::boards::send_heartbeat")
+    begin = time.monotonic()
     t.eventually("the server has ended", lambda: board.console_text().count("server ended") > ended, 120, 0.5)
     took = time.monotonic() - begin
     restore()
     t.cluster.wait_ready(BACK_SECONDS)
     if board.boots() != boots or "the event loop hangs" not in board.console_text():
         raise Failure(f"{board.boots() - boots} more starts, or it was not the hang detector:\n{board.log_tail(60)}")
-    print(f"         the server was restarted {took:.0f} s after its loop hung")
+    print(f"         the server ended {took:.0f} s after its loop hung")
 
 
 def test_a_server_that_blocks_is_noticed_by_process_1(t):
