@@ -29,10 +29,13 @@ class Attack:
     far it is."""
 
     def __init__(self, function, *arguments):
-        self.reports = multiprocessing.Queue()
-        self.process = multiprocessing.Process(target=self.run, args=(function, arguments), daemon=True)
+        # A fork would keep the pipes of a client that another thread is starting, and that thread would wait for the attack's end.
+        context = multiprocessing.get_context("spawn")
+        self.reports = context.Queue()
+        self.process = context.Process(target=self.run, args=(self.reports, function, arguments), daemon=True)
 
-    def run(self, function, arguments):
+    @staticmethod
+    def run(reports, function, arguments):
         os.setsid()  # a session has its own share of the processor, and a priority beside the others
         with contextlib.suppress(OSError):
             Path("/proc/self/autogroup").write_text("19")
@@ -41,7 +44,7 @@ class Attack:
         resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
         while True:
             with contextlib.suppress(OSError):
-                function(self.reports.put, *arguments)
+                function(reports.put, *arguments)
             time.sleep(0.05)
 
     def __enter__(self):

@@ -29,13 +29,14 @@ HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE))
 
 import attackers  # noqa: E402
-from harness import Api, Harness, peer, tripod_cluster  # noqa: E402 - which also finds tools/lib
+from harness import Api, Harness, peer, tripod_cluster, wait_for  # noqa: E402 - which also finds tools/lib
 import emulated_boards  # noqa: E402
 from outside import API, BALANCER, CLIENT, PEER, Heartbeats  # noqa: E402
 
 RESIDENT_MIB_MAX, SLOWER_MAX = 64, 2.0
 BEFORE_SECONDS = 15
 SETUP_SECONDS_MAX = 600  # 2,000 slow uploads may wait a second each, 20 at a time, and the attacker has the lowest priority
+ANSWER_SECONDS_MAX, CALL_SECONDS_MAX = 10, 120  # after the first, a call counts as refused; after the second, the siege ends
 FLOOR_SECONDS = 0.02  # of a p99: below it, twice as much is nothing that a client notices
 
 
@@ -81,11 +82,11 @@ class Client(threading.Thread):
 
     def __init__(self, name, call):
         super().__init__(daemon=True)
-        self.name, self.call, self.seen = name, call, []
+        self.name, self.call, self.seen, self.last_begun = name, call, [], time.monotonic()
 
     def run(self):
         while True:
-            begun = time.monotonic()
+            begun = self.last_begun = time.monotonic()
             try:
                 trouble = self.call()
             except (OSError, http.client.HTTPException) as error:
@@ -94,14 +95,15 @@ class Client(threading.Thread):
             time.sleep(0.03)
 
     def between(self, begin, end):
-        """(the 99th percentile in seconds, what went wrong)"""
-        chosen = [(took, trouble) for begun, took, trouble in list(self.seen) if begin <= begun < end]
+        """(the 99th percentile in seconds, what went wrong) of all calls that ran between those times. It waits for the last one."""
+        wait_for(f"the last call of {self.name} ends", lambda: self.last_begun >= end, CALL_SECONDS_MAX)
+        chosen = [(took, trouble) for begun, took, trouble in list(self.seen) if begun < end and begun + took > begin]
         times = [took for took, _ in chosen]
-        # A call that has lasted since then counts, too.
-        if not times:
-            return end - begin, ["no answer at all"]
         slowest = statistics.quantiles(times, n=100, method="inclusive")[98] if len(times) > 1 else times[0]
-        return slowest, [trouble for _, trouble in chosen if trouble]
+        troubles = [trouble for _, trouble in chosen if trouble]
+        if longer := [took for took in times if took > ANSWER_SECONDS_MAX]:
+            troubles.append(f"no answer for {max(longer):.0f} s")
+        return slowest, troubles
 
 
 def clients_of(t, board):
