@@ -17,7 +17,7 @@ tripod_library(operations COLD
     client/inventory.cpp client/lock.cpp client/profiles.cpp client/session.cpp client/steps.cpp client/trial_checks.cpp
     cluster/address.cpp cluster/certs.cpp cluster/config.cpp cluster/image_send.cpp cluster/membership.cpp
     cluster/config_checks.cpp cluster/console/console_access.cpp cluster/power.cpp cluster/tokens.cpp
-    cluster/workers.cpp
+    cluster/secrets.cpp cluster/workers.cpp
     deploy/deploy.cpp deploy/manifest.cpp status/dashboard/pod_details.cpp status/summary.cpp
     setup/adopt.cpp setup/adoption_plan.cpp setup/init.cpp setup/pki.cpp
     status/dashboard/dashboard.cpp status/diagnostics.cpp status/selftest.cpp status/selftest_findings.cpp

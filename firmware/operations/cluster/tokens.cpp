@@ -27,8 +27,6 @@ std::unexpected<Error> wrong(std::string message) {
   return fail(ErrorCode::invalid, std::move(message));
 }
 
-// --- tokens ---
-
 Task<Result<std::vector<kube::TokenFacts>>> list_tokens(Session session) {
   auto listed = CO_TRY(co_await ask(session, "GET", std::string(secrets_path), {}));
   std::vector<kube::TokenFacts> tokens;
@@ -242,40 +240,6 @@ Task<Result<std::string>> renew_key(Session session) {
                         json::get_string(made, "kid"));
 }
 
-// --- encryption at rest ---
-
-Task<Result<std::string>> rewrite_secrets(Session session) {
-  std::int64_t objects = 0, decrypted = 0;
-  json::Value done;
-  while (!json::get_bool(done, "complete")) {
-    done = CO_TRY(co_await ask(session, "POST", "/encryption/v1/rewrite", {}));
-    objects += json::get_int(done, "objects").value_or(0);
-    decrypted += json::get_int(done, "decrypted").value_or(0);
-  }
-  const auto counted = [](std::int64_t count) {
-    return std::format("{} object{}", count, count == 1 ? "" : "s");
-  };
-  if (json::find(done, "encryptsSecrets") == nullptr) {
-    co_return counted(objects) +
-        " rewritten; this board's release does not say whether they are encrypted\n";
-  }
-  std::string text = objects == 0 ? "0 objects rewritten\n" : "";
-  if (objects > decrypted) {
-    text +=
-        counted(objects - decrypted) +
-        " encrypted anew\n"
-        "Old copies can remain on the disks and in backups. If they were not encrypted, or their "
-        "key has leaked, replace the passwords, tokens and keys in them.\n";
-  }
-  if (decrypted > 0)
-    text += counted(decrypted) + " decrypted, because the first provider is identity\n";
-  co_return text + (json::get_bool(done, "encryptsSecrets")
-                        ? "All Secrets are encrypted with the current key.\n"
-                        : "For Secrets, encryption is off. To turn it on, make aesgcm their first "
-                          "provider in the file of "
-                          "apiserver.encryption-provider-config, and run this command again.\n");
-}
-
 }  // namespace
 
 Task<Result<JoinLines>> create_join_token(Session session, std::string description) {
@@ -336,11 +300,6 @@ Command token_delete(Context* context, protocol::DeleteToken request) {
 Command token_new_key(Context* context, protocol::MakeTokenKey) {
   const Session session = CO_TRY(co_await open_server(context));
   co_return as_output(co_await renew_key(session));
-}
-
-Command secrets_rewrite(Context* context, protocol::RewriteSecrets) {
-  const Session session = CO_TRY(co_await open_server(context));
-  co_return as_output(co_await rewrite_secrets(session));
 }
 
 }  // namespace tripod::operations

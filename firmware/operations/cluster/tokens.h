@@ -3,7 +3,6 @@
 //
 //   tripod token create|list|delete   bootstrap tokens, by which boards and nodes join
 //   tripod token new-key              another key signs the tokens of service accounts
-//   tripod secrets rewrite            after encryption-provider-config has changed
 
 #include <span>
 #include <string>
