@@ -41,6 +41,8 @@ constexpr Check check_table[] = {
      "takes no pods, because its Node is cordoned"},
     {CheckId::authority_ends, "AuthorityEnds", Severity::warning, Needs::nothing, Delay::normal,
      "A certificate authority of the cluster expires soon"},
+    {CheckId::rotation_unfinished, "RotationUnfinished", Severity::warning, Needs::all_boards,
+     Delay::day, "The cluster still trusts its old certificate authorities"},
     {CheckId::local_ca_missing, "LocalCaMissing", Severity::warning, Needs::all_boards,
      Delay::normal, "Not all boards have the certificate authority for local names"},
     {CheckId::console_passwords_differ, "ConsolePasswordsDiffer", Severity::warning,

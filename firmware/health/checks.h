@@ -25,6 +25,7 @@ enum class CheckId : std::uint8_t {
   node_not_ready,
   node_cordoned,
   authority_ends,
+  rotation_unfinished,
   local_ca_missing,
   console_passwords_differ,
   // The observer and the alerts

@@ -277,6 +277,7 @@ struct Status {
   std::optional<AlertsReport> alerts = {};
   ReleaseReport release = {};
   std::optional<LocalCaStatus> local_ca = {};  // none from a worker
+  bool is_rotating = false;                    // it trusts old and new CAs
 
   static void fields(auto& self, auto visit) {
     visit("name", self.name);
@@ -337,6 +338,7 @@ struct Status {
     visit("alerts", self.alerts, json::Empty::omitted);
     visit("release", self.release);
     visit("localCA", self.local_ca, json::Empty::omitted);
+    visit("rotating", self.is_rotating);
   }
 };
 

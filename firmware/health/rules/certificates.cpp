@@ -1,5 +1,6 @@
 // The certificates of boards, authorities and the user.
 
+#include <algorithm>
 #include <set>
 
 #include "firmware/health/rules/rules.h"
@@ -59,7 +60,25 @@ void check_local_ca(const ClusterFacts& facts, Problems& found) {
                    {remedy::repair_local_ca()}});
 }
 
+/// The new CAs are only where the rotation began, so the page offers no button.
+void check_rotation(const ClusterFacts& facts, Problems& found) {
+  if (!is_rotation_open(facts)) return;
+  found.push_back(
+      {CheckId::rotation_unfinished,
+       {},
+       "a rotation of the CAs is not finished: the old ones still work, and no board can join",
+       {remedy::advice("restart the pods that use the Kubernetes API, then: tripod certs rotate "
+                       "--finish",
+                       "finish it where you began it: on the page Access, or with the command")}});
+}
+
 }  // namespace
+
+bool is_rotation_open(const ClusterFacts& facts) {
+  return std::ranges::any_of(facts.boards, [](const BoardFacts& board) {
+    return !board.is_removed && board.status.is_rotating;
+  });
+}
 
 void check_certificates(const ClusterFacts& facts, WallTime now, Problems& found) {
   std::optional<CertificateStatus> authority;
@@ -73,6 +92,7 @@ void check_certificates(const ClusterFacts& facts, WallTime now, Problems& found
     check_end(own, CheckId::certificate_ends, {board.name}, now, found);
   }
   check_end(authority, CheckId::authority_ends, {}, now, found);
+  check_rotation(facts, found);
   check_local_ca(facts, found);
   if (facts.kubeconfig)
     check_end(facts.kubeconfig->certificate, CheckId::kubeconfig_ends, {"kubeconfig"}, now, found);

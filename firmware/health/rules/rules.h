@@ -23,6 +23,9 @@ void check_claims(const ClusterFacts& facts, WallTime now, Problems& found);
 void check_releases(const ClusterFacts& facts, WallTime now, Problems& found);
 void check_settings(const ClusterFacts& facts, Problems& found);
 
+/// Whether a board trusts both old and new CAs.
+bool is_rotation_open(const ClusterFacts& facts);
+
 constexpr Severity error_if(bool is_error) {
   return is_error ? Severity::error : Severity::warning;
 }

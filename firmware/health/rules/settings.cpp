@@ -85,6 +85,8 @@ void check_settings(const ClusterFacts& facts, Problems& found) {
     for (const protocol::SettingDigest& each : *board.status.shared_settings)
       names.insert(each.name);
   }
+  // A rotation changes this file on one board after the other, and has its own remedy.
+  if (is_rotation_open(facts)) names.erase("apiserver.client-ca-file");
   for (const std::string& name : names) check_agreement(facts, name, found);
   check_pool(facts, found);
   if (passwords.size() < 2) return;

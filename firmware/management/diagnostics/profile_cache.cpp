@@ -25,6 +25,17 @@ std::vector<protocol::CertificateStatus> certificate_status(const Profile& profi
   return certificates;
 }
 
+/// An owner may add a CA for clients. Only a rotation adds one for etcd's peers, too.
+bool is_rotating(const Profile& profile, const node::Config& config) {
+  const auto has_several = [&](const std::string& path) {
+    constexpr std::string_view header = "-----BEGIN CERTIFICATE-----";
+    const std::string bundle = profile.text_of(path);
+    return bundle.find(header) != bundle.rfind(header);
+  };
+  return has_several(config.identity_files().authority) &&
+         has_several(config.etcd.peer_files.authority);
+}
+
 ProfileSummary summarize_profile(os::Storage& storage, const Layout& layout) {
   ProfileSummary summary{.profile = read_profile(storage, layout)};
   const Profile& profile = summary.profile;
@@ -38,6 +49,7 @@ ProfileSummary summarize_profile(os::Storage& storage, const Layout& layout) {
   if (!config) return summary;
   summary.certificates = certificate_status(profile, *config);
   summary.local_ca = local_ca_status(profile, *config);
+  summary.is_rotating = is_rotating(profile, *config);
   if (summary.settings_problem.empty() &&
       (config->has(node::Role::apiserver) || config->is_worker()))
     summary.shared_settings = shared_settings(profile, *config);

@@ -13,6 +13,7 @@ struct ProfileSummary {
   std::string settings_problem = {};
   std::vector<protocol::CertificateStatus> certificates = {};
   std::optional<protocol::LocalCaStatus> local_ca = {};
+  bool is_rotating = false;
   std::optional<std::vector<protocol::SettingDigest>> shared_settings = {};
 };
 

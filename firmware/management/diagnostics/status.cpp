@@ -99,6 +99,7 @@ std::optional<os::Address> add_settings(protocol::Status& status, os::Storage& s
   status.joins = config->joins();
   status.certificates = summary.certificates;
   status.local_ca = summary.local_ca;
+  status.is_rotating = summary.is_rotating;
   status.backup_scope = backup_scope_of(*config);
   if (status.backup_scope) status.backup_interval_s = config->backup.interval.count();
   status.shared_settings = summary.shared_settings;

@@ -155,6 +155,19 @@ Task<Result<>> install_next_local_ca(Context* context, pki::Authority next) {
   co_return Result<>{};
 }
 
+/// Pods must have read the new CA before it signs, and they get it from the boards.
+Result<> check_first_step(const Change& change, const Authorities& next) {
+  const std::string file = TRY(change.base.config()).identity_files().authority;
+  if (change.base.text_of(file).contains(next.kubernetes.pair().certificate_pem)) return {};
+  return refuse({.field = "finish",
+                 .reason = std::format("The first step has not reached {}. Repeat it, and reboot "
+                                       "all boards before you take this step.",
+                                       change.board.name)},
+                "the first step has not reached {}; run it again without --finish, and then "
+                "restart the pods that use the Kubernetes API",
+                change.board.name);
+}
+
 /// All that would stop a rotation halfway.
 Task<Result<>> check_rotation(Context* context, const Cluster* cluster,
                               const protocol::RotateCertificates* request) {
@@ -183,6 +196,7 @@ Task<Result<>> check_rotation(Context* context, const Cluster* cluster,
     const Change change = CO_TRY(co_await draft_change(context, board));
     if (!CO_TRY(change.base.config()).has(node::Role::etcd) && !board.is_worker())
       co_return refuse("{} has no etcd member of its own", board.name);
+    if (request->finish && begun) CO_TRY(check_first_step(change, *begun));
     CO_TRY(co_await check_change(context, change));
   }
   co_return Result<>{};
@@ -196,8 +210,8 @@ std::string describe_rotation(const Context& context, bool finish) {
         "that works now keeps working until you take the second step.");
   return context.words(
       "All certificates of the old CAs stop working, those of other kubeconfigs and of nodes that "
-      "joined by kubeadm too. Browsers must import the new CA. Each board restarts its server "
-      "twice.",
+      "joined by kubeadm too. Pods that have not restarted since the first step lose the "
+      "Kubernetes API. Browsers must import the new CA. Each board restarts its server twice.",
       "Every kubeconfig and recovery kit that was saved before stops working, and so do "
       "applications that use Kubernetes' API and have not restarted since the first step. Nodes "
       "that do not run tripod must join again. Make a new backup afterwards. Each board restarts "

@@ -79,6 +79,7 @@ void Example::spoil(CheckId id, const std::string& name) {
     case node_cordoned: leader.nodes->push_back({"board-2", true, true, true}); break;
     case authority_ends: case certificate_ends: case kubeconfig_ends: case local_ca_missing:
     case console_certificate_not_renewed: case local_certificates_fail: spoil_keys(id, name); break;
+    case rotation_unfinished: status.is_rotating = true; break;
     case console_passwords_differ: status.console->password_id = "other"; break;
     case facts_missing: status.server.reset(); break;
     case alerts_undelivered: status.alerts->failure = "403"; break;
