@@ -13,6 +13,7 @@
 #include "firmware/operations/volumes/transfer.h"
 #include "platform/base/human_size.h"
 #include "platform/base/text.h"
+#include "platform/boards/system/host.h"
 #include "platform/http/gzip.h"
 #include "platform/tls/stream.h"
 
@@ -138,6 +139,24 @@ void carry_last_good_backups(const health::ClusterFacts& facts, WallTime now,
   }
 }
 
+/// A FILE without a folder or an extension, such as "now" or "ls", may be meant as a command.
+void warn_of_other_meaning(const Context& context, const Cluster& cluster,
+                           const std::string& file) {
+  if (context.console.is_page()) return;
+  const auto has_target = [](const Board& each) {
+    return each.status.backup_interval_s.has_value();
+  };
+  if (file.find_first_of("./") == std::string::npos) {
+    context.warn(std::format(
+        "writing the file {}; a backup to backup.target is `tripod backup --now`, and `tripod "
+        "backup list` shows those backups",
+        file));
+  } else if (std::ranges::any_of(cluster.boards, has_target)) {
+    context.progress(std::format(
+        "writing the file {}; a backup to backup.target is `tripod backup --now`", file));
+  }
+}
+
 /// `tripod backup --now`
 Command run_scheduled_backup(Context* context) {
   const Cluster cluster = CO_TRY(co_await find_cluster(context));
@@ -254,6 +273,10 @@ Result<> check_backup_name(const Context& context, const std::string& file,
         "{}: expected the name of a local file; [backup] target is for restic, SMB, NFS and S3",
         file);
   TRY(context.world.storage.list(management::folder_of(file)));
+  if (passphrase_file && context.world.storage.exists(file) &&
+      boards::real_path(file) == boards::real_path(*passphrase_file))
+    return refuse("{} has the passphrase, which the backup would overwrite; expected another FILE",
+                  file);
   return {};
 }
 
@@ -284,11 +307,7 @@ Command backup(Context* context, protocol::MakeBackup request) {
   const Cluster cluster = CO_TRY(co_await find_cluster(context));
   context->console.expect_steps(3);
   context->begin_step("Reading the cluster's state");
-  if (!context->console.is_page() && std::ranges::any_of(cluster.boards, [](const Board& each) {
-        return each.status.backup_interval_s.has_value();
-      }))
-    context->progress(std::format(
-        "writing the file {}; a backup to backup.target is `tripod backup --now`", file));
+  warn_of_other_meaning(*context, cluster, file);
   auto contents =
       CO_TRY(co_await gather_contents(context, &cluster, !request.no_volumes, passphrase));
   context->begin_step("Writing the backup");

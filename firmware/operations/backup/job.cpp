@@ -156,15 +156,13 @@ Task<Result<protocol::BackupRecord>> store_backup(const BackupJob* job, BackupSt
   }
   protocol::BackupRecord made{.target = settings.target,
                               .missing = summary.brief_missing(),
-                              .warning = *warning,
                               .claims = summary.claims_in(backup.name)};
   Result<> pruned = co_await job->lease->confirm();
   if (pruned) pruned = co_await prune(store, backup, summary, settings.retention);
-  if (!pruned) {
-    made.warning += std::format("{}old ones were not removed: {}", warning->empty() ? "" : "; ",
-                                pruned.error().message);
-  }
-  made.warning = printable(made.warning);
+  std::vector<std::string> warnings = {*warning, co_await warning_of_repository(store)};
+  if (!pruned) warnings.push_back("old ones were not removed: " + pruned.error().message);
+  std::erase(warnings, "");
+  made.warning = printable(join(warnings, "; "));
   co_return made;
 }
 

@@ -314,10 +314,17 @@ Result<std::string> planned_id(const Profile& profile) {
   return std::format("{:016x}", plan.cluster);
 }
 
-SpareChoice spares_for_restore(const protocol::Restore& request) {
+SpareChoice spares_for_restore(const protocol::Restore& request, const Cluster& found,
+                               const std::vector<Member>& wanted) {
+  std::vector<std::string> absent;
+  for (const Member& member : wanted) {
+    if (!found.find(member.name)) absent.push_back(member.name);
+  }
   return {.with = request.with,
           .unknown_hint = ". Name a board that is restored already by its present address",
-          .shortage_hint = ". --with restores onto fewer boards"};
+          .shortage_hint = std::format(". There is no answer from {}: switch on a board that is "
+                                       "only off. --with restores onto fewer boards",
+                                       join(absent, ", "))};
 }
 
 /// If --with names fewer boards than are missing, the cluster comes back with fewer. Takes the
@@ -325,7 +332,7 @@ SpareChoice spares_for_restore(const protocol::Restore& request) {
 Result<std::vector<Member>> leave_out_boards(const protocol::Restore& request, const Cluster& found,
                                              Site& site, std::vector<Member>& wanted) {
   if (!request.with) return {};
-  std::vector<Board> spares = TRY(chosen_spares(spares_for_restore(request), found));
+  std::vector<Board> spares = TRY(chosen_spares(spares_for_restore(request, found, wanted), found));
   std::vector<bool> has_board;
   for (const Member& member : wanted) {
     const auto has_address = [&](const Board& spare) {
@@ -401,7 +408,7 @@ Task<Result<RestorePlan>> agree_on_targets(Context* context, const protocol::Res
       co_return refuse("{} is not in the backup; switch it off or reset it first", board.label());
   }
   const auto left_out = CO_TRY(leave_out_boards(*request, found, backup->site, wanted));
-  auto boards = CO_TRY(assign_boards(spares_for_restore(*request), found, wanted));
+  auto boards = CO_TRY(assign_boards(spares_for_restore(*request, found, wanted), found, wanted));
   CO_TRY(check_own_board_votes(*context, wanted, boards));
   std::string warning;
   if (const auto original = co_await find_original(context, request, &found, origin)) {

@@ -13,7 +13,7 @@ std::string describe(const Board& board);
 struct SpareChoice {
   std::optional<TextList> with = {};  // by address or fingerprint; else all
   std::string_view unknown_hint = {};
-  std::string_view shortage_hint = {};
+  std::string shortage_hint = {};
 };
 Result<std::vector<Board>> chosen_spares(const SpareChoice& choice, const Cluster& cluster);
 /// A board for each of `wanted`: the one of that name if it answers, else a blank one.

@@ -1,5 +1,7 @@
 #include "firmware/operations/backup/targets/target_access.h"
 
+#include <algorithm>
+
 #include "firmware/node/config/smb.h"
 #include "firmware/operations/backup/backup_file.h"
 #include "platform/boards/system/host.h"
@@ -108,9 +110,16 @@ Result<std::string> normalized_target(os::Storage& storage, const std::string& a
   const bool is_repository = argument.starts_with(node::restic_scheme);
   const std::string folder = argument.substr(is_repository ? node::restic_scheme.size() : 0);
   if (is_repository && folder.contains(':') && !storage.exists(folder)) return argument;
-  TRY(storage.list(folder));
-  if (!is_repository && storage.exists(folder + "/config") && storage.exists(folder + "/snapshots"))
-    return refuse("{0} is a repository of restic; expected restic:{0}", folder);
+  std::vector<std::string> names = TRY(storage.list(folder));
+  if (!is_repository && storage.exists(folder + "/config") &&
+      storage.exists(folder + "/snapshots")) {
+    std::erase_if(names, [](const std::string& name) { return !name.ends_with("Z.backup"); });
+    return refuse("{0} is a repository of restic; expected restic:{0}{1}", folder,
+                  names.empty() ? ""
+                                : std::format(". It also has backup files, which are no part of "
+                                              "the repository; restore one by its path, as {}/{}",
+                                              folder, std::ranges::max(names)));
+  }
   return std::format("{}{}", is_repository ? node::restic_scheme : "", boards::real_path(folder));
 }
 
@@ -162,8 +171,10 @@ Task<Result<TargetAccess>> find_target_access(Context* context, std::string argu
                      "no board has a backup.target; expected a TARGET");
   if (argument.empty() && !context->checkpoint.is_on_board() &&
       (access.target.starts_with('/') || access.repository.is_folder()))
-    co_return refuse("{} is a folder on the boards; expected a TARGET that this machine can read",
-                     access.target);
+    co_return refuse(
+        "{0} is a folder on the boards; expected a TARGET that this machine can read. If it has "
+        "that folder at the same path, add {0} to the command",
+        access.target);
   if (!argument.empty())
     access.target = CO_TRY(normalized_target(context->world.storage, argument));
   CO_TRY(check_target_options(*options, access.target));

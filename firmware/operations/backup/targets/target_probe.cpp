@@ -137,6 +137,10 @@ class TargetProbe {
     const auto store = CO_TRY(co_await std::move(opening));
     StoreProbeFile file(*store);
     Result<> tried = co_await try_file(&file);
+    if (tried && !target_.is_restic) {
+      if (std::string warning = co_await warning_of_repository(store.get()); !warning.empty())
+        found_.warnings.push_back(std::move(warning));
+    }
     co_await store->close();
     co_return tried;
   }

@@ -192,6 +192,17 @@ Task<Result<std::unique_ptr<BackupStore>>> open_store(Context* context, std::str
                                           place.needs_mount() ? share_mount_point : place.path);
 }
 
+Task<std::string> warning_of_repository(BackupStore* store) {
+  // S3 lists no folders, so the repository's only top-level file has to tell.
+  const auto files = co_await store->list("config");
+  const auto is_config = [](const StoredFile& file) {
+    return file.name == "config" && file.size_bytes > 0;
+  };
+  if (!files || std::ranges::none_of(*files, is_config)) co_return "";
+  co_return "the target looks like a repository of restic, because it has a file \"config\". "
+      "Backups go into that repository only if backup.target begins with restic:";
+}
+
 /// Clusters that share a target must not remove each other's files. The cluster's id tells a copy
 /// from its original; the namespace's uid tells two clusters apart that were founded alike.
 Task<Result<std::string>> backup_prefix(Context* context, const Cluster* cluster) {
