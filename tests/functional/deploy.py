@@ -72,6 +72,7 @@ def test_the_example_keeps_its_notes_when_it_is_removed(t):
     assert "no storage class longhorn" in lab.tripod("deploy", other_class, "--dry-run", "-n", "shop").err
     deploy(t, EXAMPLE.replace("  volumeClaimTemplates:", "  persistentVolumeClaimRetentionPolicy: {whenDeleted: Delete}\n  volumeClaimTemplates:"))
     assert "<li>milk &lt;b></li>" in page("http://127.0.0.1/")
+    assert "not in the namespace shop" in lab.tripod("deploy", manifest(t, EXAMPLE), "--remove", "-n", "shop").out
     lab.refused("whose data would be deleted", "deploy", manifest(t, EXAMPLE), "--remove", "--yes")
 
 

@@ -113,6 +113,16 @@ Result<> check_none_absent(const Context& context, const std::vector<Board>& abs
   return {};
 }
 
+void warn_of_repeated_settings(const Context& context, const TextList& assignments) {
+  std::set<const ini::Setting*> seen;
+  for (std::string_view name : assignments) {
+    name = name.substr(0, name.contains('=') ? name.find('=') : name.rfind('-'));
+    const ini::Setting* setting = node::find_setting(name);
+    if (setting != nullptr && !seen.insert(setting).second)
+      context.warn(std::format("{} is given more than once; only its last value counts", name));
+  }
+}
+
 Result<const ini::Setting*> find_setting(std::string_view name) {
   if (const ini::Setting* setting = node::find_setting(name)) return setting;
   return refuse(
@@ -207,6 +217,7 @@ Command config_set(Context* context, protocol::SetConfig request) {
   Cluster cluster = CO_TRY(co_await cluster_to_change(context, request.change));
   const std::vector<Board> absent = take_absent_boards(cluster, selection);
   auto changes = CO_TRY(co_await draft_selected(context, cluster, selection));
+  warn_of_repeated_settings(*context, request.settings);
   for (const std::string& assignment : request.settings) {
     bool changed = false;
     for (Change& change : changes) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "firmware/apiserver/kinds/rows.h"
 #include "firmware/management/backups/claim_folders.h"
 #include "firmware/management/identity.h"
 #include "firmware/operations/backup/inventory.h"
@@ -11,7 +12,9 @@
 #include "firmware/operations/client/steps.h"
 #include "firmware/operations/settings/problems.h"
 #include "firmware/operations/status/cluster_facts.h"
+#include "platform/json/items.h"
 #include "platform/pki/authority.h"
+#include "platform/yaml/yaml.h"
 
 namespace tripod::operations {
 namespace {
@@ -110,6 +113,43 @@ void warn_of_foreign_pool(const Context& context, const std::vector<Change>& cha
   }
 }
 
+/// Kubernetes accepts any name, because a CRD may bring it later. No CRD joins a built-in group.
+bool is_misspelt_resource(std::string_view name) {
+  const std::string_view plural = name.substr(0, name.find('.'));
+  const std::string_view group = name.substr(std::min(plural.size() + 1, name.size()));
+  bool is_built_in = false;
+  for (const apiserver::Resource& row : apiserver::kinds::all_rows()) {
+    if (row.kind.group != group) continue;
+    if (plural == "*" || row.plural == plural) return false;
+    is_built_in = true;
+  }
+  return is_built_in;
+}
+
+void warn_of_unencrypted_resources(const Context& context, const std::vector<Change>& changes) {
+  const auto file_of = [](const Profile& profile) {
+    const auto config = profile.config();
+    return config ? profile.text_of(config->apiserver.encryption_file) : "";
+  };
+  std::set<std::string> names;
+  for (const Change& change : changes) {
+    const std::string text = file_of(change.next);
+    const auto document = yaml::parse(text);
+    if (!document || text == file_of(change.base)) continue;
+    for (const json::Value& rule : json::items_of(document->value, "resources")) {
+      for (const json::Value& name : json::items_of(rule, "resources"))
+        names.emplace(json::as_string(name));
+    }
+  }
+  for (const std::string& name : names) {
+    if (is_misspelt_resource(name))
+      context.warn(printable(std::format(
+          "the encryption file names \"{}\", which is no resource, so that entry encrypts nothing; "
+          "expected a plural name, for example secrets",
+          name)));
+  }
+}
+
 }  // namespace
 
 Task<Result<>> check_cluster_settings(Context* context, const std::vector<Change>* changes,
@@ -152,6 +192,7 @@ Task<void> warn_of_consequences(Context* context, const std::vector<Change>* cha
   for (const Change& change : *changes)
     warn_of_card_settings(*context, change.board, change.base.settings, change.next.settings);
   warn_of_foreign_pool(*context, *changes);
+  warn_of_unencrypted_resources(*context, *changes);
   co_await warn_of_unsaved_claims(context, changes);
 }
 

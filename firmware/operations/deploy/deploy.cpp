@@ -58,7 +58,7 @@ class Deployer {
     if (!request_.remove) CO_TRY(co_await add_namespaces());
     CO_TRY(co_await try_all());
     if (std::ranges::none_of(plan_, &DeployedObject::is_written))
-      co_return output(request_.remove ? "There is nothing to delete.\n"
+      co_return output(request_.remove ? describe_absence()
                                        : "The cluster already has all of this.\n");
     if (request_.dry_run) co_return output(summary() + "\nNothing was changed.\n");
     CO_TRY(co_await context_.confirm(summary()));
@@ -102,6 +102,18 @@ class Deployer {
     added.stored = CO_TRY(co_await api_.find(added.path()));
     plan_.push_back(std::move(added));
     co_return Result<>{};
+  }
+
+  /// Names where it has looked, because the objects may be in another namespace.
+  std::string describe_absence() const {
+    std::set<std::string> names;
+    for (const DeployedObject& each : plan_) names.emplace(kube::namespace_of(each.object));
+    names.erase("");
+    if (names.empty()) return "There is nothing to delete.\n";
+    return printable(std::format("There is nothing to delete. The objects are not in the "
+                                 "namespace{} {}.",
+                                 names.size() == 1 ? "" : "s", join(names, ", "))) +
+           "\n";
   }
 
   Task<Result<>> add_namespaces() {
