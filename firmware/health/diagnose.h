@@ -17,4 +17,7 @@ bool is_observable(const ClusterFacts& facts, const Check& check, const Subject&
 Problems diagnose_backup_scope(const protocol::ClaimListing& listing, protocol::BackupScope scope);
 std::optional<Problem> diagnose_claim_backup(const protocol::ClaimBackup& saved);
 
+/// Whether it keeps the new CAs of a rotation that began in the console.
+bool has_next_authority(const BoardFacts& board);
+
 }  // namespace tripod::health

@@ -18,6 +18,8 @@ def test_a_rotation_outlasts_a_stop_and_a_power_cut(t) -> None:
     plain(console.run("certs rotate"))
     authority, stolen = (lab.boards[0].data / "pki/next-ca.crt").read_text(), console.get("info")["authority"]
     assert console.get("status")["rotationBegun"] and not list(lab.boards[3].data.glob("pki/next-*"))
+    assert "page Access" in next(each["fix"] for each in console.get("status")["problems"] if each["id"] == "RotationUnfinished")
+    lab.refused("began in the console", "certs", "rotate", "--finish", "--yes")
 
     with tarfile.open(fileobj=io.BytesIO(console.post("kit"))) as kit:
         assert not [name for name in kit.getnames() if "next-" in name]

@@ -47,7 +47,7 @@ def test_secrets_are_not_rewritten_while_a_board_may_roll_back(t):
     lab.tripod(*keys(t))
     change = keys(t, first=f"{{identity: {{}}}}, {{aescbc: {{keys: [{{name: key-2, secret: {key}}}]}}}}, ")
     press_ctrl_c(lab, 3, *change)
-    lab.until("a refusal", lambda: lab.refused("has not finished a change", "secrets", "rewrite"))
+    lab.until("a refusal", lambda: lab.refused("has not finished a change", "secrets", "rewrite", "--timeout=2s"))
     lab.tripod(*change)
     lab.tripod(*keys(t))
     assert lab.tripod("secrets", "rewrite").out.startswith("0 objects rewritten\nAll Secrets are encrypted")
@@ -67,7 +67,7 @@ def test_an_unfinished_rotation_is_a_problem_and_its_first_step_cannot_be_skippe
     assert "RotationUnfinished" not in problems(lab)
     press_ctrl_c(lab, 2, "certs", "rotate", "--yes")
     lab.until("the problem", lambda: "RotationUnfinished" in problems(lab))
-    assert "SettingsDiffer" not in problems(lab)
+    assert "SettingsDiffer" not in problems(lab) and problems(lab)["RotationUnfinished"].startswith("repeat the interrupted")
     lab.until("a refusal", lambda: lab.refused("the first step has not reached board-", "certs", "rotate", "--finish", "--yes"))
     assert "Restart the pods" in lab.tripod("certs", "rotate", "--yes").out
     assert problems(lab)["RotationUnfinished"].endswith("tripod certs rotate --finish")

@@ -43,13 +43,12 @@ void check_backups(const ClusterFacts& facts, WallTime now, Problems& found) {
   }
   if (!last.warning.empty()) {
     found.push_back(
-        with_detail("it is stored, but a step after that has failed",
+        with_detail("it is stored, but the backup target has a problem",
                     {CheckId::backup_warning,
                      {},
                      "the last backup is stored, but " + last.warning,
-                     {back_up().after(
-                         "check that, or the permissions for backup.target; then",
-                         "check that the backup target lets the boards write and delete, then")}}));
+                     {back_up().after("check that, or the permissions for backup.target; then",
+                                      "test the backup target, mend what the test finds, then")}}));
   }
   const auto time = parse_rfc3339(last.time);
   if (time && std::chrono::abs(now - *time) <=

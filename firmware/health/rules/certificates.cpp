@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "firmware/health/diagnose.h"
 #include "firmware/health/rules/rules.h"
 #include "platform/base/text.h"
 
@@ -60,19 +61,36 @@ void check_local_ca(const ClusterFacts& facts, Problems& found) {
                    {remedy::repair_local_ca()}});
 }
 
-/// The new CAs are only where the rotation began, so the page offers no button.
+/// The new CAs are only where the rotation began: on the boards, or in the owner's folder.
+Remedy remedy_for_rotation(const ClusterFacts& facts) {
+  if (std::ranges::any_of(facts.boards, has_next_authority))
+    return remedy::advice("finish it in the console, on the page Access",
+                          "finish it on the page Access");
+  const auto has_one_authority = [](const BoardFacts& board) {
+    return board.answers() && !board.is_worker() && !board.is_removed && !board.status.is_rotating;
+  };
+  return remedy::advice(
+      std::ranges::any_of(facts.boards, has_one_authority)
+          ? "repeat the interrupted command: tripod certs rotate, with or without --finish"
+          : "restart the pods that use the Kubernetes API, then: tripod certs rotate --finish",
+      "finish it on the computer where you began it");
+}
+
 void check_rotation(const ClusterFacts& facts, Problems& found) {
   if (!is_rotation_open(facts)) return;
   found.push_back(
       {CheckId::rotation_unfinished,
        {},
        "a rotation of the CAs is not finished: the old ones still work, and no board can join",
-       {remedy::advice("restart the pods that use the Kubernetes API, then: tripod certs rotate "
-                       "--finish",
-                       "finish it where you began it: on the page Access, or with the command")}});
+       {remedy_for_rotation(facts)}});
 }
 
 }  // namespace
+
+bool has_next_authority(const BoardFacts& board) {
+  return !board.is_worker() && !board.is_removed &&
+         std::ranges::contains(board.status.certificates, "next-ca", &CertificateStatus::name);
+}
 
 bool is_rotation_open(const ClusterFacts& facts) {
   return std::ranges::any_of(facts.boards, [](const BoardFacts& board) {

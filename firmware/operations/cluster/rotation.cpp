@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "firmware/health/diagnose.h"
 #include "firmware/node/provisioning/certificates.h"
 #include "firmware/operations/client/steps.h"
 #include "firmware/operations/cluster/address.h"
@@ -11,6 +12,7 @@
 #include "firmware/operations/cluster/console/console_certificate.h"
 #include "firmware/operations/cluster/local_ca/distribution.h"
 #include "firmware/operations/operations.h"
+#include "firmware/operations/status/cluster_facts.h"
 #include "platform/base/text.h"
 
 namespace tripod::operations {
@@ -179,6 +181,9 @@ Task<Result<>> check_rotation(Context* context, const Cluster* cluster,
   }
   const std::string next = context->home() + "/pki/next-";
   const bool has_begun = context->world.storage.exists(next + "ca.crt");
+  if (request->finish && !has_begun && !context->checkpoint.is_on_board() &&
+      std::ranges::any_of(facts_of(*cluster).boards, health::has_next_authority))
+    co_return refuse("this rotation began in the console; finish it there, on the page Access");
   if (request->finish && !has_begun)
     co_return refuse({.field = "finish",
                       .reason = "The boards have no new certificate authorities yet. Take the "

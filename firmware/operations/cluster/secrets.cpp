@@ -12,28 +12,46 @@ namespace {
 
 constexpr std::string_view encryption_setting = "apiserver.encryption-provider-config";
 
+bool is_changing(const Board& board) {
+  return !board.is_worker() && !board.is_removed && board.status.change != ChangePhase::none;
+}
+
+/// A board whose change is on trial may go back to other keys.
+Task<Result<Cluster>> survey_after_changes(Context* context) {
+  const MonotonicTime deadline = context->world.clock.now() + context->timeout;
+  for (bool is_first = true;; is_first = false) {
+    Cluster cluster = CO_TRY(co_await survey_without_doubt(context, Browse::never));
+    const auto board = std::ranges::find_if(cluster.boards, is_changing);
+    if (board == cluster.boards.end()) co_return cluster;
+    if (context->world.clock.now() > deadline)
+      co_return refuse(
+          {.reason = board->label() + " has not finished a change of its settings. Wait for it."},
+          "nothing was rewritten, because {} has not finished a change of its settings, and may go "
+          "back to other keys; repeat the command that made the change",
+          board->label());
+    if (is_first)
+      context->progress(board->label() + ": waiting until it keeps or undoes its new settings");
+    CO_TRY(co_await context->pause());
+  }
+}
+
 /// One API server rewrites, by its own file. Another one with other keys would undo that, or could
-/// not read the result. Boards of `tripod run` and of release 0.3.0 do not report their file.
+/// not read the result.
 Result<> check_same_keys(const Context& context, const Cluster& cluster) {
   std::set<std::string> digests;
   for (const Board& board : cluster.boards) {
     if (board.is_worker() || board.is_removed) continue;
-    if (!board.answers())
-      context.warn(board.label() + " does not answer, so its encryption keys were not compared");
-    if (board.status.change != ChangePhase::none)
-      return refuse(
-          {.reason = board.label() + " has not finished a change of its settings. Wait for it."},
-          "nothing was rewritten, because {} has not finished a change of its settings, and may go "
-          "back to other keys; wait for that command, or repeat it if it was interrupted",
-          board.label());
     if (const auto& settings = board.status.shared_settings) {
       const auto own =
           std::ranges::find(*settings, encryption_setting, &protocol::SettingDigest::name);
       digests.insert(own == settings->end() ? "" : own->digest);
+    } else if (board.role == BoardRole::member) {
+      context.warn(std::format("{} does not {}, so its encryption keys were not compared",
+                               board.label(), board.answers() ? "report its settings" : "answer"));
     }
   }
   if (digests.size() < 2) return {};
-  return refuse({.reason = "The boards have different encryption keys. Give all the same file."},
+  return refuse({.reason = "The boards have different encryption files. Give all the same file."},
                 "nothing was rewritten, because the boards have different encryption files; upload "
                 "one to all boards with `tripod config set {}=@FILE`",
                 encryption_setting);
@@ -77,7 +95,7 @@ Command secrets_rewrite(Context* context, protocol::RewriteSecrets /*request*/) 
   const Session session = CO_TRY(co_await open_server(context));
   // The management API takes no tokens.
   if (!context->admin.client_certificate_data.empty()) {
-    const Cluster cluster = co_await survey(context, Browse::never);
+    const Cluster cluster = CO_TRY(co_await survey_after_changes(context));
     CO_TRY(check_same_keys(*context, cluster));
   }
   co_return as_output(co_await rewrite_secrets(session));

@@ -23,12 +23,6 @@ bool is_cordoned(const health::ClusterFacts& facts, const Board& board) {
          });
 }
 
-bool has_next_authority(const Board& board) {
-  return !board.is_worker() && !board.is_removed &&
-         std::ranges::contains(board.status.certificates, "next-ca",
-                               &protocol::CertificateStatus::name);
-}
-
 bool is_at_its_address(const Board& board) {
   return board.address.empty() || board.host == board.address ||
          (!board.host.contains('%') && !board.prefix_of(board.address).empty());
@@ -85,16 +79,17 @@ StatusReport status_report(const Context& context, const Cluster& cluster,
   const health::ClusterFacts facts = facts_of(context, cluster, std::move(server_error));
   const WallTime now = context.world.clock.wall_now();
   health::Problems problems = health::diagnose(facts, now);
-  json::Object report{{"server", context.admin.server},
-                      {"clusterID", cluster.id},
-                      {"quorum", cluster.has_quorum()},
-                      {"leader", ""},
-                      {"virtualIP", shared},
-                      {"holder", ""},
-                      {"lastBackup", facts.last_backup(now).time},
-                      {"survival", json::write_fields(health::assess_survival(facts))},
-                      {"rotationBegun", std::ranges::any_of(cluster.boards, has_next_authority)},
-                      {"problems", health::to_json(problems)}};
+  json::Object report{
+      {"server", context.admin.server},
+      {"clusterID", cluster.id},
+      {"quorum", cluster.has_quorum()},
+      {"leader", ""},
+      {"virtualIP", shared},
+      {"holder", ""},
+      {"lastBackup", facts.last_backup(now).time},
+      {"survival", json::write_fields(health::assess_survival(facts))},
+      {"rotationBegun", std::ranges::any_of(facts.boards, health::has_next_authority)},
+      {"problems", health::to_json(problems)}};
   json::Array boards;
   for (const Board& board : cluster.boards) {
     json::Value shown =

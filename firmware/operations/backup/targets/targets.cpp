@@ -17,6 +17,7 @@ namespace tripod::operations {
 namespace {
 
 constexpr Duration share_connect_timeout = std::chrono::seconds(15);
+constexpr std::int64_t restic_config_bytes = 155;  // its fields have fixed lengths
 
 class FolderStore final : public BackupStore {
  public:
@@ -196,10 +197,10 @@ Task<std::string> warning_of_repository(BackupStore* store) {
   // S3 lists no folders, so the repository's only top-level file has to tell.
   const auto files = co_await store->list("config");
   const auto is_config = [](const StoredFile& file) {
-    return file.name == "config" && file.size_bytes > 0;
+    return file.name == "config" && file.size_bytes == restic_config_bytes;
   };
   if (!files || std::ranges::none_of(*files, is_config)) co_return "";
-  co_return "the target looks like a repository of restic, because it has a file \"config\". "
+  co_return "the target looks like a repository of restic, by its file \"config\". "
       "Backups go into that repository only if backup.target begins with restic:";
 }
 
