@@ -3,7 +3,6 @@
 import base64
 import os
 import re
-import signal
 
 import drills
 from harness import run
@@ -13,11 +12,11 @@ PLACE, CLUSTER, LONG, SECONDS_MAX = Place(), False, True, 480
 SETTING = "apiserver.encryption-provider-config"
 
 
-def press_ctrl_c(lab, starts, *words):
+def interrupt(lab, starts, *words):
     """Once the command has begun to restart that many servers."""
     with lab.background(*words) as command:
         command.wait_for_line("the restarts", lambda _: sum("with the new settings" in each for each in command.lines) >= starts, lab.timeout)
-        command.child.send_signal(signal.SIGINT)
+        command.child.terminate()  # a run in the background of a shell ignores SIGINT
         assert command.child.wait(lab.timeout) != 0, command.lines
 
 
@@ -46,7 +45,7 @@ def test_secrets_are_not_rewritten_while_a_board_may_roll_back(t):
     key = base64.b64encode(os.urandom(32)).decode()
     lab.tripod(*keys(t))
     change = keys(t, first=f"{{identity: {{}}}}, {{aescbc: {{keys: [{{name: key-2, secret: {key}}}]}}}}, ")
-    press_ctrl_c(lab, 3, *change)
+    interrupt(lab, 3, *change)
     lab.until("a refusal", lambda: lab.refused("has not finished a change", "secrets", "rewrite", "--timeout=2s"))
     lab.tripod(*change)
     lab.tripod(*keys(t))
@@ -65,7 +64,7 @@ def test_a_misspelt_resource_and_a_repeated_setting_get_a_warning(t):
 def test_an_unfinished_rotation_is_a_problem_and_its_first_step_cannot_be_skipped(t):
     lab = t.cluster
     assert "RotationUnfinished" not in problems(lab)
-    press_ctrl_c(lab, 2, "certs", "rotate", "--yes")
+    interrupt(lab, 2, "certs", "rotate", "--yes")
     lab.until("the problem", lambda: "RotationUnfinished" in problems(lab))
     assert "SettingsDiffer" not in problems(lab) and problems(lab)["RotationUnfinished"].startswith("repeat the interrupted")
     lab.until("a refusal", lambda: lab.refused("the first step has not reached board-", "certs", "rotate", "--finish", "--yes"))
