@@ -46,7 +46,9 @@ def test_secrets_are_not_rewritten_while_a_board_may_roll_back(t):
     lab.tripod(*keys(t))
     change = keys(t, first=f"{{identity: {{}}}}, {{aescbc: {{keys: [{{name: key-2, secret: {key}}}]}}}}, ")
     interrupt(lab, 3, *change)
-    lab.until("a refusal", lambda: lab.refused("has not finished a change", "secrets", "rewrite", "--timeout=2s"))
+    with lab.background("secrets", "rewrite") as command:
+        command.wait_for_line("the wait", lambda each: "waiting until it keeps or undoes" in each, lab.timeout)
+        assert command.child.poll() is None, command.lines
     lab.tripod(*change)
     lab.tripod(*keys(t))
     assert lab.tripod("secrets", "rewrite").out.startswith("0 objects rewritten\nAll Secrets are encrypted")
