@@ -1,5 +1,6 @@
 """`tools/test` leaves no test file out, and goes on where it stopped."""
 
+import os
 import shutil
 
 from harness import ROOT, run
@@ -47,8 +48,7 @@ class Checkout:
             (self.root / path).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(ROOT / path, self.root / path)
         (self.root / "build").mkdir()
-        build = t.cluster.binary.parents[1]
-        (self.root / "build" / build.name).symlink_to(build)
+        (self.root / "build/release").symlink_to(ROOT / "build/release")
         for tool in ("install-deps", "peers", "build"):
             (self.root / "tools" / tool).write_text("#!/bin/sh\n")
         with open(self.root / "tools/lib/tiers.py", "a") as tiers:
@@ -69,11 +69,12 @@ class Checkout:
             env={"XDG_CACHE_HOME": str(self.cache), "PYTHONPATH": str(self.root / "tools/lib")})
         return [line.partition("` | ")[2] for line in (self.root / "tests/RESULTS.md").read_text().splitlines()[-4:]]
 
-    def test(self, *flags, label="functional", **actions):
-        """Returns the exit code, and the samples that ran."""
+    def test(self, *flags, label="functional", variables=(), **actions):
+        """Returns the exit code, and the samples that ran. The variables of the outer run would count as changes, so they are unset."""
         for name in ("a", "b", "c", "ran"):
             (self.cache / name).write_text(actions.get(name, ""))
-        self.done = run(["setsid", "--wait", "env", "--default-signal=INT", self.root / "tools/test", label, *flags],
+        unset = [f"--unset={name}" for name in os.environ if name.startswith(("TRIPOD_", "GTEST_"))]
+        self.done = run(["setsid", "--wait", "env", "--default-signal=INT", *unset, *variables, self.root / "tools/test", label, *flags],
                         env={"XDG_CACHE_HOME": str(self.cache)}, check=False, timeout=200)
         return self.done.code, "".join((self.cache / "ran").read_text().split())
 
@@ -122,6 +123,7 @@ def test_the_report_has_the_newest_result_of_each_file(t):
     first, rows = checkout.head, checkout.report()
     assert rows == [f"passed | {first} | 1 |  |"] * 2 + [f"skipped | {first} | 0 | skipped: c.test_it: no such device |", "not run |  |  |  |"]
     assert checkout.test("--left") == (1, "") and "\n2 of 3 " in checkout.done.out, checkout.done
+    assert checkout.test(variables=["TRIPOD_SEEDS_PERCENT=1"]) == (0, "abc") and checkout.report() == rows, "a run with a variable does not count"
     (checkout.root / "tools/new").touch()
     assert checkout.test() == (0, "abc") and checkout.report() == rows, "a run with uncommitted changes does not count"
     checkout.commit()
