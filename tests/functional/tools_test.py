@@ -1,4 +1,4 @@
-"""`tools/test` leaves no test file out, and goes on where it stopped."""
+"""`tools/test` leaves no test file out, goes on where it stopped, and leaves no process of a lab behind."""
 
 import os
 import shutil
@@ -133,3 +133,18 @@ def test_the_report_has_the_newest_result_of_each_file(t):
     assert checkout.report() == rows
     shutil.rmtree(next(checkout.cache.glob(f"tripod/test-results/{checkout.head}-*")))
     assert checkout.report() == rows, "on another machine, an older pass must not hide the failure"
+
+
+def test_a_lab_ends_its_processes_when_a_cleanup_fails(t):
+    checkout = Checkout(t, "lab")
+    lab, pid_file = checkout.root / "tests/qemu", checkout.cache / "pid"
+    lab.mkdir()
+    (checkout.root / "platform").symlink_to(ROOT / "platform")  # for the rows of boards
+    shutil.copy(ROOT / "tests/qemu/run.py", lab)
+    (lab / "a.py").write_text(SAMPLE)
+    (checkout.cache / "a").write_text(
+        "t.cluster.folder.mkdir(); t.cluster.switch.command = ['sleep', '100']; t.cluster.switch.start()\n"
+        "(folder / 'pid').write_text(str(t.cluster.switch.pid())); t.cluster.cleanups.callback(os.stat, '/no/such/file')")
+    done = run(["python3", lab / "run.py", "a"], env={"XDG_CACHE_HOME": str(checkout.cache)}, check=False)
+    assert done.code == 1 and "/no/such/file" in done.err, done
+    assert not os.path.exists(f"/proc/{int(pid_file.read_text())}")

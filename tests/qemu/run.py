@@ -60,12 +60,14 @@ class Run(functional.Run):
         cluster.wait_balancer()
 
     def leave(self, cluster, folder):
-        cluster.cleanups.close()
-        if self.options.keep:
-            print(f"  kept: {folder}")
-            return
-        cluster.destroy()
-        shutil.rmtree(folder, ignore_errors=True)
+        try:
+            cluster.cleanups.close()  # raises if Ctrl-C has also ended a browser's driver
+        finally:
+            if self.options.keep:
+                print(f"  kept: {folder}")
+            else:
+                cluster.destroy()
+                shutil.rmtree(folder, ignore_errors=True)
 
 
 def main():
