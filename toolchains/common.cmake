@@ -25,6 +25,14 @@ set(CMAKE_CXX_FLAGS_INIT "${tripod_target_flags}")
 set(CMAKE_EXE_LINKER_FLAGS_INIT "-fuse-ld=lld-19")
 set(CMAKE_TRY_COMPILE_TARGET_TYPE STATIC_LIBRARY)
 
+# A card keeps the whole program in memory, so the unwind tables of our code go into the symbol file, and the backtrace
+# of a crash follows frame pointers. 32-bit ARM has no uniform frame layout, and its tables are small.
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL "armv7")
+  set(tripod_unwind_flags -fasynchronous-unwind-tables)
+else()
+  set(tripod_unwind_flags -fno-omit-frame-pointer -fno-asynchronous-unwind-tables -fno-unwind-tables -fforce-dwarf-frame)
+endif()
+
 set(CMAKE_FIND_ROOT_PATH "${CMAKE_SYSROOT}")
 set(CMAKE_FIND_ROOT_PATH_MODE_PROGRAM NEVER)
 set(CMAKE_FIND_ROOT_PATH_MODE_LIBRARY ONLY)

@@ -34,8 +34,7 @@ elseif(TRIPOD_COVERAGE)
   target_compile_options(tripod_flags INTERFACE -fprofile-instr-generate -fcoverage-mapping)
   target_link_options(tripod_flags INTERFACE -fprofile-instr-generate -static)
 else()
-  # Unwind tables are for the backtrace of a crash. Their pages are not resident before one.
-  target_compile_options(tripod_flags INTERFACE -g0 -fasynchronous-unwind-tables
+  target_compile_options(tripod_flags INTERFACE -g0 ${tripod_unwind_flags}
     -fPIE -fstack-protector-strong ${tripod_hardening_flags})
   target_compile_definitions(tripod_flags INTERFACE _FORTIFY_SOURCE=3)
   target_link_options(tripod_flags INTERFACE -Wl,-O2,--build-id=sha1 -Wl,-z,relro,-z,now,-z,noexecstack)
