@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(tripod VERSION 0.4.0 LANGUAGES C CXX)
+project(tripod VERSION 0.5.0 LANGUAGES C CXX)
 
 option(TRIPOD_TESTS "Build unit, scenario and simulation tests" ON)
 option(TRIPOD_WERROR "Treat warnings as errors" ON)

@@ -11,7 +11,7 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 from tripod_cluster import ROOT  # noqa: E402
 
-VERSION, COMMIT = "0.3.0", "487be1ee"
+VERSION, COMMIT = "0.4.0", "fc014d61"
 PRESETS = ("release", "aarch64", "armhf")
 RELEASES = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "tripod/releases"
 
