@@ -35,6 +35,22 @@ void use_containers(T value) {
   maybe = std::move(value);
 }
 
+inline void use_handles(std::uint64_t number, const std::string& text, std::string_view view) {
+  std::ranges::fill(std::as_writable_bytes(std::span(&number, 1)), std::byte{});
+  use_containers(std::make_shared<const std::string>(std::string(view)));
+  use_containers(std::chrono::sys_time<std::chrono::microseconds>{});
+  std::vector<std::move_only_function<void()>> callbacks;
+  callbacks.emplace_back();
+  std::vector<std::pair<std::string, std::string>> pairs;
+  pairs.emplace_back(std::string(text), std::string(text));
+  std::vector<std::string> list;
+  list.emplace_back(view);
+  list.emplace_back(std::string_view(view));
+  const std::optional<std::vector<std::string>> maybe = list;
+  std::set<std::string>().insert(std::string(text));
+  std::map<std::string, boost::json::value>()[text] = text.contains(view);
+}
+
 inline std::string use_all(const std::string& text, std::string_view view) {
   use_containers(text);
   use_containers(view);
