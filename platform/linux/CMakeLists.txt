@@ -11,3 +11,6 @@ tripod_library(linux
   DEPS tripod_base tripod_os tripod_sqlite dep_uv dep_sqlite)
 # Linked only into programs that have no operator new of their own.
 set_source_files_properties(allocation.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+# The unwinder begins in the signal handler, so this file keeps its tables.
+set_source_files_properties(crash/backtrace.cpp PROPERTIES
+  SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON COMPILE_OPTIONS -fasynchronous-unwind-tables)
