@@ -67,7 +67,8 @@ class Checkout:
         """The rows of the samples."""
         run(["python3", "-B", "-c", "import test_report; test_report.write([f'functional/{name}' for name in 'abcd'])"],
             env={"XDG_CACHE_HOME": str(self.cache), "PYTHONPATH": str(self.root / "tools/lib")})
-        return [line.partition("` | ")[2] for line in (self.root / "tests/RESULTS.md").read_text().splitlines()[-4:]]
+        self.page = (self.root / "tests/RESULTS.md").read_text()
+        return [line.partition("` | ")[2] for line in self.page.splitlines() if line.startswith("| `")]
 
     def test(self, *flags, label="functional", variables=(), **actions):
         """Returns the exit code, and the samples that ran. The variables of the outer run would count as changes, so they are unset."""
@@ -119,10 +120,12 @@ def test_sanitized_simulations_resume_one_by_one(t):
 def test_the_report_has_the_newest_result_of_each_file(t):
     checkout = Checkout(t, "reported")
     assert checkout.test("--report") == (1, "") and "needs the label all" in checkout.done.err, checkout.done
-    checkout.test(c="raise Skip('no such device')")
+    checkout.test(b="raise Skip('no such device')", c="raise Skip('no such device')")
     first, rows = checkout.head, checkout.report()
-    assert rows == [f"passed | {first} | 1 |  |"] * 2 + [f"skipped | {first} | 0 | skipped: c.test_it: no such device |", "not run |  |  |  |"]
-    assert checkout.test("--left") == (1, "") and "\n2 of 3 " in checkout.done.out, checkout.done
+    assert rows == [f"passed | {first} | 1 |  |"] + [f"skipped | {first} | 0 | 1 skipped, for reason 1 |"] * 2 + ["not run |  |  |  |"]
+    reasons = "|---|---|---|\n| 1 | no such device | b.test_it<br>c.test_it |\n"
+    assert checkout.page.endswith(reasons) and checkout.page.count("no such device") == 1, checkout.page
+    assert checkout.test("--left") == (1, "") and "\n1 of 3 " in checkout.done.out, checkout.done
     assert checkout.test(variables=["TRIPOD_SEEDS_PERCENT=1"]) == (0, "abc") and checkout.report() == rows, "a run with a variable does not count"
     (checkout.root / "tools/new").touch()
     assert checkout.test() == (0, "abc") and checkout.report() == rows, "a run with uncommitted changes does not count"
@@ -133,6 +136,8 @@ def test_the_report_has_the_newest_result_of_each_file(t):
     assert checkout.report() == rows
     shutil.rmtree(next(checkout.cache.glob(f"tripod/test-results/{checkout.head}-*")))
     assert checkout.report() == rows, "on another machine, an older pass must not hide the failure"
+    shutil.rmtree(checkout.cache / "tripod/test-results")
+    assert checkout.report() == rows and checkout.page.endswith(reasons), checkout.page
 
 
 def test_a_lab_ends_its_processes_when_a_cleanup_fails(t):

@@ -20,24 +20,58 @@ The table has the newest result of each file and step of [`tools/test all`](READ
 | file or step | result | commit | tests passed | failed and skipped tests |
 |---|---|---|---|---|
 """
+SKIPS = """
+## Reasons for skipped tests
+
+| number | reason | tests |
+|---|---|---|
+"""
 
 
 class Row(NamedTuple):
     result: str = "not run"
     commit: str = ""
     passed: str = ""
-    remarks: str = ""
+    failed: tuple[str, ...] = ()
+    skipped: int = 0
+    reasons: tuple[tuple[str, str], ...] = ()  # a reason, and a test that is skipped for it
+
+
+def cell(text: str) -> str:
+    return " ".join(text.replace("|", "/").split())
 
 
 def row_of(outcome: Outcome, commit: str) -> Row:
-    remarks = [*(f"failed: {each}" for each in outcome.failed), *(f"skipped: {each}" for each in outcome.skipped)]
+    skips = (cell(each).partition(": ") for each in outcome.skipped)
     return Row("passed" if outcome.is_pass else "failed" if outcome.failed else "skipped", commit, str(outcome.passed),
-               "<br>".join(" ".join(each.replace("|", "/").split()) for each in remarks))
+               tuple(map(cell, outcome.failed)), len(outcome.skipped), tuple((reason, test) for test, _, reason in skips))
 
 
 def read_rows() -> dict[str, Row]:
-    lines = re.findall(r"(?m)^\| `(.*?)` \|(.*)\|$", PAGE.read_text() if PAGE.exists() else "")
-    return {name: Row(*map(str.strip, cells.split("|"))) for name, cells in lines}
+    text = PAGE.read_text() if PAGE.exists() else ""
+    reasons = {number: [(reason, test) for test in tests.split("<br>")] for number, reason, tests in re.findall(r"(?m)^\| (\d+) \| (.*) \| (.*) \|$", text)}
+    rows = {}
+    for name, cells in re.findall(r"(?m)^\| `(.*?)` \|(.*)\|$", text):
+        result, commit, passed, remarks = map(str.strip, cells.split("|"))
+        failed = tuple(each.removeprefix("failed: ") for each in remarks.split("<br>") if each.startswith("failed: "))
+        count, numbers = found.groups() if (found := re.search(r"(\d+) skipped, for reasons? ([\d, ]+)$", remarks)) else ("0", "")
+        rows[name] = Row(result, commit, passed, failed, int(count), tuple(each for number in re.findall(r"\d+", numbers) for each in reasons[number]))
+    return rows
+
+
+def render(rows: dict[str, Row]) -> str:
+    tests_by_reason: dict[str, set[str]] = {}
+    for reason, test in sorted(each for row in rows.values() for each in row.reasons):
+        tests_by_reason.setdefault(reason, set()).add(test)
+    number_of = {reason: number for number, reason in enumerate(tests_by_reason, 1)}
+    text = INTRODUCTION.format(passed=sum(row.result == "passed" for row in rows.values()), count=len(rows))
+    for name, row in rows.items():
+        remarks = [f"failed: {each}" for each in row.failed]
+        if numbers := sorted({number_of[reason] for reason, _ in row.reasons}):
+            remarks.append(f"{row.skipped} skipped, for {'reasons' if len(numbers) > 1 else 'reason'} {', '.join(map(str, numbers))}")
+        text += f"| `{name}` | {row.result} | {row.commit} | {row.passed} | {'<br>'.join(remarks)} |\n"
+    lines = [f"| {number_of[reason]} | {reason} | {'<br>'.join(sorted(tests))} |\n" for reason, tests in tests_by_reason.items()]
+    return text + (SKIPS + "".join(lines) if lines else "")
 
 
 def write(names: list[str]) -> bool:
@@ -51,7 +85,6 @@ def write(names: list[str]) -> bool:
         if results.folder.exists():
             rows |= {name: row_of(outcome, results.state) for name in names if (outcome := Outcome.read(results.file_of(name)))}
     passed = sum(row.result == "passed" for row in rows.values())
-    table = "".join(f"| `{name}` | {' | '.join(row)} |\n" for name, row in rows.items())
-    PAGE.write_text(INTRODUCTION.format(passed=passed, count=len(rows)) + table)
+    PAGE.write_text(render(rows))
     print(f"wrote {REPORT}: {passed} of {len(rows)} files and steps have passed")
     return passed == len(rows)
