@@ -12,5 +12,6 @@ add_subdirectory(oracle)
 add_subdirectory(bench/etcd)
 if(NOT TRIPOD_SANITIZE)  # a sanitizer would catch the planted faults first
   add_subdirectory(functional/faulty_board)
+  add_subdirectory(functional/crashes)
 endif()
 add_subdirectory(property)

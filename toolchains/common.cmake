@@ -30,7 +30,8 @@ set(CMAKE_TRY_COMPILE_TARGET_TYPE STATIC_LIBRARY)
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "armv7")
   set(tripod_unwind_flags -fasynchronous-unwind-tables)
 else()
-  set(tripod_unwind_flags -fno-omit-frame-pointer -fno-asynchronous-unwind-tables -fno-unwind-tables -fforce-dwarf-frame)
+  set(tripod_unwind_flags -fno-omit-frame-pointer -fno-asynchronous-unwind-tables -fno-unwind-tables
+    -fforce-dwarf-frame)
 endif()
 
 set(CMAKE_FIND_ROOT_PATH "${CMAKE_SYSROOT}")

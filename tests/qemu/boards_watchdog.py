@@ -10,7 +10,7 @@ import time
 
 import emulated_boards
 from emulated_boards import Options
-from harness import ROOT, Failure, tripod_cluster
+from harness import ROOT, Failure, run, tripod_cluster
 from workload import Writer, nothing_lost, present
 
 ON_REQUEST = True
@@ -21,6 +21,7 @@ PROGRAM = ROOT / "build/aarch64/firmware/tripod"
 CODE_BYTES = 96
 RAM_BEGIN, RAM_BYTES, PAGE = 0x40000000, 256 << 20, 4096
 BRANCH_TO_ITSELF = bytes.fromhex("00000014")
+LOAD_FROM_NULL = struct.pack("<2I", 0xd2800000, 0xf9400000)  # x0 = 0; x0 = *x0
 # x0 to x3 = 0; x8 = the number of ppoll(2); svc; branch to the beginning
 BLOCK_FOREVER = struct.pack("<7I", 0xd2800000, 0xd2800001, 0xd2800002, 0xd2800003, 0xd2800928, 0xd4000001, 0x17fffffa)
 BACK_SECONDS = 240
@@ -146,6 +147,19 @@ def test_a_server_that_spins_is_restarted_without_a_reboot(t):
     if board.boots() != boots or "the event loop hangs" not in board.console_text():
         raise Failure(f"{board.boots() - boots} more starts, or it was not the hang detector:\n{board.log_tail(60)}")
     print(f"         the server ended {took:.0f} s after its loop hung")
+
+
+def test_the_backtrace_of_a_crash_resolves_to_function_names(t):
+    board = t.cluster.board(1)
+    ended = board.console_text().count("server ended")
+    restore = hang(t, board, "tripod::boards::send_heartbeat", LOAD_FROM_NULL)
+    t.eventually("the server has ended", lambda: board.console_text().count("server ended") > ended, 120, 0.1)
+    restore()
+    t.cluster.wait_ready(BACK_SECONDS)
+    line = re.search(r"backtrace: signal 11 .*", board.console_text())[0]
+    frames = run([ROOT / "tools/symbolize", "--symbols", f"{PROGRAM}.debug"], stdin=line).out
+    print(frames)
+    assert re.search(r"(?s)#0 +\w+ tripod::boards::send_heartbeat.* uv_run\n.* tripod::cli::run_command.* main\n", frames), frames
 
 
 def test_a_server_that_blocks_is_noticed_by_process_1(t):

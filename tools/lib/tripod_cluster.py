@@ -59,7 +59,7 @@ def program(name, preset="release"):
     places = {"tripod": "firmware/tripod", "hollow-node": "tools/hollow-node/hollow-node",
               "etcd-load": "tools/etcd-load/etcd-load", "api-load": "tools/api-load/api-load",
               "balancer-load": "tools/balancer-load/balancer-load", "history_check": "tests/sim/etcd/history_check",
-              "faulty_board": "tests/functional/faulty_board/faulty_board"}
+              "faulty_board": "tests/functional/faulty_board/faulty_board", "crashes": "tests/functional/crashes/crashes"}
     if os.environ.get("TRIPOD_CHECKED"):  # the product with the checks of a test build
         places["tripod"] = "tests/unit/firmware/support/tripod-checked"
     if name == "tripod" and os.environ.get("TRIPOD_OPTIMIZED") == "1" and preset in ("release", *project.CROSS_PRESETS.values()):

@@ -182,7 +182,7 @@ void walk_stack(const mcontext_t& context, CallStack& stack) {
   // Until a function has written its record, only the link register names its caller.
   const std::uintptr_t link = without_authentication_code(context.regs[30]);
   const bool is_recorded = record && link == without_authentication_code(record->return_address);
-  if (is_code(link) && !is_recorded) stack.add(link);
+  if (is_code(link) && !is_recorded) stack.possible_caller = link;
   while (record && !stack.is_full()) {
     const std::uintptr_t caller = without_authentication_code(record->return_address);
     if (!is_code(caller)) break;
@@ -195,13 +195,15 @@ void walk_stack(const mcontext_t& context, CallStack& stack) {
 
 #else
 
-/// All code has unwind tables.
-[[gnu::noinline]] void walk_stack(const mcontext_t& /*context*/, CallStack& stack) {
-  constexpr int own_frames = 3;  // this function, the handler, and the return from the handler
+/// The unwinder stops before a function that has no table, even if that is the one that crashed.
+[[gnu::noinline]] void walk_stack(const mcontext_t& context, CallStack& stack) {
+  constexpr int own_frames = 4;  // this function, the handler, its return, and the fault
+  stack.add(context.arm_pc);
   std::array<void*, frames_max + own_frames> frames{};
   const int count = backtrace(frames.data(), static_cast<int>(frames.size()));
   for (int i = own_frames; i < count; ++i)
     stack.add(reinterpret_cast<std::uintptr_t>(frames[static_cast<std::size_t>(i)]));
+  if (stack.count == 1) stack.possible_caller = context.arm_lr;
 }
 
 #endif

@@ -4,8 +4,8 @@
 //   backtrace: signal 11 build-id 5f0c...e1 frames 0x6a1f40 0x4b22d7 ...
 //
 // The frames are addresses in the symbol file with that build id, whatever address the program was
-// loaded at. On x86-64, `possible-caller 0x...` may follow. It called the first frame if that one had
-// not set its frame pointer yet, which the unwind tables in the symbol file tell.
+// loaded at. `possible-caller 0x...` may follow. It called the first frame if that one had not
+// saved its caller yet, which tools/symbolize tells from the symbol file.
 
 #include <signal.h>
 

@@ -1,0 +1,1 @@
+tripod_program(crashes SOURCES main.cpp DEPS tripod_linux)
