@@ -59,6 +59,8 @@ function(tripod_precompiled name options)
   if(NOT EXISTS ${CMAKE_BINARY_DIR}/pch/${name}.cpp)  # a new date would compile everything again
     file(WRITE ${CMAKE_BINARY_DIR}/pch/${name}.cpp "")
   endif()
+  list(JOIN ARGN "\n#include " includes)
+  file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/pch/${name}.h CONTENT "#include ${includes}\n")  # for clang-tidy
   add_library(${name} STATIC ${CMAKE_BINARY_DIR}/pch/${name}.cpp)
   target_link_libraries(${name} PRIVATE tripod_flags)
   target_compile_options(${name} PRIVATE -Xclang -fno-pch-timestamp ${options})

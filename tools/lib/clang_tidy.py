@@ -3,8 +3,10 @@
 import concurrent.futures
 import hashlib
 import itertools
+import json
 import os
 import re
+import shlex
 import subprocess
 import sys
 from pathlib import Path
@@ -16,6 +18,8 @@ sys.path.append(str(ROOT / "toolchains"))
 import unity  # noqa: E402
 
 PROGRAM = "clang-tidy-22"  # newer than the compiler, because it skips the system's headers and so takes half the time
+COMPILER = "clang++-22"  # the program reads only its own version's precompiled headers
+SAME_OPTIONS = ["-O0", "-U_FORTIFY_SOURCE"]  # for all files, because a precompiled header needs the options of its users
 HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}  # they save most of its page faults
 CONFIGURATION = (".clang-tidy", "tests/.clang-tidy", "toolchains/rules.cmake", "toolchains/tests.cmake", "tools/lib/clang_tidy.py")
 
@@ -41,10 +45,23 @@ def groups_of(paths: list[str]) -> list[list[str]]:
     return sorted(groups, key=len, reverse=True)
 
 
+def header_set_of(members: list[str]) -> str:
+    return "tripod_pch_test" if members[0].startswith("tests/") else "tripod_pch"
+
+
+def precompile(name: str) -> None:
+    """The libraries' headers would take a quarter of each group's time."""
+    entry = next(each for each in json.loads(Path("build/tidy/compile_commands.json").read_text()) if each["file"].endswith(f"/pch/{name}.cpp"))
+    words = shlex.split(entry["command"])
+    subprocess.run([COMPILER, *words[1:words.index("-o")], *SAME_OPTIONS, "-w", "-fpch-instantiate-templates", "-x", "c++-header",
+                    f"build/tidy/pch/{name}.h", "-o", f"build/tidy/pch/{name}.pch"], check=True, env=HUGE_PAGES | dict(os.environ))
+
+
 def check_group(members: list[str], checked_headers: set[str]) -> bool:
     """The last member is the main file, and the others are included before it."""
     shown = set(members).union(*(with_includes(member) & checked_headers for member in members))
-    flags = [f"-I{ROOT}/build/tidy/generated", *(f"-include{ROOT / member}" for member in members[:-1])]
+    flags = [*SAME_OPTIONS, "-include-pch", f"{ROOT}/build/tidy/pch/{header_set_of(members)}.pch", f"-I{ROOT}/build/tidy/generated",
+             *(f"-include{ROOT / member}" for member in members[:-1])]
     done = subprocess.run([PROGRAM, "--quiet", "-p", "build/tidy", f"--header-filter=/({'|'.join(map(re.escape, sorted(shown)))})$",
                            "--checks=-bugprone-suspicious-include",  # it would report the members themselves
                            *(f"--extra-arg={flag}" for flag in flags), members[-1]],
@@ -76,4 +93,5 @@ def check(paths: list[str]) -> bool:
     groups = groups_of(pending)
     print(f"clang-tidy: {len(pending)} files in {len(groups)} groups", flush=True)
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
+        list(pool.map(precompile, set(map(header_set_of, groups))))
         return all(list(pool.map(lambda members: check_group(members, headers), groups)))
