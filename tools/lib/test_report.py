@@ -49,13 +49,15 @@ def row_of(outcome: Outcome, commit: str) -> Row:
 
 def read_rows() -> dict[str, Row]:
     text = PAGE.read_text() if PAGE.exists() else ""
-    reasons = {number: [(reason, test) for test in tests.split("<br>")] for number, reason, tests in re.findall(r"(?m)^\| (\d+) \| (.*) \| (.*) \|$", text)}
+    lines = re.findall(r"(?m)^\| (\d+) \| (.*) \| (.*) \|$", text)
+    reasons = {number: [(reason, test) for test in tests.split("<br>")] for number, reason, tests in lines}
     rows = {}
     for name, cells in re.findall(r"(?m)^\| `(.*?)` \|(.*)\|$", text):
         result, commit, passed, remarks = map(str.strip, cells.split("|"))
         failed = tuple(each.removeprefix("failed: ") for each in remarks.split("<br>") if each.startswith("failed: "))
         count, numbers = found.groups() if (found := re.search(r"(\d+) skipped, for reasons? ([\d, ]+)$", remarks)) else ("0", "")
-        rows[name] = Row(result, commit, passed, failed, int(count), tuple(each for number in re.findall(r"\d+", numbers) for each in reasons[number]))
+        cited = tuple(each for number in re.findall(r"\d+", numbers) for each in reasons[number])
+        rows[name] = Row(result, commit, passed, failed, int(count), cited)
     return rows
 
 
