@@ -104,7 +104,7 @@ def test_the_binary_is_hardened(t):
     headers = run(["llvm-readelf-19", "--program-headers", "--dynamic-table", "--notes", binary]).out
     for wanted in ("file type is DYN", "GNU_RELRO", "NOW PIE", r"GNU_STACK .* RW ", "Build ID"):
         assert re.search(wanted, headers), (wanted, headers)
-    assert "INTERP" not in headers and "NEEDED" not in headers and binary.stat().st_size <= 24 << 20
+    assert "INTERP" not in headers and "NEEDED" not in headers and binary.stat().st_size <= project.BINARY_BYTES_MAX
     # Of our own code: Debian's libraries bring the same symbols into the binary.
     called = run(["llvm-nm-19", "--undefined-only", *(ROOT / "build/release/platform").rglob("*.a")]).out
     for wanted in ("__stack_chk_fail", "__glibcxx_assert_fail", r"__\w+_chk\n"):

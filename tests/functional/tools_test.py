@@ -1,6 +1,7 @@
 """`tools/test` leaves no test file out, goes on where it stopped, and leaves no process of a lab behind."""
 
 import os
+import re
 import shutil
 
 from harness import ROOT, run
@@ -95,6 +96,23 @@ def test_only_what_has_not_passed_on_these_sources_runs_again(t):
     assert checkout.test("--left") == (1, "") and "\n0 of 3 " in checkout.done.out, checkout.done
     checkout.commit()
     assert checkout.test("--left") == (1, "") and "\n0 of 3 " in checkout.done.out, checkout.done
+
+
+def test_the_lint_runs_at_idle_priority_beside_the_files_and_still_counts(t):
+    checkout = Checkout(t, "idle")
+    (checkout.root / "tests/lint").mkdir()
+    (checkout.root / "tests/lint/lint.py").touch()
+    policy, wait = checkout.cache / "policy", "while not (folder / 'policy').exists(): time.sleep(0.05)"
+
+    def run_with(lint, **actions):
+        policy.unlink(missing_ok=True)
+        (checkout.root / "tools/lint").write_text(f"#!/bin/sh\nchrt -p $$ >{policy}.new; mv {policy}.new {policy}; {lint}\n")
+        return checkout.test("lint", label="functional-ci", **actions)
+    assert run_with(f"until grep -q c {checkout.cache}/ran; do sleep 0.1; done; echo a finding; exit 1", a=wait) == (1, "abc"), checkout.done
+    assert "SCHED_IDLE" in policy.read_text() and "\na finding\n" in checkout.done.out, checkout.done
+    assert checkout.done.out.endswith("failed: tools/lint\n4 passed, 1 failed, 0 skipped\n"), checkout.done
+    assert run_with("exec sleep 600", a=f"{wait}\nos.killpg(0, signal.SIGINT); time.sleep(60)") == (1, "a"), checkout.done
+    assert not os.path.exists(f"/proc/{re.search('[0-9]+', policy.read_text())[0]}"), "Ctrl-C ends the lint"
 
 
 def test_sanitized_simulations_resume_one_by_one(t):

@@ -9,6 +9,7 @@ ROOT = Path(__file__).resolve().parents[2]
 CROSS_PRESETS = {"amd64": "x86_64", "arm64": "aarch64", "armhf": "armhf"}
 HOST_ARCH = "arm64" if platform.machine() == "aarch64" else "amd64"
 EXEMPT_COMMIT = "e720f800"  # its files are not linted, type-checked or moved
+BINARY_BYTES_MAX = 24 << 20  # on every architecture; a card keeps the whole program in memory
 FIXTURE_FOLDERS = ("tests/fixtures", "tests/functional", "tests/qemu")  # the fixtures of that commit lie beside the tests
 
 

@@ -1,6 +1,8 @@
-"""tools/test: lints, builds what the chosen labels need, runs them, counts. No test runs beside a compiler."""
+"""tools/test: lints, builds what the chosen labels need, runs them, counts.
+Only what runs at idle priority runs beside a test."""
 
 import argparse
+import contextlib
 import os
 import signal
 import sys
@@ -9,11 +11,12 @@ from concurrent.futures import ThreadPoolExecutor
 sys.dont_write_bytecode = True
 import peers_command  # noqa: E402
 import test_report  # noqa: E402
+from idle_jobs import IdleJobs  # noqa: E402
 from project import ROOT  # noqa: E402
 from stopwatch import Stopwatch, machine_cpu_seconds  # noqa: E402
-from test_labels import BUILDS, CROSS_TESTS, EMULATED, EMULATORS, GROUPS, expand, targets_of  # noqa: E402
+from test_labels import BOOT_FILES, BUILDS, CROSS_TESTS, EMULATED, EMULATORS, GROUPS, MEASURED, UNOPTIMIZED, expand, targets_of  # noqa: E402
 from test_results import UNVERSIONED, Outcome, Results, source_state  # noqa: E402
-from test_steps import Step, compiled_steps, end_to_end_steps, execute, lint_steps, on_sigterm  # noqa: E402
+from test_steps import Step, compiled_steps, end_to_end_steps, execute, lint_steps, on_sigterm, outcome_of, program_step  # noqa: E402
 from tiers import SMOKE_PEERS, STRESS_PEERS  # noqa: E402
 
 
@@ -50,6 +53,18 @@ class Lane:
         tool, *words = title.split()
         return not self.run(Step(title, lambda: Outcome(failed=[] if execute([ROOT / tool, *words, *arguments]) in good_codes else [title]))).failed
 
+    def begin(self, jobs: IdleJobs, step: Step) -> Step:
+        """Starts the step's program at idle priority, and returns the step that waits for it."""
+        self.results.forget(step.title)
+        job = jobs.submit(step.command)
+
+        def wait() -> Outcome:
+            code, output, cpu_seconds = job.result()
+            self.times.append(f"beside the tests, {cpu_seconds:.0f} s of CPU: {step.title}")
+            print(output, end="")
+            return outcome_of(step.title, code)
+        return Step(step.title, wait)
+
 
 def peers_of(chosen: set[str]) -> list[str]:
     peers = ["oracle"] if "oracle" in chosen else []
@@ -72,9 +87,22 @@ def fetch(lane: Lane, chosen: set[str]) -> None:
         lane.prepare("tools/peers", *peers, good_codes=(0, os.EX_UNAVAILABLE))
 
 
-def build(lane: Lane, chosen: set[str]) -> bool:
-    return all(lane.prepare(f"tools/build {preset}", *targets)
-               for preset in ("release", "dev", "tsan", *EMULATORS, *CROSS_TESTS) if (targets := targets_of(preset, chosen)))
+def build(lane: Lane, chosen: set[str], presets: list[str]) -> bool:
+    return all(lane.prepare(f"tools/build {preset}", *targets) for preset in presets if (targets := targets_of(preset, chosen)))
+
+
+def run_side_by_side(lane: Lane, chosen: set[str], lints: list[Step], tests: list[Step]) -> None:
+    """The end-to-end files mostly wait. The arm64 build and the lint use that time."""
+    with contextlib.closing(IdleJobs()) as jobs:
+        targets = targets_of(UNOPTIMIZED, chosen)
+        arm64_build = lane.begin(jobs, program_step("tools/build", UNOPTIMIZED, *targets)) if targets else None
+        lints = [lane.begin(jobs, step) for step in lints]
+        for step in tests:
+            if arm64_build and step.title == f"qemu/{BOOT_FILES['boot-arm64']}" and lane.run(arm64_build).failed:
+                continue
+            lane.step(step)
+        for step in lints:
+            lane.step(step)
 
 
 def run_all(lane: Lane, chosen: set[str], lints: list[Step], tests: list[Step]) -> None:
@@ -84,14 +112,19 @@ def run_all(lane: Lane, chosen: set[str], lints: list[Step], tests: list[Step]) 
     is_root = os.geteuid() == 0
     if not is_root:
         fetch(lane, chosen)
-    if not all([lane.step(step) for step in lints]):
+    has_idle_time = "functional-ci" in chosen and not chosen & MEASURED
+    if not has_idle_time and not all([lane.step(step) for step in lints]):
         return
+    presets = ["release", "dev", "tsan", *EMULATORS, *CROSS_TESTS, *([] if has_idle_time else [UNOPTIMIZED])]
     with ThreadPoolExecutor(1) as background:
         fetched = background.submit(fetch, lane, chosen if is_root else set())
-        is_built = build(lane, chosen)
+        is_built = build(lane, chosen, presets)
         fetched.result()
-    for step in tests if is_built else ():
-        lane.step(step)
+    if is_built and has_idle_time:
+        run_side_by_side(lane, chosen, lints, tests)
+    elif is_built:
+        for step in tests:
+            lane.step(step)
 
 
 def print_left(results: Results, names: list[str]) -> list[str]:

@@ -10,7 +10,7 @@ CROSS_TESTS, CROSS_TESTED = [f"{preset}-tests" for preset in EMULATORS], ["unit"
 TSAN_PROGRAM, TSAN_FILES = "platform_linux_test", ["etcdctl_basics", "crash_recovery", "server_side_apply"]
 
 BOARD = ["tripod", "hollow-node"]
-CLIENTS = [*BOARD, "etcd-load", "api-load", "balancer-load", "history_check", "faulty_board"]
+CLIENTS = [*BOARD, "etcd-load", "api-load", "balancer-load", "history_check", "faulty_board", "crashes"]
 NATIVE = {preset_for(HOST_ARCH): ["tripod"]}  # what tools/release and tools/image take
 # label -> preset -> targets
 BUILDS: dict[str, dict[str, list[str]]] = {

@@ -29,6 +29,7 @@ class Step:
     title: str
     run: Callable[[], Outcome]
     files: Sequence[str] = ()  # if it has these, its runner remembers the result of each
+    command: Sequence[str | Path] = ()  # if the step is one program
 
     @property
     def names(self) -> Sequence[str]:
@@ -55,11 +56,16 @@ def execute(command: Sequence[str | Path], **environment: str) -> int:
             raise
 
 
+def outcome_of(title: str, exit_code: int) -> Outcome:
+    return Outcome(passed=1) if exit_code == 0 else Outcome(failed=[title])
+
+
 def program_step(path: str, *arguments: str) -> Step:
     """The program counts as one test."""
     title = " ".join([path, *arguments])
     command: list[str | Path] = [sys.executable, ROOT / path] if path.endswith(".py") else [ROOT / path]
-    return Step(title, lambda: Outcome(passed=1) if execute([*command, *arguments]) == 0 else Outcome(failed=[title]))
+    command += arguments
+    return Step(title, lambda: outcome_of(title, execute(command)), command=command)
 
 
 def count_ctest(reports: Path) -> Outcome:
@@ -158,10 +164,19 @@ def run_with_tsan(file: str) -> Outcome:
         return outcome
 
 
+def check_size(preset: str) -> Outcome:
+    size = (ROOT / f"build/{preset}/firmware/tripod").stat().st_size
+    text = f"the binary of {preset} has {size / 2**20:.1f} MiB, and may have {project.BINARY_BYTES_MAX >> 20}"
+    print(text)
+    return Outcome(passed=1) if size <= project.BINARY_BYTES_MAX else Outcome(failed=[text])
+
+
 def run_optimized(arch: str, *selection: str) -> Outcome:
     if execute([ROOT / "tools/optimize", arch]) != 0:
         return Outcome(failed=[f"tools/optimize {arch}"])
-    return run_files(*selection, TRIPOD_OPTIMIZED="1")
+    outcome = check_size(f"{project.preset_for(arch)}-optimized")
+    outcome.add(run_files(*selection, TRIPOD_OPTIMIZED="1"))
+    return outcome
 
 
 def run_cross_build(preset: str) -> Outcome:
@@ -182,6 +197,7 @@ def compiled_steps(chosen: set[str], results: Results, resume: bool, fail_fast: 
     for preset in EMULATORS:
         if preset in chosen:
             yield Step(f"tripod version on {preset}", partial(run_cross_build, preset))
+            yield Step(f"size on {preset}", partial(check_size, preset))
     labels = [label for label in CTEST_LABELS if label in chosen]
     if "sim-smoke" in chosen and "sim" not in chosen:
         yield Step(" ".join(["ctest release", *labels, "sim-smoke"]), partial(run_ctest, "release", [*labels, "sim"], flags, SMOKE_SEEDS_PERCENT))
