@@ -188,7 +188,7 @@ class Harness:
     def kubectl_environment(self, board=None):
         conf = self.cluster.board(board).kubeconfig if board else self.cluster.admin_conf
         return {"KUBECONFIG": str(conf), "KUBECACHEDIR": str(self.folder / f"cache-{self.kubectl_name}"),
-                "HOME": str(self.folder), "GOGC": "400"}  # Go's collector takes a quarter of a short kubectl's CPU time
+                "HOME": str(self.folder), "GOGC": "off", "GOMEMLIMIT": "256MiB"}  # the collector takes a quarter of a short kubectl's CPU time
 
     def kubectl(self, *arguments, board=None, env=None, **how):
         """Through the balancer, or straight to one board."""
