@@ -4,6 +4,9 @@ set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG")  # ahead of what targets say, so that they may have it otherwise
+if(NOT TRIPOD_OPTIMIZE)
+  set(CMAKE_CXX_FLAGS_RELEASE "-O0 -DNDEBUG -fno-global-isel")  # the older instruction selector is the quicker one
+endif()
 find_program(CCACHE_PROGRAM ccache)
 if(CCACHE_PROGRAM)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_SOURCE_DIR}/toolchains/ccache.sh ${CMAKE_SOURCE_DIR})
@@ -36,7 +39,9 @@ elseif(TRIPOD_COVERAGE)
 else()
   target_compile_options(tripod_flags INTERFACE -g0 ${tripod_unwind_flags}
     -fPIE -fstack-protector-strong ${tripod_hardening_flags})
-  target_compile_definitions(tripod_flags INTERFACE _FORTIFY_SOURCE=3)
+  if(TRIPOD_OPTIMIZE)  # glibc's checks need it
+    target_compile_definitions(tripod_flags INTERFACE _FORTIFY_SOURCE=3)
+  endif()
   target_link_options(tripod_flags INTERFACE -Wl,-O2,--build-id=sha1 -Wl,-z,relro,-z,now,-z,noexecstack)
   if(CMAKE_SYSTEM_PROCESSOR STREQUAL "armv7")  # glibc 2.41 has no start-up code for a static PIE there
     target_link_options(tripod_flags INTERFACE -static)
@@ -46,7 +51,7 @@ else()
 endif()
 
 set(tripod_small)
-if(NOT TRIPOD_SANITIZE AND NOT TRIPOD_COVERAGE)
+if(TRIPOD_OPTIMIZE AND NOT TRIPOD_SANITIZE AND NOT TRIPOD_COVERAGE)
   set(tripod_small -Oz)  # a quarter less code than with -O2
 endif()
 

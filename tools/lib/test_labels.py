@@ -6,6 +6,7 @@ SANITIZED = ["unit", "scenario", "sim", "fuzz-smoke", "vectors"]
 CTEST_LABELS = [*SANITIZED, "oracle"]
 EMULATORS = {"aarch64": "qemu-aarch64-static", "armhf": "qemu-arm-static"}
 CROSS_TESTS, CROSS_TESTED = [f"{preset}-tests" for preset in EMULATORS], ["unit", "vectors"]  # presets, and their labels of ctest
+UNOPTIMIZED = "aarch64-unoptimized"  # only the step of boot-arm64 needs this build
 # Only platform/linux starts threads. So ThreadSanitizer watches its tests, and real boards that use all their worker queues.
 TSAN_PROGRAM, TSAN_FILES = "platform_linux_test", ["etcdctl_basics", "crash_recovery", "server_side_apply"]
 
@@ -28,7 +29,7 @@ BUILDS: dict[str, dict[str, list[str]]] = {
     **{preset: {preset: ["tripod"]} for preset in EMULATORS},
     **{preset: {preset: [f"tests-{label}" for label in CROSS_TESTED]} for preset in CROSS_TESTS},
     "boot-native": NATIVE | {"release": BOARD},
-    "boot-arm64": {"release": BOARD, "aarch64": ["tripod"]},
+    "boot-arm64": {"release": BOARD, UNOPTIMIZED: ["tripod"]},
     "boot-arm64-cluster": {"release": BOARD, "aarch64": ["tripod"]},
     "qemu": {"release": BOARD, "aarch64": BOARD},
     "optimized": NATIVE | {"release": CLIENTS},  # and its steps run tools/optimize
@@ -37,11 +38,12 @@ BUILDS: dict[str, dict[str, list[str]]] = {
 }
 BOOT_FILES = {"boot-native": "generic_image_native", "boot-arm64": "generic_image_single", "boot-arm64-cluster": "generic_image"}
 EMULATED = {*BOOT_FILES, "qemu", "optimized", "long"}
+MEASURED = {"functional-stress", "siege", "long"}  # their tests overload or measure the machine, so nothing runs beside them
 
 DEFAULT = ["lint-changed", "unit", "scenario", "sim-smoke", "fuzz-smoke", "functional-smoke", "boot-native"]
 GROUPS = {
-    "ci": [*DEFAULT, "lint", "programs", "vectors", "functional-ci", "aarch64", "boot-arm64"],
-    "stress": ["functional-stress", "boot-arm64-cluster"],
+    "ci": [*DEFAULT, "lint", "programs", "vectors", "functional-ci", "boot-arm64"],
+    "stress": ["functional-stress", "aarch64", "boot-arm64-cluster"],
     "functional": ["functional-smoke", "functional-ci", "functional-stress"],
     "functional-rest": ["functional-ci", "functional-stress"],
     "boot": ["boot-native", "boot-arm64-cluster"],
