@@ -26,6 +26,7 @@ tripod_library(operations COLD
     settings/listing.cpp settings/preview.cpp settings/probe.cpp settings/problems.cpp
     status/dashboard/cluster_poller.cpp cluster/move.cpp cluster/recover.cpp cluster/rotation.cpp cluster/uncordon.cpp
     updates/release.cpp updates/signed_release.cpp updates/update.cpp updates/update_file.cpp
+    updates/notes/findings.cpp updates/notes/notes.cpp updates/notes/preflight.cpp
     volumes/commands.cpp volumes/repair.cpp volumes/transfer.cpp volumes/volume.cpp volumes/volume_api.cpp
     volumes/claim_pause.cpp
     volumes/class_change/old_data.cpp volumes/class_change/plan.cpp volumes/class_change/replicate.cpp
@@ -62,3 +63,8 @@ foreach(example ${CMAKE_SOURCE_DIR}/config/board-1.ini ${CMAKE_SOURCE_DIR}/confi
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${example})
 endforeach()
 configure_file(settings/examples.h.in ${CMAKE_BINARY_DIR}/generated/firmware/operations/settings/examples.h @ONLY)
+
+# The images of release 0.4.0 and earlier carry no upgrade notes.
+file(READ updates/notes/upgrade-notes.yaml upgrade_notes)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS updates/notes/upgrade-notes.yaml)
+configure_file(updates/notes/table.h.in ${CMAKE_BINARY_DIR}/generated/firmware/operations/updates/notes/table.h @ONLY)

@@ -156,6 +156,10 @@ bool Rollout::runs_it(const BoardStatus& status) const {
          status.update_phase != "trying";
 }
 
+bool Rollout::all_run_it() const {
+  return std::ranges::all_of(known_, [this](const Known& each) { return runs_it(each.status); });
+}
+
 void Rollout::report(RolloutStage stage, const BoardStatus& board, std::size_t bytes_sent) const {
   const auto done =
       std::ranges::count_if(known_, [this](const Known& each) { return runs_it(each.status); });
@@ -223,10 +227,15 @@ Task<Result<>> Rollout::run() {
       co_return fail(fine.error().code,
                      std::format("{}: {}", known.status.name, fine.error().message));
   }
+  if (options_.before_any_change && !all_run_it()) {
+    std::vector<std::string> versions;
+    for (const Known& known : known_) versions.push_back(known.status.version);
+    CO_TRY(co_await options_.before_any_change(std::move(versions)));
+    CO_TRY(co_await wait_until_all_ready());  // a question may have taken minutes
+  }
   std::size_t sent = options_.resumed_board.empty() ? 0 : 1;
   for (;; ++sent) {
-    if (options_.waits_for_resyncs &&
-        !std::ranges::all_of(known_, [this](const Known& each) { return runs_it(each.status); })) {
+    if (options_.waits_for_resyncs && !all_run_it()) {
       CO_TRY(co_await wait_for_resyncs());
       CO_TRY(co_await wait_until_all_ready());
     }

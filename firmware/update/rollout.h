@@ -69,6 +69,9 @@ struct RolloutOptions {
   std::chrono::seconds board_timeout{900};  // from the restart until it is kept or given up
   std::chrono::seconds poll_interval{2};
   bool waits_for_resyncs = true;
+  /// Called once, when all boards have accepted the file and one of them lacks it. It gets their
+  /// versions. If it fails, no board is changed.
+  std::function<Task<Result<>>(std::vector<std::string>)> before_any_change = {};
   /// If it fails, the rollout ends.
   std::function<Task<Result<>>()> before_each_board = {};
   /// In place of `file`, for boards of several kinds. All have one version and build.
@@ -108,6 +111,7 @@ class Rollout {
   Task<Result<>> wait_until_all_ready();
   Task<Result<>> wait_for_resyncs();
   bool runs_it(const BoardStatus& status) const;
+  bool all_run_it() const;
   void report(RolloutStage stage, const BoardStatus& board = {}, std::size_t bytes_sent = 0) const;
 
   RolloutOptions options_;

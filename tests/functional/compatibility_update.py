@@ -23,13 +23,13 @@ class Card(Handler):
     def answer(self, _body):
         self.server.methods.add(self.command)
         if self.command == "PUT":
-            update = {"version": project.version(), "build": BUILD}
+            update = {"version": self.server.next_version, "build": BUILD}
             self.server.status |= update | {"update": update | {"phase": "kept"}}
             return 200, {}
         return {"/tripod/v1/board": (200, self.server.status), "/tripod/v1/update/check": (200, {})}.get(self.path, (404, {}))
 
 
-def serve_card(t, **status):
+def serve_card(t, next_version=project.version(), **status):
     lab = t.cluster
     if not lab.home.exists():
         lab.change_subnet(SUBNET)
@@ -42,6 +42,7 @@ def serve_card(t, **status):
     card = t.cleanups.enter_context(http.server.ThreadingHTTPServer((CARD, 6444), Card))
     card.socket = tls.wrap_socket(card.socket, server_side=True, do_handshake_on_connect=False)
     card.methods, card.status = set(), {"name": "board-1", "board": "qemu-q35", "slot": "a", "ready": True, **status}
+    card.next_version = next_version
     threading.Thread(target=card.serve_forever, args=(0.05,), daemon=True).start()
     t.cleanups.callback(card.shutdown)
     return card

@@ -46,7 +46,7 @@ def test_an_old_build_is_a_warning_and_no_server_is_asked(t):
 
 def test_what_cannot_work_is_refused(t):
     lab, channel = serve(t)
-    for url in ("ftp://nas/a", "http://a:b@nas", f"{channel.url}?a=b", f"{channel.url}/tripod-0.4.0-qemu-q35.img.xz"):
+    for url in ("ftp://nas/a", "http://a:b@nas", f"{channel.url}?a=b", f"{channel.url}/tripod-0.5.0-qemu-q35.img.xz"):
         lab.refused("the URL of a release's folder", "config", "set", f"update.channel={url}")
         lab.refused("the URL of a release's folder", "update", url)
     lab.refused("expected a public key", "config", "set", f"update.key-file=@{channel.key}")

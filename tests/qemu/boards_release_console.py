@@ -95,13 +95,12 @@ def test_the_update_from_the_old_console_loses_no_commit(t):
     owner = lab.owner = Owner(t.cluster.cleanups.enter_context(browser.open_page(URL, t.folder)), t.folder, lab.timeout)
     owner.accept_warning()
     owner.type('//input[@type="password"]', PASSWORD + browser.ENTER)
-    owner.press("Update…")
-    owner.type('//input[@type="file"]', "\n".join(map(str, files)))
+    owner.press("Updates", "Update from files…")
+    owner.fill("Files of the release", "\n".join(map(str, files)))
     owner.press("Update")
     # The old page stays open. Its job is begun by the old release, and finished by this one.
-    lab.until("the update ends", lambda: (title := owner.text(".job strong")).startswith("update") and not title.endswith("running"), 3000)
-    text = owner.text(".job")
-    assert owner.text(".job strong").endswith("succeeded") and "this board has restarted, and goes on" in text and "all 4 boards run" in text, text
+    text = owner.wait_job(timeout=3000)
+    assert "this board has restarted, and goes on" in text and "all 4 boards run" in text, text
     lab.is_updated = True
     lab.check_release(project.version())
     lab.wait_state("data")

@@ -1,4 +1,4 @@
-"""A card that release e720f800 has made takes today's update by way of 0.3.0. The first run builds both releases."""
+"""A card that release e720f800 has made takes today's update by way of 0.3.0 and 0.4.0. The first run builds all three releases."""
 
 import itertools
 
@@ -11,7 +11,7 @@ CLUSTER = False
 ON_REQUEST = True
 TEST_SECONDS_MAX = 3600
 RELEASE = "e720f800"
-RELEASES_BETWEEN = {"0.3.0": "487be1ee"}
+RELEASES_BETWEEN = {"0.3.0": "487be1ee", "0.4.0": "fc014d61"}
 OPTIONS = single_board.options("qemu-q35", firmware=True, binaries={"release": lambda: older_release.program("release", RELEASE)})
 
 

@@ -78,7 +78,7 @@ def test_a_card_holds_what_the_manifest_says(t):
     names = boot_listing(img)
     wanted = {"slot-a/kernel8.img", "slot-a/initramfs.gz", "slot-a/cmdline.txt", "autoboot.txt", "tripod.ini", "pki/README.txt",
               "pki/ca.crt", "pki/board-2/apiserver.key", "pki/board-2/board.crt", "slot-a/THIRD-PARTY.txt", "slot-a/sbom.cdx.json",
-              "slot-a/system.img", "slot-a/system.id"}
+              "slot-a/system.img", "slot-a/system.id", "slot-a/upgrade-notes.yaml"}
     if names != wanted:
         raise Failure(f"on the boot partitions: {sorted(names)}; expected {sorted(wanted)}")
     if boot_file(img, "tripod.ini") != INI.read_bytes() or boot_file(img, "pki/ca.crt") != b"authority\n":

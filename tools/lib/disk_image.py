@@ -17,6 +17,7 @@ SLOT_MIB_MIN = 36
 FAT_TYPE, LINUX_TYPE = 0x0C, 0x83
 JOURNAL_MIB = 16
 GROWS_TO = "64G"  # what the group descriptors have room for; beyond that the kernel finds other places
+UPGRADE_NOTES = "upgrade-notes.yaml"  # in a boot slot; `tripod update` finds it without reading the FAT
 SPARE_SLOT_TEXT = b"Updates are written to this partition. The files that you may edit are on TRIPOD-BOOT.\r\n"
 
 
@@ -117,6 +118,8 @@ def make_slot(path, files, slot_mib, epoch, scratch):
     if mib > slot_mib:
         raise ImageError(f"the boot slot wants {mib} MiB; [image] slot-partition-mib = {slot_mib}")
     make_fat(path, mib * MIB, SLOT_LABEL, identity_of(files)[:4].hex(), files, epoch, scratch)
+    if UPGRADE_NOTES in files and path.read_bytes().find(files[UPGRADE_NOTES]) % SECTOR_BYTES != 0:
+        raise ImageError(f"{UPGRADE_NOTES} is not in one piece in the boot slot")
 
 
 def assemble(output, boot_files, slot_files, slot_mib, data_mib, epoch, scratch, boot_mib=BOOT_MIB, bootable=False):

@@ -32,6 +32,7 @@ from tripod_cluster import ROOT  # noqa: E402
 TEMPLATE = ROOT / "config/board-1.ini"
 CARD_FILE = ROOT / "platform/boards/README-card.txt"
 GENERIC_FILE = ROOT / "platform/boards/README-generic.txt"
+UPGRADE_NOTES = ROOT / "firmware/operations/updates/notes/upgrade-notes.yaml"
 AUTOBOOT = b"[all]\ntryboot_a_b=1\nboot_partition=2\n[tryboot]\nboot_partition=3\n"  # platform/boards/update/boot_choice.h
 BOOT_ROM_FILES = {"bootcode.bin"}  # what the first partition has to have, too
 # Without a config.txt beside it, bootcode.bin does not follow autoboot.txt (raspberrypi/firmware#1413).
@@ -299,6 +300,7 @@ def collect(board, binary=None, renew=False, pods=False, kernel_of=None, release
     if "uefi" in row.sections:
         add_systemd_boot(parts, row, firmware)
     add_notices(parts, row, packages)
+    parts.add_to_slot(disk_image.UPGRADE_NOTES, UPGRADE_NOTES.read_bytes(), "tripod")
     return row, parts
 
 

@@ -17,6 +17,7 @@ class SignedRelease {
   static Task<Result<SignedRelease>> open(Context* context, const Cluster* cluster,
                                           const protocol::Update* request);
 
+  const std::string& version() const { return index_.version; }
   /// Their paths are URLs.
   std::vector<ReleaseImage> images() const;
   /// Whether any of these lacks it. Fails if it is older than one of them, or too far ahead.

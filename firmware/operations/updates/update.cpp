@@ -6,6 +6,7 @@
 #include "firmware/node/config/update_channel.h"
 #include "firmware/operations/apps/apps.h"
 #include "firmware/operations/operations.h"
+#include "firmware/operations/updates/notes/preflight.h"
 #include "firmware/operations/updates/signed_release.h"
 #include "firmware/operations/updates/update_file.h"
 #include "firmware/update/rollout.h"
@@ -135,7 +136,6 @@ Task<Result<Bytes>> boot_slot_of(Context* context, const UpdateSource* source,
                                  const ReleaseImage* image) {
   if (source->remote) co_return co_await source->remote->download_boot_slot(context, image);
   context->begin_step("Checking the image for " + image->manifest.board);
-  context->progress("checking and signing " + image->path);
   // That takes a while, in which the boards' pings have to be answered.
   auto slot = co_await async::run_on(context->world.storage_lane,
                                      [image] { return read_boot_slot(*image); });
@@ -188,6 +188,7 @@ Task<Result<std::map<std::string, Bytes>>> sign_release(Context* context, const 
     if (!is_needed) co_return files;
   }
   for (const auto& [kind, image] : needed) {
+    if (!source->remote) context->progress("checking and signing " + image.path);
     Bytes slot = CO_TRY(co_await boot_slot_of(context, source, &image));
     files[kind] = CO_TRY(sign_update(context->world, image.manifest, std::move(slot), key_file));
   }
@@ -221,9 +222,31 @@ Explanation explain_rollout(const update::RolloutProgress& last, const Error& er
           "{} refuses this update, so nothing was changed. The log has the reason.", last.board)};
 }
 
-/// False if all boards ran that release before.
+/// `file` has passed update::check_update_file().
+TargetRelease release_in_file(BytesView file) {
+  const auto head = boards::decode_update_head(file).value_or(std::nullopt);
+  CHECK(head.has_value());
+  return TargetRelease::from_slot(head->manifest.version, file.substr(head->bytes));
+}
+
+/// Only the page asks, because the command has to work in scripts.
+Task<Result<>> announce_notes(Context* context, const Cluster* cluster,
+                              std::vector<UpgradeNote> notes, json::Value* result) {
+  context->begin_step("Checking the upgrade notes");
+  const auto findings = co_await check_upgrade_notes(context, cluster, std::move(notes));
+  *result = findings_as_json(findings);
+  const std::string text = describe_findings(findings);
+  if (!findings.empty() && context->console.is_page())
+    co_return co_await context->confirm(text + "\n\nNo board has been changed yet. Update now?");
+  context->progress(text);
+  if (findings.empty()) context->begin_step("No upgrade note concerns this cluster");
+  co_return Result<>{};
+}
+
+/// False if all boards ran that release before. `notes` gets what the upgrade notes have found.
 Task<Result<bool>> roll_out_update(Context* context, const Cluster* cluster, const Targets* targets,
-                                   UpdateSource source, const protocol::Update* request) {
+                                   UpdateSource source, const protocol::Update* request,
+                                   json::Value* notes) {
   update::RolloutOptions options{
       .boards = targets->boards(),
       .file = std::move(source.file),
@@ -255,6 +278,13 @@ Task<Result<bool>> roll_out_update(Context* context, const Cluster* cluster, con
       co_return has_sent;
     }
   }
+  const TargetRelease release =
+      release_in_file(options.file.empty() ? options.files_by_kind.begin()->second : options.file);
+  if (options.resumed_board.empty()) {
+    options.before_any_change = [&](const std::vector<std::string>& running) {
+      return announce_notes(context, cluster, notes_between(running, release), notes);
+    };
+  }
   update::Rollout rollout(std::move(options), context->world.clock);
   const Result<> done = co_await rollout.run();
   if (!done) co_return explain(explain_rollout(last, done.error()), done.error());
@@ -276,6 +306,42 @@ Task<PauseNotice> foresee_update(Context* context, const Cluster* cluster,
     std::ranges::transform(cluster->boards, std::back_inserter(names), &Board::name);
   }
   return foresee_pauses(context, cluster, std::move(names), Drain::skip);
+}
+
+/// A dry run does not fail for an image that it cannot read; the notes are unchecked then.
+Task<TargetRelease> release_for_dry_run(Context* context, const UpdateSource* source) {
+  if (!source->file.empty()) co_return release_in_file(source->file);
+  if (source->images.empty()) {
+    CHECK(source->remote.has_value());
+    co_return TargetRelease{source->remote->version(), refuse("it has no image")};
+  }
+  const ReleaseImage& image = source->images.front();  // all have the same notes
+  const Result<Bytes> slot = co_await boot_slot_of(context, source, &image);
+  if (!slot) co_return TargetRelease{image.manifest.version, std::unexpected(slot.error())};
+  co_return TargetRelease::from_slot(image.manifest.version, *slot);
+}
+
+Command dry_run_update(Context* context, const Cluster* cluster, const UpdateSource* source,
+                       std::vector<os::Address> servers) {
+  Targets targets;
+  CO_TRY(targets.open(*context, servers));
+  const auto statuses = co_await statuses_of(context, &targets);
+  co_await targets.close();
+  std::vector<std::string> running;
+  for (const Result<update::BoardStatus>& answer : statuses) {
+    const update::BoardStatus status = answer.value_or(update::BoardStatus());
+    // A machine that is no card tells its version only by the management API.
+    running.push_back(status.updatable || !answer
+                          ? status.version
+                          : cluster->find(status.name).value_or(Board()).status.version);
+  }
+  const TargetRelease release = co_await release_for_dry_run(context, source);
+  const auto findings =
+      co_await check_upgrade_notes(context, cluster, notes_between(running, release));
+  Output output = (co_await foresee_update(context, cluster, servers)).as_dry_run();
+  output.text.insert(0, describe_findings(findings) + (findings.empty() ? "\n" : "\n\n"));
+  output.json.get_object()["upgradeNotes"] = findings_as_json(findings);
+  co_return output;
 }
 
 /// Each board reboots, also while the boards that are not updated are down.
@@ -351,19 +417,22 @@ Command update_boards(Context* context, protocol::Update request) {
       co_return refuse("{} has the same CAs, but belongs to another cluster", copy.host);
   }
   CO_TRY(check_spare_votes(request.overrides, cluster, servers));
-  if (request.dry_run || context->checkpoint.recall("update").is_null()) {
+  if (request.dry_run) co_return co_await dry_run_update(context, &cluster, &source, servers);
+  if (context->checkpoint.recall("update").is_null()) {
     const PauseNotice notice = co_await foresee_update(context, &cluster, servers);
-    if (request.dry_run) co_return notice.as_dry_run();
     context->progress(notice.text);
   }
   Targets targets;
   CO_TRY(targets.open(*context, servers));
+  json::Value notes;
   const Result<bool> done =
-      co_await roll_out_update(context, &cluster, &targets, std::move(source), &request);
+      co_await roll_out_update(context, &cluster, &targets, std::move(source), &request, &notes);
   co_await targets.close();
   const bool has_sent = CO_TRY(done);
-  co_return Output{context->words(
-      "", has_sent ? "The update is installed." : "The boards run this release already.")};
+  const std::string message = context->words(
+      "", has_sent ? "The update is installed." : "The boards run this release already.");
+  if (notes.is_null()) co_return Output{message};
+  co_return Output{message, json::Object{{"message", message}, {"upgradeNotes", notes}}};
 }
 
 }  // namespace tripod::operations

@@ -8,7 +8,7 @@ namespace tripod::protocol {
 struct Update {
   static constexpr std::string_view command = "update";
   static constexpr std::string_view summary = "Update the cards, one after another.";
-  static constexpr std::string_view example = "tripod update tripod-0.4.0-raspberry-pi-4.img.xz";
+  static constexpr std::string_view example = "tripod update tripod-0.5.0-raspberry-pi-4.img.xz";
 
   std::string path = {};
   std::optional<std::string> key = {};
@@ -29,7 +29,8 @@ struct Update {
     visit.flag("force", &self.overrides.force,
                "Do not wait for volumes to resync, and go on even if a reboot costs the quorum.",
                trait::console);
-    visit.flag("dry-run", &self.dry_run, "Only say which applications would pause.");
+    visit.flag("dry-run", &self.dry_run,
+               "Only check the upgrade notes, and say which applications would pause.");
     CommonOptions::fields(self.common, visit, with::kubeconfig | with::dir | with::timeout);
   }
 };

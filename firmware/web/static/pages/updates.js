@@ -13,8 +13,9 @@ import {changeSetting} from "../operations/settings.js";
 import {versionOf} from "../views/board_tiles.js";
 import {pauseNotice} from "../views/pauses.js";
 
-const PROCEDURE = "One board after another restarts with the new release, and goes back by " +
-  "itself if that does not work.";
+const PROCEDURE = "The release's upgrade notes are checked first, and you are asked if one may " +
+  "concern this cluster. Then one board after another restarts with the new release, and goes " +
+  "back by itself if that does not work.";
 
 const hasCards = () => boards().some(({model}) => model);
 

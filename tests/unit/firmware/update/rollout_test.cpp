@@ -60,6 +60,7 @@ class RolloutTest : public testing::Test {
                              said += std::string(line) + "\n";
                            }};
     options.warn = options.say;
+    options.before_any_change = before_any_change;
     options.on_progress = [this](const RolloutProgress& now) { progress.push_back(now); };
     for (auto& board : boards) {
       options.boards.push_back({board->test_world.board.hostname(), &board->admin});
@@ -98,6 +99,7 @@ class RolloutTest : public testing::Test {
   pki::SigningKeys keys;
   Bytes file;
   std::string said;
+  decltype(RolloutOptions::before_any_change) before_any_change;
   std::vector<RolloutProgress> progress;
   std::vector<std::string> order;
   std::size_t unhealthy = 99;
@@ -124,6 +126,33 @@ TEST_F(RolloutTest, names_the_release_to_go_through_and_changes_no_board) {
         << done.error().message;
     EXPECT_TRUE(order.empty());
   }
+}
+
+Task<Result<>> answer_with(Result<> answer) {
+  co_return answer;
+}
+
+TEST_F(RolloutTest, asks_once_before_any_change_and_only_if_there_is_one) {
+  std::vector<std::vector<std::string>> asked;
+  Result<> answer = fail(ErrorCode::cancelled, "no");
+  before_any_change = [&](std::vector<std::string> versions) {
+    EXPECT_TRUE(order.empty());
+    asked.push_back(std::move(versions));
+    return answer_with(answer);
+  };
+  boards[2]->slots.version = "0.5.0";
+  EXPECT_FALSE(run());
+  EXPECT_TRUE(asked.empty());
+  boards[2]->slots.version = "0.1.7";
+  EXPECT_FALSE(run());
+  ASSERT_EQ(asked.size(), 1U);
+  EXPECT_EQ(asked[0].at(2), "0.1.7");
+  EXPECT_TRUE(order.empty());
+  answer = {};
+  EXPECT_TRUE(run());
+  EXPECT_EQ(order.size(), 3U);
+  EXPECT_TRUE(run());
+  EXPECT_EQ(asked.size(), 2U);
 }
 
 TEST_F(RolloutTest, reports_the_bytes_of_each_board) {
