@@ -40,8 +40,13 @@ void JobConsole::warn(std::string_view text) {
 
 void JobConsole::begin_step(std::string_view title) {
   std::vector<JobStep>& steps = record_.steps;
-  if (is_replaying_ && std::ranges::contains(steps, title, &JobStep::title)) return;
+  const auto known = std::ranges::find(steps, title, &JobStep::title);
+  if (is_replaying_ && known != steps.end()) {
+    replayed_step_ = static_cast<std::size_t>(known - steps.begin());
+    return;
+  }
   is_replaying_ = false;
+  replayed_step_.reset();
   if (!steps.empty() && steps.back().title == title) return;
   if (steps.size() >= job_steps_max) steps.erase(steps.begin());
   steps.push_back({.title = bounded_text(title)});
@@ -56,7 +61,7 @@ void JobConsole::expect_steps(std::size_t count) {
 void JobConsole::advance_step(std::uint64_t done, std::uint64_t total,
                               operations::ProgressUnit unit) {
   if (record_.steps.empty()) return;
-  JobStep& step = record_.steps.back();
+  JobStep& step = record_.steps.at(replayed_step_.value_or(record_.steps.size() - 1));
   const bool is_first = !step.done;
   step.done = done;
   step.total = total == 0 ? std::nullopt : std::optional(total);

@@ -35,6 +35,7 @@ class JobConsole final : public operations::Console {
   JobRecord& record_;
   /// A resumed operation begins anew, and passes steps that the record has already.
   bool is_replaying_;
+  std::optional<std::size_t> replayed_step_ = {};  // the index of the step that runs again
   MonotonicTime saved_at_ = {};
 };
 
