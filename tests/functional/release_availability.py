@@ -1,6 +1,6 @@
 """Boards of release 347de256 and of this one share the virtual IP and a full etcd, with the timing for slow cards.
 
-On request, because it builds that release from the history first. TRIPOD_OLD_BINARY names a binary instead.
+On request, because it builds that release from the history first.
 """
 
 import base64
@@ -27,7 +27,7 @@ class MixedBoards:
     def __init__(self, t):
         if reason := why_not():
             raise Skip(reason)
-        old_binary = os.environ.get("TRIPOD_OLD_BINARY") or str(older_release.program("release", RELEASE))
+        old_binary = str(older_release.program("release", RELEASE))
         self.t, self.lab = t, t.cleanups.enter_context(Lab(3))
         t.client("etcdctl")  # the lab has no route to fetch it
         self.cluster = tripod_cluster.Cluster(t.folder / "lab", self.lab.addresses, t.cluster.preset, OVERRIDES,

@@ -1,4 +1,5 @@
-"""A repository of the last release restores whole, and keeps its backups. On request, because it builds that release from the history first."""
+"""A repository of the last release or of 0.3.0 restores whole, and keeps its backups. On request, because it builds those releases from the
+history first."""
 
 import shutil
 
@@ -8,17 +9,22 @@ import older_release
 import rest_mock
 from claim_folders import add_claim, describe
 from harness import run, tripod_cluster
-from managed_lab import PlaceWithOldRelease
+from released_programs import PlaceWithReleases, program_0_3_0
 
-PLACE, CLUSTER, ON_REQUEST, SECONDS_MAX = PlaceWithOldRelease(3, ("restic",)), False, True, 1800
+PLACE, CLUSTER, ON_REQUEST, SECONDS_MAX = PlaceWithReleases(3, ("restic",)), False, True, 1800
 
 
-def test_both_releases_restore_each_others_backups(t):
-    lab, store, old, new = t.cluster, rest_mock.Store(), older_release.native_program(), tripod_cluster.program("tripod")
+def restore_each_others_backups(t, old, surviving_outcome):
+    """`surviving_outcome`: what a restore of the old release's backup says of a folder that is still there."""
+    lab, store, new = t.cluster, rest_mock.Store(), tripod_cluster.program("tripod")
+    shutil.rmtree(lab.home, ignore_errors=True)
+    lab.written = {}
     store.add_quick_repository("/lab")
     t.cleanups.enter_context(rest_mock.serving(f"{lab.subnet}.1", store))
     claim_folders.install_restic(lab)
     for machine in lab.boards:
+        machine.kill()
+        (machine.root / "bin/tripod").unlink()
         shutil.copy(old, machine.root / "bin/tripod")
     drills.adopt(lab, "--no-pods")
     photos = add_claim(lab, "photos", lab.boards[1])
@@ -52,8 +58,16 @@ def test_both_releases_restore_each_others_backups(t):
                           "--dir", lab.home, "--yes", "-o=json")
         return [each["outcome"] for each in done.json()["volumes"]]
 
-    assert restore_first() == ["undecided"] and describe(photos) == newest
+    assert restore_first() == [surviving_outcome] and describe(photos) == newest
     lab.insert_blank(1, 2, 3)
     lab.wait_discovered(3)
     assert restore_first() == ["restored"] and describe(photos) == saved
     lab.check_data()
+
+
+def test_with_the_last_release(t):
+    restore_each_others_backups(t, older_release.native_program(), "kept")
+
+
+def test_with_0_3_0_which_recorded_no_origin_of_folders(t):
+    restore_each_others_backups(t, program_0_3_0(), "undecided")

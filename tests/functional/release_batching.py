@@ -1,8 +1,7 @@
 """Boards of release 347de256 beside boards of this one, which defer renewals and write their state seldom.
 
-On request, because it builds that release from the history first. TRIPOD_OLD_BINARY names a binary instead."""
+On request, because it builds that release from the history first."""
 
-import os
 import time
 
 from etcdctl_membership import FOLLOWER_PATIENCE_SECONDS
@@ -17,7 +16,7 @@ SECONDS_MAX = 3600
 
 
 def old_binary():
-    return os.environ.get("TRIPOD_OLD_BINARY") or str(older_release.program("release", "347de256"))
+    return str(older_release.program("release", "347de256"))
 
 
 def test_an_old_follower_applies_batches_and_an_old_leader_writes_at_once(t):

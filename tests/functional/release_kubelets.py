@@ -1,15 +1,15 @@
-"""The kubelets' certificates while a member and a worker are updated from the last release, in either order, under that release's commands.
+"""The kubelets' certificates while a member and a worker are updated from release 0.3.0, in either order, under that release's commands.
 
-On request, because it builds that release from the history first. TRIPOD_OLD_BINARY names a binary instead."""
+On request, because it builds that release from the history first."""
 
 import shutil
 from pathlib import Path
 
-import older_release
 import pod_machines
 from kubelet_tls import ca_of_pods, check_logs_and_exec, start_with_a_pod, verifies, wait_verified
+from released_programs import program_0_3_0
 
-PLACE, CLUSTER, ON_REQUEST = pod_machines.Place(2, old_program=older_release.native_program), False, True
+PLACE, CLUSTER, ON_REQUEST = pod_machines.Place(2, old_program=program_0_3_0), False, True
 
 
 def restart_with(lab: pod_machines.PodMachines, number: int, program: Path) -> None:

@@ -1,13 +1,13 @@
-"""A cluster of the last release gets a local CA, and its console keeps the cluster's CA until the owner switches."""
+"""A cluster of release 0.3.0 gets a local CA, and its console keeps the cluster's CA until the owner switches."""
 
 import shutil
 
-import older_release
 from console_client import Console
 from local_ca import FAST_CHECKS, authority, have_it, is_trusted, key_in_kit, problems
-from managed_lab import Machines, PlaceWithOldRelease
+from managed_lab import Machines
+from released_programs import PlaceWithReleases, program_0_3_0
 
-PLACE, CLUSTER, ON_REQUEST = PlaceWithOldRelease(), False, True
+PLACE, CLUSTER, ON_REQUEST = PlaceWithReleases(), False, True
 
 
 def update(lab: Machines, *numbers: int) -> None:
@@ -22,7 +22,7 @@ def update(lab: Machines, *numbers: int) -> None:
 
 def test_local_names_bring_one_ca_and_outdate_the_kit(t):
     lab = t.cluster
-    new, lab.binary, lab.timeout = lab.binary, older_release.native_program(), 40
+    new, lab.binary, lab.timeout = lab.binary, program_0_3_0(), 40
     for machine in lab.boards:
         shutil.copy(lab.binary, machine.root / "bin/tripod")
     lab.insert_blank(1, 2, 3)
