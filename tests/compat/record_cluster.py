@@ -12,12 +12,7 @@ import rest_mock
 from console_client import Console
 from machine_kubelets import allow_kubelets, cgroup_root
 from managed_lab import Place
-
-
-def copy_machine(machine, into):
-    for path in (machine.settings.parent, *(machine.data / name for name in ("board", "etcd", "pki"))):
-        if path.exists():
-            shutil.copytree(path, into / path.relative_to(machine.root))
+from released_machines import copy_machine, served_certificate
 
 
 def set_up(lab, kept):
@@ -31,6 +26,7 @@ def set_up(lab, kept):
     copy_machine(lab.boards[0], kept / "unfinished")
     console.run("adopt", f"kubelet.cgroup-root={cgroup_root()}", flags=flags)
     (kept / "kit.tar.gz").write_bytes(console.post("kit"))
+    console.post("kit/saved")
     shutil.unpack_archive(kept / "kit.tar.gz", lab.folder)
     return console, flags
 
@@ -38,6 +34,7 @@ def set_up(lab, kept):
 def back_up(t, kept):
     """Returns what the repository must hold. The backup after the recorded one fails."""
     lab, store = t.cluster, rest_mock.Store()
+    store.add_quick_repository("/lab")
     photos = claim_folders.add_claim(lab, "photos", lab.boards[1])
     claim_folders.fill(photos, photo_bytes=2000)
     (claim_folders.add_claim(lab, "cache", lab.boards[0], "false") / "file").touch()
@@ -69,9 +66,12 @@ def record(options, folder):
         ended = Console(lab, lab.address(1)).log_in()
         ended.post("logout")
         expected["sessions"] = {"time": int(time.time()), "open": console.token, "ended": ended.token}
+        lab.until("the other boards' facts are stored", (lab.boards[0].data / "board/console/shared.json").exists)
+        expected["console"] = {"history": console.get("history"), "certificate": served_certificate(lab.address(1), "board-1.local")}
         lab.cut_power(1, 2, 3, 4)
         for machine in lab.boards:
             copy_machine(machine, kept / machine.name)
+    recorder.require_files(kept, "console/history/*", "console/certificates.json", "last-scheduled-backup.json", "pki/local-ca.key")
     recorder.save_folder(f"clusters/{options.commit}", kept, expected)
 
 

@@ -40,6 +40,7 @@ def record(options, folder):
         with t.cleanups:
             record_backups(t, kept)
         expected = {"subnet": t.cluster.subnet, "secrets": t.cluster.written, **record_state(t.cluster, kept)}
+        expected["localCA"] = {name: (t.cluster.pki / name).read_text() for name in ("local-ca.crt", "local-ca.key")}
     recorder.save_folder(f"management/{options.commit}", kept, expected)
 
 

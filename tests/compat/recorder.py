@@ -12,7 +12,7 @@ sys.path.append(str(Path(__file__).resolve().parents[1] / "functional"))
 
 from harness import Harness, run  # noqa: E402
 from emulated_boards import EmulatedCluster  # noqa: E402
-from released_board import RECORDINGS  # noqa: E402
+from released_board import RECORDINGS, TAR_FLAGS  # noqa: E402
 
 
 def main(record, description, **switches):
@@ -52,7 +52,13 @@ def on_cards(options, folder):
 def save_folder(name, folder, expected):
     (folder / "expected.json").write_text(json.dumps(expected))
     (RECORDINGS / name).parent.mkdir(exist_ok=True)
-    run(["tar", "-cJf", RECORDINGS / f"{name}.tar.xz", "--numeric-owner", "-C", folder, "."])
+    run(["tar", "-cJf", RECORDINGS / f"{name}.tar.xz", *TAR_FLAGS, "-C", folder, "."])
+
+
+def require_files(folder, *patterns):
+    """A recording must have what it is made for."""
+    missing = [pattern for pattern in patterns if not any(folder.glob(f"**/{pattern}"))]
+    assert not missing, missing
 
 
 def save_json(name, document):

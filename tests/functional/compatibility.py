@@ -1,13 +1,17 @@
-"""What earlier releases stored opens whole, and their commands, flags, keys and routes still exist (tests/compat)."""
+"""What earlier releases stored opens whole, and their commands, flags, keys, routes and rules for Prometheus still exist (tests/compat)."""
 
+import contextlib
 import json
 import re
 import shutil
 
 import released_board
+import released_class_changes
+import released_defaults
+import released_exit_codes
 import released_interface
 from harness import ROOT, run
-from released_board import released
+from released_board import check_kept, contains, released
 
 BOARDS = 1
 
@@ -15,21 +19,12 @@ BOARDS = 1
 def recordings(t, purpose):
     """(folder, tripod.ini, what it must hold) of each, freshly unpacked."""
     archives = sorted(released_board.RECORDINGS.glob("*.tar.xz"))
-    assert len(archives) >= 6
+    assert len(archives) >= 7
     for archive in archives:
         folder = t.folder / purpose / archive.name.partition(".")[0]
         folder.mkdir(parents=True)
         run(["tar", "-xf", archive, "-C", folder])
         yield folder, (folder / "tripod.ini").read_text(), json.loads((folder / "expected.json").read_text())
-
-
-def contains(live, stored):
-    """Later releases may add defaults."""
-    if isinstance(stored, dict):
-        return all(key in live and contains(live[key], value) for key, value in stored.items())
-    if isinstance(stored, list):
-        return len(live) == len(stored) and all(map(contains, live, stored))
-    return live == stored
 
 
 def check_opens(t, folder, ini, dumps, objects):
@@ -60,6 +55,30 @@ def test_snapshots_are_restored_whole(t):
         check_opens(t, folder, ini, [expected["snapshot"]], expected["objects"])
 
 
+def test_a_watermark_reveals_the_loss_of_a_log(t):
+    """Without its WAL, the log is an older version of itself, and has valid checksums."""
+    def starts(folder, ini):
+        with contextlib.suppress(RuntimeError), released_board.running(t.cluster.binary, folder, ini):
+            return True
+        return False
+    marked = [(folder, ini) for folder, ini, _ in recordings(t, "watermark") if (folder / "board-1/etcd/raft.db-watermark").exists()]
+    assert marked
+    for folder, ini in marked:
+        (folder / "board-1/etcd/raft.db-wal").unlink()
+        unmarked = shutil.copytree(folder, folder.with_suffix(".unmarked"), ignore=shutil.ignore_patterns("raft.db-watermark"))
+        assert starts(unmarked, ini) and not starts(folder, ini), folder
+
+
+def test_an_interrupted_change_of_class_frees_its_claim(t):
+    """The other steps need cards: tests/qemu/boards_released_class_change.py."""
+    for change in released_class_changes.recorded_changes():
+        released_class_changes.load(t, change, "copied")
+        t.eventually("it has failed", lambda: "tripod.dev/move-failure" in t.get(released_class_changes.CLAIM)["metadata"]["annotations"], 150)
+        claim = t.get(released_class_changes.CLAIM)
+        assert claim["spec"]["volumeName"] == change["old"], claim
+        assert not {"tripod.dev/moving-to", "tripod.dev/held-until"} & claim["metadata"]["annotations"].keys(), claim
+
+
 def test_configuration_files_are_accepted(t):
     for folder, _, _ in recordings(t, "configuration"):
         for file in folder.glob("*.ini"):
@@ -69,6 +88,18 @@ def test_configuration_files_are_accepted(t):
 def test_commands_and_flags_remain(t):
     missing = released("command", "flag") - set(released_board.commands(t.cluster.binary))
     assert not missing, sorted(missing)
+
+
+def test_flags_keep_their_defaults(t):
+    check_kept("flag-default", released_defaults.flag_defaults(t.cluster.binary))
+
+
+def test_rules_keep_their_names_and_labels(_):
+    check_kept("rule", set(released_defaults.rules()))
+
+
+def test_the_server_keeps_its_exit_codes(t):
+    check_kept("server-exit", released_exit_codes.of_the_server(t.cluster.binary, t.folder / "server"))
 
 
 def test_keys_remain(t):
@@ -91,6 +122,10 @@ def test_names_remain_in_the_sources(_):
     literals = re.findall(r'"([\w./*-]+)"', released_interface.sources(None))
     missing = released("name") - {f"name {name}" for literal in literals for name in (literal, literal.rpartition("/")[2])}
     assert not missing, sorted(missing)
+
+
+def test_only_disagreements_of_releases_are_decided(_):
+    assert sorted(map(released_board.subject_of, released_board.decisions())) == sorted(released_board.disputed_subjects())
 
 
 def test_the_list_only_grows(_):

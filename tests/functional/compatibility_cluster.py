@@ -1,20 +1,21 @@
 """The clusters of earlier releases go on with this one, and their repositories of restic are restored (tests/compat/clusters)."""
 
-import base64
 import functools
 import json
-import re
 import shutil
 import time
 
 import claim_folders
+import local_ca
+import released_machines
 import rest_mock
 import wall_clock
 from console_client import Console
 from harness import Skip, run, tripod_cluster
 from machine_kubelets import allow_kubelets, cgroup_root
 from managed_lab import Place
-from released_board import lab_recordings
+from released_board import contains, lab_recordings
+from released_interface import management_api
 
 PLACE, CLUSTER, LONG, SECONDS_MAX = Place(4, ("crun", "restic")), False, True, 480
 
@@ -40,35 +41,28 @@ def recordings(t):
             yield folder, expected
 
 
-def renewed(pem, key, authorities):
-    """Recorded certificates expire after a year, so each is signed again with today's date. Its key, names and extensions stay."""
-    def openssl(*words, **how):
-        return run(["openssl", "x509", *words], **how).out
-    subject, issuer = openssl("-noout", "-subject_hash", "-issuer_hash", stdin=pem).split()
-    if subject == issuer:
-        return pem
-    ca = next(each for each in authorities.glob("*ca.crt") if openssl("-noout", "-subject_hash", "-in", each).strip() == issuer)
-    request = openssl("-x509toreq", "-key", key, "-copy_extensions=copy", stdin=pem)
-    return openssl("-req", "-CA", ca, "-CAkey", ca.with_suffix(".key"), "-copy_extensions=copy", "-days=365", stdin=request)
-
-
 def start_boards(lab, folder):
-    shutil.unpack_archive(folder / "kit.tar.gz", lab.folder)
-    kubeconfig = lab.home / "admin.conf"
-    certificate, key = (re.search(rf"client-{half}-data: (\S+)", kubeconfig.read_text())[1] for half in ("certificate", "key"))
-    (folder / "admin.key").write_bytes(base64.b64decode(key))
-    fresh = renewed(base64.b64decode(certificate).decode(), folder / "admin.key", lab.pki)
-    kubeconfig.write_text(kubeconfig.read_text().replace(certificate, base64.b64encode(fresh.encode()).decode()))
+    released_machines.put_back(lab, folder)
     for machine in lab.boards:
-        shutil.copytree(folder / machine.name, machine.root, dirs_exist_ok=True)
         machine.settings.write_text(tripod_cluster.render_ini(machine.settings.read_text(), {("kubelet", "cgroup-root"): cgroup_root()}))
-        for file in (machine.data / "pki").rglob("*.crt"):
-            file.write_text(renewed(file.read_text(), file.with_suffix(".key"), lab.pki))
     lab.power_on(1, 2, 3)
 
 
 def roles(status):
     return {each["name"]: (each["role"], each["address"]) for each in status["boards"]}
+
+
+def check_console_and_schedule(t, expected):
+    """Releases since 0.4.0 store these."""
+    lab = t.cluster
+    assert (lab.boards[0].data / "board/console/shared.json").exists() and lab.status()["boards"][0]["console"]["kitSaved"]
+    history = lab.until("the console answers", Console(lab, lab.address(1)).log_in).get("history")
+    assert history["jobs"] and contains(history["jobs"], expected["console"]["history"]["jobs"]), history
+    # A status has the scheduled backup only if that is not also the last one.
+    machine = next(each for each in lab.boards if (each.data / "board/last-scheduled-backup.json").exists())
+    (machine.data / "board/last-backup.json").unlink()
+    status = management_api(t, machine.number).must("GET", "/v1/status")
+    assert contains(status["lastScheduledBackup"], json.loads((machine.data / "board/last-scheduled-backup.json").read_text())), status
 
 
 def test_members_witness_and_worker_go_on_and_the_kit_manages_them(t):
@@ -82,6 +76,8 @@ def test_members_witness_and_worker_go_on_and_the_kit_manages_them(t):
         lab.until("all boards are ready", lambda: {each["state"] for each in lab.status()["boards"]} == {"ready"})
         assert lab.status()["clusterID"] == expected["status"]["clusterID"] == (lab.home / "cluster-id").read_text().strip()
         assert lab.status()["lastBackup"] == expected["status"]["lastBackup"]
+        if "console" in expected:
+            check_console_and_schedule(t, expected)
         claim_folders.folder_of(lab.boards[1], "photos").mkdir(parents=True)  # only the repository has its files
         claim_folders.folder_of(lab.boards[0], "cache").mkdir(parents=True)
         del lab.store.answer
@@ -89,6 +85,8 @@ def test_members_witness_and_worker_go_on_and_the_kit_manages_them(t):
         newest, *older = lab.tripod("backup", "list", "-o=json").json()["backups"]
         assert newest["complete"] and expected["backups"]["backups"][0]["name"] in [each["name"] for each in older], (newest, older)
         lab.check_data()
+        if "console" in expected:
+            assert local_ca.have_it(lab, 1, 2), "the kit has the boards' local CA"
 
 
 def test_the_console_keeps_its_password_its_last_job_and_its_sessions(t):
@@ -103,6 +101,8 @@ def test_the_console_keeps_its_password_its_last_job_and_its_sessions(t):
         sessions = expected["sessions"]
         wall_clock.shift(int(run(["pgrep", "-P", lab.boards[0].pid(), "-f", "console-server"]).out), sessions["time"] - int(time.time()))
         assert [Console(lab, lab.address(1), sessions[name]).request("GET", "/api/job")[0] for name in ("open", "ended")] == [200, 401]
+        if stored := expected.get("console"):
+            assert released_machines.served_certificate(lab.address(1), "board-1.local") == stored["certificate"]
 
 
 def test_an_unfinished_set_up_remembers_its_values(t):

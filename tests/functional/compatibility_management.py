@@ -25,6 +25,8 @@ def check_restores(t, name, *passphrase):
         lab.written = dict(expected["secrets"])
         assert lab.written
         lab.check_data()
+        for file, content in expected.get("localCA", {}).items():
+            assert (lab.pki / file).read_text() == (lab.boards[0].data / "pki" / file).read_text() == content, file
         for file in t.issue("admin", "/O=system:masters/CN=admin"):  # the mock's; a restored folder has only admin.conf
             shutil.copy(file, lab.pki)
         with t.cleanups:
@@ -59,7 +61,8 @@ def test_the_management_state_opens_and_its_open_change_is_rolled_back(t):
         context.load_cert_chain(*t.issue("admin", "/O=system:masters/CN=admin"))
         with contextlib.closing(Api(context, lab.address(1), 6445)) as api:
             status = lab.until("the board answers", lambda: api.must("GET", "/v1/status"))
-            assert (status["name"], status["claimed"], status["lastBackup"]) == ("board-1", True, expected["lastBackup"] | {"claims": []}), status
+            last_backup = {"claims": json.loads((board.data / "board/last-backup.json").read_text()).get("claims", [])} | expected["lastBackup"]
+            assert (status["name"], status["claimed"], status["lastBackup"]) == ("board-1", True, last_backup), status
             assert status["lastChange"]["id"] == journal["id"] and "rolled back" in status["lastChange"]["failure"], status
             assert base64.b64decode(api.must("GET", "/v1/profile")["settings"]).decode() == expected["settings"]
             assert api.must("GET", "/v1/logs?source=changes")["text"].startswith(expected["changes"])

@@ -10,8 +10,12 @@
 #include "firmware/balancer/address/record.h"
 #include "firmware/console/jobs/job_record.h"
 #include "firmware/etcd/raft/codec.h"
+#include "firmware/etcd/server/origin/repair_marks.h"
+#include "firmware/kube/local_hosts.h"
 #include "firmware/kubelet/images/store/name_record.h"
 #include "firmware/kubelet/pods/records.h"
+#include "firmware/management/console/console_state.h"
+#include "firmware/management/console/shared_facts.h"
 #include "firmware/management/protocol.h"
 #include "firmware/operations/backup/restic/claim_job.h"
 #include "firmware/operations/backup/restic/claims.h"
@@ -24,6 +28,7 @@
 #include "platform/boards/replication/notes.h"
 #include "platform/boards/system/files.h"
 #include "platform/boards/update/boot_settings.h"
+#include "platform/linux/files/file_storage.h"
 
 namespace tripod {
 namespace {
@@ -135,6 +140,13 @@ std::vector<Format> formats() {
           struct_format<operations::ClaimRequest>("claim-request"),
           struct_format<operations::ClaimResult>("claim-result"),
           struct_format<operations::RepositoryIndex>("repository-index"),
+          struct_format<protocol::FolderOrigin>("folder-origin"),
+          struct_format<protocol::DamageReport>("damage"),
+          struct_format<protocol::ChannelRecord>("channel"),
+          struct_format<protocol::AlertRecord>("alert"),
+          struct_format<management::SharedFacts>("console-shared"),
+          struct_format<management::ConsoleCredentials>("console-credentials"),
+          struct_format<kube::LocalHostTable>("local-names"),
           enum_format<protocol::ResetTest>("selftest-states"),
           enum_format<protocol::ServerState>("server-states"),
           {"listed-volume", listed_volume({}), listed_volume},
@@ -157,6 +169,14 @@ replication::Layout layout_in(const fs::path& folder) {
   return {folder / "replicated", "", "pvc-1"};
 }
 
+/// Each mark has its name here as its reason.
+constexpr std::pair<etcd::RepairMark, std::string_view> repair_mark_samples[] = {
+    {etcd::RepairMark::check_state, "check_state"},
+    {etcd::RepairMark::replace_state, "replace_state"},
+    {etcd::RepairMark::install_log, "install_log"},
+    {etcd::RepairMark::rejoin, "rejoin"},
+    {etcd::RepairMark::regain_vote, "regain_vote"}};
+
 void record(const fs::path& folder) {
   ASSERT_TRUE(fs::create_directories(folder)) << folder << " is recorded already";
   for (const Format& format : formats()) {
@@ -171,6 +191,10 @@ void record(const fs::path& folder) {
     ASSERT_TRUE(replication::save_record(layout, storage::encode(each)));
   ASSERT_TRUE(replication::mark_dropped(layout, "a"));
   ASSERT_TRUE(replication::keep_copy(layout, 1, "diverged"));
+  fs::create_directories(folder / "etcd");
+  linux_os::FileStorage storage;
+  for (const auto& [mark, reason] : repair_mark_samples)
+    ASSERT_TRUE(etcd::RepairMarks(storage, folder / "etcd").set(mark, reason));
 }
 
 /// A later release may add fields.
@@ -233,6 +257,24 @@ TEST_F(ReleasedFormats, a_copy_keeps_its_record_and_its_marks) {
     EXPECT_EQ(state.dropped_attachment, "a");
     ASSERT_TRUE(state.kept.contains(1));
     EXPECT_EQ(read(release / state.kept[1]), "blocks\n");
+  }
+}
+
+TEST_F(ReleasedFormats, a_member_finds_the_marks_of_its_repairs) {
+  linux_os::FileStorage storage;
+  for (const fs::path& release : releases_) {
+    if (release.filename() == "487be1ee") continue;  // it had no repairs
+    const etcd::RepairMarks marks(storage, release / "etcd");
+    for (const auto& [mark, reason] : repair_mark_samples) EXPECT_EQ(marks.reason(mark), reason);
+  }
+}
+
+TEST_F(ReleasedFormats, a_change_of_class_keeps_the_record_of_its_volume) {
+  for (const fs::path& file : list("tests/compat/class-changes")) {
+    const std::string stored(json::get_string(json::parse(read(file)).value(), "record"));
+    const json::Value rewritten =
+        json::parse(storage::encode(storage::decode(stored).value())).value();
+    expect_kept(json::parse(stored).value(), &rewritten, file.string() + ": ");
   }
 }
 
