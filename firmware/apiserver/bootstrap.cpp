@@ -8,6 +8,7 @@
 #include "firmware/apiserver/resources/writes.h"
 #include "firmware/etcd/api/operations.h"
 #include "firmware/etcd/api/restore_bump.h"
+#include "firmware/kube/finished_pods.h"
 #include "firmware/kube/object.h"
 #include "platform/async/child_scope.h"
 
@@ -93,7 +94,11 @@ Task<bool> Bootstrap::create_basics() {
   static constexpr std::string_view names[] = {"kube-system", "kube-public", "kube-node-lease",
                                                "default"};
   for (std::string_view name : names) {
-    if (!co_await ensure("", "namespaces", named("v1", "Namespace", {}, name))) co_return false;
+    json::Value object = named("v1", "Namespace", {}, name);
+    if (name == kube::finished_pods_namespace)
+      json::set(object, {"metadata", "annotations", kube::finished_pods_annotation},
+                json::Value("true"));
+    if (!co_await ensure("", "namespaces", std::move(object))) co_return false;
   }
   json::Value range = named("networking.k8s.io/v1", "ServiceCIDR", {}, "kubernetes");
   json::set(range, {"spec", "cidrs"}, json::Array{json::String(options_.cluster.service_subnet)});

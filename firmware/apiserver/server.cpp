@@ -96,6 +96,10 @@ class Server::Impl {
   Duration lease_renewal_delay() const {
     return backend_ ? renewal_delay_max(*backend_) : Duration();
   }
+  Task<bool> is_memory_short() {
+    CHECK(backend_ != nullptr);
+    return backend_->budget->is_short(backend_.get());
+  }
   void publish(CatalogRef catalog) {
     for (const RowRef& row : catalog_->rows()) {
       if (!catalog->find(row->kind.group, row->kind.version, row->plural)) requests_.forget(*row);
@@ -253,7 +257,8 @@ void Server::Impl::open_aggregation() {
                 discovery_.adopt(std::move(neighbours));
                 if (std::exchange(measured_elsewhere_, elsewhere) != elsewhere) serve_all();
               },
-          .metrics = &metrics_});
+          .metrics = &metrics_,
+          .cluster_ca_pem = options_.outgoing.cluster_ca_pem});
 }
 
 void Server::Impl::serve_all() {
@@ -744,6 +749,9 @@ bool Server::ready() const {
 }
 const CatalogRef& Server::catalog() const {
   return impl_->catalog();
+}
+Task<bool> Server::is_memory_short() {
+  return impl_->is_memory_short();
 }
 Duration Server::lease_renewal_delay() const {
   return impl_->lease_renewal_delay();

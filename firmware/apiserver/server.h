@@ -81,6 +81,8 @@ class Server : public http::Handler {
                       const json::Value& object) const;
   /// The longest that the renewal of a Lease would wait now to share a sync.
   Duration lease_renewal_delay() const;
+  /// Whether the stored objects come close to Options::objects_bytes_max. After start().
+  Task<bool> is_memory_short();
 
   Task<void> handle(std::unique_ptr<http::Exchange> exchange) override;
 

@@ -10,6 +10,7 @@
 
 #include "firmware/election/config.h"
 #include "firmware/kube/client/shared_texts.h"
+#include "platform/async/task.h"
 
 namespace tripod::kube {
 struct Quarantine;
@@ -36,6 +37,9 @@ struct Config {
   int large_cluster_size_threshold = 50;
   double unhealthy_zone_threshold = 0.55;
   int terminated_pod_gc_threshold = 1'000;  // upstream's 12,500 overfill a small board; 0: no limit
+  bool is_pod_gc_threshold_set = false;     // by the owner; see garbage/pod_gc.h
+  /// Of the API server in this process; outlives its user. Null: never.
+  const std::function<Task<bool>()>* is_api_memory_short = nullptr;
   int max_endpoints_per_slice = 100;
   /// Each node gets a part of these for its pods; none: nodes get none.
   std::vector<std::string> cluster_cidr{"10.244.0.0/16"};

@@ -125,7 +125,9 @@ class ControllerManager::Session {
                                              config.node_cidr_mask_size_ipv6);
     CHECK(pod_ranges.has_value(), pod_ranges.error().message);  // looked at before the start
     if (!pod_ranges->empty()) add<PodRangeController>(*pod_ranges);
-    add<PodGcController>(config.terminated_pod_gc_threshold);
+    add<PodGcController>(PodGcConfig{.threshold = config.terminated_pod_gc_threshold,
+                                     .is_threshold_set = config.is_pod_gc_threshold_set,
+                                     .is_api_memory_short = config.is_api_memory_short});
     add<GarbageCollector>();
   }
 

@@ -149,6 +149,8 @@ constexpr Check check_table[] = {
      "cannot use one of its CAs"},
     {CheckId::certificates_not_loaded, "CertificatesNotLoaded", Severity::warning,
      Needs::ready_board, Delay::normal, "cannot use its new certificates"},
+    {CheckId::common_name_accepted, "CommonNameAccepted", Severity::warning, Needs::ready_board,
+     Delay::slow, "accepts a server by its common name, which other TLS clients refuse"},
     {CheckId::console_certificate_not_renewed, "ConsoleCertificateNotRenewed", Severity::warning,
      Needs::board, Delay::slow, "cannot renew the console's certificate"},
     {CheckId::local_certificates_fail, "LocalCertificatesFail", Severity::warning,

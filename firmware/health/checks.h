@@ -86,6 +86,7 @@ enum class CheckId : std::uint8_t {
   balancer_without_backends,
   ca_unusable,
   certificates_not_loaded,
+  common_name_accepted,
   console_certificate_not_renewed,
   local_certificates_fail,
   different_histories,

@@ -24,6 +24,8 @@ constexpr std::string_view recovery_mark = "\n# tripod recover is under way\n";
 https::Outgoing Profile::with_ca_content(https::Outgoing outgoing) const {
   for (const std::string& file : std::exchange(outgoing.ca_files, {}))
     outgoing.ca_pem += text_of(file) + "\n";
+  for (const std::string& file : std::exchange(outgoing.cluster_ca_files, {}))
+    outgoing.cluster_ca_pem += text_of(file) + "\n";
   return outgoing;
 }
 

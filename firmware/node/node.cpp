@@ -12,6 +12,7 @@
 #include "firmware/etcd/rpc/client_port.h"
 #include "firmware/node/balancing/address_service.h"
 #include "firmware/node/balancing/balancing.h"
+#include "firmware/node/common_names.h"
 #include "firmware/node/containment/containment.h"
 #include "firmware/node/credentials.h"
 #include "firmware/node/damage/damage_recorder.h"
@@ -148,6 +149,7 @@ struct Node::Parts {
   std::list<http::InProcessTransport> transports;
   kube::SharedTexts texts;  // of `api`
   std::function<Duration()> renewal_delay;
+  std::function<Task<bool>()> is_api_memory_short;
   std::function<std::vector<std::string>()> own_hosts = [this] {
     return reserved_hosts(config, credentials, world, member.get());
   };
@@ -284,6 +286,7 @@ Result<std::unique_ptr<Node>> Node::create(os::World world, Config config,
                                            std::uint64_t memory_bytes) {
   auto credentials = TRY(load_credentials(config, world));
   report_unusable_cas(config, world);
+  report_common_names(config, world);
   auto authorities = TRY(Authorities::load(config, world));
   config.apiserver.options.objects_bytes_max = objects_bytes_of(config, memory_bytes);
   config.controller_manager.pod_memory_bytes_max = config.apiserver.options.objects_bytes_max / 2;
@@ -520,6 +523,7 @@ Task<Result<>> Node::start_components() {
   p.texts = [&api = *p.api](const kube::Resource& resource, const json::Value& object) {
     return api.text_of(resource.group, resource.version, resource.plural, object);
   };
+  p.is_api_memory_short = [&api = *p.api] { return api.is_memory_short(); };
   p.renewal_delay = [&api = *p.api] { return api.lease_renewal_delay(); };
   if (p.config.controller_manager.ingress.has_local_names)
     p.components.spawn(
@@ -529,6 +533,7 @@ Task<Result<>> Node::start_components() {
         p.config, p.world.entropy, p.credentials.apiserver->now->options().authority_pem);
     options.ingress.reserved_hosts = &p.own_hosts;
     options.texts = &p.texts;
+    options.is_api_memory_short = &p.is_api_memory_short;
     options.quarantine = p.quarantine();
     options.leader_election.server_delay = &p.renewal_delay;
     options.default_toleration_seconds =

@@ -78,6 +78,7 @@ Result<apiserver::Options> apiserver_options(const Config& config, os::World wor
   const ApiserverSection& section = config.apiserver;
   apiserver::Options options = section.options;
   options.root_ca_pem = std::move(root_ca_pem);
+  options.outgoing = https::with_cluster_cas(world.storage, std::move(options.outgoing));
   options.flags = section_values(config, "apiserver");
   options.admission.has_local_names = config.controller_manager.ingress.has_local_names;
   // No Lease states these times, so the server cannot see that the owner has shortened them.
@@ -160,6 +161,8 @@ controllers::Config controller_options(const Config& config, os::Entropy& entrop
   options.leader_election =
       election_options(config, config.controller_manager.leader_election, entropy);
   options.root_ca_pem = std::move(root_ca_pem);
+  options.is_pod_gc_threshold_set =
+      config.sources.is_set(&config, &config.controller_manager.terminated_pod_gc_threshold);
   options.migrates_storage = config.apiserver.options.turns_on("storagemigration.k8s.io/v1beta1");
   return options;
 }

@@ -10,6 +10,7 @@ inline constexpr FaultId audit_log{"AuditEventsLost"};
 inline constexpr FaultId balancer{"BalancerWithoutBackends"};
 inline constexpr FaultId ca_file{"CaUnusable"};
 inline constexpr FaultId certificate_reload{"CertificatesNotLoaded"};
+inline constexpr FaultId common_name{"CommonNameAccepted"};  // set by platform/tls
 inline constexpr FaultId console_certificate{"ConsoleCertificateNotRenewed"};
 inline constexpr FaultId local_certificates{"LocalCertificatesFail"};
 inline constexpr FaultId etcd_upkeep{"EtcdUpkeepFails"};

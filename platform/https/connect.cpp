@@ -8,13 +8,17 @@
 namespace tripod::https {
 namespace {
 
+tls::CaBundle private_bundle(std::string pem) {
+  return {.origin = "the CA bundle", .pem = std::move(pem), .allows_common_name = true};
+}
+
 Result<std::vector<tls::CaBundle>> read_ca_bundles(os::Storage& storage, const Outgoing& outgoing) {
   std::vector<tls::CaBundle> bundles;
   for (const std::string& file : outgoing.ca_files) {
     std::string pem = TRY(os::read_text_file(storage, file, ca_file_bytes_max));
-    bundles.push_back({file, std::move(pem)});
+    bundles.push_back({file, std::move(pem), /*allows_common_name=*/file != public_ca_file});
   }
-  if (!outgoing.ca_pem.empty()) bundles.push_back({"the CA bundle", outgoing.ca_pem});
+  if (!outgoing.ca_pem.empty()) bundles.push_back(private_bundle(outgoing.ca_pem));
   if (outgoing.system_ca_file.empty()) return bundles;
   auto system = os::read_text_file(storage, outgoing.system_ca_file, ca_file_bytes_max);
   if (system) bundles.push_back({outgoing.system_ca_file, std::move(*system)});
@@ -64,8 +68,20 @@ Outgoing outgoing_from_environment(const os::Board& board, Outgoing outgoing) {
   return outgoing;
 }
 
+Outgoing with_cluster_cas(os::Storage& storage, Outgoing outgoing) {
+  for (const std::string& file : std::exchange(outgoing.cluster_ca_files, {}))
+    outgoing.cluster_ca_pem +=
+        os::read_text_file(storage, file, ca_file_bytes_max).value_or("") + "\n";
+  return outgoing;
+}
+
 Result<ClientContext> open_context(os::World world, const Outgoing& outgoing, tls::Options own) {
-  if (own.authority_pem.empty()) own.ca_bundles = TRY(read_ca_bundles(world.storage, outgoing));
+  if (own.authority_pem.empty()) {
+    own.ca_bundles = TRY(read_ca_bundles(world.storage, outgoing));
+  } else {
+    own.ca_bundles = {private_bundle(std::exchange(own.authority_pem, {}))};
+  }
+  own.cluster_ca_pem = with_cluster_cas(world.storage, outgoing).cluster_ca_pem;
   if (own.alpn.empty()) own.alpn = {"http/1.1"};
   own.extends_backdating = false;
   return tls::Context::open(tls::Context::Side::client, std::move(own), world.entropy);

@@ -20,9 +20,13 @@ using ClientContext = std::shared_ptr<const tls::Context>;
 /// NO_PROXY in upper or else lower case. A proxy replaces that of `outgoing`; the others add to it.
 Outgoing outgoing_from_environment(const os::Board& board, Outgoing outgoing = {});
 
+/// Moves the content of `cluster_ca_files` into `cluster_ca_pem`. It blocks if there are any.
+Outgoing with_cluster_cas(os::Storage& storage, Outgoing outgoing);
+
 /// A CA in `own` replaces those of `outgoing`. Without one, this blocks: it reads about 150
 /// certificates. The system's file may be absent if there are other CAs. Without `own.alpn` the
-/// context offers HTTP/1.1.
+/// context offers HTTP/1.1. All CAs but the system's and the cluster's allow a server's name in its
+/// common name.
 Result<ClientContext> open_context(os::World world, const Outgoing& outgoing,
                                    tls::Options own = {});
 

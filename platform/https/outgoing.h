@@ -8,13 +8,18 @@
 
 namespace tripod::https {
 
+inline constexpr const char* public_ca_file = "/etc/ssl/certs/ca-certificates.crt";
+
 struct Outgoing {
-  std::string system_ca_file = "/etc/ssl/certs/ca-certificates.crt";  // the public CAs
-  std::vector<std::string> ca_files = {};                             // trusted beside those
+  std::string system_ca_file = public_ca_file;
+  std::vector<std::string> ca_files = {};       // trusted beside those
   std::string ca_pem = {};                      // the same, for a file of another machine
   std::string proxy = {};                       // as parse_proxy() takes it; empty: none
   std::optional<std::string> plain_proxy = {};  // replaces it for http URLs
   std::vector<std::string> no_proxy = {};       // as bypasses_proxy() takes it
+  /// The cluster's own CAs, which this does not make trusted: see tls::Options::cluster_ca_pem.
+  std::vector<std::string> cluster_ca_files = {};  // they need not exist
+  std::string cluster_ca_pem = {};
 
   /// Trusts the CAs of that file, too. An empty path changes nothing.
   void trust_also(const std::string& file) {

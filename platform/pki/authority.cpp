@@ -358,6 +358,26 @@ Result<BundleFacts> describe_bundle(const std::string& pem, std::string_view ori
   return facts;
 }
 
+std::vector<std::string> servers_by_common_name(const std::string& pem,
+                                                const std::vector<std::string>& hosts) {
+  x509::TrustStore store;
+  store.add(pem, "");
+  std::vector<std::string> servers;
+  for (const auto& anchor : store.anchors()) {
+    const std::size_t before = servers.size();
+    std::ranges::copy_if(hosts, std::back_inserter(servers), [&](const std::string& host) {
+      return x509::fallback_name_for(*anchor, host).has_value();
+    });
+    // `openssl req -x509` marks a server's certificate as a CA, and version 1 has no such mark.
+    const bool may_be_authority =
+        anchor->parsed.version < 3 || mbedtls_x509_crt_get_ca_istrue(&anchor->parsed) == 1;
+    if (may_be_authority || servers.size() > before) continue;
+    for (const std::string& name : x509::fallback_names(*anchor))
+      servers.push_back(x509::displayed(name));
+  }
+  return servers;
+}
+
 Result<RequestFacts> describe_request(const std::string& request_pem) {
   Request request;
   const int code =

@@ -112,5 +112,9 @@ struct BundleFacts {
 };
 /// Reads a file of CAs as TLS does. Fails if none is usable. `origin` names it in messages.
 Result<BundleFacts> describe_bundle(const std::string& pem, std::string_view origin);
+/// The servers whose own certificate is in this file of CAs, and names them only in its common
+/// name. A certificate that may be a CA counts only if it names one of `hosts`.
+std::vector<std::string> servers_by_common_name(const std::string& pem,
+                                                const std::vector<std::string>& hosts);
 
 }  // namespace tripod::pki

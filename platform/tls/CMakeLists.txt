@@ -1,5 +1,5 @@
 tripod_library(tls
-  SOURCES aead.cpp context.cpp curves.cpp key_sizes.cpp peer.cpp session.cpp stream.cpp
+  SOURCES aead.cpp common_name.cpp context.cpp curves.cpp key_sizes.cpp peer.cpp session.cpp stream.cpp
           verified_chains.cpp
   DEPS tripod_async tripod_base tripod_os tripod_pki tripod_quota dep_mbedtls dep_nettle)
 # Calls of these functions of mbedTLS go to key_sizes.cpp, aead.cpp and curves.cpp.

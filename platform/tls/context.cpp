@@ -93,7 +93,10 @@ Result<> load_identity(Context::State& state, const Options& options, os::Entrop
 
 Result<> load_trust(Context::State& state, Context::Side side, const Options& options) {
   if (!options.authority_pem.empty()) state.authority.add(options.authority_pem, "the CA bundle");
-  for (const CaBundle& bundle : options.ca_bundles) state.authority.add(bundle.pem, bundle.origin);
+  for (const CaBundle& bundle : options.ca_bundles)
+    state.authority.add(bundle.pem, bundle.origin, bundle.allows_common_name);
+  if (!options.cluster_ca_pem.empty())
+    state.authority.forbid_common_name_below(options.cluster_ca_pem);
   TRY(state.authority.check_usable());
   if (side == Context::Side::client) return {};
   if (!options.further_authority_pem.empty())

@@ -20,6 +20,9 @@ enum class PeerCertificates : std::uint8_t {
 struct CaBundle {
   std::string origin;  // for messages: the file's path
   std::string pem;
+  /// Clients: a server without alternative names may have its name in its common name. Each such
+  /// server is reported (common_name.h).
+  bool allows_common_name = false;
 };
 
 struct Options {
@@ -34,6 +37,8 @@ struct Options {
   std::string further_prefix = {};
   std::vector<CaBundle> ca_bundles = {};  // trusted like `authority_pem`
   bool extends_backdating = true;         // see x509::Purpose; only boards have such certificates
+  /// CAs whose applicants choose their own common name, so that it never counts below them.
+  std::string cluster_ca_pem = {};
 };
 
 class Context {

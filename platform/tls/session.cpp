@@ -6,6 +6,7 @@
 #include <format>
 
 #include "platform/base/check.h"
+#include "platform/tls/common_name.h"
 #include "platform/tls/context_state.h"
 #include "platform/tls/stream.h"
 
@@ -326,6 +327,8 @@ Result<> Session::take_peer() {
                   (context_->side() == Context::Side::client && wanted != PeerCertificates::none);
   if (required && !verdict_.is_trusted()) return std::unexpected(refuse_peer());
   established_ = true;
+  if (required && is_client())
+    report_common_name(world_.log, server_name_, verdict_.is_by_common_name);
   if (const char* alpn = mbedtls_ssl_get_alpn_protocol(&ssl_)) info_.alpn = alpn;
   if (certificate == nullptr || wanted == PeerCertificates::none) return {};
   // Of one that is over, whoever looks at it sees its end, and can say so.

@@ -38,15 +38,20 @@ json::Value own_service(const kube::GroupVersion& served, std::string_view name,
 }
 
 /// Sessions with the servers of that claim.
-Result<http::TlsConnect> sessions(os::World world, const Claim& claim, Papers papers) {
+Result<http::TlsConnect> sessions(os::World world, const Claim& claim, Papers papers,
+                                  std::string cluster_ca_pem) {
   using enum tls::PeerCertificates;
+  std::vector<tls::CaBundle> bundles;
+  if (!claim.authority_pem.empty())
+    bundles.push_back({"the CA bundle", claim.authority_pem, /*allows_common_name=*/true});
   auto context = TRY(tls::Context::open(tls::Context::Side::client,
                                         {.certificate_pem = std::move(papers.certificate_pem),
                                          .key_pem = std::move(papers.key_pem),
-                                         .authority_pem = claim.authority_pem,
                                          .peers = claim.anybody ? none : required,
                                          .alpn = {"http/1.1"},
-                                         .extends_backdating = false},
+                                         .ca_bundles = std::move(bundles),
+                                         .extends_backdating = false,
+                                         .cluster_ca_pem = std::move(cluster_ca_pem)},
                                         world.entropy));
   return [world, context, name = claim.server_name()](std::unique_ptr<os::Stream> lower) {
     return tls::connect(world, context, std::move(lower), name);
@@ -249,7 +254,8 @@ Task<Result<>> Aggregator::ask(Known* known, os::Address place) {
   options.host = place.ip;
   options.port = place.port;
   options.tls =
-      CO_TRY(sessions(world, *known->claim, options_.papers ? options_.papers() : Papers()));
+      CO_TRY(sessions(world, *known->claim, options_.papers ? options_.papers() : Papers(),
+                      options_.cluster_ca_pem));
   known->secure = options.tls;
   http::NetworkTransport server(world.executor, world.clock, world.network, std::move(options));
   auto asked = co_await read_offers(

@@ -27,6 +27,7 @@ class Aggregator final : private CacheObserver {
     std::function<bool()> ready;  // all that this server serves is known
     std::function<void(Neighbours)> publish;
     metrics::Registry* metrics = nullptr;
+    std::string cluster_ca_pem = {};  // as in tls::Options
   };
 
   /// `cache` holds the APIServices and has not begun. `backend` outlives this.

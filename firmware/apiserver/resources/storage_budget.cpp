@@ -56,6 +56,14 @@ bool StorageBudget::is_stale(const Backend& backend) const {
          backend.world.clock.now() - measured_at_ >= full_interval;
 }
 
+Task<bool> StorageBudget::is_short(const Backend* backend) {
+  const std::size_t limit = backend->objects_bytes_max;
+  const auto is_above = [&] { return used_bytes(backend->caches) > limit - limit / 8; };
+  const auto is_recent = [&] { return backend->world.clock.now() - measured_at_ < full_interval; };
+  if (is_stale(*backend) || (is_above() && !is_recent() && !measuring_)) co_await measure(backend);
+  co_return is_above() && is_recent();
+}
+
 Task<void> StorageBudget::measure(const Backend* backend) {
   measuring_ = true;
   const CatalogRef catalog = backend->catalog;

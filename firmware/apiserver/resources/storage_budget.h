@@ -25,6 +25,8 @@ class StorageBudget {
   bool is_stale(const Backend& backend) const;
   /// Keeps the last figures if etcd fails.
   Task<void> measure(const Backend* backend);
+  /// Whether less than an eighth of the limit is free. It says so only by recent figures.
+  Task<bool> is_short(const Backend* backend);
 
  private:
   struct Kind {

@@ -1,5 +1,6 @@
 #include "firmware/controllers/garbage/pod_gc.h"
 
+#include "firmware/kube/finished_pods.h"
 #include "platform/async/sync.h"
 #include "platform/json/items.h"
 
@@ -8,6 +9,8 @@ namespace {
 
 constexpr std::chrono::seconds period{20};
 constexpr std::chrono::seconds quarantine{40};  // a node may be about to register again
+constexpr std::chrono::milliseconds removal_poll_interval{5};
+constexpr int removal_polls_max = 40;
 
 Write force_remove(const json::Value& pod) {
   Write write = remove(kube::resources::pods, pod);
@@ -89,11 +92,12 @@ void index_leftovers(const json::Value& pod, std::vector<std::string>& out) {
 
 }  // namespace
 
-PodGcController::PodGcController(Hub& hub, int terminated_max)
+PodGcController::PodGcController(Hub& hub, PodGcConfig config)
     : Controller(hub, "pod_gc", "pod-garbage-collector"),
-      terminated_max_(terminated_max),
+      config_(config),
       pods_(hub.informer(kube::resources::pods).store()),
-      nodes_(hub.informer(kube::resources::nodes).store()) {
+      nodes_(hub.informer(kube::resources::nodes).store()),
+      namespaces_(hub.informer(kube::resources::namespaces).store()) {
   pods_.add_index(std::string(leftovers), index_leftovers);
 }
 
@@ -101,8 +105,19 @@ Task<void> PodGcController::tick() {
   async::ScopeCore& scope = co_await async::current_scope();
   while (!scope.cancelled()) {
     co_await collect();
+    if (!is_threshold_strict()) co_await free_memory();
     if (!co_await async::sleep_for(hub().clock(), period)) co_return;
   }
+}
+
+bool PodGcController::is_threshold_strict() const {
+  const kube::ObjectPtr marked = namespaces_.get(kube::finished_pods_namespace);
+  return config_.is_threshold_set ||
+         (marked && kube::annotation(*marked, kube::finished_pods_annotation) == "true");
+}
+
+std::size_t PodGcController::finished_count() const {
+  return pods_.count_index(leftovers)[std::string(finished)];
 }
 
 /// Only these are looked at: there may be many pods.
@@ -115,10 +130,8 @@ std::vector<kube::ObjectPtr> PodGcController::candidates(const PodGcView& view) 
     std::ranges::copy_if(pods_.by_index("node", node), std::back_inserter(pods),
                          [](const kube::ObjectPtr& pod) { return kube::is_deleting(*pod); });
   }
-  if (terminated_max_ <= 0) return pods;
-  const auto counts = pods_.count_index(leftovers);
-  const auto count = counts.find(std::string(finished));
-  if (count == counts.end() || std::cmp_less_equal(count->second, terminated_max_)) return pods;
+  if (view.terminated_max <= 0 || std::cmp_less_equal(finished_count(), view.terminated_max))
+    return pods;
   std::ranges::copy_if(
       pods_.by_index(leftovers, finished), std::back_inserter(pods),
       [&](const kube::ObjectPtr& pod) {
@@ -129,7 +142,8 @@ std::vector<kube::ObjectPtr> PodGcController::candidates(const PodGcView& view) 
 
 Task<void> PodGcController::collect() {
   const MonotonicTime now = hub().clock().now();
-  PodGcView view{.pods = {}, .nodes = {}, .missing_since = {}, .terminated_max = terminated_max_};
+  PodGcView view{.pods = {}, .nodes = {}, .missing_since = {}};
+  if (is_threshold_strict()) view.terminated_max = config_.threshold;
   for (const kube::ObjectPtr& node : nodes_.list()) {
     view.nodes.emplace(kube::name_of(*node));
     if (is_out_of_service(*node)) view.out_of_service.emplace(kube::name_of(*node));
@@ -153,6 +167,42 @@ Task<void> PodGcController::collect() {
     one.writes.push_back(std::move(write));
     auto done = co_await hub().execute(std::move(one), component());
     if (!done && done.error().no_answer()) co_return;
+  }
+}
+
+Task<bool> PodGcController::is_api_memory_short() const {
+  if (config_.is_api_memory_short == nullptr) co_return false;
+  co_return co_await (*config_.is_api_memory_short)();
+}
+
+/// It asks again before each pod, and opens one pod at a time.
+Task<void> PodGcController::free_memory() {
+  const auto kept = static_cast<std::size_t>(config_.threshold);
+  if (finished_count() <= kept) co_return;
+  if (!hub().pod_memory().is_short() && !co_await is_api_memory_short()) co_return;
+  std::vector<std::pair<WallTime, std::string>> surplus;
+  for (std::string& key : pods_.keys_by_index(leftovers, finished)) {
+    const WallTime created = kube::created_at(*pods_.get(key)).value_or(WallTime{});
+    surplus.emplace_back(created, std::move(key));
+  }
+  std::ranges::sort(surplus);
+  surplus.resize(surplus.size() - std::min(kept, surplus.size()));
+  for (const auto& [created, key] : surplus) {
+    const bool is_api_short = co_await is_api_memory_short();
+    const kube::ObjectPtr pod = pods_.get(key);
+    // Another pod may have got its name meanwhile.
+    if (!pod || !kube::is_pod_finished(*pod) ||
+        kube::created_at(*pod).value_or(WallTime{}) != created)
+      continue;
+    if (!is_api_short && !hub().pod_memory().is_short_for(*pod)) continue;
+    Decision one;
+    one.writes.push_back(force_remove(*pod));
+    const auto done = co_await hub().execute(std::move(one), component());
+    if (!done && done.error().no_answer()) co_return;
+    // Its memory counts until the caches have dropped it. A finalizer may keep it for ever.
+    for (int poll = 0; poll < removal_polls_max && pods_.contains(key); ++poll) {
+      if (!co_await async::sleep_for(hub().clock(), removal_poll_interval)) co_return;
+    }
   }
 }
 

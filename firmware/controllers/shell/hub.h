@@ -50,6 +50,11 @@ class Hub {
   }
   /// From now on execute() refuses to create pods beyond this (pod_memory.h). Call it once.
   void limit_pod_memory(std::uint64_t bytes_max);
+  /// After limit_pod_memory().
+  const PodMemory& pod_memory() const {
+    CHECK(pod_memory_.has_value());
+    return *pod_memory_;
+  }
   /// Starts the informers that are not running yet, in `scope`.
   void start(Scope& scope);
   Task<Result<>> wait_for_sync();

@@ -94,4 +94,19 @@ kube::ApiResult<> PodMemory::admit(const json::Value& pod) {
   return {};
 }
 
+bool PodMemory::is_short_for(const Owner& owner) const {
+  const std::uint64_t ample = bytes_max_ - bytes_max_ / 8;
+  return owner.pods * owner.pod_bytes > ample || bytes_ / 3 > ample / 2 ||
+         (owner.pod_bytes >= large_pod_bytes && large_bytes_ > ample);
+}
+
+bool PodMemory::is_short_for(const json::Value& pod) const {
+  const auto owner = owners_.find(kube::controller_uid(pod));
+  return owner != owners_.end() && is_short_for(owner->second);
+}
+
+bool PodMemory::is_short() const {
+  return std::ranges::any_of(owners_, [&](const auto& each) { return is_short_for(each.second); });
+}
+
 }  // namespace tripod::controllers

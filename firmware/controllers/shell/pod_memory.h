@@ -31,6 +31,10 @@ class PodMemory {
 
   /// Fails with 507 if there is no room for `pod`. An owner's first pod is never refused.
   kube::ApiResult<> admit(const json::Value& pod);
+  /// Whether less than an eighth is left of any limit.
+  bool is_short() const;
+  /// The same for the limits towards which `pod` counts.
+  bool is_short_for(const json::Value& pod) const;
 
  private:
   struct Owner {
@@ -39,6 +43,7 @@ class PodMemory {
   };
   using Owners = std::map<std::string, Owner, std::less<>>;  // by uid
 
+  bool is_short_for(const Owner& owner) const;
   void on_pod(const kube::Change& change);
   void update(Owners::iterator owner, std::uint64_t pods, std::uint64_t pod_bytes);
 

@@ -25,6 +25,12 @@ constexpr FaultRule fault_rules[] = {
     {faults::ca_file, "remove or replace that certificate, and set the file again", nullptr},
     {faults::certificate_reload, "put the right files back, or",
      [](const std::string&) { return remedy::renew_certificates(); }},
+    {faults::common_name,
+     "issue that server's certificate again with `-addext subjectAltName=DNS:HOST`, and replace "
+     "the old one if it is in a CA file",
+     nullptr,
+     "give that server a certificate with a subject alternative name, and replace the old one if "
+     "you have uploaded it"},
     {faults::console_certificate,
      "check the disk of the board that has refused it; the boards try again by themselves",
      nullptr},
@@ -102,8 +108,13 @@ void check_faults(const BoardFacts& board, Problems& found) {
   for (const protocol::FaultReport& fault : board.status.faults)
     found.push_back(problem_of(board.name, fault));
   if (!board.status.server) return;
-  for (const protocol::FaultReport& fault : board.status.server->faults)
-    found.push_back(problem_of(board.name, fault));
+  for (const protocol::FaultReport& fault : board.status.server->faults) {
+    const auto is_same = [&](const protocol::FaultReport& of_supervisor) {
+      return of_supervisor.id == fault.id && of_supervisor.item == fault.item;
+    };
+    if (std::ranges::none_of(board.status.faults, is_same))
+      found.push_back(problem_of(board.name, fault));
+  }
 }
 
 }  // namespace tripod::health

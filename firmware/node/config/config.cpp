@@ -8,6 +8,7 @@
 #include "firmware/node/config/problems.h"
 #include "platform/base/text.h"
 #include "platform/ini/form.h"
+#include "platform/pki/local_authority.h"
 
 namespace tripod::node {
 namespace {
@@ -31,7 +32,19 @@ void add_cluster_hosts(const Config& config, std::vector<std::string>& hosts) {
     hosts.push_back(ip.substr(0, ip.find('/')));
 }
 
+std::vector<std::string> cluster_ca_files(const Config& config) {
+  std::vector<std::string> files = {config.identity_files().authority,
+                                    config.apiserver.files.proxy_authority,
+                                    config.apiserver.etcd_files.authority,
+                                    config.etcd.files.authority,
+                                    config.etcd.peer_files.authority,
+                                    config.data_dir + "/pki/" + pki::local_certificate_file};
+  std::erase(files, "");
+  return files;
+}
+
 void share_outgoing(Config& config) {
+  config.outgoing.cluster_ca_files = cluster_ca_files(config);
   if (!config.outgoing.proxy.empty()) add_cluster_hosts(config, config.outgoing.no_proxy);
   config.outgoing.trust_also(config.outgoing_ca_file);
   config.apiserver.options.outgoing = config.outgoing;

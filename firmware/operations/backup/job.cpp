@@ -15,6 +15,7 @@
 #include "platform/base/human_size.h"
 #include "platform/base/text.h"
 #include "platform/os/text_file.h"
+#include "platform/tls/common_name.h"
 
 namespace tripod::operations {
 namespace {
@@ -161,6 +162,12 @@ Task<Result<protocol::BackupRecord>> store_backup(const BackupJob* job, BackupSt
   if (pruned) pruned = co_await prune(store, backup, summary, settings.retention);
   std::vector<std::string> warnings = {*warning, co_await warning_of_repository(store)};
   if (!pruned) warnings.push_back("old ones were not removed: " + pruned.error().message);
+  // The faults of this process are in no status.
+  for (const auto& [fault, why] : context->world.log.faults()) {
+    if (fault.first == tls::common_name_fault.name)
+      warnings.push_back(
+          std::format("{} is accepted only by its common name: {}", fault.second, why));
+  }
   std::erase(warnings, "");
   made.warning = printable(join(warnings, "; "));
   co_return made;

@@ -3,6 +3,7 @@
 #include <mbedtls/oid.h>
 
 #include <algorithm>
+#include <array>
 #include <format>
 #include <map>
 
@@ -55,8 +56,10 @@ std::unexpected<Error> refusal(std::string reason) {
   return fail(ErrorCode::denied, std::move(reason));
 }
 
-/// The limits that a CA sets for the certificates below it.
-Result<> check_issuer(const Certificate& issuer, Path below) {
+/// The limits that a CA sets for the certificates below it. `common_name`: of the server, if it
+/// stands in for an alternative name.
+Result<> check_issuer(const Certificate& issuer, Path below,
+                      const std::optional<GeneralName>& common_name) {
   const std::string name = displayed_name(subject_of(view_of(issuer.parsed.raw)));
   if (issuer.intermediates_max && below.size() - 1 > *issuer.intermediates_max)
     return refusal(std::format("has more intermediate CAs than {} allows", name));
@@ -67,20 +70,24 @@ Result<> check_issuer(const Certificate& issuer, Path below) {
                     "supported are DNS, IP, email and URI",
                     name));
   }
+  const auto violation = [&](const GeneralName& each) {
+    return refusal(std::format("has the name {}, which the name constraints of {} do not permit",
+                               displayed(each), name));
+  };
+  if (common_name && !issuer.constraints->permits(*common_name)) return violation(*common_name);
   for (const Certificate* certificate : below) {
     if (certificate->names.size() * issuer.constraints->size() > name_comparisons_max)
       return refusal(std::format("has too many names for the name constraints of {}", name));
     for (const GeneralName& each : certificate->names) {
-      if (issuer.constraints->permits(each)) continue;
-      return refusal(std::format("has the name {}, which the name constraints of {} do not permit",
-                                 displayed(each), name));
+      if (!issuer.constraints->permits(each)) return violation(each);
     }
   }
   return {};
 }
 
 /// `flags`: link_flags() of all its links.
-Result<> check_path(Path path, std::uint32_t flags, const Purpose& purpose) {
+Result<> check_path(Path path, std::uint32_t flags, const Purpose& purpose,
+                    const std::optional<GeneralName>& common_name) {
   if ((flags & key_flags) != 0) {
     return refusal(
         "has an unsupported key in its chain; expected RSA of 2048 to 4096 bits, "
@@ -97,10 +104,10 @@ Result<> check_path(Path path, std::uint32_t flags, const Purpose& purpose) {
       return refusal("is not meant for this side of a connection (key usage)");
     if (path[i]->needs_policy_validation && i + 1 < path.size())
       return refusal("has policy constraints in its chain, which are not supported");
-    if (i > 0) TRY(check_issuer(*path[i], path.first(i)));
+    if (i > 0) TRY(check_issuer(*path[i], path.first(i), common_name));
   }
   const auto& names = path.front()->names;
-  if (!purpose.server_name || matches_host(names, *purpose.server_name)) return {};
+  if (!purpose.server_name || common_name || matches_host(names, *purpose.server_name)) return {};
   return refusal("does not name " + *purpose.server_name +
                  (names.empty() ? "; it needs a subject alternative name" : ""));
 }
@@ -119,9 +126,13 @@ Validity validity_of(Path path, const Purpose& purpose) {
   return all;
 }
 
-Verdict verdict_on(Path path, std::uint32_t flags, const Purpose& purpose) {
+Verdict verdict_on(const TrustStore& store, Path path, std::uint32_t flags,
+                   const Purpose& purpose) {
   using enum Verdict::Kind;
-  if (const auto checked = check_path(path, flags, purpose); !checked)
+  std::optional<GeneralName> common_name;
+  if (purpose.server_name && store.allows_common_name(path))
+    common_name = fallback_name_for(*path.front(), *purpose.server_name);
+  if (const auto checked = check_path(path, flags, purpose, common_name); !checked)
     return {refused, checked.error().message};
   const Validity validity = validity_of(path, purpose);
   if (purpose.checks_only_issuance) return {trusted, {}, validity};
@@ -130,23 +141,23 @@ Verdict verdict_on(Path path, std::uint32_t flags, const Purpose& purpose) {
                                  to_rfc3339(pki::to_wall_time(validity.from)))};
   }
   if (validity.has_ended()) return {expired, "expired on " + to_rfc3339(validity.end()), validity};
-  return {trusted, {}, validity};
+  return {trusted, {}, validity, common_name.has_value()};
 }
 
 /// A depth-first search from the peer's certificate to an anchor, by names. It ends at the first
 /// good path.
 class PathSearch {
  public:
-  PathSearch(const TrustStore::Certificates& anchors, const TrustStore::Certificates& sent,
-             const Purpose& purpose)
-      : anchors_(anchors), sent_(sent), purpose_(purpose), path_{sent.front().get()} {}
+  PathSearch(const TrustStore& store, const TrustStore::Certificates& sent, const Purpose& purpose)
+      : store_(store), sent_(sent), purpose_(purpose), path_{sent.front().get()} {}
 
   /// The verdict on the best path.
   Verdict run() {
     const Certificate& leaf = *path_.front();
-    for (const auto& anchor : anchors_) {
+    for (const auto& anchor : store_.anchors()) {
       if (view_of(anchor->parsed.raw) == view_of(leaf.parsed.raw))
-        return verdict_on(path_, link_flags(leaf, leaf) & key_flags, purpose_);
+        return verdict_on(store_, std::array<const Certificate*, 1>{anchor.get()},
+                          link_flags(leaf, leaf) & key_flags, purpose_);
     }
     extend();
     CHECK(path_.size() == 1);
@@ -155,11 +166,11 @@ class PathSearch {
 
  private:
   void extend() {
-    for (const auto& anchor : anchors_) {
+    for (const auto& anchor : store_.anchors()) {
       if (!is_candidate(*anchor)) continue;
       push(*anchor);
       if (const auto flags = check_signatures()) {
-        Verdict verdict = verdict_on(path_, *flags, purpose_);
+        Verdict verdict = verdict_on(store_, path_, *flags, purpose_);
         if (verdict.kind > best_.kind) best_ = std::move(verdict);
       }
       path_.pop_back();
@@ -207,7 +218,7 @@ class PathSearch {
     return flags;
   }
 
-  const TrustStore::Certificates& anchors_;
+  const TrustStore& store_;
   const TrustStore::Certificates& sent_;
   const Purpose& purpose_;
   std::vector<const Certificate*> path_;
@@ -222,10 +233,30 @@ WallTime Validity::end() const {
   return pki::to_wall_time(to);
 }
 
-void TrustStore::add(const std::string& pem, std::string_view origin) {
+std::vector<std::string> fallback_names(const Certificate& certificate) {
+  const auto is_host = [](const GeneralName& name) {
+    return name.kind == GeneralName::Kind::dns || name.kind == GeneralName::Kind::ip;
+  };
+  if (std::ranges::any_of(certificate.names, is_host)) return {};
+  return pki::subject_values(certificate.parsed.subject, MBEDTLS_OID_AT_CN).values;
+}
+
+std::optional<GeneralName> fallback_name_for(const Certificate& certificate,
+                                             std::string_view host) {
+  for (const std::string& text : fallback_names(certificate)) {
+    const auto address = parse_ip(text);
+    GeneralName name{address ? GeneralName::Kind::ip : GeneralName::Kind::dns,
+                     address.value_or(text)};
+    if (matches_host({&name, 1}, host)) return name;
+  }
+  return std::nullopt;
+}
+
+void TrustStore::add(const std::string& pem, std::string_view origin, bool allows_common_name) {
   const std::vector<Bytes> all = decode_certificates(pem);
   for (std::size_t i = 0; i < all.size(); ++i) {
     if (auto certificate = Certificate::parse(all[i])) {
+      if (allows_common_name) anchors_with_common_name_.insert(certificate->get());
       anchors_.push_back(std::move(*certificate));
     } else {
       skipped_.push_back(
@@ -233,6 +264,21 @@ void TrustStore::add(const std::string& pem, std::string_view origin) {
            std::format("{} of {} {}", label_of(i, all[i]), origin, certificate.error().message)});
     }
   }
+}
+
+void TrustStore::forbid_common_name_below(const std::string& pem) {
+  for (const Bytes& encoded : decode_certificates(pem)) {
+    if (const auto authority = Certificate::parse(encoded))
+      keys_without_common_name_.emplace(view_of((*authority)->parsed.pk_raw));
+  }
+}
+
+bool TrustStore::allows_common_name(Path path) const {
+  const auto is_forbidden = [&](const Certificate* each) {
+    return keys_without_common_name_.contains(view_of(each->parsed.pk_raw));
+  };
+  return anchors_with_common_name_.contains(path.back()) &&
+         std::ranges::none_of(path, is_forbidden);
 }
 
 Result<> TrustStore::check_usable() const {
@@ -252,7 +298,7 @@ Verdict TrustStore::verify(std::span<const BytesView> chain, const Purpose& purp
     }
     sent.push_back(std::move(*certificate));
   }
-  Verdict verdict = PathSearch(anchors_, sent, purpose).run();
+  Verdict verdict = PathSearch(*this, sent, purpose).run();
   if (verdict.kind == Verdict::Kind::unknown_authority)
     verdict.reason = unknown_authority_reason(chain);
   return verdict;

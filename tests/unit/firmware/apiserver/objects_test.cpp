@@ -458,6 +458,27 @@ TEST_F(SmallBoardTest, events_count_as_other_objects_do) {
   EXPECT_LE(made, 14);
 }
 
+TEST_F(SmallBoardTest, says_that_memory_is_short_before_it_refuses) {
+  const auto is_short = [this] {
+    bool answer = false;
+    run([](apiserver::Server* server, bool* out) -> Task<void> {
+      *out = co_await server->is_memory_short();
+    }(&server_, &answer));
+    return answer;
+  };
+  int made = 0;
+  for (; !is_short(); ++made) {
+    ASSERT_EQ(as_anna("POST", config_maps,
+                      std::format(R"({{"metadata":{{"name":"m{}"}}{}}})", made, data(100'000))),
+              201);
+  }
+  EXPECT_GE(made, 14);
+  EXPECT_EQ(as_anna("POST", config_maps, config_map("small")), 201);
+  ASSERT_EQ(remove(std::format("{}/m0", config_maps)).code, 200);
+  settle();
+  EXPECT_FALSE(is_short());
+}
+
 TEST_F(SmallBoardTest, labels_count_by_the_memory_that_they_take) {
   std::string labels = R"(,"labels":{"a":"")";
   for (int i = 0; i < 1000; ++i) labels += std::format(R"(,"l{}":"{:063}")", i, i);

@@ -3,7 +3,8 @@ tripod_test(controllers_test LABEL unit
           autoscaling/autoscaler_test.cpp bounded_work_test.cpp credentials/bootstrap_tokens_test.cpp
           credentials/certificates_test.cpp credentials/legacy_tokens_test.cpp devices/resource_claims_test.cpp
           endpoints/endpoints_test.cpp
-          garbage/garbage_test.cpp hostile_test.cpp limits/disruption_budget_test.cpp limits/resource_quota_test.cpp
+          garbage/garbage_test.cpp garbage/pod_gc_test.cpp hostile_test.cpp
+          limits/disruption_budget_test.cpp limits/resource_quota_test.cpp
           migration/migrator_test.cpp nodes/failover_test.cpp
           ingress/traefik_test.cpp nodes/fenced_nodes_test.cpp
           nodes/node_test.cpp nodes/pod_ranges_test.cpp storage/attachments_test.cpp storage/local_volumes_test.cpp
