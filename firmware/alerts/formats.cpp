@@ -146,6 +146,11 @@ Result<> check_webhook(const Options& options) {
   return {};
 }
 
+bool has_labels(const Options& options) {
+  const Format* format = std::ranges::find(formats, lower(options.format), &Format::name);
+  return format != std::end(formats) && format->write == for_alertmanager;
+}
+
 std::string_view example_webhook(const Options& options) {
   const Format* format = std::ranges::find(formats, lower(options.format), &Format::name);
   CHECK(format != std::end(formats), options.format);

@@ -20,6 +20,8 @@ struct WebRequest {
 Result<WebRequest> request_for(std::string_view url);
 /// Fails if the webhook cannot be one of its format.
 Result<> check_webhook(const Options& options);
+/// Whether programs read that format, and not people.
+bool has_labels(const Options& options);
 /// A URL of that format.
 std::string_view example_webhook(const Options& options);
 Result<WebRequest> webhook_request(const Options& options, Alerts alerts);

@@ -29,8 +29,8 @@ std::string summary_of(const AlertRecord& alert) {
   const health::Check* check = health::find_check(alert.alert);
   const std::string_view text = check == nullptr ? "can send alerts" : check->summary;
   if (!alert.claim.empty()) return std::format("The volume {} {}", alert.claim, text);
-  if (!alert.board.empty()) return std::format("{} {}", alert.board, text);
-  return std::format("{}{}", std::islower(text[0]) != 0 ? "A board " : "", text);
+  if (std::islower(text[0]) == 0) return std::string(text);
+  return std::format("{} {}", alert.board.empty() ? "A board" : alert.board, text);
 }
 
 std::string description_of(const AlertRecord& alert, std::string_view separator) {

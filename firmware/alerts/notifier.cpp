@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/alerts/aliases.h"
 #include "firmware/alerts/delivery.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
+#include "platform/tls/common_name.h"
 
 namespace tripod::alerts {
 namespace {
@@ -43,6 +45,10 @@ Notifier::Notifier(os::World world, std::string file)
 void Notifier::configure(const Options& options) {
   if (options == options_) return;
   if (options.webhook != options_.webhook || options.format != options_.format) clear_failure();
+  for (const auto url : {&Options::webhook, &Options::heartbeat_url}) {
+    if (const auto old = request_for(options_.*url); old && options.*url != options_.*url)
+      tls::report_common_name(world_.log, old->url.host, false);
+  }
   options_ = options;
   next_attempt_ = next_heartbeat_ = {};
 }
@@ -78,14 +84,17 @@ Task<void> Notifier::merge(Records sent) {
 
 Task<void> Notifier::notify(const health::ClusterFacts* facts, const health::Problems* problems,
                             Duties duties) {
-  const Records due = tracker_.update(*facts, *problems, round());
+  health::Problems tracked = *problems;
+  if (has_labels(options_))
+    std::ranges::move(aliases_of(*facts, *problems, tracker_.records()),
+                      std::back_inserter(tracked));
+  const Records due = tracker_.update(*facts, tracked, round());
   for (const bool fires : {true, false}) {
     Records alike = due;
     std::erase_if(alike, [&](const AlertRecord& each) {
       return each.is_firing() != fires || !is_duty(duties, each);
     });
-    if (!alike.empty() && !options_.webhook.empty() && world_.clock.now() >= next_attempt_)
-      std::ignore = co_await send(std::move(alike));
+    if (!options_.webhook.empty()) co_await send_due(std::move(alike));
   }
   if (!duties.heartbeat || options_.heartbeat_url.empty()) {
     heartbeat_failure_.clear();
@@ -101,6 +110,23 @@ Task<void> Notifier::send_now(health::Problem problem) {
 
 Task<Result<>> Notifier::send_test(std::string board) {
   return send({make_test_alert(std::move(board), world_.clock.wall_now())});
+}
+
+Task<void> Notifier::send_due(Records alerts) {
+  std::vector<Records> messages;
+  if (has_labels(options_)) {
+    messages = split_off_aliases(alerts);
+  } else {
+    // These were sent before the format changed. They end, but their problem may not be over.
+    Records aliases;
+    std::ranges::copy_if(alerts, std::back_inserter(aliases), is_always_alias);
+    std::erase_if(alerts, is_always_alias);
+    co_await merge(std::move(aliases));
+    if (!alerts.empty()) messages.push_back(std::move(alerts));
+  }
+  for (Records& message : messages) {
+    if (world_.clock.now() < next_attempt_ || !co_await send(std::move(message))) break;
+  }
 }
 
 Task<Result<>> Notifier::send(Records alerts) {

@@ -41,6 +41,7 @@ class Notifier {
 
  private:
   Tracker::Round round() const;
+  Task<void> send_due(Records alerts);
   Task<Result<>> send(Records alerts);
   void clear_failure();
   Task<void> save();

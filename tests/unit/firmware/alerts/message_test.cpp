@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "firmware/health/checks.h"
 #include "platform/base/time.h"
 #include "platform/json/json.h"
 
@@ -42,6 +43,23 @@ TEST(Message, says_what_is_over_and_what_all_have_in_common) {
   EXPECT_EQ(json::get_string(both[1], "status"), "resolved");
   EXPECT_EQ(json::get_string(both[1], "endsAt"), "2024-10-04T12:05:00.000000Z");
   EXPECT_NE(json::get_string(both[0], "fingerprint"), json::get_string(both[1], "fingerprint"));
+}
+
+TEST(Message, keeps_the_names_and_severities_of_release_0_3_0) {
+  const std::pair<const char*, std::vector<const char*>> names_by_severity[] = {
+      {"critical",
+       {"NoQuorum", "DataDamaged", "BackupFailed", "VolumeUnavailable", "VolumeLost",
+        "VolumeDamaged"}},
+      {"warning",
+       {"BoardGone", "DiskNearlyFull", "CertificateEnds", "HardwareProblem", "ClockOff",
+        "BackupOld", "UpdateUndone", "TransmitterStalled", "VolumeDegraded", "VolumeWarning"}}};
+  for (const auto& [severity, names] : names_by_severity) {
+    for (const char* name : names) {
+      EXPECT_NE(health::find_check(name), nullptr) << name;
+      const auto sent = json::parse(alertmanager_message(std::vector{protocol::AlertRecord{name}}));
+      EXPECT_EQ(json::get_string(*sent, "commonLabels", "severity"), severity) << name;
+    }
+  }
 }
 
 TEST(Message, names_the_claim_of_a_volume) {
