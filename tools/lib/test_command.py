@@ -113,7 +113,8 @@ def run_all(lane: Lane, chosen: set[str], lints: list[Step], tests: list[Step]) 
     if not is_root:
         fetch(lane, chosen)
     has_idle_time = "functional-ci" in chosen and not chosen & MEASURED
-    if not has_idle_time and not all([lane.step(step) for step in lints]):
+    idle_lints = [step for step in lints if has_idle_time and step.title == "tools/lint"]  # the others take seconds
+    if not all([lane.step(step) for step in lints if step not in idle_lints]):
         return
     presets = ["release", "dev", "tsan", *EMULATORS, *CROSS_TESTS, *([] if has_idle_time else [UNOPTIMIZED])]
     with ThreadPoolExecutor(1) as background:
@@ -121,7 +122,7 @@ def run_all(lane: Lane, chosen: set[str], lints: list[Step], tests: list[Step]) 
         is_built = build(lane, chosen, presets)
         fetched.result()
     if is_built and has_idle_time:
-        run_side_by_side(lane, chosen, lints, tests)
+        run_side_by_side(lane, chosen, idle_lints, tests)
     elif is_built:
         for step in tests:
             lane.step(step)
@@ -171,6 +172,8 @@ def main(words):
             lane.total.add(earlier)
     passed_earlier = lane.total.passed
     signal.signal(signal.SIGTERM, on_sigterm)
+    if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:  # a closed terminal does not reach the idle jobs
+        signal.signal(signal.SIGHUP, on_sigterm)
     try:
         run_all(lane, chosen, lints, tests)
     except Stop:

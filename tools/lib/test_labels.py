@@ -6,7 +6,7 @@ SANITIZED = ["unit", "scenario", "sim", "fuzz-smoke", "vectors"]
 CTEST_LABELS = [*SANITIZED, "oracle"]
 EMULATORS = {"aarch64": "qemu-aarch64-static", "armhf": "qemu-arm-static"}
 CROSS_TESTS, CROSS_TESTED = [f"{preset}-tests" for preset in EMULATORS], ["unit", "vectors"]  # presets, and their labels of ctest
-UNOPTIMIZED = "aarch64-unoptimized"  # only the step of boot-arm64 needs this build
+UNOPTIMIZED = "aarch64-unoptimized"  # only the file of boot-arm64 needs this build
 # Only platform/linux starts threads. So ThreadSanitizer watches its tests, and real boards that use all their worker queues.
 TSAN_PROGRAM, TSAN_FILES = "platform_linux_test", ["etcdctl_basics", "crash_recovery", "server_side_apply"]
 
@@ -31,10 +31,10 @@ BUILDS: dict[str, dict[str, list[str]]] = {
     "boot-native": NATIVE | {"release": BOARD},
     "boot-arm64": {"release": BOARD, UNOPTIMIZED: ["tripod"]},
     "boot-arm64-cluster": {"release": BOARD, "aarch64": ["tripod"]},
-    "qemu": {"release": BOARD, "aarch64": BOARD},
+    "qemu": {"release": BOARD, "aarch64": BOARD, UNOPTIMIZED: ["tripod"]},
     "optimized": NATIVE | {"release": CLIENTS},  # and its steps run tools/optimize
     "original": {"release": BOARD},
-    "long": {"release": [*CLIENTS, "property_sim"], "aarch64": BOARD, "armhf": BOARD},
+    "long": {"release": [*CLIENTS, "property_sim"], "aarch64": BOARD, "armhf": BOARD, UNOPTIMIZED: ["tripod"]},
 }
 BOOT_FILES = {"boot-native": "generic_image_native", "boot-arm64": "generic_image_single", "boot-arm64-cluster": "generic_image"}
 EMULATED = {*BOOT_FILES, "qemu", "optimized", "long"}

@@ -37,7 +37,7 @@ class Step:
 
 
 class Terminated(KeyboardInterrupt):
-    """By SIGTERM, which unlike Ctrl-C reaches only this process."""
+    """By SIGTERM or SIGHUP, which unlike Ctrl-C may reach only this process."""
 
 
 def on_sigterm(*_: object) -> None:
