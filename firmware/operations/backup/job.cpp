@@ -166,7 +166,8 @@ Task<Result<protocol::BackupRecord>> store_backup(const BackupJob* job, BackupSt
   for (const auto& [fault, why] : context->world.log.faults()) {
     if (fault.first == tls::common_name_fault.name)
       warnings.push_back(
-          std::format("{} is accepted only by its common name: {}", fault.second, why));
+          std::format("{} is accepted only by its common name: {}, so issue it again with one",
+                      fault.second, why));
   }
   std::erase(warnings, "");
   made.warning = printable(join(warnings, "; "));
