@@ -45,8 +45,9 @@ std::string labels_of_alert(const json::Value& alert) {
 health::ClusterFacts stopped_member() {
   health::ClusterFacts facts = health::example_of(health::CheckId::server_down);
   facts.boards[1].status.etcd.reset();
-  for (protocol::PeerReport& member : facts.boards[0].status.etcd->members)
-    member.connected = member.name != "board-2";
+  facts.boards[0].status.etcd->members = {{.name = "board-1", .connected = true},
+                                          {.name = "board-2", .connected = false},
+                                          {.name = "board-3", .connected = true}};
   return facts;
 }
 
