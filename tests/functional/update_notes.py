@@ -103,6 +103,23 @@ def test_a_later_release_brings_its_notes_in_each_form(t):
     image.write_bytes(image.read_bytes()[:-9])
     for source in (image, pack(t, NEXT)):
         assert "(unchecked): All clusters\n  The release's notes cannot be read" in dry_run(t, source)
+    assert dry_run(t, image).startswith("Mend this before you update:\n")
+
+
+def test_a_dry_run_gives_no_all_clear_for_an_update_that_would_be_refused(t):
+    card, notes = serve_card(t, version=project.version(), build=1), image_command.UPGRADE_NOTES.read_text()
+
+    def obstacles(*words):
+        out = t.cluster.tripod("update", *words, "--dry-run").out
+        assert out.startswith("Mend this before you update:\n") and NO_NOTE not in out, out
+        return out.partition("\n\n")[0]
+    too_new = pack(t, f"{MAJOR}.{MINOR + 2}.0", notes)
+    assert f"update all boards to {NEXT} first" in obstacles(too_new, "--boards", CARD)
+    assert f"board-1: the update file is tripod {MAJOR}.{MINOR + 2}.0" in obstacles(too_new)
+    assert f"{CARD}:1 does not answer" in obstacles(pack(t, NEXT, notes), "--boards", f"{CARD},{CARD}:1")
+    card.status["board"] = "raspberry-pi-4"
+    assert "no image for a raspberry-pi-4" in obstacles(pack(t, NEXT, notes), "--boards", CARD)
+    assert card.methods == {"GET"}
 
 
 def interrupted_update(t, password, notes):

@@ -26,8 +26,9 @@ constexpr FaultRule fault_rules[] = {
     {faults::certificate_reload, "put the right files back, or",
      [](const std::string&) { return remedy::renew_certificates(); }},
     {faults::common_name,
-     "issue that server's certificate again with `-addext subjectAltName=DNS:HOST`, and replace "
-     "the old one if it is in a CA file",
+     "issue that server's certificate again with the subjectAltName DNS:HOST or IP:ADDRESS, and "
+     "replace the old one if it is in a CA file; the warning ends with the next connection to "
+     "that server, such as a test of the alerts",
      nullptr,
      "give that server a certificate with a subject alternative name, and replace the old one if "
      "you have uploaded it"},

@@ -223,10 +223,15 @@ Explanation explain_rollout(const update::RolloutProgress& last, const Error& er
 }
 
 /// `file` has passed update::check_update_file().
-TargetRelease release_in_file(BytesView file) {
-  const auto head = boards::decode_update_head(file).value_or(std::nullopt);
+boards::UpdateHead head_of_file(BytesView file) {
+  auto head = boards::decode_update_head(file).value_or(std::nullopt);
   CHECK(head.has_value());
-  return TargetRelease::from_slot(head->manifest.version, file.substr(head->bytes));
+  return std::move(*head);
+}
+
+TargetRelease release_in_file(BytesView file) {
+  const boards::UpdateHead head = head_of_file(file);
+  return TargetRelease::from_slot(head.manifest.version, file.substr(head.bytes));
 }
 
 /// Only the page asks, because the command has to work in scripts.
@@ -308,8 +313,9 @@ Task<PauseNotice> foresee_update(Context* context, const Cluster* cluster,
   return foresee_pauses(context, cluster, std::move(names), Drain::skip);
 }
 
-/// A dry run does not fail for an image that it cannot read; the notes are unchecked then.
-Task<TargetRelease> release_for_dry_run(Context* context, const UpdateSource* source) {
+/// A dry run does not fail for an image that it cannot read. It adds the reason to `obstacles`.
+Task<TargetRelease> release_for_dry_run(Context* context, const UpdateSource* source,
+                                        std::vector<std::string>* obstacles) {
   if (!source->file.empty()) co_return release_in_file(source->file);
   if (source->images.empty()) {
     CHECK(source->remote.has_value());
@@ -317,8 +323,22 @@ Task<TargetRelease> release_for_dry_run(Context* context, const UpdateSource* so
   }
   const ReleaseImage& image = source->images.front();  // all have the same notes
   const Result<Bytes> slot = co_await boot_slot_of(context, source, &image);
-  if (!slot) co_return TargetRelease{image.manifest.version, std::unexpected(slot.error())};
-  co_return TargetRelease::from_slot(image.manifest.version, *slot);
+  if (slot) co_return TargetRelease::from_slot(image.manifest.version, *slot);
+  obstacles->push_back(slot.error().message);
+  co_return TargetRelease{image.manifest.version, std::unexpected(slot.error())};
+}
+
+/// What the board itself would check. A machine that is no card takes any kind of image here,
+/// because its owner asks only for the notes.
+Result<> check_source_fits(const UpdateSource& source, const update::BoardStatus& status) {
+  std::vector<boards::UpdateManifest> offered;
+  if (!source.file.empty()) offered.push_back(head_of_file(source.file).manifest);
+  std::ranges::transform(source.images, std::back_inserter(offered), &ReleaseImage::manifest);
+  const auto chosen = status.updatable
+                          ? std::ranges::find(offered, status.board, &boards::UpdateManifest::board)
+                          : offered.begin();
+  if (chosen == offered.end()) return refuse("the update has no image for a {}", status.board);
+  return boards::check_update_fits(*chosen, chosen->board, status.version);
 }
 
 Command dry_run_update(Context* context, const Cluster* cluster, const UpdateSource* source,
@@ -327,19 +347,40 @@ Command dry_run_update(Context* context, const Cluster* cluster, const UpdateSou
   CO_TRY(targets.open(*context, servers));
   const auto statuses = co_await statuses_of(context, &targets);
   co_await targets.close();
+  std::vector<std::string> obstacles;
+  const TargetRelease release = co_await release_for_dry_run(context, source, &obstacles);
   std::vector<std::string> running;
-  for (const Result<update::BoardStatus>& answer : statuses) {
-    const update::BoardStatus status = answer.value_or(update::BoardStatus());
+  const auto add_unknown = [&](const std::string& board) {
+    running.emplace_back();
+    obstacles.push_back(board + " does not answer, so its release and its notes are not known");
+  };
+  for (std::size_t i = 0; i < servers.size(); ++i) {
+    if (!statuses[i]) {
+      add_unknown(servers[i].to_string());
+      continue;
+    }
+    update::BoardStatus status = *statuses[i];
     // A machine that is no card tells its version only by the management API.
-    running.push_back(status.updatable || !answer
-                          ? status.version
-                          : cluster->find(status.name).value_or(Board()).status.version);
+    if (!status.updatable)
+      status.version = cluster->find(status.name).value_or(Board()).status.version;
+    running.push_back(status.version);
+    if (const auto fits = check_source_fits(*source, status); !fits)
+      obstacles.push_back(std::format("{}: {}", status.name, fits.error().message));
   }
-  const TargetRelease release = co_await release_for_dry_run(context, source);
+  for (const Board& board : cluster->boards) {
+    const bool is_asked = std::ranges::contains(servers, board.address, &os::Address::ip);
+    if (!context->options.boards && !is_asked && !board.answers() && !board.is_removed)
+      add_unknown(board.label());
+  }
   const auto findings =
       co_await check_upgrade_notes(context, cluster, notes_between(running, release));
+  std::string text;
+  if (!obstacles.empty())
+    text = printable("Mend this before you update:\n  " + join(obstacles, "\n  ")) + "\n\n";
+  if (obstacles.empty() || !findings.empty())
+    text += describe_findings(findings) + (findings.empty() ? "\n" : "\n\n");
   Output output = (co_await foresee_update(context, cluster, servers)).as_dry_run();
-  output.text.insert(0, describe_findings(findings) + (findings.empty() ? "\n" : "\n\n"));
+  output.text.insert(0, text);
   output.json.get_object()["upgradeNotes"] = findings_as_json(findings);
   co_return output;
 }
