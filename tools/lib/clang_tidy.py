@@ -60,8 +60,10 @@ def precompile(name: str) -> None:
 def check_group(members: list[str], checked_headers: set[str]) -> bool:
     """The last member is the main file, and the others are included before it."""
     shown = set(members).union(*(with_includes(member) & checked_headers for member in members))
-    flags = [*SAME_OPTIONS, "-include-pch", f"{ROOT}/build/tidy/pch/{header_set_of(members)}.pch", f"-I{ROOT}/build/tidy/generated",
-             *(f"-include{ROOT / member}" for member in members[:-1])]
+    flags = [*SAME_OPTIONS, f"-I{ROOT}/build/tidy/generated", *(f"-include{ROOT / member}" for member in members[:-1])]
+    headers = ROOT / f"build/tidy/pch/{header_set_of(members)}.h"
+    if f"<{members[-1]}>" not in headers.read_text():  # otherwise it would be defined twice
+        flags += ["-include-pch", str(headers.with_suffix(".pch"))]
     done = subprocess.run([PROGRAM, "--quiet", "-p", "build/tidy", f"--header-filter=/({'|'.join(map(re.escape, sorted(shown)))})$",
                            "--checks=-bugprone-suspicious-include",  # it would report the members themselves
                            *(f"--extra-arg={flag}" for flag in flags), members[-1]],
