@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -33,9 +34,13 @@ enum class ErrorCode : std::uint8_t {
 
 std::string_view name_of(ErrorCode code);
 
+/// The input at fault, and what the reader can do. The program that shows errors defines it.
+struct ErrorDetails;
+
 struct Error {
   ErrorCode code = ErrorCode::invalid;
   std::string message;
+  std::shared_ptr<const ErrorDetails> details = {};  // null for most errors
 
   /// "timeout: no answer from 127.0.0.12:2380 after 500 ms"
   std::string to_string() const;

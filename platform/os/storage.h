@@ -10,6 +10,7 @@
 #include "platform/base/bytes.h"
 #include "platform/base/result.h"
 #include "platform/os/clock.h"
+#include "platform/os/file_reader.h"
 
 namespace tripod::os {
 
@@ -60,6 +61,19 @@ class Storage {
   virtual Result<std::vector<std::string>> list(const std::string& path) = 0;
   /// Free bytes on the file system that holds `path`.
   virtual Result<std::uint64_t> free_bytes(const std::string& path) = 0;
+
+  // The defaults use the calls above, and serve a storage that has no links and is in memory.
+
+  /// Opens a regular file that may be too large to hold in memory.
+  virtual Result<std::unique_ptr<FileReader>> open_file(const std::string& path);
+  /// Creates the file if need be, and syncs it. Returns its new size.
+  virtual Result<std::uint64_t> append_file(const std::string& path, BytesView content);
+  /// Removes a file, or a folder with all that is in it. It is no error if nothing is there.
+  virtual Result<> remove_tree(const std::string& path);
+  /// The absolute path without symbolic links. Fails with not_found if nothing is there.
+  virtual Result<std::string> real_path(const std::string& path);
+  /// Makes all writes to the file system that holds `path` survive a power cut.
+  virtual void sync_file_system(const std::string& /*path*/) {}
 };
 
 }  // namespace tripod::os

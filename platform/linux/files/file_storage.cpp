@@ -9,11 +9,15 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <climits>
 #include <cstdio>
+#include <cstdlib>
 #include <format>
 
 #include "platform/linux/descriptor.h"
+#include "platform/linux/files/file_reader.h"
 #include "platform/linux/files/resume_file.h"
+#include "platform/linux/files/tree_folder.h"
 #include "platform/linux/uv_handle.h"
 
 namespace tripod::linux_os {
@@ -175,6 +179,36 @@ Result<std::uint64_t> FileStorage::free_bytes(const std::string& path) {
     return std::unexpected(file_error(EROFS, "writing", path));
   }
   return std::uint64_t{status.f_bavail} * status.f_frsize;
+}
+
+Result<std::unique_ptr<os::FileReader>> FileStorage::open_file(const std::string& path) {
+  return linux_os::open_file(path);
+}
+
+Result<std::uint64_t> FileStorage::append_file(const std::string& path, BytesView content) {
+  const Descriptor file(::open(
+      path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600));
+  if (!file) return failed("writing", path);
+  TRY(write_all(file.get(), content, path));
+  struct stat status{};
+  if (::fdatasync(file.get()) != 0 || ::fstat(file.get(), &status) != 0)
+    return failed("syncing", path);
+  return static_cast<std::uint64_t>(status.st_size);
+}
+
+Result<> FileStorage::remove_tree(const std::string& path) {
+  return linux_os::remove_tree(AT_FDCWD, path);
+}
+
+Result<std::string> FileStorage::real_path(const std::string& path) {
+  std::array<char, PATH_MAX> resolved{};
+  if (::realpath(path.c_str(), resolved.data()) == nullptr) return failed("resolving", path);
+  return std::string(resolved.data());
+}
+
+void FileStorage::sync_file_system(const std::string& path) {
+  const Descriptor folder(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  if (folder) std::ignore = ::syncfs(folder.get());
 }
 
 }  // namespace tripod::linux_os

@@ -19,6 +19,11 @@ class FileStorage final : public os::Storage {
   bool exists(const std::string& path) override;
   Result<std::vector<std::string>> list(const std::string& path) override;
   Result<std::uint64_t> free_bytes(const std::string& path) override;
+  Result<std::unique_ptr<os::FileReader>> open_file(const std::string& path) override;
+  Result<std::uint64_t> append_file(const std::string& path, BytesView content) override;
+  Result<> remove_tree(const std::string& path) override;
+  Result<std::string> real_path(const std::string& path) override;
+  void sync_file_system(const std::string& path) override;
 };
 
 }  // namespace tripod::linux_os
