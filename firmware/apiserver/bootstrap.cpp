@@ -8,8 +8,8 @@
 #include "firmware/apiserver/resources/writes.h"
 #include "firmware/etcd/api/operations.h"
 #include "firmware/etcd/api/restore_bump.h"
-#include "firmware/kube/finished_pods.h"
 #include "firmware/kube/object.h"
+#include "firmware/kube/pods/finished_pods.h"
 #include "platform/async/child_scope.h"
 
 namespace tripod::apiserver {

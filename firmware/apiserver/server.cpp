@@ -37,7 +37,7 @@
 #include "firmware/apiserver/resources/writes.h"
 #include "firmware/apiserver/usage/usage.h"
 #include "firmware/apiserver/version.h"
-#include "firmware/kube/zpages.h"
+#include "firmware/kube/diagnostics/zpages.h"
 #include "platform/http/charge.h"
 #include "platform/pki/authority.h"
 

@@ -9,7 +9,7 @@
 #include "firmware/health/facts.h"
 #include "firmware/kube/client/resource.h"
 #include "firmware/kube/client/store.h"
-#include "firmware/kube/local_hosts.h"
+#include "firmware/kube/ingress/local_hosts.h"
 #include "firmware/scheduler/config.h"
 
 namespace tripod::apps {

@@ -6,7 +6,7 @@
 
 #include <optional>
 
-#include "firmware/kube/fencing.h"
+#include "firmware/kube/nodes/fencing.h"
 
 namespace tripod::fencing {
 

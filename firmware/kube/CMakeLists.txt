@@ -77,7 +77,7 @@ tripod_library(cel COLD
 
 tripod_library(kube
   SELDOM
-    bootstrap/ defaults/groups local_hosts
+    bootstrap/ defaults/groups ingress/
     openapi/ patch/json_patch schema/descriptions structural/definition structural/formats
     validation/core validation/groups/ validation/network validation/pods/annotations validation/pods/subresources
     validation/workloads values/cron values/json_path values/time_zone
@@ -102,11 +102,12 @@ tripod_library(kube
     quota/amounts.cpp quota/usage.cpp
     structural/definition.cpp structural/shape.cpp structural/values.cpp
     protobuf/encode.cpp protobuf/envelope.cpp protobuf/protobuf.cpp protobuf/well_known.cpp protobuf/wire.cpp
-    api_approval.cpp zpages.cpp object.cpp schema/descriptions.cpp schema/schema.cpp shared_claims.cpp status.cpp
-    local_hosts.cpp pod_references.cpp validation/groups/device_status.cpp
+    structural/api_approval.cpp diagnostics/zpages.cpp object.cpp schema/descriptions.cpp schema/schema.cpp
+    volumes/shared_claims.cpp status.cpp
+    ingress/local_hosts.cpp pods/pod_references.cpp validation/groups/device_status.cpp
     match/field_selector.cpp match/labels.cpp match/node_fit.cpp match/selector.cpp match/selector_parser.cpp
     values/cron.cpp values/json_path.cpp
     validation/pods/tolerated.cpp
   DEPS tripod_cel tripod_kube_values tripod_json tripod_regex tripod_snappy tripod_os tripod_base)
 # Parameters in its neighbours would shadow its constants.
-set_source_files_properties(pod_references.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+set_source_files_properties(pods/pod_references.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

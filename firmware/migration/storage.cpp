@@ -4,8 +4,8 @@
 #include <format>
 
 #include "firmware/kube/object.h"
-#include "firmware/kube/storage_class.h"
 #include "firmware/kube/values/quantity.h"
+#include "firmware/kube/volumes/storage_class.h"
 #include "firmware/migration/dependencies.h"
 #include "firmware/migration/objects/inventory.h"
 #include "firmware/migration/objects/volumes.h"

@@ -12,8 +12,7 @@
 namespace tripod::network {
 namespace {
 
-constexpr kube::Resource service_cidrs{"networking.k8s.io", "v1", "servicecidrs", "ServiceCIDR",
-                                       false};
+using kube::resources::service_cidrs;
 constexpr std::string_view by_node = "node";  // EndpointSlices, by the nodes of their endpoints
 
 constexpr Duration batch_pause = std::chrono::milliseconds(10);  // between two transactions

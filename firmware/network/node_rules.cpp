@@ -2,7 +2,7 @@
 
 #include <format>
 
-#include "firmware/kube/replicated_volumes.h"
+#include "firmware/kube/volumes/replicated_volumes.h"
 #include "firmware/network/filter/dns_rules.h"
 #include "firmware/network/services/service_rules.h"
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "firmware/kube/storage_class.h"
+#include "firmware/kube/volumes/storage_class.h"
 #include "platform/base/check.h"
 
 namespace tripod::scheduler {

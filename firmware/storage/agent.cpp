@@ -2,8 +2,8 @@
 
 #include <format>
 
-#include "firmware/kube/fencing.h"
-#include "firmware/kube/replicated_volumes.h"
+#include "firmware/kube/nodes/fencing.h"
+#include "firmware/kube/volumes/replicated_volumes.h"
 #include "firmware/storage/api/objects.h"
 #include "firmware/storage/volume.h"
 #include "platform/async/child_scope.h"

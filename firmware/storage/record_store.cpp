@@ -3,7 +3,7 @@
 #include <format>
 
 #include "firmware/etcd/api/operations.h"
-#include "firmware/kube/replicated_volumes.h"
+#include "firmware/kube/volumes/replicated_volumes.h"
 #include "firmware/storage/steps/transitions.h"
 
 namespace tripod::storage {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "firmware/kube/replicated_volumes.h"
+#include "firmware/kube/volumes/replicated_volumes.h"
 #include "platform/async/child_scope.h"
 
 namespace tripod::storage {

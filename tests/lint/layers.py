@@ -99,7 +99,7 @@ ROOMS = {
     "firmware/etcd/server": ("origin", "ground.h", "consensus", "history", "upkeep", "snapshots", "repair", "."),
     "firmware/apiserver": ("request", "catalog", "watch_cache", "webhooks", "answer", "printers", "kinds", "registry", "auth", "admission",
                            "resources", "custom", "discovery", "doors", "usage", "aggregation", "audit", "fairness", "."),
-    "firmware/kube": (".", "values", "match", "schema", "structural", "cel", "decode", "protobuf", "patch", "fields", "defaults", "quota",
+    "firmware/kube": (".", "diagnostics", "nodes", "pods", "volumes", "ingress", "values", "match", "schema", "structural", "cel", "decode", "protobuf", "patch", "fields", "defaults", "quota",
                       "validation", "openapi",
                       "bootstrap", "dns", "client"),
 }

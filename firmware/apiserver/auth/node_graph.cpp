@@ -5,7 +5,7 @@
 #include <set>
 
 #include "firmware/kube/object.h"
-#include "firmware/kube/pod_references.h"
+#include "firmware/kube/pods/pod_references.h"
 #include "platform/base/check.h"
 
 namespace tripod::apiserver {

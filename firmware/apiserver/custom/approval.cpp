@@ -2,8 +2,8 @@
 
 #include <format>
 
-#include "firmware/kube/api_approval.h"
 #include "firmware/kube/object.h"
+#include "firmware/kube/structural/api_approval.h"
 
 namespace tripod::apiserver::custom {
 namespace {

@@ -1,7 +1,7 @@
 #include "firmware/apiserver/kinds/strategies.h"
 #include "firmware/apiserver/request/identity.h"
-#include "firmware/kube/class_change.h"
 #include "firmware/kube/validation/warnings.h"
+#include "firmware/kube/volumes/class_change.h"
 
 namespace tripod::apiserver::kinds {
 

@@ -1,7 +1,7 @@
 #include "firmware/apps/model/backups.h"
 
 #include "firmware/health/thresholds.h"
-#include "firmware/kube/storage_class.h"
+#include "firmware/kube/volumes/storage_class.h"
 
 namespace tripod::apps {
 

@@ -1,10 +1,10 @@
 #include "firmware/apps/model/mounts.h"
 
 #include "firmware/controllers/nodes/failover.h"
-#include "firmware/kube/local_volume_jobs.h"
 #include "firmware/kube/match/node_fit.h"
-#include "firmware/kube/replicated_volumes.h"
-#include "firmware/kube/shared_claims.h"
+#include "firmware/kube/volumes/local_volume_jobs.h"
+#include "firmware/kube/volumes/replicated_volumes.h"
+#include "firmware/kube/volumes/shared_claims.h"
 #include "platform/os/network.h"
 
 namespace tripod::apps {

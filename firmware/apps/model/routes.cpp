@@ -2,7 +2,7 @@
 
 #include "firmware/controllers/ingress/certificates/host_certificate.h"
 #include "firmware/kube/address_leases.h"
-#include "firmware/kube/local_hosts.h"
+#include "firmware/kube/ingress/local_hosts.h"
 
 namespace tripod::apps {
 namespace {

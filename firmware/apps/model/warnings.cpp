@@ -1,7 +1,7 @@
 #include "firmware/apps/model/warnings.h"
 
-#include "firmware/kube/replicated_volumes.h"
-#include "firmware/kube/storage_class.h"
+#include "firmware/kube/volumes/replicated_volumes.h"
+#include "firmware/kube/volumes/storage_class.h"
 #include "platform/base/text.h"
 
 namespace tripod::apps {

@@ -4,7 +4,7 @@
 #include "firmware/controllers/nodes/node_health.h"
 #include "firmware/controllers/nodes/zones.h"
 #include "firmware/health/volume_view.h"
-#include "firmware/kube/fencing.h"
+#include "firmware/kube/nodes/fencing.h"
 
 namespace tripod::apps {
 namespace {

@@ -1,7 +1,7 @@
 // What a pod needs on its node, and the scheduler does not look at: data, devices and images.
 
 #include "firmware/apps/outage/scenario.h"
-#include "firmware/kube/node_images.h"
+#include "firmware/kube/nodes/node_images.h"
 #include "firmware/kubelet/images/reference.h"
 #include "firmware/scheduler/devices/search.h"
 

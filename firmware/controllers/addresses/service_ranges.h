@@ -7,8 +7,7 @@
 
 namespace tripod::controllers {
 
-inline constexpr kube::Resource service_cidrs{"networking.k8s.io", "v1", "servicecidrs",
-                                              "ServiceCIDR", false};
+using kube::resources::service_cidrs;
 inline constexpr kube::Resource ip_addresses{"networking.k8s.io", "v1", "ipaddresses", "IPAddress",
                                              false};
 

@@ -17,11 +17,9 @@ constexpr std::chrono::milliseconds list_wait_max{100};  // before the next kind
 constexpr std::chrono::milliseconds list_poll_interval{100};
 constexpr std::chrono::minutes unlistable_warning_interval{30};  // an Event lasts an hour
 constexpr std::chrono::seconds orphan_retry_interval{2};
-constexpr kube::Resource api_services{"apiregistration.k8s.io", "v1", "apiservices", "APIService",
-                                      false};
+using kube::resources::api_services;
 constexpr std::size_t gone_max = 5000;
-constexpr kube::Resource definitions{"apiextensions.k8s.io", "v1", "customresourcedefinitions",
-                                     "CustomResourceDefinition", false};
+using kube::resources::definitions;
 
 /// The object is not there. A version that is not served says nothing about that.
 bool is_absent(const ApiError& error) {

@@ -1,6 +1,6 @@
 #include "firmware/controllers/garbage/pod_gc.h"
 
-#include "firmware/kube/finished_pods.h"
+#include "firmware/kube/pods/finished_pods.h"
 #include "platform/async/sync.h"
 #include "platform/json/items.h"
 

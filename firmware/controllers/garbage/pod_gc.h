@@ -3,7 +3,7 @@
 // without ever having been bound or on a node that is out of service, and finished ones above a
 // threshold, oldest first.
 //
-// The default threshold is strict only in clusters that began with it (kube/finished_pods.h).
+// The default threshold is strict only in clusters that began with it (kube/pods/finished_pods.h).
 // Older ones keep up to 12,500 finished pods, and lose those above the threshold only while memory
 // is short.
 

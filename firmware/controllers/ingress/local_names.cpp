@@ -4,7 +4,7 @@
 #include <format>
 
 #include "firmware/kube/address_leases.h"
-#include "firmware/kube/host_claims.h"
+#include "firmware/kube/ingress/host_claims.h"
 #include "firmware/protocol/faults.h"
 #include "platform/base/text.h"
 #include "platform/json/items.h"

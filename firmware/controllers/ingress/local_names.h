@@ -1,13 +1,13 @@
 #pragma once
 // Decides which namespace has each local host of an Ingress, and publishes the table
-// (firmware/kube/local_hosts.h). A host that is refused or cannot be served becomes an event on its
-// Ingress, and a fault.
+// (firmware/kube/ingress/local_hosts.h). A host that is refused or cannot be served becomes an
+// event on its Ingress, and a fault.
 
 #include <set>
 
 #include "firmware/controllers/config.h"
 #include "firmware/controllers/shell/controller.h"
-#include "firmware/kube/local_hosts.h"
+#include "firmware/kube/ingress/local_hosts.h"
 
 namespace tripod::controllers {
 

@@ -3,8 +3,8 @@
 #include <format>
 
 #include "firmware/kube/match/node_fit.h"
-#include "firmware/kube/replicated_volumes.h"
-#include "firmware/kube/shared_claims.h"
+#include "firmware/kube/volumes/replicated_volumes.h"
+#include "firmware/kube/volumes/shared_claims.h"
 #include "platform/json/items.h"
 
 namespace tripod::controllers {

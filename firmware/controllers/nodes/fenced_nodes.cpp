@@ -2,7 +2,7 @@
 
 #include "firmware/controllers/nodes/failover.h"
 #include "firmware/controllers/nodes/node_health.h"
-#include "firmware/kube/fencing.h"
+#include "firmware/kube/nodes/fencing.h"
 
 namespace tripod::controllers {
 namespace {

@@ -1,7 +1,7 @@
 #include "firmware/controllers/nodes/node_health.h"
 
-#include "firmware/kube/fencing.h"
 #include "firmware/kube/match/node_fit.h"
+#include "firmware/kube/nodes/fencing.h"
 #include "firmware/kube/values/seconds.h"
 
 namespace tripod::controllers {

@@ -1,6 +1,6 @@
 #include "firmware/controllers/nodes/node_lifecycle.h"
 
-#include "firmware/kube/fencing.h"
+#include "firmware/kube/nodes/fencing.h"
 #include "platform/async/sync.h"
 #include "platform/json/items.h"
 

@@ -2,8 +2,8 @@
 
 #include "firmware/kube/match/node_fit.h"
 #include "firmware/kube/match/selector.h"
-#include "firmware/kube/storage_class.h"
 #include "firmware/kube/values/quantity.h"
+#include "firmware/kube/volumes/storage_class.h"
 
 namespace tripod::controllers {
 namespace {

@@ -1,11 +1,11 @@
 #include "firmware/controllers/storage/local_volumes.h"
 
 #include "firmware/controllers/storage/binding.h"
-#include "firmware/kube/class_change.h"
-#include "firmware/kube/ignored_class_settings.h"
-#include "firmware/kube/local_volume_jobs.h"
-#include "firmware/kube/storage_class.h"
 #include "firmware/kube/values/quantity.h"
+#include "firmware/kube/volumes/class_change.h"
+#include "firmware/kube/volumes/ignored_class_settings.h"
+#include "firmware/kube/volumes/local_volume_jobs.h"
+#include "firmware/kube/volumes/storage_class.h"
 #include "platform/base/text.h"
 
 namespace tripod::controllers {

@@ -4,14 +4,15 @@
 // a short-lived pod has the kubelet make one (hostPath, DirectoryOrCreate); its container does
 // nothing. The volume is of type `local`: the kubelet gives it to the pod's fsGroup.
 //
-// Our own nodes do that without a container (firmware/kube/local_volume_jobs.h), and they delete
-// the directory with its volume. A directory that any other kubelet has made stays on its node.
+// Our own nodes do that without a container (firmware/kube/volumes/local_volume_jobs.h), and they
+// delete the directory with its volume. A directory that any other kubelet has made stays on its
+// node.
 
 #include "firmware/controllers/shell/controller.h"
 #include "firmware/controllers/storage/rancher_claims.h"
 #include "firmware/kube/client/store.h"
-#include "firmware/kube/local_volume_jobs.h"
-#include "firmware/kube/rancher_classes.h"
+#include "firmware/kube/volumes/local_volume_jobs.h"
+#include "firmware/kube/volumes/rancher_classes.h"
 
 namespace tripod::controllers {
 

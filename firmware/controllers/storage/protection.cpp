@@ -1,8 +1,8 @@
 #include "firmware/controllers/storage/protection.h"
 
 #include "firmware/controllers/ownership/adoption.h"
-#include "firmware/kube/claim_hold.h"
-#include "firmware/kube/class_change.h"
+#include "firmware/kube/volumes/claim_hold.h"
+#include "firmware/kube/volumes/class_change.h"
 
 namespace tripod::controllers {
 namespace {

@@ -14,7 +14,8 @@ std::optional<Write> protect_claim(const json::Value& claim, bool in_use);
 std::optional<Write> protect_volume(const json::Value& volume);
 std::optional<Write> protect_attributes_class(const json::Value& attributes, bool in_use);
 
-/// Ends a hold (kube/claim_hold.h) whose time is over or invalid, or asks to be called then.
+/// Ends a hold (kube/volumes/claim_hold.h) whose time is over or invalid, or asks to be called
+/// then.
 Decision expire_hold(const json::Value& claim, WallTime now);
 
 /// Adds the VolumeAttributesClasses that a volume or a claim has, asks for or is on its way to.

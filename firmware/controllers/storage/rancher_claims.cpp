@@ -4,9 +4,9 @@
 #include <format>
 
 #include "firmware/controllers/storage/local_volumes.h"
-#include "firmware/kube/local_volume_jobs.h"
-#include "firmware/kube/rancher_classes.h"
-#include "firmware/kube/storage_class.h"
+#include "firmware/kube/volumes/local_volume_jobs.h"
+#include "firmware/kube/volumes/rancher_classes.h"
+#include "firmware/kube/volumes/storage_class.h"
 #include "platform/json/items.h"
 
 namespace tripod::controllers {

@@ -1,7 +1,7 @@
 #include "firmware/controllers/storage/replicated_class.h"
 
-#include "firmware/kube/replicated_volumes.h"
-#include "firmware/kube/storage_class.h"
+#include "firmware/kube/volumes/replicated_volumes.h"
+#include "firmware/kube/volumes/storage_class.h"
 
 namespace tripod::controllers {
 namespace {

@@ -1,7 +1,7 @@
 #include "firmware/controllers/storage/shared_claims.h"
 
-#include "firmware/kube/shared_claims.h"
-#include "firmware/kube/storage_class.h"
+#include "firmware/kube/volumes/shared_claims.h"
+#include "firmware/kube/volumes/storage_class.h"
 
 namespace tripod::controllers {
 namespace {

@@ -1,6 +1,6 @@
 #pragma once
 // Tells a Deployment by an event that its updates run two pods on one volume. The API server's
-// warning (kube/shared_claims.h) does not reach the owner if a tool applies the manifest.
+// warning (kube/volumes/shared_claims.h) does not reach the owner if a tool applies the manifest.
 
 #include "firmware/controllers/shell/controller.h"
 

@@ -13,11 +13,36 @@ std::optional<std::chrono::seconds> parse_seconds(std::string_view text) {
   return std::chrono::seconds(std::min(*value, 3600));
 }
 
+ErrorCode error_code_of(const ApiError& error) {
+  if (error.is_cancelled()) return ErrorCode::cancelled;
+  if (error.no_answer() && error.reason == name_of(ErrorCode::too_large))
+    return ErrorCode::too_large;
+  switch (error.code) {
+    case 400:
+    case 422: return ErrorCode::invalid;
+    case 401:
+    case 403: return ErrorCode::denied;
+    case 404: return ErrorCode::not_found;
+    case 409: return ErrorCode::conflict;
+    case 413: return ErrorCode::too_large;
+    case 501: return ErrorCode::unsupported;
+    case 507: return ErrorCode::no_space;
+    default: break;
+  }
+  const bool has_no_verdict = error.no_answer() || error.code == 429 || error.code >= 500;
+  return has_no_verdict ? ErrorCode::unavailable : ErrorCode::io;
+}
+
 }  // namespace
 
 std::string ApiError::to_string() const {
   return code == 0 ? std::format("{}: {}", reason, message)
                    : std::format("{} {}: {}", code, reason, message);
+}
+
+ApiError::operator Error() const {
+  std::string text = message.empty() ? std::format("HTTP status {}", code) : message;
+  return {error_code_of(*this), std::move(text)};
 }
 
 ApiError from_transport(const Error& error) {

@@ -33,6 +33,9 @@ struct ApiError {
 
   /// "409 Conflict: ...", "timeout: ...".
   std::string to_string() const;
+  /// Lets TRY pass it on from a function that returns a Result. The code is `unavailable` if the
+  /// server or a webhook has given no verdict.
+  operator Error() const;  // NOLINT(google-explicit-constructor)
 };
 
 template <typename T = void>

@@ -24,10 +24,20 @@ void add_parameter(std::string& query, std::string_view key, std::string_view va
 /// Test builds have the server refuse unknown fields, so that a misspelled one fails a test. The
 /// product does not: during an update it writes objects to a server of another release, which may
 /// not know all their fields. A custom object may hold fields that its schema has since lost.
-std::string write_query(const Resource& resource) {
-  const bool strict = is_test_build() &&
+std::string write_query(const Resource& resource, const WriteOptions& options) {
+  const bool strict = is_test_build() && options.field_validation.empty() &&
                       schema::find_type(resource.group, resource.version, resource.kind) != nullptr;
-  return strict ? "fieldValidation=Strict" : "";
+  std::string query;
+  add_parameter(query, "fieldValidation", strict ? "Strict" : options.field_validation);
+  add_parameter(query, "fieldManager", options.field_manager);
+  if (options.dry_run) add_parameter(query, "dryRun", "All");
+  return query;
+}
+
+/// The header has the form `299 - "text"`.
+std::string text_of_warning(std::string_view header) {
+  const auto quoted = json::parse(header.substr(std::min(header.find('"'), header.size())));
+  return std::string(quoted ? json::as_string(*quoted) : header);
 }
 
 std::string_view content_type_of(PatchType type) {
@@ -39,12 +49,13 @@ std::string_view content_type_of(PatchType type) {
   CHECK(false);
 }
 
-json::Value to_json(const DeleteOptions& options) {
+json::Value to_json(const DeleteOptions& options, const WriteOptions& writes) {
   json::Object body;
   body["kind"] = "DeleteOptions";
   body["apiVersion"] = "v1";
   if (options.grace_period_seconds) body["gracePeriodSeconds"] = *options.grace_period_seconds;
   if (!options.propagation_policy.empty()) body["propagationPolicy"] = options.propagation_policy;
+  if (writes.dry_run) body["dryRun"] = json::Array{"All"};
   if (options.unreadable) body["ignoreStoreReadErrorWithClusterBreakingPotential"] = true;
   json::Object preconditions;
   if (!options.uid.empty()) preconditions["uid"] = options.uid;
@@ -141,6 +152,13 @@ Client Client::with_own_rate_limit(int factor) const {
   return {transport_, clock_, std::move(options)};
 }
 
+Client Client::with(WriteOptions writes, std::function<void(std::string)> on_warning) const {
+  Options options = options_;
+  options.writes = std::move(writes);
+  options.on_warning = std::move(on_warning);
+  return {transport_, clock_, std::move(options)};
+}
+
 http::RequestHead Client::head_of(const Request& request) const {
   http::RequestHead head{.method = request.method,
                          .path = request.path,
@@ -183,7 +201,7 @@ void Client::count(std::string_view method, int status, MonotonicTime begun) {
       .observe(std::chrono::duration<double>(clock_.now() - begun).count());
 }
 
-Task<ApiResult<json::Value>> Client::send(Request request) {
+Task<ApiResult<Bytes>> Client::exchange(Request request) {
   CO_TRY(co_await admit(request.method != "GET"));
   const MonotonicTime begun = clock_.now();
   http::RequestHead head = head_of(request);
@@ -198,11 +216,19 @@ Task<ApiResult<json::Value>> Client::send(Request request) {
     co_return std::unexpected(from_response(
         response->head.status, response->head.headers.get("retry-after"), response->body));
   }
-  if (request.unread != nullptr) {
-    if (auto shorter = json::without(response->body, *request.unread, "items"))
-      response->body = std::move(*shorter);
+  for (const auto& [name, value] : response->head.headers) {
+    if (options_.on_warning && name == "warning") options_.on_warning(text_of_warning(value));
   }
-  auto document = json::parse(response->body, document_limits);
+  co_return std::move(response->body);
+}
+
+Task<ApiResult<json::Value>> Client::send(Request request) {
+  const json::Value* unread = request.unread;
+  Bytes body = CO_TRY(co_await exchange(std::move(request)));
+  if (unread != nullptr) {
+    if (auto shorter = json::without(body, *unread, "items")) body = std::move(*shorter);
+  }
+  auto document = json::parse(body, document_limits);
   if (!document) co_return std::unexpected(from_transport(document.error()));
   co_return std::move(*document);
 }
@@ -217,6 +243,16 @@ Task<ApiResult<json::Value>> Client::get_raw(std::string path) {
   Request request{.method = "GET", .path = path.substr(0, path.find('?')), .query = {}, .body = {}};
   if (request.path.size() < path.size()) request.query = path.substr(request.path.size() + 1);
   co_return co_await send(std::move(request));
+}
+
+Task<ApiResult<Bytes>> Client::get_text(Resource resource, std::string ns, std::string name,
+                                        std::string subresource, std::string query) {
+  if (name.empty()) co_return std::unexpected(nameless());
+  co_return co_await exchange({.method = "GET",
+                               .path = path_of(resource, ns, name, subresource),
+                               .query = std::move(query),
+                               .accept = "*/*",
+                               .body = {}});
 }
 
 Task<ApiResult<json::Value>> Client::list(Resource resource, std::string ns, ListOptions options) {
@@ -235,7 +271,7 @@ Task<ApiResult<json::Value>> Client::list(Resource resource, std::string ns, Lis
 Task<ApiResult<json::Value>> Client::create(Resource resource, std::string ns, json::Value object) {
   co_return co_await send({.method = "POST",
                            .path = path_of(resource, ns, {}, {}),
-                           .query = write_query(resource),
+                           .query = write_query(resource, options_.writes),
                            .body = std::move(object)});
 }
 
@@ -244,7 +280,7 @@ Task<ApiResult<json::Value>> Client::create_subresource(Resource resource, std::
                                                         json::Value object) {
   co_return co_await send({.method = "POST",
                            .path = path_of(resource, ns, name, subresource),
-                           .query = write_query(resource),
+                           .query = write_query(resource, options_.writes),
                            .body = std::move(object)});
 }
 
@@ -253,7 +289,7 @@ Task<ApiResult<json::Value>> Client::update(Resource resource, json::Value objec
   std::string path = path_of(resource, namespace_of(object), name_of(object), subresource);
   co_return co_await send({.method = "PUT",
                            .path = std::move(path),
-                           .query = write_query(resource),
+                           .query = write_query(resource, options_.writes),
                            .body = std::move(object)});
 }
 
@@ -266,17 +302,21 @@ Task<ApiResult<json::Value>> Client::patch(Resource resource, std::string ns, st
                                            std::string subresource) {
   co_return co_await send({.method = "PATCH",
                            .path = path_of(resource, ns, name, subresource),
-                           .query = write_query(resource),
+                           .query = write_query(resource, options_.writes),
                            .content_type = content_type_of(type),
                            .body = std::move(body)});
 }
 
 Task<ApiResult<json::Value>> Client::apply(Resource resource, json::Value object,
-                                           std::string manager) {
+                                           std::string manager, Conflicts conflicts) {
+  std::string query = conflicts == Conflicts::take_over ? "force=true" : "force=false";
+  add_parameter(query, "fieldManager", manager);
+  add_parameter(query, "fieldValidation", options_.writes.field_validation);
+  if (options_.writes.dry_run) add_parameter(query, "dryRun", "All");
   std::string path = path_of(resource, namespace_of(object), name_of(object), {});
   co_return co_await send({.method = "PATCH",
                            .path = std::move(path),
-                           .query = "force=true&fieldManager=" + manager,
+                           .query = std::move(query),
                            .content_type = "application/apply-patch+yaml",
                            .body = std::move(object)});
 }
@@ -287,7 +327,7 @@ Task<ApiResult<json::Value>> Client::remove(Resource resource, std::string ns, s
   co_return co_await send({.method = "DELETE",
                            .path = path_of(resource, ns, name, {}),
                            .query = {},
-                           .body = to_json(options)});
+                           .body = to_json(options, options_.writes)});
 }
 
 Task<ApiResult<>> Client::remove_collection(Resource resource, std::string ns,
@@ -301,7 +341,7 @@ Task<ApiResult<>> Client::remove_collection(Resource resource, std::string ns,
                     .path = path_of(resource, ns, {}, {}),
                     .query = {},
                     .accept = accept_metadata_list,
-                    .body = to_json(options),
+                    .body = to_json(options, options_.writes),
                     .unread = &unread};
     add_parameter(request.query, "limit", page_size);
     add_parameter(request.query, "continue", token);

@@ -45,6 +45,16 @@ struct WatchOptions {
   bool metadata_only = false;
 };
 
+/// The parameters of all writes of a client.
+struct WriteOptions {
+  bool dry_run = false;
+  std::string field_manager = {};
+  std::string field_validation = {};  // "Ignore", "Warn" or "Strict"
+};
+
+/// What a server-side apply does with fields that other managers have set differently.
+enum class Conflicts : std::uint8_t { take_over, refuse };
+
 enum class PatchType : std::uint8_t { json, merge, strategic };
 
 struct DeleteOptions {
@@ -98,11 +108,16 @@ class Client {
     SharedTexts texts = {};                  // what the server keeps, when it is in this process
     metrics::Registry* metrics = nullptr;    // rest_client_*, as client-go has them
     const Quarantine* quarantine = nullptr;  // of the board; for informers and their users
+    WriteOptions writes = {};
+    /// Gets the text of each warning of an answer that is a success.
+    std::function<void(std::string)> on_warning = {};
   };
 
   Client(http::Transport& transport, os::Clock& clock, Options options);
   /// The same client with a rate limiter of its own, whose rate and burst are `factor` times these.
   Client with_own_rate_limit(int factor) const;
+  /// The same client with these parameters for its writes, and that receiver of warnings.
+  Client with(WriteOptions writes, std::function<void(std::string)> on_warning = {}) const;
 
   Task<ApiResult<json::Value>> get(Resource resource, std::string ns, std::string name);
   /// One page: the whole List object. Use a Pager (pager.h) for what users can make large.
@@ -120,8 +135,9 @@ class Client {
   Task<ApiResult<json::Value>> patch(Resource resource, std::string ns, std::string name,
                                      PatchType type, json::Value body,
                                      std::string subresource = {});
-  /// Server-side apply, which takes over fields that other managers have set differently.
-  Task<ApiResult<json::Value>> apply(Resource resource, json::Value object, std::string manager);
+  /// Server-side apply.
+  Task<ApiResult<json::Value>> apply(Resource resource, json::Value object, std::string manager,
+                                     Conflicts conflicts = Conflicts::take_over);
   /// The object in its last state, or a Status object.
   Task<ApiResult<json::Value>> remove(Resource resource, std::string ns, std::string name,
                                       DeleteOptions options = {});
@@ -134,6 +150,9 @@ class Client {
                                                       WatchOptions options);
   /// A path of the server as it is: discovery, /version, /readyz. The body must be JSON.
   Task<ApiResult<json::Value>> get_raw(std::string path);
+  /// A subresource that need not be JSON, such as "log". `query` is percent-encoded.
+  Task<ApiResult<Bytes>> get_text(Resource resource, std::string ns, std::string name,
+                                  std::string subresource, std::string query = {});
 
   os::Clock& clock() { return clock_; }
   const Quarantine* quarantine() const { return options_.quarantine; }
@@ -144,6 +163,7 @@ class Client {
 
  private:
   struct Request;
+  Task<ApiResult<Bytes>> exchange(Request request);
   Task<ApiResult<json::Value>> send(Request request);
   Task<ApiResult<>> admit(bool write);
   http::RequestHead head_of(const Request& request) const;

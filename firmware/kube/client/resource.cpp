@@ -12,11 +12,16 @@ std::string Resource::group_resource() const {
   return group.empty() ? std::string(plural) : std::format("{}.{}", plural, group);
 }
 
+std::string discovery_path(std::string_view group, std::string_view version) {
+  std::string path = group.empty() && !version.empty() ? "/api" : "/apis";
+  if (!group.empty()) path.append("/").append(group);
+  if (!version.empty()) path.append("/").append(version);
+  return path;
+}
+
 std::string path_of(const Resource& resource, std::string_view namespace_name,
                     std::string_view name, std::string_view subresource) {
-  std::string path = resource.group.empty()
-                         ? std::format("/api/{}", resource.version)
-                         : std::format("/apis/{}/{}", resource.group, resource.version);
+  std::string path = discovery_path(resource.group, resource.version);
   if (resource.namespaced && !namespace_name.empty()) {
     path += "/namespaces/" + http::percent_encode(namespace_name);
   }

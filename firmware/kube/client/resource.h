@@ -29,6 +29,10 @@ struct Resource {
 std::string path_of(const Resource& resource, std::string_view namespace_name,
                     std::string_view name, std::string_view subresource);
 
+/// The path at which the server describes a group, "apps", or a version of it, "apps/v1". The
+/// core group is "". Without a version, that is the list of all groups.
+std::string discovery_path(std::string_view group, std::string_view version = {});
+
 namespace resources {
 inline constexpr Resource namespaces{"", "v1", "namespaces", "Namespace", false};
 inline constexpr Resource nodes{"", "v1", "nodes", "Node", false};
@@ -68,6 +72,12 @@ inline constexpr Resource endpoint_slices{"discovery.k8s.io", "v1", "endpointsli
 inline constexpr Resource ingresses{"networking.k8s.io", "v1", "ingresses", "Ingress"};
 inline constexpr Resource ingress_classes{"networking.k8s.io", "v1", "ingressclasses",
                                           "IngressClass", false};
+inline constexpr Resource service_cidrs{"networking.k8s.io", "v1", "servicecidrs", "ServiceCIDR",
+                                        false};
+inline constexpr Resource definitions{"apiextensions.k8s.io", "v1", "customresourcedefinitions",
+                                      "CustomResourceDefinition", false};
+inline constexpr Resource api_services{"apiregistration.k8s.io", "v1", "apiservices", "APIService",
+                                       false};
 }  // namespace resources
 
 }  // namespace tripod::kube

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <format>
 
-#include "firmware/kube/zpages.h"
+#include "firmware/kube/diagnostics/zpages.h"
 #include "firmware/kubelet/doors/image_sharing.h"
 #include "firmware/kubelet/doors/logs.h"
 #include "firmware/kubelet/doors/node_logs.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <format>
 
-#include "firmware/kube/node_images.h"
+#include "firmware/kube/nodes/node_images.h"
 #include "platform/async/child_scope.h"
 #include "platform/base/encoding/base64.h"
 #include "platform/base/text.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <format>
 
-#include "firmware/kube/node_images.h"
+#include "firmware/kube/nodes/node_images.h"
 #include "firmware/kube/object.h"
 #include "firmware/kube/values/quantity.h"
 #include "firmware/kubelet/making/resources.h"

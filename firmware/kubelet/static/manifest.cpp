@@ -5,7 +5,7 @@
 #include "firmware/kube/decode/decode.h"
 #include "firmware/kube/defaults/defaults.h"
 #include "firmware/kube/object.h"
-#include "firmware/kube/pod_references.h"
+#include "firmware/kube/pods/pod_references.h"
 #include "firmware/kube/validation/validation.h"
 #include "platform/base/hash/sha256.h"
 #include "platform/yaml/yaml.h"

@@ -1,6 +1,6 @@
 #include "firmware/kubelet/volumes/local_jobs.h"
 
-#include "firmware/kube/local_volume_jobs.h"
+#include "firmware/kube/volumes/local_volume_jobs.h"
 #include "firmware/kubelet/volumes/jobs.h"
 #include "platform/json/items.h"
 

@@ -1,6 +1,6 @@
 #pragma once
-// Creates and deletes the directories of local volumes (firmware/kube/local_volume_jobs.h). Loop
-// thread only.
+// Creates and deletes the directories of local volumes (firmware/kube/volumes/local_volume_jobs.h).
+// Loop thread only.
 
 #include "firmware/kubelet/commons.h"
 

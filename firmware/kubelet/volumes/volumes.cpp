@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <format>
 
-#include "firmware/kube/class_change.h"
 #include "firmware/kube/match/node_fit.h"
-#include "firmware/kube/replicated_volumes.h"
 #include "firmware/kube/values/quantity.h"
+#include "firmware/kube/volumes/class_change.h"
+#include "firmware/kube/volumes/replicated_volumes.h"
 #include "firmware/kubelet/making/resources.h"
 #include "firmware/kubelet/plugins/paths.h"
 #include "firmware/kubelet/pods/steps.h"

@@ -4,7 +4,7 @@
 #include <format>
 
 #include "firmware/kube/object.h"
-#include "firmware/kube/pod_references.h"
+#include "firmware/kube/pods/pod_references.h"
 #include "platform/json/items.h"
 
 namespace tripod::migration {

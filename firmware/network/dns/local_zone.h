@@ -1,9 +1,9 @@
 #pragma once
-// DNS answers for the local hosts of Ingresses (firmware/kube/local_hosts.h), and for the fixed
-// hosts of the settings. Pure.
+// DNS answers for the local hosts of Ingresses (firmware/kube/ingress/local_hosts.h), and for the
+// fixed hosts of the settings. Pure.
 
 #include "firmware/kube/dns/settings.h"
-#include "firmware/kube/local_hosts.h"
+#include "firmware/kube/ingress/local_hosts.h"
 #include "firmware/network/dns/zone.h"
 
 namespace tripod::network {

@@ -1,7 +1,7 @@
 #pragma once
-// This node's part in serving the local hosts of Ingresses (firmware/kube/local_hosts.h). It reads
-// the published table, and announces the names in .local whose address it holds. The node needs no
-// setting for that. It watches nothing until the cluster has a load balancer address.
+// This node's part in serving the local hosts of Ingresses (firmware/kube/ingress/local_hosts.h).
+// It reads the published table, and announces the names in .local whose address it holds. The node
+// needs no setting for that. It watches nothing until the cluster has a load balancer address.
 //
 // Loop thread only. Outlives the scope that run() runs in; what it is given outlives it.
 
@@ -10,7 +10,7 @@
 
 #include "firmware/kube/client/event_recorder.h"
 #include "firmware/kube/client/informer.h"
-#include "firmware/kube/local_hosts.h"
+#include "firmware/kube/ingress/local_hosts.h"
 #include "platform/os/board.h"
 #include "platform/os/multicast_names.h"
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <format>
 
-#include "firmware/kube/fencing.h"
+#include "firmware/kube/nodes/fencing.h"
 #include "firmware/kube/object.h"
-#include "firmware/kube/replicated_volumes.h"
+#include "firmware/kube/volumes/replicated_volumes.h"
 
 namespace tripod::network {
 namespace {

@@ -3,10 +3,10 @@
 #include <map>
 #include <set>
 
-#include "firmware/kube/class_change.h"
-#include "firmware/kube/local_volume_jobs.h"
 #include "firmware/kube/object.h"
-#include "firmware/kube/replicated_volumes.h"
+#include "firmware/kube/volumes/class_change.h"
+#include "firmware/kube/volumes/local_volume_jobs.h"
+#include "firmware/kube/volumes/replicated_volumes.h"
 #include "platform/base/encoding/utf8.h"
 #include "platform/ini/schema.h"
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "firmware/kube/host_claims.h"
+#include "firmware/kube/ingress/host_claims.h"
 #include "firmware/kube/object.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"

@@ -1,6 +1,6 @@
 #pragma once
-// The names of the control plane, which no Ingress may have (firmware/kube/local_hosts.h). Loop
-// thread only.
+// The names of the control plane, which no Ingress may have (firmware/kube/ingress/local_hosts.h).
+// Loop thread only.
 
 #include <string>
 #include <vector>

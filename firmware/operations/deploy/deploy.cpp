@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "firmware/kube/client/resource.h"
-#include "firmware/kube/storage_class.h"
 #include "firmware/kube/values/syntax.h"
+#include "firmware/kube/volumes/storage_class.h"
 #include "firmware/operations/client/inventory.h"
 #include "firmware/operations/deploy/manifest.h"
 #include "firmware/operations/objects/create.h"

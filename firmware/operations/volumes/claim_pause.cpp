@@ -1,7 +1,7 @@
 #include "firmware/operations/volumes/claim_pause.h"
 
-#include "firmware/kube/claim_hold.h"
 #include "firmware/kube/object.h"
+#include "firmware/kube/volumes/claim_hold.h"
 #include "firmware/operations/client/steps.h"
 #include "firmware/operations/volumes/volume_api.h"
 #include "platform/base/text.h"

@@ -1,8 +1,8 @@
 #pragma once
 // Keeps a claim's pods stopped for some work. It deletes them, and holds the claim
-// (kube/claim_hold.h), so that their successors wait. No workload is changed, and the hold ends by
-// itself if the operation dies. So the work must still refuse a claim that is mounted.
-// Loop thread only.
+// (kube/volumes/claim_hold.h), so that their successors wait. No workload is changed, and the hold
+// ends by itself if the operation dies. So the work must still refuse a claim that is mounted. Loop
+// thread only.
 
 #include "firmware/operations/client/inventory.h"
 #include "firmware/operations/client/jobs.h"

@@ -1,9 +1,9 @@
 #include "firmware/scheduler/plugins/volumes.h"
 
-#include "firmware/kube/claim_hold.h"
-#include "firmware/kube/replicated_volumes.h"
-#include "firmware/kube/storage_class.h"
 #include "firmware/kube/values/quantity.h"
+#include "firmware/kube/volumes/claim_hold.h"
+#include "firmware/kube/volumes/replicated_volumes.h"
+#include "firmware/kube/volumes/storage_class.h"
 
 namespace tripod::scheduler {
 namespace {

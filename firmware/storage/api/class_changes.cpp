@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <format>
 
-#include "firmware/kube/class_change.h"
-#include "firmware/kube/replicated_volumes.h"
+#include "firmware/kube/volumes/class_change.h"
+#include "firmware/kube/volumes/replicated_volumes.h"
 #include "firmware/storage/volume.h"
 #include "platform/base/encoding/utf8.h"
 #include "platform/json/items.h"

@@ -2,11 +2,11 @@
 
 #include <format>
 
-#include "firmware/kube/class_change.h"
-#include "firmware/kube/ignored_class_settings.h"
-#include "firmware/kube/local_volume_jobs.h"
 #include "firmware/kube/quota/amounts.h"
-#include "firmware/kube/replicated_volumes.h"
+#include "firmware/kube/volumes/class_change.h"
+#include "firmware/kube/volumes/ignored_class_settings.h"
+#include "firmware/kube/volumes/local_volume_jobs.h"
+#include "firmware/kube/volumes/replicated_volumes.h"
 #include "platform/base/time.h"
 #include "platform/json/items.h"
 

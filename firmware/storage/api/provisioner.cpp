@@ -2,10 +2,10 @@
 
 #include <format>
 
-#include "firmware/kube/class_change.h"
-#include "firmware/kube/ignored_class_settings.h"
-#include "firmware/kube/replicated_volumes.h"
-#include "firmware/kube/storage_class.h"
+#include "firmware/kube/volumes/class_change.h"
+#include "firmware/kube/volumes/ignored_class_settings.h"
+#include "firmware/kube/volumes/replicated_volumes.h"
+#include "firmware/kube/volumes/storage_class.h"
 #include "firmware/storage/api/objects.h"
 #include "firmware/storage/volume.h"
 #include "platform/async/child_scope.h"

@@ -2,7 +2,7 @@
 
 #include <format>
 
-#include "firmware/kube/replicated_volumes.h"
+#include "firmware/kube/volumes/replicated_volumes.h"
 #include "firmware/storage/api/objects.h"
 #include "firmware/storage/volume.h"
 #include "platform/base/encoding/utf8.h"

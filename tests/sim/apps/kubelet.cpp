@@ -2,9 +2,9 @@
 
 #include <format>
 
-#include "firmware/kube/local_volume_jobs.h"
-#include "firmware/kube/node_images.h"
-#include "firmware/kube/replicated_volumes.h"
+#include "firmware/kube/nodes/node_images.h"
+#include "firmware/kube/volumes/local_volume_jobs.h"
+#include "firmware/kube/volumes/replicated_volumes.h"
 #include "platform/json/items.h"
 
 namespace tripod::apps_sim {

@@ -1,7 +1,7 @@
 // A claim changes from local-path to replicated, with a fault after each write to the API or to the
 // volume's record. The agents and the volume controller's decisions are the product's.
 
-#include "firmware/kube/class_change.h"
+#include "firmware/kube/volumes/class_change.h"
 
 #include <gtest/gtest.h>
 

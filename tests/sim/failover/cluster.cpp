@@ -5,7 +5,7 @@
 #include <format>
 #include <print>
 
-#include "firmware/kube/replicated_volumes.h"
+#include "firmware/kube/volumes/replicated_volumes.h"
 
 namespace tripod::storage::sim {
 namespace {

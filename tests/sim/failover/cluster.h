@@ -4,7 +4,7 @@
 //
 // Never destroyed, because its processes do not stop: run each seed in a process of its own.
 
-#include "firmware/kube/fencing.h"
+#include "firmware/kube/nodes/fencing.h"
 #include "tests/sim/failover/checker.h"
 #include "tests/sim/failover/server.h"
 #include "tests/unit/firmware/support/memory_api.h"

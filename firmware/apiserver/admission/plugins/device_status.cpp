@@ -5,7 +5,7 @@
 #include <format>
 
 #include "firmware/apiserver/admission/plugins/plugins.h"
-#include "firmware/kube/device_key.h"
+#include "firmware/kube/nodes/device_key.h"
 #include "firmware/kube/object.h"
 #include "platform/json/items.h"
 

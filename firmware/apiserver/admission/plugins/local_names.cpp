@@ -1,12 +1,12 @@
 // LocalNames. An ingress controller routes whatever is stored, so a host that belongs to another
-// namespace, a board or the console is refused here (firmware/kube/local_hosts.h).
+// namespace, a board or the console is refused here (firmware/kube/ingress/local_hosts.h).
 
 #include <algorithm>
 #include <format>
 
 #include "firmware/apiserver/admission/plugins/plugins.h"
 #include "firmware/apiserver/admission/plugins/traefik_rule.h"
-#include "firmware/kube/host_claims.h"
+#include "firmware/kube/ingress/host_claims.h"
 #include "firmware/kube/object.h"
 #include "platform/base/text.h"
 #include "platform/json/items.h"

@@ -13,7 +13,7 @@
 #include "firmware/apiserver/auth/node_authorizer.h"
 #include "firmware/kube/address_leases.h"
 #include "firmware/kube/object.h"
-#include "firmware/kube/pod_references.h"
+#include "firmware/kube/pods/pod_references.h"
 #include "platform/base/encoding/base64.h"
 #include "platform/base/text.h"
 #include "platform/json/items.h"

@@ -7,7 +7,7 @@
 #include "firmware/apiserver/admission/plugins/node_references.h"
 #include "firmware/apiserver/admission/plugins/plugins.h"
 #include "firmware/kube/object.h"
-#include "firmware/kube/pod_references.h"
+#include "firmware/kube/pods/pod_references.h"
 #include "platform/json/items.h"
 
 namespace tripod::apiserver::admission {

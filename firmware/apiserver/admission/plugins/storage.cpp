@@ -3,13 +3,13 @@
 #include <algorithm>
 
 #include "firmware/apiserver/admission/plugins/plugins.h"
-#include "firmware/kube/class_change.h"
 #include "firmware/kube/object.h"
-#include "firmware/kube/rancher_classes.h"
-#include "firmware/kube/shared_claims.h"
-#include "firmware/kube/storage_class.h"
 #include "firmware/kube/validation/warnings.h"
 #include "firmware/kube/values/quantity.h"
+#include "firmware/kube/volumes/class_change.h"
+#include "firmware/kube/volumes/rancher_classes.h"
+#include "firmware/kube/volumes/shared_claims.h"
+#include "firmware/kube/volumes/storage_class.h"
 
 namespace tripod::apiserver::admission {
 

@@ -7,7 +7,7 @@
 #include <map>
 
 #include "firmware/controllers/ingress/certificates/host_certificate.h"
-#include "firmware/kube/local_hosts.h"
+#include "firmware/kube/ingress/local_hosts.h"
 
 namespace tripod::controllers {
 

@@ -3,9 +3,9 @@
 #include <format>
 #include <set>
 
-#include "firmware/kube/api_approval.h"
 #include "firmware/kube/cel/rules/rules.h"
 #include "firmware/kube/object.h"
+#include "firmware/kube/structural/api_approval.h"
 #include "firmware/kube/structural/definition.h"
 #include "firmware/kube/structural/sources.h"
 #include "firmware/kube/validation/resources.h"

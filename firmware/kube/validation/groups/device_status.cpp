@@ -2,7 +2,7 @@
 
 #include <format>
 
-#include "firmware/kube/device_key.h"
+#include "firmware/kube/nodes/device_key.h"
 #include "firmware/kube/validation/parts.h"
 #include "firmware/kube/values/cidr.h"
 #include "platform/base/text.h"

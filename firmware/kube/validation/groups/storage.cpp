@@ -3,8 +3,8 @@
 #include <format>
 #include <set>
 
-#include "firmware/kube/rancher_classes.h"
 #include "firmware/kube/validation/rules.h"
+#include "firmware/kube/volumes/rancher_classes.h"
 
 namespace tripod::kube::validation {
 

@@ -2,11 +2,11 @@
 
 #include <format>
 
-#include "firmware/kube/class_change.h"
 #include "firmware/kube/validation/pods/pods.h"
 #include "firmware/kube/validation/rules.h"
 #include "firmware/kube/validation/scheduling.h"
 #include "firmware/kube/values/quantity.h"
+#include "firmware/kube/volumes/class_change.h"
 
 namespace tripod::kube::validation {
 

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "firmware/kube/class_change.h"
 #include "firmware/kube/quota/amounts.h"
-#include "firmware/kube/replicated_volumes.h"
-#include "firmware/kube/storage_class.h"
+#include "firmware/kube/volumes/class_change.h"
+#include "firmware/kube/volumes/replicated_volumes.h"
+#include "firmware/kube/volumes/storage_class.h"
 #include "firmware/operations/objects/clean.h"
 #include "platform/json/items.h"
 

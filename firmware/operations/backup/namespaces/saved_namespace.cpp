@@ -5,7 +5,7 @@
 #include "firmware/apiserver/kinds/rows.h"
 #include "firmware/kube/protobuf/protobuf.h"
 #include "firmware/kube/quota/amounts.h"
-#include "firmware/kube/replicated_volumes.h"
+#include "firmware/kube/volumes/replicated_volumes.h"
 #include "firmware/operations/objects/plan.h"
 #include "platform/base/text.h"
 #include "platform/http/gzip.h"

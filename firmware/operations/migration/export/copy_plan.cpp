@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <ranges>
 
-#include "firmware/kube/claim_hold.h"
 #include "firmware/kube/client/objects.h"
 #include "firmware/kube/match/node_fit.h"
-#include "firmware/kube/replicated_volumes.h"
-#include "firmware/kube/shared_claims.h"
+#include "firmware/kube/volumes/claim_hold.h"
+#include "firmware/kube/volumes/replicated_volumes.h"
+#include "firmware/kube/volumes/shared_claims.h"
 #include "firmware/migration/objects/workloads.h"
 #include "firmware/operations/explanation.h"
 #include "firmware/operations/migration/transfer/pod_manifest.h"

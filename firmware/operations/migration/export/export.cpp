@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "firmware/kube/claim_hold.h"
 #include "firmware/kube/client/objects.h"
+#include "firmware/kube/volumes/claim_hold.h"
 #include "firmware/operations/migration/export/check_command.h"
 #include "firmware/operations/migration/export/group_copy.h"
 #include "firmware/operations/migration/export/hold.h"

@@ -2,7 +2,7 @@
 
 #include <format>
 
-#include "firmware/kube/claim_hold.h"
+#include "firmware/kube/volumes/claim_hold.h"
 #include "firmware/operations/migration/import/run.h"
 #include "firmware/operations/migration/transfer/claim_transfer.h"
 

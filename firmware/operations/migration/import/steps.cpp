@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "firmware/kube/claim_hold.h"
+#include "firmware/kube/volumes/claim_hold.h"
 #include "firmware/operations/client/lock.h"
 #include "firmware/operations/migration/import/plan/workloads.h"
 #include "firmware/operations/migration/import/run.h"

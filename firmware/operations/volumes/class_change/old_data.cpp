@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <map>
 
-#include "firmware/kube/class_change.h"
+#include "firmware/kube/volumes/class_change.h"
 #include "firmware/operations/backup/inventory.h"
 #include "firmware/operations/client/lock.h"
 #include "firmware/operations/client/steps.h"

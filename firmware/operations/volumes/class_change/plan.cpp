@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <format>
 
-#include "firmware/kube/claim_hold.h"
 #include "firmware/kube/match/node_fit.h"
-#include "firmware/kube/replicated_volumes.h"
-#include "firmware/kube/storage_class.h"
 #include "firmware/kube/values/quantity.h"
+#include "firmware/kube/volumes/claim_hold.h"
+#include "firmware/kube/volumes/replicated_volumes.h"
+#include "firmware/kube/volumes/storage_class.h"
 #include "firmware/operations/explanation.h"
 #include "firmware/operations/settings/problems.h"
 #include "firmware/storage/api/objects.h"

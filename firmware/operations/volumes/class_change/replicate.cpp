@@ -4,8 +4,8 @@
 
 #include "firmware/apiserver/registry/lifecycle.h"
 #include "firmware/health/survival.h"
-#include "firmware/kube/class_change.h"
-#include "firmware/kube/replicated_volumes.h"
+#include "firmware/kube/volumes/class_change.h"
+#include "firmware/kube/volumes/replicated_volumes.h"
 #include "firmware/operations/apps/snapshot_reader.h"
 #include "firmware/operations/backup/namespaces/choose_backup.h"
 #include "firmware/operations/client/lock.h"

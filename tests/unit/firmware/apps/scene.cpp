@@ -1,6 +1,6 @@
 #include "tests/unit/firmware/apps/scene.h"
 
-#include "firmware/kube/local_volume_jobs.h"
+#include "firmware/kube/volumes/local_volume_jobs.h"
 #include "platform/base/check.h"
 #include "platform/yaml/yaml.h"
 #include "tests/unit/firmware/health/examples.h"

@@ -11,7 +11,7 @@
 #include "firmware/console/jobs/job_record.h"
 #include "firmware/etcd/raft/codec.h"
 #include "firmware/etcd/server/origin/repair_marks.h"
-#include "firmware/kube/local_hosts.h"
+#include "firmware/kube/ingress/local_hosts.h"
 #include "firmware/kubelet/images/store/name_record.h"
 #include "firmware/kubelet/pods/records.h"
 #include "firmware/management/console/console_state.h"

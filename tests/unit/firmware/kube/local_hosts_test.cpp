@@ -1,10 +1,10 @@
-#include "firmware/kube/local_hosts.h"
+#include "firmware/kube/ingress/local_hosts.h"
 
 #include <gtest/gtest.h>
 
 #include <format>
 
-#include "firmware/kube/host_claims.h"
+#include "firmware/kube/ingress/host_claims.h"
 #include "firmware/management/console/shared_facts.h"
 
 namespace tripod::kube {

@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <format>
 
-#include "firmware/kube/claim_hold.h"
-#include "firmware/kube/class_change.h"
 #include "firmware/kube/match/node_fit.h"
-#include "firmware/kube/replicated_volumes.h"
-#include "firmware/kube/storage_class.h"
+#include "firmware/kube/volumes/claim_hold.h"
+#include "firmware/kube/volumes/class_change.h"
+#include "firmware/kube/volumes/replicated_volumes.h"
+#include "firmware/kube/volumes/storage_class.h"
 #include "firmware/migration/objects/volumes.h"
 #include "firmware/migration/objects/workloads.h"
 #include "firmware/operations/context.h"

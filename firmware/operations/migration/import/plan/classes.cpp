@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <format>
 
-#include "firmware/kube/local_volume_jobs.h"
-#include "firmware/kube/replicated_volumes.h"
+#include "firmware/kube/volumes/local_volume_jobs.h"
+#include "firmware/kube/volumes/replicated_volumes.h"
 #include "firmware/operations/explanation.h"
 #include "firmware/operations/migration/import/plan/planner.h"
 

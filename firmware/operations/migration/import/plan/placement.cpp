@@ -6,9 +6,9 @@
 #include <list>
 #include <ranges>
 
-#include "firmware/kube/claim_hold.h"
 #include "firmware/kube/match/node_fit.h"
-#include "firmware/kube/replicated_volumes.h"
+#include "firmware/kube/volumes/claim_hold.h"
+#include "firmware/kube/volumes/replicated_volumes.h"
 #include "firmware/migration/objects/workloads.h"
 #include "firmware/operations/context.h"
 #include "firmware/operations/migration/import/plan/planner.h"

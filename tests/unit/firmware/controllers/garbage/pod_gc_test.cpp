@@ -2,7 +2,7 @@
 
 #include "firmware/controllers/garbage/pod_gc.h"
 
-#include "firmware/kube/finished_pods.h"
+#include "firmware/kube/pods/finished_pods.h"
 #include "tests/unit/firmware/controllers/cluster.h"
 
 namespace tripod::controllers {

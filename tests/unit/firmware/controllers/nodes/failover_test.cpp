@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "firmware/controllers/nodes/node_health.h"
-#include "firmware/kube/fencing.h"
+#include "firmware/kube/nodes/fencing.h"
 
 namespace tripod::controllers {
 namespace {

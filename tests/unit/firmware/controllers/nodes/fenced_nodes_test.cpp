@@ -1,4 +1,4 @@
-#include "firmware/kube/fencing.h"
+#include "firmware/kube/nodes/fencing.h"
 #include "tests/unit/firmware/controllers/cluster.h"
 
 namespace tripod::controllers {

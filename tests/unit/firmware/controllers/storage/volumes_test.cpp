@@ -1,6 +1,6 @@
 #include "firmware/controllers/storage/volumes.h"
 
-#include "firmware/kube/claim_hold.h"
+#include "firmware/kube/volumes/claim_hold.h"
 #include "tests/unit/firmware/controllers/cluster.h"
 
 namespace tripod::controllers {

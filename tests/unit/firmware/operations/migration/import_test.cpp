@@ -4,7 +4,7 @@
 #include <format>
 
 #include "firmware/kube/address_leases.h"
-#include "firmware/kube/replicated_volumes.h"
+#include "firmware/kube/volumes/replicated_volumes.h"
 #include "firmware/operations/migration/import/plan/plan.h"
 #include "platform/base/text.h"
 #include "platform/yaml/yaml.h"

@@ -1,4 +1,4 @@
-#include "firmware/kube/local_hosts.h"
+#include "firmware/kube/ingress/local_hosts.h"
 
 #include <algorithm>
 #include <format>

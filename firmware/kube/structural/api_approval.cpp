@@ -1,4 +1,4 @@
-#include "firmware/kube/api_approval.h"
+#include "firmware/kube/structural/api_approval.h"
 
 #include <format>
 

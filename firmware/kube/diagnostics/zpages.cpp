@@ -1,4 +1,4 @@
-#include "firmware/kube/zpages.h"
+#include "firmware/kube/diagnostics/zpages.h"
 
 #include <algorithm>
 #include <format>

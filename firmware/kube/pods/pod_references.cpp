@@ -1,4 +1,4 @@
-#include "firmware/kube/pod_references.h"
+#include "firmware/kube/pods/pod_references.h"
 
 #include <algorithm>
 #include <format>

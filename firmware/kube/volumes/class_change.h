@@ -2,8 +2,8 @@
 // How a claim's change from local-path to replicated appears in the API. The protocol is in
 // firmware/storage/api/README.md. Pure.
 
-#include "firmware/kube/claim_hold.h"
 #include "firmware/kube/object.h"
+#include "firmware/kube/volumes/claim_hold.h"
 
 namespace tripod::kube::class_change {
 

@@ -4,7 +4,7 @@
 #include <map>
 #include <tuple>
 
-#include "firmware/kube/local_hosts.h"
+#include "firmware/kube/ingress/local_hosts.h"
 
 namespace tripod::kube {
 

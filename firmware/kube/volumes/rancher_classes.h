@@ -4,8 +4,8 @@
 
 #include <string_view>
 
-#include "firmware/kube/local_volume_jobs.h"
 #include "firmware/kube/object.h"
+#include "firmware/kube/volumes/local_volume_jobs.h"
 
 namespace tripod::kube::rancher_classes {
 

@@ -1,11 +1,11 @@
-#include "firmware/kube/shared_claims.h"
+#include "firmware/kube/volumes/shared_claims.h"
 
 #include <algorithm>
 #include <format>
 
-#include "firmware/kube/local_volume_jobs.h"
-#include "firmware/kube/rancher_classes.h"
-#include "firmware/kube/replicated_volumes.h"
+#include "firmware/kube/volumes/local_volume_jobs.h"
+#include "firmware/kube/volumes/rancher_classes.h"
+#include "firmware/kube/volumes/replicated_volumes.h"
 #include "platform/json/items.h"
 
 namespace tripod::kube {
