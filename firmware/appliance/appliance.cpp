@@ -14,6 +14,7 @@
 #include "firmware/appliance/status_screen.h"
 #include "firmware/appliance/upkeep.h"
 #include "firmware/management/agent.h"
+#include "firmware/management/linux_system.h"
 #include "firmware/operations/backup/job.h"
 #include "firmware/operations/cluster/console/console_access.h"
 #include "firmware/operations/status/health_monitor.h"
@@ -60,6 +61,7 @@ class Appliance final : public management::Host {
       : machine_(machine),
         version_(std::move(version)),
         loop_(machine.loop()),
+        system_(machine),
         log_store_(machine.world()),
         report_(log_store_, machine.world().storage),
         log_(report_, "board"),
@@ -117,6 +119,7 @@ class Appliance final : public management::Host {
   linux_os::Machine& machine_;
   std::string version_;
   linux_os::Loop& loop_;
+  management::LinuxSystem system_;
   management::LogStore log_store_;
   StartReport report_;
   Logger log_;
@@ -178,9 +181,12 @@ void Appliance::run(Result<> mounted) {
   agent_ = std::make_unique<management::Agent>(
       management::Agent::Options{.layout = layout_of(booted_),
                                  .backup_command = operations::backup_job_command,
-                                 .monitor = operations::monitor_health,
+                                 .monitor =
+                                     [this](management::Agent* agent) {
+                                       return operations::monitor_health(agent, &machine_);
+                                     },
                                  .trial = booted_.trial},
-      machine_, *this, log_store_);
+      machine_.world(), system_, *this, log_store_);
   agent_->start();
   start_network();
   if (booted_.data == DataState::writable && booted_.settings.trim_interval > Duration::zero())
@@ -524,11 +530,18 @@ void Appliance::start_server() {
     log_store_.add(line);
   };
   options.heard = [this](const boards::Heartbeat& heartbeat) { heard(heartbeat); };
+  options.on_end = [this] {
+    ready_ = false;
+    trial_->health(false, std::format("the server ended: {}", server_->last_end()));
+    heartbeat_ = {};  // the next server's first one is news
+    show();
+  };
   options.before_start = [this] {
     return agent_->check_files(management::CheckReason::server_start);
   };
   if (booted_.config->kubelet.fencing) options.on_disk_failure = [] { answer_pings(false); };
-  server_ = std::make_unique<Server>(std::move(options), log_store_.world(), loop_, scope_);
+  server_ =
+      std::make_unique<Server>(std::move(options), log_store_.world(), system_.launcher(), scope_);
   server_->start();
   say_phase("server");
 }
@@ -631,19 +644,10 @@ void Appliance::restart_udev() {
 }
 
 void Appliance::reap() {
-  for (const boards::ChildEnd& each : boards::reap_children()) {
-    if (each.pid == booted_.udev_pid) {
-      booted_.udev_pid = 0;
-      restart_udev();
-    }
-    agent_->on_child_end(each);
-    if (!server_) continue;
-    server_->ended(each);
-    if (server_->state().running) continue;
-    ready_ = false;
-    trial_->health(false, std::format("the server ended: {}", server_->last_end()));
-    heartbeat_ = {};  // the next server's first one is news
-    show();
+  for (const boards::ChildEnd& each : system_.launcher().reap()) {
+    if (each.pid != booted_.udev_pid) continue;
+    booted_.udev_pid = 0;
+    restart_udev();
   }
 }
 

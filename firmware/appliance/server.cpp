@@ -12,8 +12,6 @@ namespace {
 
 constexpr int signal_shut_down = 10;  // SIGUSR1: the server ends its pods first
 constexpr int signal_stop = 15;
-constexpr int signal_kill = 9;
-constexpr int output_reads_max = 8;  // of what is left in the pipe: 64 KiB
 constexpr std::string_view record_prefix = "crash-";
 /// How lines begin that say why a process ends.
 constexpr std::array<std::string_view, 2> reasons{"tripod: ", "fatal: "};
@@ -33,10 +31,10 @@ RecordNames plan_records(std::vector<std::string> names, std::size_t records_max
   return plan;
 }
 
-Server::Server(Options options, os::World world, linux_os::Loop& loop, Scope& scope)
+Server::Server(Options options, os::World world, boards::Launcher& launcher, Scope& scope)
     : options_(std::move(options)),
       world_(world),
-      loop_(loop),
+      launcher_(launcher),
       scope_(scope),
       log_(world.log, "board.server") {}
 
@@ -56,12 +54,15 @@ Task<void> Server::prepare_and_launch() {
 void Server::launch() {
   CHECK(!state_.running);
   spec_ = options_.child();
-  auto child = boards::start_child(spec_);
-  started_ = loop_.now();
+  auto child = launcher_.start(
+      spec_, {.on_output = [this](BytesView bytes) { tail_.add(bytes, options_.print); },
+              .on_end = [this](const boards::ChildEnd& end) { ended(end); },
+              .on_heartbeat = [this](BytesView bytes) { read_heartbeats(bytes); }});
+  started_ = world_.clock.now();
   if (!child) {
     log_.error("cannot start the server", LogField("error", child.error().to_string()));
-    restart_ = loop_.call_at(started_ + backoff_.next(Duration(0)) + std::chrono::seconds(1),
-                             [this] { start(); });
+    restart_ = world_.clock.call_at(started_ + backoff_.next(Duration(0)) + std::chrono::seconds(1),
+                                    [this] { start(); });
     return;
   }
   child_ = std::move(*child);
@@ -69,10 +70,7 @@ void Server::launch() {
   state_.serving = false;
   state_.last_sign = started_;
   state_.sick_since.reset();
-  memory_kills_ = boards::out_of_memory_kills();
-  output_watch_ = loop_.on_readable(child_.output.get(), [this] { read_output(); });
-  heartbeat_watch_ = loop_.on_readable(child_.heartbeat.get(), [this] { read_heartbeats(); });
-  log_.info("server started", LogField("pid", child_.pid), LogField("restarts", restarts_));
+  log_.info("server started", LogField("pid", pid()), LogField("restarts", restarts_));
 }
 
 void Server::resume() {
@@ -84,19 +82,8 @@ void Server::resume() {
   start();
 }
 
-void Server::read_output() {
-  auto bytes = boards::read_available(child_.output.get());
-  if (bytes) tail_.add(*bytes, options_.print);
-  if (!bytes) output_watch_.reset();
-}
-
-void Server::read_heartbeats() {
-  auto bytes = boards::read_available(child_.heartbeat.get());
-  if (!bytes) {
-    heartbeat_watch_.reset();
-    return;
-  }
-  heartbeats_ += *bytes;
+void Server::read_heartbeats(BytesView bytes) {
+  heartbeats_ += bytes;
   while (true) {
     std::size_t end = heartbeats_.find('\n');
     if (end == std::string::npos) break;
@@ -108,7 +95,7 @@ void Server::read_heartbeats() {
 }
 
 void Server::hear(const boards::Heartbeat& heartbeat) {
-  state_.last_sign = loop_.now();
+  state_.last_sign = world_.clock.now();
   if (heartbeat.health != boards::Health::starting) state_.serving = true;
   if (heartbeat.health == boards::Health::ready) state_.crashes = 0;
   if (heartbeat.health != boards::Health::sick) {
@@ -120,7 +107,7 @@ void Server::hear(const boards::Heartbeat& heartbeat) {
 }
 
 std::string Server::explain(const boards::ChildEnd& end) {
-  if (end.signal == signal_kill && boards::out_of_memory_kills() > memory_kills_) {
+  if (end.is_out_of_memory) {
     return std::format("killed for using more than its {} MiB of memory ([board] memory-max)",
                        spec_.memory_bytes_max >> 20);
   }
@@ -129,18 +116,16 @@ std::string Server::explain(const boards::ChildEnd& end) {
 }
 
 void Server::ended(const boards::ChildEnd& end) {
-  if (!state_.running || end.pid != child_.pid) return;
-  for (int i = 0; i < output_reads_max && output_watch_; ++i) read_output();
-  output_watch_.reset();
-  heartbeat_watch_.reset();
+  CHECK(state_.running);
   heartbeats_.clear();
   state_.running = false;
   state_.sick_since.reset();
   last_end_ = explain(end);
   last_exit_ = end.signal == 0 && end.exit_code == exit_data_lost ? protocol::ExitReason::data_lost
                                                                   : protocol::ExitReason::failed;
-  child_ = {};
-  const Duration lived = loop_.now() - started_;
+  child_.reset();
+  options_.on_end();
+  const Duration lived = world_.clock.now() - started_;
   if (stopping_) {
     log_.info("server ended", LogField("end", last_end_));
     gone_.notify();
@@ -154,11 +139,12 @@ void Server::ended(const boards::ChildEnd& end) {
   log_.error("server ended", LogField("end", last_end_),
              LogField("lived_ms", duration_cast<Milliseconds>(lived).count()),
              LogField("again_in_ms", duration_cast<Milliseconds>(wait).count()));
-  scope_.spawn(record(std::format(
-      "{}: the server ended after {} ms: {}\nIts last lines:\n{}", to_rfc3339(loop_.wall_now()),
-      duration_cast<Milliseconds>(lived).count(), last_end_, tail_.text())));
+  scope_.spawn(
+      record(std::format("{}: the server ended after {} ms: {}\nIts last lines:\n{}",
+                         to_rfc3339(world_.clock.wall_now()),
+                         duration_cast<Milliseconds>(lived).count(), last_end_, tail_.text())));
   tail_.clear();
-  restart_ = loop_.call_at(loop_.now() + wait, [this] { start(); });
+  restart_ = world_.clock.call_at(world_.clock.now() + wait, [this] { start(); });
 }
 
 Task<void> Server::record(std::string text) {
@@ -183,10 +169,10 @@ Task<void> Server::stop(Duration patience, bool ends_pods) {
   stopping_ = true;
   restart_.reset();
   if (!state_.running) co_return;
-  boards::signal_child(child_.pid, ends_pods ? signal_shut_down : signal_stop);
-  auto hard = loop_.call_at(loop_.now() + patience, [this] {
+  child_->signal(ends_pods ? signal_shut_down : signal_stop);
+  auto hard = world_.clock.call_at(world_.clock.now() + patience, [this] {
     log_.warn("server does not stop; killing it");
-    boards::signal_child(child_.pid, signal_kill);
+    if (child_) child_->signal(boards::signal_kill);
   });
   while (state_.running) {
     if (auto gone = co_await gone_.wait(); !gone) co_return;

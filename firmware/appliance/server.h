@@ -9,10 +9,9 @@
 #include "firmware/protocol/status_report.h"
 #include "platform/async/sync.h"
 #include "platform/boards/supervise/backoff.h"
-#include "platform/boards/supervise/child.h"
 #include "platform/boards/supervise/heartbeat.h"
+#include "platform/boards/supervise/launcher.h"
 #include "platform/boards/supervise/watchdog.h"
-#include "platform/linux/loop.h"
 #include "platform/os/board.h"
 
 namespace tripod::appliance {
@@ -24,6 +23,7 @@ class Server {
     std::string crash_folder;                             // where records are kept; empty: nowhere
     std::function<void(std::string_view line)> print;     // what the server printed
     std::function<void(const boards::Heartbeat&)> heard;  // each heartbeat
+    std::function<void()> on_end;                         // each time that it has ended
     /// The server has ended, and the disk takes no record of that although it has room.
     std::function<void()> on_disk_failure = {};
     /// Each start waits for it.
@@ -32,19 +32,17 @@ class Server {
   static constexpr std::size_t crash_records_max = 10;
 
   /// What is given outlives the server; `scope` runs its tasks.
-  Server(Options options, os::World world, linux_os::Loop& loop, Scope& scope);
+  Server(Options options, os::World world, boards::Launcher& launcher, Scope& scope);
 
   void start();
   /// Starts it unless it runs, also after stop().
   void resume();
-  /// To be told of every child that was reaped.
-  void ended(const boards::ChildEnd& end);
   /// Asks it to stop, and makes it after `patience`; it is not started again. Returns when it is
   /// gone.
   Task<void> stop(Duration patience, bool ends_pods = true);
 
   const boards::ServerState& state() const { return state_; }
-  int pid() const { return child_.pid; }
+  int pid() const { return child_ ? child_->pid() : 0; }
   int restarts() const { return restarts_; }
   /// Of the last end; empty when it never ended.
   protocol::ExitReason last_exit() const { return last_exit_; }
@@ -53,8 +51,8 @@ class Server {
  private:
   Task<void> prepare_and_launch();
   void launch();
-  void read_output();
-  void read_heartbeats();
+  void read_heartbeats(BytesView bytes);
+  void ended(const boards::ChildEnd& end);
   void hear(const boards::Heartbeat& heartbeat);
   /// Writes the record beside the loop.
   Task<void> record(std::string text);
@@ -62,21 +60,18 @@ class Server {
 
   Options options_;
   os::World world_;
-  linux_os::Loop& loop_;
+  boards::Launcher& launcher_;
   Scope& scope_;
   Logger log_;
   boards::ServerState state_;
   boards::Backoff backoff_;
   boards::ChildSpec spec_;  // of the child
-  boards::Child child_;
+  std::unique_ptr<boards::ChildHandle> child_;
   LogTail tail_;
   std::string heartbeats_;  // not yet a whole line
-  std::unique_ptr<os::Operation> output_watch_;
-  std::unique_ptr<os::Operation> heartbeat_watch_;
   std::unique_ptr<os::Operation> restart_;
   async::Signal gone_;
   MonotonicTime started_;
-  std::uint64_t memory_kills_ = 0;
   std::string last_end_;
   protocol::ExitReason last_exit_ = protocol::ExitReason::none;
   int restarts_ = 0;

@@ -18,9 +18,8 @@
 #include "firmware/node/config/config.h"
 #include "firmware/node/config/plausible.h"
 #include "firmware/node/config/stored_data.h"
-#include "firmware/node/node.h"
 #include "firmware/node/pod_role.h"
-#include "firmware/node/provisioning/join.h"
+#include "firmware/node/server_process.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
 #include "platform/boards/containers/crun.h"
@@ -116,78 +115,10 @@ std::unique_ptr<linux_os::CrashFile> open_crash_file(linux_os::Machine& machine,
   return std::move(*file);
 }
 
-/// A board on its way: what it waits for, then the node.
-struct Running {
-  linux_os::Machine* machine = nullptr;
-  update::Slots* slots = nullptr;  // of a board that is updated over the network
-  os::CrashRecord* crash_record = nullptr;
-  linux_os::HangDetector* hang_detector = nullptr;
-  boards::HeldAddresses addresses;
-  std::unique_ptr<Pods> pods;  // of a board that runs any
-  std::unique_ptr<node::Node> node;
-  std::string waits_for;
-  async::Signal stop;
-  bool asked_to_stop = false;
-  bool machine_goes_down = false;
-  int exit_code = 0;
-
-  boards::Heartbeat health() const {
-    if (node) return node->health();
-    if (waits_for.empty()) return {boards::Health::starting, "starting"};
-    return {boards::Health::waiting, waits_for};
-  }
-};
-
-/// Everything up to a node that serves.
-Task<void> begin(Running* running, node::Config config, Result<>* done) {
-  const os::World world = running->machine->world();
-  *done = co_await node::prepare(world, &config,
-                                 [running](std::string text) { running->waits_for = text; });
-  if (!*done) co_return;
-  if (config.has(node::Role::kubelet))
-    running->pods = std::make_unique<Pods>(*running->machine, config);
-  auto created = node::Node::create(world, std::move(config), linux_os::Machine::memory_bytes());
-  if (!created) {
-    *done = std::unexpected(created.error());
-    co_return;
-  }
-  running->node = std::move(*created);
-  if (running->slots != nullptr) running->node->use_slots(*running->slots);
-  if (running->crash_record != nullptr) running->node->use_crash_record(*running->crash_record);
-  running->node->use_addresses(running->addresses);
-  running->node->use_relay(running->machine->relay());
-  if (running->pods) running->node->use_pods(running->pods->machine);
-  running->node->on_end([running](Error why) {
-    running->exit_code = complain(why.message);
-    running->stop.notify();
-  });
-  *done = co_await running->node->start();
-}
-
-/// Starts the node; when a signal came, or starting failed, stops it, its heartbeats and the loop.
-Task<void> live(Running* running, node::Config config, Scope* starting, Scope* beats) {
-  Result<> started;
-  starting->spawn(begin(running, std::move(config), &started));
-  co_await starting->join();
-  if (started) {
-    running->hang_detector->limit_turns();
-    co_await running->stop.wait();
-    if (running->machine_goes_down) co_await running->node->shut_down_pods();
-  } else if (!running->asked_to_stop) {
-    running->exit_code = complain(started.error().message);
-  }
-  if (running->node) co_await running->node->stop();
-  beats->cancel();
-  co_await beats->join();
-  running->machine->loop().stop();
-}
-
-/// Tells process 1 once a second, from the loop, that it turns and how the board is.
-Task<void> beat(const Running* running, int descriptor) {
-  while (boards::send_heartbeat(descriptor, running->health())) {
-    auto slept = co_await async::sleep_for(running->machine->loop(), boards::heartbeat_interval);
-    if (!slept) break;
-  }
+Task<void> live(node::ServerProcess* server, node::Config config, linux_os::Loop* loop,
+                int* exit_code) {
+  *exit_code = co_await server->run(std::move(config));
+  loop->stop();
 }
 
 struct RunArguments {
@@ -296,33 +227,36 @@ int run_server(std::string_view, std::span<const std::string> arguments) {
   const linux_os::SignalStack signal_stack;
   const auto crash_file = open_crash_file(*machine, *config);
   linux_os::HangDetector hang_detector(crash_file.get());
-  Running running;
-  running.machine = machine.get();
-  running.crash_record = crash_file.get();
-  running.hang_detector = &hang_detector;
-  if (!board.empty()) running.slots = &slots;
-  {
-    Scope beats(machine->loop());
-    Scope starting(machine->loop());
-    Scope scope(machine->loop());
-    for (int number : {SIGTERM, SIGINT, SIGUSR1}) {
-      machine->loop().on_signal(number, [&, number] {
-        running.machine_goes_down = number == SIGUSR1;
-        running.asked_to_stop = true;
-        running.stop.notify();
-        starting.cancel();
-      });
-    }
-    machine->loop().on_turn([&running](Duration worked) {
-      running.hang_detector->on_turn();
-      if (running.node) running.node->observe_turn(worked);
-    });
-    if (heartbeat_descriptor >= 0) beats.spawn(beat(&running, heartbeat_descriptor));
-    scope.spawn(live(&running, std::move(*config), &starting, &beats));
-    machine->loop().run();
-  }
-  running.node.reset();
-  return running.exit_code;
+  boards::HeldAddresses addresses;
+  std::unique_ptr<Pods> pods;  // of a board that runs any
+  const auto equip = [&](node::Node& node, const node::Config& prepared) {
+    if (!board.empty()) node.use_slots(slots);
+    if (crash_file) node.use_crash_record(*crash_file);
+    node.use_addresses(addresses);
+    node.use_relay(machine->relay());
+    if (!prepared.has(node::Role::kubelet)) return;
+    pods = std::make_unique<Pods>(*machine, prepared);
+    node.use_pods(pods->machine);
+  };
+  node::ServerProcess::Dependencies dependencies{.world = machine->world(),
+                                                 .memory_bytes = linux_os::Machine::memory_bytes(),
+                                                 .equip = equip,
+                                                 .on_started = [&] { hang_detector.limit_turns(); },
+                                                 .complain = complain};
+  if (heartbeat_descriptor >= 0)
+    dependencies.send_heartbeat = std::bind_front(boards::send_heartbeat, heartbeat_descriptor);
+  node::ServerProcess server(std::move(dependencies));
+  for (int number : {SIGTERM, SIGINT, SIGUSR1})
+    machine->loop().on_signal(number, [&server, number] { server.stop(number == SIGUSR1); });
+  machine->loop().on_turn([&](Duration worked) {
+    hang_detector.on_turn();
+    if (server.node() != nullptr) server.node()->observe_turn(worked);
+  });
+  int exit_code = 0;
+  Scope scope(machine->loop());
+  scope.spawn(live(&server, std::move(*config), &machine->loop(), &exit_code));
+  machine->loop().run();
+  return exit_code;
 }
 
 int supervise(std::string_view program, std::span<const std::string> arguments) {

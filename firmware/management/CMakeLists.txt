@@ -8,12 +8,12 @@ tripod_library(management COLD
   SOURCES agent.cpp backups/backup_schedule.cpp backups/claim_folders.cpp
           changes/changes.cpp changes/journal.cpp changes/probe_runner.cpp changes/validation.cpp
           console/activated_service.cpp console/console_launcher.cpp console/console_state.cpp
-          console/local_name.cpp console/shared_facts.cpp
+          console/console_ports.cpp console/local_name.cpp console/shared_facts.cpp
           diagnostics/disk.cpp diagnostics/log_store.cpp diagnostics/profile_cache.cpp diagnostics/selftest.cpp
           diagnostics/shared_settings.cpp diagnostics/status.cpp diagnostics/trends.cpp
           healing/damage_rules.cpp healing/file_healer.cpp healing/second_copies.cpp
           console/job_history.cpp console/local_ca.cpp releases/channel.cpp releases/channel_poller.cpp
-          command_lock.cpp identity.cpp job_process.cpp profile.cpp
+          command_lock.cpp identity.cpp job_process.cpp linux_system.cpp profile.cpp
           writes/write_history.cpp writes/write_sample.cpp ${commit_source}
   DEPS tripod_node tripod_etcd_backup tripod_boards tripod_boards_pod_network tripod_linux)
 target_include_directories(tripod_management PRIVATE ${CMAKE_BINARY_DIR}/generated)

@@ -3,14 +3,10 @@
 #include <algorithm>
 #include <format>
 
-#include "firmware/management/backups/claim_folders.h"
 #include "firmware/management/console/job_history.h"
 #include "firmware/management/console/local_ca.h"
-#include "firmware/management/diagnostics/disk.h"
-#include "firmware/management/diagnostics/selftest.h"
 #include "firmware/management/diagnostics/status.h"
 #include "firmware/management/protocol.h"
-#include "firmware/management/writes/write_sample.h"
 #include "platform/base/encoding/utf8.h"
 #include "platform/base/text.h"
 #include "platform/pki/authority.h"
@@ -49,36 +45,39 @@ struct Agent::Request {
   json::Value body;
 };
 
-Agent::Agent(Options options, linux_os::Machine& machine, Host& host, LogStore& log)
+Agent::Agent(Options options, os::World world, OperatingSystem& system, Host& host, LogStore& log)
     : options_(std::move(options)),
-      machine_(machine),
-      loop_(machine.loop()),
-      world_(machine.world()),
+      world_(world),
+      system_(system),
       host_(host),
       log_(log),
-      scope_(loop_),
-      disk_lane_(loop_),
-      healer_(world_, options_.layout),
-      scrubbed_at_(loop_.now()),
+      scope_(world.executor),
+      healer_(world_, options_.layout, system.file_access()),
+      scrubbed_at_(world_.clock.now()),
       changes_(world_, options_.layout, host, log, scope_,
                [this] {
                  backups_.retry_now();
                  reload();
                }),
-      backups_(world_, options_.layout, options_.program, options_.backup_command,
-               Logger(log, "backup")),
-      claim_job_(world_, options_.program, claim_job_silence_max),
+      backups_(log.world(), options_.layout, system.launcher(), options_.program,
+               options_.backup_command,
+               [this] {
+                 reload();
+                 job_ended_.notify();
+               }),
+      claim_job_(world_, system.launcher(), options_.program, claim_job_silence_max,
+                 [this] { job_ended_.notify(); }),
       ledger_(quota::Limits(quota_memory_bytes)),
-      handshakes_(loop_, ledger_),
+      handshakes_(world_.clock, ledger_),
       run_id_(std::format("{:016x}", world_.entropy.next())),
-      console_({options_.layout, options_.program, options_.listen_ip, run_id_}, loop_, host, log,
+      console_({options_.layout, options_.program, options_.listen_ip, run_id_}, system, host, log,
                scope_) {
   const auto caller_of = [this](const os::PeerCertificate& peer) {
     return identity_.is_administrator(peer) || is_voting_board(peer) ? quota::Caller::component
                                                                      : quota::Caller::stranger;
   };
   server_ = std::make_unique<http::Server>(
-      loop_, loop_, *this, http::Limits{.ping_interval = client_ping_interval},
+      world_.executor, world_.clock, *this, http::Limits{.ping_interval = client_ping_interval},
       Logger(world_.log, "management"),
       [this](std::unique_ptr<os::Stream> lower) {
         return tls::accept(world_, context_, std::move(lower), &handshakes_);
@@ -92,31 +91,20 @@ void Agent::start() {
   scope_.spawn(poll());
   scope_.spawn(sample_trends());
   scope_.spawn(channel_.run());
-  if (options_.monitor != nullptr) scope_.spawn(options_.monitor(this, &machine_));
+  if (options_.monitor) scope_.spawn(options_.monitor(this));
 }
 
 Task<void> Agent::stop() {
   scope_.cancel();
   console_.stop();
-  co_await server_->drain(loop_.now() + std::chrono::seconds(1));
+  co_await server_->drain(world_.clock.now() + std::chrono::seconds(1));
   co_await scope_.join();
   co_await check_files(CheckReason::poll);
   for (JobProcess* job : {&backups_.job(), &claim_job_}) job->kill("the board stops");
 }
 
-void Agent::on_child_end(const boards::ChildEnd& end) {
-  console_.on_child_end(end);
-  probes_.on_child_end(end);
-  if (backups_.on_child_end(end)) {
-    reload();
-  } else if (!claim_job_.on_child_end(end)) {
-    return;
-  }
-  job_ended_.notify();
-}
-
 void Agent::on_network_change() {
-  if (discovery_) discovery_->join_links();
+  if (listening_ && options_.listen_ip.empty()) system_.answer_discovery();
 }
 
 std::string Agent::fingerprint() const {
@@ -136,27 +124,27 @@ Task<void> Agent::poll() {
       co_await backups_.poll(lock_.is_held());
     claim_job_.poll();
     if (claim_job_.report().is_running &&
-        loop_.now() - claim_job_asked_at_ > claim_job_client_timeout)
+        world_.clock.now() - claim_job_asked_at_ > claim_job_client_timeout)
       claim_job_.kill("nobody has asked for the outcome any more");
     co_await sample_disk_writes();
     world_.board.release_memory();
     const Duration pause =
         last_check_.needs_recheck ? FileHealer::settle_time : agent_poll_interval;
-    std::ignore =
-        co_await async::with_timeout(loop_, std::min(pause, time_to_scrub()), poll_now_.wait());
+    std::ignore = co_await async::with_timeout(world_.clock, std::min(pause, time_to_scrub()),
+                                               poll_now_.wait());
   }
 }
 
 Duration Agent::time_to_scrub() const {
   if (last_check_.scrub_interval == Duration::zero()) return Duration::max();
-  return std::max(scrubbed_at_ + last_check_.scrub_interval - loop_.now(), Duration::zero());
+  return std::max(scrubbed_at_ + last_check_.scrub_interval - world_.clock.now(), Duration::zero());
 }
 
 Task<void> Agent::check_files(CheckReason reason) {
   CheckOutcome outcome = co_await async::run_on(
       world_.storage_lane,
-      [this, reason, now = loop_.wall_now()] { return healer_.check(reason, now); });
-  if (reason != CheckReason::poll) scrubbed_at_ = loop_.now();
+      [this, reason, now = world_.clock.wall_now()] { return healer_.check(reason, now); });
+  if (reason != CheckReason::poll) scrubbed_at_ = world_.clock.now();
   const bool is_news = outcome.problems != last_check_.problems || !outcome.healed.empty();
   if (is_news) outcome.log_to(Logger(log_, "management"));
   last_check_ = std::move(outcome);
@@ -182,17 +170,16 @@ Task<void> Agent::refresh_identity() {
 
 Task<void> Agent::sample_disk_writes() {
   const int server_pid = host_.host_facts().server_pid;
-  const auto sample = co_await async::run_on(world_.storage_lane, [&] {
-    return sample_writes(world_.storage, options_.layout, server_pid);
-  });
-  disk_writes_.add(sample, loop_.now());
+  const auto sample = co_await async::run_on(
+      world_.storage_lane, [&] { return system_.sample_writes(options_.layout, server_pid); });
+  disk_writes_.add(sample, world_.clock.now());
 }
 
 Task<void> Agent::sample_trends() {
-  while (co_await async::sleep_until(loop_, trends_.next_due())) {
-    const protocol::Status now =
-        co_await read_status(world_, options_.layout, host_.host_facts(), &profile_cache_);
-    trends_.add(now, loop_.now());
+  while (co_await async::sleep_until(world_.clock, trends_.next_due())) {
+    const protocol::Status now = co_await read_status(world_, &system_, options_.layout,
+                                                      host_.host_facts(), &profile_cache_);
+    trends_.add(now, world_.clock.now());
   }
 }
 
@@ -201,10 +188,7 @@ void Agent::listen() {
   auto bound = server_->listen(world_.network, {everywhere ? "::" : options_.listen_ip, port});
   if (!bound && everywhere) bound = server_->listen(world_.network, {"0.0.0.0", port});
   listening_ = bound.has_value();
-  if (!bound) return Logger(log_, "management").error(bound.error().message);
-  if (!everywhere) return;
-  discovery_.emplace(loop_,
-                     boards::DnsService{std::string(service_type), world_.board.hostname(), port});
+  if (!bound) Logger(log_, "management").error(bound.error().message);
 }
 
 Result<std::string> Agent::authenticate(const http::Exchange& exchange) const {
@@ -224,7 +208,7 @@ Result<std::string> Agent::authenticate(const http::Exchange& exchange) const {
   if (!peer.certificate ||
       !(identity_.is_administrator(*peer.certificate) ||
         (reads_status && is_voting_board(*peer.certificate))) ||
-      peer.certificate->not_after < loop_.wall_now()) {
+      peer.certificate->not_after < world_.clock.wall_now()) {
     return fail(ErrorCode::denied,
                 "expected the client certificate of an administrator (group system:masters)");
   }
@@ -302,7 +286,8 @@ Task<protocol::Status> Agent::status() {
   const protocol::ChangePhase phase = changes_.phase();
   const std::string generation = lock_.generation();
   const HostFacts facts = host_.host_facts();
-  protocol::Status status = co_await read_status(world_, options_.layout, facts, &profile_cache_);
+  protocol::Status status =
+      co_await read_status(world_, &system_, options_.layout, facts, &profile_cache_);
   status.release = channel_.report(facts.built);
   status.console = co_await console_.status();
   status.run = run_id_;
@@ -356,58 +341,67 @@ Agent::Answer Agent::post_alerts_test(Request*) {
 Agent::Answer Agent::get_logs(Request* request) {
   auto& query = request->query;
   const auto after = query["run"] == run_id_ ? to_number<std::uint64_t>(query["after"]) : 0;
-  json::Value log = CO_TRY(co_await log_.read(options_.layout, query["source"], after.value_or(0)));
+  json::Value log;
+  if (query["source"] == "kernel") {
+    const boards::KernelLog kernel = CO_TRY(co_await async::run_on(
+        world_.storage_lane, [&] { return system_.read_kernel_log(after.value_or(0)); }));
+    log = json::Object{{"text", to_utf8(kernel.text)}, {"next", kernel.next}};
+  } else {
+    log = CO_TRY(co_await log_.read(options_.layout, query["source"], after.value_or(0)));
+  }
   json::set(log, {"run"}, json::Value(run_id_));
   co_return log;
 }
 
 Agent::Answer Agent::get_trends(Request*) {
-  co_return json::write_fields(trends_.report(loop_.now()));
+  co_return json::write_fields(trends_.report(world_.clock.now()));
 }
 
 Agent::Answer Agent::get_profile(Request*) {
   // Backups and new boards are made from the answer.
   co_await check_files(CheckReason::scrub);
-  co_return co_await async::run_on(world_.storage_lane, [this] {
+  co_return co_await async::run_on(world_.storage_lane, [this]() -> Result<json::Value> {
+    TRY(files_below(world_.storage, options_.layout.data_dir + "/pki"));
     return read_profile(world_.storage, options_.layout).to_json();
   });
 }
 
 Agent::Answer Agent::get_claim_folders(Request* request) {
   const std::string directories = request->query["directories"];
-  const auto report = co_await async::run_on(
-      disk_lane_, [&] { return list_claim_folders(options_.layout, directories); });
+  const auto report = co_await async::run_on(system_.disk_lane(), [&] {
+    return system_.list_claim_folders(options_.layout, directories);
+  });
   // Other codes would look like the answer of an older release.
   if (!report) co_return fail(ErrorCode::io, report.error().message);
   co_return json::write_fields(*report);
 }
 
 Agent::Answer Agent::get_claim_folder_size(Request* request) {
-  return async::run_on(disk_lane_, [this, path = request->query["path"]] {
-    return measure_claim_folder(options_.layout, path);
+  return async::run_on(system_.disk_lane(), [this, path = request->query["path"]] {
+    return system_.measure_claim_folder(options_.layout, path);
   });
 }
 
 Agent::Answer Agent::post_claim_folder_aside(Request* request) {
   const std::string path(json::get_string(request->body, "path"));
   const auto unique = static_cast<std::uint32_t>(world_.entropy.next());
-  const std::string aside = CO_TRY(
-      co_await async::run_on(disk_lane_, [&] { return set_claim_folder_aside(path, unique); }));
+  const std::string aside = CO_TRY(co_await async::run_on(
+      system_.disk_lane(), [&] { return system_.set_claim_folder_aside(path, unique); }));
   co_await log_.audit(options_.layout,
                       std::format("{}: moved {} to {}", request->user, path, aside));
   co_return json::Object{{"path", aside}};
 }
 
 Agent::Answer Agent::get_disk(Request* request) {
-  return async::run_on(disk_lane_, [this, path = request->query["path"]] {
-    return disk_usage(options_.layout, path);
+  return async::run_on(system_.disk_lane(), [this, path = request->query["path"]] {
+    return system_.disk_usage(options_.layout, path);
   });
 }
 
 Agent::Answer Agent::delete_disk(Request* request) {
   const std::string path = request->query["path"];
-  CO_TRY(
-      co_await async::run_on(disk_lane_, [&] { return remove_from_disk(options_.layout, path); }));
+  CO_TRY(co_await async::run_on(system_.disk_lane(),
+                                [&] { return system_.remove_from_disk(options_.layout, path); }));
   co_await log_.audit(options_.layout, std::format("{}: removed {}", request->user, path));
   co_return json::Object();
 }
@@ -465,12 +459,8 @@ Agent::Answer Agent::post_power(Request* request) {
 
 Agent::Answer Agent::post_selftest(Request* request) {
   const bool writes = json::get_bool(request->body, "disk");
-  protocol::SelftestReport report = co_await async::run_on(disk_lane_, [&] {
-    protocol::SelftestReport measured;
-    if (writes) measure_disk(options_.layout, measured);
-    describe_machine(measured);
-    return measured;
-  });
+  protocol::SelftestReport report = CO_TRY(co_await async::run_on(
+      system_.disk_lane(), [&] { return system_.selftest(options_.layout, writes); }));
   host_.describe_card(report);
   co_return json::write_fields(report);
 }
@@ -479,7 +469,7 @@ Agent::Answer Agent::post_backup(Request* request) {
   const std::string_view target = json::get_string(request->body, "target");
   protocol::BackupRecord made;
   json::read_fields(request->body, made);
-  if (!parse_rfc3339(made.time)) made.time = to_rfc3339(loop_.wall_now());
+  if (!parse_rfc3339(made.time)) made.time = to_rfc3339(world_.clock.wall_now());
   const std::string record = json::serialize(json::write_fields(made));
   const Layout& layout = options_.layout;
   CO_TRY(co_await async::run_on(world_.storage_lane, [&]() -> Result<> {
@@ -504,7 +494,7 @@ Agent::Answer Agent::post_job(Request* request) {
              ? backups_.start_now()
              : claim_job_.start({options_.backup_command, options_.layout.settings_file, "--claim"},
                                 json::serialize(request->body)));
-  if (!is_backup) claim_job_asked_at_ = loop_.now();
+  if (!is_backup) claim_job_asked_at_ = world_.clock.now();
   const JobReport started = (is_backup ? backups_.job() : claim_job_).report();
   if (json::get_string(request->body, "action") == "restore") {
     co_await log_.audit(options_.layout,
@@ -517,9 +507,10 @@ Agent::Answer Agent::post_job(Request* request) {
 Agent::Answer Agent::get_job(Request* request) {
   const std::string& id = request->query["id"];
   JobProcess& job = claim_job_.report().id == id ? claim_job_ : backups_.job();
-  if (&job == &claim_job_) claim_job_asked_at_ = loop_.now();
+  if (&job == &claim_job_) claim_job_asked_at_ = world_.clock.now();
   if (job.report().id == id && job.report().is_running)
-    std::ignore = co_await async::with_timeout(loop_, job_report_wait_max, job_ended_.wait());
+    std::ignore =
+        co_await async::with_timeout(world_.clock, job_report_wait_max, job_ended_.wait());
   if (id.empty() || job.report().id != id)
     co_return fail(ErrorCode::not_found, "the job is gone; the board may have restarted");
   job.poll();
@@ -531,7 +522,8 @@ Agent::Answer Agent::get_history(Request* request) {
                        [this, id = request->query["id"]]() -> Result<json::Value> {
                          const JobHistory history(world_.storage, {options_.layout.data_dir});
                          if (!id.empty()) return history.find(id);
-                         return json::Object{{"jobs", history.list()}};
+                         json::Array jobs = TRY(history.list());
+                         return json::Object{{"jobs", std::move(jobs)}};
                        });
 }
 

@@ -13,9 +13,7 @@
 #include "firmware/management/identity.h"
 #include "firmware/management/releases/channel_poller.h"
 #include "firmware/management/writes/write_history.h"
-#include "platform/boards/net/mdns/service_discovery.h"
 #include "platform/http/server.h"
-#include "platform/linux/machine.h"
 #include "platform/quota/door.h"
 
 namespace tripod::management {
@@ -27,18 +25,17 @@ class Agent final : public http::Handler {
     std::string program = "/proc/self/exe";
     std::string backup_command;  // its command that makes a scheduled backup
     /// Checks the cluster's health while the agent runs.
-    Task<void> (*monitor)(Agent*, linux_os::Machine*) = nullptr;
+    std::function<Task<void>(Agent*)> monitor = {};
     std::string listen_ip = {};              // empty: all addresses, and answer discovery
     std::optional<JournalEntry> trial = {};  // from Journal::recover()
   };
 
-  Agent(Options options, linux_os::Machine& machine, Host& host, LogStore& log);
+  Agent(Options options, os::World world, OperatingSystem& system, Host& host, LogStore& log);
 
   void start();
   /// Before it is destroyed.
   Task<void> stop();
   void on_network_change();
-  void on_child_end(const boards::ChildEnd& end);
   /// The files may have changed.
   void reload() {
     poll_now_.notify();
@@ -104,30 +101,27 @@ class Agent final : public http::Handler {
   Answer post_alerts_test(Request* request);
 
   Options options_;
-  linux_os::Machine& machine_;
-  linux_os::Loop& loop_;
   os::World world_;
+  OperatingSystem& system_;
   Host& host_;
   LogStore& log_;
   Scope scope_;
-  linux_os::WorkerLane disk_lane_;  // a walk over volumes may take minutes
 
   FileHealer healer_;           // used on the storage lane
   ProfileCache profile_cache_;  // likewise
   CheckOutcome last_check_;
   MonotonicTime scrubbed_at_;
   Changes changes_;
-  ProbeRunner probes_{world_, options_.program};
+  ProbeRunner probes_{world_, system_.launcher(), options_.program};
   BackupSchedule backups_;
   JobProcess claim_job_;  // saves or restores the files of one claim
   MonotonicTime claim_job_asked_at_;
   async::Signal job_ended_;
   WriteHistory disk_writes_;
-  Trends trends_{loop_.now() + std::chrono::seconds(5)};
+  Trends trends_{world_.clock.now() + std::chrono::seconds(5)};
   quota::Ledger ledger_;
   quota::Door handshakes_;
   std::unique_ptr<http::Server> server_;
-  std::optional<boards::ServiceResponder> discovery_;
   std::string run_id_;  // tells clients that the supervisor has restarted
   CommandLock lock_{run_id_};
   ConsoleLauncher console_;

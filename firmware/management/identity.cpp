@@ -93,10 +93,12 @@ Result<> save_identity(os::Storage& storage, const Layout& layout, const Identit
 
 bool is_blank(os::Storage& storage, const Layout& layout) {
   const auto settings = storage.read_file(layout.settings_file, 0);
+  const auto is_empty = [&](const char* folder) {
+    const auto files = files_below(storage, layout.data_dir + folder);
+    return files && files->empty();
+  };
   return (settings || settings.error() == ErrorCode::not_found) &&
-         !storage.exists(layout.state("last-good.ini")) &&
-         files_below(storage, layout.data_dir + "/pki").empty() &&
-         files_below(storage, layout.data_dir + "/etcd").empty();
+         !storage.exists(layout.state("last-good.ini")) && is_empty("/pki") && is_empty("/etcd");
 }
 
 Result<std::string> make_unclaimed(os::World world, const Layout& layout) {

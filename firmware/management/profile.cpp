@@ -77,14 +77,22 @@ std::vector<std::string> input_files(const node::Config& config) {
   return files;
 }
 
-std::vector<std::string> files_below(os::Storage& storage, const std::string& folder, int depth) {
+Result<std::vector<std::string>> list_if_present(os::Storage& storage, const std::string& folder) {
+  auto names = storage.list(folder);
+  if (!names && names.error() == ErrorCode::not_found) return std::vector<std::string>();
+  return names;
+}
+
+Result<std::vector<std::string>> files_below(os::Storage& storage, const std::string& folder,
+                                             int depth) {
   std::vector<std::string> files;
-  for (const std::string& name : storage.list(folder).value_or(std::vector<std::string>())) {
+  for (const std::string& name : TRY(list_if_present(storage, folder))) {
     const std::string path = folder + "/" + name;
-    if (!storage.list(path)) {
+    const bool is_folder = storage.list(path) || storage.exists(path + "/");
+    if (!is_folder) {
       files.push_back(path);
     } else if (depth > 1) {
-      std::ranges::move(files_below(storage, path, depth - 1), std::back_inserter(files));
+      std::ranges::move(TRY(files_below(storage, path, depth - 1)), std::back_inserter(files));
     }
   }
   return files;
@@ -92,7 +100,7 @@ std::vector<std::string> files_below(os::Storage& storage, const std::string& fo
 
 std::map<std::string, Bytes> read_profile_files(os::Storage& storage, const std::string& data_dir,
                                                 const node::Config* config) {
-  std::vector<std::string> paths = files_below(storage, data_dir + "/pki");
+  auto paths = files_below(storage, data_dir + "/pki").value_or(std::vector<std::string>());
   if (config != nullptr) std::ranges::move(input_files(*config), std::back_inserter(paths));
   std::map<std::string, Bytes> files;
   for (const std::string& path : paths) {

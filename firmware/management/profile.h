@@ -35,10 +35,13 @@ struct Profile {
 
 /// The files that the server reads by these settings.
 std::vector<std::string> input_files(const node::Config& config);
-/// The paths of the files in a folder and its subfolders, three levels deep. Blocks.
-std::vector<std::string> files_below(os::Storage& storage, const std::string& folder,
-                                     int depth = 3);
-/// The content of pki/, and of the files that `config` names if it is not null. Blocks.
+/// The names in a folder. A missing one has none, and an unreadable one is an error. Blocks.
+Result<std::vector<std::string>> list_if_present(os::Storage& storage, const std::string& folder);
+/// The same for the paths of the files in a folder and its subfolders, three levels deep.
+Result<std::vector<std::string>> files_below(os::Storage& storage, const std::string& folder,
+                                             int depth = 3);
+/// The content of pki/, and of the files that `config` names if it is not null, as far as they
+/// can be read. Blocks.
 std::map<std::string, Bytes> read_profile_files(os::Storage& storage, const std::string& data_dir,
                                                 const node::Config* config);
 /// Blocks. Settings that are missing or wrong are no error.

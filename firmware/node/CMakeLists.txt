@@ -15,7 +15,7 @@ tripod_library(node COLD
     health/claim_listing.cpp health/server_health.cpp health/standalone_monitor.cpp
     check_files.cpp common_names.cpp etcd_prefix.cpp failover.cpp member_status.cpp role_label.cpp
     credentials.cpp local_http.cpp node.cpp pod_role.cpp probes.cpp settings.cpp shares.cpp vitals.cpp
-    worker_link.cpp provisioning/board_records.cpp provisioning/service_workers.cpp
+    server_process.cpp worker_link.cpp provisioning/board_records.cpp provisioning/service_workers.cpp
     provisioning/authorities.cpp provisioning/certificates.cpp provisioning/join.cpp
     provisioning/names.cpp provisioning/renewal.cpp provisioning/requests.cpp provisioning/reserved_hosts.cpp
     provisioning/renewing_transport.cpp provisioning/request_signer.cpp provisioning/service.cpp

@@ -17,7 +17,8 @@ tripod_library(boards COLD
           net/mdns/mdns_answers.cpp net/mdns/mdns_message.cpp net/mdns/mdns_probe.cpp net/mdns/mdns_responder.cpp
           net/network_plan.cpp net/network_setup.cpp net/packet_socket.cpp net/packet_watch.cpp
           net/route/own_addresses.cpp net/route/route_message.cpp net/route/route_socket.cpp
-          supervise/backoff.cpp supervise/child.cpp supervise/heartbeat.cpp supervise/watchdog.cpp
+          supervise/backoff.cpp supervise/child.cpp supervise/heartbeat.cpp supervise/launcher.cpp
+          supervise/watchdog.cpp
           system/files.cpp system/machine_state.cpp system/mounts.cpp system/power_button.cpp
           system/command.cpp system/signals_of_life.cpp
           time/clock_setting.cpp time/sntp.cpp time/time_keeper.cpp

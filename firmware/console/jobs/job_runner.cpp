@@ -30,7 +30,7 @@ void remember(const LocalBoard& board, const CommandRequest& request, JobRecord 
 }  // namespace
 
 JobRunner::JobRunner(const LocalBoard& board)
-    : board_(board), process_(board.world, "/proc/self/exe", job_duration_max) {}
+    : board_(board), process_(board.world, launcher_, "/proc/self/exe", job_duration_max) {}
 
 Result<> JobRunner::check_idle() const {
   const JobRecord last = JobRecord::read(board_);
@@ -81,7 +81,7 @@ Result<> JobRunner::start_process(JobRecord& record) {
 
 void JobRunner::poll() {
   const bool may_resume = !std::exchange(has_resumed_, true);
-  for (const boards::ChildEnd& end : boards::reap_children()) process_.on_child_end(end);
+  launcher_.reap();
   process_.poll();
   kept_uploads_.poll();
   JobRecord record = JobRecord::read(board_);

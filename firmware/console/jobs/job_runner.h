@@ -35,6 +35,7 @@ class JobRunner {
   void finish(JobRecord record, const std::string& failure);
 
   const LocalBoard& board_;
+  boards::LinuxLauncher launcher_;
   management::JobProcess process_;
   KeptUploads kept_uploads_{board_};
   bool has_resumed_ = false;

@@ -48,13 +48,18 @@ std::optional<ScheduleState> read_schedule(os::Storage& storage, const Layout& l
 
 }  // namespace
 
-BackupSchedule::BackupSchedule(os::World world, Layout layout, std::string program,
-                               std::string command, Logger log)
+BackupSchedule::BackupSchedule(os::World world, Layout layout, boards::Launcher& launcher,
+                               std::string program, std::string command,
+                               std::function<void()> on_job_end)
     : world_(world),
       layout_(std::move(layout)),
       command_(std::move(command)),
-      log_(std::move(log)),
-      job_(world, std::move(program), job_silence_max) {}
+      log_(world.log, "backup"),
+      job_(world, launcher, std::move(program), job_silence_max,
+           [this, on_job_end = std::move(on_job_end)] {
+             note_outcome();
+             on_job_end();
+           }) {}
 
 Task<Result<>> BackupSchedule::note_restore() {
   return async::run_on(world_.storage_lane, [this, time = to_rfc3339(world_.clock.wall_now())] {
@@ -114,16 +119,14 @@ std::chrono::seconds BackupSchedule::running_for() const {
   return std::chrono::floor<std::chrono::seconds>(world_.clock.now() - started_);
 }
 
-bool BackupSchedule::on_child_end(const boards::ChildEnd& end) {
-  if (!job_.on_child_end(end)) return false;
+void BackupSchedule::note_outcome() {
   const JobReport& report = job_.report();
-  if (report.exit_code == exit_backup_busy) return true;
+  if (report.exit_code == exit_backup_busy) return;
   failure_ = report.exit_code != 0 ? report.last_line : "";
-  if (failure_.empty()) return true;
+  if (failure_.empty()) return;
   log_.error("the scheduled backup failed", LogField("why", failure_));
   // The pause counts from the end of the job, unless the settings have changed since its start.
   if (last_attempt_) last_attempt_ = world_.clock.now();
-  return true;
 }
 
 }  // namespace tripod::management

@@ -8,16 +8,15 @@ namespace tripod::management {
 
 class BackupSchedule {
  public:
-  BackupSchedule(os::World world, Layout layout, std::string program, std::string command,
-                 Logger log);
+  /// `on_job_end` is called when a job has ended.
+  BackupSchedule(os::World world, Layout layout, boards::Launcher& launcher, std::string program,
+                 std::string command, std::function<void()> on_job_end);
 
   /// To be called now and then, while the server is ready. A command that holds the lock restarts
   /// boards, which would spoil a backup, so one that is due waits for it for a limited time.
   Task<void> poll(bool is_locked);
   /// Fails with `conflict` while a job runs.
   Result<> start_now() { return start({"--force"}); }
-  /// True if that was the job.
-  bool on_child_end(const boards::ChildEnd& end);
   /// The settings have changed, or a backup was made: an earlier failure delays no job any more.
   void retry_now() { last_attempt_.reset(); }
   /// A restore has begun. A backup into a repository waits until that has taken the Lease, because
@@ -32,6 +31,7 @@ class BackupSchedule {
  private:
   Task<void> run_when_due();
   Result<> start(std::vector<std::string> flags);
+  void note_outcome();
 
   os::World world_;
   Layout layout_;

@@ -7,9 +7,6 @@
 #include "firmware/management/changes/validation.h"
 #include "platform/base/hash/sha256.h"
 #include "platform/base/text.h"
-#include "platform/boards/containers/pod_ground.h"
-#include "platform/boards/system/host.h"
-#include "platform/linux/files/file_reader.h"
 
 namespace tripod::management {
 namespace {
@@ -89,25 +86,25 @@ Task<Result<>> Changes::receive_snapshot(http::Exchange* exchange) {
 Result<> Changes::stage_data(const node::Config& config, bool restore) {
   const etcd::Options& member = config.etcd.options;
   const std::string staged = Journal::staged_dir(member.data_dir);
-  TRY(boards::PodGround().remove_tree(staged));
+  TRY(world_.storage.remove_tree(staged));
   if (world_.storage.exists(member.data_dir)) TRY(world_.storage.make_directories(staged, 0700));
   if (restore) {
-    const auto restored =
-        etcd::backup::restore_snapshot({world_.storage, linux_os::open_file},
-                                       {.snapshot = layout_.state(upload_name),
-                                        .data_dir = staged,
-                                        .name = member.name,
-                                        .initial_cluster = member.initial_cluster,
-                                        .initial_cluster_token = member.initial_cluster_token,
-                                        .bump_revision = etcd::restore_revision_bump,
-                                        .mark_compacted = true});
+    const auto open = [this](const std::string& path) { return world_.storage.open_file(path); };
+    const auto restored = etcd::backup::restore_snapshot(
+        {world_.storage, open}, {.snapshot = layout_.state(upload_name),
+                                 .data_dir = staged,
+                                 .name = member.name,
+                                 .initial_cluster = member.initial_cluster,
+                                 .initial_cluster_token = member.initial_cluster_token,
+                                 .bump_revision = etcd::restore_revision_bump,
+                                 .mark_compacted = true});
     std::ignore = world_.storage.remove_file(layout_.state(upload_name));
-    if (!restored) std::ignore = boards::PodGround().remove_tree(staged);
+    if (!restored) std::ignore = world_.storage.remove_tree(staged);
     TRY(restored);
   }
   if (!config.board.data_disk.empty())
     TRY(write_private(world_.storage, layout_.state("new-member"), ""));
-  boards::sync_file_system(folder_of(staged));
+  world_.storage.sync_file_system(folder_of(staged));
   return {};
 }
 

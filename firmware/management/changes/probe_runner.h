@@ -14,12 +14,11 @@ inline constexpr std::chrono::seconds probe_silence_max{60};
 
 class ProbeRunner {
  public:
-  ProbeRunner(os::World world, std::string program)
-      : clock_(world.clock), job_(world, std::move(program), probe_silence_max) {}
+  ProbeRunner(os::World world, boards::Launcher& launcher, std::string program)
+      : clock_(world.clock), job_(world, launcher, std::move(program), probe_silence_max) {}
 
   /// Gives `request` to the job, and returns its JobReport once it has ended.
   Task<Result<json::Value>> run(json::Value request);
-  void on_child_end(const boards::ChildEnd& end) { job_.on_child_end(end); }
 
  private:
   os::Clock& clock_;

@@ -2,7 +2,7 @@
 // Socket activation: the supervisor holds a port, and starts a child when a client connects. The
 // child gets the socket as its standard input, and ends when it is idle. Loop thread only.
 
-#include "platform/boards/supervise/child.h"
+#include "platform/boards/supervise/launcher.h"
 #include "platform/linux/net/socket_activation.h"
 
 namespace tripod::management {
@@ -15,8 +15,8 @@ class ActivatedService {
     std::function<void(std::string_view)> on_line;  // of the child's output
   };
 
-  ActivatedService(linux_os::Loop& loop, Options options)
-      : loop_(loop), options_(std::move(options)) {}
+  ActivatedService(linux_os::Loop& loop, boards::Launcher& launcher, Options options)
+      : loop_(loop), launcher_(launcher), options_(std::move(options)) {}
 
   /// Does nothing if the port is open.
   Result<> open();
@@ -26,19 +26,20 @@ class ActivatedService {
   void close();
   /// Without waiting for a client. Does nothing if the child runs or the port is closed.
   void start_child();
-  void on_child_end(const boards::ChildEnd& end);
 
  private:
   void wait_for_client(Duration delay);
-  void read_output();
+  void on_output(BytesView more);
+  void on_end(const boards::ChildEnd& end);
 
   linux_os::Loop& loop_;
+  boards::Launcher& launcher_;
   Options options_;
   linux_os::Descriptor socket_;
-  boards::Child child_;
+  std::unique_ptr<boards::ChildHandle> child_;
   std::string partial_line_;
   std::unique_ptr<os::Operation> delay_;
-  std::unique_ptr<os::Operation> watch_;  // of the child's output, or else of the socket
+  std::unique_ptr<os::Operation> watch_;  // of the socket, while no child runs
 };
 
 }  // namespace tripod::management

@@ -37,27 +37,25 @@ StoredConsole read_stored_console(os::Storage& storage, const Layout& layout) {
 
 }  // namespace
 
-ConsoleLauncher::ConsoleLauncher(const Options& options, linux_os::Loop& loop, Host& host,
+ConsoleLauncher::ConsoleLauncher(const Options& options, OperatingSystem& system, Host& host,
                                  LogStore& log, Scope& scope)
     : layout_(options.layout),
-      listens_everywhere_(options.listen_ip.empty()),
-      loop_(loop),
       world_(log.world()),
       host_(host),
       log_(log),
       scope_(scope),
-      https_(loop, service_options(options, console_port)),
-      http_(loop, service_options(options, http_port)),
-      redirect_(loop, service_options(options, 0)) {}
+      ports_(system.make_console_ports(world_, port_options(options))) {}
 
-ActivatedService::Options ConsoleLauncher::service_options(const Options& options,
-                                                           std::uint16_t port) {
-  std::vector<std::string> arguments = {std::string(console_server_command), layout_.settings_file,
-                                        layout_.data_dir, options.run_id};
-  if (port != console_port) arguments.emplace_back("--plain");
-  return {.address = {options.listen_ip, port},
-          .child = {.program = options.program, .arguments = std::move(arguments)},
-          .on_line = [this](std::string_view line) { on_line(line); }};
+ConsolePorts::Options ConsoleLauncher::port_options(const Options& options) {
+  return {.child = {.program = options.program,
+                    .arguments = {std::string(console_server_command), layout_.settings_file,
+                                  layout_.data_dir, options.run_id}},
+          .listen_ip = options.listen_ip,
+          .on_line = [this](std::string_view line) { on_line(line); },
+          .on_rename =
+              [this](int number) {
+                scope_.spawn(learn({protocol::ConsoleStatus{.name_number = number}}));
+              }};
 }
 
 Task<void> ConsoleLauncher::refresh() {
@@ -68,43 +66,24 @@ Task<void> ConsoleLauncher::refresh() {
   });
   if (stored.mode == ConsoleMode::off || scope_.cancelled()) co_return stop();
   const HostFacts host = host_.host_facts();
-  const bool has_http_port = !host.model.empty() && !stored.may_run_pods;
-  Result<> opened = https_.open();
-  if (!has_http_port) {
-    http_.close();
-  } else if (opened) {
-    opened = http_.open();
-  }
+  const Result<> opened = ports_->open(!host.model.empty() && !stored.may_run_pods);
   if (!opened && problem_.empty()) Logger(log_, "console").error(opened.error().message);
   problem_ = opened ? "" : opened.error().message;
-  if (stored.has_job) https_.start_child();
-  if (stored.mode != ConsoleMode::cluster || https_.port() == 0 || !listens_everywhere_)
-    co_return name_.reset();
-  stored.claim.is_ready = host.heartbeat.health == boards::Health::ready;
-  claim_name(std::move(stored.claim), has_http_port);
-}
-
-void ConsoleLauncher::claim_name(LocalName::Claim claim, bool has_http_port) {
-  if (has_http_port) {
-    redirect_.close();
-  } else if (redirect_.open()) {
-    claim.redirect_port = redirect_.port();
-  }
+  if (stored.has_job) ports_->start_child();
+  if (stored.mode != ConsoleMode::cluster) co_return ports_->claim_name(std::nullopt);
+  LocalName::Claim& claim = stored.claim;
+  claim.is_ready = host.heartbeat.health == boards::Health::ready;
   claim.virtual_ips = virtual_ips_.value_or(claim.virtual_ips);
   addresses_ = claim.virtual_ips;
   addresses_.push_back(claim.address);
-  if (!name_) {
-    name_.emplace(loop_, world_.entropy, Logger(log_, "console"), [this](int number) {
-      scope_.spawn(learn({protocol::ConsoleStatus{.name_number = number}}));
-    });
-  }
-  name_->claim(std::move(claim));
+  ports_->claim_name(std::move(claim));
 }
 
 std::vector<std::string> ConsoleLauncher::hosts() const {
-  if (!name_) return {};
+  const std::optional<std::string> name = ports_->held_name();
+  if (!name) return {};
   std::vector<std::string> hosts = addresses_;
-  hosts.insert(hosts.begin(), name_->held());
+  hosts.insert(hosts.begin(), *name);
   std::erase(hosts, "");
   return hosts;
 }
@@ -112,7 +91,7 @@ std::vector<std::string> ConsoleLauncher::hosts() const {
 Task<void> ConsoleLauncher::set_virtual_ips(std::vector<std::string> ips) {
   if (virtual_ips_ == ips) co_return;
   virtual_ips_ = std::move(ips);
-  if (name_) co_await refresh();
+  if (ports_->held_name()) co_await refresh();
 }
 
 Task<void> ConsoleLauncher::learn(std::vector<protocol::ConsoleStatus> others) {
@@ -125,7 +104,7 @@ Task<protocol::ConsoleStatus> ConsoleLauncher::status() {
   protocol::ConsoleStatus status = co_await async::run_on(
       world_.storage_lane, [this] { return read_console_status(world_.storage, layout_); });
   status.problem = problem_;
-  if (name_) status.local_name = name_->held();
+  status.local_name = ports_->held_name().value_or("");
   co_return status;
 }
 
@@ -139,17 +118,8 @@ void ConsoleLauncher::on_line(std::string_view line) {
   }
 }
 
-void ConsoleLauncher::on_child_end(const boards::ChildEnd& end) {
-  https_.on_child_end(end);
-  http_.on_child_end(end);
-  redirect_.on_child_end(end);
-}
-
 void ConsoleLauncher::stop() {
-  https_.close();
-  http_.close();
-  name_.reset();
-  redirect_.close();
+  ports_->close();
   problem_.clear();
 }
 

@@ -5,8 +5,6 @@
 #include "firmware/management/identity.h"
 #include "platform/base/hash/sha256.h"
 #include "platform/base/text.h"
-#include "platform/boards/containers/pod_ground.h"
-#include "platform/boards/system/host.h"
 #include "platform/pki/local_authority.h"
 
 namespace tripod::management {
@@ -112,10 +110,10 @@ Result<> write_console_credentials(os::Storage& storage, const Layout& layout,
                                    const json::Value& credentials) {
   const ConsolePaths paths{layout.data_dir};
   if (credentials.is_null()) {
-    TRY(boards::PodGround().remove_tree(paths.folder()));
+    TRY(storage.remove_tree(paths.folder()));
     if (storage.exists(paths.credentials())) TRY(storage.remove_file(paths.credentials()));
     TRY(forget_copies(storage, layout, {paths.credentials(), paths.setup_credentials()}));
-    boards::sync_file_system(layout.data_dir);
+    storage.sync_file_system(layout.data_dir);
     return {};
   }
   const auto parsed = ConsoleCredentials::parse(json::serialize(credentials));
@@ -159,11 +157,10 @@ Result<> merge_console_facts(os::Storage& storage, const Layout& layout,
 
 void discard_unused_setup(os::Storage& storage, const Layout& layout) {
   const ConsolePaths paths{layout.data_dir};
-  if (storage.exists(paths.uploads()))
-    std::ignore = boards::PodGround().remove_tree(paths.uploads());
+  if (storage.exists(paths.uploads())) std::ignore = storage.remove_tree(paths.uploads());
   if (storage.exists(paths.credentials()) || storage.exists(paths.setup_home() + "/pki/ca.key"))
     return;
-  std::ignore = boards::PodGround().remove_tree(paths.folder());
+  std::ignore = storage.remove_tree(paths.folder());
 }
 
 }  // namespace tripod::management

@@ -24,7 +24,7 @@ Result<Bytes> serialize_bounded(json::Value record) {
 Result<> JobHistory::add(json::Value record) {
   const std::string id(json::get_string(record, "id"));
   CHECK(!id.empty());
-  const std::vector<std::uint64_t> old = numbers();
+  const std::vector<std::uint64_t> old = TRY(numbers());
   const std::uint64_t newest = old.empty() ? 0 : old.front();
   if (json::get_string(read(newest), "id") == id) return {};
   const Bytes text = TRY(serialize_bounded(std::move(record)));
@@ -33,9 +33,9 @@ Result<> JobHistory::add(json::Value record) {
   return write_private(storage_, path_of(newest + 1), text);
 }
 
-json::Array JobHistory::list() const {
+Result<json::Array> JobHistory::list() const {
   json::Array jobs;
-  for (const std::uint64_t number : numbers()) {
+  for (const std::uint64_t number : TRY(numbers())) {
     json::Value record = read(number);
     if (record.is_null()) continue;
     json::erase(record, {"lines"});
@@ -46,16 +46,16 @@ json::Array JobHistory::list() const {
 }
 
 Result<json::Value> JobHistory::find(std::string_view id) const {
-  for (const std::uint64_t number : numbers()) {
+  for (const std::uint64_t number : TRY(numbers())) {
     json::Value record = read(number);
     if (!record.is_null() && json::get_string(record, "id") == id) return record;
   }
   return fail(ErrorCode::not_found, "the history no longer has that operation");
 }
 
-std::vector<std::uint64_t> JobHistory::numbers() const {
+Result<std::vector<std::uint64_t>> JobHistory::numbers() const {
   std::vector<std::uint64_t> found;
-  for (const std::string& name : storage_.list(folder_).value_or(std::vector<std::string>())) {
+  for (const std::string& name : TRY(list_if_present(storage_, folder_))) {
     const auto number = to_number<std::uint64_t>(name.substr(0, name.find('.')));
     if (number && path_of(*number) == folder_ + "/" + name) found.push_back(*number);
   }

@@ -18,12 +18,12 @@ class JobHistory {
   /// Shortens a record that is too large. Adding the newest job again changes nothing.
   Result<> add(json::Value record);
   /// Newest first, without their logs and results.
-  json::Array list() const;
+  Result<json::Array> list() const;
   Result<json::Value> find(std::string_view id) const;
 
  private:
   /// Newest first.
-  std::vector<std::uint64_t> numbers() const;
+  Result<std::vector<std::uint64_t>> numbers() const;
   std::string path_of(std::uint64_t number) const;
   /// Null if it is damaged.
   json::Value read(std::uint64_t number) const;

@@ -5,7 +5,6 @@
 #include "platform/base/encoding/utf8.h"
 #include "platform/boards/containers/pod_ground.h"
 #include "platform/boards/system/host.h"
-#include "platform/linux/files/file_reader.h"
 
 namespace tripod::management {
 namespace {
@@ -20,20 +19,22 @@ bool is_removable(std::string_view path) {
 
 }  // namespace
 
-Result<json::Value> disk_usage(const Layout& layout, const std::string& path) {
+Result<json::Value> disk_usage(os::Storage& storage, const Layout& layout,
+                               const std::string& path) {
   constexpr std::size_t entries_max = 50;
   boards::PodGround ground;
-  const std::string root = boards::real_path(layout.data_dir);
+  const std::string root = TRY(storage.real_path(layout.data_dir));
   const std::string folder = path.empty() ? root : root + "/" + path;
-  if (boards::real_path(folder) != folder || ground.kind_of(folder) != "directory")
+  if (storage.real_path(folder).value_or("") != folder || ground.kind_of(folder) != "directory")
     return fail(ErrorCode::not_found, path + ": no such folder in " + layout.data_dir);
   std::vector<std::pair<std::uint64_t, std::string>> sizes;
-  for (const std::string& name : ground.names_in(folder)) {
+  for (const std::string& name : TRY(storage.list(folder))) {
     const std::string child = folder + "/" + name;
-    const std::string kind = boards::real_path(child) == child ? ground.kind_of(child) : "link";
+    const std::string kind =
+        storage.real_path(child).value_or("") == child ? ground.kind_of(child) : "link";
     std::uint64_t bytes = kind == "directory" ? ground.folder_use(child).bytes : 0;
     if (kind == "file") {
-      if (const auto file = linux_os::open_file(child)) bytes = (*file)->size_bytes();
+      if (const auto file = storage.open_file(child)) bytes = (*file)->size_bytes();
     }
     sizes.emplace_back(bytes, child.substr(root.size() + 1));
   }

@@ -4,7 +4,6 @@
 
 #include "firmware/management/profile.h"
 #include "platform/base/encoding/utf8.h"
-#include "platform/boards/system/host.h"
 
 namespace tripod::management {
 namespace {
@@ -18,7 +17,7 @@ std::string log_file(const Layout& layout, bool previous = false) {
 }
 
 Result<> append_rotating(os::Storage& storage, const std::string& path, std::string_view text) {
-  if (text.empty() || TRY(boards::append_to_file(path, text)) < rotation_bytes) return {};
+  if (text.empty() || TRY(storage.append_file(path, text)) < rotation_bytes) return {};
   return storage.rename_file(path, path + ".1");
 }
 
@@ -38,11 +37,11 @@ Result<> begin_log_file(os::Storage& storage, const Layout& layout) {
 }
 
 /// The newest `count` of those whose names begin so.
-std::string crash_records(os::Storage& storage, const Layout& layout, std::string_view prefix,
-                          int count) {
+Result<std::string> crash_records(os::Storage& storage, const Layout& layout,
+                                  std::string_view prefix, int count) {
   std::string text;
   const std::string folder = layout.state("crashes");
-  auto names = storage.list(folder).value_or(std::vector<std::string>());
+  auto names = TRY(list_if_present(storage, folder));
   for (; !names.empty() && count > 0; names.pop_back()) {
     if (!names.back().starts_with(prefix)) continue;
     const auto record = storage.read_file(folder + "/" + names.back(), rotation_bytes);
@@ -52,15 +51,13 @@ std::string crash_records(os::Storage& storage, const Layout& layout, std::strin
   return text;
 }
 
-Result<boards::KernelLog> read_stored(os::Storage& storage, const Layout& layout,
-                                      std::string_view source, std::uint64_t after) {
-  using Text = boards::KernelLog;
-  if (source == "kernel") return boards::read_kernel_log(after);
-  if (source == "changes") return Text{read_rotated(storage, layout.state("changes.log"))};
-  if (source == "previous-kernel") return Text{crash_records(storage, layout, "kernel-", 4)};
+Result<std::string> read_stored(os::Storage& storage, const Layout& layout,
+                                std::string_view source) {
+  if (source == "changes") return read_rotated(storage, layout.state("changes.log"));
+  if (source == "previous-kernel") return crash_records(storage, layout, "kernel-", 4);
   if (source != "previous") return fail(ErrorCode::invalid, "unknown source of logs");
-  return Text{read_rotated(storage, log_file(layout, true)) +
-              crash_records(storage, layout, "crash-", 1)};
+  return read_rotated(storage, log_file(layout, true)) +
+         TRY(crash_records(storage, layout, "crash-", 1));
 }
 
 }  // namespace
@@ -98,9 +95,9 @@ Task<void> LogStore::persist(Layout layout) {
 
 Task<Result<json::Value>> LogStore::read(Layout layout, std::string source, std::uint64_t after) {
   if (source != "server") {
-    const auto log = CO_TRY(co_await async::run_on(
-        world_.storage_lane, [&] { return read_stored(world_.storage, layout, source, after); }));
-    co_return json::Object{{"text", to_utf8(log.text)}, {"next", log.next}};
+    const std::string stored = CO_TRY(co_await async::run_on(
+        world_.storage_lane, [&] { return read_stored(world_.storage, layout, source); }));
+    co_return json::Object{{"text", to_utf8(stored)}, {"next", 0}};
   }
   std::string text(since(after));
   const std::uint64_t next = end_;

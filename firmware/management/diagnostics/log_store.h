@@ -28,7 +28,7 @@ class LogStore final : public LogSink {
 
   /// Writes new lines to the disk, at most every ten seconds, and once more when it is cancelled.
   Task<void> persist(Layout layout);
-  /// `source`: server, kernel, changes, previous or previous-kernel. `after`: 0, or the `next` of
+  /// `source`: server, changes, previous or previous-kernel. `after`: 0, or the `next` of
   /// an earlier answer.
   Task<Result<json::Value>> read(Layout layout, std::string source, std::uint64_t after);
   /// Logs a change, also in a file of its own that outlasts restarts.

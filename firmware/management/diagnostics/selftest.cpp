@@ -28,10 +28,10 @@ std::int64_t flushes_of(const std::string& disk) {
 
 }  // namespace
 
-void measure_disk(const Layout& layout, protocol::SelftestReport& report) {
+void measure_disk(os::Storage& storage, const Layout& layout, protocol::SelftestReport& report) {
   const std::string disk = "/sys/dev/block/" + boards::PodGround().disk(layout.data_dir).device;
   // Device mapper and md count no flushes.
-  if (boards::names_in(disk + "/slaves").empty())
+  if (const auto slaves = list_if_present(storage, disk + "/slaves"); slaves && slaves->empty())
     report.write_cache = sysfs_text(disk + "/queue/write_cache");
   const std::int64_t before = flushes_of(disk);
   const auto times = boards::probe_syncs(layout.data_dir, 200, std::chrono::seconds(10));
@@ -42,12 +42,11 @@ void measure_disk(const Layout& layout, protocol::SelftestReport& report) {
   std::ranges::sort(report.sync_ms);
 }
 
-void describe_machine(protocol::SelftestReport& report) {
+Result<> describe_machine(os::Storage& storage, protocol::SelftestReport& report) {
   report.hardware = to_utf8(boards::describe_hardware(192 << 10));
-  for (const std::string& name : boards::names_in("/sys/class/net")) {
+  for (const std::string& name : TRY(list_if_present(storage, "/sys/class/net"))) {
     const std::string link = "/sys/class/net/" + name;
-    if (boards::names_in(link + "/device").empty() || sysfs_number(link + "/carrier") != 1)
-      continue;
+    if (!storage.exists(link + "/device") || sysfs_number(link + "/carrier") != 1) continue;
     const auto both_ways = [&](std::string_view counter) {
       return sysfs_number(std::format("{}/statistics/rx_{}", link, counter)) +
              sysfs_number(std::format("{}/statistics/tx_{}", link, counter));
@@ -56,6 +55,7 @@ void describe_machine(protocol::SelftestReport& report) {
                             sysfs_text(link + "/duplex") == "half", both_ways("packets"),
                             both_ways("errors")});
   }
+  return {};
 }
 
 }  // namespace tripod::management

@@ -8,72 +8,23 @@
 #include "firmware/node/damage/damage_record.h"
 #include "platform/base/encoding/utf8.h"
 #include "platform/base/text.h"
-#include "platform/boards/containers/pod_ground.h"
-#include "platform/boards/disk/write_cache.h"
-#include "platform/boards/net/route/own_addresses.h"
-#include "platform/boards/system/files.h"
-#include "platform/boards/system/host.h"
-#include "platform/boards/system/machine_state.h"
 #include "platform/http/network_transport.h"
-#include "platform/sensors/sensors.h"
 
 namespace tripod::management {
 namespace {
 
 constexpr std::size_t member_bytes_max = 512 << 10;  // lists up to 200 volumes
 
-protocol::NetworkStatus network_status() {
-  std::vector<std::string> addresses;
-  for (const auto& own : boards::own_addresses().value_or(std::vector<boards::OwnAddress>())) {
-    if (!own.link.loopback && !own.address.ip.is_link_local())
-      addresses.emplace_back(own.address.to_string());
-  }
-  std::vector<std::string_view> nameservers;
-  const Bytes resolver = boards::read_text("/etc/resolv.conf").value_or("");
-  for (const std::string_view line : split(resolver, '\n')) {
-    const std::string_view ip = trim(line.substr(line.find(' ') + 1));
-    if (line.starts_with("nameserver ") && boards::parse_ip(ip)) nameservers.push_back(ip);
-  }
-  return {std::move(addresses), boards::default_gateway(), join(nameservers, ", ")};
-}
-
-/// Counters of all processors. In /proc/stat the fourth and fifth are idle and waiting for a disk.
-protocol::CpuStatus cpu_status() {
-  const Bytes text = boards::read_text("/proc/stat", 256).value_or("");
-  std::uint64_t total = 0;
-  std::uint64_t busy = 0;
-  int column = 0;
-  for (const std::string_view field : split(text, ' ')) {
-    const auto ticks = to_number<std::uint64_t>(field);
-    if (!ticks || ++column > 8) continue;
-    total += *ticks;
-    if (column != 4 && column != 5) busy += *ticks;
-  }
-  return {busy, total};
-}
-
-void add_machine(protocol::Status& status, os::Storage& storage, const Layout& layout,
-                 int server_pid) {
-  const boards::MemoryUse memory = boards::memory_use(server_pid);
-  const os::DiskFacts disk = boards::PodGround().disk(layout.data_dir);
-  const sensors::Readings readings = sensors::read_sensors(storage, "/sys");
-  status.uptime_s = boards::uptime().count() / 1000;
-  status.network = network_status();
-  status.cpu = cpu_status();
-  status.memory = {memory.total_bytes, memory.available_bytes, memory.child_bytes,
-                   memory.own_bytes};
-  status.disk = {disk.total_bytes, disk.free_bytes, boards::unflushed_usb_disk_of(layout.data_dir)};
-  // The files there are copies of known volumes, which report them.
-  for (const std::string& name :
-       boards::PodGround().names_in(layout.data_dir + "/replicated-orphans")) {
+void add_records(protocol::Status& status, os::Storage& storage, const Layout& layout) {
+  // A folder that cannot be listed may hold any. The files are copies of known volumes, which
+  // report them.
+  const auto orphans = list_if_present(storage, layout.data_dir + "/replicated-orphans");
+  for (const std::string& name : orphans.value_or(std::vector<std::string>{""})) {
     if (!name.ends_with(".img"))
       status.disk.orphaned_copies.push_back("replicated-orphans/" + name);
   }
   status.stalls = protocol::StallRecord::read(storage, layout.data_dir);
   status.damage = node::read_damage(storage, layout.data_dir);
-  status.celsius = readings.celsius;
-  if (const auto found = sensors::diagnose(readings); found && found->problem)
-    status.hardware_problem = found->message;
 }
 
 /// Returns the server's local address, if the settings are known.
@@ -156,8 +107,8 @@ Task<json::Value> ask_server(os::World world, os::Address address, http::Request
   co_return answer;
 }
 
-Task<protocol::Status> read_status(os::World world, Layout layout, HostFacts facts,
-                                   ProfileCache* cache) {
+Task<protocol::Status> read_status(os::World world, const OperatingSystem* system, Layout layout,
+                                   HostFacts facts, ProfileCache* cache) {
   protocol::Status status{.role = node::BoardRole::member,
                           .hostname = world.board.hostname(),
                           .version = facts.version,
@@ -174,7 +125,8 @@ Task<protocol::Status> read_status(os::World world, Layout layout, HostFacts fac
                           .eeprom_date = facts.eeprom_date,
                           .unapplied_settings = to_utf8(join(facts.unapplied_settings, "; "))};
   const auto server = co_await async::run_on(world.storage_lane, [&] {
-    add_machine(status, world.storage, layout, facts.server_pid);
+    system->add_statistics(status, layout, facts.server_pid);
+    add_records(status, world.storage, layout);
     return add_settings(status, world.storage, layout, cache->read(world.storage, layout));
   });
   status.network.ntp_servers = join(facts.dhcp_time_servers, ", ");

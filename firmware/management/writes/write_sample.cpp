@@ -5,18 +5,23 @@
 
 #include "platform/base/encoding/utf8.h"
 #include "platform/boards/disk/write_counters.h"
-#include "platform/boards/system/files.h"
 
 namespace tripod::management {
 namespace {
 
 struct WriteSample {
+  os::Storage& storage;
   std::map<std::string, std::string> disk_by_device;
   std::vector<WriteCounter> counters;
 
+  /// A counter that cannot be read is left out of the sample, which does not count it as zero.
+  std::vector<std::string> readable_names(const std::string& folder) {
+    return storage.list(folder).value_or(std::vector<std::string>());
+  }
+
   /// Those that were never written are left out: empty card readers, and the boot areas of eMMC.
   void add_disks(const std::string& data_disk) {
-    for (const std::string& name : boards::names_in("/sys/block")) {
+    for (const std::string& name : readable_names("/sys/block")) {
       if (name != data_disk && !boards::is_physical_disk(name)) continue;
       const auto disk = boards::read_disk_counter(name);
       if (!disk || disk->written_bytes == 0) continue;
@@ -32,8 +37,8 @@ struct WriteSample {
   }
 
   void add_logs(const std::string& disk, const std::string& pod, const std::string& folder) {
-    for (const std::string& container : boards::names_in(folder)) {
-      for (const std::string& name : boards::names_in(std::format("{}/{}", folder, container))) {
+    for (const std::string& container : readable_names(folder)) {
+      for (const std::string& name : readable_names(std::format("{}/{}", folder, container))) {
         const auto file = boards::read_file_size(std::format("{}/{}/{}", folder, container, name));
         if (file) add(disk, "logs of " + pod, std::format("{} {}", pod, file->inode), file->bytes);
       }
@@ -44,7 +49,7 @@ struct WriteSample {
   void add_pods(const kubelet::Options& options) {
     const std::string log_disk = boards::disk_of(options.log_folder);
     const std::string groups = boards::io_group_folder(options.cgroup_root + "/kubepods");
-    for (const std::string& folder : boards::names_in(options.log_folder)) {
+    for (const std::string& folder : readable_names(options.log_folder)) {
       if (std::ranges::count(folder, '_') != 2) continue;
       const std::string uid = folder.substr(folder.rfind('_') + 1);
       std::string pod = to_utf8(folder.substr(0, folder.rfind('_')));
@@ -67,7 +72,7 @@ std::vector<WriteCounter> sample_writes(os::Storage& storage, const Layout& layo
   const auto config = node::load_config(text.value_or(""), layout.settings_file, {});
   std::string data_disk = config ? boards::disk_of(config->etcd.options.data_dir) : "";
   if (data_disk.empty()) data_disk = boards::disk_of(layout.data_dir);
-  WriteSample sample;
+  WriteSample sample{storage};
   sample.add_disks(data_disk);
   sample.add(data_disk, "tripod", std::to_string(server_pid),
              boards::process_written_bytes(server_pid));

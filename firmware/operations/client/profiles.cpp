@@ -358,7 +358,7 @@ Result<> load_folder(const Context& context, const std::string& path, Profile& p
   profile.settings =
       TRY(storage.read_file(storage.list(path) ? path + "/tripod.ini" : path, ini::file_bytes_max));
   const pki::KeyPair local_ca = management::local_ca_in(profile);
-  for (const std::string& file : management::files_below(storage, path + "/pki")) {
+  for (const std::string& file : TRY(management::files_below(storage, path + "/pki"))) {
     if (file.ends_with("/admin.key") || file.ends_with("/update.key"))
       return refuse("{} belongs on no board; expected the folder of one board", file);
     if (file.substr(path.size()).contains("/.")) continue;

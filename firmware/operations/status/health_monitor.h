@@ -3,6 +3,7 @@
 // neither its own server nor a quorum. The problems go to the notifier and to the server's metric.
 
 #include "firmware/management/agent.h"
+#include "platform/linux/machine.h"
 
 namespace tripod::operations {
 

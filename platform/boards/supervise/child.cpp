@@ -114,6 +114,8 @@ std::string describe(int status) {
 Result<Child> start_child(const ChildSpec& spec) {
   auto output = TRY(open_pipe());
   auto heartbeat = TRY(open_pipe());
+  const Descriptor text =
+      spec.input_text.empty() ? Descriptor() : TRY(make_memory_file(spec.input_text));
   std::vector<std::string> words{spec.program};
   words.insert(words.end(), spec.arguments.begin(), spec.arguments.end());
   std::vector<char*> arguments;
@@ -124,7 +126,7 @@ Result<Child> start_child(const ChildSpec& spec) {
       .parent = ::getpid(),
       .program = spec.program.c_str(),
       .arguments = arguments.data(),
-      .input = spec.input,
+      .input = text ? text.get() : spec.input,
       .output = output.writer.get(),
       .heartbeat = heartbeat.writer.get(),
       .grouped = grouped,

@@ -24,7 +24,8 @@ struct ChildSpec {
   /// About ten times the CPU weight of a kernel thread. Those do the I/O of pods, and no cgroup
   /// limits them.
   bool high_cpu_weight = false;
-  int input = -1;  // a descriptor for its standard input
+  int input = -1;         // a descriptor for its standard input
+  Bytes input_text = {};  // or else what it reads there
 };
 
 struct Child {
@@ -38,9 +39,10 @@ Result<Child> start_child(const ChildSpec& spec);
 
 struct ChildEnd {
   int pid = 0;
-  int exit_code = 0;  // when it ended by itself
-  int signal = 0;     // 0: it ended by itself
-  std::string text;   // "exit code 70", "signal 11 (Segmentation fault)"
+  int exit_code = 0;              // when it ended by itself
+  int signal = 0;                 // 0: it ended by itself
+  std::string text;               // "exit code 70", "signal 11 (Segmentation fault)"
+  bool is_out_of_memory = false;  // the kernel killed it for that; only a Launcher tells
 };
 
 /// It told why in its last lines, and starting it again or anew with the machine does not help: a

@@ -47,15 +47,6 @@ Result<KernelLog> read_kernel_log(std::uint64_t first) {
   return log;
 }
 
-Result<std::uint64_t> append_to_file(const std::string& path, std::string_view text) {
-  const Descriptor file = TRY(open_file(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_NONBLOCK));
-  const off_t size = ::lseek(file.get(), 0, SEEK_END);
-  if (size < 0) return os_failure("appending to " + path);
-  TRY(write_at(file.get(), static_cast<std::uint64_t>(size), text));
-  if (::fdatasync(file.get()) != 0) return os_failure("syncing " + path);
-  return static_cast<std::uint64_t>(size) + text.size();
-}
-
 Result<> remove_beneath(const std::string& folder, const std::string& relative) {
   Descriptor parent = TRY(open_file(folder, O_RDONLY | O_DIRECTORY));
   const auto names = split(relative, '/');
@@ -99,10 +90,6 @@ Result<FileFacts> describe_file(const std::string& path) {
                    .bytes = static_cast<std::uint64_t>(file.st_size),
                    .mode = file.st_mode & 0777U,
                    .target = is_link ? real_path(path) : path};
-}
-
-void sync_file_system(const std::string& path) {
-  if (const auto file = open_file(path, O_RDONLY)) ::syncfs(file->get());
 }
 
 Result<Descriptor> lock_path(const std::string& path) {

@@ -15,13 +15,10 @@ struct KernelLog {
 /// The records from sequence number `first` on, as dmesg prints them.
 Result<KernelLog> read_kernel_log(std::uint64_t first);
 
-/// Creates the file if need be, and syncs it. Returns its new size.
-Result<std::uint64_t> append_to_file(const std::string& path, std::string_view text);
 /// Removes `relative` below `folder`. Fails if the way there has a symbolic link or leaves it.
 Result<> remove_beneath(const std::string& folder, const std::string& relative);
 /// Absolute, without symbolic links; empty if nothing is there.
 std::string real_path(const std::string& path);
-void sync_file_system(const std::string& path);
 /// Waits for an exclusive lock, also against other threads. It lasts as long as the descriptor.
 Result<Descriptor> lock_path(const std::string& path);
 

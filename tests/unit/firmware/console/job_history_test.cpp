@@ -36,7 +36,7 @@ TEST_F(JobFiles, history_keeps_the_last_jobs_once_each_while_the_clock_goes_back
     ASSERT_TRUE(history.add(json::write_fields(record)));
     ASSERT_TRUE(history.add(json::write_fields(record)));
   }
-  const json::Array jobs = history.list();
+  const json::Array jobs = history.list().value();
   ASSERT_EQ(jobs.size(), JobHistory::jobs_max);
   EXPECT_EQ(text_at(jobs.front(), "id"), "50");
   EXPECT_EQ(text_at(jobs.back(), "id"), "79");
