@@ -1,6 +1,6 @@
 #include "firmware/alerts/aliases.h"
 
-#include "firmware/health/rules/remedies.h"
+#include "firmware/health/remedies.h"
 
 namespace tripod::alerts {
 namespace {

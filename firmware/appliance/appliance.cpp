@@ -2,6 +2,7 @@
 
 #include <format>
 
+#include "firmware/admin/consoles/console_access.h"
 #include "firmware/appliance/boot/boot.h"
 #include "firmware/appliance/boot/clock_floor.h"
 #include "firmware/appliance/boot/managed_card.h"
@@ -13,11 +14,10 @@
 #include "firmware/appliance/start_report.h"
 #include "firmware/appliance/status_screen.h"
 #include "firmware/appliance/upkeep.h"
+#include "firmware/backup/job.h"
 #include "firmware/management/agent.h"
 #include "firmware/management/linux_system.h"
-#include "firmware/operations/backup/job.h"
-#include "firmware/operations/cluster/console/console_access.h"
-#include "firmware/operations/status/health_monitor.h"
+#include "firmware/monitor/health_monitor.h"
 #include "firmware/protocol/faults.h"
 #include "platform/base/text.h"
 #include "platform/boards/drivers/drivers.h"

@@ -4,9 +4,9 @@
 
 #include "firmware/appliance/boot/boot.h"
 #include "firmware/appliance/supervisor.h"
+#include "firmware/backup/job.h"
 #include "firmware/management/linux_system.h"
-#include "firmware/operations/backup/job.h"
-#include "firmware/operations/status/health_monitor.h"
+#include "firmware/monitor/health_monitor.h"
 #include "platform/boards/containers/ending.h"
 #include "platform/boards/replication/jobs.h"
 #include "platform/boards/system/command.h"

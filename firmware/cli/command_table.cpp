@@ -9,8 +9,8 @@
 #include "firmware/cli/commands/snapshot.h"
 #include "firmware/cli/dispatch.h"
 #include "firmware/console/programs.h"
-#include "firmware/operations/setup/init.h"
-#include "firmware/operations/setup/pki.h"
+#include "firmware/operations/provisioning/init.h"
+#include "firmware/operations/provisioning/pki.h"
 #include "platform/base/text.h"
 
 namespace tripod::cli {
@@ -39,6 +39,14 @@ constexpr CommandRow operation_row(const operations::CatalogEntry& entry) {
   return {entry.type, entry.topic, entry.operation};
 }
 
+Result<std::string> serve_console(linux_os::Machine& machine,
+                                  const protocol::RunConsoleServer& request) {
+  const auto start = [&](operations::Context* context) {
+    return console::run_server(context, &machine.loop(), request);
+  };
+  return TRY(run_operation(machine, protocol::RunConsoleServer::command, {}, start)).text;
+}
+
 constexpr CommandRow local_rows[] = {
     local_row<operations::init_cluster>(Topic::installing),
     local_row<install_command>(Topic::installing),
@@ -60,7 +68,7 @@ constexpr CommandRow local_rows[] = {
     program_row<protocol::PrintVersion>(Topic::other, print_version),
     program_row<protocol::PrintHelp>(Topic::other, print_help),
     program_row<protocol::PrintCatalog>(Topic::other, print_table),
-    operation_row(operations::catalog_entry<console::run_server>(Topic::other)),
+    local_row<serve_console>(Topic::other),
     operation_row(operations::catalog_entry<console::run_job>(Topic::other)),
 };
 

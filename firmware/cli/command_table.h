@@ -7,6 +7,7 @@
 
 #include "firmware/operations/catalog.h"
 #include "firmware/operations/operations.h"
+#include "platform/linux/machine.h"
 
 namespace tripod::cli {
 

@@ -4,6 +4,7 @@
 #include <array>
 #include <cstdio>
 
+#include "firmware/admin/execute.h"
 #include "firmware/cli/arguments.h"
 #include "firmware/cli/completion.h"
 #include "firmware/cli/help.h"
@@ -13,6 +14,7 @@
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
 #include "platform/boards/system/host.h"
+#include "platform/boards/system/host_services.h"
 
 namespace tripod::cli {
 namespace {
@@ -125,7 +127,8 @@ Result<Output> run_operation(
   if (timeout < std::chrono::seconds(5) || timeout > std::chrono::hours(1))
     return operations::refuse("--timeout: expected 5s to 1h");
   Terminal terminal(machine.world().log_lane);
-  operations::Context context{machine,  machine.world(),
+  boards::HostServices host(machine.loop());
+  operations::Context context{host,     machine.world(),
                               terminal, std::string(name),
                               options,  std::chrono::floor<std::chrono::seconds>(timeout)};
   TRY(context.use_credentials(kube::Kubeconfig()));

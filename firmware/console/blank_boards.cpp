@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "firmware/operations/client/steps.h"
-#include "firmware/operations/cluster/console/console_access.h"
+#include "firmware/admin/consoles/console_access.h"
+#include "firmware/operations/provisioning/steps.h"
 #include "platform/async/child_scope.h"
 
 namespace tripod::console {

@@ -4,7 +4,6 @@
 #include "firmware/operations/cluster/address.h"
 #include "firmware/operations/cluster/workers.h"
 #include "platform/base/text.h"
-#include "platform/boards/net/mdns/service_discovery.h"
 #include "platform/boards/net/route/own_addresses.h"
 
 namespace tripod::console {
@@ -29,8 +28,8 @@ Task<Result<operations::Cluster>> find_own_cluster(Context* context, const Local
   const auto id = board->world.storage.read_file(board->layout.state("cluster-id"), 64);
   if (id && has_lost_address(address)) {
     context->expected_ids = {*id};
-    context->board_addresses = co_await boards::browse_service(
-        &context->machine.loop(), std::string(management::service_type));
+    context->board_addresses =
+        co_await context->services.browse(std::string(management::service_type));
   }
   if (poller != nullptr) co_return co_await poller->survey(context, context->board_addresses);
   co_return co_await operations::survey(context, operations::Browse::never);

@@ -1,11 +1,11 @@
 #include "firmware/console/handler.h"
 
+#include "firmware/admin/consoles/console_access.h"
 #include "firmware/console/access/request_origin.h"
 #include "firmware/console/cluster_login.h"
 #include "firmware/console/pages.h"
 #include "firmware/management/console/shared_facts.h"
 #include "firmware/management/identity.h"
-#include "firmware/operations/cluster/console/console_access.h"
 #include "platform/boards/net/route/own_addresses.h"
 #include "platform/pki/authority.h"
 

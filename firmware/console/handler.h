@@ -2,9 +2,9 @@
 // The console's HTTP handler. handler.cpp has the table of routes and the checks that every request
 // passes; routes/ has what the routes do. Loop thread only.
 
+#include "firmware/admin/boards/connection_pool.h"
 #include "firmware/console/access/authenticator.h"
 #include "firmware/console/jobs/job_runner.h"
-#include "firmware/operations/client/connection_pool.h"
 #include "firmware/operations/status/dashboard/dashboard_data.h"
 
 namespace tripod::console {

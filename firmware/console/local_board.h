@@ -1,8 +1,8 @@
 #pragma once
 // The board on which a process of the console runs.
 
+#include "firmware/admin/context.h"
 #include "firmware/management/console/console_state.h"
-#include "firmware/operations/context.h"
 
 namespace tripod::console {
 

@@ -90,7 +90,8 @@ class TlsAcceptor {
 
 static_assert(protocol::RunConsoleServer::command == management::console_server_command);
 
-operations::Command run_server(Context* context, protocol::RunConsoleServer request) {
+operations::Command run_server(Context* context, linux_os::Loop* loop,
+                               protocol::RunConsoleServer request) {
   const LocalBoard board(*context, {request.settings_file, request.data_dir}, request.run);
   const os::World& world = board.world;
   const bool is_plain = request.plain;
@@ -106,7 +107,7 @@ operations::Command run_server(Context* context, protocol::RunConsoleServer requ
                       {.connections_max = 256, .stream_window_bytes = 512 << 10},
                       Logger(world.log, "console"), secure,
                       {.ledger = &ledger, .without_certificate = quota::Caller::user});
-  auto accepting = linux_os::accept_from_input(context->machine.loop(), [&](StreamPointer stream) {
+  auto accepting = linux_os::accept_from_input(*loop, [&](StreamPointer stream) {
     (is_plain ? plain_server : server).accept(std::move(stream));
   });
   if (accepting && !is_plain) remove_uploads(board);

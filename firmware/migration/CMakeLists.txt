@@ -1,6 +1,59 @@
 tripod_library(migration COLD
-  SOURCES check.cpp classify.cpp dependencies.cpp recognize.cpp report.cpp storage.cpp
-          checks/claims.cpp checks/fields.cpp checks/findings.cpp checks/manifests.cpp checks/objects.cpp
-          checks/ranges.cpp checks/setup.cpp
-          objects/charts.cpp objects/inventory.cpp objects/volumes.cpp objects/workloads.cpp
-  DEPS tripod_apiserver tripod_controllers tripod_http tripod_kube_dns tripod_kubelet tripod_yaml)
+  SOURCES
+    check.cpp
+    classify.cpp
+    dependencies.cpp
+    recognize.cpp
+    report.cpp
+    storage.cpp
+    checks/claims.cpp
+    checks/fields.cpp
+    checks/findings.cpp
+    checks/manifests.cpp
+    checks/objects.cpp
+    checks/ranges.cpp
+    checks/setup.cpp
+    export/check_command.cpp
+    export/copy_plan.cpp
+    export/export.cpp
+    export/group_copy.cpp
+    export/hold.cpp
+    export/selection.cpp
+    export/source_cluster.cpp
+    folder/export_folder.cpp
+    folder/export_index.cpp
+    folder/object_edits.cpp
+    folder/object_files.cpp
+    folder/read_folder.cpp
+    import/claim_data.cpp
+    import/import.cpp
+    import/readiness.cpp
+    import/report.cpp
+    import/steps.cpp
+    import/plan/claims.cpp
+    import/plan/classes.cpp
+    import/plan/manifests.cpp
+    import/plan/nodes.cpp
+    import/plan/phases.cpp
+    import/plan/placement.cpp
+    import/plan/plan.cpp
+    import/plan/selection.cpp
+    import/plan/services.cpp
+    import/plan/settings.cpp
+    import/plan/workloads.cpp
+    objects/charts.cpp
+    objects/inventory.cpp
+    objects/volumes.cpp
+    objects/workloads.cpp
+    transfer/archive_inspector.cpp
+    transfer/claim_scripts.cpp
+    transfer/claim_transfer.cpp
+    transfer/exec.cpp
+    transfer/partial_archive.cpp
+    transfer/pod_manifest.cpp
+    transfer/progress.cpp
+    transfer/transfer_pod.cpp
+  DEPS
+    tripod_claims tripod_apiserver tripod_archive tripod_controllers tripod_http tripod_kube_dns tripod_kubelet
+    tripod_websocket tripod_yaml)
+target_include_directories(tripod_migration PRIVATE ${CMAKE_BINARY_DIR}/generated)

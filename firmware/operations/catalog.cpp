@@ -1,10 +1,10 @@
 #include "firmware/operations/catalog.h"
 
+#include "firmware/migration/export/export.h"
+#include "firmware/migration/import/import.h"
 #include "firmware/operations/apps/apps.h"
-#include "firmware/operations/cluster/local_ca/command.h"
+#include "firmware/operations/cluster/local_ca.h"
 #include "firmware/operations/deploy/deploy.h"
-#include "firmware/operations/migration/export/export.h"
-#include "firmware/operations/migration/import/import.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/settings/probe.h"
 #include "firmware/operations/volumes/class_change/commands.h"

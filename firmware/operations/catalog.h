@@ -4,7 +4,7 @@
 
 #include <span>
 
-#include "firmware/operations/context.h"
+#include "firmware/admin/context.h"
 #include "firmware/protocol/requests/any_request.h"
 
 namespace tripod::operations {

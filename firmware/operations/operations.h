@@ -1,13 +1,12 @@
 #pragma once
 // The operations on a cluster. The context has the common options of the request.
 
-#include "firmware/operations/client/lock.h"
+#include "firmware/admin/boards/lock.h"
+#include "firmware/admin/execute.h"
+#include "firmware/backup/commands.h"
 #include "firmware/protocol/requests/requests.h"
 
 namespace tripod::operations {
-
-/// Runs it, releases its lock, and notes in the owner's folder which cluster that belongs to.
-Command execute(Context* context, Command operation);
 
 // status.cpp and test_alerts.cpp
 Command status(Context* context, protocol::ShowStatus request);
@@ -29,7 +28,7 @@ Command config_set(Context* context, protocol::SetConfig request);
 Command config_edit(Context* context, protocol::EditConfig request);
 Command config_apply(Context* context, protocol::ApplyConfig request);
 
-// console_access.cpp
+// console.cpp
 Command console_enable(Context* context, protocol::EnableConsole request);
 Command console_disable(Context* context, protocol::DisableConsole request);
 
@@ -90,20 +89,10 @@ Command volume_list(Context* context, protocol::ListVolumes request);
 Command volume_restore(Context* context, protocol::RestoreVolume request);
 Command volume_promote(Context* context, protocol::PromoteVolume request);
 Command volume_repair(Context* context, protocol::RepairVolume request);
-/// Fails unless a backup can be written to a local file of that name.
-Result<> check_backup_name(const Context& context, const std::string& file,
-                           const std::optional<std::string>& passphrase_file);
-/// Writes a backup with the data of that volume alone, or fails. It does not count as the last one.
-Task<Result<>> back_up_volume(Context* context, const Cluster* cluster, std::string volume,
-                              std::string file, std::string passphrase);
 
-// backup/ and dashboard/
-Command backup(Context* context, protocol::MakeBackup request);
-Command backup_list(Context* context, protocol::ListBackups request);
-Command backup_job(Context* context, protocol::RunBackupJob request);
+// setup/restore.cpp
 Command restore(Context* context, protocol::Restore request);
-Command restore_namespace(Context* context, protocol::Restore request);
-/// Runs one of these two, and refuses the flags of the other.
+/// Runs restore() or restore_namespace(), and refuses the flags of the other.
 Command restore_cluster_or_namespace(Context* context, protocol::Restore request);
 Command dashboard(Context* context, protocol::ShowDashboard request);
 

@@ -5,6 +5,7 @@
 #include <array>
 
 #include "firmware/protocol/alerts_report.h"
+#include "firmware/protocol/capabilities.h"
 #include "firmware/protocol/damage_report.h"
 #include "firmware/protocol/member_report.h"
 #include "firmware/protocol/release_report.h"
@@ -278,6 +279,12 @@ struct Status {
   ReleaseReport release = {};
   std::optional<LocalCaStatus> local_ca = {};  // none from a worker
   bool is_rotating = false;                    // it trusts old and new CAs
+  std::vector<std::string> capabilities = {};
+
+  bool has(Capability capability) const {
+    return std::ranges::contains(capabilities,
+                                 names_of(capability)[std::to_underlying(capability)]);
+  }
 
   static void fields(auto& self, auto visit) {
     visit("name", self.name);
@@ -339,8 +346,16 @@ struct Status {
     visit("release", self.release);
     visit("localCA", self.local_ca, json::Empty::omitted);
     visit("rotating", self.is_rotating);
+    visit("capabilities", self.capabilities);
   }
 };
+
+/// All capabilities up to `last`; by default those of this release.
+inline std::vector<std::string> capabilities_up_to(Capability last = Capability{
+                                                       names_of(Capability{}).size() - 1}) {
+  const auto names = names_of(last);
+  return {names.begin(), names.begin() + std::to_underlying(last) + 1};
+}
 
 inline Status parse_status(const json::Value& document) {
   Status status;
@@ -350,6 +365,11 @@ inline Status parse_status(const json::Value& document) {
     status.last_exit =
         status.last_end.starts_with("exit code 65") ? ExitReason::data_lost : ExitReason::failed;
   }
+  // Releases up to 0.4.0 list no capabilities. Each has a field that the one before it lacks.
+  if (status.capabilities.empty() && status.network.mtu)
+    status.capabilities = capabilities_up_to(Capability::trends);
+  if (status.capabilities.empty() && !status.lock_generation.empty())
+    status.capabilities = capabilities_up_to(Capability::jobs);
   return status;
 }
 

@@ -1,7 +1,7 @@
 // The archive of a claim gets the same verdict however its bytes are cut, because export sees it in
 // other pieces than import.
 
-#include "firmware/operations/migration/transfer/archive_inspector.h"
+#include "firmware/migration/transfer/archive_inspector.h"
 #include "platform/base/check.h"
 
 namespace {

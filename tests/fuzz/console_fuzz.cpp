@@ -1,10 +1,10 @@
 // What a browser sends to the web console: ClientHello, Host, Origin, token, password and command.
 
+#include "firmware/admin/consoles/console_access.h"
 #include "firmware/console/access/client_hello.h"
 #include "firmware/console/access/request_origin.h"
 #include "firmware/console/access/session_token.h"
 #include "firmware/console/jobs/command_request.h"
-#include "firmware/operations/cluster/console/console_access.h"
 #include "platform/base/text.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -23,9 +23,7 @@ HEADERS = [
 HEADER_EXCEPTIONS = {("firmware/cli/cli.cpp", "signal.h"), ("tools/hollow-node/main.cpp", "csignal"),
                      ("platform/tls/aead.cpp", "mutex")}
 # `operator new` has no object that could hold what its thread keeps. Neither has a signal handler, or a function of mbedTLS.
-# Only the console's processes open an ExplanationScope, and each of them serves one board.
-MAY_HAVE_GLOBALS = ("platform/linux/allocation.cpp", "platform/linux/crash/crash_file.cpp", "platform/tls/aead.cpp",
-                    "firmware/operations/explanation.cpp")
+MAY_HAVE_GLOBALS = ("platform/linux/allocation.cpp", "platform/linux/crash/crash_file.cpp", "platform/tls/aead.cpp")
 CALLS = [
     (FREE + r"time\s*\(\s*(?:nullptr|NULL|0|&)|" + FREE + r"(?:gettimeofday|clock_gettime|localtime|gmtime)(?:_r)?\s*\(",
      "no clock here; use Clock of platform/os/clock.h"),

@@ -1,7 +1,7 @@
 """The dependency diagram of the house: who may include and link whom.
 
-cli, main -> appliance, console -> operations -> management -> node -> apps, migration, update, balancer, alerts, fencing, storage, kubelet,
-network, scheduler, controllers -> election, apiserver -> kube, etcd -> platform
+cli, main -> appliance, console -> operations -> backup, migration, monitor -> claims -> admin -> management -> node -> apps, update, balancer,
+alerts, fencing, storage, kubelet, network, scheduler, controllers -> election, apiserver -> kube, etcd -> platform
 """
 
 import re
@@ -63,16 +63,25 @@ FIRMWARE = {
 FIRMWARE["firmware/update"] = PLAIN | {"platform/boards", "firmware/kube", "firmware/apiserver"}
 FIRMWARE["firmware/apps"] = PLAIN | {"firmware/protocol", "firmware/health", "firmware/kube", "firmware/apiserver", "firmware/controllers",
                                      "firmware/scheduler", "firmware/kubelet"}
-FIRMWARE["firmware/migration"] = PLAIN | {"firmware/kube", "firmware/apiserver", "firmware/controllers", "firmware/kubelet"}
 COMPOSED = set(PLATFORM) | set(FIRMWARE)
+# The operations reach the world through platform/os. Of platform/boards they use only what DOORS names.
+BELOW_OPERATIONS = COMPOSED - {"platform/linux", "platform/sim"} | {"firmware/node", "firmware/management"}
+CLAIMS = BELOW_OPERATIONS | {"firmware/admin", "firmware/claims"}
 FIRMWARE |= {
     "firmware/node": COMPOSED,
     "firmware/management": set(PLATFORM) | {"firmware/protocol", "firmware/alerts", "firmware/node", "firmware/etcd"},
-    "firmware/operations": COMPOSED | {"firmware/node", "firmware/management"},
-    "firmware/console": set(PLATFORM) | {"firmware/protocol", "firmware/node", "firmware/management", "firmware/operations", "firmware/web"},
-    # Process 1; the server is its child.
-    "firmware/appliance": set(PLATFORM) | {"firmware/protocol", "firmware/node", "firmware/management", "firmware/operations", "firmware/update"},
-    "firmware/cli": COMPOSED | {"firmware/node", "firmware/management", "firmware/operations", "firmware/appliance", "firmware/console"},
+    "firmware/admin": BELOW_OPERATIONS,
+    "firmware/claims": BELOW_OPERATIONS | {"firmware/admin"},
+    "firmware/monitor": CLAIMS | {"platform/linux"},
+    "firmware/backup": CLAIMS | {"platform/linux"},
+    "firmware/migration": CLAIMS | {"platform/linux"},
+    "firmware/operations": CLAIMS | {"firmware/backup", "firmware/migration", "platform/linux"},
+    "firmware/console": set(PLATFORM) | {"firmware/protocol", "firmware/health", "firmware/node", "firmware/management", "firmware/admin",
+                                         "firmware/backup", "firmware/operations", "firmware/web"},
+    # Process 1; the server and the monitor are its children.
+    "firmware/appliance": set(PLATFORM) | {"firmware/protocol", "firmware/node", "firmware/management", "firmware/update",
+                                           "firmware/admin", "firmware/monitor", "firmware/backup"},
+    "firmware/cli": COMPOSED | CLAIMS | {"firmware/monitor", "firmware/operations", "firmware/appliance", "firmware/console"},
     "firmware": COMPOSED | {"firmware/node", "firmware/appliance", "firmware/cli"},  # main.cpp
 }
 TOOLS = {"tools": set(PLATFORM) | {"firmware/kube", "firmware/kubelet", "tools/load"}, "tools/load": set(PLATFORM),
@@ -99,6 +108,8 @@ ROOMS = {
     "firmware/etcd/server": ("origin", "ground.h", "consensus", "history", "upkeep", "snapshots", "repair", "."),
     "firmware/apiserver": ("request", "catalog", "watch_cache", "webhooks", "answer", "printers", "kinds", "registry", "auth", "admission",
                            "resources", "custom", "discovery", "doors", "usage", "aggregation", "audit", "fairness", "."),
+    "firmware/admin": ("text.h", "errors.h", "plan.h", "console.h", "wait.h", "api", "checkpoint.h", "context.h", "boards", "changes", "consoles", "."),
+    "firmware/operations": ("operations.h", "provisioning", "apps", "volumes", "cluster", "settings", "setup", "deploy", "updates", "status", "."),
     "firmware/kube": (".", "diagnostics", "nodes", "pods", "volumes", "ingress", "values", "match", "schema", "structural", "cel", "decode", "protobuf", "patch", "fields", "defaults", "quota",
                       "validation", "openapi",
                       "bootstrap", "dns", "client"),

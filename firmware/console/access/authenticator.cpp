@@ -1,9 +1,9 @@
 #include "firmware/console/access/authenticator.h"
 
+#include "firmware/admin/consoles/console_access.h"
 #include "firmware/console/access/session_token.h"
 #include "firmware/console/cluster_login.h"
 #include "firmware/management/console/shared_facts.h"
-#include "firmware/operations/cluster/console/console_access.h"
 #include "platform/async/sync.h"
 #include "platform/base/hash/sha256.h"
 #include "platform/base/text.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "firmware/operations/cluster/console/console_certificate.h"
+#include "firmware/admin/consoles/console_certificate.h"
 #include "platform/boards/net/ip.h"
 #include "platform/pki/local_authority.h"
 

@@ -1,8 +1,8 @@
 #include "firmware/console/jobs/job_console.h"
 
+#include "firmware/admin/consoles/console_access.h"
+#include "firmware/admin/consoles/console_certificate.h"
 #include "firmware/console/cluster_login.h"
-#include "firmware/operations/cluster/console/console_access.h"
-#include "firmware/operations/cluster/console/console_certificate.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
 
@@ -30,12 +30,12 @@ void JobConsole::progress(std::string_view line) {
   save();
 }
 
-void JobConsole::warn(std::string_view text) {
+void JobConsole::warn(std::string_view text, const ErrorDetails& details) {
   std::string warning = bounded_text(text);
   if (record_.warnings.size() < job_warnings_max &&
       !std::ranges::contains(record_.warnings, warning))
     record_.warnings.push_back(std::move(warning));
-  Console::warn(text);
+  Console::warn(text, details);
 }
 
 void JobConsole::begin_step(std::string_view title) {

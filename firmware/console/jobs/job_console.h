@@ -15,7 +15,7 @@ class JobConsole final : public operations::Console {
       : board_(board), record_(record), is_replaying_(!record.steps.empty()) {}
 
   void progress(std::string_view line) override;
-  void warn(std::string_view text) override;
+  void warn(std::string_view text, const ErrorDetails& details) override;
   void begin_step(std::string_view title) override;
   void expect_steps(std::size_t count) override;
   void advance_step(std::uint64_t done, std::uint64_t total,

@@ -43,14 +43,16 @@ operations::Command perform_job(const LocalBoard* board, JobRecord* record) {
   const std::string home = is_setup ? paths.setup_home() : paths.job("home");
   JobConsole page(*board, *record);
   Context context{
-      .machine = board->process.machine,
+      .services = board->process.services,
       .world = board->world,
       .console = page,
       .name = request.line.command,
       .options = {.kubeconfig = home + "/admin.conf", .dir = home},
       .tls = board->process.tls,
       .checkpoint = operations::Checkpoint(board->world, paths.job("checkpoint.json"), board->run),
-      .connect_timeout = board->process.connect_timeout};
+      .connect_timeout = board->process.connect_timeout,
+      .refuses_doubtful_input = true,
+      .api_transports = board->process.api_transports};
   if (typed.is<protocol::Adopt>())
     typed.as<protocol::Adopt>().console_credentials_file = paths.setup_credentials();
   if (typed.is<protocol::Restore>())

@@ -1,7 +1,7 @@
 #include "firmware/console/jobs/resume.h"
 
+#include "firmware/admin/changes/changes.h"
 #include "firmware/console/cluster_login.h"
-#include "firmware/operations/client/changes.h"
 #include "firmware/operations/operations.h"
 
 namespace tripod::console {

@@ -1,5 +1,8 @@
 // The routes of sessions, passwords and keys. Handler::route() has checked the caller.
 
+#include "firmware/admin/changes/authorities.h"
+#include "firmware/admin/consoles/console_access.h"
+#include "firmware/admin/consoles/console_certificate.h"
 #include "firmware/console/access/request_origin.h"
 #include "firmware/console/cluster_login.h"
 #include "firmware/console/handler.h"
@@ -8,9 +11,6 @@
 #include "firmware/management/console/local_ca.h"
 #include "firmware/management/console/local_name.h"
 #include "firmware/management/identity.h"
-#include "firmware/operations/client/authorities.h"
-#include "firmware/operations/cluster/console/console_access.h"
-#include "firmware/operations/cluster/console/console_certificate.h"
 #include "firmware/operations/operations.h"
 #include "platform/boards/system/host.h"
 

@@ -1,12 +1,12 @@
 // The routes that show the cluster. Handler::route() has checked the caller.
 
+#include "firmware/admin/changes/authorities.h"
+#include "firmware/admin/consoles/console_access.h"
 #include "firmware/console/blank_boards.h"
 #include "firmware/console/cluster_login.h"
 #include "firmware/console/handler.h"
 #include "firmware/console/jobs/command_request.h"
 #include "firmware/console/routes/query.h"
-#include "firmware/operations/client/authorities.h"
-#include "firmware/operations/cluster/console/console_access.h"
 
 namespace tripod::console {
 

@@ -1,10 +1,10 @@
 // The routes of jobs and their files. Handler::route() has checked the caller.
 
+#include "firmware/backup/backup.h"
 #include "firmware/console/cluster_login.h"
 #include "firmware/console/handler.h"
 #include "firmware/console/jobs/uploads.h"
 #include "firmware/console/pages.h"
-#include "firmware/operations/backup/backup.h"
 #include "platform/async/sync.h"
 #include "platform/linux/files/file_reader.h"
 

@@ -24,7 +24,7 @@ Task<Result<json::Value>> run_in_request(const Context* login, const LocalBoard*
                                          const operations::CatalogEntry* entry,
                                          protocol::AnyRequest request) {
   QueryConsole warnings;
-  Context context{.machine = login->machine,
+  Context context{.services = login->services,
                   .world = login->world,
                   .console = warnings,
                   .name = std::string(entry->type.command),

@@ -5,7 +5,7 @@
 
 #include "firmware/health/facts.h"
 #include "firmware/health/problem.h"
-#include "firmware/health/rules/remedies.h"
+#include "firmware/health/remedies.h"
 #include "firmware/health/thresholds.h"
 
 namespace tripod::health {

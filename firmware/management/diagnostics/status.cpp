@@ -133,6 +133,7 @@ Task<protocol::Status> read_status(os::World world, const OperatingSystem* syste
   status.network.fallback_ntp_servers = join(facts.fallback_time_servers, ", ");
   status.network.search_domains = join(facts.search_domains, ", ");
   status.network.mtu = facts.mtu;
+  status.capabilities = protocol::capabilities_up_to();
   status.is_update_on_trial = facts.update_on_trial;
   status.faults = protocol::report_faults(world.log.faults());
   if (server && facts.server_pid != 0) co_await add_server_reports(world, *server, &status);

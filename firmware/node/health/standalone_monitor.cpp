@@ -1,7 +1,7 @@
 #include "firmware/node/health/standalone_monitor.h"
 
 #include "firmware/etcd/api/operations.h"
-#include "firmware/health/rules/remedies.h"
+#include "firmware/health/remedies.h"
 #include "firmware/node/damage/damage_record.h"
 
 namespace tripod::node {

@@ -1,6 +1,6 @@
 #include "firmware/operations/apps/app_table.h"
 
-#include "firmware/operations/context.h"
+#include "firmware/admin/context.h"
 #include "platform/base/text.h"
 
 namespace tripod::operations {

@@ -2,10 +2,10 @@
 
 #include "firmware/apps/assess.h"
 #include "firmware/apps/model/workloads.h"
+#include "firmware/claims/objects/object_api.h"
+#include "firmware/claims/volumes/inventory.h"
 #include "firmware/operations/apps/app_table.h"
 #include "firmware/operations/apps/snapshot_reader.h"
-#include "firmware/operations/backup/inventory.h"
-#include "firmware/operations/objects/object_api.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
 

@@ -1,7 +1,7 @@
 #pragma once
 // `tripod apps` and its page, and what the commands that stop boards say about applications.
 
-#include "firmware/operations/client/inventory.h"
+#include "firmware/admin/boards/inventory.h"
 #include "firmware/protocol/requests/apps.h"
 
 namespace tripod::operations {

@@ -1,8 +1,8 @@
 #include "firmware/operations/apps/snapshot_reader.h"
 
-#include "firmware/operations/backup/stored_backup.h"
-#include "firmware/operations/client/connection.h"
-#include "firmware/operations/status/cluster_facts.h"
+#include "firmware/admin/api/connection.h"
+#include "firmware/admin/boards/cluster_facts.h"
+#include "firmware/backup/stored_backup.h"
 #include "firmware/scheduler/configuration.h"
 #include "platform/async/sync.h"
 #include "platform/boards/replication/layout.h"

@@ -1,8 +1,8 @@
 #pragma once
 // Asks a cluster for all that firmware/apps needs.
 
+#include "firmware/admin/boards/inventory.h"
 #include "firmware/apps/snapshot.h"
-#include "firmware/operations/client/inventory.h"
 
 namespace tripod::operations {
 

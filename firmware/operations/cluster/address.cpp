@@ -4,11 +4,11 @@
 #include <format>
 #include <functional>
 
+#include "firmware/admin/api/session.h"
+#include "firmware/admin/consoles/console_access.h"
 #include "firmware/controllers/addresses/address_pool.h"
 #include "firmware/kube/bootstrap/board_services.h"
 #include "firmware/kube/client/config/cluster_info.h"
-#include "firmware/operations/client/session.h"
-#include "firmware/operations/cluster/console/console_access.h"
 #include "firmware/operations/cluster/workers.h"
 #include "firmware/operations/operations.h"
 #include "platform/async/sync.h"
@@ -261,7 +261,7 @@ Task<Result<>> check_new_address(Context* context, const Cluster* cluster, std::
 
 /// The page may lose its address, so it is asked, and told the next one.
 Task<Result<>> confirm_new_host(Context* context, std::string effect, std::string host) {
-  CO_TRY(co_await context->confirm(std::format(
+  CO_TRY(co_await context->confirm_text(std::format(
       "{} The console is then at {}, and you need a new kubeconfig.", effect, console_url(host))));
   co_await context->console.announce_move(host, "");
   co_return Result<>{};
@@ -306,6 +306,28 @@ Task<Result<>> publish_server(Session session, std::string url, bool shared) {
   co_return url == session.url ? Result<>() : rename_server(session, url);
 }
 
+Task<Result<>> announce(Context* context, const Cluster* cluster, const Site* site) {
+  const Session session = CO_TRY(cluster->api(*context));
+  // The state may hold an address from `tripod address set`, which counts before the files.
+  const auto listed = ini::split_list(site->virtual_ip);
+  const json::Value wanted = json::Object{{"addresses", json::Array(listed.begin(), listed.end())}};
+  if (!listed.empty()) {
+    CO_TRY(co_await retry(context, context->timeout, [&] {
+      return ask(session, "PUT", std::string(kube::board_services::share_address.path), wanted);
+    }));
+  }
+  CO_TRY(co_await publish_server(session, site->server, !listed.empty()));
+  const auto server = node::parse_endpoint(site->server);
+  if (!server) co_return Result<>{};
+  const Session entry = CO_TRY(context->session(server->host, server->port));
+  const auto reached = co_await retry(context, std::chrono::minutes(1),
+                                      [&] { return ask(entry, "GET", "/version", {}); });
+  if (!reached)
+    context->warn2(reached.error().message,
+                   std::format("The cluster does not answer at {} yet.", server->host));
+  co_return Result<>{};
+}
+
 Result<> use_server(Context& context, const std::string& url) {
   const node::EtcdServer server = TRY(node::parse_api_url(url));
   context.admin.server = url;
@@ -316,7 +338,7 @@ Result<> use_server(Context& context, const std::string& url) {
 
 void warn_unless_recorded(const Context& context, const Result<>& recorded) {
   if (recorded) return;
-  context.warn(
+  context.warn2(
       "a console may hand out kubeconfigs with the old address: " + recorded.error().message,
       "The console of one board may hand out kubeconfigs with the old address.");
 }

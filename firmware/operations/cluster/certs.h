@@ -1,7 +1,7 @@
 #pragma once
 // What `certs renew` and `certs rotate` share.
 
-#include "firmware/operations/client/authorities.h"
+#include "firmware/admin/changes/authorities.h"
 
 namespace tripod::operations {
 

@@ -4,16 +4,16 @@
 
 #include <algorithm>
 
+#include "firmware/backup/restore_folders.h"
+#include "firmware/claims/volumes/inventory.h"
+#include "firmware/claims/volumes/volume_api.h"
 #include "firmware/etcd/api/errors.h"
 #include "firmware/kube/values/syntax.h"
 #include "firmware/management/protocol.h"
-#include "firmware/operations/backup/inventory.h"
-#include "firmware/operations/backup/restore_folders.h"
-#include "firmware/operations/client/steps.h"
 #include "firmware/operations/cluster/tokens.h"
 #include "firmware/operations/cluster/workers.h"
 #include "firmware/operations/operations.h"
-#include "firmware/operations/volumes/volume_api.h"
+#include "firmware/operations/provisioning/steps.h"
 #include "platform/base/text.h"
 #include "platform/boards/net/ip.h"
 #include "platform/boards/net/network_plan.h"
@@ -155,8 +155,8 @@ Result<Member> board_to_add(const Context& context, const Cluster& cluster,
                              cluster.members.size() + 1, cluster.members.size()));
   }
   if (!request.address && spares[0].is_card())
-    context.warn("the board keeps its DHCP address for good; reserve it in the router",
-                 "The board keeps its present address for good. Reserve it in your router.");
+    context.warn2("the board keeps its DHCP address for good; reserve it in the router",
+                  "The board keeps its present address for good. Reserve it in your router.");
   return added;
 }
 
@@ -237,7 +237,7 @@ Command join_board(Context* context, const Cluster* cluster, Member member, bool
   std::string plan = describe_joining(member, target, is_new);
   if (target.name.empty() && !is_new)
     plan += co_await name_claims_on(context, *cluster, member.name);
-  CO_TRY(co_await context->confirm(plan));
+  CO_TRY(co_await context->confirm_text(plan));
   if (member.role != BoardRole::worker)
     CO_TRY(co_await recheck_spare_vote(context, target, options.overrides));
   context->console.expect_steps(1);
@@ -271,7 +271,7 @@ Task<Result<Session>> session_for_removal(Context* context, std::string name, Bo
     context->warn(claims.substr(1));
   // Scripts that were written for released versions call it without --yes.
   if (running->is_ready() && context->console.is_interactive()) {
-    CO_TRY(co_await context->confirm(context->words(
+    CO_TRY(co_await context->confirm_text(context->words(
         std::format("{} is running. This removes it from the cluster without a drain; `tripod "
                     "board reset` drains it first.",
                     name),

@@ -1,7 +1,7 @@
 #pragma once
 // How a board becomes a member, for `board add`, `board replace` and `recover`.
 
-#include "firmware/operations/client/steps.h"
+#include "firmware/operations/provisioning/steps.h"
 
 namespace tripod::operations {
 

@@ -2,10 +2,11 @@
 
 #include <algorithm>
 
+#include "firmware/admin/consoles/console_access.h"
 #include "firmware/operations/cluster/address.h"
-#include "firmware/operations/cluster/console/console_access.h"
 #include "firmware/operations/cluster/workers.h"
 #include "firmware/operations/operations.h"
+#include "firmware/operations/provisioning/relocate.h"
 #include "platform/base/text.h"
 #include "platform/boards/net/network_plan.h"
 
@@ -143,7 +144,7 @@ Task<Result<Cluster>> begin_move(Context* context, const protocol::MoveCluster* 
   context->begin_step("Checking the boards");
   context->console.expect_steps(2);
   MovePlan plan = CO_TRY(co_await plan_move(context, request));
-  CO_TRY(co_await context->confirm(describe_move(*context, plan)));
+  CO_TRY(co_await context->confirm_text(describe_move(*context, plan)));
   *to = plan.destination;
   CO_TRY(context->checkpoint.save("move", json::write_fields(*to)));
   context->begin_step("Restarting the boards at their new addresses");

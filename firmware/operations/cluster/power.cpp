@@ -2,14 +2,14 @@
 
 #include <algorithm>
 
+#include "firmware/claims/volumes/inventory.h"
+#include "firmware/claims/volumes/volume_api.h"
 #include "firmware/controllers/nodes/failover.h"
 #include "firmware/operations/apps/apps.h"
-#include "firmware/operations/backup/inventory.h"
-#include "firmware/operations/client/steps.h"
 #include "firmware/operations/cluster/tokens.h"
 #include "firmware/operations/cluster/workers.h"
 #include "firmware/operations/operations.h"
-#include "firmware/operations/volumes/volume_api.h"
+#include "firmware/operations/provisioning/steps.h"
 #include "platform/base/text.h"
 #include "platform/json/items.h"
 
@@ -243,7 +243,7 @@ Command shutdown(Context* context, protocol::Shutdown request) {
   if (!all)
     notice = co_await foresee_pauses(context, &cluster, TextList(1, boards[0].name), request.drain);
   if (request.dry_run) co_return notice.as_dry_run();
-  CO_TRY(co_await context->confirm(
+  CO_TRY(co_await context->confirm_text(
       "This powers off " + subject +
       context->words(". No command switches a board on again.",
                      ". To start a board again, unplug its power and plug it in.") +
@@ -294,7 +294,7 @@ Command board_reset(Context* context, protocol::ResetBoard request) {
     CO_TRY(co_await check_spare_copies(context, cluster, board.name, request.overrides));
   std::string claims;
   if (is_member) claims = co_await name_claims_on(context, cluster, board.name);
-  CO_TRY(co_await context->confirm(
+  CO_TRY(co_await context->confirm_text(
       std::format("This removes {} from the cluster, and erases its settings, keys and data{}.{}",
                   describe(board), board.is_card() ? ", volumes included" : "", claims)));
   if (cluster.members.size() != 2)

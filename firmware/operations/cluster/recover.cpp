@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "firmware/operations/backup/inventory.h"
+#include "firmware/claims/volumes/inventory.h"
+#include "firmware/claims/volumes/volume_api.h"
 #include "firmware/operations/cluster/membership.h"
 #include "firmware/operations/operations.h"
-#include "firmware/operations/volumes/volume_api.h"
 #include "platform/base/text.h"
 
 namespace tripod::operations {
@@ -59,7 +59,7 @@ Task<Result<Board>> go_on_alone(Context* context, const Cluster* cluster,
   std::vector<Member> members = cluster->members;
   std::erase_if(members, [](const Member& each) { return each.learner && !each.started; });
   if (is_recovering(survivor)) members = parse_members(survivor.status.initial_cluster);
-  CO_TRY(co_await context->confirm(std::format(
+  CO_TRY(co_await context->confirm_text(std::format(
       "{} goes on alone, with the data that it has. Writes that reached only the other boards are "
       "lost.\nMake sure that those are dead or switched off, and not just cut off from it.",
       survivor.name)));
@@ -141,7 +141,7 @@ Task<Result<std::vector<Member>>> bring_back(Context* context, std::vector<Membe
       plan += "; the old board has the only current copy of " + join(sole.claims, ", ");
     plan += co_await name_claims_on(context, cluster, missing[i].name);
   }
-  if (!co_await context->confirm(plan)) {
+  if (!co_await context->confirm_text(plan)) {
     co_return leave_missing(
         *context, missing,
         {ErrorCode::cancelled,

@@ -4,15 +4,15 @@
 
 #include <algorithm>
 
+#include "firmware/admin/boards/cluster_facts.h"
+#include "firmware/admin/consoles/console_certificate.h"
+#include "firmware/admin/consoles/local_ca.h"
 #include "firmware/health/diagnose.h"
 #include "firmware/node/provisioning/certificates.h"
-#include "firmware/operations/client/steps.h"
 #include "firmware/operations/cluster/address.h"
 #include "firmware/operations/cluster/certs.h"
-#include "firmware/operations/cluster/console/console_certificate.h"
-#include "firmware/operations/cluster/local_ca/distribution.h"
 #include "firmware/operations/operations.h"
-#include "firmware/operations/status/cluster_facts.h"
+#include "firmware/operations/provisioning/steps.h"
 #include "platform/base/text.h"
 
 namespace tripod::operations {
@@ -231,7 +231,7 @@ Command certs_rotate(Context* context, protocol::RotateCertificates request) {
   const Cluster cluster = CO_TRY(co_await lock_cluster(context));
   CO_TRY(co_await check_rotation(context, &cluster, &request));
   const bool finish = request.finish;
-  CO_TRY(co_await context->confirm(describe_rotation(*context, finish)));
+  CO_TRY(co_await context->confirm_text(describe_rotation(*context, finish)));
   const Authorities next = CO_TRY(next_authorities(*context));
   const std::string& certificate = next.kubernetes.pair().certificate_pem;
   const std::string both =

@@ -4,7 +4,7 @@
 #include <format>
 #include <set>
 
-#include "firmware/operations/client/inventory.h"
+#include "firmware/admin/boards/inventory.h"
 #include "firmware/operations/operations.h"
 
 namespace tripod::operations {

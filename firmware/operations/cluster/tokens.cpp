@@ -4,11 +4,11 @@
 #include <format>
 #include <functional>
 
+#include "firmware/admin/api/session.h"
 #include "firmware/kube/client/config/cluster_info.h"
-#include "firmware/operations/client/session.h"
 #include "firmware/operations/operations.h"
-#include "firmware/operations/setup/init.h"
-#include "firmware/operations/setup/pki.h"
+#include "firmware/operations/provisioning/init.h"
+#include "firmware/operations/provisioning/pki.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
 #include "platform/ini/schema.h"

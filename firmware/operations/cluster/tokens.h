@@ -7,8 +7,8 @@
 #include <span>
 #include <string>
 
-#include "firmware/operations/client/session.h"
-#include "firmware/operations/setup/init.h"
+#include "firmware/admin/api/session.h"
+#include "firmware/operations/provisioning/init.h"
 
 namespace tripod::operations {
 

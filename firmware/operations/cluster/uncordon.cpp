@@ -1,7 +1,7 @@
 // `tripod board uncordon`. Unlike the end of a reboot, it does not ask who has cordoned the Node.
 
-#include "firmware/operations/client/steps.h"
 #include "firmware/operations/operations.h"
+#include "firmware/operations/provisioning/steps.h"
 
 namespace tripod::operations {
 namespace {

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
+#include "firmware/backup/restore_folders.h"
 #include "firmware/controllers/addresses/address_pool.h"
 #include "firmware/kube/object.h"
 #include "firmware/node/provisioning/worker_services.h"
-#include "firmware/operations/backup/restore_folders.h"
 #include "firmware/operations/operations.h"
 #include "platform/base/text.h"
 #include "platform/json/items.h"
@@ -138,8 +138,8 @@ Task<Result<>> add_workers(Context* context, const Cluster* cluster, std::vector
   for (const NewWorker& worker : workers)
     CO_TRY(check_worker_address(member, worker.planned.address));
   if (cluster->virtual_ip.empty() && cluster->members.size() > 1)
-    context->warn("without a virtual IP, workers depend on the board at " + server,
-                  "Without a virtual IP, the workers depend on one board.");
+    context->warn2("without a virtual IP, workers depend on the board at " + server,
+                   "Without a virtual IP, the workers depend on one board.");
   std::vector<Change> changes;
   for (const NewWorker& worker : workers) {
     Profile profile = CO_TRY(co_await profile_of_worker(context, worker, &model, server));

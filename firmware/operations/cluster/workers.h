@@ -1,7 +1,7 @@
 #pragma once
 // The steps that commands take for workers.
 
-#include "firmware/operations/client/steps.h"
+#include "firmware/operations/provisioning/steps.h"
 
 namespace tripod::operations {
 

@@ -2,12 +2,12 @@
 
 #include <algorithm>
 
+#include "firmware/admin/boards/inventory.h"
+#include "firmware/claims/objects/create.h"
+#include "firmware/claims/objects/manifest.h"
 #include "firmware/kube/client/resource.h"
 #include "firmware/kube/values/syntax.h"
 #include "firmware/kube/volumes/storage_class.h"
-#include "firmware/operations/client/inventory.h"
-#include "firmware/operations/deploy/manifest.h"
-#include "firmware/operations/objects/create.h"
 #include "platform/base/text.h"
 #include "platform/json/items.h"
 #include "platform/os/text_file.h"
@@ -61,7 +61,7 @@ class Deployer {
       co_return output(request_.remove ? describe_absence()
                                        : "The cluster already has all of this.\n");
     if (request_.dry_run) co_return output(summary() + "\nNothing was changed.\n");
-    CO_TRY(co_await context_.confirm(summary()));
+    CO_TRY(co_await context_.confirm_text(summary()));
     context_.begin_step(request_.remove ? "Deleting the objects" : "Applying the objects");
     if (request_.remove) std::ranges::reverse(plan_);
     CO_TRY(co_await write_all());

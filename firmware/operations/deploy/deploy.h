@@ -1,7 +1,7 @@
 #pragma once
 // `tripod deploy`: applies or deletes a manifest's objects, once a dry run of each has passed.
 
-#include "firmware/operations/context.h"
+#include "firmware/admin/context.h"
 #include "firmware/protocol/requests/deploy.h"
 
 namespace tripod::operations {

@@ -1,7 +1,7 @@
 #pragma once
 // The settings as the page shows them. No secret is among the values.
 
-#include "firmware/operations/client/inventory.h"
+#include "firmware/admin/boards/inventory.h"
 
 namespace tripod::operations {
 

@@ -2,12 +2,12 @@
 
 #include <algorithm>
 
+#include "firmware/admin/changes/profiles.h"
 #include "firmware/node/config/problems.h"
-#include "firmware/operations/client/profiles.h"
-#include "firmware/operations/cluster/config.h"
-#include "firmware/operations/cluster/config_checks.h"
+#include "firmware/operations/provisioning/problems.h"
+#include "firmware/operations/settings/config.h"
+#include "firmware/operations/settings/config_checks.h"
 #include "firmware/operations/settings/listing.h"
-#include "firmware/operations/settings/problems.h"
 #include "platform/base/text.h"
 #include "platform/ini/form.h"
 
@@ -59,7 +59,9 @@ class PreviewConsole final : public Console {
   explicit PreviewConsole(TextList& warnings) : warnings_(warnings) {}
 
   void progress(std::string_view) override {}
-  void warn(std::string_view text) override { warnings_.push_back(printable(text)); }
+  void warn(std::string_view text, const ErrorDetails&) override {
+    warnings_.push_back(printable(text));
+  }
   void write(std::string_view) override {}
   bool is_page() const override { return true; }
   bool is_open() const override { return true; }
@@ -216,7 +218,7 @@ Task<Result<>> fill_preview(Context* context, json::Value request, Preview* prev
 Task<Result<json::Value>> preview_settings(const Context* login, json::Value request) {
   Preview preview;
   PreviewConsole console(preview.warnings);
-  Context context{.machine = login->machine,
+  Context context{.services = login->services,
                   .world = login->world,
                   .console = console,
                   .name = login->name,
@@ -226,7 +228,9 @@ Task<Result<json::Value>> preview_settings(const Context* login, json::Value req
                   .board_addresses = login->board_addresses,
                   .connect_timeout = login->connect_timeout,
                   .pool = login->pool};
-  CO_TRY(co_await fill_preview(&context, std::move(request), &preview));
+  const Result<> filled = co_await fill_preview(&context, std::move(request), &preview);
+  co_await context.close();
+  CO_TRY(filled);
   co_return json::write_fields(preview);
 }
 

@@ -1,7 +1,7 @@
 #pragma once
 // What `config set` would do, for a form. It runs the same checks, and changes nothing.
 
-#include "firmware/operations/context.h"
+#include "firmware/admin/context.h"
 
 namespace tripod::operations {
 

@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "firmware/alerts/delivery.h"
+#include "firmware/backup/targets/target_access.h"
+#include "firmware/backup/targets/target_probe.h"
 #include "firmware/management/changes/probe_runner.h"
-#include "firmware/operations/backup/targets/target_access.h"
-#include "firmware/operations/backup/targets/target_probe.h"
-#include "firmware/operations/settings/problems.h"
+#include "firmware/operations/provisioning/problems.h"
 #include "platform/base/encoding/utf8.h"
 #include "platform/base/text.h"
 #include "platform/boards/system/files.h"
@@ -163,7 +163,7 @@ Task<Result<TextList>> run_probe(Context* context, std::vector<const Change*> ca
     }
     passed.push_back(board);
   }
-  for (const std::string& warning : warnings) context->warn(warning, as_sentence(warning));
+  for (const std::string& warning : warnings) context->warn2(warning, as_sentence(warning));
   if (!passed.empty()) co_return passed;
   co_return refuse({"test", "These boards cannot test settings yet. Update them first."},
                    "--test: the boards have an older release; update them first");
@@ -181,7 +181,7 @@ void warn_of_untested(const Context& context, const Cluster& cluster, const Text
   const std::string text =
       std::format("the target was not tested from {}; each board with claims must reach it",
                   join(untested, ", "));
-  context.warn(text, as_sentence(text));
+  context.warn2(text, as_sentence(text));
 }
 
 }  // namespace

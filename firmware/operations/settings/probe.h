@@ -4,8 +4,8 @@
 // POST /v1/probe takes {probe, profile}, and runs `tripod probe-job`. The profile has only the
 // files that change. The job's last line is its outcome as JSON.
 
-#include "firmware/operations/client/changes.h"
-#include "firmware/operations/client/inventory.h"
+#include "firmware/admin/boards/inventory.h"
+#include "firmware/admin/changes/changes.h"
 #include "firmware/protocol/requests/programs.h"
 
 namespace tripod::operations {

@@ -2,13 +2,13 @@
 
 #include <algorithm>
 
-#include "firmware/operations/client/steps.h"
-#include "firmware/operations/cluster/console/console_access.h"
+#include "firmware/admin/consoles/console_access.h"
 #include "firmware/operations/cluster/workers.h"
 #include "firmware/operations/operations.h"
-#include "firmware/operations/settings/problems.h"
+#include "firmware/operations/provisioning/init.h"
+#include "firmware/operations/provisioning/problems.h"
+#include "firmware/operations/provisioning/steps.h"
 #include "firmware/operations/setup/adoption_plan.h"
-#include "firmware/operations/setup/init.h"
 #include "platform/base/text.h"
 #include "platform/boards/net/ip.h"
 
@@ -156,7 +156,7 @@ Task<Result<std::vector<Board>>> agree_on_boards(Context* context, const protoco
   const std::string& known = context->admin.host;
   plan += console_notice(
       *context, known.empty() ? request->network.virtual_ip.value_or(wanted[0].address) : known);
-  CO_TRY(co_await context->confirm(plan));
+  CO_TRY(co_await context->confirm_text(plan));
   co_return boards;
 }
 
@@ -243,14 +243,15 @@ Task<Result<Adoption>> plan_new_cluster(Context* context, const protocol::Adopt*
   CO_TRY(explain({.field = "virtual-ip"}, check_host_address(*context, virtual_ip, blank)));
   CO_TRY(co_await check_virtual_ip_free(context, virtual_ip, {}));
   if (members < 3)
-    context->warn("with fewer than three boards that vote, the loss of one stops the cluster",
-                  "With fewer than three boards that vote, the loss of one stops the cluster.");
+    context->warn2("with fewer than three boards that vote, the loss of one stops the cluster",
+                   "With fewer than three boards that vote, the loss of one stops the cluster.");
   if (!request->network.virtual_ip && members > 1)
-    context->warn("without --virtual-ip, kubectl depends on board-1",
-                  "Without a virtual IP, the cluster's address works only while board-1 runs.");
+    context->warn2("without --virtual-ip, kubectl depends on board-1",
+                   "Without a virtual IP, the cluster's address works only while board-1 runs.");
   if (!request->address && blank[0].is_card())
-    context->warn("the boards keep their DHCP addresses for good; reserve them in the router",
-                  "The boards keep their present addresses for good. Reserve them in your router.");
+    context->warn2(
+        "the boards keep their DHCP addresses for good; reserve them in the router",
+        "The boards keep their present addresses for good. Reserve them in your router.");
   const auto boards = CO_TRY(co_await agree_on_boards(context, request, &found, wanted));
   CO_TRY(write_cluster(context->world, init, plan));
   CO_TRY(log_in_at_home(*context));
@@ -326,7 +327,7 @@ Task<Result<Adoption>> plan_from_folder(Context* context, const protocol::Adopt*
     co_return Adoption();
   }
   if (found.members.empty() && has_recorded_id(*context)) {
-    context->warn(
+    context->warn2(
         "the cluster of this folder has run before, but does not answer. This starts an "
         "empty one with the same keys, so its old boards must stay off",
         "This cluster has run before, but does not answer. This starts an empty one with the same "

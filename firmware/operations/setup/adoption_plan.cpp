@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "firmware/operations/setup/init.h"
+#include "firmware/operations/provisioning/init.h"
 #include "platform/base/text.h"
 
 namespace tripod::operations {

@@ -1,7 +1,7 @@
 #pragma once
 // Which of the blank boards become members, the witness and workers. Pure.
 
-#include "firmware/operations/client/steps.h"
+#include "firmware/operations/provisioning/steps.h"
 #include "firmware/protocol/requests/setup.h"
 
 namespace tripod::operations {

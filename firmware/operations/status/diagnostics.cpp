@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <set>
 
-#include "firmware/operations/backup/inventory.h"
+#include "firmware/admin/boards/cluster_facts.h"
+#include "firmware/claims/volumes/inventory.h"
 #include "firmware/operations/operations.h"
-#include "firmware/operations/status/cluster_facts.h"
 #include "firmware/operations/status/summary.h"
 #include "platform/archive/small_tar.h"
 #include "platform/base/human_size.h"
@@ -128,7 +128,7 @@ Command disk_remove(Context* context, protocol::RemoveFromDisk request) {
   const Cluster cluster = CO_TRY(co_await find_cluster(context));
   const Board board = CO_TRY(explain({.field = "BOARD"}, cluster.find(request.board)));
   const std::string claims = co_await name_claims_below(context, cluster, board.name, path);
-  CO_TRY(co_await context->confirm(
+  CO_TRY(co_await context->confirm_text(
       std::format("This deletes {} on {} for good.{}", path, board.label(), claims)));
   context->begin_step("Deleting the data");
   const auto removed = co_await call(context, board, "DELETE " + disk_query(path));
@@ -148,7 +148,7 @@ Command support(Context* context, protocol::SaveSupportArchive request) {
   Cluster cluster = CO_TRY(co_await observe_cluster(context));
   co_await add_claim_folders(context, &cluster);
   if (context->world.storage.exists(file))
-    CO_TRY(co_await context->confirm("This overwrites " + file + "."));
+    CO_TRY(co_await context->confirm_text("This overwrites " + file + "."));
   const std::string server_error = co_await probe_server(context, &cluster);
   std::map<std::string, json::Value> parts = {
       {"status.json", status_report(*context, cluster, server_error).json}};

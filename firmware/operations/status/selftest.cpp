@@ -149,7 +149,7 @@ Task<Result<>> prepare_restarts(Selftest* test) {
           "The tests of watchdog and fallback drain {} and reset it twice. If one fails, you may "
           "have to switch the board off and on.",
           test->board.label());
-  if (test->resumed_test.empty() && !co_await context->confirm(question))
+  if (test->resumed_test.empty() && !co_await context->confirm_text(question))
     co_return refuse({.reason = "you chose not to reset the board"},
                      "they reset the board; answer yes, or add --yes");
   const Cluster cluster = CO_TRY(co_await lock_cluster(context));
@@ -186,7 +186,7 @@ Task<Result<std::string>> choose_report_file(Context* context, std::optional<std
     co_return refuse("{} is a folder; expected the name of a file", file);
   CO_TRY(context->world.storage.list(management::folder_of(file)));
   if (named && context->world.storage.exists(file))
-    CO_TRY(co_await context->confirm("This overwrites " + file + "."));
+    CO_TRY(co_await context->confirm_text("This overwrites " + file + "."));
   co_return file;
 }
 

@@ -1,7 +1,7 @@
 #pragma once
 // What the measurements of `tripod selftest` mean. Pure.
 
-#include "firmware/operations/client/board.h"
+#include "firmware/admin/boards/board.h"
 #include "firmware/protocol/selftest_report.h"
 
 namespace tripod::operations {

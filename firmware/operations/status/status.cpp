@@ -2,12 +2,12 @@
 
 #include <algorithm>
 
+#include "firmware/admin/boards/cluster_facts.h"
+#include "firmware/claims/volumes/inventory.h"
+#include "firmware/claims/volumes/volume.h"
 #include "firmware/health/thresholds.h"
-#include "firmware/operations/backup/inventory.h"
 #include "firmware/operations/operations.h"
-#include "firmware/operations/status/cluster_facts.h"
 #include "firmware/operations/status/summary.h"
-#include "firmware/operations/volumes/volume.h"
 #include "platform/base/human_size.h"
 #include "platform/base/text.h"
 #include "platform/json/items.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "firmware/operations/context.h"
+#include "firmware/admin/context.h"
 #include "platform/json/items.h"
 
 namespace tripod::operations {

@@ -1,7 +1,7 @@
 #pragma once
 // A few fields of pods, events and nodes, for the status, the pages and the support archive.
 
-#include "firmware/operations/client/session.h"
+#include "firmware/admin/api/session.h"
 
 namespace tripod::operations {
 

@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "firmware/operations/context.h"
+#include "firmware/admin/context.h"
 #include "platform/boards/update/update_file.h"
 
 namespace tripod::operations {

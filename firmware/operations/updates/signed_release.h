@@ -1,8 +1,8 @@
 #pragma once
 // A release on a web server, as `tripod update URL` takes it.
 
+#include "firmware/admin/boards/inventory.h"
 #include "firmware/management/releases/channel.h"
-#include "firmware/operations/client/inventory.h"
 #include "firmware/operations/updates/release.h"
 #include "firmware/protocol/requests/updates.h"
 #include "firmware/update/rollout.h"

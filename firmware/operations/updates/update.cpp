@@ -242,7 +242,8 @@ Task<Result<>> announce_notes(Context* context, const Cluster* cluster,
   *result = findings_as_json(findings);
   const std::string text = describe_findings(findings);
   if (!findings.empty() && context->console.is_page())
-    co_return co_await context->confirm(text + "\n\nNo board has been changed yet. Update now?");
+    co_return co_await context->confirm_text(text +
+                                             "\n\nNo board has been changed yet. Update now?");
   context->progress(text);
   if (findings.empty()) context->begin_step("No upgrade note concerns this cluster");
   co_return Result<>{};

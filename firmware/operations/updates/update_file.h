@@ -1,7 +1,7 @@
 #pragma once
 // Makes the signed files that boards take as updates (platform/boards/update/update_file.h).
 
-#include "firmware/operations/context.h"
+#include "firmware/admin/context.h"
 #include "platform/boards/update/update_file.h"
 
 namespace tripod::operations {

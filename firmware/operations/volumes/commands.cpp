@@ -4,12 +4,12 @@
 
 #include <algorithm>
 
-#include "firmware/operations/backup/restic/restore_claim.h"
-#include "firmware/operations/backup/source.h"
-#include "firmware/operations/backup/targets/target_access.h"
+#include "firmware/backup/restic/restore_claim.h"
+#include "firmware/backup/source.h"
+#include "firmware/backup/targets/target_access.h"
+#include "firmware/backup/volume_transfer.h"
+#include "firmware/claims/volumes/claim_pause.h"
 #include "firmware/operations/operations.h"
-#include "firmware/operations/volumes/claim_pause.h"
-#include "firmware/operations/volumes/transfer.h"
 
 namespace tripod::operations {
 namespace {
@@ -72,7 +72,7 @@ Command volume_restore(Context* context, protocol::RestoreVolume request) {
     co_return refuse(
         "the saved volume has {} bytes, and {} only {}; raise the claim's storage request",
         saved.size_bytes, volume.claim, volume.size_bytes);
-  CO_TRY(co_await context->confirm(
+  CO_TRY(co_await context->confirm_text(
       std::format("This replaces all data of {} by those that {} had at {}.{}", volume.claim,
                   saved.claim, describe_backup_time(*context, to_rfc3339(time)), stopped)));
   // While a large file was checked, the boards may have taken this command for dead.
@@ -95,7 +95,7 @@ Command volume_promote(Context* context, protocol::PromoteVolume request) {
                      volume.state);
   const Result<Board> board = co_await find_promotable_board(context, &cluster, volume);
   if (!board) co_return std::unexpected(board.error());
-  CO_TRY(co_await context->confirm(std::format(
+  CO_TRY(co_await context->confirm_text(std::format(
       "The stale copy of {} on {} becomes the primary. The writes that it lacks are lost, even if "
       "the other board returns.",
       volume.claim, board->name)));

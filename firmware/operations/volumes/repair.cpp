@@ -1,8 +1,8 @@
 // `tripod volume repair`: saves a volume as it is, and then lets e2fsck change it.
 
-#include "firmware/operations/backup/backup_file.h"
+#include "firmware/backup/backup_file.h"
+#include "firmware/claims/volumes/volume_api.h"
 #include "firmware/operations/operations.h"
-#include "firmware/operations/volumes/volume_api.h"
 
 namespace tripod::operations {
 namespace {
@@ -88,7 +88,7 @@ Command volume_repair(Context* context, protocol::RepairVolume request) {
                                 "backup, and repair it again."},
                      "{} exists; expected a new file for the volume's present state", file);
   const Board board = CO_TRY(co_await find_repairing_board(context, &cluster, volume));
-  CO_TRY(co_await context->confirm(std::format(
+  CO_TRY(co_await context->confirm_text(std::format(
       "This saves {} as it is to {}, and then repairs its file system. That may remove damaged "
       "files.",
       volume.claim, context->words(file, "a backup for you to download"))));

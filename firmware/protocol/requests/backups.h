@@ -73,6 +73,7 @@ struct Restore {
   std::optional<TextList> skip = {};
   TargetOptions target = {};
   NetworkOptions network = {};
+  bool dry_run = {};
   CommonOptions common = {};
   /// The file with the password that the set-up page was given. It is no flag.
   std::string console_credentials_file = {};
@@ -114,6 +115,7 @@ struct Restore {
                trait::console);
     TargetOptions::fields(self.target, visit, trait::console);
     NetworkOptions::fields(self.network, visit, trait::console);
+    visit.flag("dry-run", &self.dry_run, help::dry_run);
     CommonOptions::fields(self.common, visit, with::management | with::yes | with::timeout);
   }
 };
@@ -142,6 +144,7 @@ struct RestoreVolume {
   bool stop_pods = {};
   std::optional<std::string> backup = {};
   TargetOptions target = {};
+  bool dry_run = {};
   CommonOptions common = {};
 
   static void fields(auto& self, auto visit) {
@@ -161,6 +164,7 @@ struct RestoreVolume {
                trait::console);
     visit.flag("backup", "NAME", &self.backup, help::chosen_backup, trait::console);
     TargetOptions::fields(self.target, visit, trait::console);
+    visit.flag("dry-run", &self.dry_run, help::dry_run);
     CommonOptions::fields(self.common, visit, with::management | with::yes | with::timeout);
   }
 };
@@ -172,10 +176,12 @@ struct PromoteVolume {
   static constexpr std::string_view example = "tripod volume promote shop/db";
 
   std::string claim = {};
+  bool dry_run = {};
   CommonOptions common = {};
 
   static void fields(auto& self, auto visit) {
     visit.argument("NAMESPACE/CLAIM", &self.claim, help::claim, trait::console);
+    visit.flag("dry-run", &self.dry_run, help::dry_run);
     CommonOptions::fields(self.common, visit, with::management | with::yes | with::timeout);
   }
 };
@@ -188,6 +194,7 @@ struct RepairVolume {
   std::string claim = {};
   std::string file = {};
   std::optional<std::string> passphrase_file = {};
+  bool dry_run = {};
   CommonOptions common = {};
 
   static void fields(auto& self, auto visit) {
@@ -196,6 +203,7 @@ struct RepairVolume {
                    trait::file);
     visit.flag("passphrase-file", "FILE", &self.passphrase_file, help::encrypt_backup,
                trait::console | trait::file);
+    visit.flag("dry-run", &self.dry_run, help::dry_run);
     CommonOptions::fields(self.common, visit, with::management | with::yes | with::timeout);
   }
 };

@@ -23,7 +23,7 @@ struct Reboot {
     visit.flag("all", &self.all, "Reboot all boards that answer.", trait::console);
     visit.flag("no-drain", &self.drain, help::no_drain, trait::console);
     visit.flag("force", &self.overrides.force, help::force_stop, trait::console);
-    visit.flag("dry-run", &self.dry_run, "Only say which applications would pause.");
+    visit.flag("dry-run", &self.dry_run, help::dry_run);
     CommonOptions::fields(self.common, visit, with::management | with::timeout);
   }
 };
@@ -45,7 +45,7 @@ struct Shutdown {
     visit.flag("all", &self.all, "Power off all boards at once, without a drain.", trait::console);
     visit.flag("no-drain", &self.drain, help::no_drain, trait::console);
     visit.flag("force", &self.overrides.force, help::force_stop, trait::console);
-    visit.flag("dry-run", &self.dry_run, "Only say which applications would pause.");
+    visit.flag("dry-run", &self.dry_run, help::dry_run);
     CommonOptions::fields(self.common, visit, with::management | with::yes | with::timeout);
   }
 };
@@ -61,6 +61,7 @@ struct AddBoard {
   std::optional<TextList> with = {};
   std::optional<std::string> address = {};
   Overrides overrides = {};
+  bool dry_run = {};
   CommonOptions common = {};
 
   static void fields(auto& self, auto visit) {
@@ -74,6 +75,7 @@ struct AddBoard {
     visit.flag("address", "IP", &self.address,
                "Give the board this address. By default, it keeps its address.", trait::console);
     visit.flag("force", &self.overrides.force, help::force_stop, trait::console);
+    visit.flag("dry-run", &self.dry_run, help::dry_run);
     CommonOptions::fields(self.common, visit,
                           with::management | with::dir | with::yes | with::timeout);
   }
@@ -87,6 +89,7 @@ struct RemoveBoard {
 
   std::string board = {};
   Overrides overrides = {};
+  bool dry_run = {};
   CommonOptions common = {};
 
   static void fields(auto& self, auto visit) {
@@ -96,6 +99,7 @@ struct RemoveBoard {
                "Go on even if the board has the only current copy of a volume, or only a witness "
                "would be left.",
                trait::console);
+    visit.flag("dry-run", &self.dry_run, help::dry_run);
     CommonOptions::fields(self.common, visit, with::management | with::yes | with::timeout);
   }
 };
@@ -109,6 +113,7 @@ struct ResetBoard {
   std::string board = {};
   Drain drain = {};
   Overrides overrides = {};
+  bool dry_run = {};
   CommonOptions common = {};
 
   static void fields(auto& self, auto visit) {
@@ -118,6 +123,7 @@ struct ResetBoard {
                "Erase the board even if that costs the quorum or the last copy of any data, or if "
                "the cluster cannot remove it.",
                trait::console);
+    visit.flag("dry-run", &self.dry_run, help::dry_run);
     CommonOptions::fields(self.common, visit, with::management | with::yes | with::timeout);
   }
 };
@@ -134,6 +140,7 @@ struct ReplaceBoard {
   std::optional<std::string> address = {};
   Drain drain = {};
   Overrides overrides = {};
+  bool dry_run = {};
   CommonOptions common = {};
 
   static void fields(auto& self, auto visit) {
@@ -148,6 +155,7 @@ struct ReplaceBoard {
                "Give the board this address. The default is the old board's.", trait::console);
     visit.flag("no-drain", &self.drain, help::no_drain, trait::console);
     visit.flag("force", &self.overrides.force, help::force_stop, trait::console);
+    visit.flag("dry-run", &self.dry_run, help::dry_run);
     CommonOptions::fields(self.common, visit,
                           with::management | with::dir | with::yes | with::timeout);
   }
@@ -194,6 +202,7 @@ struct Recover {
 
   std::optional<std::string> survivor = {};
   std::optional<TextList> with = {};
+  bool dry_run = {};
   CommonOptions common = {};
 
   static void fields(auto& self, auto visit) {
@@ -201,6 +210,7 @@ struct Recover {
                    "Keep the data of this board. It must be named if several members run.",
                    trait::console);
     visit.flag("with", "BOARD,...", &self.with, help::blank_boards, trait::console);
+    visit.flag("dry-run", &self.dry_run, help::dry_run);
     CommonOptions::fields(self.common, visit,
                           with::management | with::dir | with::yes | with::timeout);
   }
@@ -214,6 +224,7 @@ struct MoveCluster {
 
   std::optional<std::string> address = {};
   NetworkOptions network = {};
+  bool dry_run = {};
   CommonOptions common = {};
 
   static void fields(auto& self, auto visit) {
@@ -221,6 +232,7 @@ struct MoveCluster {
                "Give the first board this address, and the others those after it.",
                trait::console | trait::required);
     NetworkOptions::fields(self.network, visit, trait::console);
+    visit.flag("dry-run", &self.dry_run, help::dry_run);
     CommonOptions::fields(self.common, visit,
                           with::management | with::dir | with::yes | with::timeout);
   }

@@ -39,11 +39,13 @@ struct RemoveOldVolume {
   static constexpr std::string_view example = "tripod volume remove-old shop/db";
 
   std::string claim = {};
+  bool dry_run = {};
   CommonOptions common = {};
 
   static void fields(auto& self, auto visit) {
     visit.argument("NAMESPACE/CLAIM", &self.claim, "Delete the old data of this claim.",
                    trait::console);
+    visit.flag("dry-run", &self.dry_run, help::dry_run);
     CommonOptions::fields(self.common, visit, with::management | with::yes | with::timeout);
   }
 };

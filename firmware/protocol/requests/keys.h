@@ -27,6 +27,7 @@ struct RenewCertificates {
   TextList boards = {};
   bool all = {};
   Overrides overrides = {};
+  bool dry_run = {};
   CommonOptions common = {};
 
   static void fields(auto& self, auto visit) {
@@ -34,6 +35,7 @@ struct RenewCertificates {
                    "Renew the certificates of just these boards, even if they are not due.");
     visit.flag("all", &self.all, "Renew the certificates of all boards, even if they are not due.");
     visit.flag("force", &self.overrides.force, help::force_restart, trait::console);
+    visit.flag("dry-run", &self.dry_run, help::dry_run);
     CommonOptions::fields(self.common, visit, with::management | with::dir | with::timeout);
   }
 };
@@ -45,6 +47,7 @@ struct RotateCertificates {
 
   bool finish = {};
   Overrides overrides = {};
+  bool dry_run = {};
   CommonOptions common = {};
 
   static void fields(auto& self, auto visit) {
@@ -52,6 +55,7 @@ struct RotateCertificates {
                "Take the second step, after which certificates of the old CAs stop working.",
                trait::console);
     visit.flag("force", &self.overrides.force, help::force_restart, trait::console);
+    visit.flag("dry-run", &self.dry_run, help::dry_run);
     CommonOptions::fields(self.common, visit,
                           with::management | with::dir | with::yes | with::timeout);
   }
@@ -65,6 +69,7 @@ struct ManageLocalCa {
   bool repair = {};
   bool replace = {};
   std::optional<std::string> console = {};
+  bool dry_run = {};
   CommonOptions common = {};
 
   static void fields(auto& self, auto visit) {
@@ -76,6 +81,7 @@ struct ManageLocalCa {
                trait::console);
     visit.flag("console", "local|cluster", &self.console,
                "Let the local CA or the cluster's CA sign for the console.", trait::console);
+    visit.flag("dry-run", &self.dry_run, help::dry_run);
     CommonOptions::fields(self.common, visit,
                           with::management | with::dir | with::yes | with::timeout);
   }
@@ -218,9 +224,11 @@ struct MakeTokenKey {
       "Sign service account tokens with a new key. Old ones stay valid.";
   static constexpr std::string_view example = "tripod token new-key";
 
+  bool dry_run = {};
   CommonOptions common = {};
 
   static void fields(auto& self, auto visit) {
+    visit.flag("dry-run", &self.dry_run, help::dry_run);
     CommonOptions::fields(self.common, visit, with::kubeconfig);
   }
 };

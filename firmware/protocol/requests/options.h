@@ -98,6 +98,8 @@ namespace help {
 
 inline constexpr const char* board = "Name the board, or give its address.";
 inline constexpr const char* claim = "Name the volume by its PersistentVolumeClaim.";
+inline constexpr const char* dry_run =
+    "Only show the plan, with what would be lost and what would stop.";
 inline constexpr const char* no_drain = "Do not move the board's pods to other nodes first.";
 inline constexpr const char* force_stop =
     "Go on even if the cluster loses its quorum, or a volume its only current copy.";

@@ -123,12 +123,14 @@ struct SetAddress {
   static constexpr std::string_view example = "tripod address set 192.168.1.10";
 
   TextList addresses = {};
+  bool dry_run = {};
   CommonOptions common = {};
 
   static void fields(auto& self, auto visit) {
     visit.argument("IP", &self.addresses,
                    "Serve the API at these addresses. The members do not restart.",
                    trait::console | trait::required);
+    visit.flag("dry-run", &self.dry_run, help::dry_run);
     CommonOptions::fields(self.common, visit, with::kubeconfig);
   }
 };
@@ -138,9 +140,11 @@ struct RemoveAddress {
   static constexpr std::string_view summary = "Remove the virtual IP, and update the kubeconfig.";
   static constexpr std::string_view example = "tripod address remove";
 
+  bool dry_run = {};
   CommonOptions common = {};
 
   static void fields(auto& self, auto visit) {
+    visit.flag("dry-run", &self.dry_run, help::dry_run);
     CommonOptions::fields(self.common, visit, with::kubeconfig);
   }
 };

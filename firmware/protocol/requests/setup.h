@@ -33,6 +33,7 @@ struct Adopt {
   std::optional<std::string> witness = {};
   std::optional<std::int64_t> workers = {};
   NetworkOptions network = {};
+  bool dry_run = {};
   CommonOptions common = {};
   /// The file with the password that the set-up page was given. It is no flag.
   std::string console_credentials_file = {};
@@ -59,6 +60,7 @@ struct Adopt {
     visit.flag("workers", "N", &self.workers,
                "Make the last N boards workers, which only run pods.", trait::console);
     NetworkOptions::fields(self.network, visit, trait::console);
+    visit.flag("dry-run", &self.dry_run, help::dry_run);
     CommonOptions::fields(self.common, visit,
                           with::yes | with::timeout | with::output | with::boards);
   }

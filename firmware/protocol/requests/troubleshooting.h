@@ -74,12 +74,14 @@ struct DisableConsole {
   static constexpr std::string_view example = "tripod console disable";
 
   Overrides overrides = {};
+  bool dry_run = {};
   CommonOptions common = {};
 
   static void fields(auto& self, auto visit) {
     visit.flag("force", &self.overrides.force,
                "Go on even if a board does not answer, or the console has a running operation, an "
                "unsaved file or the only key for updates.");
+    visit.flag("dry-run", &self.dry_run, help::dry_run);
     CommonOptions::fields(self.common, visit, with::management | with::dir);
   }
 };
@@ -137,12 +139,14 @@ struct RemoveFromDisk {
 
   std::string board = {};
   std::string path = {};
+  bool dry_run = {};
   CommonOptions common = {};
 
   static void fields(auto& self, auto visit) {
     visit.argument("BOARD", &self.board, help::board, trait::console);
     visit.argument("PATH", &self.path, "Delete this path, as `tripod disk usage` shows it.",
                    trait::console);
+    visit.flag("dry-run", &self.dry_run, help::dry_run);
     CommonOptions::fields(self.common, visit, with::management | with::yes);
   }
 };
@@ -158,6 +162,7 @@ struct RunSelftest {
   bool no_reboot = {};
   Drain drain = {};
   Overrides overrides = {};
+  bool dry_run = {};
   CommonOptions common = {};
 
   static void fields(auto& self, auto visit) {
@@ -169,6 +174,7 @@ struct RunSelftest {
                "Skip the tests of watchdog and fallback, which reset the board.", trait::console);
     visit.flag("no-drain", &self.drain, help::no_drain, trait::console);
     visit.flag("force", &self.overrides.force, help::force_stop, trait::console);
+    visit.flag("dry-run", &self.dry_run, help::dry_run);
     CommonOptions::fields(self.common, visit, with::management | with::yes | with::timeout);
   }
 };

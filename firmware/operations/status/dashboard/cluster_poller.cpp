@@ -1,7 +1,7 @@
 #include "firmware/operations/status/dashboard/cluster_poller.h"
 
-#include "firmware/operations/backup/inventory.h"
-#include "firmware/operations/status/cluster_facts.h"
+#include "firmware/admin/boards/cluster_facts.h"
+#include "firmware/claims/volumes/inventory.h"
 
 namespace tripod::operations {
 namespace {

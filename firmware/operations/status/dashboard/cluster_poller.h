@@ -8,7 +8,7 @@
 //
 // Nothing is asked unless somebody calls. Calls may overlap. Loop thread only.
 
-#include "firmware/operations/client/inventory.h"
+#include "firmware/admin/boards/inventory.h"
 #include "platform/async/sync.h"
 
 namespace tripod::operations {

@@ -1,9 +1,9 @@
 #include "firmware/operations/status/dashboard/dashboard_data.h"
 
+#include "firmware/admin/boards/cluster_facts.h"
 #include "firmware/operations/apps/apps.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/settings/listing.h"
-#include "firmware/operations/status/cluster_facts.h"
 #include "firmware/operations/status/dashboard/history.h"
 #include "firmware/operations/status/dashboard/pod_details.h"
 #include "firmware/operations/status/summary.h"

@@ -1,7 +1,7 @@
 #pragma once
 // The past operations of all boards' consoles, from their management APIs. Loop thread only.
 
-#include "firmware/operations/client/inventory.h"
+#include "firmware/admin/boards/inventory.h"
 
 namespace tripod::operations {
 

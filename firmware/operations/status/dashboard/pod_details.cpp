@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "firmware/admin/api/connection.h"
 #include "firmware/kube/object.h"
 #include "firmware/kube/values/syntax.h"
-#include "firmware/operations/client/connection.h"
 #include "firmware/operations/status/summary.h"
 #include "platform/base/encoding/utf8.h"
 #include "platform/base/text.h"

@@ -1,7 +1,7 @@
 #pragma once
 // What the pages show of one pod: its containers, its events and the end of a log.
 
-#include "firmware/operations/context.h"
+#include "firmware/admin/context.h"
 
 namespace tripod::operations {
 

@@ -1,7 +1,7 @@
 #include "firmware/operations/updates/notes/findings.h"
 
+#include "firmware/admin/context.h"
 #include "firmware/kube/cel/program.h"
-#include "firmware/operations/context.h"
 #include "platform/base/check.h"
 #include "platform/base/text.h"
 

@@ -1,7 +1,7 @@
 #include "firmware/operations/updates/notes/notes.h"
 
+#include "firmware/admin/errors.h"
 #include "firmware/management/version.h"
-#include "firmware/operations/explanation.h"
 #include "firmware/operations/updates/notes/table.h"
 #include "platform/boards/update/update_file.h"
 #include "platform/yaml/yaml.h"

@@ -1,6 +1,6 @@
 #include "firmware/operations/updates/notes/preflight.h"
 
-#include "firmware/operations/objects/object_api.h"
+#include "firmware/claims/objects/object_api.h"
 #include "firmware/operations/settings/listing.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"

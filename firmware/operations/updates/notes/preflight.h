@@ -1,7 +1,7 @@
 #pragma once
 // Reads from a cluster what the checks of upgrade notes need.
 
-#include "firmware/operations/client/inventory.h"
+#include "firmware/admin/boards/inventory.h"
 #include "firmware/operations/updates/notes/findings.h"
 
 namespace tripod::operations {

@@ -2,7 +2,7 @@
 // The commands for a claim's change from local-path to replicated. They check, ask and watch. The
 // claim's board does the work, also without them (firmware/storage/api/README.md).
 
-#include "firmware/operations/client/inventory.h"
+#include "firmware/admin/boards/inventory.h"
 #include "firmware/protocol/requests/class_change.h"
 
 namespace tripod::operations {

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <map>
 
+#include "firmware/admin/boards/lock.h"
+#include "firmware/claims/volumes/inventory.h"
 #include "firmware/kube/volumes/class_change.h"
-#include "firmware/operations/backup/inventory.h"
-#include "firmware/operations/client/lock.h"
-#include "firmware/operations/client/steps.h"
+#include "firmware/operations/provisioning/steps.h"
 #include "firmware/operations/volumes/class_change/commands.h"
 #include "firmware/storage/api/objects.h"
 #include "platform/base/text.h"
@@ -198,7 +198,7 @@ Command volume_remove_old(Context* context, protocol::RemoveOldVolume request) {
   Cluster cluster = CO_TRY(co_await lock_cluster(context));
   const OldDataRemoval asked =
       CO_TRY(co_await plan_old_data_removal(context, &cluster, request.claim));
-  CO_TRY(co_await context->confirm(asked.question));
+  CO_TRY(co_await context->confirm_text(asked.question));
   CO_TRY(co_await renew_lock(context));
   cluster = co_await survey(context, Browse::if_missing);
   const OldDataRemoval removal =

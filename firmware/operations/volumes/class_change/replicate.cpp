@@ -2,18 +2,18 @@
 
 #include <algorithm>
 
+#include "firmware/admin/boards/lock.h"
 #include "firmware/apiserver/registry/lifecycle.h"
+#include "firmware/backup/namespaces/choose_backup.h"
+#include "firmware/claims/volumes/claim_pause.h"
+#include "firmware/claims/volumes/class_change_plan.h"
+#include "firmware/claims/volumes/volume_api.h"
 #include "firmware/health/survival.h"
 #include "firmware/kube/volumes/class_change.h"
 #include "firmware/kube/volumes/replicated_volumes.h"
 #include "firmware/operations/apps/snapshot_reader.h"
-#include "firmware/operations/backup/namespaces/choose_backup.h"
-#include "firmware/operations/client/lock.h"
-#include "firmware/operations/client/steps.h"
-#include "firmware/operations/volumes/claim_pause.h"
+#include "firmware/operations/provisioning/steps.h"
 #include "firmware/operations/volumes/class_change/commands.h"
-#include "firmware/operations/volumes/class_change/plan.h"
-#include "firmware/operations/volumes/volume_api.h"
 #include "firmware/storage/api/objects.h"
 #include "platform/async/sync.h"
 #include "platform/base/human_size.h"
@@ -282,7 +282,7 @@ Command Replication::change() {
                              json::Array{json::String(facts_.board)}));
   if (request_.dry_run)
     co_return Output{preview.text + "Nothing was changed.\n", std::move(preview.json)};
-  CO_TRY(co_await context_->confirm(std::string(trim(preview.text))));
+  CO_TRY(co_await context_->confirm_text(std::string(trim(preview.text))));
   CO_TRY(co_await renew_lock(context_));
   // The question may have been open for long.
   size_bytes_ = plan->size_bytes;

@@ -7,6 +7,8 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "firmware/backup/restic/claim_job.h"
+#include "firmware/backup/restic/claims.h"
 #include "firmware/balancer/address/record.h"
 #include "firmware/console/jobs/job_record.h"
 #include "firmware/etcd/raft/codec.h"
@@ -17,8 +19,6 @@
 #include "firmware/management/console/console_state.h"
 #include "firmware/management/console/shared_facts.h"
 #include "firmware/management/protocol.h"
-#include "firmware/operations/backup/restic/claim_job.h"
-#include "firmware/operations/backup/restic/claims.h"
 #include "firmware/protocol/selftest_report.h"
 #include "firmware/protocol/status_report.h"
 #include "firmware/storage/api/objects.h"

@@ -5,6 +5,8 @@
 #include <filesystem>
 
 #include "firmware/console/jobs/job_console.h"
+#include "platform/boards/system/host_services.h"
+#include "platform/linux/machine.h"
 
 namespace tripod::console {
 namespace {
@@ -24,7 +26,8 @@ class JobFiles : public testing::Test, public operations::Console {
   std::string directory = testing::TempDir() + "jobs-XXXXXX";
 
   std::unique_ptr<linux_os::Machine> machine = linux_os::Machine::create(LogLevel::error);
-  Context context{.machine = *machine, .world = machine->world(), .console = *this, .name = ""};
+  boards::HostServices host{machine->loop()};
+  Context context{.services = host, .world = machine->world(), .console = *this, .name = ""};
   LocalBoard board{context, {"", mkdtemp(directory.data())}, "run"};
   JobHistory history{board.world.storage, board.paths};
   JobRecord record{.id = "1", .is_running = true};

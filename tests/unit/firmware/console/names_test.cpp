@@ -2,10 +2,10 @@
 
 #include <gtest/gtest.h>
 
+#include "firmware/admin/consoles/console_certificate.h"
 #include "firmware/console/access/client_hello.h"
 #include "firmware/management/console/local_name.h"
 #include "firmware/management/console/shared_facts.h"
-#include "firmware/operations/cluster/console/console_certificate.h"
 
 namespace tripod::console {
 namespace {

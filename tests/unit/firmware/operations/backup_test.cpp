@@ -3,9 +3,9 @@
 
 #include <filesystem>
 
+#include "firmware/backup/backup_file.h"
+#include "firmware/backup/source.h"
 #include "firmware/cli/loop_task.h"
-#include "firmware/operations/backup/backup_file.h"
-#include "firmware/operations/backup/source.h"
 #include "platform/archive/small_tar.h"
 
 namespace tripod::operations {

@@ -3,9 +3,9 @@
 
 #include <random>
 
+#include "firmware/backup/restic/retention.h"
 #include "firmware/health/inventory.h"
 #include "firmware/node/health/claim_listing.h"
-#include "firmware/operations/backup/restic/retention.h"
 
 namespace tripod::operations {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <format>
 
+#include "firmware/claims/volumes/class_change_plan.h"
 #include "firmware/node/health/claim_listing.h"
-#include "firmware/operations/volumes/class_change/plan.h"
 
 namespace tripod::operations {
 namespace {

@@ -10,7 +10,7 @@
 #include "firmware/node/config/board_settings.h"
 #include "firmware/node/config/stored_data.h"
 #include "firmware/node/settings.h"
-#include "firmware/operations/setup/init.h"
+#include "firmware/operations/provisioning/init.h"
 #include "platform/linux/machine.h"
 
 namespace tripod::operations {

@@ -1,4 +1,4 @@
-#include "firmware/operations/client/identity.h"
+#include "firmware/admin/boards/identity.h"
 
 #include <gtest/gtest.h>
 

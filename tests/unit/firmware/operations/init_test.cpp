@@ -1,4 +1,4 @@
-#include "firmware/operations/setup/init.h"
+#include "firmware/operations/provisioning/init.h"
 
 #include <gtest/gtest.h>
 

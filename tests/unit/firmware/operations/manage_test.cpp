@@ -5,9 +5,9 @@
 
 #include <filesystem>
 
+#include "firmware/admin/changes/profiles.h"
+#include "firmware/backup/targets/targets.h"
 #include "firmware/management/changes/journal.h"
-#include "firmware/operations/backup/targets/targets.h"
-#include "firmware/operations/client/profiles.h"
 #include "platform/https/s3_signature.h"
 #include "platform/ini/edit.h"
 

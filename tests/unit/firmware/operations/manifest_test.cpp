@@ -1,4 +1,4 @@
-#include "firmware/operations/deploy/manifest.h"
+#include "firmware/claims/objects/manifest.h"
 
 #include <gtest/gtest.h>
 

@@ -1,10 +1,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "firmware/backup/namespaces/claim_plan.h"
+#include "firmware/claims/objects/clean.h"
+#include "firmware/claims/objects/rename.h"
 #include "firmware/kube/protobuf/protobuf.h"
-#include "firmware/operations/backup/namespaces/claim_plan.h"
-#include "firmware/operations/objects/clean.h"
-#include "firmware/operations/objects/rename.h"
 #include "platform/yaml/yaml.h"
 
 namespace tripod::operations::objects {

@@ -1,10 +1,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "firmware/backup/restic/claims.h"
+#include "firmware/backup/restic/output.h"
+#include "firmware/backup/restic/retention.h"
 #include "firmware/node/config/backup.h"
-#include "firmware/operations/backup/restic/claims.h"
-#include "firmware/operations/backup/restic/output.h"
-#include "firmware/operations/backup/restic/retention.h"
 
 namespace tripod::operations {
 namespace {

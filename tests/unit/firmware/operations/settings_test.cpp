@@ -2,9 +2,9 @@
 #include <gtest/gtest.h>
 
 #include "firmware/node/config/problems.h"
+#include "firmware/operations/provisioning/problems.h"
 #include "firmware/operations/settings/listing.h"
 #include "firmware/operations/settings/probe.h"
-#include "firmware/operations/settings/problems.h"
 #include "platform/ini/form.h"
 
 namespace tripod::operations {

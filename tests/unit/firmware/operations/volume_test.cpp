@@ -1,4 +1,4 @@
-#include "firmware/operations/volumes/volume.h"
+#include "firmware/claims/volumes/volume.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

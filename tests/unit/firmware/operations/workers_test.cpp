@@ -3,8 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "firmware/operations/provisioning/init.h"
 #include "firmware/operations/setup/adoption_plan.h"
-#include "firmware/operations/setup/init.h"
 
 namespace tripod::operations {
 namespace {

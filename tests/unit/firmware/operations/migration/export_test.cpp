@@ -4,8 +4,8 @@
 #include <format>
 
 #include "firmware/migration/check.h"
-#include "firmware/operations/migration/export/copy_plan.h"
-#include "firmware/operations/migration/export/selection.h"
+#include "firmware/migration/export/copy_plan.h"
+#include "firmware/migration/export/selection.h"
 #include "platform/yaml/yaml.h"
 
 namespace tripod::operations::exporting {

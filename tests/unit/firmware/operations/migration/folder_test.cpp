@@ -4,9 +4,9 @@
 
 #include <filesystem>
 
-#include "firmware/operations/migration/folder/export_folder.h"
-#include "firmware/operations/migration/folder/object_files.h"
-#include "firmware/operations/objects/plan.h"
+#include "firmware/claims/objects/plan.h"
+#include "firmware/migration/folder/export_folder.h"
+#include "firmware/migration/folder/object_files.h"
 #include "platform/base/hash/sha256.h"
 #include "platform/base/text.h"
 #include "platform/yaml/yaml.h"

@@ -5,7 +5,7 @@
 
 #include "firmware/kube/address_leases.h"
 #include "firmware/kube/volumes/replicated_volumes.h"
-#include "firmware/operations/migration/import/plan/plan.h"
+#include "firmware/migration/import/plan/plan.h"
 #include "platform/base/text.h"
 #include "platform/yaml/yaml.h"
 

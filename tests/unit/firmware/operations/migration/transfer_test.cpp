@@ -1,8 +1,8 @@
 #include <gtest/gtest.h>
 
-#include "firmware/operations/migration/transfer/archive_inspector.h"
-#include "firmware/operations/migration/transfer/pod_manifest.h"
-#include "firmware/operations/migration/transfer/progress.h"
+#include "firmware/migration/transfer/archive_inspector.h"
+#include "firmware/migration/transfer/pod_manifest.h"
+#include "firmware/migration/transfer/progress.h"
 #include "platform/json/items.h"
 
 namespace tripod::operations {

@@ -1,0 +1,71 @@
+#include "firmware/admin/api/session.h"
+
+#include <format>
+
+#include "firmware/admin/api/connection.h"
+#include "firmware/admin/api/transport.h"
+
+namespace tripod::operations {
+
+struct ApiTransports {
+  std::map<std::string, ApiTransport> by_key;
+};
+
+std::shared_ptr<ApiTransports> make_api_transports() {
+  return std::make_shared<ApiTransports>();
+}
+
+Task<void> close_api_transports(std::shared_ptr<ApiTransports> transports) {
+  for (auto& [key, transport] : transports->by_key) co_await transport.close();
+}
+
+http::Transport& Session::transport(Retry retry) const {
+  const std::string key =
+      std::format("{} {} {} {} {} {}", node::url_of(server), std::to_underlying(retry),
+                  caller.server_name, caller.token, credentials_id, authority_pem);
+  return transports->by_key.try_emplace(key, *this, retry).first->second;
+}
+
+kube::Client Session::client(Retry retry) const {
+  constexpr int requests_per_second_max = 1000;
+  const Duration retrying = retry == Retry::never ? Duration::zero() : timeout;
+  // The transport has the timeouts; this one ends only an answer that never ends.
+  const auto call_timeout = std::chrono::ceil<Milliseconds>(retrying + std::chrono::minutes(3));
+  return {transport(retry),
+          caller.world.clock,
+          {.authority = "",
+           .requests_per_second = requests_per_second_max,
+           .burst = requests_per_second_max,
+           .timeout = call_timeout,
+           .may_write = {},
+           .writes = {.field_validation = "Warn"}}};
+}
+
+Result<> need_authority(const Session& session) {
+  if (!session.authority_pem.empty()) return {};
+  return fail(ErrorCode::invalid,
+              std::format("{}: this command tells nodes the cluster's certificate authority; "
+                          "expected certificate-authority in place of insecure-skip-tls-verify",
+                          session.file));
+}
+
+Task<Result<http::Response>> call_api(Session session, std::string method, std::string path,
+                                      json::Value body) {
+  Connection connection(session);
+  auto response = co_await connection.send(request_head(std::format("{} {}", method, path)),
+                                           body.is_null() ? Bytes() : json::serialize(body),
+                                           std::chrono::seconds(20));
+  co_await connection.close();
+  if (response || response.error() == ErrorCode::cancelled) co_return response;
+  co_return fail(ErrorCode::unavailable,
+                 std::format("{}: {}", node::url_of(session.server), response.error().message));
+}
+
+Task<Result<json::Value>> ask(Session session, std::string method, std::string path,
+                              json::Value body) {
+  const http::Response response = CO_TRY(
+      co_await call_api(std::move(session), std::move(method), std::move(path), std::move(body)));
+  co_return document_of(response);
+}
+
+}  // namespace tripod::operations

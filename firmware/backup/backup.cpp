@@ -1,0 +1,352 @@
+#include "firmware/backup/backup.h"
+
+#include <algorithm>
+
+#include "firmware/admin/boards/cluster_facts.h"
+#include "firmware/admin/boards/jobs.h"
+#include "firmware/admin/boards/lock.h"
+#include "firmware/admin/wait.h"
+#include "firmware/backup/commands.h"
+#include "firmware/backup/volume_transfer.h"
+#include "firmware/claims/volumes/inventory.h"
+#include "firmware/etcd/remote/remote_client.h"
+#include "firmware/health/diagnose.h"
+#include "firmware/management/identity.h"
+#include "platform/base/human_size.h"
+#include "platform/base/text.h"
+#include "platform/boards/system/host.h"
+#include "platform/http/gzip.h"
+#include "platform/tls/stream.h"
+
+namespace tripod::operations {
+namespace {
+
+constexpr int volume_list_attempts_max = 5;
+constexpr Duration busy_retry_delay = std::chrono::seconds(10);
+
+Task<Result<Bytes>> fetch_snapshot(os::World world, const Profile* profile,
+                                   const Authorities* authorities) {
+  const node::Config config = CO_TRY(profile->config());
+  const auto server =
+      CO_TRY(node::parse_endpoint(config.etcd.options.advertise_client_urls.front()));
+  const auto pair =
+      CO_TRY(issue(world, authorities->etcd, {.common_name = "root", .client = true}));
+  const auto context = CO_TRY(node::calling_context(world, authorities->etcd.pair().certificate_pem,
+                                                    pair.certificate_pem, pair.key_pem));
+  etcd::RemoteOptions options;
+  options.endpoints.push_back({server.host, server.port, server.tls});
+  options.tls = [world, context](std::unique_ptr<os::Stream> lower, std::string host) {
+    return tls::connect(world, context, std::move(lower), std::move(host));
+  };
+  etcd::RemoteClient client(world, std::move(options));
+  http::GzipWriter writer;
+  Bytes packed;
+  const auto read = co_await client.snapshot([&](BytesView piece) {
+    writer.write(piece, packed);
+    return Result<>();
+  });
+  co_await client.stop();
+  if (!read) co_return wrap("snapshot of " + config.name, read.error());
+  writer.finish(packed);
+  co_return packed;
+}
+
+Task<Result<Backup>> capture_cluster(Context* context, const Cluster* cluster) {
+  const auto source = std::ranges::max_element(cluster->boards, {}, [](const Board& board) {
+    return std::tuple(!board.is_worker(), board.status.settings_problem.empty(), board.leads(),
+                      board.is_ready(), board.member().applied_index);
+  });
+  if (source == cluster->boards.end() || !source->status.etcd)
+    co_return refuse(
+        {.reason = "No board runs the cluster's database. See the problems in the overview."},
+        "no board has an etcd member that runs; see `tripod status`");
+  if (!cluster->has_quorum())
+    context->warn("without a quorum, the backup may lack the last writes");
+  const Authorities authorities = CO_TRY(co_await find_authorities(context, cluster));
+  const Profile model = CO_TRY(co_await fetch_profile(context, *source));
+  Site site{.virtual_ip = cluster->virtual_ip, .server = context->admin.server};
+  std::vector<Member> members = cluster->members;
+  std::ranges::sort(members, {}, &Member::name);
+  for (const Member& member : members) {
+    if (member.learner) continue;
+    Result<Profile> profile = Profile();
+    if (const auto board = cluster->find(member.address))
+      profile = co_await fetch_profile(context, *board);
+    if (!profile || !management::identity_in(*profile)) {
+      context->warn(std::format("{} is down or has invalid settings; derived from those of {}",
+                                member.name, source->name));
+      profile = derive_profile(*context, model, member, authorities);
+    }
+    site.profiles.push_back(CO_TRY(profile));
+  }
+  context->progress(source->name + ": taking a snapshot");
+  const WallTime time = context->world.clock.wall_now();
+  Bytes snapshot = CO_TRY(co_await fetch_snapshot(context->world, &model, &authorities));
+  co_return Backup{time, std::move(site), authorities, std::move(snapshot)};
+}
+
+Task<Result<Volumes>> volumes_to_save(Context* context, const Cluster* cluster) {
+  if (!cluster->has_quorum()) {
+    const json::Value reported = reported_volumes(*cluster);
+    const auto may_have_some = [](const Board& board) {
+      return board.member().volumes == "unknown";
+    };
+    if (reported.is_null() && std::ranges::any_of(cluster->boards, may_have_some))
+      co_return fail(ErrorCode::unavailable, "they cannot be read without a quorum");
+    co_return parse_volumes(reported);
+  }
+  for (int attempt = 1;; ++attempt) {
+    auto listing = co_await list_volumes(context, cluster);
+    if (listing) co_return std::move(listing->volumes);
+    if (attempt == volume_list_attempts_max) co_return std::unexpected(listing.error());
+    CO_TRY(co_await context->pause());
+  }
+}
+
+/// The command prints these warnings with its result. The page shows them apart.
+void add_warning(const Context& context, std::string& text, std::string_view warning,
+                 std::string_view advice = "") {
+  if (context.console.is_page()) return context.warn(as_sentence(warning));
+  text += std::format("warning: {}{}\n", warning, advice);
+}
+
+/// Names the claims that such a backup leaves out, and the invalid annotations.
+Task<std::string> warn_of_scope(Context* context, const Cluster* cluster,
+                                protocol::BackupScope scope) {
+  const ClaimListing listing = (co_await list_claims(context, cluster)).value_or(ClaimListing());
+  std::vector<std::string> left_out;
+  for (const Claim& claim : listing.claims) {
+    if (health::is_left_out(claim, scope)) left_out.push_back(claim.claim);
+  }
+  std::string text;
+  if (!left_out.empty())
+    add_warning(*context, text,
+                context->words("it", "this backup") + " has no files of " + join(left_out, ", "),
+                "; see `tripod status`");
+  for (const std::string& sentence : listing.invalid_annotations)
+    add_warning(*context, text, sentence);
+  co_return text;
+}
+
+/// A claim that the new backup lacks keeps its last good one, unless that file was overwritten.
+void carry_last_good_backups(const health::ClusterFacts& facts, WallTime now,
+                             protocol::BackupRecord& made) {
+  if (facts.claims() == nullptr) return;
+  const Inventory inventory = health::inventory_of(facts, *facts.claims(), now);
+  for (const InventoryEntry& entry : inventory.entries) {
+    if (entry.backup && !entry.claim.is_excluded && entry.backup->last_good != made.target &&
+        !std::ranges::contains(made.claims, entry.claim.volume, &protocol::ClaimBackup::volume))
+      made.claims.push_back(*entry.backup);
+  }
+}
+
+/// A FILE without a folder or an extension, such as "now" or "ls", may be meant as a command.
+void warn_of_other_meaning(const Context& context, const Cluster& cluster,
+                           const std::string& file) {
+  if (context.console.is_page()) return;
+  const auto has_target = [](const Board& each) {
+    return each.status.backup_interval_s.has_value();
+  };
+  if (file.find_first_of("./") == std::string::npos) {
+    context.warn(std::format(
+        "writing the file {}; a backup to backup.target is `tripod backup --now`, and `tripod "
+        "backup list` shows those backups",
+        file));
+  } else if (std::ranges::any_of(cluster.boards, has_target)) {
+    context.progress(std::format(
+        "writing the file {}; a backup to backup.target is `tripod backup --now`", file));
+  }
+}
+
+/// `tripod backup --now`
+Command run_scheduled_backup(Context* context) {
+  const Cluster cluster = CO_TRY(co_await find_cluster(context));
+  const auto board = std::ranges::find_if(cluster.boards, [](const Board& each) {
+    return each.is_ready() && each.status.backup_interval_s;
+  });
+  if (board == cluster.boards.end())
+    co_return refuse(
+        {.reason = "No board that is ready has a backup target. Set up backups first."},
+        "no board that is ready has a backup.target; set one, or name a FILE");
+  context->begin_step("Making the backup on " + board->name);
+  const MonotonicTime deadline = context->world.clock.now() + context->timeout;
+  while (true) {
+    context->progress(board->name + ": starting the backup, which goes on if this command ends");
+    const auto report =
+        CO_TRY(co_await run_board_job(context, *board, json::Object{{"kind", "backup"}}));
+    if (report.exit_code == 0) break;
+    if (report.exit_code != management::exit_backup_busy || context->world.clock.now() > deadline)
+      co_return refuse(
+          {.reason = "The backup has failed, or lacks some claims. Its log has the reason. Test "
+                     "the backup target, and see that all boards are on."},
+          "{}: {}", board->name, report.last_line);
+    context->progress(report.last_line + "; waiting");
+    CO_TRY(co_await async::sleep_for(context->world.clock, busy_retry_delay));
+  }
+  const auto made = (co_await inspect(context, board->host)).status.last_backup;
+  if (!made)
+    co_return refuse(
+        {.reason = "The board has not confirmed the backup. Look for it in the list of backups."},
+        "{} has not recorded the backup; see `tripod backup list`", board->name);
+  std::string text =
+      context->words(std::format("The backup is in {}.\n", made->target), "The backup is saved.");
+  if (!made->warning.empty()) add_warning(*context, text, made->warning);
+  for (const protocol::ClaimBackup& saved : made->claims) {
+    if (const auto problem = health::diagnose_claim_backup(saved))
+      add_warning(*context, text, saved.claim + ": " + problem->message,
+                  "\n  -> " + problem->fix());
+  }
+  using protocol::BackupScope;
+  const BackupScope usual = made->target.starts_with(node::restic_scheme)
+                                ? BackupScope::local_and_replicated
+                                : BackupScope::replicated;
+  text += co_await warn_of_scope(context, &cluster, board->status.backup_scope.value_or(usual));
+  co_return Output{std::move(text), json::write_fields(*made)};
+}
+
+}  // namespace
+
+bool is_in_missing_note(const std::string& note, const std::string& claim) {
+  return note.starts_with(all_volumes_missing) || ("\n" + note).contains("\n" + claim + " ");
+}
+
+std::vector<protocol::ClaimBackup> BackupSummary::claims_in(const std::string& name) const {
+  std::vector<protocol::ClaimBackup> claims;
+  for (const SavedVolume& volume : volumes) {
+    if (volume.error.empty())
+      claims.push_back(
+          {volume.claim, volume.name, protocol::ClaimBackup::Outcome::saved, "", printable(name)});
+  }
+  return claims;
+}
+
+Task<Result<BackupContents>> gather_contents(Context* context, const Cluster* cluster,
+                                             bool with_volumes, std::string passphrase) {
+  Backup captured = CO_TRY(co_await capture_cluster(context, cluster));
+  BackupContents contents{.cluster = std::move(captured), .passphrase = std::move(passphrase)};
+  if (!with_volumes) co_return contents;
+  const auto volumes = co_await volumes_to_save(context, cluster);
+  if (!volumes) contents.list_error = volumes.error().message;
+  contents.volumes = volumes.value_or(Volumes());
+  std::erase_if(contents.volumes, std::not_fn(&Volume::has_data));
+  co_return contents;
+}
+
+Task<Result<BackupSummary>> write_backup(Context* context, const Cluster* cluster,
+                                         BackupContents contents, Sink* sink) {
+  BackupWriter writer(context->world, *sink, contents.passphrase);
+  CO_TRY(co_await writer.begin(std::move(contents.cluster)));
+  for (const Volume& volume : contents.volumes)
+    CO_TRY(co_await save_volume(context, cluster, volume, &writer));
+  CO_TRY(co_await writer.finish());
+  BackupSummary summary{.size_bytes = writer.size_bytes(), .volumes = writer.volumes()};
+  if (!contents.list_error.empty())
+    summary.missing.push_back(std::format("{} ({})", all_volumes_missing, contents.list_error));
+  for (const SavedVolume& volume : writer.volumes()) {
+    if (volume.error.empty()) summary.saved.push_back(volume.claim);
+    if (!volume.error.empty())
+      summary.missing.push_back(std::format("{} ({})", volume.claim, volume.error));
+  }
+  co_return summary;
+}
+
+Task<void> record_backup(Context* context, std::vector<Board> boards, protocol::BackupRecord made,
+                         bool is_scheduled) {
+  made.target = printable(made.target);
+  // A complete scheduled backup may have displaced the older ones.
+  if (!is_scheduled || !made.missing.empty())
+    carry_last_good_backups(facts_of(Cluster{.boards = boards}), context->world.clock.wall_now(),
+                            made);
+  json::Value record = json::write_fields(made);
+  json::set(record, {"scheduled"}, json::Value(is_scheduled));
+  for (const Board& board : boards) {
+    if (board.answers()) std::ignore = co_await call(context, board, "POST /v1/backup", record);
+  }
+}
+
+Result<> check_backup_name(const Context& context, const std::string& file,
+                           const std::optional<std::string>& passphrase_file) {
+  if (passphrase_file && passphrase_file->empty())
+    return refuse("--passphrase-file: expected a file");
+  if (file == "-" || file.starts_with("/dev/") || file.contains("://") ||
+      file.starts_with(node::restic_scheme) || context.world.storage.list(file))
+    return refuse(
+        "{}: expected the name of a local file; [backup] target is for restic, SMB, NFS and S3",
+        file);
+  TRY(context.world.storage.list(management::folder_of(file)));
+  if (passphrase_file && context.world.storage.exists(file) &&
+      boards::real_path(file) == boards::real_path(*passphrase_file))
+    return refuse("{} has the passphrase, which the backup would overwrite; expected another FILE",
+                  file);
+  return {};
+}
+
+Task<Result<>> back_up_volume(Context* context, const Cluster* cluster, std::string volume,
+                              std::string file, std::string passphrase) {
+  auto contents = CO_TRY(co_await gather_contents(context, cluster, true, std::move(passphrase)));
+  std::erase_if(contents.volumes, [&](const Volume& each) { return each.name != volume; });
+  FileSink sink(context->world.storage, file + ".partial");
+  const auto summary = CO_TRY(co_await write_backup(context, cluster, std::move(contents), &sink));
+  if (summary.saved.empty()) co_return refuse("the backup lacks {}", summary.brief_missing());
+  co_return sink.commit(file);
+}
+
+Command backup(Context* context, protocol::MakeBackup request) {
+  if (request.now && (request.passphrase_file || request.no_volumes))
+    co_return refuse(
+        {request.no_volumes ? "no-volumes" : "passphrase-file",
+         "A backup to the target uses the saved settings. Leave this out."},
+        "--now uses the settings of [backup]; expected no --passphrase-file or --no-volumes");
+  if (request.now) co_return co_await run_scheduled_backup(context);
+  std::string file = request.file;
+  CO_TRY(check_backup_name(*context, file, request.passphrase_file));
+  const std::string passphrase =
+      CO_TRY(explain({"passphrase-file", "Enter a passphrase."},
+                     read_passphrase(context->world, request.passphrase_file.value_or(""))));
+  if (context->world.storage.exists(file))
+    CO_TRY(co_await context->confirm_text("This overwrites " + file + "."));
+  const Cluster cluster = CO_TRY(co_await find_cluster(context));
+  context->console.expect_steps(3);
+  context->begin_step("Reading the cluster's state");
+  warn_of_other_meaning(*context, cluster, file);
+  auto contents =
+      CO_TRY(co_await gather_contents(context, &cluster, !request.no_volumes, passphrase));
+  context->begin_step("Writing the backup");
+  FileSink sink(context->world.storage, file + ".partial");
+  const auto summary = CO_TRY(co_await write_backup(context, &cluster, std::move(contents), &sink));
+  // The old file may have the last copy of what is missing.
+  if (!summary.missing.empty() && context->world.storage.exists(file)) file += ".incomplete";
+  context->begin_step("Checking the backup");
+  context->progress("reading it back");
+  CO_TRY(sink.sync());
+  BackupReader reader(sink.temporary(), passphrase);
+  CO_TRY(reader.read_cluster(context->world));
+  CO_TRY(reader.check_volumes());
+  CO_TRY(sink.commit(file));
+  // A file on a board counts only once it is downloaded.
+  if (!context->checkpoint.is_on_board()) {
+    co_await record_backup(
+        context, cluster.boards,
+        {.target = file, .missing = summary.brief_missing(), .claims = summary.claims_in(file)},
+        false);
+  }
+  std::string text = std::format(
+      "{}: {}, {}. It has the data of {} replicated volume(s), and of no other volumes.\n",
+      context->words(file, "The backup is ready"), human_size(summary.size_bytes),
+      passphrase.empty() ? "not encrypted: it has all keys and Secrets" : "encrypted",
+      summary.saved.size());
+  if (!request.no_volumes)
+    text += co_await warn_of_scope(context, &cluster, protocol::BackupScope::replicated);
+  for (const std::string& each : summary.missing)
+    text += context->words("error: it lacks ", "It lacks ") + each + "\n";
+  co_return Output{
+      std::move(text),
+      json::Object{{"file", file},
+                   {"bytes", summary.size_bytes},
+                   {"encrypted", !passphrase.empty()},
+                   {"volumes", json::Array(summary.saved.begin(), summary.saved.end())},
+                   {"missing", json::Array(summary.missing.begin(), summary.missing.end())}},
+      summary.missing.empty() ? 0 : 1};
+}
+
+}  // namespace tripod::operations

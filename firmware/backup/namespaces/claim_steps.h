@@ -1,0 +1,11 @@
+#pragma once
+// Gives a new claim its volume and its data. It can be repeated after an interruption.
+
+#include "firmware/backup/namespaces/namespace_plan.h"
+
+namespace tripod::operations {
+
+/// `stored`: the PersistentVolumeClaim. One that gets data is bound when this succeeds.
+Task<Result<>> provide_claim(NamespaceRestore* restore, PlannedClaim* claim, json::Value stored);
+
+}  // namespace tripod::operations

@@ -1,0 +1,202 @@
+#include "firmware/backup/restic/restore_claim.h"
+
+#include "firmware/admin/boards/lock.h"
+#include "firmware/backup/restic/restore_files.h"
+#include "firmware/claims/volumes/claim_pause.h"
+#include "platform/base/human_size.h"
+
+namespace tripod::operations {
+namespace {
+
+struct ClaimRestore {
+  Context* context;
+  const Cluster* cluster;
+  const Inventory* inventory;
+  InventoryEntry entry;
+  const RepositorySource* source;
+  Claim saved;
+  bool if_lost;
+  ClaimPause pause;
+};
+
+Result<InventoryEntry> find_restorable_claim(const Inventory& inventory, std::string_view wanted) {
+  for (const InventoryEntry& entry : inventory.entries) {
+    if (entry.claim.claim != wanted && entry.claim.volume != wanted) continue;
+    if (entry.claim.kind != Claim::Kind::other) return entry;
+    return refuse("{} is neither of the class local-path nor replicated", entry.claim.claim);
+  }
+  return refuse(
+      {"NAMESPACE/CLAIM",
+       std::format(
+           "The cluster has no claim {}. To bring a deleted claim back, restore its namespace.",
+           wanted)},
+      "there is no bound claim {}; expected NAMESPACE/CLAIM. `tripod restore --namespace NAME` "
+      "brings deleted claims back",
+      wanted);
+}
+
+/// Only the inventory knows a last good backup from before the cluster's own restore.
+std::optional<std::string> backup_for(const Context& context,
+                                      const protocol::RestoreVolume& request,
+                                      const InventoryEntry& entry) {
+  std::string last_good = entry.last_good_backup();
+  if (request.backup || request.source || request.from || !parse_backup_name(last_good) ||
+      (entry.backup->outcome == protocol::ClaimBackup::Outcome::saved && !entry.is_foreign))
+    return request.backup;
+  if (!entry.is_foreign)
+    context.warn(std::format("the backups after {} have no good snapshot of {}", last_good,
+                             entry.claim.claim));
+  return last_good;
+}
+
+constexpr const char* deletion_remark =
+    "\nThe files that it has now are deleted, also those that are newer.";
+
+/// `remarks`: further lines for the question.
+Task<Result<>> confirm_claim_restore(const ClaimRestore* restore, Board board,
+                                     std::string remarks) {
+  const RepositoryBackup& backup = restore->source->backup;
+  const Claim& saved = restore->saved;
+  const RepositoryAccess access = CO_TRY(restore->source->access_for(board));
+  if (access.target != restore->source->access.target)
+    restore->context->progress("the board will read " + access.target);
+  if (const std::string caveat = backup.caveat(saved); !caveat.empty())
+    remarks += "\nwarning: " + caveat;
+  remarks += CO_TRY(co_await restore->pause.describe());
+  const RepositorySnapshot* files =
+      find_snapshot(backup.snapshots, backup.name, saved.snapshot_path());
+  CO_TRY(co_await restore->context->confirm_text(std::format(
+      "This replaces all files of {} by those that {} had at {}: {}.{}", restore->entry.claim.claim,
+      saved.claim,
+      describe_backup_time(*restore->context, parse_backup_name(backup.name).value().time),
+      files == nullptr                           ? "none, because it is not backed up"
+      : files->quality == SnapshotQuality::empty ? "no data, because it was empty"
+                                                 : human_size(saved.used_bytes),
+      remarks)));
+  co_return co_await renew_lock(restore->context);
+}
+
+Output report_restored(const ClaimRestore& restore, const std::string& board) {
+  const Claim& claim = restore.entry.claim;
+  return {restore.context->words(
+              std::format("{} is restored on {}\n", claim.claim, board),
+              std::format("The files of {} are restored, on {}.", claim.claim, board)),
+          json::Object{{"claim", claim.claim},
+                       {"name", claim.volume},
+                       {"board", board},
+                       {"backup", restore.source->backup.name}}};
+}
+
+Command restore_replicated_claim(const ClaimRestore* restore) {
+  const Claim& claim = restore->entry.claim;
+  const VolumeListing listing = CO_TRY(co_await list_volumes(restore->context, restore->cluster));
+  const Volume volume = CO_TRY(find_volume(listing.volumes, claim.volume));
+  if (restore->if_lost) CO_TRY(check_lost(volume));
+  if (!restore->pause.is_wanted()) CO_TRY(check_unmounted(volume));
+  if (restore->saved.used_bytes > volume.size_bytes)
+    co_return refuse(
+        "the saved files take {} bytes, and {} has only {}; raise the claim's storage request",
+        restore->saved.used_bytes, claim.claim, volume.size_bytes);
+  CO_TRY(co_await confirm_claim_restore(restore, *restore->cluster->ready_board(),
+                                        restore->if_lost ? "" : deletion_remark));
+  co_return report_restored(
+      *restore, CO_TRY(co_await restore->pause.during(import_claim_files(
+                    restore->context, &listing, volume, restore->source, restore->saved))));
+}
+
+/// A claim moves only if its folder is out of reach.
+Task<Result<Board>> board_for_claim(const ClaimRestore* restore) {
+  Claim claim = restore->entry.claim;
+  const Result<Board> own = restore->cluster->find(claim.node);
+  if (restore->entry.presence != Presence::missing) {
+    if (own && !own->is_removed) co_return own;
+    if (!restore->if_lost)
+      co_return refuse(
+          {.reason = std::format("This claim is on {}, which is away and may have newer data. Go "
+                                 "on only if that board is gone for good.",
+                                 claim.node),
+           .override_flag = "if-lost"},
+          "{} is on {}: {}. Its folder may have survived with newer data. If that board is gone "
+          "for good, add --if-lost",
+          claim.claim, claim.node, own ? "it has left the cluster" : own.error().message);
+  }
+  // A pod may mount several claims of its namespace.
+  std::vector<std::string> preferred{claim.node};
+  for (const InventoryEntry& other : restore->inventory->entries) {
+    if (other.folder && other.claim.name_space() == claim.name_space())
+      preferred.push_back(other.claim.node);
+  }
+  if (own && !own->is_removed &&
+      (!own->is_ready() || std::ranges::count(preferred, claim.node) > 1))
+    co_return own;
+  claim.used_bytes = restore->saved.used_bytes;
+  co_return co_await choose_board_by_room(restore->context, restore->cluster, {claim}, preferred);
+}
+
+Command restore_into_folder(const ClaimRestore* restore) {
+  Context* context = restore->context;
+  const InventoryEntry& entry = restore->entry;
+  const Claim& claim = entry.claim;
+  const Board board = CO_TRY(co_await board_for_claim(restore));
+  const bool moves = board.name != claim.node;
+  std::string remarks;
+  if (entry.folder && !entry.folder->is_empty) remarks = deletion_remark;
+  if (moves) remarks = std::format("\nThe claim moves from {} to {}.", claim.node, board.name);
+  if (moves && (entry.presence == Presence::unknown || !restore->cluster->find(claim.node)))
+    remarks += std::format(
+        " Its folder on {} may have survived with newer data, and is not deleted.", claim.node);
+  CO_TRY(co_await confirm_claim_restore(restore, board, remarks));
+  if (moves && health::find_folder(board.folders, claim.path) != nullptr)
+    CO_TRY(co_await set_folder_aside(context, board, claim));
+  const bool is_restored = CO_TRY(co_await restore->pause.during(restore_claim_folder(
+      context, board, claim, restore->source, restore->saved,
+      restore->if_lost || moves ? ExistingFolder::keep : ExistingFolder::replace)));
+  if (!is_restored && moves)
+    co_return refuse("{} has a folder {} of unknown origin", board.name, claim.path);
+  if (!is_restored) co_return report_not_lost(claim.claim, claim.volume, board.name);
+  if (moves) {
+    const Session session = CO_TRY(restore->cluster->api(*context));
+    CO_TRY(co_await move_local_volume(context, session, claim.volume, board.name));
+  }
+  co_return report_restored(*restore, board.name);
+}
+
+}  // namespace
+
+Output report_not_lost(const std::string& claim, const std::string& volume,
+                       const std::string& board) {
+  return {std::format("{} has data on {}, and is left as it is\n", claim, board),
+          json::Object{{"claim", claim}, {"name", volume}, {"board", board}, {"kept", true}}};
+}
+
+Command restore_one_claim(Context* context, Cluster cluster,
+                          const protocol::RestoreVolume* request) {
+  context->begin_step("Reading the backup");
+  const Inventory inventory = CO_TRY(co_await take_inventory(context, &cluster));
+  const InventoryEntry entry = CO_TRY(find_restorable_claim(inventory, request->claim));
+  if (request->if_lost && entry.presence == Presence::present)
+    co_return report_not_lost(entry.claim.claim, entry.claim.volume,
+                              entry.boards.empty() ? "" : entry.boards.front());
+  const Claim wanted = request->from ? Claim{*request->from} : entry.claim;
+  const BackupSource source =
+      CO_TRY(co_await open_source(context, request->source.value_or(""), &cluster, &request->target,
+                                  backup_for(*context, *request, entry), &wanted));
+  const RepositoryBackup& backup = source.repository->backup;
+  const bool has_volume = std::ranges::contains(backup.index.claims, wanted.volume, &Claim::volume);
+  const ClaimRestore restore{
+      context,
+      &cluster,
+      &inventory,
+      entry,
+      source.repository.get(),
+      CO_TRY(explain({.field = "backup"}, backup.find(has_volume ? wanted.volume : wanted.claim))),
+      request->if_lost,
+      ClaimPause(context, &cluster, entry.claim.claim, request->stop_pods)};
+  if (restore.saved.is_excluded && !request->if_lost)
+    co_return refuse("the backup has no files of {}, because of its annotation {}",
+                     restore.saved.claim, backup_annotation);
+  co_return co_await (entry.claim.kind == Claim::Kind::local ? restore_into_folder(&restore)
+                                                             : restore_replicated_claim(&restore));
+}
+
+}  // namespace tripod::operations

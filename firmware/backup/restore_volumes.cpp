@@ -1,0 +1,193 @@
+#include "firmware/backup/restore_volumes.h"
+
+#include <algorithm>
+
+#include "firmware/admin/boards/cluster_facts.h"
+#include "firmware/admin/boards/jobs.h"
+#include "firmware/backup/backup.h"
+#include "firmware/backup/lease.h"
+#include "firmware/backup/restic/restore_files.h"
+#include "firmware/backup/restore_folders.h"
+#include "firmware/backup/volume_transfer.h"
+
+namespace tripod::operations {
+namespace {
+
+/// Waits until the boards know which copies have survived.
+Task<Result<VolumeListing>> await_volume_states(Context* context, const Cluster* cluster,
+                                                bool expects_volumes) {
+  const MonotonicTime deadline = context->world.clock.now() + context->timeout;
+  for (bool first = true;; first = false) {
+    auto listing = co_await list_volumes(context, cluster);
+    const auto is_unsettled = [](const Volume& volume) {
+      return volume.state == "Recovering" || volume.state == "Unavailable";
+    };
+    if (context->world.clock.now() > deadline ||
+        (listing && !(expects_volumes && listing->volumes.empty()) &&
+         std::ranges::none_of(listing->volumes, is_unsettled))) {
+      co_return listing;
+    }
+    if (first)
+      context->progress("waiting until the boards have compared their copies of the volumes");
+    CO_TRY(co_await context->pause());
+  }
+}
+
+Task<Result<>> import_lost_volume(VolumeRestore* restore, const VolumeListing* listing,
+                                  Volume* volume) {
+  const RepositorySource* repository = restore->source->repository.get();
+  std::string board;
+  Claim files;
+  if (repository != nullptr) {
+    files = CO_TRY(repository->backup.find(volume->name));
+    if (files.is_excluded &&
+        co_await find_promotable_board(restore->context, restore->cluster, *volume))
+      co_return refuse(
+          "it is not backed up, but has a stale copy; {}",
+          restore->context->words(std::format("use `tripod volume promote {}`", volume->claim),
+                                  "the overview offers to go on with it"));
+    board =
+        CO_TRY(co_await import_claim_files(restore->context, listing, *volume, repository, files));
+  } else {
+    const auto saved = find_saved(restore->saved, volume->name);
+    if (!saved) co_return refuse("it is Lost, and the backup lacks its data");
+    board =
+        CO_TRY(co_await import_volume(restore->context, listing, *volume, restore->reader, *saved));
+  }
+  volume->state = "Degraded";
+  volume->copies = {{board, true, true}};
+  restore->report_restored(volume->claim, files, board);
+  co_return Result<>{};
+}
+
+Task<Result<>> restore_replicated_volumes(VolumeRestore* restore) {
+  VolumeListing listing = CO_TRY(
+      co_await await_volume_states(restore->context, restore->cluster, !restore->saved.empty()));
+  // Both are ordered by claim, so a file is read once.
+  for (Volume& volume : listing.volumes) {
+    if (!volume.has_data()) continue;
+    if (volume.state == "Healthy" || volume.state == "Degraded" || volume.state == "Damaged") {
+      restore->report(volume.claim, RestoreOutcome::kept, "a copy survived, and keeps its data");
+      continue;
+    }
+    if (volume.state != "Lost") {
+      restore->report(volume.claim, RestoreOutcome::failed,
+                      "left alone, because it is " + volume.state);
+    } else if (restore->skips_data) {
+      restore->report(volume.claim, RestoreOutcome::skipped, "it is Lost");
+    } else {
+      const Result<> done = co_await import_lost_volume(restore, &listing, &volume);
+      if (done) continue;
+      restore->report(volume.claim, RestoreOutcome::failed, done.error().message);
+    }
+    restore->advise({volume.claim, volume.name, Claim::Kind::replicated}, true);
+  }
+  for (const SavedVolume& saved : restore->saved) {
+    if (std::ranges::contains(listing.volumes, saved.name, &Volume::name)) continue;
+    restore->report(saved.claim, RestoreOutcome::failed,
+                    "the restored cluster does not have this volume");
+    restore->advise({saved.claim, saved.name, Claim::Kind::replicated}, false);
+  }
+  co_return Result<>{};
+}
+
+Task<Result<>> restore_all_claims(VolumeRestore* restore) {
+  const Result<> folders = co_await restore_folders(restore);
+  CO_TRY(co_await restore_replicated_volumes(restore));
+  co_return folders;
+}
+
+/// Blank boards learn which backup holds each claim, so that `tripod status` can name it if this
+/// restore does not finish.
+Task<void> record_restored_backup(const VolumeRestore* restore) {
+  if (!facts_of(*restore->cluster)
+           .last_backup(restore->context->world.clock.wall_now())
+           .time.empty())
+    co_return;
+  const RepositorySource& source = *restore->source->repository;
+  protocol::BackupRecord record{parse_backup_name(source.backup.name).value().time,
+                                source.access.target};
+  for (const Claim& claim : source.backup.index.claims) {
+    using Outcome = protocol::ClaimBackup::Outcome;
+    const bool is_good = claim.error.empty() && source.backup.caveat(claim).empty();
+    const auto best = best_snapshot(source.backup.snapshots, source.backup.siblings, claim);
+    if (claim.is_excluded || !best || best->quality == SnapshotQuality::inconsistent ||
+        (!best->volume.empty() && best->volume != claim.volume))
+      continue;
+    record.claims.push_back({claim.claim, claim.volume, is_good ? Outcome::saved : Outcome::missing,
+                             "", is_good ? source.backup.name : best->backup, claim.folder.id});
+  }
+  co_await record_backup(restore->context, restore->cluster->boards, std::move(record), false);
+}
+
+Task<Result<>> restore_from_repository(VolumeRestore* restore) {
+  const Session session = CO_TRY(restore->cluster->api(*restore->context));
+  co_await record_restored_backup(restore);
+  // No backup begins while files are missing.
+  BackupLease lease(session, "tripod restore");
+  std::ignore = co_await lease.acquire();
+  const Result<> done = co_await with_keepalive(
+      restore->context, [&] { return lease.renew_when_due(); }, restore_all_claims(restore));
+  co_await lease.release();
+  co_return done;
+}
+
+}  // namespace
+
+void VolumeRestore::report(const std::string& claim, RestoreOutcome outcome,
+                           const std::string& message) {
+  const bool failed = outcome == RestoreOutcome::failed;
+  const bool warns = outcome == RestoreOutcome::undecided || outcome == RestoreOutcome::unsaved;
+  output.text += std::format("{}{}: {}\n",
+                             failed  ? "error: "
+                             : warns ? "warning: "
+                                     : "",
+                             claim, message);
+  if (failed) output.exit_code = 1;
+  json::ensure_array(output.json, {"volumes"})
+      .push_back(json::Object{
+          {"claim", claim}, {"outcome", json::write_fields(outcome)}, {"message", message}});
+}
+
+void VolumeRestore::report_restored(const std::string& claim, const Claim& files,
+                                    const std::string& board) {
+  const std::string caveat = source->repository ? source->repository->backup.caveat(files) : "";
+  report(claim, RestoreOutcome::restored,
+         std::format("{} on {}{}",
+                     files.is_excluded ? "it is not backed up, and starts empty"
+                                       : "restored from the backup",
+                     board, caveat.empty() ? "" : "; warning: " + caveat));
+}
+
+void VolumeRestore::advise(const Claim& claim, bool if_lost) {
+  std::string arguments = source->arguments;
+  const RepositorySource* repository = source->repository.get();
+  if (repository == nullptr && claim.kind == Claim::Kind::local) return;
+  if (repository != nullptr && !repository->backup.find(claim.volume)) {
+    const std::string other = repository->backup.best_backup_of(claim);
+    if (other.empty()) return;
+    arguments = std::format("{} --backup {}", repository->access.target, other);
+  }
+  const std::string command = std::format("tripod volume restore {} {}{}", claim.claim, arguments,
+                                          if_lost ? " --if-lost" : "");
+  output.text += std::format("  -> {}\n",
+                             context->words(command, "You can restore this claim under Backups."));
+  json::set(json::ensure_array(output.json, {"volumes"}).back(), {"fix"}, json::Value(command));
+}
+
+Command restore_volumes(VolumeRestore restore) {
+  const Result<> done = co_await (restore.source->repository ? restore_from_repository(&restore)
+                                                             : restore_all_claims(&restore));
+  if (!done) co_return wrap("the cluster is restored, but not its volumes", done.error());
+  const auto is_kept = [](const json::Value& each) { return text_at(each, "outcome") == "kept"; };
+  if (std::ranges::any_of(json::items_of(restore.output.json, "volumes"), is_kept))
+    restore.output.text += restore.context->words(
+        std::format(
+            "To give a claim the data of the backup instead: tripod volume restore NAMESPACE/CLAIM "
+            "{}\n",
+            restore.source->arguments),
+        "To give a claim the data of the backup instead, restore it under Backups.\n");
+  co_return std::move(restore.output);
+}
+
+}  // namespace tripod::operations

@@ -1,0 +1,16 @@
+tripod_library(claims COLD
+  SOURCES
+    objects/addresses.cpp
+    objects/clean.cpp
+    objects/create.cpp
+    objects/manifest.cpp
+    objects/object_api.cpp
+    objects/plan.cpp
+    objects/rename.cpp
+    volumes/claim_pause.cpp
+    volumes/class_change_plan.cpp
+    volumes/inventory.cpp
+    volumes/volume.cpp
+    volumes/volume_api.cpp
+  DEPS
+    tripod_admin tripod_apps tripod_yaml)

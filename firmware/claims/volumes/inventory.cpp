@@ -1,0 +1,151 @@
+#include "firmware/claims/volumes/inventory.h"
+
+#include "firmware/admin/boards/cluster_facts.h"
+#include "firmware/claims/volumes/volume_api.h"
+#include "platform/base/human_size.h"
+#include "platform/base/text.h"
+
+namespace tripod::operations {
+namespace {
+
+Task<void> ask_for_folders(Context* context, Cluster* cluster, std::vector<Claim> claims) {
+  for (Board& board : cluster->boards) {
+    if (board.answers()) board.folders = co_await list_folders(context, board, claims);
+  }
+}
+
+std::string claim_with_backup(const InventoryEntry& entry) {
+  const std::string backup = entry.last_good_backup();
+  return std::format(
+      "\n  {}: {}", entry.claim.claim,
+      backup.empty() ? "no good backup of it is known" : "its last good backup is " + backup);
+}
+
+/// What is left on that board with those claims, beyond the 5 % that a restore keeps free.
+std::int64_t room_left(const Board& board, const std::vector<Claim>& claims) {
+  const protocol::ClaimDirectory* directory =
+      health::find_directory(board.folders, claims.front().path);
+  const std::uint64_t free_bytes =
+      directory != nullptr ? directory->free_bytes : board.status.disk.free_bytes;
+  const std::uint64_t total_bytes =
+      directory != nullptr ? directory->total_bytes : board.status.disk.total_bytes;
+  std::int64_t left =
+      static_cast<std::int64_t>(free_bytes) - static_cast<std::int64_t>(total_bytes / 20);
+  for (const Claim& claim : claims) {
+    if (health::find_folder(board.folders, claim.path) == nullptr) left -= claim.used_bytes;
+  }
+  return left;
+}
+
+}  // namespace
+
+Task<Result<ClaimListing>> list_claims(Context* context, const Cluster* cluster) {
+  const Session session = CO_TRY(cluster->api(*context));
+  const VolumeListing replicated = CO_TRY(co_await list_volumes(context, cluster));
+  const json::Value volumes = CO_TRY(co_await ask(session, "GET", "/api/v1/persistentvolumes", {}));
+  const json::Value claims =
+      CO_TRY(co_await ask(session, "GET", "/api/v1/persistentvolumeclaims", {}));
+  ClaimListing listing = node::parse_claims(claims, volumes, replicated.volumes);
+  if (std::ranges::contains(listing.claims, Claim::Kind::local, &Claim::kind))
+    node::note_absent_nodes(listing, CO_TRY(co_await ask(session, "GET", "/api/v1/nodes", {})));
+  co_return listing;
+}
+
+Task<protocol::FolderReport> list_folders(Context* context, Board board,
+                                          std::vector<Claim> claims) {
+  std::set<std::string> directories;
+  for (const Claim& claim : claims) {
+    if (claim.kind == Claim::Kind::local)
+      directories.insert(protocol::directory_of_folder(claim.path));
+  }
+  const auto answer = co_await call(
+      context, std::move(board),
+      "GET /v1/claim-folders?directories=" + http::percent_encode(join(directories, "\n")), nullptr,
+      status_timeout);
+  protocol::FolderReport report;
+  if (answer) json::read_fields(*answer, report);
+  if (!answer && answer.error() != ErrorCode::not_found && answer.error() != ErrorCode::denied)
+    report.error = answer.error().message;
+  co_return report;
+}
+
+Task<void> add_claim_folders(Context* context, Cluster* cluster) {
+  const health::ClusterFacts facts = facts_of(*cluster);
+  if (const ClaimListing* listing = facts.claims())
+    co_await ask_for_folders(context, cluster, listing->claims);
+}
+
+Task<Result<Inventory>> take_inventory(Context* context, Cluster* cluster) {
+  const ClaimListing listing = CO_TRY(co_await list_claims(context, cluster));
+  co_await ask_for_folders(context, cluster, listing.claims);
+  co_return health::inventory_of(facts_of(*cluster), listing, context->world.clock.wall_now());
+}
+
+Task<Inventory> take_inventory_or_folders(Context* context, Cluster* cluster) {
+  if (auto inventory = co_await take_inventory(context, cluster)) co_return std::move(*inventory);
+  co_await ask_for_folders(context, cluster, {});
+  co_return health::inventory_of(facts_of(*cluster), {}, context->world.clock.wall_now());
+}
+
+Task<Result<Board>> choose_board_by_room(Context* context, const Cluster* cluster,
+                                         std::vector<Claim> claims,
+                                         std::vector<std::string> preferred) {
+  CHECK(!claims.empty());
+  Cluster able = *cluster;
+  std::erase_if(able.boards, [](const Board& board) {
+    return !board.is_ready() || board.is_removed || board.role == BoardRole::witness;
+  });
+  if (able.boards.empty()) co_return refuse("no board that runs pods is ready");
+  co_await ask_for_folders(context, &able, claims);
+  for (const std::string& name : preferred) {
+    if (auto board = able.find(name); board && room_left(*board, claims) >= 0) co_return board;
+  }
+  const auto best = std::ranges::max_element(able.boards, {}, [&](const Board& board) {
+    // Its pod may also mount a replicated claim, which no worker can.
+    const std::int64_t room = room_left(board, claims);
+    return std::pair(room >= 0 && !board.is_worker(), room);
+  });
+  const std::int64_t left = room_left(*best, claims);
+  if (left >= 0) co_return *best;
+  co_return refuse("no board has room{}; {} comes nearest, and lacks {}",
+                   claims.size() > 1 ? " for all its namespace's claims" : "", best->name,
+                   human_size(-left));
+}
+
+Task<std::string> name_claims_on(Context* context, Cluster cluster, std::string board) {
+  const Inventory inventory = co_await take_inventory_or_folders(context, &cluster);
+  std::string lines;
+  for (const InventoryEntry& entry : inventory.entries) {
+    if (entry.boards == std::vector{board} && entry.presence != Presence::missing)
+      lines += claim_with_backup(entry);
+  }
+  for (const health::OrphanedFolder& orphan : inventory.orphans) {
+    if (orphan.board == board) lines += "\n  the folder " + printable(orphan.path);
+  }
+  if (lines.empty()) co_return "";
+  co_return std::format("\nThe cluster loses the data that only {} has:{}", board, lines);
+}
+
+Task<std::string> name_claims_below(Context* context, Cluster cluster, std::string board,
+                                    std::string path) {
+  if (!path.starts_with("volumes/") && !path.starts_with("host/")) co_return "";
+  const Inventory inventory = co_await take_inventory_or_folders(context, &cluster);
+  // On a card, host/mnt holds /mnt, and host/var%2Flib%2Fapp holds /var/lib/app.
+  std::string removed = path.starts_with("host/")
+                            ? http::percent_decode(path.substr(4), false).value_or(path)
+                            : cluster.find(board).value_or(Board()).folders.data_dir + "/" + path;
+  if (!removed.ends_with('/')) removed += '/';
+  std::string lines;
+  for (const InventoryEntry& entry : inventory.entries) {
+    const std::string folder = entry.claim.path + "/";
+    if (entry.claim.node == board && (folder.starts_with(removed) || removed.starts_with(folder)))
+      lines += claim_with_backup(entry);
+  }
+  for (const health::OrphanedFolder& orphan : inventory.orphans) {
+    if (orphan.board == board && (orphan.path + "/").starts_with(removed))
+      lines += "\n  the folder " + printable(orphan.path);
+  }
+  co_return lines.empty() ? "" : "\nIt holds data of claims:" + lines;
+}
+
+}  // namespace tripod::operations

@@ -1,0 +1,133 @@
+#include "firmware/claims/volumes/volume_api.h"
+
+#include "platform/async/sync.h"
+#include "platform/base/text.h"
+#include "platform/json/items.h"
+
+namespace tripod::operations {
+namespace {
+
+constexpr Duration volume_list_timeout = std::chrono::seconds(15);
+/// A volume that has just moved may have no replica assigned yet.
+constexpr Duration replica_assignment_timeout = std::chrono::seconds(10);
+
+}  // namespace
+
+Result<std::unique_ptr<VolumeApi>> VolumeApi::open(const Context& context, const Board& board) {
+  const Session session = TRY(api_of(context, board));
+  return std::make_unique<VolumeApi>(context, board.label(), session);
+}
+
+Task<Result<Bytes>> VolumeApi::send(Request request) {
+  http::RequestHead head{.method = request.method,
+                         .path = std::string(volumes_path) + request.path};
+  if (head.method == "PUT") head.headers.add("content-type", "application/octet-stream");
+  auto response =
+      co_await connection_.send(std::move(head), std::move(request.body), request.timeout);
+  if (!response) co_return fail(ErrorCode::closed, board_ + ": " + response.error().message);
+  if (const Result<> taken = check_status(*response); !taken) co_return wrap(board_, taken.error());
+  co_return std::move(response->body);
+}
+
+Task<Result<Bytes>> VolumeApi::send_with_retries(Request request) {
+  const MonotonicTime deadline = context_.world.clock.now() + context_.timeout;
+  const bool idempotent = request.method == "GET" || request.method == "PUT";
+  for (bool first = true;; first = false) {
+    auto reply = co_await send(request);
+    const bool transient = !reply && (reply.error() == ErrorCode::unavailable ||
+                                      (idempotent && reply.error() == ErrorCode::closed));
+    if (!transient || context_.world.clock.now() > deadline) co_return reply;
+    if (first) context_.progress(reply.error().message + "; retrying");
+    CO_TRY(co_await context_.pause());
+  }
+}
+
+Task<Result<VolumeListing>> list_volumes(Context* context, const Cluster* cluster) {
+  VolumeListing listing;
+  bool listed = false;
+  std::optional<Error> failure;
+  for (const Board& board : cluster->boards) {
+    if (!board.is_ready() && board.member().volumes.is_null()) continue;
+    const auto api = CO_TRY(VolumeApi::open(*context, board));
+    const auto reply = co_await api->send({"GET", "", {}, volume_list_timeout});
+    co_await api->close();
+    const auto list = reply.and_then([](const Bytes& text) { return json::parse(text); });
+    if (!list && list.error() != ErrorCode::not_found) failure = list.error();
+    if (!list) continue;
+    // A board that is not ready may have an old list.
+    if (!listed || board.is_ready()) listing.volumes = parse_volumes(*list);
+    listed = true;
+    if (board.is_ready() && json::get_bool(*list, "supported")) listing.supported.push_back(board);
+  }
+  if (!listed && failure) co_return wrap("listing the volumes", *failure);
+  co_return listing;
+}
+
+Task<Result<Board>> find_promotable_board(Context* context, const Cluster* cluster, Volume volume) {
+  for (const Volume::Copy& copy : stale_copies(volume, *cluster)) {
+    const Board board = CO_TRY(cluster->find(copy.board));
+    const auto api = CO_TRY(VolumeApi::open(*context, board));
+    const auto checked = co_await api->send_with_retries(
+        {"GET", "/" + http::percent_encode(volume.name) + "/promote"});
+    co_await api->close();
+    // Release 0.2.0 does not know that request, and promotes only a replica.
+    if (checked || (checked.error() == ErrorCode::not_found && !copy.primary)) co_return board;
+    if (checked.error() != ErrorCode::conflict && checked.error() != ErrorCode::not_found)
+      co_return std::unexpected(checked.error());
+  }
+  co_return refuse(
+      {.reason = std::format(
+           "No board that answers has a complete older copy of {}. Restore it from a backup.",
+           volume.claim)},
+      "no board that answers has a complete stale copy of {0}; use `tripod volume restore {0} "
+      "FILE`",
+      volume.claim);
+}
+
+Task<Result<>> check_spare_copies(Context* context, Cluster cluster, std::string board,
+                                  Overrides overrides) {
+  if (overrides.may_stop_sole_copy()) co_return Result<>{};
+  const MonotonicTime start = context->world.clock.now();
+  SoleCopies sole;
+  for (bool first = true;; first = false) {
+    // If the boards stop answering, what they last reported still holds.
+    if (const json::Value list = reported_volumes(cluster); !list.is_null())
+      sole = sole_copies(parse_volumes(list), cluster, board);
+    const Duration waited = context->world.clock.now() - start;
+    if (sole.claims.empty() || !cluster.find(board) || waited > context->timeout ||
+        (!(sole.resyncing && cluster.has_quorum()) && waited > replica_assignment_timeout)) {
+      co_return sole.check(board);
+    }
+    if (first)
+      context->progress(std::format("{}: waiting for a second current copy of {}", board,
+                                    join(sole.claims, ", ")));
+    CO_TRY(co_await context->pause());
+    cluster = co_await survey(context, Browse::if_missing);
+  }
+}
+
+Task<Result<>> check_spare_copies(Session session, std::string board) {
+  const std::string path(volumes_path);
+  http::Response answer = CO_TRY(co_await call_api(session, "GET", path, {}));
+  if (answer.head.status == 404 || answer.head.status >= 429) {
+    const auto servers = co_await async::with_timeout(
+        session.caller.world.clock, std::chrono::seconds(5), published_servers(session));
+    for (const os::Address& server : servers.value_or(std::vector<os::Address>())) {
+      session.server = {true, server.ip, server.port};
+      auto other = co_await call_api(session, "GET", path, {});
+      if (other && other->head.status != 404) answer = std::move(*other);
+      if (check_status(answer)) break;
+    }
+  }
+  const auto list = document_of(answer);
+  if (!list && answer.head.status >= 429)
+    co_return refuse(
+        {.reason = std::format("The volumes cannot be listed, so {} may have the only copy of one.",
+                               board),
+         .override_flag = "force"},
+        "the volumes cannot be listed: {}; --force goes on without checking them",
+        list.error().message);
+  co_return sole_copies(parse_volumes(list.value_or(json::Value())), {}, board).check(board);
+}
+
+}  // namespace tripod::operations

@@ -1,0 +1,75 @@
+#pragma once
+// The commands that problems and errors advise. Each is made from the request that its operation
+// takes. Pure.
+
+#include "firmware/health/problem.h"
+
+namespace tripod::health::remedy {
+
+/// `label` says what the command does: "replace board-2".
+template <typename Request>
+Remedy ready_to_run(const Request& request, std::string label) {
+  const protocol::CommandLine line = protocol::to_command_line(request);
+  return {.text = line.text(), .command = line, .advice = std::move(label)};
+}
+
+/// The owner has to fill in a value, such as FILE.
+template <typename Request>
+Remedy with_placeholder(const Request& request, std::string label) {
+  Remedy incomplete = ready_to_run(request, std::move(label));
+  incomplete.needs_input = true;
+  return incomplete;
+}
+
+/// What no command of tripod does.
+Remedy advice(const std::string& text);
+Remedy advice(std::string text, std::string for_page);
+
+Remedy add_board();
+Remedy add_member();
+Remedy replace_board(const std::string& board);
+Remedy remove_board(const std::string& board);
+Remedy reset_board(const std::string& board);
+Remedy reboot(const std::string& board);
+Remedy uncordon(const std::string& board);
+Remedy recover();
+Remedy move_cluster();
+Remedy update();
+Remedy update_from(const std::string& url);
+
+Remedy show_status();
+Remedy discover();
+Remedy show_log(const std::string& board);
+Remedy show_kernel_log(const std::string& board);
+Remedy show_disk(const std::string& board);
+Remedy remove_from_disk(const std::string& board, const std::string& path);
+Remedy test_alerts();
+
+Remedy edit_settings(const std::string& board);
+Remedy get_setting(const std::string& name);
+/// `label`: what the change does, for the page. Without a `board`, it is for all.
+Remedy set_setting(const std::string& name, const std::string& value, std::string label,
+                   const std::string& board = "");
+/// The owner has to choose the value.
+Remedy choose_setting(const std::string& name, const std::string& placeholder, std::string label,
+                      const std::string& board = "");
+Remedy enable_console();
+Remedy disable_console();
+Remedy renew_certificates();
+Remedy repair_local_ca();
+Remedy replace_local_ca();
+Remedy rotate_authorities();
+
+Remedy back_up_now();
+Remedy back_up_to_file();
+Remedy list_volumes();
+Remedy restore_volume(const std::string& claim);
+/// Without a `backup`, the command chooses one.
+Remedy restore_claim(const std::string& claim, const std::string& backup);
+Remedy restore_lost_claim(const std::string& claim, const std::string& backup);
+Remedy promote_volume(const std::string& claim);
+Remedy repair_volume(const std::string& claim);
+Remedy replicate_claim(const std::string& claim);
+Remedy cancel_class_change(const std::string& claim);
+
+}  // namespace tripod::health::remedy

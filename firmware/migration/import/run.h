@@ -1,0 +1,45 @@
+#pragma once
+// One run of an import, and its steps. Each can be repeated after an interruption.
+// Loop thread only.
+
+#include "firmware/claims/objects/object_api.h"
+#include "firmware/migration/folder/export_folder.h"
+#include "firmware/migration/import/plan/plan.h"
+
+namespace tripod::operations::importing {
+
+struct WorkloadState {
+  const PlannedObject* object;
+  std::int64_t wanted_pods = 1;
+  bool is_ready = false;
+  std::string reason = {};  // why not
+};
+
+struct Run {
+  Context* context;
+  const protocol::Import* request;
+  const ExportFolder* folder;
+  Session session;
+  objects::ObjectApi* api;
+  Plan plan = {};
+  std::map<std::string, ArchiveSummary> archives = {};  // that are verified, by claim
+  std::vector<std::string> errors = {};
+  std::vector<WorkloadState> workloads = {};
+};
+
+/// Verifies the archives, and tries the transfer pods by dry runs.
+Task<Result<>> check_claim_data(Run* run);
+/// Removes the transfer pods of earlier runs, and starts the image on each board that needs it.
+Task<Result<>> try_transfer_image(Run* run);
+/// The claim exists, and is held. It is released when it has its files.
+Task<Result<>> fill_claim(Run* run, ClaimImport* claim);
+
+/// Stops at the first failure until the workloads exist. It adds later ones to `errors`.
+Task<Result<>> carry_out(Run* run);
+/// Fills in `workloads` with those that were ready in the source. Waits for at most the timeout.
+Task<Result<>> await_workloads(Run* run);
+
+std::string describe_plan(const Run& run);
+Output report(const Run& run);
+
+}  // namespace tripod::operations::importing

@@ -1,0 +1,624 @@
+// `tripod restore`: a backup onto the boards of its cluster, or onto blank ones.
+
+#include <algorithm>
+#include <ranges>
+
+#include "firmware/admin/consoles/console_access.h"
+#include "firmware/admin/consoles/local_ca.h"
+#include "firmware/backup/backup_file.h"
+#include "firmware/backup/restore_folders.h"
+#include "firmware/claims/volumes/volume.h"
+#include "firmware/etcd/server/origin/bootstrap.h"
+#include "firmware/operations/cluster/address.h"
+#include "firmware/operations/cluster/tokens.h"
+#include "firmware/operations/cluster/workers.h"
+#include "firmware/operations/operations.h"
+#include "firmware/operations/provisioning/pki.h"
+#include "firmware/operations/provisioning/problems.h"
+#include "firmware/operations/provisioning/relocate.h"
+#include "firmware/operations/provisioning/steps.h"
+#include "platform/base/text.h"
+#include "platform/boards/net/ip.h"
+
+namespace tripod::operations {
+namespace {
+
+using SavedVolumes = std::vector<SavedVolume>;
+
+Result<Backup> open_backup(const Context& context, const protocol::Restore& request,
+                           BackupReader& reader) {
+  auto backup = reader.read_cluster(context.world);
+  if (!backup) return backup;
+  const auto key = context.world.storage.read_file(context.home() + "/pki/ca.key", 1 << 20);
+  if (!key || *key == backup->authorities.kubernetes.pair().key_pem) return backup;
+  if (request.keys_only)
+    return refuse("{} has other CAs than the backup; expected a new folder", context.home());
+  return refuse(
+      {.field = "FILE|TARGET",
+       .reason = "This set-up has begun with the keys of another cluster. Choose the same backup "
+                 "as before, or write the cards again."},
+      "{} has other CAs than the backup, which is of another cluster or older than "
+      "`tripod certs rotate`. It needs a new folder, and blank boards: `tripod board reset` "
+      "erases a board, and a machine with the package then needs `tripod install --unclaimed` "
+      "and a restart of its service",
+      context.home());
+}
+
+/// Returns the text of the new kubeconfig.
+Result<std::string> log_in_with(Context& context, const Backup& backup) {
+  std::string kubeconfig =
+      TRY(log_in_as(context, backup.authorities, backup.site.server, "kubernetes-admin"));
+  context.admin.server_file = context.home() + "/admin.conf";
+  return kubeconfig;
+}
+
+Result<> write_kubeconfig(const Context& context, const std::string& kubeconfig) {
+  TRY(management::back_up(context.world.storage, context.admin.server_file, kubeconfig));
+  return management::write_private(context.world.storage, context.admin.server_file, kubeconfig);
+}
+
+/// Returns the replicated ones. Of a repository, only --keys-only reads the files here.
+Task<Result<SavedVolumes>> check_saved_volumes(Context* context, const protocol::Restore* request,
+                                               const BackupSource* source, BackupReader* reader) {
+  if (request->no_volumes) co_return SavedVolumes();
+  Result<SavedVolumes> saved = reader->check_volumes();
+  if (const RepositorySource* repository = source->repository.get(); repository && saved) {
+    for (const Claim& claim : repository->backup.index.claims) {
+      if (claim.kind == Claim::Kind::replicated)
+        saved->push_back({claim.volume, claim.claim, 0, "", claim.error});
+    }
+    if (request->keys_only) {
+      const Result<> read = co_await repository->backup.check_files(context, &repository->restic);
+      if (!read) saved = std::unexpected(read.error());
+    }
+  }
+  if (saved) co_return saved;
+  co_return refuse({.field = "FILE|TARGET",
+                    .reason = "The data of the volumes in this backup are damaged or incomplete. "
+                              "The rest can be restored without them.",
+                    .override_flag = "no-volumes"},
+                   "{}; --no-volumes restores the rest", saved.error().message);
+}
+
+/// Boards read the files of claims themselves.
+Result<std::string> plan_for_repository(const protocol::Restore& request,
+                                        const BackupSource& source,
+                                        const std::vector<Board>& boards) {
+  const RepositorySource* repository = source.repository.get();
+  if (repository == nullptr || repository->backup.index.claims.empty() || request.no_volumes)
+    return "";
+  std::set<std::string> targets;
+  for (const Board& board : boards) targets.insert(TRY(repository->access_for(board)).target);
+  return std::format(
+      "\nNo folder of a local-path claim is deleted. For claims whose data are gone, the boards "
+      "must reach {}.",
+      join(targets, " and "));
+}
+
+std::string plan_for_volumes(const Cluster& found, const SavedVolumes& saved) {
+  std::string plan;
+  if (!saved.empty())
+    plan =
+        "\nReplicated volumes with a current copy keep their data. The others get the data of the "
+        "backup, in place of any stale copy.";
+  std::vector<std::string> unsaved;
+  for (const Volume& volume : parse_volumes(reported_volumes(found))) {
+    if (!std::ranges::contains(saved, volume.name, &SavedVolume::name))
+      unsaved.push_back(volume.claim);
+  }
+  if (unsaved.empty()) return plan;
+  return plan + "\nOf these volumes, the cluster forgets those that are newer than the backup: " +
+         join(unsaved, ", ") +
+         ". A claim that was local-path then goes back to its old folder, without what it has "
+         "written since it became replicated.";
+}
+
+/// Names the claims of the running cluster that are not replicated, and that the backup lacks.
+Task<std::string> plan_for_unsaved_folders(Context* context, Cluster found,
+                                           const BackupSource* source) {
+  const Inventory inventory = co_await take_inventory_or_folders(context, &found);
+  const std::vector<Claim> saved =
+      source->repository ? source->repository->backup.index.claims : std::vector<Claim>();
+  std::vector<std::string> unsaved;
+  for (const InventoryEntry& entry : inventory.entries) {
+    if (entry.claim.kind != Claim::Kind::replicated &&
+        !std::ranges::contains(saved, entry.claim.volume, &Claim::volume))
+      unsaved.push_back(entry.claim.claim);
+  }
+  for (const health::OrphanedFolder& orphan : inventory.orphans) {
+    if (!found.has_quorum() && !std::ranges::contains(saved, orphan.path, &Claim::path))
+      unsaved.push_back(printable(orphan.path));
+  }
+  if (unsaved.empty()) co_return "";
+  co_return std::format(
+      "\nThe backup has no files of {}. The cluster forgets the claims that are newer than the "
+      "backup, but does not delete their data.",
+      join(unsaved, ", "));
+}
+
+/// The page lists a warning by itself. Returns the line for the end of the command's output.
+std::string closing_warning(const Context& context, std::string_view for_page,
+                            std::string for_command) {
+  if (!context.console.is_page()) return for_command;
+  context.warn(for_page);
+  return "";
+}
+
+/// The restored boards get the secrets that they had, which may have been changed since.
+std::string warn_of_old_secrets(const Context& context, const BackupSource& source) {
+  const RepositorySource* repository = source.repository.get();
+  if (repository == nullptr || !repository->configured) return "";
+  const RepositoryAccess& old = *repository->configured;
+  const RepositoryAccess& given = repository->access;
+  std::string settings;
+  if (old.passphrase != given.passphrase) settings += " backup.passphrase-file=@FILE";
+  if (trim(old.credentials) != trim(given.credentials))
+    settings += std::format(" backup.{}-credentials-file=@FILE",
+                            old.target.starts_with("restic:s3:") ? "s3" : "rest");
+  if (old.target != given.target || settings.empty()) return "";
+  return closing_warning(
+      context,
+      "The cluster has the passwords that it had in the backup, and not those that you gave. If "
+      "they are out of date, set up backups again.",
+      std::format(
+          "warning: the cluster has the secrets of the backup again, which are not those that you "
+          "gave. "
+          "If they are out of date: tripod config set{}\n",
+          settings));
+}
+
+/// A backup has no settings of workers. One that runs finds its cluster again by itself.
+std::string warn_about_workers(const Context& context, const protocol::Restore& request,
+                               const Cluster& restored) {
+  std::set<std::string> missing;
+  for (const Board& board : restored.boards) {
+    if (board.is_worker() && !board.is_ready()) missing.insert(board.name);
+  }
+  std::string text;
+  for (const Board& board : restored.copies) {
+    if (board.is_worker() && !board.is_ready()) missing.insert(board.name);
+    if (!board.is_worker() || !board.is_ready() || missing.erase(board.name) == 0) continue;
+    text += closing_warning(
+        context,
+        std::format("The worker {} stays with the original cluster. Remove it from this one.",
+                    board.name),
+        std::format(
+            "The worker {0} stays with the original cluster. In this one, run: tripod board remove "
+            "{0}\n",
+            board.name));
+  }
+  for (const std::string& name : missing) {
+    text += closing_warning(context,
+                            std::format("The worker {} has not come to this cluster. Replace it, "
+                                        "by itself or by a blank board.",
+                                        name),
+                            std::format("warning: the worker {0} has not come to this cluster; to "
+                                        "add it or a blank board: tripod "
+                                        "board replace {0}\n",
+                                        name));
+  }
+  if (std::ranges::any_of(restored.boards, &Board::is_worker) &&
+      std::ranges::any_of(request.settings, is_for_workers))
+    text += "warning: workers keep their settings; change them with `tripod config set`\n";
+  return text;
+}
+
+/// Where the cluster was when the backup was made.
+struct Origin {
+  std::vector<std::string> addresses;
+  std::string virtual_ip;
+};
+
+Result<Origin> origin_of(const Site& site) {
+  Origin origin{.virtual_ip = site.virtual_ip};
+  for (const Profile& profile : site.profiles)
+    origin.addresses.push_back(TRY(profile.config()).address());
+  return origin;
+}
+
+/// A new folder and new addresses are how a restore is rehearsed.
+bool may_mean_copy(const Context& context, const protocol::Restore& request) {
+  return request.address && !has_recorded_id(context) && recorded_boards(context).empty();
+}
+
+/// The boards that may be overwritten, and the blank ones.
+Task<Result<Cluster>> find_targets(Context* context, const protocol::Restore* request,
+                                   std::vector<std::string> addresses) {
+  // Not the kubeconfig's server: a copy elsewhere may still have the original's virtual IP.
+  for (const auto& [name, address] : recorded_boards(*context)) addresses.push_back(address);
+  if (context->options.boards) addresses.clear();
+  context->board_addresses = addresses;
+  Cluster found = co_await survey(context, Browse::always);
+  // A running cluster elsewhere is not meant when there are blank boards for the copy.
+  const bool is_elsewhere = found.doubt == Doubt::elsewhere ||
+                            (context->expected_ids.empty() && !context->options.boards &&
+                             std::ranges::none_of(found.boards, [&](const Board& board) {
+                               return std::ranges::contains(addresses, board.address);
+                             }));
+  if (is_elsewhere && !found.spares.empty())
+    co_return Cluster{.spares = found.spares, .foreign = found.foreign, .copies = found.boards};
+  if (may_mean_copy(*context, *request) && !context->options.boards && found.has_quorum() &&
+      !found.spares.empty())
+    co_return refuse(
+        {.field = "address",
+         .reason =
+             "The cluster of this backup still runs at these addresses. A copy needs other ones."},
+        "the cluster runs at these addresses. A copy needs another --address; to overwrite the "
+        "cluster, name its boards by --boards");
+  if (found.doubt != Doubt::none)
+    found = CO_TRY(co_await survey_without_doubt(context, Browse::always));
+  co_return co_await lock_boards(context, std::move(found), Browse::always);
+}
+
+/// A board of the original cluster that runs, and that the restore leaves alone.
+Task<std::optional<Board>> find_original(Context* context, const protocol::Restore* request,
+                                         const Cluster* found, Origin origin) {
+  for (const Board& board : found->copies) {
+    if (board.answers() && !board.is_worker() && may_mean_copy(*context, *request)) co_return board;
+  }
+  std::set<std::string> addresses(origin.addresses.begin(), origin.addresses.end());
+  for (const auto& [name, address] : recorded_boards(*context)) addresses.insert(address);
+  for (const std::string& address : addresses) {
+    if (std::ranges::contains(found->boards, address, &Board::address)) continue;
+    const Board board = co_await inspect(context, address);
+    if (!board.name.empty() && !board.is_worker()) co_return board;
+  }
+  co_return std::nullopt;
+}
+
+/// A copy must take nothing from its original. Returns a warning about what they still share.
+Result<std::string> check_copy(const Context& context, const protocol::Restore& request,
+                               const Site& site, const Origin& origin, const Board& original) {
+  const std::string runs = std::format("the original cluster runs at {}", original.host);
+  const bool is_its_folder =
+      context.expected_ids.contains(original.status.cluster_id) ||
+      std::ranges::contains(recorded_boards(context) | std::views::values, original.address);
+  if (is_its_folder)
+    return refuse({.reason = "The cluster of this backup still runs. Switch it off first."},
+                  "{}, and {} is its folder; a copy needs a new --dir", runs, context.home());
+  if (!site.virtual_ip.empty() && site.virtual_ip == origin.virtual_ip)
+    return refuse(
+        {.field = "virtual-ip",
+         .reason = "The cluster of this backup still runs. A copy needs another virtual IP."},
+        "{} and has {}; expected another --virtual-ip", runs, site.virtual_ip);
+  Profile profile = site.profiles.front();
+  TRY(assign_all(context, profile, request.settings));
+  const node::Config config = TRY(site.profiles.front().config());
+  if (!config.controller_manager.load_balancer_pool.empty() && !request.network.load_balancer_pool)
+    return refuse({.field = "load-balancer-pool",
+                   .reason = "The cluster of this backup still runs. A copy needs other addresses "
+                             "for applications."},
+                  "{} and announces its pool; expected another --load-balancer-pool", runs);
+  std::string warning = std::format(
+      "\nwarning: {}. The copy runs the same pods, with the same shares and credentials.", runs);
+  if (!TRY(profile.config()).backup.target.empty())
+    warning +=
+        std::format(" It writes backups of its own to {}, and removes none of the original's.",
+                    context.words("backup.target", "the same target"));
+  return warning;
+}
+
+/// A DNS name leads to the original, so a copy is reached by its address.
+Result<> replace_server_name(Site& site) {
+  auto server = node::parse_endpoint(site.server);
+  if (!server || boards::parse_ip(server->host)) return {};
+  const Origin copy = TRY(origin_of(site));
+  const std::string& shared = copy.virtual_ip;
+  server->host = shared.empty() ? copy.addresses.front() : shared.substr(0, shared.find('/'));
+  site.server = node::url_of(*server);
+  return {};
+}
+
+/// The id that the restored members will compute.
+Result<std::string> planned_id(const Profile& profile) {
+  const node::Config config = TRY(profile.config());
+  const etcd::ClusterPlan plan = TRY(etcd::plan_cluster(config.etcd.options));
+  return std::format("{:016x}", plan.cluster);
+}
+
+SpareChoice spares_for_restore(const protocol::Restore& request, const Cluster& found,
+                               const std::vector<Member>& wanted) {
+  std::vector<std::string> absent;
+  for (const Member& member : wanted) {
+    if (!found.find(member.name)) absent.push_back(member.name);
+  }
+  return {.with = request.with,
+          .unknown_hint = ". Name a board that is restored already by its present address",
+          .shortage_hint = std::format(". There is no answer from {}: switch on a board that is "
+                                       "only off. --with restores onto fewer boards",
+                                       join(absent, ", "))};
+}
+
+/// If --with names fewer boards than are missing, the cluster comes back with fewer. Takes the
+/// others out of `site` and `wanted`, and returns them.
+Result<std::vector<Member>> leave_out_boards(const protocol::Restore& request, const Cluster& found,
+                                             Site& site, std::vector<Member>& wanted) {
+  if (!request.with) return {};
+  std::vector<Board> spares = TRY(chosen_spares(spares_for_restore(request, found, wanted), found));
+  std::vector<bool> has_board;
+  for (const Member& member : wanted) {
+    const auto has_address = [&](const Board& spare) {
+      return !spare.prefix_of(member.address).empty();
+    };
+    has_board.push_back(found.find(member.name) || std::erase_if(spares, has_address) > 0);
+  }
+  std::vector<Member> kept;
+  std::vector<Member> left_out;
+  std::vector<Profile> profiles;
+  for (std::size_t i = 0; i < wanted.size(); ++i) {
+    if (!has_board[i] && spares.empty()) {
+      left_out.push_back(wanted[i]);
+      continue;
+    }
+    if (!has_board[i]) spares.pop_back();
+    kept.push_back(wanted[i]);
+    kept.back().peer_url =
+        TRY(site.profiles[i].config()).etcd.options.initial_advertise_peer_urls[0];
+    profiles.push_back(site.profiles[i]);
+  }
+  if (left_out.empty()) return left_out;
+  if (kept.empty())
+    return refuse({.field = "with", .reason = "Choose at least one blank board."},
+                  "--with: expected at least one blank board");
+  if (!std::ranges::contains(kept, BoardRole::member, &Member::role))
+    return refuse(
+        {.field = "with"},
+        "only the witness would be restored, which serves no API; expected a board for {}",
+        left_out[0].name);
+  const auto balances = [](const Profile& profile) {
+    return profile.config()->has(node::Role::balancer);
+  };
+  if (site.virtual_ip.empty() && std::ranges::none_of(profiles, balances) &&
+      std::ranges::any_of(site.profiles, balances))
+    return refuse({.field = "with"}, "the cluster has no virtual IP, so it needs {}, at {}",
+                  left_out[0].name, left_out[0].address);
+  if (auto server = node::parse_endpoint(site.server);
+      server && std::ranges::contains(left_out, server->host, &Member::address)) {
+    const auto balancer = std::ranges::find_if(profiles, balances);
+    const Profile& entry = balancer == profiles.end() ? profiles.front() : *balancer;
+    server->host = TRY(entry.config()).address();
+    site.server = node::url_of(*server);
+  }
+  for (Profile& profile : profiles) TRY(set_members(profile, kept, "new"));
+  site.profiles = std::move(profiles);
+  wanted = std::move(kept);
+  return left_out;
+}
+
+struct RestorePlan {
+  std::vector<Board> boards;  // in the order of the site's profiles
+  std::vector<Member> left_out;
+};
+
+Task<Result<RestorePlan>> agree_on_targets(Context* context, const protocol::Restore* request,
+                                           Backup* backup, const BackupSource* source,
+                                           const SavedVolumes* saved, Origin origin) {
+  std::vector<Member> wanted;
+  std::vector<std::string> addresses;
+  for (Profile profile : backup->site.profiles) {
+    CO_TRY(assign_all(*context, profile, request->settings));
+    const node::Config config = CO_TRY(checked_config(profile));
+    addresses.push_back(config.address());
+    wanted.push_back(
+        {.name = config.name, .address = addresses.back(), .role = config.board_role()});
+  }
+  context->begin_step("Checking the boards");
+  const Cluster found = CO_TRY(co_await find_targets(context, request, addresses));
+  for (const Board& board : found.boards) {
+    if (board.answers() && !board.is_removed && !board.is_worker() &&
+        !std::ranges::contains(wanted, board.name, &Member::name))
+      co_return refuse("{} is not in the backup; switch it off or reset it first", board.label());
+  }
+  const auto left_out = CO_TRY(leave_out_boards(*request, found, backup->site, wanted));
+  auto boards = CO_TRY(assign_boards(spares_for_restore(*request, found, wanted), found, wanted));
+  CO_TRY(check_own_board_votes(*context, wanted, boards));
+  std::string warning;
+  if (const auto original = co_await find_original(context, request, &found, origin)) {
+    warning = CO_TRY(check_copy(*context, *request, backup->site, origin, *original));
+    CO_TRY(replace_server_name(backup->site));
+  }
+  std::string plan = std::format("The cluster goes back to its state and settings of {}, on:",
+                                 to_rfc3339(backup->time));
+  for (std::size_t i = 0; i < wanted.size(); ++i) {
+    if (!boards[i].is_card() && boards[i].prefix_of(wanted[i].address).empty())
+      co_return refuse(
+          {.field = "address",
+           .reason = std::format("The machine for {} does not have the address {}. Enter the "
+                                 "address that the first machine has now.",
+                                 wanted[i].name, wanted[i].address)},
+          "{} does not have {}; give the present addresses by --address{}", wanted[i].name,
+          wanted[i].address,
+          found.spares.empty() ? "" : ", or a new --dir for a copy on the blank boards");
+    CO_TRY(explain({.field = "address"},
+                   co_await check_address_free(context, wanted[i].address, boards)));
+    plan += std::format("\n  {} at {}{}: {}", wanted[i].name, wanted[i].address,
+                        wanted[i].role == BoardRole::witness ? ", the witness" : "",
+                        describe(boards[i]));
+  }
+  for (const Member& member : left_out)
+    plan += std::format("\n  {} is left out. The cluster forgets it, and its copies of volumes",
+                        member.name);
+  if (backup->site.virtual_ip != origin.virtual_ip)
+    CO_TRY(explain({.field = "virtual-ip"},
+                   co_await check_virtual_ip_free(context, backup->site.virtual_ip, boards)));
+  if (found.has_quorum())
+    plan += "\nThese boards are a running cluster. It loses all changes since then.";
+  warning += console_notice(
+      *context, node::parse_endpoint(backup->site.server).value_or(node::EtcdServer()).host);
+  plan += CO_TRY(plan_for_repository(*request, *source, boards));
+  plan += co_await plan_for_unsaved_folders(context, found, source);
+  CO_TRY(co_await context->confirm_text(plan + plan_for_volumes(found, *saved) + warning));
+  co_return RestorePlan{std::move(boards), left_out};
+}
+
+/// A board that has settings keeps those about its own hardware.
+Task<Result<>> keep_hardware(Context* context, Board board, Profile* profile) {
+  if (board.name.empty()) co_return Result<>{};
+  const auto now = CO_TRY(co_await fetch_profile(context, board)).config();
+  if (!now) co_return Result<>{};
+  for (const auto& [name, value] : {std::pair("board.data-disk", now->board.data_disk),
+                                    std::pair("board.interface", now->board.interface)}) {
+    CO_TRY(
+        profile->set(name, value.empty() ? std::nullopt : std::optional<std::string_view>(value)));
+  }
+  co_return Result<>{};
+}
+
+/// Gives the boards their settings and the snapshot, and waits until they are ready.
+Task<Result<Cluster>> restore_members(Context* context, const protocol::Restore* request,
+                                      Backup* backup, const BackupSource* source,
+                                      std::vector<Board> boards, std::string kubeconfig) {
+  const os::World& world = context->world;
+  const std::string home = context->home();
+  CO_TRY(backup->authorities.write(world, home + "/pki/"));
+  Profile first = backup->site.profiles.front();
+  CO_TRY(assign_all(*context, first, request->settings));
+  const bool has_local_names = CO_TRY(first.config()).controller_manager.ingress.has_local_names;
+  CO_TRY(restore_local_ca(*context, backup->site.profiles, has_local_names));
+  if (!world.storage.exists(home + "/pki/update.pub"))
+    CO_TRY(make_update_key(world, home + "/pki"));
+  const Bytes update_key = CO_TRY(world.storage.read_file(home + "/pki/update.pub", 4096));
+  // With another cluster id, restored boards and those with the old data refuse each other.
+  const std::string token = std::format("restored-{:016x}", world.entropy.next());
+  const std::string credentials = CO_TRY(console_for_new_cluster(
+      *context, request->console_credentials_file, backup->site.profiles.front()));
+  std::vector<Change> changes;
+  std::vector<Board> blank;
+  for (std::size_t i = 0; i < boards.size(); ++i) {
+    Profile& profile = backup->site.profiles[i];
+    profile.files[profile.data_dir + "/pki/update.pub"] = update_key;
+    add_console(profile, credentials);
+    CO_TRY(profile.set("etcd.initial-cluster-token", token));
+    CO_TRY(co_await keep_hardware(context, boards[i], &profile));
+    Change change =
+        CO_TRY(co_await prepare_board(context, boards[i], profile, "restore", request->settings));
+    context->begin_step("Sending the backup to " + change.board.name);
+    context->progress(change.board.name + ": sending the snapshot");
+    CO_TRY(co_await upload_snapshot(context, change.board, backup->snapshot_gz));
+    if (boards[i].name.empty()) blank.push_back(change.board);
+    changes.push_back(std::move(change));
+  }
+  // A blank board shows its folders only to its owner.
+  if (source->repository && !request->keep_folders && !request->no_volumes)
+    CO_TRY(co_await set_foreign_folders_aside(context, &source->repository->backup, blank));
+  CO_TRY(write_kubeconfig(*context, kubeconfig));
+  // If this is interrupted, some boards have the old id and some the new one.
+  context->expected_ids.insert(CO_TRY(planned_id(changes.front().next)));
+  CO_TRY(record_cluster(*context, context->expected_ids));
+  context->begin_step("Starting the boards");
+  co_return co_await start_together(context, std::move(changes));
+}
+
+/// Returns how to add them again.
+Task<Result<std::string>> forget_boards(Context* context, const Cluster* restored,
+                                        std::vector<Member> left_out) {
+  std::string text;
+  for (const Member& member : left_out) {
+    const Session session = CO_TRY(restored->api(*context));
+    CO_TRY(co_await remove_node(session, member.name));
+    text += closing_warning(
+        *context, std::format("{} was left out. You can add a blank board later.", member.name),
+        std::format(
+            "To add {0} again, start a blank board and run: tripod board replace {0} --address "
+            "{1}{2}\n",
+            member.name, member.address,
+            member.role == BoardRole::witness ? " --role witness" : ""));
+  }
+  co_return text;
+}
+
+/// The target may have a newer backup by the time that the restore is resumed.
+Result<> save_plan(Context& context, const protocol::Restore& request, const RestorePlan& plan,
+                   const Site& site, const BackupSource& source) {
+  json::Array left_out;
+  for (const Member& member : plan.left_out) {
+    left_out.push_back(json::Object{{"name", member.name},
+                                    {"address", member.address},
+                                    {"witness", member.role == BoardRole::witness}});
+  }
+  const bool is_file = source.label == request.source;
+  return context.checkpoint.save("restore", json::Object{{"server", site.server},
+                                                         {"backup", is_file ? "" : source.label},
+                                                         {"leftOut", std::move(left_out)}});
+}
+
+/// It has no boards unless the board that runs the restore has restarted as a member.
+RestorePlan recall_plan(const Context& context, Site& site) {
+  RestorePlan plan{boards_of_own_change(context), {}};
+  if (plan.boards.empty()) return plan;
+  const json::Value saved = context.checkpoint.recall("restore");
+  site.server = text_at(saved, "server");
+  for (const json::Value& each : json::items_of(saved, "leftOut")) {
+    plan.left_out.push_back(
+        {.name = text_at(each, "name"),
+         .address = text_at(each, "address"),
+         .role = json::get_bool(each, "witness") ? BoardRole::witness : BoardRole::member});
+  }
+  return plan;
+}
+
+}  // namespace
+
+Command restore(Context* context, protocol::Restore request) {
+  if (context->options.dir.value_or("").empty())
+    co_return refuse("--dir: expected the folder for the cluster's keys");
+  const os::World& world = context->world;
+  const std::string home = context->home();
+  const std::string passphrase =
+      CO_TRY(read_passphrase(world, request.target.passphrase_file.value_or("")));
+  if (const std::string chosen = text_at(context->checkpoint.recall("restore"), "backup");
+      !chosen.empty())
+    request.backup = chosen;
+  context->begin_step("Reading the backup");
+  const BackupSource source = CO_TRY(
+      co_await open_source(context, request.source, nullptr, &request.target, request.backup));
+  context->progress("checking " + source.label);
+  BackupReader reader(source.path, passphrase);
+  Backup backup = CO_TRY(open_backup(*context, request, reader));
+  const SavedVolumes saved =
+      CO_TRY(co_await check_saved_volumes(context, &request, &source, &reader));
+  Site& site = backup.site;
+  if (source.repository) source.repository->note_settings(site.profiles.front());
+  const Origin origin = CO_TRY(origin_of(site));
+  CO_TRY(relocate(*context, site, backup.authorities, "new", request.address, request.network));
+  std::string kubeconfig = CO_TRY(log_in_with(*context, backup));
+  CO_TRY(expect_recorded_cluster(*context));
+  const auto result = [&] {
+    return json::Object{{"server", site.server}, {"kubeconfig", home + "/admin.conf"}};
+  };
+  if (request.keys_only) {
+    CO_TRY(backup.authorities.write(world, home + "/pki/"));
+    CO_TRY(restore_local_ca(*context, site.profiles, /*must_exist=*/false));
+    CO_TRY(write_kubeconfig(*context, kubeconfig));
+    const char* verdict = request.no_volumes ? "" : "The backup is whole. ";
+    co_return Output{verdict + home + " has its CAs and a new admin.conf.\n", result()};
+  }
+  RestorePlan plan = recall_plan(*context, site);
+  const bool is_resumed = !plan.boards.empty();
+  if (!is_resumed) {
+    plan = CO_TRY(co_await agree_on_targets(context, &request, &backup, &source, &saved, origin));
+    CO_TRY(save_plan(*context, request, plan, site, source));
+  }
+  if (context->admin.server != site.server) kubeconfig = CO_TRY(log_in_with(*context, backup));
+  auto starting =
+      is_resumed ? wait_for_members(context, plan.boards)
+                 : restore_members(context, &request, &backup, &source, plan.boards, kubeconfig);
+  Cluster restored = CO_TRY(co_await std::move(starting));
+  context->begin_step("Bringing back addresses, workers and volumes");
+  CO_TRY(co_await announce(context, &restored, &site));
+  restored = co_await wait_for_workers(context, std::move(restored));
+  Output output{
+      context->words(
+          std::format("The cluster is restored at {}.\n  export KUBECONFIG={}/admin.conf\n",
+                      site.server, home),
+          "The cluster is restored.\n"),
+      result()};
+  output.text +=
+      warn_of_old_secrets(*context, source) + warn_about_workers(*context, request, restored);
+  output.text += CO_TRY(co_await forget_boards(context, &restored, plan.left_out));
+  co_return co_await restore_volumes({context, &restored, &source, &reader, saved, plan.left_out,
+                                      std::move(output), request.no_volumes, request.keep_folders,
+                                      request.with.has_value()});
+}
+
+}  // namespace tripod::operations

@@ -1,0 +1,36 @@
+#pragma once
+// What a board can do that boards of an earlier release cannot. A board lists them in its status.
+// The names on the wire are released, and a reader ignores those that it does not know. Pure.
+
+#include <array>
+#include <cstdint>
+#include <string_view>
+
+namespace tripod::protocol {
+
+enum class Capability : std::uint8_t {
+  // Since release 0.3.0.
+  command_lock,  // POST /v1/lock and /v1/rollback
+  console,
+  jobs,  // POST /v1/job
+  // Since release 0.4.0.
+  alert_tests,
+  claim_folders,
+  claim_holds,  // its scheduler places no pod of a claim that is held
+  class_changes,
+  console_updates,
+  job_history,
+  lease_settings,  // [board] fallback-ntp-servers, search-domains and mtu
+  local_ca,
+  probes,
+  trends,
+  // Since release 0.5.0.
+  data_position,  // GET /v1/position
+};
+constexpr std::array<std::string_view, 14> names_of(Capability) {
+  return {"commandLock", "console",      "jobs",           "alertTests",  "claimFolders",
+          "claimHolds",  "classChanges", "consoleUpdates", "jobHistory",  "leaseSettings",
+          "localCA",     "probes",       "trends",         "dataPosition"};
+}
+
+}  // namespace tripod::protocol
