@@ -43,7 +43,8 @@ void StartReport::save(std::string_view status, bool on_trial) {
       status, own_lines_.text(), server_lines_.text(), describe_sensors(storage_),
       boards::describe_hardware());
   const auto put = [&] { return boards::write_text(path, text); };
-  const bool mounted = !boards::names_in(boot_folder).empty();
+  const os::Listing names = os::empty_if_missing(boards::names_in(boot_folder));
+  const bool mounted = !names || !names->empty();
   const Result<> saved = mounted ? change_boot_partition(put) : change_every_boot_partition(put);
   write(LogLevel::warn, "board", saved ? "wrote " + path : saved.error().message);
 }

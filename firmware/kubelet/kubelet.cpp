@@ -10,6 +10,7 @@
 #include "firmware/kubelet/making/resources.h"
 #include "firmware/kubelet/pods/admission.h"
 #include "firmware/kubelet/pods/records.h"
+#include "firmware/kubelet/pods/steps.h"
 #include "firmware/kubelet/remains.h"
 #include "firmware/kubelet/resize/allocation.h"
 #include "firmware/kubelet/sandbox/pause.h"
@@ -242,21 +243,54 @@ Task<Result<>> Kubelet::prepare() {
   co_return made;
 }
 
-/// Finds the pods of an earlier process.
-Task<void> Kubelet::restore() {
+/// Starts the node's reports. Until all records can be listed, the node is not ready, and nothing
+/// is started or cleaned up. Fails only when it is cancelled.
+Task<Result<>> Kubelet::restore_and_report() {
+  const std::string trouble_before = facts_.trouble;
+  for (bool is_first = true;; is_first = false) {
+    const Result<> restored = co_await restore();
+    const std::string why = restored ? "" : restored.error().message;
+    log_.set_fault(protocol::faults::kubelet, why, "the records of pods");
+    if (!shuts_down_) facts_.trouble = trouble_before.empty() ? why : trouble_before;
+    if (is_first) living_->spawn(reporter_.run());
+    if (restored && !is_first) reporter_.hurry();
+    if (restored) co_return restored;
+    if (is_first) log_.error("no pods can run here", LogField("why", why));
+    CO_TRY(co_await async::sleep_for(world_.clock, sweep_pause));
+  }
+}
+
+/// Finds the pods of an earlier process. After a failure it may be repeated.
+Task<Result<>> Kubelet::restore() {
+  CO_TRY(co_await csi_.restore());
+  CO_TRY(co_await dra_.restore());
+  CO_TRY(co_await device_plugins_.restore());
   using Records = std::vector<std::pair<std::string, json::Value>>;  // by the names of folders
   os::PodGround& ground = machine_.ground;
-  const auto read = [&](std::string_view folder) {
+  const auto read = [&](std::string_view folder) -> Result<Records> {
     Records records;
     const std::string path = std::format("{}/{}", options_.run_folder, folder);
-    for (const std::string& name : ground.names_in(path)) {
+    for (const std::string& name : TRY(os::empty_if_missing(ground.names_in(path)))) {
       if (ground.kind_of(std::format("{}/{}", path, name)) == "directory")
         records.emplace_back(name, commons_.read_record(std::format("{}/{}/record", path, name)));
     }
     return records;
   };
-  const auto [pods, runs] =
-      co_await commons_.on_lane([&] { return std::pair(read("pods"), read("containers")); });
+  Records pods;
+  Records runs;
+  const Result<> listed = co_await commons_.on_lane([&]() -> Result<> {
+    pods = TRY(read("pods"));
+    runs = TRY(read("containers"));
+    const bool has_static_pod = std::ranges::any_of(pods, [](const auto& each) {
+      const json::Value* pod = json::find(each.second, "pod");
+      return pod != nullptr && is_static(*pod);
+    });
+    // It would be stopped as one whose manifest is gone.
+    if (has_static_pod && !options_.pod_manifest_path.empty())
+      TRY(os::empty_if_missing(ground.names_in(options_.pod_manifest_path)));
+    return {};
+  });
+  CO_TRY(listed);
   for (const auto& [folder, record] : pods) {
     const json::Value* pod = json::find(record, "pod");
     if (pod == nullptr) continue;
@@ -277,6 +311,7 @@ Task<void> Kubelet::restore() {
   }
   co_await restore_runs(runs);
   if (!restored_.empty()) log_.info("goes on with pods", LogField("pods", restored_.size()));
+  co_return Result<>();
 }
 
 /// Gives the containers to their pods, and finishes what the earlier process left half done.
@@ -309,7 +344,8 @@ Task<void> Kubelet::restore_runs(std::vector<std::pair<std::string, json::Value>
     const std::string folder = commons_.container_folder(id);
     std::ignore = co_await commons_.on_lane([&] { return machine_.ground.remove_tree(folder); });
   }
-  co_await sweep_roots(&commons_, std::move(roots));
+  if (const Result<> swept = co_await sweep_roots(&commons_, std::move(roots)); !swept)
+    log_.warn("files of ended containers are left", LogField("why", swept.error().message));
 }
 
 void Kubelet::begin(kube::ObjectPtr pod, PodView view, const json::Value* allocated) {
@@ -458,8 +494,13 @@ Task<void> Kubelet::sweep() {
   std::set<std::string> reported;
   bool left = false;
   do {
-    left = false;
-    for (const std::string& uid : co_await uids_with_folders(&commons_)) {
+    const auto uids = co_await uids_with_folders(&commons_);
+    left = !uids;
+    if (!uids && reported.insert("").second)
+      commons_.log.warn("cannot look for orphaned pods; retrying",
+                        LogField("error", uids.error().message));
+    if (!uids) continue;
+    for (const std::string& uid : *uids) {
       if (is_known(uid)) continue;
       const bool released = (co_await release_from_plugins(&commons_, uid)).has_value();
       left = left || !released;  // its driver has not come yet
@@ -581,10 +622,11 @@ Task<void> Kubelet::run() {
     log_.set_fault(protocol::faults::kubelet, started.error().message, "the image store");
   }
   scope.spawn(scrub_images());
-  co_await restore();
-  co_await csi_.restore();
-  co_await dra_.restore();
-  co_await device_plugins_.restore();
+  if (!co_await restore_and_report()) {
+    co_await scope.join();
+    living_ = nullptr;
+    co_return;
+  }
   co_await update_static_pods();
   if (!options_.pod_manifest_path.empty()) scope.spawn(follow_static_pods());
   scope.spawn(device_plugins_.run());
@@ -593,7 +635,6 @@ Task<void> Kubelet::run() {
   scope.spawn(pods_.run());
   scope.spawn(services_.run());
   scope.spawn(statuses_.run());
-  scope.spawn(reporter_.run());
   scope.spawn(guard_.run());
   scope.spawn(sensors::monitor(world_, [this](const sensors::Readings& readings) {
     const auto diagnosis = sensors::diagnose(readings);

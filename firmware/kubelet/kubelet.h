@@ -75,7 +75,8 @@ class Kubelet {
   };
 
   Task<Result<>> prepare();
-  Task<void> restore();
+  Task<Result<>> restore();
+  Task<Result<>> restore_and_report();
   Task<void> restore_runs(std::vector<std::pair<std::string, json::Value>> records);
   Task<void> watch();
   /// What is left of pods that are gone, once all pods are known.

@@ -66,7 +66,7 @@ std::string text_of(std::string_view log, bool from_begin) {
 
 /// "3.log" and "3.log.20261223-051041": all but those of the last two runs.
 void remove_old_logs(os::PodGround& ground, const std::string& folder, int latest) {
-  for (const std::string& name : ground.names_in(folder)) {
+  for (const std::string& name : os::empty_on_error(ground.names_in(folder))) {
     const auto attempt = to_number<int>(std::string_view(name).substr(0, name.find('.')));
     if (attempt && *attempt < latest - 1)
       std::ignore = ground.remove_tree(std::format("{}/{}", folder, name));

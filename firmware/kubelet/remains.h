@@ -11,9 +11,9 @@ namespace tripod::kubelet {
 /// What the runtime knows of a container, and its files. Its folder stays, with its record.
 Task<void> remove_run(Commons* commons, std::string pod_uid, std::string id);
 /// The files of all containers but those of `living` (Starter::root_folder). Before any pod begins.
-Task<void> sweep_roots(Commons* commons, std::set<std::string> living);
+Task<Result<>> sweep_roots(Commons* commons, std::set<std::string> living);
 /// Of the pods that have a folder in memory or on the disk.
-Task<std::set<std::string>> uids_with_folders(Commons* commons);
+Task<Result<std::set<std::string>>> uids_with_folders(Commons* commons);
 /// Gives back its devices and CSI volumes. Before sweep_pod(), which removes their records.
 Task<Result<>> release_from_plugins(Commons* commons, std::string uid);
 /// Everything of a pod that nothing runs of: mounts, control groups, folders and logs. If it

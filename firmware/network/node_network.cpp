@@ -540,7 +540,12 @@ Task<Result<>> NodeNetwork::sync(Pending* work) {
 
 /// After a power cut, plugins still hold the addresses of pods that are gone.
 Task<void> NodeNetwork::sweep_plugins() {
-  for (const std::string& uid : co_await cni_.uids()) {
+  const auto uids = co_await cni_.uids();
+  if (!uids) {
+    log_.warn("CNI plugins may keep pods that are gone", LogField("error", uids.error().message));
+    co_return;
+  }
+  for (const std::string& uid : *uids) {
     if (pods_.contains(uid)) continue;
     if (const Result<> removed = co_await cni_.remove(uid); !removed)
       log_.warn("a CNI plugin keeps a pod that is gone", LogField("uid", uid),

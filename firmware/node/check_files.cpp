@@ -15,6 +15,7 @@
 #include "platform/boards/containers/host_paths.h"
 #include "platform/https/connect.h"
 #include "platform/ini/problems.h"
+#include "platform/os/listing.h"
 #include "platform/os/text_file.h"
 #include "platform/pki/signature.h"
 #include "platform/pki/web_signature.h"
@@ -160,9 +161,12 @@ class FileCheck {
                              world_.storage, cni_folder(config_, boards::is_root_in_memory())));
     const std::string& directory = config_.kubelet.options.pod_manifest_path;
     if (directory.empty()) return;
+    // Earlier releases took a file here. The kubelet reports it as a problem.
+    if (world_.storage.exists(directory) && !world_.storage.exists(directory + "/")) return;
     // The directory may be made later.
-    for (const std::string& name :
-         world_.storage.list(directory).value_or(std::vector<std::string>())) {
+    const os::Listing names = os::empty_if_missing(world_.storage.list(directory));
+    if (!names) return note(&directory, names);
+    for (const std::string& name : *names) {
       const std::string path = std::format("{}/{}", directory, name);
       if (name.starts_with('.') || world_.storage.list(path)) continue;
       const auto pod =

@@ -37,10 +37,17 @@ Agent::Agent(Options options, Dependencies dependencies, os::World world)
       class_changes_(context_, dependencies_.api),
       routes_(context_, dependencies_.api, class_changes_) {
   // At once, so that the kubelet can release what pods of an earlier server hold.
-  for (const std::string& name : context_.replicas.volumes())
-    context_.volumes[name] = std::make_shared<Volume>(context_, name);
+  std::ignore = find_volumes();  // run() tries again, and reports the error
   dependencies_.nodes.store().add_handler([this](const kube::Change& change) { on_node(change); });
   dependencies_.metrics.on_collect([this] { set_metrics(); });
+}
+
+Result<> Agent::find_volumes() {
+  for (const std::string& name : TRY(context_.replicas.volumes())) {
+    if (!context_.volumes.contains(name))
+      context_.volumes[name] = std::make_shared<Volume>(context_, name);
+  }
+  return {};
 }
 
 Task<void> Agent::run() {
@@ -50,6 +57,7 @@ Task<void> Agent::run() {
     probed = co_await run_job(&context_, {.verb = Verb::probe});
   }
   problem_ = probed ? "" : probed.error().message;
+  if (const Result<> found = find_volumes(); !found && probed) problem_ = found.error().message;
   if (!dependencies_.membership().boards.contains(context_.options.board))
     problem_ = "[etcd] name differs from [node] name";
   async::ChildScope scope(co_await async::current_scope());

@@ -53,6 +53,7 @@ class Agent {
 
   Task<void> serve();
   Task<void> announce();
+  Result<> find_volumes();
   Task<void> run_volume(std::string name);
   void on_node(const kube::Change& change);
   void on_record(const std::string& name);

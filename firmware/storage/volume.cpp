@@ -24,7 +24,13 @@ bool is_one_of(const Step& step, std::initializer_list<Verb> verbs) {
 }  // namespace
 
 Volume::Volume(Context& context, std::string name) : context_(context), name_(std::move(name)) {
-  for (const std::string& uid : context_.replicas.users(name_)) users_[uid] = Use::granted;
+  std::ignore = load_users();  // sync() tries again, and reports the error
+}
+
+Result<> Volume::load_users() {
+  for (const std::string& uid : TRY(context_.replicas.users(name_))) users_[uid] = Use::granted;
+  knows_users_ = true;
+  return {};
 }
 
 Task<void> Volume::run() {
@@ -43,6 +49,8 @@ Task<void> Volume::run() {
 
 Task<Result<Duration>> Volume::sync() {
   cleans_up_ = false;
+  // Without its users, the volume would be unmounted under pods that still run.
+  if (!knows_users_) CO_TRY(load_users());
   if (folder_.empty()) CO_TRY(co_await load());
   if (context_.history.empty()) {
     CO_TRY(co_await observe(0));

@@ -50,6 +50,7 @@ class Volume {
   Task<Result<Duration>> write(Step step, Record record, etcd::Revision version);
   Task<Result<>> observe(std::int64_t copy);
   Task<Result<>> load();
+  Result<> load_users();
   Task<Result<>> save(Record record);
   Task<Result<>> retire();
   Task<Result<>> perform(Verb verb, Record record);
@@ -96,6 +97,7 @@ class Volume {
   Repair repair_;
   os::ReplicaState local_;
   std::map<std::string, Use> users_;  // by the pod's uid
+  bool knows_users_ = false;          // those of an earlier server, too
   bool usable_ = false;
   bool transfers_ = false;
   bool cleans_up_ = false;

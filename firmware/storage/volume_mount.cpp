@@ -110,7 +110,7 @@ Task<Result<std::string>> Volume::acquire(std::string pod_uid) {
 }
 
 void Volume::release(const std::string& pod_uid) {
-  if (users_.erase(pod_uid) == 0) return;
+  if (users_.erase(pod_uid) == 0 && knows_users_) return;
   std::ignore = context_.replicas.set_user(name_, pod_uid, false);
   wake();
 }

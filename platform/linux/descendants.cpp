@@ -11,6 +11,7 @@
 #include "platform/base/check.h"
 #include "platform/base/text.h"
 #include "platform/linux/files/file_storage.h"
+#include "platform/os/listing.h"
 
 namespace tripod::linux_os {
 namespace {
@@ -29,7 +30,7 @@ Bytes proc_text(const std::string& path) {
 
 /// The oldest first. The kernel assigns ids in a cycle, and unsigned differences keep its order.
 std::vector<int> processes_since(int first) {
-  const auto names = FileStorage().list("/proc").value_or(std::vector<std::string>());
+  const auto names = os::empty_on_error(FileStorage().list("/proc"));
   const auto last = to_number<int>(trim(proc_text("/proc/sys/kernel/ns_last_pid")));
   const auto position = [first](int pid) { return static_cast<unsigned>(pid - first); };
   std::vector<int> pids;

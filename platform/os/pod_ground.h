@@ -10,6 +10,7 @@
 
 #include "platform/base/bytes.h"
 #include "platform/base/result.h"
+#include "platform/os/listing.h"
 
 namespace tripod::os {
 
@@ -207,8 +208,8 @@ class PodGround {
   virtual Result<> write_file(const std::string& path, BytesView content, unsigned mode,
                               FileOwner owner) = 0;
   virtual Result<> link(const std::string& target, const std::string& path) = 0;
-  /// Sorted; none when there is no such folder.
-  virtual std::vector<std::string> names_in(const std::string& folder) = 0;
+  /// Sorted. Fails with not_found when there is no such folder.
+  virtual Listing names_in(const std::string& folder) = 0;
   /// What is mounted there or below is unmounted, not emptied. No error when nothing is there.
   virtual Result<> remove_tree(const std::string& path) = 0;
   /// A file inside a container's root, wherever its links lead there.

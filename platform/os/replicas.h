@@ -128,14 +128,14 @@ class Replicas {
   /// The folder that users get.
   virtual std::string path_of(const std::string& volume) = 0;
   /// A user is a part of the name of a control group. They are kept until a reboot.
-  virtual std::set<std::string> users(const std::string& volume) = 0;
+  virtual Result<std::set<std::string>> users(const std::string& volume) = 0;
   virtual Result<> set_user(const std::string& volume, const std::string& user, bool uses) = 0;
   virtual Lane& lane() = 0;
   virtual Lane& transfer_lane() = 0;
 
   // For lane(), and for start-up.
 
-  virtual std::vector<std::string> volumes() = 0;
+  virtual Result<std::vector<std::string>> volumes() = 0;
   /// Where its copies and record.json are or would be. Undoes `set_aside`.
   virtual std::string folder_of(const std::string& volume) = 0;
   /// Replaces record.json, whole or not at all. After one success it works on a full disk, too.

@@ -5,6 +5,7 @@
 
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
+#include "platform/os/listing.h"
 
 namespace tripod::sensors {
 namespace {
@@ -25,7 +26,7 @@ std::optional<std::int64_t> read_number(os::Storage& storage, const std::string&
 std::optional<double> read_largest(os::Storage& storage, const std::string& folder,
                                    std::string_view file, double unit) {
   std::optional<std::int64_t> largest;
-  for (const std::string& name : storage.list(folder).value_or(std::vector<std::string>()))
+  for (const std::string& name : os::empty_on_error(storage.list(folder)))
     largest = std::max(largest, read_number(storage, std::format("{}/{}/{}", folder, name, file)));
   if (!largest) return std::nullopt;
   return static_cast<double>(*largest) * unit;

@@ -147,7 +147,9 @@ Result<> SimPodGround::link(const std::string& target, const std::string& path) 
   return write_file(path, "-> " + target, 0, {});
 }
 
-std::vector<std::string> SimPodGround::names_in(const std::string& folder) {
+os::Listing SimPodGround::names_in(const std::string& folder) {
+  if (machine_.unreadable.contains(folder))
+    return fail(ErrorCode::io, "listing " + folder + ": i/o error");
   std::set<std::string> names;
   const std::string prefix = folder + "/";
   for (auto at = machine_.files.lower_bound(prefix);
@@ -155,7 +157,8 @@ std::vector<std::string> SimPodGround::names_in(const std::string& folder) {
     const std::string rest = at->first.substr(prefix.size());
     if (!rest.empty()) names.insert(rest.substr(0, rest.find('/')));
   }
-  return {names.begin(), names.end()};
+  if (names.empty() && !machine_.files.contains(prefix)) return fail(ErrorCode::not_found, folder);
+  return std::vector<std::string>(names.begin(), names.end());
 }
 
 Result<> SimPodGround::remove_tree(const std::string& path) {
@@ -186,7 +189,8 @@ Result<os::FilePiece> SimPodGround::read_piece(const std::string& path, std::uin
 std::string SimPodGround::kind_of(const std::string& path) {
   enter(path);
   if (machine_.files.contains(path)) return "file";
-  return names_in(path).empty() && !machine_.files.contains(path + "/") ? "" : "directory";
+  const os::Listing names = names_in(path);
+  return !names && names.error() == ErrorCode::not_found ? "" : "directory";
 }
 
 std::uint64_t SimPodGround::stamp_of(const std::string& path) {

@@ -36,6 +36,7 @@ class PodMachine {
   };
   std::map<std::string, Container> containers;  // by folder
   std::map<std::string, Bytes> files;           // folders end with "/"
+  std::set<std::string> unreadable;             // folders whose listing fails
   std::set<std::string> places;
   std::set<std::string> groups;
   std::map<std::string, os::FileSystem> mounts;  // by point
@@ -144,7 +145,7 @@ class SimPodGround final : public os::PodGround {
   Result<> write_file(const std::string& path, BytesView content, unsigned mode,
                       os::FileOwner owner) override;
   Result<> link(const std::string& target, const std::string& path) override;
-  std::vector<std::string> names_in(const std::string& folder) override;
+  os::Listing names_in(const std::string& folder) override;
   Result<> remove_tree(const std::string& path) override;
   Result<Bytes> read_inside(const std::string& root, const std::string& path,
                             std::size_t bytes_max) override;

@@ -42,6 +42,9 @@ CALLS = [
 ]
 PRINTING = (FREE + r"(?:printf|fprintf|vfprintf|puts|fputs|fwrite|putchar|perror)\s*\(|\bstd\s*::\s*(?:cout|cerr|clog|print|println)\b",
             "log through Logger of platform/base/log.h")
+FOLDER_READER = "platform/linux/files/folder_reader.cpp"
+LISTING = (FREE + r"(?:opendir|fdopendir|readdir(?:64)?(?:_r)?|scandir(?:at)?(?:64)?)\s*\(",
+           "one lister of folders; use Storage::list, or read_folder() or names_in() of platform/linux/files/folder_reader.h")
 EVERYWHERE = [
     (r"\bthrow\b(?!\s*\()|\bthrow\s*\(|\btry\s*\{|\bcatch\s*\(", "no exceptions; return Result<T>, CHECK a bug, fatal() on lost ground"),
     (r"\bdynamic_cast\b|\btypeid\b", "no RTTI; use a virtual function, a variant or an enum"),
@@ -73,6 +76,8 @@ def globals_of(path, text):
 
 def rules_for(path):
     rules = list(EVERYWHERE)
+    if path != FOLDER_READER:
+        rules.append(LISTING)
     if not path.startswith(PORTS):
         rules += [rule for rule in CALLS if "mutex" not in rule[0] or (path, "mutex") not in HEADER_EXCEPTIONS]
         if not path.startswith(MAY_PRINT):
@@ -102,6 +107,8 @@ def sample(code, path="firmware/kube/a.cpp"):
 
 
 BAD = [
+    (sample("void f() { ::opendir(path); }\n", "platform/boards/a.cpp"), "one lister of folders"),
+    (sample("void f() { readdir(folder); }\n", "platform/linux/a.cpp"), "one lister of folders"),
     (sample("auto f() { return time(nullptr); }\n"), "no clock"),
     (sample("auto f() { return std::chrono::steady_clock::now(); }\n"), "no clock"),
     (sample("#include <ctime>\n"), "no clock"),
@@ -127,6 +134,7 @@ BAD = [
     (sample("void f() {\n  json::Value body{json::Object()};\n}\n"), "braces make this an array of one"),
 ]
 GOOD = [
+    sample("void f() { ::readdir(folder); }\n", FOLDER_READER),
     sample("auto f() { return time(nullptr); }\n", "platform/linux/clock.cpp"),
     sample('void f() { printf("x"); }\n', "firmware/cli/run.cpp"),
     sample("// throw, time(nullptr), printf(\nvoid f() { network.connect(address); clock.time(); }\n"),

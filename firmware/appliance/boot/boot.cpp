@@ -163,7 +163,7 @@ void apply_boot_settings(Booted& booted, os::Storage& storage, const Logger& log
 void keep_panics(os::Storage& storage, const Logger& log) {
   const std::string from = "/sys/fs/pstore";
   const std::string to = std::string(state_folder) + "/crashes";
-  for (const std::string& name : boards::names_in(from)) {
+  for (const std::string& name : os::empty_on_error(boards::names_in(from))) {
     const std::string record = std::format("{}/{}", from, name);
     auto text = boards::read_text(record);
     if (!text || !storage.make_directories(to, 0700)) continue;

@@ -4,12 +4,13 @@
 #include <vector>
 
 #include "platform/base/text.h"
+#include "platform/os/listing.h"
 
 namespace tripod::appliance {
 
 Result<std::string> find_card_folder(os::Storage& storage, const std::string& partition) {
   if (storage.exists(partition + "/tripod.ini")) return partition;
-  auto folders = storage.list(partition).value_or(std::vector<std::string>());
+  auto folders = TRY(os::empty_if_missing(storage.list(partition)));
   std::erase_if(folders, [&](const std::string& name) {
     return name.starts_with('.') ||
            !storage.exists(std::format("{}/{}/tripod.ini", partition, name));

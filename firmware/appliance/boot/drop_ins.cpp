@@ -35,18 +35,20 @@ std::map<std::string, std::string> parse_record(std::string_view text) {
 }
 
 /// Files below a folder, relative to it. A name that cannot be listed is a file.
-void collect(os::Storage& storage, const std::string& folder, const std::string& prefix, int depth,
-             std::vector<std::string>& files) {
+Result<> collect(os::Storage& storage, const std::string& folder, const std::string& prefix,
+                 int depth, std::vector<std::string>& files) {
   auto names = storage.list(folder + "/" + prefix);
   if (!names) {
-    if (!prefix.empty() && files.size() < files_max) files.push_back(prefix);
-    return;
+    if (prefix.empty()) return std::unexpected(names.error());
+    if (files.size() < files_max) files.push_back(prefix);
+    return {};
   }
-  if (depth == depth_max) return;
+  if (depth == depth_max) return {};
   for (const std::string& name : *names) {
     if (name == "." || name == "..") continue;
-    collect(storage, folder, prefix.empty() ? name : prefix + "/" + name, depth + 1, files);
+    TRY(collect(storage, folder, prefix.empty() ? name : prefix + "/" + name, depth + 1, files));
   }
+  return {};
 }
 
 Result<> copy(os::Storage& storage, const DropIns& drop_ins, const std::string& name,
@@ -62,7 +64,7 @@ Result<> copy(os::Storage& storage, const DropIns& drop_ins, const std::string& 
 
 Result<std::vector<std::string>> copy_drop_ins(os::Storage& storage, const DropIns& drop_ins) {
   std::vector<std::string> files;
-  if (storage.exists(drop_ins.from)) collect(storage, drop_ins.from, "", 0, files);
+  if (storage.exists(drop_ins.from)) TRY(collect(storage, drop_ins.from, "", 0, files));
   std::map<std::string, std::string> record;
   const auto stored = storage.read_file(drop_ins.record, file_bytes_max);
   if (stored) record = parse_record(*stored);

@@ -47,20 +47,24 @@ Result<> write_host_files(os::Storage& storage) {
   return boards::PodGround().link("/run", "/var/run");
 }
 
+/// Those that can be listed. end_pods() kills the others with all remaining processes.
 std::vector<int> containers() {
   std::vector<int> all;
-  for (const std::string& node : boards::names_in(run_folder)) {
+  for (const std::string& node : os::empty_on_error(boards::names_in(run_folder))) {
     const auto own = boards::container_processes(std::format("{}/{}/containers", run_folder, node));
-    all.insert(all.end(), own.begin(), own.end());
+    if (own) all.insert(all.end(), own->begin(), own->end());
   }
   return all;
 }
 
 /// What the server has left attached.
 void stop_replicas(const Logger& log) {
-  for (const std::string& node : boards::names_in(run_folder)) {
-    if (const auto stopped = boards::replication::stop_all(std::format("{}/{}", run_folder, node));
-        !stopped)
+  const os::Listing nodes = os::empty_if_missing(boards::names_in(run_folder));
+  if (!nodes) return log.warn(nodes.error().message);
+  for (const std::string& node : *nodes) {
+    const std::string folder = std::format("{}/{}", run_folder, node);
+    if (boards::PodGround().kind_of(folder) != "directory") continue;
+    if (const auto stopped = boards::replication::stop_all(folder); !stopped)
       log.warn(stopped.error().message);
   }
 }

@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::chrono::seconds boot_disk_timeout{30};
 
-std::vector<boards::BlockDevice> boot_partitions() {
+Result<std::vector<boards::BlockDevice>> boot_partitions() {
   return boards::devices_with([](const boards::FileSystem& found) {
     return found.kind == boards::FileSystemKind::vfat && found.label == boot_label;
   });
@@ -35,9 +35,10 @@ Result<boards::BlockDevice> mount_boot_partition() {
   // A forgotten card appears seconds before the USB disk that the firmware has started from.
   const std::string_view prefix = boards::boot_device_prefix();
   const bool present = boards::poll_until(boot_disk_timeout, [prefix] {
-    return std::ranges::any_of(boot_partitions(), [prefix](const boards::BlockDevice& device) {
-      return device.name.starts_with(prefix);
-    });
+    const auto found = boot_partitions();
+    return found && std::ranges::any_of(*found, [prefix](const boards::BlockDevice& device) {
+             return device.name.starts_with(prefix);
+           });
   });
   auto device = TRY(boards::find_labelled(boards::FileSystemKind::vfat, boot_label, {}));
   if (!present) {
@@ -79,7 +80,7 @@ Result<> change_boot_partition(const std::function<Result<>()>& change) {
 
 Result<> change_every_boot_partition(const std::function<Result<>()>& change) {
   Result<> changed = fail(ErrorCode::not_found, "no boot partition to write to");
-  for (const boards::BlockDevice& device : boot_partitions()) {
+  for (const boards::BlockDevice& device : TRY(boot_partitions())) {
     if (!mount_fat(device, boot_folder)) continue;
     changed = change_boot_partition(change);
     std::ignore = boards::unmount(boot_folder);

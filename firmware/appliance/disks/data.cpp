@@ -95,13 +95,7 @@ class DataMounter {
     return unreadable && !boards::probe(*unreadable) ? unreadable : labelled;
   }
 
-  /// Whether a server has run from what is mounted.
-  bool has_data() {
-    std::vector<std::string> names = boards::names_in(data_folder);
-    for (const char* of_process_1 : {"board", "log", "lost+found", "pki"})
-      std::erase(names, of_process_1);
-    return !names.empty();
-  }
+  Result<bool> has_data() { return has_server_data(storage_, data_folder); }
 
   Result<> mount_card() {
     const boards::BlockDevice device = TRY(find_card());
@@ -117,8 +111,10 @@ class DataMounter {
       TRY(boards::make_ext4(device.node(), data_label));
     }
     TRY(mount_as_data(device));
-    return check_labels_for(has_data() || reset_ ? usual_start_uptime - boards::uptime()
-                                                 : first_start_delay);
+    // In doubt, it waits for the longer time.
+    return check_labels_for(has_data().value_or(false) || reset_
+                                ? usual_start_uptime - boards::uptime()
+                                : first_start_delay);
   }
 
   /// A disk that is dead or absent does not prevent the reset of its card.
@@ -180,13 +176,14 @@ class DataMounter {
   Result<boards::BlockDevice> find_recorded_disk() {
     const Bytes uuid = TRY(boards::read_text(uuid_file));
     log_.info("waiting for the data disk", LogField("uuid", uuid));
-    std::vector<boards::BlockDevice> found;
+    Result<std::vector<boards::BlockDevice>> listed;
     boards::poll_until(data_disk_timeout, [&] {
-      found = boards::devices_with([&](const boards::FileSystem& each) {
+      listed = boards::devices_with([&](const boards::FileSystem& each) {
         return each.kind == boards::FileSystemKind::ext4 && each.uuid == uuid;
       });
-      return !found.empty();
+      return listed && !listed->empty();
     });
+    const std::vector<boards::BlockDevice> found = TRY(listed);
     if (found.size() == 1) return found.front();
     if (!found.empty()) {
       return fail(ErrorCode::conflict, std::format("{} and {} are copies of it; remove one of them",
@@ -209,14 +206,14 @@ class DataMounter {
       return fail(ErrorCode::invalid, "the board starts from this disk; leave data-disk out");
     TRY(check_no_own_disk(device.name));
     const DiskContent content = TRY(examine(device));
-    if (content != DiskContent::blank && format_ && is_ambiguous(path, device)) {
+    if (content != DiskContent::blank && format_ && TRY(is_ambiguous(path, device))) {
       return fail(ErrorCode::conflict,
                   "this name may mean another disk at each start. To erase one, name it by "
                   "/dev/disk/by-id");
     }
     const bool hands_over = content == DiskContent::own && storage_.exists(handover_file);
     const auto step = plan_data_disk({.content = content,
-                                      .card_has_data = has_data() && !hands_over,
+                                      .card_has_data = !hands_over && TRY(has_data()),
                                       .format_requested = format_,
                                       .factory_reset = reset_});
     if (!step) {
@@ -236,9 +233,9 @@ class DataMounter {
 
   /// A newly flashed card must not start empty beside the disk with its data.
   Result<> check_no_own_disk(std::string_view except) {
-    if (!booted_.config || reset_ || has_data()) return {};
-    for (const boards::BlockDevice& device : boards::devices_with(
-             [](const boards::FileSystem& each) { return each.label == data_disk_label; })) {
+    if (!booted_.config || reset_ || TRY(has_data())) return {};
+    for (const boards::BlockDevice& device : TRY(boards::devices_with(
+             [](const boards::FileSystem& each) { return each.label == data_disk_label; }))) {
       if (device.name == except || examine(device) != DiskContent::own) continue;
       return fail(
           ErrorCode::conflict,
@@ -248,13 +245,13 @@ class DataMounter {
   }
 
   /// The kernel names the disks of one kind in the order in which they appear.
-  bool is_ambiguous(std::string_view path, const boards::BlockDevice& device) const {
+  Result<bool> is_ambiguous(std::string_view path, const boards::BlockDevice& device) const {
+    const std::vector<boards::BlockDevice> all = TRY(boards::block_devices("/sys"));
     return !path.starts_with("/dev/disk/") &&
-           std::ranges::any_of(boards::block_devices("/sys"),
-                               [&](const boards::BlockDevice& other) {
-                                 return other.disk != device.disk && other.disk != boot_.disk &&
-                                        other.disk.starts_with(device.disk.substr(0, 2));
-                               });
+           std::ranges::any_of(all, [&](const boards::BlockDevice& other) {
+             return other.disk != device.disk && other.disk != boot_.disk &&
+                    other.disk.starts_with(device.disk.substr(0, 2));
+           });
   }
 
   Result<> format_disk(const boards::BlockDevice& device) {
@@ -292,6 +289,13 @@ class DataMounter {
 };
 
 }  // namespace
+
+Result<bool> has_server_data(os::Storage& storage, const std::string& folder) {
+  std::vector<std::string> names = TRY(storage.list(folder));
+  for (const char* of_process_1 : {"board", "log", "lost+found", "pki"})
+    std::erase(names, of_process_1);
+  return !names.empty();
+}
 
 Result<> mount_data(Booted& booted, const boards::BlockDevice& boot, os::Storage& storage,
                     const Logger& log) {

@@ -7,6 +7,9 @@
 
 namespace tripod::appliance {
 
+/// Whether a server has run with `folder` as its data directory. Fails if that cannot be told.
+Result<bool> has_server_data(os::Storage& storage, const std::string& folder);
+
 /// Also carries out the files factory-reset and format-data-disk of the partition `boot`. Sets
 /// `booted.data`; the error is a text for people.
 Result<> mount_data(Booted& booted, const boards::BlockDevice& boot, os::Storage& storage,

@@ -59,7 +59,7 @@ Result<> check_boot_settings(const boards::BootSettings& settings, std::string_v
                 "[board] firmware-config: only a Raspberry Pi has a config.txt");
   constexpr std::string_view overlay_key = "dtoverlay=";
   const std::vector<std::string> overlays =
-      boards::names_in(std::string(running_slot_point) + "/overlays");
+      TRY(os::empty_if_missing(boards::names_in(std::string(running_slot_point) + "/overlays")));
   for (const std::string& line : settings.firmware_lines) {
     const std::string value = line.substr(line.find('=') + 1);
     if (line.starts_with(overlay_key) &&

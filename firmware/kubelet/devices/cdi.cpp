@@ -42,7 +42,7 @@ Result<> add_cdi_devices(os::PodGround& ground, const std::vector<std::string>& 
   if (wanted.empty()) return {};
   std::string unreadable;
   for (const std::string& folder : spec_dirs | std::views::reverse) {
-    for (const std::string& name : ground.names_in(folder)) {
+    for (const std::string& name : TRY(os::empty_if_missing(ground.names_in(folder)))) {
       if (!name.ends_with(".json") && !name.ends_with(".yaml")) continue;
       const std::string path = std::format("{}/{}", folder, name);
       const auto spec = read_cdi_spec(ground, path);

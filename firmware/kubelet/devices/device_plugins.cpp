@@ -75,20 +75,23 @@ std::vector<std::string> allocated_ids(const json::Value& record, std::string_vi
 
 }  // namespace
 
-Task<void> DevicePlugins::restore() {
+Task<Result<>> DevicePlugins::restore() {
   json::Value names;
-  allocations_ = co_await commons_.on_lane([&] {
+  auto restored = co_await commons_.on_lane([&]() -> Result<std::map<std::string, json::Value>> {
     names = commons_.read_record(commons_.options.folder + "/device-resources.json");
     std::map<std::string, json::Value> found;
-    for (const std::string& uid : commons_.ground.names_in(commons_.options.run_folder + "/pods")) {
+    for (const std::string& uid : TRY(os::empty_if_missing(
+             commons_.ground.names_in(commons_.options.run_folder + "/pods")))) {
       json::Value record = commons_.read_record(commons_.run_folder(uid) + "/devices.json");
       if (record.is_object()) found[uid] = std::move(record);
     }
     return found;
   });
+  allocations_ = CO_TRY(std::move(restored));
   for (const json::Value& name : json::items_of(names, "resources"))
     plugins_.try_emplace(std::string(json::as_string(name)));
   if (!plugins_.empty()) on_change_();
+  co_return Result<>();
 }
 
 Task<void> DevicePlugins::run() {

@@ -23,7 +23,7 @@ class DevicePlugins {
       : commons_(commons), on_change_(std::move(on_change)) {}
 
   /// Reads what an earlier process has allocated. Before anything else.
-  Task<void> restore();
+  Task<Result<>> restore();
   /// Until its scope is cancelled.
   Task<void> run();
 

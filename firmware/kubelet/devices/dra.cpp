@@ -89,10 +89,11 @@ json::Object read_prepared_device(std::string_view driver, const PluginMessage& 
 
 }  // namespace
 
-Task<void> Dra::restore() {
-  pods_ = co_await commons_.on_lane([&] {
+Task<Result<>> Dra::restore() {
+  auto restored = co_await commons_.on_lane([&]() -> Result<std::map<std::string, PodClaims>> {
     std::map<std::string, PodClaims> found;
-    for (const std::string& uid : commons_.ground.names_in(commons_.options.folder + "/pods")) {
+    for (const std::string& uid :
+         TRY(os::empty_if_missing(commons_.ground.names_in(commons_.options.folder + "/pods")))) {
       const json::Value record = commons_.read_record(commons_.disk_folder(uid) + "/claims.json");
       if (!record.is_array()) continue;
       found[uid].record = record.get_array();
@@ -101,6 +102,8 @@ Task<void> Dra::restore() {
     }
     return found;
   });
+  pods_ = CO_TRY(std::move(restored));
+  co_return Result<>();
 }
 
 Task<Result<>> Dra::write_record(std::string pod_uid) {

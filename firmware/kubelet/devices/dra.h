@@ -25,7 +25,7 @@ class Dra final : public PluginHandler {
       : commons_(commons), health_(commons, std::move(on_health_change)) {}
 
   /// Reads which claims an earlier process has prepared. Before anything else.
-  Task<void> restore();
+  Task<Result<>> restore();
   /// Deletes the ResourceSlices of drivers that have been gone for half a minute.
   Task<void> remove_stale_slices();
 

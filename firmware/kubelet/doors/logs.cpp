@@ -61,10 +61,10 @@ struct LogPosition {
 };
 
 /// The files that were full, the oldest first, and then the one that is written.
-std::vector<std::string> log_files(os::PodGround& ground, const std::string& file) {
+os::Listing log_files(os::PodGround& ground, const std::string& file) {
   const std::string folder = file.substr(0, file.rfind('/'));
   std::vector<std::string> files;
-  for (const std::string& name : ground.names_in(folder))
+  for (const std::string& name : TRY(os::empty_if_missing(ground.names_in(folder))))
     if (std::string path = folder + "/" + name; path.starts_with(file + "."))
       files.push_back(std::move(path));
   files.push_back(file);
@@ -82,7 +82,7 @@ Result<Bytes> read_log(os::PodGround& ground, const std::string& file, LogPositi
     return std::unexpected(piece.error());
   if (piece && piece->number == at.file_number.value_or(piece->number))
     return take(std::move(*piece), at.offset);
-  const std::vector<std::string> files = log_files(ground, file);
+  const std::vector<std::string> files = TRY(log_files(ground, file));
   std::size_t next = 0;  // the oldest, if the one that was being read has been deleted
   for (std::size_t i = 0; i + 1 < files.size(); ++i) {
     auto rest = ground.read_piece(files[i], at.offset, piece_bytes);
@@ -92,8 +92,9 @@ Result<Bytes> read_log(os::PodGround& ground, const std::string& file, LogPositi
     next = i + 1;
   }
   piece = ground.read_piece(files[next], 0, piece_bytes);
-  if (log_files(ground, file) != files) return Bytes();  // rotated again: it may be a later file
-  return piece ? take(std::move(*piece), 0) : Bytes();   // the new file may not be made yet
+  if (TRY(log_files(ground, file)) != files)
+    return Bytes();                                     // rotated again: it may be a later file
+  return piece ? take(std::move(*piece), 0) : Bytes();  // the new file may not be made yet
 }
 
 /// Turns the lines of the file into what the client wants to see.

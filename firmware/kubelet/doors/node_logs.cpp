@@ -23,7 +23,7 @@ Result<http::Response> read_node_log(os::PodGround& ground, const std::string& p
   const auto inside = ground.read_inside(node_log_root, path + "/.", 0);
   if (!inside && inside.error() == ErrorCode::not_found) return std::unexpected(inside.error());
   std::string page = "<pre>\n";
-  for (const std::string& name : ground.names_in(whole)) {
+  for (const std::string& name : TRY(ground.names_in(whole))) {
     page += std::format("<a href=\"{0}{1}\">{0}{1}</a>\n", http::percent_encode(name),
                         ground.kind_of(whole + "/" + name) == "directory" ? "/" : "");
   }

@@ -334,8 +334,8 @@ Task<Result<>> Images::repair(std::string id, PullSecrets secrets) {
   const auto lock = CO_TRY(co_await repairing_.lock(""));
   if (!co_await async::run_on(lane_, has_damage)) co_return Result<>();
   const auto kept = CO_TRY(co_await repairing_.lock(id));  // from being collected
-  const auto names = co_await async::run_on(
-      lane_, [&] { return store_.names_with({StoreItem::Kind::image, id}); });
+  const auto names = CO_TRY(co_await async::run_on(
+      lane_, [&] { return store_.names_with({StoreItem::Kind::image, id}); }));
   Result<> outcome = fail(ErrorCode::not_found, "no other node has the image; import it again");
   for (const NameRecord& name : names) {
     const auto offers = peers_ != nullptr ? peers_->offers(name.name) : std::vector<Offer>();

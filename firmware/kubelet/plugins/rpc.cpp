@@ -70,7 +70,8 @@ Task<void> serve_in_folder(Commons* commons, std::string folder, grpc::Server* m
   const auto network = commons->containers.network_to(folder + "/kubelet.sock");
   if (!network) co_return;
   std::ignore = co_await commons->on_lane([&] {
-    for (const std::string& name : commons->ground.names_in(folder)) {
+    // If a stale socket stays, listen() reports it.
+    for (const std::string& name : os::empty_on_error(commons->ground.names_in(folder))) {
       const std::string path = std::format("{}/{}", folder, name);
       if (commons->ground.kind_of(path) == "socket")
         std::ignore = commons->ground.remove_tree(path);

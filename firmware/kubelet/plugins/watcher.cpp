@@ -37,15 +37,20 @@ Task<Result<>> PluginWatcher::add(std::string path, Socket* socket) {
 
 Task<void> PluginWatcher::poll() {
   const std::string folder = commons_.options.folder + "/plugins_registry";
-  const auto stamps = co_await commons_.on_lane([&] {
-    std::map<std::string, std::uint64_t> found;
-    for (const std::string& name : commons_.ground.names_in(folder)) {
-      const std::string path = std::format("{}/{}", folder, name);
-      if (!name.starts_with('.') && commons_.ground.kind_of(path) == "socket")
-        found[path] = commons_.ground.stamp_of(path);
-    }
-    return found;
-  });
+  const auto listed =
+      co_await commons_.on_lane([&]() -> Result<std::map<std::string, std::uint64_t>> {
+        std::map<std::string, std::uint64_t> found;
+        for (const std::string& name :
+             TRY(os::empty_if_missing(commons_.ground.names_in(folder)))) {
+          const std::string path = std::format("{}/{}", folder, name);
+          if (!name.starts_with('.') && commons_.ground.kind_of(path) == "socket")
+            found[path] = commons_.ground.stamp_of(path);
+        }
+        return found;
+      });
+  commons_.log.set_fault(protocol::faults::plugin, listed ? "" : listed.error().message, folder);
+  if (!listed) co_return;  // the known plugins stay
+  const auto& stamps = *listed;
   for (const auto& [path, socket] : sockets_) {
     if (stamps.contains(path)) continue;
     commons_.log.set_fault(protocol::faults::plugin, "", path);

@@ -35,7 +35,8 @@ Result<std::uint32_t> take_users(const Commons& commons, const json::Value& pod)
   if (const std::uint32_t known = first_user_of(commons, uid); known != 0) return known;
   os::PodGround& ground = commons.ground;
   std::set<std::uint32_t> taken;
-  for (const std::string& other : ground.names_in(commons.options.run_folder + "/pods"))
+  for (const std::string& other :
+       TRY(os::empty_if_missing(ground.names_in(commons.options.run_folder + "/pods"))))
     taken.insert(first_user_of(commons, other));
   // Far above the ranges that /etc/subuid gives to people.
   std::uint32_t first = 4096 * os::PodPlace::users;

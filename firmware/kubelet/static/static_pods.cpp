@@ -24,10 +24,10 @@ Task<std::vector<kube::ObjectPtr>> StaticPods::read() {
   std::vector<kube::ObjectPtr> pods;
   if (folder.empty()) co_return pods;
   std::vector<std::pair<std::string, std::string>> problems;
-  files_ = co_await commons_.on_lane([&] {
+  auto listed = co_await commons_.on_lane([&]() -> Result<std::map<std::string, File>> {
     os::PodGround& ground = commons_.ground;
     std::map<std::string, File> found;
-    for (const std::string& name : ground.names_in(folder)) {
+    for (const std::string& name : TRY(os::empty_if_missing(ground.names_in(folder)))) {
       const std::string path = std::format("{}/{}", folder, name);
       if (name.starts_with('.') || ground.kind_of(path) != "file") continue;
       const auto before = files_.find(name);
@@ -49,6 +49,10 @@ Task<std::vector<kube::ObjectPtr>> StaticPods::read() {
     }
     return found;
   });
+  // While the folder cannot be read, its pods stay as they are.
+  if (listed) files_ = std::move(*listed);
+  commons_.log.set_fault(protocol::faults::static_pod, listed ? "" : listed.error().message,
+                         folder);
   for (const auto& [file, why] : problems)
     commons_.log.error("a static pod is not valid", LogField("file", file), LogField("why", why));
   const auto invalid =

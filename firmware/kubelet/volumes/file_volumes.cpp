@@ -45,9 +45,9 @@ std::set<std::string> top_names(const std::vector<VolumeFile>& files) {
 
 /// The folder has these files and no other version. write_files() removes the old version last, so
 /// a write that was interrupted does not count.
-bool has_files(os::PodGround& ground, const std::string& folder, std::uint64_t hash,
-               const std::vector<VolumeFile>& files) {
-  const std::vector<std::string> there = ground.names_in(folder);
+Result<bool> has_files(os::PodGround& ground, const std::string& folder, std::uint64_t hash,
+                       const std::vector<VolumeFile>& files) {
+  const std::vector<std::string> there = TRY(os::empty_if_missing(ground.names_in(folder)));
   const auto version = std::ranges::find_if(there, is_version);
   return std::ranges::count_if(there, is_version) == 1 &&
          version->starts_with(version_prefix(hash)) && std::ranges::contains(there, current) &&
@@ -58,10 +58,11 @@ bool has_files(os::PodGround& ground, const std::string& folder, std::uint64_t h
 /// mount points of volumes that a container has inside this one.
 Result<> remove_old_versions(os::PodGround& ground, const std::string& folder,
                              const std::string& version, const std::set<std::string>& names) {
-  for (const std::string& old : ground.names_in(folder)) {
+  for (const std::string& old : TRY(os::empty_if_missing(ground.names_in(folder)))) {
     if (!is_version(old) || old == version) continue;
     const std::string inside = std::format("{}/{}", folder, old);
-    for (const std::string& name : ground.names_in(inside)) {
+    const bool is_folder = ground.kind_of(inside) == "directory";
+    for (const std::string& name : TRY(is_folder ? ground.names_in(inside) : os::Listing())) {
       if (!names.contains(name) && !name.starts_with(".."))
         TRY(ground.remove_tree(std::format("{}/{}", folder, name)));
     }
@@ -227,12 +228,12 @@ Task<Result<>> FileVolumes::update_one(kube::ObjectPtr pod, const json::Value* s
   const Summary wanted = CO_TRY(co_await commons_.on_lane([&]() -> Result<Summary> {
     const auto files = TRY(files_of(*source, facts, *objects, *tokens));
     const std::uint64_t hash = hash_of(files);
-    return Summary{.hash = hash,
-                   .bytes = stored_bytes(files),
-                   .is_written = volume.hash
-                                     ? volume.hash == hash
-                                     : volume.written &&
-                                           has_files(commons_.ground, volume.folder, hash, files)};
+    return Summary{
+        .hash = hash,
+        .bytes = stored_bytes(files),
+        .is_written = volume.hash ? volume.hash == hash
+                                  : volume.written && TRY(has_files(commons_.ground, volume.folder,
+                                                                    hash, files))};
   }));
   if (wanted.is_written) {
     if (!volume.on_disk) commons_.memory_budget.record(*pod, budget_item(*source), wanted.bytes);

@@ -6,6 +6,7 @@
 #include "firmware/network/filter/ruleset.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
+#include "platform/os/listing.h"
 #include "platform/os/text_file.h"
 
 namespace tripod::network {
@@ -40,7 +41,9 @@ Task<Result<os::PluginAnswer>> run(os::PodLinks* links, os::PluginCall call) {
 }  // namespace
 
 Result<json::Value> read_cni_network(os::Storage& storage, const std::string& folder) {
-  std::vector<std::string> names = storage.list(folder).value_or(std::vector<std::string>());
+  // Earlier releases took a file, such as /dev/null, for a folder without networks.
+  if (storage.exists(folder) && !storage.exists(folder + "/")) return json::Value();
+  std::vector<std::string> names = TRY(os::empty_if_missing(storage.list(folder)));
   std::erase_if(names, [](const std::string& name) {
     return !name.ends_with(".conflist") && !name.ends_with(".conf") && !name.ends_with(".json");
   });
@@ -150,10 +153,9 @@ Task<Result<>> Cni::remove(std::string uid) {
   co_return co_await async::run_on(lane_, [&] { return world_.storage.remove_file(file); });
 }
 
-Task<std::vector<std::string>> Cni::uids() {
-  co_return co_await async::run_on(lane_, [&] {
-    return world_.storage.list(options_.folder).value_or(std::vector<std::string>());
-  });
+Task<Result<std::vector<std::string>>> Cni::uids() {
+  co_return co_await async::run_on(
+      lane_, [&] { return os::empty_if_missing(world_.storage.list(options_.folder)); });
 }
 
 }  // namespace tripod::network

@@ -29,7 +29,7 @@ class Cni {
   /// Nothing is done for a pod that no plugin was asked for.
   Task<Result<>> remove(std::string uid);
   /// Of the pods that plugins were asked for.
-  Task<std::vector<std::string>> uids();
+  Task<Result<std::vector<std::string>>> uids();
 
  private:
   /// What the plugin answers. `record`: as in the pod's file.

@@ -4,14 +4,15 @@
 #include <format>
 
 #include "platform/ini/problems.h"
+#include "platform/os/listing.h"
 
 namespace tripod::node {
 namespace {
 
+/// A directory that cannot be read may have files.
 bool has_files(os::Storage& storage, const std::string& directory) {
-  const auto names = storage.list(directory);
-  return names && std::ranges::any_of(
-                      *names, [](const std::string& name) { return name != "." && name != ".."; });
+  const os::Listing names = os::empty_if_missing(storage.list(directory));
+  return !names || !names->empty();
 }
 
 /// A data directory that is empty, or has certificates only, holds no data.

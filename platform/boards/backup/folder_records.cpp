@@ -1,12 +1,10 @@
 #include "platform/boards/backup/folder_records.h"
 
-#include <dirent.h>
 #include <fcntl.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
 #include <cerrno>
-#include <memory>
 
 #include "platform/boards/system/files.h"
 
@@ -18,19 +16,10 @@ constexpr const char* origin_attribute = "trusted.tripod.origin";
 }  // namespace
 
 Result<std::vector<std::string>> first_names_in(const std::string& path, std::size_t count_max) {
-  std::vector<std::string> names;
-  const std::unique_ptr<DIR, int (*)(DIR*)> folder(::opendir(path.c_str()), ::closedir);
-  if (!folder && (errno == ENOENT || errno == ENOTDIR)) return names;
+  const Descriptor folder(::open(path.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
+  if (!folder && (errno == ENOENT || errno == ENOTDIR)) return {};
   if (!folder) return os_failure("listing " + path);
-  while (names.size() < count_max) {
-    errno = 0;
-    const dirent* entry = ::readdir(folder.get());
-    if (entry == nullptr && errno != 0) return os_failure("listing " + path);
-    if (entry == nullptr) break;
-    if (const std::string_view name = entry->d_name; name != "." && name != "..")
-      names.emplace_back(name);
-  }
-  return names;
+  return names_in(folder.get(), path, count_max);
 }
 
 Bytes read_origin_record(const std::string& folder) {

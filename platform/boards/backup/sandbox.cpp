@@ -22,7 +22,7 @@ constexpr const char* unlimited_job_group = "/tripod-backup-pause";
 
 Result<> enter_limited_group(const JobLimits& limits) {
   const std::string group = limited_job_group;
-  if (names_in("/sys/fs/cgroup").empty())
+  if (TRY(os::empty_if_missing(names_in("/sys/fs/cgroup"))).empty())
     return fail(ErrorCode::unsupported, "there are no control groups");
   TRY(bound_group(group, {.cpu_shares = 256, .memory_bytes = limits.memory_bytes}));
   TRY(join_group(group));
@@ -32,7 +32,8 @@ Result<> enter_limited_group(const JobLimits& limits) {
 }
 
 LiftedLimits::LiftedLimits() {
-  if (!names_in("/sys/fs/cgroup").empty() && bound_group(unlimited_job_group, {.cpu_shares = 4096}))
+  if (!os::empty_on_error(names_in("/sys/fs/cgroup")).empty() &&
+      bound_group(unlimited_job_group, {.cpu_shares = 4096}))
     std::ignore = join_group(unlimited_job_group);
 }
 

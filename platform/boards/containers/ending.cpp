@@ -31,9 +31,9 @@ void dismiss_keeper(const std::string& folder) {
 
 }  // namespace
 
-std::vector<int> container_processes(const std::string& folder) {
+Result<std::vector<int>> container_processes(const std::string& folder) {
   std::vector<int> found;
-  for (const std::string& id : names_in(folder)) {
+  for (const std::string& id : TRY(os::empty_if_missing(names_in(folder)))) {
     const Bytes written = read_text(std::format("{}/{}/pid", folder, id), 32).value_or("");
     const int pid = to_number<int>(trim(written)).value_or(0);
     // The number may be another process's by now. A container's control group has its id.
@@ -45,7 +45,7 @@ std::vector<int> container_processes(const std::string& folder) {
 
 Result<> kill_containers(const std::string& folder) {
   for (int pauses = 0; pauses < pauses_max; ++pauses) {
-    const std::vector<int> running = container_processes(folder);
+    const std::vector<int> running = TRY(container_processes(folder));
     if (running.empty()) {
       dismiss_keeper(folder);
       return {};

@@ -9,7 +9,7 @@
 namespace tripod::boards {
 
 /// The first process of every container that runs. `folder` is the keeper's (keeper.h).
-std::vector<int> container_processes(const std::string& folder);
+Result<std::vector<int>> container_processes(const std::string& folder);
 
 /// SIGKILL to these; when they are gone, the keeper is told to end, too.
 Result<> kill_containers(const std::string& folder);

@@ -16,10 +16,10 @@ constexpr std::string_view root = "/sys/fs/cgroup";
 constexpr std::uint64_t no_limit = std::uint64_t{1} << 60;  // version 1 says a number near 2^63
 
 /// Where the group is: one folder, or one for each controller.
-std::vector<std::string> folders_of(const std::string& group) {
-  if (is_second_version()) return {std::string(root) + group};
+os::Listing folders_of(const std::string& group) {
+  if (is_second_version()) return std::vector{std::string(root) + group};
   std::vector<std::string> folders;
-  for (const std::string& controller : names_in(std::string(root))) {
+  for (const std::string& controller : TRY(os::empty_if_missing(names_in(std::string(root))))) {
     if (controller != "unified") folders.push_back(std::format("{}/{}{}", root, controller, group));
   }
   return folders;
@@ -54,9 +54,9 @@ std::uint64_t sum_behind(std::string_view text, std::string_view key) {
   return sum;
 }
 
-std::vector<std::string> groups_below(const std::string& folder) {
+os::Listing groups_below(const std::string& folder) {
   std::vector<std::string> found;
-  for (const std::string& name : names_in(folder)) {
+  for (const std::string& name : TRY(os::empty_if_missing(names_in(folder)))) {
     std::string path = std::format("{}/{}", folder, name);
     struct stat facts{};
     if (::lstat(path.c_str(), &facts) == 0 && S_ISDIR(facts.st_mode))
@@ -121,7 +121,7 @@ Result<> bound_first(const std::string& group, const os::GroupLimits& limits) {
 }
 
 Result<> remove_folder(const std::string& folder) {
-  for (const std::string& below : groups_below(folder)) TRY(remove_folder(below));
+  for (const std::string& below : TRY(groups_below(folder))) TRY(remove_folder(below));
   if (::rmdir(folder.c_str()) == 0 || errno == ENOENT) return {};
   const auto failure = os_failure("removing " + folder);
   const Bytes processes = text_in(folder + "/cgroup.procs");
@@ -214,7 +214,7 @@ bool is_second_version() {
 }
 
 void join_root_group() {
-  for (const std::string& folder : folders_of(""))
+  for (const std::string& folder : os::empty_on_error(folders_of("")))
     std::ignore = write_text(folder + "/cgroup.procs", "0");
 }
 
@@ -238,7 +238,7 @@ Result<> limit_writes_of_group(const std::string& group, const std::string& devi
     return write_text(one + "/blkio.throttle.write_bps_device",
                       std::format("{} {}", device, bytes_per_second));
   };
-  for (const std::string& below : groups_below(folder)) std::ignore = limit(below);
+  for (const std::string& below : TRY(groups_below(folder))) std::ignore = limit(below);
   return limit(folder);
 }
 
@@ -254,14 +254,14 @@ Result<> limit_io_of_group(const std::string& group, const std::string& device,
 }
 
 Result<> join_group(const std::string& group) {
-  for (const std::string& folder : folders_of(group)) {
+  for (const std::string& folder : TRY(folders_of(group))) {
     if (::access(folder.c_str(), F_OK) == 0) TRY(write_text(folder + "/cgroup.procs", "0"));
   }
   return {};
 }
 
 Result<> remove_group(const std::string& group) {
-  for (const std::string& folder : folders_of(group)) TRY(remove_folder(folder));
+  for (const std::string& folder : TRY(folders_of(group))) TRY(remove_folder(folder));
   return {};
 }
 

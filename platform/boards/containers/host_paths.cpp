@@ -33,8 +33,9 @@ std::string host_path_of(std::string_view entry) {
   return path;
 }
 
-bool has_entry_below(const std::string& store, const std::string& folder) {
-  return std::ranges::any_of(names_in(store), [&](const std::string& entry) {
+Result<bool> has_entry_below(const std::string& store, const std::string& folder) {
+  const std::vector<std::string> entries = TRY(os::empty_if_missing(names_in(store)));
+  return std::ranges::any_of(entries, [&](const std::string& entry) {
     return host_path_of(entry).starts_with(folder + "/");
   });
 }
@@ -79,8 +80,9 @@ Result<bool> persist_volume(const std::string& path, const std::string& store, d
   if (exists && !S_ISDIR(status.st_mode) && !S_ISREG(status.st_mode)) return true;
   // A mount would hide files, also those of entries that are not mounted yet. A link would not lead
   // to the entry after a reboot.
-  if (exists && S_ISDIR(status.st_mode) && status.st_dev == root && names_in(path).empty() &&
-      !has_entry_below(store, path) && real_path(path) == path) {
+  if (exists && S_ISDIR(status.st_mode) && status.st_dev == root &&
+      TRY(names_in(path, 1)).empty() && !TRY(has_entry_below(store, path)) &&
+      real_path(path) == path) {
     TRY(mount_entry(store, path, false, root));
     const Descriptor folder = TRY(open_file(path, O_RDONLY | O_DIRECTORY));
     if (::fchown(folder.get(), status.st_uid, status.st_gid) != 0 ||
@@ -97,7 +99,7 @@ bool is_root_in_memory() {
 }
 
 void unmount_host_paths(const std::string& store) {
-  for (const std::string& entry : names_in(store))
+  for (const std::string& entry : os::empty_on_error(names_in(store)))
     while (::umount2(host_path_of(entry).c_str(), MNT_DETACH) == 0) continue;
 }
 
@@ -117,7 +119,7 @@ Result<bool> PodGround::persist_host_path(const std::string& path, const std::st
     std::string stored = kind_of(std::format("{}/{}", store, store_entry_of(point)));
     if (stored.empty() && exists) continue;
     // The root had this folder when that entry was made.
-    if (stored.empty() && has_entry_below(store, point)) {
+    if (stored.empty() && TRY(has_entry_below(store, point))) {
       TRY(make_folders(point, 0755));
       continue;
     }

@@ -328,7 +328,7 @@ void Keeper::remove(Connection& connection) {
 
 /// What ran on after the keeper before this one, and what a server ordered just before it died.
 void Keeper::look() {
-  for (const std::string& name : names_in(folder_)) {
+  for (const std::string& name : os::empty_on_error(names_in(folder_))) {
     const std::string folder = std::format("{}/{}", folder_, name);
     if (!kept_.contains(folder) && exists(folder + "/order") && !exists(folder + "/end"))
       take(folder, nullptr);

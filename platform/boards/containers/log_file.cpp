@@ -49,7 +49,7 @@ void LogFile::begin_next(WallTime now) {
   rotated_at_ = std::max<WallTime>(now, rotated_at_ + std::chrono::seconds(1));
   ::rename(path_.c_str(), (path_ + suffix_of(rotated_at_)).c_str());
   std::vector<std::string> full;
-  for (std::string& other : names_in(folder)) {
+  for (std::string& other : os::empty_on_error(names_in(folder))) {
     if (other.starts_with(name)) full.push_back(std::move(other));
   }
   for (std::size_t i = 0; i + files_max <= full.size(); ++i)

@@ -1,6 +1,5 @@
 // The part of PodGround that measures: folders, disks, memory and traffic.
 
-#include <dirent.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -8,12 +7,12 @@
 
 #include <algorithm>
 #include <format>
-#include <memory>
 
 #include "platform/base/text.h"
 #include "platform/boards/containers/namespaces.h"
 #include "platform/boards/containers/pod_ground.h"
 #include "platform/boards/system/machine_state.h"
+#include "platform/linux/files/folder_reader.h"
 
 namespace tripod::boards {
 namespace {
@@ -45,27 +44,26 @@ bool is_mount_root(int parent, const char* name) {
 /// Counts the entries of one folder. A file with several names counts in part for each.
 Level read_level(int folder, dev_t device, os::FolderUse& use, std::size_t& unvisited) {
   Level level;
-  const std::unique_ptr<DIR, int (*)(DIR*)> listing(::fdopendir(open_folder(folder, ".").release()),
-                                                    [](DIR* each) { return ::closedir(each); });
-  while (const dirent* entry = listing ? ::readdir(listing.get()) : nullptr) {
-    const std::string_view name = entry->d_name;
-    const bool may_be_folder = entry->d_type == DT_DIR || entry->d_type == DT_UNKNOWN;
-    if (name == ".." || (may_be_folder && name != "." && is_mount_root(folder, entry->d_name)))
-      continue;
+  const auto count = [&](const char* name, bool is_itself) {
     struct stat facts{};
-    if (::fstatat(folder, entry->d_name, &facts, AT_SYMLINK_NOFOLLOW) != 0) continue;
+    if (::fstatat(folder, name, &facts, AT_SYMLINK_NOFOLLOW) != 0 || facts.st_dev != device) return;
     const bool is_folder = S_ISDIR(facts.st_mode);
-    if (facts.st_dev != device) continue;
-    if (is_folder && name != "." && unvisited < unvisited_max) {
+    if (is_folder && !is_itself && unvisited < unvisited_max) {
       ++unvisited;
       level.unvisited.emplace_back(name);
-      continue;
+      return;
     }
-    if (name == ".") level.number = facts.st_ino;
+    if (is_itself) level.number = facts.st_ino;
     const std::uint64_t names = is_folder ? 1 : std::max<std::uint64_t>(facts.st_nlink, 1);
     use.bytes += static_cast<std::uint64_t>(facts.st_blocks) * block_bytes / names;
     ++use.inodes;
-  }
+  };
+  count(".", true);
+  // The measurement is a lower bound: what cannot be read is not counted.
+  std::ignore = linux_os::read_folder(folder, ".", [&](const linux_os::FolderEntry& entry) {
+    if (!entry.may_be_folder || !is_mount_root(folder, entry.name)) count(entry.name, false);
+    return true;
+  });
   return level;
 }
 

@@ -43,7 +43,7 @@ os::DeviceFile to_device_file(const std::string& path, const struct stat& facts)
 }
 
 void add_devices(const std::string& folder, std::vector<os::DeviceFile>& all) {
-  for (const std::string& name : names_in(folder)) {
+  for (const std::string& name : os::empty_on_error(names_in(folder))) {
     if (std::ranges::contains(not_shared, name)) continue;
     const std::string path = std::format("{}/{}", folder, name);
     struct stat facts{};
@@ -250,7 +250,7 @@ Result<> PodGround::link(const std::string& target, const std::string& path) {
   return failure;
 }
 
-std::vector<std::string> PodGround::names_in(const std::string& folder) {
+os::Listing PodGround::names_in(const std::string& folder) {
   return boards::names_in(folder);
 }
 

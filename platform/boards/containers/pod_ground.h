@@ -30,7 +30,7 @@ class PodGround final : public os::PodGround {
   Result<> write_file(const std::string& path, BytesView content, unsigned mode,
                       os::FileOwner owner) override;
   Result<> link(const std::string& target, const std::string& path) override;
-  std::vector<std::string> names_in(const std::string& folder) override;
+  os::Listing names_in(const std::string& folder) override;
   Result<> remove_tree(const std::string& path) override;
   Result<Bytes> read_inside(const std::string& root, const std::string& path,
                             std::size_t bytes_max) override;

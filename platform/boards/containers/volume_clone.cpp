@@ -3,7 +3,6 @@
 
 #include "platform/boards/containers/volume_clone.h"
 
-#include <dirent.h>
 #include <fcntl.h>
 #include <linux/limits.h>
 #include <sys/stat.h>
@@ -29,21 +28,6 @@ constexpr off_t clone_piece_bytes = 1 << 20;
 /// It stays the same file, whatever becomes of its name.
 std::string path_of_descriptor(const Descriptor& file) {
   return std::format("/proc/self/fd/{}", file.get());
-}
-
-/// Unlike names_in(), it fails where it would leave something out.
-Result<std::vector<std::string>> all_names_in(const std::string& folder) {
-  const std::unique_ptr<DIR, int (*)(DIR*)> listing(::opendir(folder.c_str()),
-                                                    [](DIR* each) { return ::closedir(each); });
-  if (!listing) return os_failure("listing a folder of the volume");
-  std::vector<std::string> names;
-  for (errno = 0; const dirent* entry = ::readdir(listing.get()); errno = 0) {
-    if (const std::string_view name = entry->d_name; name != "." && name != "..")
-      names.emplace_back(name);
-  }
-  if (errno != 0) return os_failure("listing a folder of the volume");
-  std::ranges::sort(names);
-  return names;
 }
 
 /// Holes stay holes.
@@ -152,7 +136,7 @@ class TreeWalk {
     }
     if (copies) TRY(copy_entry(file, status, target));
     if (S_ISDIR(status.st_mode)) {
-      const std::vector<std::string> names = TRY(all_names_in(path_of_descriptor(file)));
+      const std::vector<std::string> names = TRY(names_in(file.get(), "a folder of the volume"));
       for (const std::string& name : names) {
         const Descriptor inner(::openat(file.get(), name.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
         if (!inner) return os_failure("opening " + name);
@@ -228,7 +212,7 @@ class TreeComparison {
                 S_ISREG(status.st_mode) ? status.st_size : 0,
                 path};
     if (S_ISDIR(status.st_mode)) {
-      entry.names = TRY(all_names_in(path_of_descriptor(file)));
+      entry.names = TRY(names_in(file.get(), "a folder of the volume"));
     } else if (status.st_nlink > 1) {
       entry.first_name =
           first_names_.try_emplace({status.st_dev, status.st_ino}, path).first->second;
@@ -270,7 +254,7 @@ Result<> compare_trees(const std::string& source, const std::string& copy) {
 Result<> PodGround::clone_volume(const std::string& source, const std::string& path) {
   const std::string parent = path.substr(0, path.rfind('/'));
   const std::string partial = path + ".partial";
-  if (names_in(path).empty()) {
+  if (TRY(os::empty_if_missing(names_in(path))).empty()) {
     TRY(make_folder(parent, 0700, {}));
     TRY(remove_tree(partial));
     const os::DiskFacts room = disk(parent);

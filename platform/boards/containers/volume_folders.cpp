@@ -1,12 +1,10 @@
 // The part of PodGround that creates, deletes and changes the folders of persistent volumes.
 
-#include <dirent.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <format>
-#include <memory>
 
 #include "platform/boards/containers/pod_ground.h"
 #include "platform/boards/system/files.h"
@@ -26,23 +24,27 @@ bool has_group(const struct stat& status, gid_t group) {
 
 /// `file` is an O_PATH descriptor, so a container that swaps in a link meanwhile gains nothing. A
 /// folder is changed after its content: an interrupted walk leaves the top one as it was.
-void apply_group(const Descriptor& file, gid_t group, int depth) {
+Result<> apply_group(const Descriptor& file, gid_t group, int depth) {
   struct stat status{};
-  if (::fstat(file.get(), &status) != 0) return;
+  if (::fstat(file.get(), &status) != 0) return {};
   const std::string path = std::format("/proc/self/fd/{}", file.get());
   if (S_ISDIR(status.st_mode) && depth < group_walk_depth_max) {
-    const std::unique_ptr<DIR, int (*)(DIR*)> listing(::opendir(path.c_str()),
-                                                      [](DIR* each) { return ::closedir(each); });
-    while (const dirent* entry = listing ? ::readdir(listing.get()) : nullptr) {
-      if (const std::string_view name = entry->d_name; name == "." || name == "..") continue;
-      apply_group(Descriptor(::openat(file.get(), entry->d_name, O_PATH | O_NOFOLLOW | O_CLOEXEC)),
-                  group, depth + 1);
-    }
+    Result<> applied;
+    const auto apply = [&](const linux_os::FolderEntry& entry) {
+      const Descriptor inner(::openat(file.get(), entry.name, O_PATH | O_NOFOLLOW | O_CLOEXEC));
+      applied = apply_group(inner, group, depth + 1);
+      return applied.has_value();
+    };
+    const Result<> listed = linux_os::read_folder(file.get(), "a folder of the volume", apply);
+    // An NFS server that denies root a listing denies it the change of group, too.
+    if (!listed && listed.error() != ErrorCode::denied) return listed;
+    TRY(applied);
   }
-  if (has_group(status, group)) return;
+  if (has_group(status, group)) return {};
   std::ignore = ::fchownat(file.get(), "", static_cast<uid_t>(-1), group, AT_EMPTY_PATH);
   if (!S_ISLNK(status.st_mode))
     ::chmod(path.c_str(), (status.st_mode & 07777) | group_bits(status));
+  return {};
 }
 
 }  // namespace
@@ -52,7 +54,7 @@ Result<> PodGround::set_volume_group(const std::string& path, std::uint32_t grou
   const Descriptor top = TRY(open_file(path, O_PATH));
   struct stat status{};
   if (::fstat(top.get(), &status) != 0) return os_failure("looking at " + path);
-  if (!on_root_mismatch || !has_group(status, group)) apply_group(top, group, 0);
+  if (!on_root_mismatch || !has_group(status, group)) TRY(apply_group(top, group, 0));
   return {};
 }
 

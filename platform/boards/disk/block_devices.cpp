@@ -54,11 +54,11 @@ std::string describe(const std::vector<BlockDevice>& devices) {
 
 }  // namespace
 
-std::vector<BlockDevice> block_devices(const std::string& sysfs) {
+Result<std::vector<BlockDevice>> block_devices(const std::string& sysfs) {
   std::vector<BlockDevice> disks;
   std::vector<BlockDevice> partitions;
   const std::string folder = sysfs + "/class/block";
-  for (const std::string& name : names_in(folder)) {
+  for (const std::string& name : TRY(names_in(folder))) {
     if (name.starts_with("ram") || name.starts_with("zram") || name.starts_with("loop")) continue;
     BlockDevice device{.name = name, .disk = name};
     const std::string own = std::format("{}/{}", folder, name);
@@ -86,8 +86,9 @@ Result<FileSystem> probe(const BlockDevice& device) {
   return *found;
 }
 
-std::vector<BlockDevice> devices_with(const std::function<bool(const FileSystem&)>& wanted) {
-  std::vector<BlockDevice> devices = block_devices("/sys");
+Result<std::vector<BlockDevice>> devices_with(
+    const std::function<bool(const FileSystem&)>& wanted) {
+  std::vector<BlockDevice> devices = TRY(block_devices("/sys"));
   std::erase_if(devices, [&](const BlockDevice& device) {
     const auto found = probe(device);
     return !found || !wanted(*found);
@@ -96,7 +97,7 @@ std::vector<BlockDevice> devices_with(const std::function<bool(const FileSystem&
 }
 
 Result<BlockDevice> block_device_at(const std::string& path) {
-  const std::vector<BlockDevice> devices = block_devices("/sys");
+  const std::vector<BlockDevice> devices = TRY(block_devices("/sys"));
   struct stat named{};
   if (::stat(path.c_str(), &named) == 0 && S_ISBLK(named.st_mode)) {
     for (const BlockDevice& device : devices) {
@@ -109,12 +110,13 @@ Result<BlockDevice> block_device_at(const std::string& path) {
 
 Result<BlockDevice> find_labelled(FileSystemKind kind, std::string_view label,
                                   std::chrono::milliseconds limit) {
-  std::vector<BlockDevice> matches;
+  Result<std::vector<BlockDevice>> found;
   poll_until(limit, [&] {
-    matches = devices_with(
+    found = devices_with(
         [&](const FileSystem& each) { return each.kind == kind && each.label == label; });
-    return !matches.empty();
+    return found && !found->empty();
   });
+  const std::vector<BlockDevice> matches = TRY(found);
   if (matches.size() == 1) return matches.front();
   if (matches.size() > 1) {
     return fail(ErrorCode::conflict,
@@ -122,7 +124,7 @@ Result<BlockDevice> find_labelled(FileSystemKind kind, std::string_view label,
                             matches[0].name, matches[1].name, label));
   }
   return fail(ErrorCode::not_found, std::format("no partition labelled {}; there are {}", label,
-                                                describe(block_devices("/sys"))));
+                                                describe(TRY(block_devices("/sys")))));
 }
 
 Result<bool> grow_partition(const BlockDevice& device) {

@@ -21,13 +21,13 @@ struct BlockDevice {
 };
 
 /// Every block device with a size, whole disks first, by name. `sysfs` is "/sys" outside tests.
-std::vector<BlockDevice> block_devices(const std::string& sysfs);
+Result<std::vector<BlockDevice>> block_devices(const std::string& sysfs);
 
 /// The file system on it, if it is one that identify() knows.
 Result<FileSystem> probe(const BlockDevice& device);
 
 /// Those whose file system is `wanted`.
-std::vector<BlockDevice> devices_with(const std::function<bool(const FileSystem&)>& wanted);
+Result<std::vector<BlockDevice>> devices_with(const std::function<bool(const FileSystem&)>& wanted);
 
 /// The device that a node in /dev, or a link to one, stands for.
 Result<BlockDevice> block_device_at(const std::string& path);

@@ -31,7 +31,7 @@ std::string unflushed_usb_disk_at(const std::string& device_folder) {
   std::array<char, PATH_MAX> resolved{};
   if (::realpath(device_folder.c_str(), resolved.data()) == nullptr) return {};
   // Encrypted and logical volumes name the devices below them.
-  for (const std::string& lower : names_in(device_folder + "/slaves")) {
+  for (const std::string& lower : os::empty_on_error(names_in(device_folder + "/slaves"))) {
     std::string found = unflushed_usb_disk_at(std::format("{}/slaves/{}", device_folder, lower));
     if (!found.empty()) return found;
   }

@@ -49,8 +49,8 @@ std::string disk_of(const std::string& path) {
   struct stat file{};
   if (::stat(path.c_str(), &file) != 0) return {};
   std::string folder = std::format("/sys/dev/block/{}:{}", major(file.st_dev), minor(file.st_dev));
-  for (auto lower = names_in(folder + "/slaves"); !lower.empty();
-       lower = names_in(folder + "/slaves"))
+  for (auto lower = os::empty_on_error(names_in(folder + "/slaves")); !lower.empty();
+       lower = os::empty_on_error(names_in(folder + "/slaves")))
     folder += "/slaves/" + lower.front();
   if (::access((folder + "/partition").c_str(), F_OK) == 0) folder += "/..";
   std::array<char, PATH_MAX> resolved{};

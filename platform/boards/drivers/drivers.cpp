@@ -48,13 +48,13 @@ std::vector<std::string> udev_trigger() {
 
 std::vector<std::string> device_aliases(const std::string& sysfs) {
   std::vector<std::string> folders{sysfs + "/devices/system", sysfs + "/class/input"};
-  for (const std::string& bus : names_in(sysfs + "/bus")) {
+  for (const std::string& bus : os::empty_on_error(names_in(sysfs + "/bus"))) {
     if (bus != "usb") folders.push_back(std::format("{}/bus/{}/devices", sysfs, bus));
   }
   folders.push_back(sysfs + "/bus/usb/devices");
   std::vector<std::string> aliases;
   for (const std::string& folder : folders) {
-    for (const std::string& device : names_in(folder)) {
+    for (const std::string& device : os::empty_on_error(names_in(folder))) {
       const auto text = read_text(std::format("{}/{}/modalias", folder, device), 4096);
       const std::string_view alias = text ? trim(*text) : "";
       if (!alias.empty() && !std::ranges::contains(aliases, alias)) aliases.emplace_back(alias);
@@ -87,7 +87,7 @@ std::vector<std::string> missing_drivers() {
   const auto resolved = modprobe("-aqR", device_aliases("/sys"), std::chrono::seconds(3));
   std::string builtin = module_table("builtin");
   std::ranges::replace(builtin, '-', '_');
-  const std::vector<std::string> loaded = names_in("/sys/module");
+  const std::vector<std::string> loaded = os::empty_on_error(names_in("/sys/module"));
   std::set<std::string> missing;
   for (const std::string_view name : split(resolved.output, '\n')) {
     if (name.empty() || std::ranges::contains(loaded, name)) continue;

@@ -31,7 +31,7 @@ std::string describe_drivers() {
   std::string text = (missing.empty() ? "none" : join(missing, ", ")) + "\n";
   for (const char* folder :
        {"/sys/bus/pci/devices", "/sys/bus/usb/devices", "/sys/bus/platform/devices"}) {
-    for (const std::string& name : names_in(folder)) {
+    for (const std::string& name : os::empty_on_error(names_in(folder))) {
       const std::string device = std::format("{}/{}", folder, name);
       if (attribute_text(device + "/uevent").contains("DRIVER=")) continue;
       text += std::format("unbound: {} {}\n", name, attribute_text(device + "/modalias"));
@@ -42,12 +42,14 @@ std::string describe_drivers() {
 
 std::string describe_disks() {
   std::string text;
-  for (const BlockDevice& device : block_devices("/sys")) {
+  const auto devices = block_devices("/sys");
+  if (!devices) return devices.error().message + "\n";
+  for (const BlockDevice& device : *devices) {
     const auto found = probe(device);
     text += std::format("{} {} MiB {}\n", device.node(), device.size_sectors >> 11,
                         found ? found->label : "");
   }
-  for (const std::string& name : names_in("/dev/disk/by-id")) {
+  for (const std::string& name : os::empty_on_error(names_in("/dev/disk/by-id"))) {
     const auto device = block_device_at("/dev/disk/by-id/" + name);
     if (device) text += std::format("/dev/disk/by-id/{} is {}\n", name, device->node());
   }
@@ -56,9 +58,9 @@ std::string describe_disks() {
 
 std::string describe_links() {
   std::string text;
-  for (const std::string& name : names_in("/sys/class/net")) {
+  for (const std::string& name : os::empty_on_error(names_in("/sys/class/net"))) {
     const std::string link = "/sys/class/net/" + name;
-    if (names_in(link + "/device").empty()) continue;
+    if (os::empty_on_error(names_in(link + "/device")).empty()) continue;
     const std::string carrier = attribute_text(link + "/carrier");
     const char* state = carrier == "1" ? "link up" : "no link";
     text += std::format("{} {} {}\n", name, attribute_text(link + "/address"),

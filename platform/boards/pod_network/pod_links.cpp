@@ -67,7 +67,7 @@ Result<> let_forward(bool v6) {
   const std::string folder = "/proc/sys/net/ipv6/conf";
   if (trim(read_text(folder + "/all/forwarding").value_or("")) == "1") return {};
   // A machine that forwards stops hearing routers, and would lose its own default route.
-  for (const std::string& name : names_in(folder)) {
+  for (const std::string& name : TRY(os::empty_if_missing(names_in(folder)))) {
     const std::string file = std::format("{}/{}/accept_ra", folder, name);
     if (name != "default" && trim(read_text(file).value_or("")) == "1") TRY(write_text(file, "2"));
   }

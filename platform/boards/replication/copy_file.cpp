@@ -71,7 +71,7 @@ Result<> observe_files(const Layout& layout, std::int64_t copy, os::ReplicaState
   if (!state.exists && errno != ENOENT) return os_failure("reading " + layout.file(copy));
   if (state.exists && file.st_size > metadata_bytes)
     state.reserved_bytes = static_cast<std::uint64_t>(file.st_size - metadata_bytes);
-  const std::vector<std::string> names = TRY(list_folder(layout.folder()));
+  const std::vector<std::string> names = TRY(os::empty_if_missing(names_in(layout.folder())));
   for (const std::string& name : names) {
     const std::string path = layout.folder() + "/" + name;
     if (path == layout.file(os::staged_copy)) state.has_transfer = true;
@@ -156,7 +156,7 @@ Result<> set_synchronous(const std::string& file) {
 }
 
 Result<> prune(const Layout& layout, std::int64_t kept_copy) {
-  for (const std::string& name : names_in(layout.folder())) {
+  for (const std::string& name : TRY(os::empty_if_missing(names_in(layout.folder())))) {
     const std::string path = layout.folder() + "/" + name;
     if (kept_copy != 0 && (!name.ends_with(".img") || path == layout.file(kept_copy))) continue;
     if (::unlink(path.c_str()) != 0) return os_failure("deleting " + path);

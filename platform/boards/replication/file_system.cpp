@@ -66,7 +66,7 @@ Result<std::size_t> show_lost_files(const Layout& layout) {
   if (::mkdir(data.c_str(), 0777) == 0 && ::chmod(data.c_str(), 0777) != 0)
     return os_failure("setting the mode of " + data);
   const std::string lost = layout.mount_point() + "/lost+found";
-  const std::size_t count = names_in(lost).size();
+  const std::size_t count = TRY(os::empty_if_missing(names_in(lost))).size();
   if (count == 0) return count;
   // The whole folder moves, and replaces nothing: a pod may have put a link at that name.
   for (int number = 1;; ++number) {
@@ -229,8 +229,9 @@ Result<> grow_file_system(const Layout& layout) {
 
 Result<> revoke_file_system(const Layout& layout) {
   if (is_mounted(layout)) TRY(shut_down_ext4(layout.mount_point()));
-  const std::vector<std::string> users = names_in(layout.run_path("users"));
-  for (const std::string& name : names_in("/proc")) {
+  const std::vector<std::string> users =
+      TRY(os::empty_if_missing(names_in(layout.run_path("users"))));
+  for (const std::string& name : TRY(names_in("/proc"))) {
     const auto pid = to_number<pid_t>(name);
     if (!pid) continue;
     const Bytes groups = read_text(std::format("/proc/{}/cgroup", name)).value_or("");

@@ -108,7 +108,7 @@ int run_job(std::span<const std::string> arguments) {
 Result<> stop_all(const std::string& run_folder) {
   const std::string root = run_folder + "/replicated";
   Result<> outcome;
-  for (const std::string& volume : names_in(root))
+  for (const std::string& volume : TRY(os::empty_if_missing(names_in(root))))
     if (Result<> stopped = stop({"", root, volume}); !stopped) outcome = std::move(stopped);
   return outcome;
 }

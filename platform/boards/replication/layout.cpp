@@ -1,11 +1,9 @@
 #include "platform/boards/replication/layout.h"
 
-#include <dirent.h>
 #include <unistd.h>
 
 #include <cstdio>
 #include <format>
-#include <memory>
 
 #include "platform/base/text.h"
 #include "platform/boards/system/command.h"
@@ -13,24 +11,16 @@
 
 namespace tripod::boards::replication {
 
-std::string Layout::layer_node(const std::string& layer) const {
-  for (const std::string& device : names_in("/sys/block")) {
+Result<std::string> Layout::find_layer(const std::string& layer) const {
+  for (const std::string& device : TRY(os::empty_if_missing(names_in("/sys/block")))) {
     const auto name = read_text(std::format("/sys/block/{}/dm/name", device), 256);
     if (name && trim(*name) == layer_name(layer)) return "/dev/" + device;
   }
   return {};
 }
 
-Result<std::vector<std::string>> list_folder(const std::string& folder) {
-  std::vector<std::string> names;
-  const std::unique_ptr<DIR, int (*)(DIR*)> listing(::opendir(folder.c_str()), ::closedir);
-  if (!listing && errno == ENOENT) return names;
-  if (!listing) return os_failure("listing " + folder);
-  for (errno = 0; const dirent* entry = ::readdir(listing.get()); errno = 0) {
-    if (entry->d_name[0] != '.') names.emplace_back(entry->d_name);
-  }
-  if (errno != 0) return os_failure("listing " + folder);
-  return names;
+std::string Layout::layer_node(const std::string& layer) const {
+  return find_layer(layer).value_or("");
 }
 
 std::string read_link(const std::string& path) {

@@ -38,6 +38,8 @@ struct Layout {
   /// Of the device mapper.
   std::string layer_name(const std::string& layer) const { return volume + "-" + layer; }
   /// "/dev/dm-3", which needs no udev; empty: there is no such layer.
+  Result<std::string> find_layer(const std::string& layer) const;
+  /// The same, for calls that fail without a node. It is also empty after an error.
   std::string layer_node(const std::string& layer) const;
   std::string device() const { return "/dev/drbd" + marker("minor"); }
 
@@ -48,8 +50,6 @@ struct Layout {
   void remove_marker(const std::string& name) const;
 };
 
-/// The names in a folder; none if it does not exist. A copy must not seem to be gone by an error.
-Result<std::vector<std::string>> list_folder(const std::string& folder);
 /// The target of a symbolic link; empty: there is none.
 std::string read_link(const std::string& path);
 Result<> replace_link(const std::string& path, const std::string& value);

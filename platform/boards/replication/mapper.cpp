@@ -51,7 +51,7 @@ Result<> finish_mapping(const Layout& layout, std::int64_t bytes) {
 }
 
 Result<> remove_layer(const Layout& layout, const std::string& layer) {
-  if (layout.layer_node(layer).empty()) return {};
+  if (TRY(layout.find_layer(layer)).empty()) return {};
   return run_dmsetup({"remove", "--retry", layout.layer_name(layer)});
 }
 

@@ -42,9 +42,9 @@ std::string Replicas::path_of(const std::string& volume) {
   return layout_of(volume).mount_point() + "/data";
 }
 
-std::set<std::string> Replicas::users(const std::string& volume) {
-  const std::vector<std::string> names = names_in(layout_of(volume).run_path("users"));
-  return {names.begin(), names.end()};
+Result<std::set<std::string>> Replicas::users(const std::string& volume) {
+  const auto names = TRY(os::empty_if_missing(names_in(layout_of(volume).run_path("users"))));
+  return std::set<std::string>(names.begin(), names.end());
 }
 
 Result<> Replicas::set_user(const std::string& volume, const std::string& user, bool uses) {
@@ -65,8 +65,8 @@ os::Lane& Replicas::transfer_lane() {
   return transfer_lane_ ? *transfer_lane_ : transfer_lane_.emplace(loop_);
 }
 
-std::vector<std::string> Replicas::volumes() {
-  std::vector<std::string> names = names_in(disk_root_);
+Result<std::vector<std::string>> Replicas::volumes() {
+  std::vector<std::string> names = TRY(os::empty_if_missing(names_in(disk_root_)));
   std::erase(names, "lost+found");
   return names;
 }

@@ -18,12 +18,12 @@ class Replicas final : public os::Replicas {
                                      os::VolumeHelper::Done done) override;
   std::string fingerprint() override;
   std::string path_of(const std::string& volume) override;
-  std::set<std::string> users(const std::string& volume) override;
+  Result<std::set<std::string>> users(const std::string& volume) override;
   Result<> set_user(const std::string& volume, const std::string& user, bool uses) override;
   os::Lane& lane() override;
   os::Lane& transfer_lane() override;
 
-  std::vector<std::string> volumes() override;
+  Result<std::vector<std::string>> volumes() override;
   std::string folder_of(const std::string& volume) override;
   Result<> save_record(const std::string& volume, const std::string& text) override;
   Result<os::ReplicaState> observe(const std::string& volume, std::int64_t copy) override;

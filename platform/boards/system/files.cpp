@@ -1,6 +1,5 @@
 #include "platform/boards/system/files.h"
 
-#include <dirent.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -117,19 +116,6 @@ Result<> write_at(int descriptor, std::uint64_t offset, BytesView bytes) {
     offset += static_cast<std::uint64_t>(put);
   }
   return {};
-}
-
-std::vector<std::string> names_in(const std::string& folder) {
-  std::vector<std::string> names;
-  DIR* open = opendir(folder.c_str());
-  if (open == nullptr) return names;
-  while (const dirent* entry = readdir(open)) {
-    std::string_view name = entry->d_name;
-    if (name != "." && name != "..") names.emplace_back(name);
-  }
-  closedir(open);
-  std::ranges::sort(names);
-  return names;
 }
 
 Result<> make_folders(const std::string& path, unsigned mode) {

@@ -9,6 +9,7 @@
 
 #include "platform/base/bytes.h"
 #include "platform/base/result.h"
+#include "platform/linux/files/folder_reader.h"
 
 namespace tripod::boards {
 
@@ -50,8 +51,7 @@ Result<> write_text(const std::string& path, std::string_view text);
 /// Exactly `size` bytes at `offset`.
 Result<Bytes> read_at(int descriptor, std::uint64_t offset, std::size_t size);
 Result<> write_at(int descriptor, std::uint64_t offset, BytesView bytes);
-/// Names in a folder, sorted; none when it is not there.
-std::vector<std::string> names_in(const std::string& folder);
+using linux_os::names_in;
 Result<> make_folders(const std::string& path, unsigned mode);
 
 }  // namespace tripod::boards

@@ -178,7 +178,7 @@ Result<> make_writable(const std::string& point) {
 }
 
 Result<> remove_contents(const std::string& folder) {
-  for (const std::string& name : names_in(folder)) {
+  for (const std::string& name : TRY(os::empty_if_missing(names_in(folder)))) {
     TRY(linux_os::remove_tree(AT_FDCWD, std::format("{}/{}", folder, name)));
   }
   ::sync();
@@ -188,7 +188,9 @@ Result<> remove_contents(const std::string& folder) {
 std::vector<std::string> load_modules(const std::string& folder) {
   std::vector<std::string> problems;
   const Bytes command_line = read_text("/proc/cmdline").value_or("");
-  for (const std::string& name : names_in(folder)) {
+  const os::Listing names = os::empty_if_missing(names_in(folder));
+  if (!names) return {names.error().message};
+  for (const std::string& name : *names) {
     if (!name.ends_with(".ko")) continue;
     const std::size_t begin = name.find('-') + 1;
     const std::string parameters =

@@ -9,7 +9,7 @@ namespace tripod::boards {
 
 PowerButton::PowerButton(linux_os::Loop& loop, std::function<void()> pressed)
     : pressed_(std::move(pressed)) {
-  for (const std::string& name : names_in("/dev/input")) {
+  for (const std::string& name : os::empty_on_error(names_in("/dev/input"))) {
     if (!name.starts_with("event")) continue;
     auto device = open_file("/dev/input/" + name, O_RDONLY | O_NONBLOCK);
     if (!device) continue;

@@ -5,7 +5,7 @@
 namespace tripod::boards {
 
 void show_light(const std::string& sysfs, Light light, const std::vector<std::string>& names) {
-  const std::vector<std::string> present = names_in(sysfs + "/class/leds");
+  const std::vector<std::string> present = os::empty_on_error(names_in(sysfs + "/class/leds"));
   const auto named = std::ranges::find_first_of(names, present);
   const auto status =
       std::ranges::find_if(present, [](auto& name) { return name.contains("status"); });

@@ -88,7 +88,7 @@ Result<> write_boot_choice(const std::string& boot_folder, const BootChoice& cho
 Result<BlockDevice> slot_device(std::string_view boot_label, int partition) {
   auto boot = find_labelled(FileSystemKind::vfat, boot_label, std::chrono::milliseconds(0));
   if (!boot) return boot;
-  for (const BlockDevice& device : block_devices("/sys")) {
+  for (const BlockDevice& device : TRY(block_devices("/sys"))) {
     if (device.disk == boot->disk && device.partition == partition) return device;
   }
   return fail(

@@ -73,7 +73,7 @@ Result<> copy_boot_files(const std::string& slot, const std::string& esp, int pa
 Result<> add_trial_entry(const std::string& esp, int partition) {
   // The loader cannot rename to a name that exists.
   const std::string folder = esp + entries_folder;
-  for (const std::string& name : names_in(folder)) {
+  for (const std::string& name : TRY(os::empty_if_missing(names_in(folder)))) {
     if (name.starts_with("trial+") && ::unlink((folder + name).c_str()) != 0)
       return os_failure("removing " + name);
   }

@@ -1,6 +1,5 @@
 #include "platform/linux/files/directory_trees.h"
 
-#include <dirent.h>
 #include <fcntl.h>
 #include <sched.h>
 #include <sys/file.h>
@@ -18,6 +17,7 @@
 #include "platform/base/text.h"
 #include "platform/linux/files/file_reader.h"
 #include "platform/linux/files/file_storage.h"
+#include "platform/linux/files/folder_reader.h"
 #include "platform/linux/files/tree_writer.h"
 #include "platform/linux/uv_handle.h"
 
@@ -184,27 +184,24 @@ Result<std::uint64_t> DirectoryTrees::used_bytes(const std::string& folder) {
     const std::string path = std::move(waiting.back());
     waiting.pop_back();
     waiting_bytes -= path.size();
-    const std::unique_ptr<DIR, int (*)(DIR*)> listing(::opendir(path.c_str()),
-                                                      [](DIR* each) { return ::closedir(each); });
-    if (!listing) {
+    const Descriptor opened(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    struct stat status{};
+    if (!opened || ::fstat(opened.get(), &status) != 0) {
       if (errno == ENOENT && path != folder) continue;  // removed meanwhile
       return failed("measuring", path);
     }
-    while (const dirent* entry = ::readdir(listing.get())) {
-      const std::string_view name = entry->d_name;
-      struct stat status{};
-      if (name == ".." ||
-          ::fstatat(::dirfd(listing.get()), entry->d_name, &status, AT_SYMLINK_NOFOLLOW) != 0) {
-        continue;
-      }
+    blocks += static_cast<std::uint64_t>(status.st_blocks);
+    TRY(read_folder(opened.get(), path, [&](const FolderEntry& entry) {
+      if (::fstatat(opened.get(), entry.name, &status, AT_SYMLINK_NOFOLLOW) != 0) return true;
       const bool is_folder = S_ISDIR(status.st_mode);
-      if (is_folder && name != "." && waiting_bytes < waiting_bytes_max) {
-        waiting_bytes += waiting.emplace_back(std::format("{}/{}", path, name)).size();
+      if (is_folder && waiting_bytes < waiting_bytes_max) {
+        waiting_bytes += waiting.emplace_back(std::format("{}/{}", path, entry.name)).size();
       } else if (is_folder || status.st_nlink == 1 || seen.size() >= seen_max ||
                  seen.insert(status.st_ino).second) {
         blocks += static_cast<std::uint64_t>(status.st_blocks);
       }
-    }
+      return true;
+    }));
   }
   return blocks * block_bytes;
 }

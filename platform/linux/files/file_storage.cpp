@@ -1,6 +1,5 @@
 #include "platform/linux/files/file_storage.h"
 
-#include <dirent.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -16,6 +15,7 @@
 
 #include "platform/linux/descriptor.h"
 #include "platform/linux/files/file_reader.h"
+#include "platform/linux/files/folder_reader.h"
 #include "platform/linux/files/resume_file.h"
 #include "platform/linux/files/tree_folder.h"
 #include "platform/linux/uv_handle.h"
@@ -160,16 +160,7 @@ bool FileStorage::exists(const std::string& path) {
 }
 
 Result<std::vector<std::string>> FileStorage::list(const std::string& path) {
-  DIR* folder = ::opendir(path.c_str());
-  if (folder == nullptr) return failed("listing", path);
-  std::vector<std::string> names;
-  while (const dirent* entry = ::readdir(folder)) {
-    std::string name = entry->d_name;
-    if (name != "." && name != "..") names.push_back(std::move(name));
-  }
-  ::closedir(folder);
-  std::ranges::sort(names);
-  return names;
+  return names_in(path);
 }
 
 Result<std::uint64_t> FileStorage::free_bytes(const std::string& path) {

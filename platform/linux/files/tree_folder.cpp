@@ -1,6 +1,5 @@
 #include "platform/linux/files/tree_folder.h"
 
-#include <dirent.h>
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/mount.h>
@@ -10,16 +9,17 @@
 #include <cerrno>
 #include <cstdio>
 #include <format>
-#include <memory>
 #include <vector>
 
+#include "platform/linux/files/folder_reader.h"
 #include "platform/linux/files/openat2.h"
 #include "platform/linux/uv_handle.h"
 
 namespace tripod::linux_os {
 namespace {
 
-constexpr std::size_t names_max = 4096;  // of one folder, in memory at a time
+/// Of one folder, in memory at a time: a pod or an image can put millions of names into one.
+constexpr std::size_t names_max = 4096;
 
 std::unexpected<Error> failed(std::string_view doing, std::string_view path) {
   return std::unexpected(file_error(errno, doing, path));
@@ -58,20 +58,6 @@ bool remove_file(int parent, const std::string& name) {
   return true;
 }
 
-/// The first few thousand: a pod or an image can put millions of names into one folder.
-std::vector<std::string> names_in(int folder) {
-  std::vector<std::string> names;
-  const std::unique_ptr<DIR, int (*)(DIR*)> listing(
-      ::fdopendir(open_directory(folder, ".").release()),
-      [](DIR* each) { return ::closedir(each); });
-  while (const dirent* entry = listing ? ::readdir(listing.get()) : nullptr) {
-    std::string name = entry->d_name;
-    if (name != "." && name != "..") names.push_back(std::move(name));
-    if (names.size() == names_max) break;
-  }
-  return names;
-}
-
 }  // namespace
 
 Result<TreeFolder> open_tree(const std::string& path, bool alone) {
@@ -97,8 +83,9 @@ Result<TreeFolder> make_unfinished(const std::string& place) {
       return failed("making folder", path);
     }
     auto tree = open_tree(path, true);
-    if (!tree) continue;                                  // somebody sweeps at this moment
-    if (!names_in(tree->folder.get()).empty()) continue;  // swept, and the name is another tree's
+    if (!tree) continue;  // somebody sweeps at this moment
+    // Swept, and the name is another tree's.
+    if (!TRY(names_in(tree->folder.get(), path, 1)).empty()) continue;
     if (::fchmod(tree->folder.get(), 0755) != 0) return failed("making folder", path);
     return tree;
   }
@@ -135,12 +122,14 @@ Result<> remove_tree(int parent, const std::string& name) {
   const Descriptor top = open_bare(parent, name);
   if (!top) return failed("removing", name);
   unsigned number = 0;
-  for (auto names = names_in(top.get()); !names.empty(); names = names_in(top.get())) {
+  while (true) {
+    const std::vector<std::string> names = TRY(names_in(top.get(), name, names_max));
+    if (names.empty()) break;
     for (const std::string& each : names) {
       if (remove_file(top.get(), each)) continue;
       const Descriptor folder = open_bare(top.get(), each);
       if (!folder) return failed("removing", each);
-      const std::vector<std::string> inside = names_in(folder.get());
+      const std::vector<std::string> inside = TRY(names_in(folder.get(), each, names_max));
       for (const std::string& below : inside) {
         if (::unlinkat(folder.get(), below.c_str(), 0) == 0) continue;
         if (::unlinkat(folder.get(), below.c_str(), AT_REMOVEDIR) == 0) continue;

@@ -27,7 +27,7 @@ std::string VolumeDisk::fingerprint() {
   return all;
 }
 
-std::set<std::string> VolumeDisk::users(const std::string& volume) {
+Result<std::set<std::string>> VolumeDisk::users(const std::string& volume) {
   return device(volume).replicas.users(volume);
 }
 

@@ -31,14 +31,14 @@ class VolumeDisk final : public os::Replicas {
                                      os::VolumeHelper::Done done) override;
   std::string fingerprint() override;
   std::string path_of(const std::string& volume) override { return "/mounts/" + volume; }
-  std::set<std::string> users(const std::string& volume) override;
+  Result<std::set<std::string>> users(const std::string& volume) override;
   Result<> set_user(const std::string& volume, const std::string& user, bool uses) override;
   os::Lane& lane() override { return world_.storage_lane; }
   std::string folder_of(const std::string& volume) override { return "/volumes/" + volume; }
   Result<os::ReplicaState> observe(const std::string& volume, std::int64_t copy) override;
 
   // A board starts only once, with an empty disk.
-  std::vector<std::string> volumes() override { return {}; }
+  Result<std::vector<std::string>> volumes() override { return {}; }
   Result<> save_record(const std::string&, const std::string&) override { return {}; }
 
   // Nobody backs up or restores.

@@ -100,9 +100,9 @@ Result<> SimReplicas::set_user(const std::string&, const std::string& user, bool
   return {};
 }
 
-std::vector<std::string> SimReplicas::volumes() {
+Result<std::vector<std::string>> SimReplicas::volumes() {
   if (kernel_.card.files.empty()) return {};
-  return {std::string(volume_name)};
+  return std::vector{std::string(volume_name)};
 }
 
 Result<> SimReplicas::save_record(const std::string& volume, const std::string& text) {

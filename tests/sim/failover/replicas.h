@@ -28,12 +28,12 @@ class SimReplicas final : public os::Replicas {
                                      os::VolumeHelper::Done done) override;
   std::string fingerprint() override;
   std::string path_of(const std::string&) override { return "/mount"; }
-  std::set<std::string> users(const std::string&) override { return kernel_.users; }
+  Result<std::set<std::string>> users(const std::string&) override { return kernel_.users; }
   Result<> set_user(const std::string& volume, const std::string& user, bool uses) override;
   os::Lane& lane() override { return lane_; }
   os::Lane& transfer_lane() override { return transfer_lane_; }
 
-  std::vector<std::string> volumes() override;
+  Result<std::vector<std::string>> volumes() override;
   std::string folder_of(const std::string&) override { return "/volume"; }
   Result<> save_record(const std::string& volume, const std::string& text) override;
   Result<os::ReplicaState> observe(const std::string&, std::int64_t copy) override {

@@ -46,8 +46,8 @@ ClaimCapture::ClaimCapture(const ClaimJob& job, boards::FolderScan scan)
       staged_(staging_room_of(job)),
       shown_at_(job.context->world.clock.now()) {
   // A program that opens its database for each request is likely to do so again.
-  if (!boards::containers_writing_to(run_folder_, job.request.claim.path).empty())
-    pass_.recent_bytes_max = recent_copy_bytes_max;
+  const auto writers = boards::containers_writing_to(run_folder_, job.request.claim.path);
+  if (!writers || !writers->empty()) pass_.recent_bytes_max = recent_copy_bytes_max;
 }
 
 Result<> ClaimCapture::show_progress() {
@@ -73,7 +73,7 @@ Result<bool> ClaimCapture::run_rounds(int rounds, const boards::KeepGoing& keep_
 
 Result<bool> ClaimCapture::run_paused(Duration& budget) {
   const Claim& claim = job_.request.claim;
-  const auto containers = boards::containers_writing_to(run_folder_, claim.path);
+  const auto containers = TRY(boards::containers_writing_to(run_folder_, claim.path));
   if (containers.empty() || budget <= Duration()) return false;
   const auto pause = TRY(boards::ContainerPause::begin(run_folder_, containers, budget));
   pass_.waits_for_disk = false;

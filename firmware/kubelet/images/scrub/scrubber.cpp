@@ -41,7 +41,9 @@ Task<void> Scrubber::run() {
 
 Task<void> Scrubber::scrub() {
   const auto marked = co_await on_lane([this] { return store_.damaged(); });
-  for (const StoreItem& item : marked) co_await check(item, Pace::fast);
+  if (!marked) log_.warn("damaged images are not known", LogField("why", marked.error().message));
+  for (const StoreItem& item : marked.value_or(std::set<StoreItem>()))
+    co_await check(item, Pace::fast);
   if (options_.interval <= Duration()) co_return;
   const std::int64_t parts =
       std::clamp<std::int64_t>(options_.interval / std::chrono::seconds(1), 1, scrub_parts_max);
@@ -53,7 +55,8 @@ Task<void> Scrubber::scrub() {
   for (std::uint64_t part = part_of(world_.entropy.next());
        co_await async::sleep_until(world_.clock, due); part = part_of(part + 1)) {
     const auto items = co_await on_lane([this] { return store_.items(); });
-    for (const StoreItem& item : items)
+    if (!items) log_.warn("images are not checked", LogField("why", items.error().message));
+    for (const StoreItem& item : items.value_or(std::set<StoreItem>()))
       if (part_of(fnv1a(item.digest)) == part) co_await check(item, Pace::slow);
     due = std::max(due + period, world_.clock.now());
   }
@@ -96,7 +99,7 @@ Task<Result<>> Scrubber::verify(StoreItem item, Pace pace) {
   co_return co_await on_lane([&]() -> Result<> {
     layer.reset();  // closing it may block
     if (!ended && ended.error() == ErrorCode::exhausted) return std::unexpected(ended.error());
-    if (ended || !store_.items().contains(item)) return {};
+    if (ended || !TRY(store_.items()).contains(item)) return {};
     return fail(ErrorCode::corrupt, ended.error().message);
   });
 }
@@ -109,7 +112,8 @@ Task<void> Scrubber::check(StoreItem item, Pace pace) {
   if ((!verified && verified.error() != ErrorCode::corrupt) || damage_.contains(item)) co_return;
   const std::string image = co_await on_lane([&] {
     store_.set_damaged(item, !verified);
-    auto names = verified ? std::vector<NameRecord>() : store_.names_with(item);
+    std::vector<NameRecord> names;  // only for the report
+    if (!verified) names = store_.names_with(item).value_or(std::vector<NameRecord>());
     std::ranges::stable_partition(names,
                                   [](const NameRecord& each) { return !each.name.contains('@'); });
     return names.empty() ? std::string() : names.front().name;
@@ -131,7 +135,8 @@ Task<void> Scrubber::heal() {
     // A pull or an import removes the mark of what it has replaced.
     std::vector<StoreItem> due;
     for (const auto& [item, damage] : damage_)
-      if (damage.retry.at <= world_.clock.now() || !marked.contains(item)) due.push_back(item);
+      if (damage.retry.at <= world_.clock.now() || (marked && !marked->contains(item)))
+        due.push_back(item);
     for (const StoreItem& item : due)
       if (!scope.cancelled()) co_await try_to_heal(item);
     std::ignore = co_await on_lane([this] { return store_.remove_replaced(); });
@@ -142,13 +147,14 @@ Task<void> Scrubber::heal() {
 
 Task<Result<>> Scrubber::repair(StoreItem item) {
   const auto is_settled = [&] {
-    return !store_.damaged().contains(item) || !store_.items().contains(item);
+    const auto lacks_item = [&](const auto& listed) { return listed && !listed->contains(item); };
+    return lacks_item(store_.damaged()) || lacks_item(store_.items());
   };
   if (co_await on_lane(is_settled)) co_return Result<>();
   if (!options_.heal) co_return fail(ErrorCode::denied, "healing is turned off");
   auto repaired = co_await on_lane([&] { return store_.repair_locally(item); });
   if (repaired) co_return repaired;
-  const auto names = co_await on_lane([&] { return store_.names_with(item); });
+  const auto names = CO_TRY(co_await on_lane([&] { return store_.names_with(item); }));
   std::set<std::string> ids;
   for (const NameRecord& name : names) ids.insert(name.id);
   for (const std::string& id : ids) {

@@ -36,14 +36,14 @@ std::string ImageStore::path_of(const StoreItem& item) const {
   return std::format("{}/names/{}.json", folder_, item.digest.substr(item.digest.find(':') + 1));
 }
 
-std::set<StoreItem> ImageStore::items() {
+Result<std::set<StoreItem>> ImageStore::items() {
   std::set<StoreItem> out;
-  for (const std::string& file : files_in("names"))
+  for (const std::string& file : TRY(files_in("names")))
     if (const auto digest = digest_of_file_name(file); is_digest(digest))
       out.insert({ItemKind::name, digest});
   std::set<std::string> ids;
-  for (const std::string& file : files_in("images")) ids.insert(digest_of_file_name(file));
-  for (const auto& [id, name] : names()) ids.insert(id);
+  for (const std::string& file : TRY(files_in("images"))) ids.insert(digest_of_file_name(file));
+  for (const auto& [id, name] : TRY(names())) ids.insert(id);
   for (const std::string& id : ids)
     if (is_digest(id)) out.merge(items_of(id));
   return out;
@@ -65,18 +65,18 @@ std::set<StoreItem> ImageStore::items_of(const std::string& key) {
   return out;
 }
 
-std::set<std::string> ImageStore::images_with(const StoreItem& item) {
-  if (item.kind == ItemKind::image) return {item.digest};
+Result<std::set<std::string>> ImageStore::images_with(const StoreItem& item) {
+  if (item.kind == ItemKind::image) return std::set{item.digest};
   std::set<std::string> ids;
-  for (const std::string& file : files_in("images"))
+  for (const std::string& file : TRY(files_in("images")))
     if (const auto id = digest_of_file_name(file); items_of(id).contains(item)) ids.insert(id);
   return ids;
 }
 
-std::vector<NameRecord> ImageStore::names_with(const StoreItem& item) {
-  const std::set<std::string> ids = images_with(item);
+Result<std::vector<NameRecord>> ImageStore::names_with(const StoreItem& item) {
+  const std::set<std::string> ids = TRY(images_with(item));
   std::vector<NameRecord> out;
-  for (auto& [id, name] : names())
+  for (auto& [id, name] : TRY(names()))
     if (ids.contains(id)) out.push_back(std::move(name));
   return out;
 }
@@ -109,7 +109,7 @@ Result<Configuration> ImageStore::check_documents(const std::string& id) {
   const Bytes text = TRY(read_from_disk(documents_path(id)));
   const Documents documents = TRY(decode_documents(text));
   if (checksum_of(text) == Checksum::absent) {
-    for (const NameRecord& name : names_with({ItemKind::image, id}))
+    for (const NameRecord& name : TRY(names_with({ItemKind::image, id})))
       if (name.access.is_known()) TRY(verify_name(documents, name.name, id));
   }
   return stored_configuration(documents, id);
@@ -139,7 +139,7 @@ Result<std::unique_ptr<LayerCheck>> ImageStore::check(const StoreItem& item) {
   if (tar_split)
     return std::make_unique<LayerCheck>(std::move(tree), std::move(*tar_split), item.digest);
   // The releases that kept no documents kept no tar-split either.
-  for (const std::string& id : images_with(item))
+  for (const std::string& id : TRY(images_with(item)))
     if (storage_.exists(documents_path(id))) return std::unexpected(tar_split.error());
   return nullptr;
 }
@@ -162,9 +162,9 @@ void ImageStore::set_damaged(const StoreItem& item, bool is_damaged) {
   advance_generation();
 }
 
-std::set<StoreItem> ImageStore::damaged() {
+Result<std::set<StoreItem>> ImageStore::damaged() {
   std::set<StoreItem> out = unmarked_;
-  const auto marks = storage_.list(folder_ + "/damaged").value_or(std::vector<std::string>());
+  const auto marks = TRY(os::empty_if_missing(storage_.list(folder_ + "/damaged")));
   for (const std::string& mark : marks) {
     for (const ItemKind kind : {ItemKind::name, ItemKind::image, ItemKind::layer}) {
       const StoreItem item{kind, "sha256:" + mark.substr(mark.find('-') + 1)};
@@ -175,9 +175,9 @@ std::set<StoreItem> ImageStore::damaged() {
 }
 
 bool ImageStore::has_damage(const std::string& id) {
-  return !damaged().empty() && std::ranges::any_of(items_of(id), [this](const StoreItem& item) {
-    return is_damaged(item);
-  });
+  if (const auto marked = damaged(); marked && marked->empty()) return false;
+  return std::ranges::any_of(items_of(id),
+                             [this](const StoreItem& item) { return is_damaged(item); });
 }
 
 Result<> ImageStore::repair_locally(const StoreItem& item) {
@@ -206,9 +206,9 @@ Result<> ImageStore::repair_locally(const StoreItem& item) {
 Result<> ImageStore::remove_images_with(const StoreItem& item) {
   auto lock = TRY(trees_.lock(folder_ + "/lock"));
   const auto overlays = TRY(trees_.overlays(folder_ + "/layers"));
-  for (const std::string& id : images_with(item)) {
+  for (const std::string& id : TRY(images_with(item))) {
     const auto record = read_record_file(id);
-    const std::vector<NameRecord> own = names_with({ItemKind::image, id});
+    const std::vector<NameRecord> own = TRY(names_with({ItemKind::image, id}));
     if (record && std::ranges::contains(overlays, trees_of(*record))) continue;
     if (read_record(id) && std::ranges::any_of(own, &NameRecord::is_imported)) continue;
     advance_generation();

@@ -65,7 +65,9 @@ Result<> ImageStore::open() {
 Result<> ImageStore::sweep() {
   TRY(trees_.sweep(folder_ + "/layers"));
   const std::string tar_splits = folder_ + "/tar-split";
-  return trees_.list(tar_splits) ? trees_.sweep(tar_splits) : Result<>();
+  const os::Listing listed = trees_.list(tar_splits);
+  if (!listed && listed.error() == ErrorCode::not_found) return {};
+  return trees_.sweep(tar_splits);
 }
 
 std::unique_ptr<os::TreeHold> ImageStore::hold_layer(const std::string& digest) {
@@ -106,7 +108,8 @@ Result<Bytes> ImageStore::read_documents(const std::string& id) {
 }
 
 std::uint64_t ImageStore::size_of_layer(const std::string& digest) {
-  for (const ImageRecord& record : records()) {
+  // Without the records, the layer is measured.
+  for (const ImageRecord& record : records().value_or(std::vector<ImageRecord>())) {
     const auto found = std::ranges::find(record.layers, digest, &StoredLayer::digest);
     if (found != record.layers.end()) return found->size_bytes;
   }
@@ -195,7 +198,7 @@ std::optional<NameRecord> ImageStore::find_name(const std::string& name) {
 Result<std::vector<ImageStore::Entry>> ImageStore::inventory() {
   const auto lock = TRY(trees_.lock(folder_ + "/lock"));
   std::vector<Entry> out;
-  for (auto& [id, name] : names()) {
+  for (auto& [id, name] : TRY(names())) {
     const auto record = read_record(id);
     if (!record) continue;
     Entry entry{.record = std::move(name), .can_export = storage_.exists(documents_path(id))};
@@ -245,25 +248,24 @@ std::optional<ImageRecord> ImageStore::decode_record(const std::string& id,
   return out;
 }
 
-std::vector<std::string> ImageStore::files_in(std::string_view folder) {
-  auto names = storage_.list(std::format("{}/{}", folder_, folder));
-  if (!names) return {};
-  std::erase_if(*names, [](const std::string& name) { return !name.ends_with(ending); });
-  return std::move(*names);
+os::Listing ImageStore::files_in(std::string_view folder) {
+  auto names = TRY(os::empty_if_missing(storage_.list(std::format("{}/{}", folder_, folder))));
+  std::erase_if(names, [](const std::string& name) { return !name.ends_with(ending); });
+  return names;
 }
 
-std::vector<ImageRecord> ImageStore::records() {
+Result<std::vector<ImageRecord>> ImageStore::records() {
   std::vector<ImageRecord> out;
-  for (const std::string& name : files_in("images")) {
+  for (const std::string& name : TRY(files_in("images"))) {
     auto record = read_record("sha256:" + name.substr(0, name.size() - ending.size()));
     if (record) out.push_back(std::move(*record));
   }
   return out;
 }
 
-ImageStore::Names ImageStore::names() {
+Result<ImageStore::Names> ImageStore::names() {
   Names out;
-  for (const std::string& file : files_in("names")) {
+  for (const std::string& file : TRY(files_in("names"))) {
     const auto name = read(std::format("{}/names/{}", folder_, file)).transform(decode_name);
     if (name) out.emplace(name->id, *name);
   }
@@ -302,13 +304,14 @@ std::optional<Image> ImageStore::find(const std::string& key) {
   auto record = read_record(id);
   if (!record) return std::nullopt;
   if (!record->has_all_keys) record->container = reread_container(*record);
-  return describe(*record, names());
+  // A container can start without the list of its image's names.
+  return describe(*record, names().value_or(Names()));
 }
 
 Result<std::vector<Image>> ImageStore::list() {
   std::vector<Image> out;
-  const Names all = names();
-  for (const ImageRecord& record : records()) out.push_back(describe(record, all));
+  const Names all = TRY(names());
+  for (const ImageRecord& record : TRY(records())) out.push_back(describe(record, all));
   std::ranges::sort(out, {}, [](const Image& each) { return std::tie(each.tags, each.digests); });
   return out;
 }
@@ -327,29 +330,30 @@ std::vector<std::string> ImageStore::trees_of(const ImageRecord& record) const {
 Result<std::vector<std::string>> ImageStore::in_use() {
   const auto overlays = TRY(trees_.overlays(folder_ + "/layers"));
   std::vector<std::string> out;
-  for (const ImageRecord& record : records()) {
+  for (const ImageRecord& record : TRY(records())) {
     if (std::ranges::contains(overlays, trees_of(record))) out.push_back(record.id);
   }
   return out;
 }
 
 Result<> ImageStore::remove(const std::string& key) {
-  const auto image = find(key);
-  if (!image) return fail(ErrorCode::not_found, std::format("there is no image {}", key));
+  const auto found = find(key);
+  if (!found) return fail(ErrorCode::not_found, std::format("there is no image {}", key));
+  const Image image = describe({.id = found->id}, TRY(names()));
   const auto lock = TRY(trees_.lock(folder_ + "/lock"));
   advance_generation();
-  if (std::ranges::contains(image->tags, key) && image->tags.size() > 1) {
+  if (std::ranges::contains(image.tags, key) && image.tags.size() > 1) {
     return storage_.remove_file(name_path(key));
   }
-  if (std::ranges::contains(TRY(in_use()), image->id)) {
+  if (std::ranges::contains(TRY(in_use()), image.id)) {
     return fail(ErrorCode::conflict, std::format("a container runs from {}", key));
   }
-  const auto record = read_record(image->id);
+  const auto record = read_record(image.id);
   if (!record) return {};  // another process had the lock, and removed it
-  for (const auto* names : {&image->tags, &image->digests}) {
+  for (const auto* names : {&image.tags, &image.digests}) {
     for (const std::string& name : *names) TRY(storage_.remove_file(name_path(name)));
   }
-  TRY(storage_.remove_file(image_path(image->id)));
+  TRY(storage_.remove_file(image_path(image.id)));
   std::vector<std::string> layers;
   for (const StoredLayer& each : record->layers) layers.push_back(tree_of(each.digest));
   return discard_unused(layers);
@@ -359,7 +363,7 @@ Result<> ImageStore::remove(const std::string& key) {
 Result<> ImageStore::discard_unused(const std::vector<std::string>& trees) {
   std::set<std::string, std::less<>> needed{std::string(empty_tree)};
   // An image that lacks a layer keeps the others for its repair.
-  for (const StoreItem& item : items()) {
+  for (const StoreItem& item : TRY(items())) {
     if (item.kind == StoreItem::Kind::layer) needed.insert(tree_of(item.digest));
     // Until its record is repaired, any layer may be one of this image.
     if (item.kind == StoreItem::Kind::image && !read_record_file(item.digest)) return {};
@@ -378,13 +382,12 @@ Result<> ImageStore::discard_unused(const std::vector<std::string>& trees) {
 }
 
 Result<> ImageStore::discard_orphans() {
-  for (const std::string& file : files_in("documents")) {
+  for (const std::string& file : TRY(files_in("documents"))) {
     if (!storage_.exists(std::format("{}/images/{}", folder_, file)))
       TRY(storage_.remove_file(std::format("{}/documents/{}", folder_, file)));
   }
-  const auto tar_splits = trees_.list(folder_ + "/tar-split");
-  if (!tar_splits) return {};  // the store of an older release
-  for (const std::string& tree : *tar_splits) {
+  // The store of an older release has no such folder.
+  for (const std::string& tree : TRY(os::empty_if_missing(trees_.list(folder_ + "/tar-split")))) {
     if (!trees_.hold(std::format("{}/layers/{}", folder_, tree)))
       std::ignore = trees_.discard(std::format("{}/tar-split/{}", folder_, tree));
   }

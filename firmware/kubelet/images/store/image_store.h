@@ -32,6 +32,7 @@
 #include "firmware/kubelet/images/store/name_record.h"
 #include "platform/json/json.h"
 #include "platform/os/file_trees.h"
+#include "platform/os/listing.h"
 #include "platform/os/storage.h"
 
 namespace tripod::kubelet {
@@ -122,17 +123,17 @@ class ImageStore {
 
   // Damage (scrub/store_damage.cpp):
 
-  std::set<StoreItem> items();
+  Result<std::set<StoreItem>> items();
   /// Those of one image, by its id or a name.
   std::set<StoreItem> items_of(const std::string& key);
   /// The names of the images that have the item, also where a layer or the record is missing.
-  std::vector<NameRecord> names_with(const StoreItem& item);
+  Result<std::vector<NameRecord>> names_with(const StoreItem& item);
   /// Reads the item from the disk. The result, unless it is null, does the rest of the check. Every
   /// error but `exhausted` means damage.
   Result<std::unique_ptr<LayerCheck>> check(const StoreItem& item);
   /// A damaged item is not exported, and the next pull, copy or import of it replaces it.
   void set_damaged(const StoreItem& item, bool is_damaged);
-  std::set<StoreItem> damaged();
+  Result<std::set<StoreItem>> damaged();
   bool has_damage(const std::string& id);
   /// Repairs a name or a record from what is stored. A name that cannot be repaired is removed.
   Result<> repair_locally(const StoreItem& item);
@@ -157,17 +158,17 @@ class ImageStore {
   /// Unlike read_record(), also if a layer is missing.
   std::optional<ImageRecord> read_record_file(const std::string& id);
   std::optional<ImageRecord> read_record(const std::string& id);
-  std::vector<std::string> files_in(std::string_view folder);
-  std::vector<ImageRecord> records();
+  os::Listing files_in(std::string_view folder);
+  Result<std::vector<ImageRecord>> records();
   json::Value reread_container(const ImageRecord& record);
-  Names names();
+  Result<Names> names();
   Image describe(const ImageRecord& record, const Names& names);
   /// The trees that a root of it is made of, uppermost first.
   std::vector<std::string> trees_of(const ImageRecord& record) const;
   Result<> discard_unused(const std::vector<std::string>& trees);
   std::string path_of(const StoreItem& item) const;
   bool is_damaged(const StoreItem& item);
-  std::set<std::string> images_with(const StoreItem& item);
+  Result<std::set<std::string>> images_with(const StoreItem& item);
   Result<Bytes> read_from_disk(const std::string& path);
   Result<> check_name(const StoreItem& item);
   Result<> check_image(const std::string& id);

@@ -78,15 +78,17 @@ std::unexpected<Error> pending(const csi::Volume& volume) {
 
 }  // namespace
 
-Task<void> Csi::restore() {
-  volumes_ = co_await commons_.on_lane([&] {
+Task<Result<>> Csi::restore() {
+  auto restored = co_await commons_.on_lane([&]() -> Result<std::map<std::string, csi::Volume>> {
     os::PodGround& ground = commons_.ground;
     const std::string& root = commons_.options.folder;
     for (const char* name : {"/plugins", "/plugins_registry", "/pods"})
       std::ignore = ground.make_folder(root + name, 0750, {});
     std::map<std::string, csi::Volume> found;
-    for (const std::string& uid : ground.names_in(root + "/pods")) {
-      for (const std::string& name : ground.names_in(volumes_folder(commons_, uid))) {
+    for (const std::string& uid : TRY(os::empty_if_missing(ground.names_in(root + "/pods")))) {
+      if (ground.kind_of(commons_.disk_folder(uid)) == "file") continue;
+      for (const std::string& name :
+           TRY(os::empty_if_missing(ground.names_in(volumes_folder(commons_, uid))))) {
         const std::string folder = std::format("{}/{}", volumes_folder(commons_, uid), name);
         const auto file = ground.read_piece(folder + "/vol_data.json", 0, record_bytes_max);
         const auto record = json::parse(file ? file->bytes : "");
@@ -101,6 +103,8 @@ Task<void> Csi::restore() {
     }
     return found;
   });
+  volumes_ = CO_TRY(std::move(restored));
+  co_return Result<>();
 }
 
 Task<void> Csi::report_use() {
@@ -242,7 +246,8 @@ Task<Result<>> Csi::mount(const Order* order, const csi::Driver* driver,
     TRY(ground.make_folder(folder, 0750, {}));
     TRY(ground.write_file(folder + "/vol_data.json", record_of(*volume), 0600, {}));
     // The folder above is asked: the volume may be mounted there already.
-    if (volume->staging.empty() || !ground.names_in(folder_above(volume->staging)).empty())
+    if (volume->staging.empty() ||
+        !TRY(os::empty_if_missing(ground.names_in(folder_above(volume->staging)))).empty())
       return {};
     return ground.make_folder(volume->staging, 0750, {});
   }));

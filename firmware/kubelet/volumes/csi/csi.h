@@ -13,7 +13,7 @@ class Csi {
   explicit Csi(Commons& commons) : commons_(commons), drivers_(commons) {}
 
   /// Reads which volumes an earlier process has published. Before anything else.
-  Task<void> restore();
+  Task<Result<>> restore();
   /// Updates status.volumesInUse of the node, if that is due.
   Task<void> report_use();
   csi::Drivers& drivers() { return drivers_; }

@@ -1,6 +1,5 @@
 #include "platform/boards/backup/snapshot/folder_scan.h"
 
-#include <dirent.h>
 #include <fcntl.h>
 #include <linux/limits.h>
 #include <linux/magic.h>
@@ -16,6 +15,7 @@
 
 #include "platform/base/check.h"
 #include "platform/base/text.h"
+#include "platform/linux/files/folder_reader.h"
 #include "platform/linux/files/openat2.h"
 
 namespace tripod::boards {
@@ -95,17 +95,8 @@ Result<> read_details(int folder, ScannedFile& file) {
 
 /// Keeps the entries whose names are still there. Stops behind `count_max` names.
 Result<> list_children(int opened, ScannedFile::Details& folder, std::size_t count_max) {
-  const std::unique_ptr<DIR, int (*)(DIR*)> listing(
-      ::fdopendir(::fcntl(opened, F_DUPFD_CLOEXEC, 0)), [](DIR* each) { return ::closedir(each); });
-  if (!listing) return os_failure("listing " + folder.path);
-  std::vector<std::string> names;
-  for (errno = 0; const dirent* entry = ::readdir(listing.get()); errno = 0) {
-    if (names.size() > count_max) break;
-    if (const std::string_view name = entry->d_name; name != "." && name != "..")
-      names.emplace_back(name);
-  }
-  if (errno != 0) return os_failure("listing " + folder.path);
-  std::ranges::sort(names);
+  const std::size_t read_max = count_max == linux_os::all_names ? count_max : count_max + 1;
+  std::vector<std::string> names = TRY(linux_os::names_in(opened, folder.path, read_max));
   names.erase(std::ranges::unique(names).begin(), names.end());
   std::vector<ScannedFile> before = std::exchange(folder.children, {});
   folder.children.reserve(names.size());

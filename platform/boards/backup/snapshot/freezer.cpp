@@ -116,10 +116,10 @@ bool mounts_for_writing(std::string_view mountinfo, std::string_view folder_name
   });
 }
 
-std::vector<FreezableContainer> containers_writing_to(const std::string& run_folder,
-                                                      const std::string& path) {
+Result<std::vector<FreezableContainer>> containers_writing_to(const std::string& run_folder,
+                                                              const std::string& path) {
   std::vector<FreezableContainer> found;
-  for (const std::string& id : names_in(run_folder + "/containers")) {
+  for (const std::string& id : TRY(os::empty_if_missing(names_in(run_folder + "/containers")))) {
     const std::string folder = std::format("{}/containers/{}", run_folder, id);
     const Bytes pid = read_text(folder + "/pid", 32).value_or("");
     if (pid.empty() || ::access((folder + std::string(stopping_marker)).c_str(), F_OK) == 0)

@@ -28,8 +28,8 @@ struct FreezableContainer {
 /// name, or to a part of it. Pure.
 bool mounts_for_writing(std::string_view mountinfo, std::string_view folder_name);
 /// The running containers that mount the local volume at `path` for writing.
-std::vector<FreezableContainer> containers_writing_to(const std::string& run_folder,
-                                                      const std::string& path);
+Result<std::vector<FreezableContainer>> containers_writing_to(const std::string& run_folder,
+                                                              const std::string& path);
 /// Ends a pause whose processes were killed.
 void thaw_abandoned(const std::string& run_folder);
 

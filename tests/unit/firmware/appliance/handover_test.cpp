@@ -6,6 +6,7 @@
 
 #include <cstdlib>
 
+#include "firmware/appliance/disks/data.h"
 #include "firmware/management/profile.h"
 #include "platform/linux/files/file_storage.h"
 #include "platform/linux/files/tree_folder.h"
@@ -51,6 +52,15 @@ TEST_F(MemberHandover, changes_nothing_if_a_file_of_the_card_cannot_be_opened) {
   ASSERT_EQ(::symlink("../etcd", (root_ + "/card/pki/link").c_str()), 0);
   EXPECT_FALSE(hand_over());
   EXPECT_EQ(on_disk(), (Paths{"disk/etcd/raft.db", "disk/volumes/photo"}));
+}
+
+TEST_F(MemberHandover, a_card_that_cannot_be_listed_is_not_one_without_data) {
+  EXPECT_TRUE(has_server_data(storage_, root_ + "/card").value());
+  ASSERT_TRUE(storage_.make_directories(root_ + "/new/lost+found", 0700));
+  EXPECT_FALSE(has_server_data(storage_, root_ + "/new").value());
+  const bool ran = linux_os::run_with_unreadable_folders(
+      [&] { EXPECT_FALSE(has_server_data(storage_, root_ + "/card").has_value()); });
+  if (!ran) GTEST_SKIP() << linux_os::needs_seccomp;
 }
 
 }  // namespace

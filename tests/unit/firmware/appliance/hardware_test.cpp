@@ -94,7 +94,7 @@ TEST_F(Hardware, a_trial_entry_leaves_the_default_until_it_is_kept) {
   ASSERT_TRUE(boards::check_boot_counting(root));
   ASSERT_TRUE(boards::copy_boot_files(root + "/new", root, 3));
   ASSERT_TRUE(boards::add_trial_entry(root, 3));
-  EXPECT_EQ(boards::names_in(root + "/loader/entries"),
+  EXPECT_EQ(boards::names_in(root + "/loader/entries").value(),
             (std::vector<std::string>{"default.conf", "trial+1.conf"}));
   EXPECT_FALSE(boards::check_boot_counting(root));
   EXPECT_EQ(boards::read_boot_choice(root)->rule, 2);

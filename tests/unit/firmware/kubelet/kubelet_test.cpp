@@ -482,5 +482,39 @@ TEST_F(KubeletTest, is_killed_at_any_moment) {
   EXPECT_EQ(traces(), std::vector<std::string>());
 }
 
+TEST_F(KubeletTest, keeps_its_containers_while_their_records_cannot_be_listed) {
+  pod("web");
+  ASSERT_TRUE(becomes("web", "Running"));
+  const auto ready = [&] { return kube::condition_status(*api.find("nodes", "board"), "Ready"); };
+  for (const char* folder : {"/run/x/pods", "/run/x/containers", "/data/kubelet/pods"}) {
+    machine.unreadable = {folder};
+    kill_and_begin();
+    loop.run_for(30s);
+    EXPECT_EQ(ready(), "False") << folder;
+    machine.unreadable.clear();
+    loop.run_for(30s);
+    EXPECT_EQ(ready(), "True") << folder;
+    EXPECT_EQ(machine.started, 1) << folder;
+    EXPECT_EQ(machine.running().size(), 1U) << folder;
+  }
+}
+
+TEST_F(KubeletTest, keeps_a_static_pod_while_the_manifests_cannot_be_listed) {
+  machine.files["/manifests/web.yaml"] =
+      "kind: Pod\napiVersion: v1\nmetadata: {name: web}\n"
+      "spec: {containers: [{name: c, image: web, imagePullPolicy: Never}]}";
+  ASSERT_TRUE(becomes("web-board", "Running"));
+  machine.unreadable = {"/manifests"};
+  loop.run_for(60s);
+  EXPECT_EQ(machine.running().size(), 1U);
+  kill_and_begin();
+  loop.run_for(60s);
+  EXPECT_EQ(machine.running().size(), 1U);
+  machine.unreadable.clear();
+  loop.run_for(30s);
+  EXPECT_EQ(phase("web-board"), "Running");
+  EXPECT_EQ(machine.started, 1);
+}
+
 }  // namespace
 }  // namespace tripod::kubelet

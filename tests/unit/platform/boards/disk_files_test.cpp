@@ -8,9 +8,16 @@
 #include <format>
 
 #include "platform/base/text.h"
+#include "platform/boards/backup/folder_records.h"
+#include "platform/boards/backup/snapshot/freezer.h"
+#include "platform/boards/containers/ending.h"
 #include "platform/boards/disk/write_cache.h"
+#include "platform/boards/replication/copy_file.h"
+#include "platform/boards/replication/jobs.h"
 #include "platform/boards/replication/notes.h"
 #include "platform/boards/system/files.h"
+#include "platform/boards/system/mounts.h"
+#include "tests/unit/platform/linux/files/folder_read_fault.h"
 
 namespace tripod::boards {
 namespace {
@@ -78,7 +85,25 @@ TEST_F(DiskFiles, a_kept_copy_outlives_its_file) {
   ASSERT_EQ(state.kept.size(), 1U);
   EXPECT_EQ(read_text(root_ + "/" + state.kept[7]).value_or(""), "data");
   ASSERT_TRUE(replication::remove_kept_copies(layout_));
-  EXPECT_EQ(names_in(layout_.orphans()), std::vector<std::string>{"pvc-10.8.newer.img"});
+  EXPECT_EQ(names_in(layout_.orphans()).value(), std::vector<std::string>{"pvc-10.8.newer.img"});
+}
+
+TEST_F(DiskFiles, nothing_succeeds_on_a_folder_that_cannot_be_read) {
+  put("/replicated/pvc-1/7.img", "data");
+  put("/run/replicated/pvc-1/copy", "7");
+  put("/run/containers/a/pid", "0");
+  const bool ran = linux_os::run_with_unreadable_folders([&] {
+    os::ReplicaState state;
+    EXPECT_FALSE(replication::observe_files(layout_, 7, state));
+    EXPECT_FALSE(replication::prune(layout_, 0));
+    EXPECT_FALSE(replication::stop_all(root_ + "/run"));
+    EXPECT_FALSE(kill_containers(root_ + "/run/containers"));
+    EXPECT_FALSE(remove_contents(layout_.folder()));
+    EXPECT_FALSE(first_names_in(layout_.folder(), 1));  // by which a claim's folder is empty
+    EXPECT_FALSE(containers_writing_to(root_ + "/run", layout_.folder()));
+  });
+  if (!ran) GTEST_SKIP() << linux_os::needs_seccomp;
+  EXPECT_EQ(read_text(layout_.file(7)).value_or(""), "data");
 }
 
 }  // namespace

@@ -580,5 +580,17 @@ TEST(ImageConfiguration, keeps_only_what_containers_need_and_only_so_much) {
   EXPECT_EQ(refused.error(), ErrorCode::too_large);
 }
 
+/// A file in the place of a folder makes its listing fail.
+TEST_F(ImagesTest, no_layer_is_collected_while_the_records_cannot_be_listed) {
+  import(docker_archive({{"web", {base, top}}}));
+  const std::vector<std::string> layers = trees_.list("/images/layers").value();
+  for (const char* folder : {"/images/images", "/images/names"})
+    ASSERT_TRUE(storage_.replace_file(folder, "", 0600));
+  EXPECT_FALSE(images_->store().remove_unused_layers());
+  EXPECT_FALSE(images_->store().remove("docker.io/library/web:latest"));
+  EXPECT_FALSE(images_->store().list());
+  EXPECT_EQ(trees_.list("/images/layers").value(), layers);
+}
+
 }  // namespace
 }  // namespace tripod::kubelet

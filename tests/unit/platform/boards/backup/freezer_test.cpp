@@ -76,7 +76,9 @@ class FreezerTest : public testing::TestWithParam<int> {
     for (int polls = 0; polls < 5000 && !holds(); ++polls) std::this_thread::sleep_for(1ms);
     return holds();
   }
-  std::vector<FreezableContainer> writers() { return containers_writing_to(run_, run_ + "/pvc-1"); }
+  std::vector<FreezableContainer> writers() {
+    return containers_writing_to(run_, run_ + "/pvc-1").value();
+  }
   std::unique_ptr<ContainerPause> freeze(Duration bound = 20s) {
     return ContainerPause::begin(run_, writers(), bound).value();
   }

@@ -168,7 +168,7 @@ TEST_F(SnapshotTest, copies_leave_the_disk_its_room) {
   EXPECT_EQ(stage().error_or(Error()), ErrorCode::no_space);
   staged_ = StagedFiles({.folder = folder_, .short_bytes = all});
   take_moment();
-  EXPECT_EQ(names_in(folder_), std::vector<std::string>{"claim"});
+  EXPECT_EQ(names_in(folder_).value(), std::vector<std::string>{"claim"});
   EXPECT_EQ(seen("head -c1 hot; echo $?"), "137\n");
 }
 

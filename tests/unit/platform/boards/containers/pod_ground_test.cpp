@@ -189,7 +189,7 @@ TEST_F(PodGroundTest, writes_and_links_without_touching_other_names) {
   EXPECT_EQ(content("data/pod/volumes/a.new"), "a.new");
   EXPECT_EQ(content("data/pod/volumes/a"), "a");
   EXPECT_EQ(content("precious/file"), "mine");
-  EXPECT_EQ(ground_.names_in(path("data/pod/volumes")).size(), 4U);
+  EXPECT_EQ(ground_.names_in(path("data/pod/volumes")).value().size(), 4U);
 }
 
 TEST_F(PodGroundTest, uses_a_temporary_name_only_to_replace_a_link) {
@@ -228,7 +228,7 @@ TEST_F(PodGroundTest, two_rotations_of_a_log_within_a_second_keep_both_files) {
   ASSERT_TRUE(log);
   for (int i = 0; i < 3; ++i)
     log->append(Bytes(LogFile::bytes_max, 'x'), WallTime() + std::chrono::hours(1));
-  EXPECT_EQ(names_in(path("logs")).size(), 3U);
+  EXPECT_EQ(names_in(path("logs")).value().size(), 3U);
 }
 
 }  // namespace
