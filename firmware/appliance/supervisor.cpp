@@ -196,7 +196,7 @@ Result<> Supervisor::erase_board() {
   for (const char* name : {"etcd", "pki", "snapshots", "kubelet", "images", "board/console"})
     folders.push_back(std::format("{}/{}", layout_.data_dir, name));
   folders.push_back(layout_.state(management::damaged_files_name));
-  for (const std::string& name : TRY(management::list_if_present(storage, layout_.data_dir))) {
+  for (const std::string& name : TRY(os::empty_if_missing(storage.list(layout_.data_dir)))) {
     if (name.starts_with("etcd-replaced-") || name == "etcd-staged")
       folders.push_back(layout_.data_dir + "/" + name);
   }
@@ -207,7 +207,7 @@ Result<> Supervisor::erase_board() {
   }
   for (const std::string& folder : folders) {
     // The folder itself may be a mount point.
-    for (const std::string& name : TRY(management::list_if_present(storage, folder)))
+    for (const std::string& name : TRY(os::empty_if_missing(storage.list(folder))))
       TRY(storage.remove_tree(std::format("{}/{}", folder, name)));
     storage.sync_file_system(folder);
   }

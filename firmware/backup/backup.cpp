@@ -319,7 +319,7 @@ Command backup(Context* context, protocol::MakeBackup request) {
   context->begin_step("Checking the backup");
   context->progress("reading it back");
   CO_TRY(sink.sync());
-  BackupReader reader(sink.temporary(), passphrase);
+  BackupReader reader(context->world.storage, sink.temporary(), passphrase);
   CO_TRY(reader.read_cluster(context->world));
   CO_TRY(reader.check_volumes());
   CO_TRY(sink.commit(file));

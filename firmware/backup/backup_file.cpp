@@ -9,7 +9,6 @@
 #include "platform/base/text.h"
 #include "platform/http/gzip.h"
 #include "platform/json/items.h"
-#include "platform/linux/files/file_reader.h"
 #include "platform/os/text_file.h"
 
 namespace tripod::operations {
@@ -229,8 +228,8 @@ class BackupReader::Members final : archive::TarReader::Visitor {
   bool ended_ = false;
 };
 
-BackupReader::BackupReader(std::string path, std::string passphrase)
-    : path_(std::move(path)), passphrase_(std::move(passphrase)) {}
+BackupReader::BackupReader(os::Storage& storage, std::string path, std::string passphrase)
+    : storage_(storage), path_(std::move(path)), passphrase_(std::move(passphrase)) {}
 
 BackupReader::~BackupReader() = default;
 
@@ -252,7 +251,7 @@ std::unexpected<Error> BackupReader::explain(const Error& error) {
 }
 
 Result<Backup> BackupReader::read_cluster(os::World world) {
-  members_ = std::make_unique<Members>(TRY(linux_os::open_file(path_)), passphrase_);
+  members_ = std::make_unique<Members>(TRY(storage_.open_file(path_)), passphrase_);
   auto read = [&]() -> Result<Backup> {
     Bytes manifest = TRY(members_->take(manifest_member));
     Backup backup = TRY(decode_manifest(world, std::move(manifest)));
@@ -295,7 +294,7 @@ Result<std::vector<SavedVolume>> BackupReader::check_volumes() {
 Result<> BackupReader::seek(const SavedVolume& volume) {
   CHECK(volume.error.empty());
   if (!members_ || members_->has_passed(volume.name))
-    members_ = std::make_unique<Members>(TRY(linux_os::open_file(path_)), passphrase_);
+    members_ = std::make_unique<Members>(TRY(storage_.open_file(path_)), passphrase_);
   volume_ = volume;
   hash_ = {};
   while (true) {

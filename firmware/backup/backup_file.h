@@ -69,7 +69,7 @@ class BackupWriter {
 /// Calls block. Errors begin with the file's name.
 class BackupReader {
  public:
-  BackupReader(std::string path, std::string passphrase);
+  BackupReader(os::Storage& storage, std::string path, std::string passphrase);
   ~BackupReader();
 
   /// Reads and checks the first two members.
@@ -89,6 +89,7 @@ class BackupReader {
 
   std::unexpected<Error> explain(const Error& error);
 
+  os::Storage& storage_;
   std::string path_;
   std::string passphrase_;
   std::unique_ptr<Members> members_;  // null after an error

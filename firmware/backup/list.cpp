@@ -92,8 +92,9 @@ Task<Result<>> read_repository_contents(Context* context, const Restic* restic,
     listed->claims.push_back({claim.claim, ListedClaim::State::missing});
   }
   if (listed->namespaces) co_return Result<>{};
-  const Backup state = CO_TRY(
-      BackupReader(boards::path_of_open_file(backup.state_file), "").read_cluster(context->world));
+  const Backup state =
+      CO_TRY(BackupReader(context->world.storage, boards::path_of_open_file(backup.state_file), "")
+                 .read_cluster(context->world));
   listed->namespaces = CO_TRY(co_await read_saved_overview(context, &state)).namespaces;
   co_return Result<>{};
 }
@@ -107,8 +108,8 @@ Task<Result<Backup>> read_head_of_file(Context* context, BackupStore* store, std
     if (is_whole) CO_TRY(read);
     const boards::Descriptor file =
         CO_TRY(boards::make_memory_file(std::exchange(head.content, {})));
-    auto state =
-        BackupReader(boards::path_of_open_file(file), passphrase).read_cluster(context->world);
+    auto state = BackupReader(context->world.storage, boards::path_of_open_file(file), passphrase)
+                     .read_cluster(context->world);
     if (state || is_whole || state.error() == ErrorCode::denied) co_return state;
   }
   co_return refuse("This backup is too large to be listed, or it is damaged.");

@@ -77,16 +77,10 @@ std::vector<std::string> input_files(const node::Config& config) {
   return files;
 }
 
-Result<std::vector<std::string>> list_if_present(os::Storage& storage, const std::string& folder) {
-  auto names = storage.list(folder);
-  if (!names && names.error() == ErrorCode::not_found) return std::vector<std::string>();
-  return names;
-}
-
 Result<std::vector<std::string>> files_below(os::Storage& storage, const std::string& folder,
                                              int depth) {
   std::vector<std::string> files;
-  for (const std::string& name : TRY(list_if_present(storage, folder))) {
+  for (const std::string& name : TRY(os::empty_if_missing(storage.list(folder)))) {
     const std::string path = folder + "/" + name;
     const bool is_folder = storage.list(path) || storage.exists(path + "/");
     if (!is_folder) {
@@ -100,7 +94,7 @@ Result<std::vector<std::string>> files_below(os::Storage& storage, const std::st
 
 std::map<std::string, Bytes> read_profile_files(os::Storage& storage, const std::string& data_dir,
                                                 const node::Config* config) {
-  auto paths = files_below(storage, data_dir + "/pki").value_or(std::vector<std::string>());
+  auto paths = os::empty_on_error(files_below(storage, data_dir + "/pki"));
   if (config != nullptr) std::ranges::move(input_files(*config), std::back_inserter(paths));
   std::map<std::string, Bytes> files;
   for (const std::string& path : paths) {

@@ -5,6 +5,7 @@
 
 #include "firmware/management/host.h"
 #include "platform/json/json.h"
+#include "platform/os/listing.h"
 #include "platform/os/storage.h"
 
 namespace tripod::management {
@@ -35,9 +36,8 @@ struct Profile {
 
 /// The files that the server reads by these settings.
 std::vector<std::string> input_files(const node::Config& config);
-/// The names in a folder. A missing one has none, and an unreadable one is an error. Blocks.
-Result<std::vector<std::string>> list_if_present(os::Storage& storage, const std::string& folder);
-/// The same for the paths of the files in a folder and its subfolders, three levels deep.
+/// The paths of the files in a folder and its subfolders, three levels deep. A missing folder has
+/// none, and an unreadable one is an error. Blocks.
 Result<std::vector<std::string>> files_below(os::Storage& storage, const std::string& folder,
                                              int depth = 3);
 /// The content of pki/, and of the files that `config` names if it is not null, as far as they

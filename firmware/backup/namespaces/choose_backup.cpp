@@ -20,7 +20,8 @@ Task<Result<NamespaceBackup>> read_namespace_backup(BackupSearch search,
   const protocol::TargetOptions& options = search.request->target;
   BackupSource source =
       CO_TRY(co_await open_source(context, search.request->source, search.cluster, &options, name));
-  auto reader = std::make_unique<BackupReader>(source.path, source.passphrase);
+  auto reader =
+      std::make_unique<BackupReader>(context->world.storage, source.path, source.passphrase);
   const Backup backup = CO_TRY(reader->read_cluster(context->world));
   SavedNamespace saved = CO_TRY(co_await read_saved_namespace(context, &backup, search.name_space));
   if (const auto unreadable = saved.unreadable.find("Namespace/" + search.name_space);

@@ -20,7 +20,7 @@ Task<Result<RepositorySnapshots>> list_snapshots(const Restic* restic, std::stri
 
 Result<RepositoryState> parse_repository_state(os::World world, BytesView content) {
   RepositoryState state{TRY(boards::make_memory_file(content))};
-  BackupReader reader(boards::path_of_open_file(state.file), "");
+  BackupReader reader(world.storage, boards::path_of_open_file(state.file), "");
   state.time = TRY(reader.read_cluster(world)).time;
   TRY(reader.check_volumes());
   json::read_fields(reader.repository_index(), state.index);

@@ -55,7 +55,7 @@ Result<json::Value> JobHistory::find(std::string_view id) const {
 
 Result<std::vector<std::uint64_t>> JobHistory::numbers() const {
   std::vector<std::uint64_t> found;
-  for (const std::string& name : TRY(list_if_present(storage_, folder_))) {
+  for (const std::string& name : TRY(os::empty_if_missing(storage_.list(folder_)))) {
     const auto number = to_number<std::uint64_t>(name.substr(0, name.find('.')));
     if (number && path_of(*number) == folder_ + "/" + name) found.push_back(*number);
   }

@@ -41,7 +41,7 @@ Result<std::string> crash_records(os::Storage& storage, const Layout& layout,
                                   std::string_view prefix, int count) {
   std::string text;
   const std::string folder = layout.state("crashes");
-  auto names = TRY(list_if_present(storage, folder));
+  auto names = TRY(os::empty_if_missing(storage.list(folder)));
   for (; !names.empty() && count > 0; names.pop_back()) {
     if (!names.back().starts_with(prefix)) continue;
     const auto record = storage.read_file(folder + "/" + names.back(), rotation_bytes);

@@ -31,7 +31,8 @@ std::int64_t flushes_of(const std::string& disk) {
 void measure_disk(os::Storage& storage, const Layout& layout, protocol::SelftestReport& report) {
   const std::string disk = "/sys/dev/block/" + boards::PodGround().disk(layout.data_dir).device;
   // Device mapper and md count no flushes.
-  if (const auto slaves = list_if_present(storage, disk + "/slaves"); slaves && slaves->empty())
+  if (const auto slaves = os::empty_if_missing(storage.list(disk + "/slaves"));
+      slaves && slaves->empty())
     report.write_cache = sysfs_text(disk + "/queue/write_cache");
   const std::int64_t before = flushes_of(disk);
   const auto times = boards::probe_syncs(layout.data_dir, 200, std::chrono::seconds(10));
@@ -44,7 +45,7 @@ void measure_disk(os::Storage& storage, const Layout& layout, protocol::Selftest
 
 Result<> describe_machine(os::Storage& storage, protocol::SelftestReport& report) {
   report.hardware = to_utf8(boards::describe_hardware(192 << 10));
-  for (const std::string& name : TRY(list_if_present(storage, "/sys/class/net"))) {
+  for (const std::string& name : TRY(os::empty_if_missing(storage.list("/sys/class/net")))) {
     const std::string link = "/sys/class/net/" + name;
     if (!storage.exists(link + "/device") || sysfs_number(link + "/carrier") != 1) continue;
     const auto both_ways = [&](std::string_view counter) {

@@ -18,7 +18,7 @@ constexpr std::size_t member_bytes_max = 512 << 10;  // lists up to 200 volumes
 void add_records(protocol::Status& status, os::Storage& storage, const Layout& layout) {
   // A folder that cannot be listed may hold any. The files are copies of known volumes, which
   // report them.
-  const auto orphans = list_if_present(storage, layout.data_dir + "/replicated-orphans");
+  const auto orphans = os::empty_if_missing(storage.list(layout.data_dir + "/replicated-orphans"));
   for (const std::string& name : orphans.value_or(std::vector<std::string>{""})) {
     if (!name.ends_with(".img"))
       status.disk.orphaned_copies.push_back("replicated-orphans/" + name);

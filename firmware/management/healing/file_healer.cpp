@@ -116,7 +116,7 @@ void FileHealer::list_below(const std::string& path, int depth, Stamps& files) c
   if (facts || facts.error() != ErrorCode::not_found) {
     files[path] = facts ? facts->stamp : "";
   } else if (depth > 0) {
-    for (const std::string& name : world_.storage.list(path).value_or(std::vector<std::string>())) {
+    for (const std::string& name : os::empty_on_error(world_.storage.list(path))) {
       // replace_file() writes such a file first.
       if (!name.ends_with(".new")) list_below(std::format("{}/{}", path, name), depth - 1, files);
     }
@@ -329,7 +329,7 @@ void FileHealer::close_incidents(const Pass& pass) const {
 /// A damaged key is nearly the key, so it must not outlast a reset or stay for ever.
 void FileHealer::prune_damaged_files(const Pass& pass) const {
   const std::string folder = layout_.state(damaged_files_name);
-  const auto names = world_.storage.list(folder).value_or(std::vector<std::string>());
+  const auto names = os::empty_on_error(world_.storage.list(folder));
   const bool has_settings = pass.next.contains(layout_.settings_file);
   const auto now = std::chrono::floor<std::chrono::seconds>(pass.now.time_since_epoch());
   for (std::size_t i = 0; i < names.size(); ++i) {

@@ -5,6 +5,7 @@
 
 #include "platform/base/encoding/utf8.h"
 #include "platform/boards/disk/write_counters.h"
+#include "platform/os/listing.h"
 
 namespace tripod::management {
 namespace {
@@ -16,7 +17,7 @@ struct WriteSample {
 
   /// A counter that cannot be read is left out of the sample, which does not count it as zero.
   std::vector<std::string> readable_names(const std::string& folder) {
-    return storage.list(folder).value_or(std::vector<std::string>());
+    return os::empty_on_error(storage.list(folder));
   }
 
   /// Those that were never written are left out: empty card readers, and the boot areas of eMMC.

@@ -573,7 +573,7 @@ Command restore(Context* context, protocol::Restore request) {
   const BackupSource source = CO_TRY(
       co_await open_source(context, request.source, nullptr, &request.target, request.backup));
   context->progress("checking " + source.label);
-  BackupReader reader(source.path, passphrase);
+  BackupReader reader(context->world.storage, source.path, passphrase);
   Backup backup = CO_TRY(open_backup(*context, request, reader));
   const SavedVolumes saved =
       CO_TRY(co_await check_saved_volumes(context, &request, &source, &reader));

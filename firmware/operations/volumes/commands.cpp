@@ -60,7 +60,7 @@ Command volume_restore(Context* context, protocol::RestoreVolume request) {
   const std::string stopped = CO_TRY(co_await pause.describe());
   const BackupSource source =
       CO_TRY(co_await open_source(context, target, &cluster, &request.target, request.backup));
-  BackupReader reader(source.path, source.passphrase);
+  BackupReader reader(context->world.storage, source.path, source.passphrase);
   context->begin_step("Checking the backup");
   context->progress("checking " + source.label);
   const WallTime time = CO_TRY(reader.read_cluster(context->world)).time;

@@ -63,7 +63,7 @@ Task<Result<>> save_and_check(Context* context, const Cluster* cluster, Volume v
                               std::string file, std::string passphrase) {
   CO_TRY(co_await back_up_volume(context, cluster, volume.name, file, passphrase));
   context->begin_step("Checking the saved copy");
-  BackupReader reader(file, passphrase);
+  BackupReader reader(context->world.storage, file, passphrase);
   CO_TRY(reader.read_cluster(context->world));
   const auto index = CO_TRY(reader.check_volumes());
   CO_TRY(find_saved(index, volume.name));

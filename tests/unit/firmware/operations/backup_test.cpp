@@ -39,7 +39,7 @@ class BackupFileTest : public testing::Test {
   }
 
   Result<std::vector<SavedVolume>> check(const std::string& passphrase = "") {
-    BackupReader reader(path, passphrase);
+    BackupReader reader(world.storage, path, passphrase);
     TRY(reader.read_cluster(world));
     return reader.check_volumes();
   }
@@ -64,7 +64,7 @@ TEST_F(BackupFileTest, gives_its_volumes_back_in_any_order) {
   ASSERT_TRUE(cli::run_task(*machine, write("words")));
   const auto index = check("words");
   ASSERT_TRUE(index) << index.error().message;
-  BackupReader reader(path, "words");
+  BackupReader reader(world.storage, path, "words");
   for (int round = 0; round < 2; ++round) {
     EXPECT_EQ(pieces_of(reader, *find_saved(*index, "a/large")).value_or("refused"),
               "0:first 9000000000:last ");
@@ -88,7 +88,7 @@ TEST_F(BackupFileTest, is_refused_if_truncated_changed_or_short_of_a_piece) {
                                Bytes(whole).replace(whole.rfind("first"), 1, "F")}) {
     ASSERT_TRUE(world.storage.replace_file(path, damaged, 0600));
     EXPECT_FALSE(check());
-    BackupReader reader(path, "");
+    BackupReader reader(world.storage, path, "");
     EXPECT_FALSE(pieces_of(reader, index->back())) << "also if it changes after the check";
   }
 }
