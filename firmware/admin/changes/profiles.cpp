@@ -253,8 +253,10 @@ Result<> assign_file(Profile& profile, std::string_view name, Bytes content) {
 
 Result<> load_folder(const Context& context, const std::string& path, Profile& profile) {
   os::Storage& storage = context.world.storage;
+  const bool is_folder = storage.list(path).has_value();
   profile.settings =
-      TRY(storage.read_file(storage.list(path) ? path + "/tripod.ini" : path, ini::file_bytes_max));
+      TRY(storage.read_file(is_folder ? path + "/tripod.ini" : path, ini::file_bytes_max));
+  if (!is_folder) return {};
   const pki::KeyPair local_ca = management::local_ca_in(profile);
   for (const std::string& file : TRY(management::files_below(storage, path + "/pki"))) {
     if (file.ends_with("/admin.key") || file.ends_with("/update.key"))
