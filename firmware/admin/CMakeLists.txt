@@ -2,6 +2,7 @@ tripod_library(admin COLD
   SOURCES
     checkpoint.cpp
     context.cpp
+    error_report.cpp
     errors.cpp
     execute.cpp
     plan.cpp

@@ -70,7 +70,7 @@ void add_data_damaged(const Problems& problems, const Records& sent, const Board
     return is_of(each, CheckId::damage_open) && each.board == board.name && each.is_firing();
   };
   if (open == nullptr || board.is_ready() || std::ranges::none_of(sent, was_sent)) return;
-  aliases.push_back({CheckId::data_damaged, {board.name}, open->message, open->remedies});
+  aliases.push_back({CheckId::data_damaged, {board.name}, open->text(), open->remedies});
 }
 
 bool may_be_alias_in(const Records& alerts, const AlertRecord& alert) {

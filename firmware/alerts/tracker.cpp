@@ -44,7 +44,7 @@ std::map<std::string, AlertRecord> alerts_of(const health::Problems& problems, W
                             .claim = problem.subject.claim,
                             .began = to_rfc3339_micro(now)};
     AlertRecord& alert = alerts.try_emplace(blank.key(), blank).first->second;
-    append_bounded(alert.detail, problem.message);
+    append_bounded(alert.detail, problem.text());
     if (alert.fix != problem.fix()) append_bounded(alert.fix, problem.fix());
     alert.is_error |= problem.is_error();
   }

@@ -2,7 +2,6 @@
 
 #include <format>
 
-#include "platform/base/text.h"
 #include "platform/json/fields.h"
 
 namespace tripod::health {
@@ -15,7 +14,7 @@ std::string_view severity_name(const Problem& problem) {
 
 json::Object remedy_json(const Remedy& remedy) {
   json::Object shown{
-      {"text", remedy.text}, {"condition", remedy.condition}, {"advice", remedy.advice}};
+      {"text", remedy.text()}, {"condition", remedy.condition}, {"advice", remedy.advice}};
   if (!remedy.command) return shown;
   json::Object flags;
   for (const auto& [name, value] : remedy.command->flags) flags[name] = value;
@@ -34,18 +33,15 @@ std::string Subject::text() const {
 }
 
 Remedy Remedy::after(std::string_view when) && {
-  return std::move(*this).after(when, when);
-}
-
-Remedy Remedy::after(std::string_view when, std::string_view for_page) && {
-  text = std::format("{}: {}", when, text);
-  condition = for_page;
+  condition = when;
   return std::move(*this);
 }
 
-Remedy Remedy::without_text() && {
-  text.clear();
-  return std::move(*this);
+std::string Remedy::text() const {
+  const std::string action = command                    ? command->text()
+                             : external_command.empty() ? advice
+                                                        : external_command;
+  return condition.empty() ? action : condition + ": " + action;
 }
 
 std::string Problem::title() const {
@@ -57,28 +53,37 @@ std::string Problem::title() const {
   return std::format("{}{} {}", is_board ? "" : "The ", subject.text(), summary);
 }
 
+std::string Problem::text() const {
+  return cause.empty() ? message : message + ": " + cause;
+}
+
 std::string Problem::fix() const {
-  std::vector<std::string_view> texts;
+  std::string all;
   for (const Remedy& remedy : remedies) {
-    if (!remedy.text.empty()) texts.push_back(remedy.text);
+    // A board's own advice may have the command of a later remedy.
+    if (remedy.command && all.ends_with(remedy.text())) continue;
+    all += (all.empty() ? "" : "; ") + remedy.text();
   }
-  return join(texts, "; ");
+  return all;
+}
+
+json::Value to_json(const std::vector<Remedy>& remedies) {
+  json::Array all;
+  for (const Remedy& remedy : remedies) all.push_back(remedy_json(remedy));
+  return all;
 }
 
 json::Value to_json(const Problems& problems) {
   json::Array all;
   for (const Problem& problem : problems) {
-    json::Array remedies;
-    for (const Remedy& remedy : problem.remedies) remedies.push_back(remedy_json(remedy));
-    all.push_back(
-        json::Object{{"id", check_of(problem.id).name},
-                     {"severity", severity_name(problem)},
-                     {"subject", problem.subject.text()},
-                     {"message", problem.message},
-                     {"fix", problem.fix()},
-                     {"title", problem.title()},
-                     {"detail", problem.detail.empty() ? problem.message : problem.detail},
-                     {"remedies", std::move(remedies)}});
+    all.push_back(json::Object{{"id", check_of(problem.id).name},
+                               {"severity", severity_name(problem)},
+                               {"subject", problem.subject.text()},
+                               {"message", problem.text()},
+                               {"fix", problem.fix()},
+                               {"title", problem.title()},
+                               {"detail", problem.message},
+                               {"remedies", to_json(problem.remedies)}});
   }
   return all;
 }
@@ -87,7 +92,7 @@ std::string to_text(const Problems& problems) {
   std::string text;
   for (const Problem& problem : problems) {
     text += std::format("\n{}: {}: {}\n  -> {}\n", severity_name(problem), problem.subject.text(),
-                        problem.message, problem.fix());
+                        problem.text(), problem.fix());
   }
   return text;
 }

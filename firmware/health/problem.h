@@ -1,7 +1,7 @@
 #pragma once
 // A problem, and the forms in which people and programs get it. Pure.
 //
-// What is "for the page" names no command, flag, file or key of a setting.
+// Messages, conditions and advice are written once, for all readers. They name no command or flag.
 
 #include "firmware/health/checks.h"
 #include "firmware/protocol/requests/command_line.h"
@@ -20,17 +20,16 @@ struct Subject {
 };
 
 struct Remedy {
-  /// The advice, with the command. Empty if another remedy's text covers this one.
-  std::string text;
+  std::string advice;  // with a command, the label of its button
   std::optional<protocol::CommandLine> command = {};
-  bool needs_input = false;    // the command has a placeholder, such as FILE
-  std::string condition = {};  // for the page
-  std::string advice = {};     // for the page; with a command, the label of its button
+  bool needs_input = false;  // the command has a placeholder, such as FILE
+  std::string condition = {};
+  std::string external_command = {};  // see remedy::external()
 
   /// The same behind a condition: after("if it is lost").
   Remedy after(std::string_view when) &&;
-  Remedy after(std::string_view when, std::string_view for_page) &&;
-  Remedy without_text() &&;
+  /// For a terminal: the condition, and then the command line or else the advice.
+  std::string text() const;
 };
 
 struct Problem {
@@ -39,16 +38,21 @@ struct Problem {
   std::string message;  // without a capital letter and a full stop
   std::vector<Remedy> remedies;
   Severity severity = check_of(id).severity;
-  std::string detail = {};  // for the page, unless the message will do
+  /// What a board has reported, word for word. It may name files and commands, so the page shows it
+  /// only among the technical details.
+  std::string cause = {};
 
   bool is_error() const { return severity == Severity::error; }
   /// A heading with the subject.
   std::string title() const;
+  /// The message with its cause.
+  std::string text() const;
   /// All remedies in one line.
   std::string fix() const;
 };
 using Problems = std::vector<Problem>;
 
+json::Value to_json(const std::vector<Remedy>& remedies);
 /// For `tripod status -o json`, the dashboard and the console.
 json::Value to_json(const Problems& problems);
 /// For `tripod status`.

@@ -19,11 +19,11 @@ std::optional<std::string> unless_empty(const std::string& text) {
 }  // namespace
 
 Remedy advice(const std::string& text) {
-  return advice(text, text);
+  return {.advice = text};
 }
 
-Remedy advice(std::string text, std::string for_page) {
-  return {.text = std::move(text), .advice = std::move(for_page)};
+Remedy external(std::string command_line, std::string label) {
+  return {.advice = std::move(label), .external_command = std::move(command_line)};
 }
 
 Remedy add_board() {
@@ -54,8 +54,9 @@ Remedy uncordon(const std::string& board) {
   return ready_to_run(protocol::UncordonBoard{.board = board}, "let " + board + " take pods again");
 }
 
-Remedy recover() {
-  return ready_to_run(protocol::Recover{}, "recover the cluster");
+Remedy recover(const std::string& survivor) {
+  return ready_to_run(protocol::Recover{.survivor = unless_empty(survivor)},
+                      "recover the cluster" + (survivor.empty() ? "" : " from " + survivor));
 }
 
 Remedy move_cluster() {
@@ -141,6 +142,10 @@ Remedy replace_local_ca() {
 
 Remedy rotate_authorities() {
   return ready_to_run(protocol::RotateCertificates{}, "replace the certificate authorities");
+}
+
+Remedy finish_rotation() {
+  return ready_to_run(protocol::RotateCertificates{.finish = true}, "finish the rotation");
 }
 
 Remedy back_up_now() {

@@ -9,8 +9,7 @@ namespace tripod::health::remedy {
 /// `label` says what the command does: "replace board-2".
 template <typename Request>
 Remedy ready_to_run(const Request& request, std::string label) {
-  const protocol::CommandLine line = protocol::to_command_line(request);
-  return {.text = line.text(), .command = line, .advice = std::move(label)};
+  return {.advice = std::move(label), .command = protocol::to_command_line(request)};
 }
 
 /// The owner has to fill in a value, such as FILE.
@@ -23,7 +22,9 @@ Remedy with_placeholder(const Request& request, std::string label) {
 
 /// What no command of tripod does.
 Remedy advice(const std::string& text);
-Remedy advice(std::string text, std::string for_page);
+/// What another program does, such as kubectl. A terminal shows `command_line`, which may also be a
+/// board's own advice. The page shows `label`.
+Remedy external(std::string command_line, std::string label);
 
 Remedy add_board();
 Remedy add_member();
@@ -32,7 +33,7 @@ Remedy remove_board(const std::string& board);
 Remedy reset_board(const std::string& board);
 Remedy reboot(const std::string& board);
 Remedy uncordon(const std::string& board);
-Remedy recover();
+Remedy recover(const std::string& survivor = "");
 Remedy move_cluster();
 Remedy update();
 Remedy update_from(const std::string& url);
@@ -47,7 +48,7 @@ Remedy test_alerts();
 
 Remedy edit_settings(const std::string& board);
 Remedy get_setting(const std::string& name);
-/// `label`: what the change does, for the page. Without a `board`, it is for all.
+/// `label`: what the change does. Without a `board`, it is for all.
 Remedy set_setting(const std::string& name, const std::string& value, std::string label,
                    const std::string& board = "");
 /// The owner has to choose the value.
@@ -59,6 +60,7 @@ Remedy renew_certificates();
 Remedy repair_local_ca();
 Remedy replace_local_ca();
 Remedy rotate_authorities();
+Remedy finish_rotation();
 
 Remedy back_up_now();
 Remedy back_up_to_file();

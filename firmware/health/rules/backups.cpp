@@ -11,24 +11,22 @@ void check_backups(const ClusterFacts& facts, WallTime now, Problems& found) {
     if (board.is_removed) continue;
     if (status.backup_interval_s) interval = std::chrono::seconds(*status.backup_interval_s);
     if (status.backup_failure.empty()) continue;
-    found.push_back(with_detail("what has changed since the last good backup is not saved",
-                                {CheckId::backup_failed,
-                                 {board.name},
-                                 "the scheduled backup failed: " + status.backup_failure,
-                                 {remedy::get_setting("backup.target"),
-                                  remedy::back_up_now().after("once that target works")}}));
+    found.push_back(with_cause({CheckId::backup_failed,
+                                {board.name},
+                                "the scheduled backup failed",
+                                {remedy::get_setting("backup.target"),
+                                 remedy::back_up_now().after("once that target works")}},
+                               status.backup_failure));
   }
   const auto back_up = interval ? remedy::back_up_now : remedy::back_up_to_file;
   // A backup file lacks local-path claims, so it does not make up for a scheduled backup.
   const protocol::BackupRecord last = facts.last_scheduled_backup(now);
   const std::string missing = last.missing.empty() ? facts.last_backup(now).missing : last.missing;
   if (!missing.empty()) {
-    found.push_back(
-        {CheckId::backup_incomplete,
-         {},
-         "the last backup lacks " + missing,
-         {back_up().after("once the volumes are available, or restored by `tripod volume restore`",
-                          "once these volumes are available or restored")}});
+    found.push_back({CheckId::backup_incomplete,
+                     {},
+                     "the last backup lacks " + missing,
+                     {back_up().after("once these volumes are available or restored")}});
   }
   // Boards of release 0.3.0 list no claims.
   if (!last.unsupported.empty() && facts.claims() == nullptr) {
@@ -37,18 +35,18 @@ void check_backups(const ClusterFacts& facts, WallTime now, Problems& found) {
          {},
          std::format("backups have no files of {}, which is neither local-path nor replicated",
                      last.unsupported),
-         {remedy::advice("back it up where it is stored, then: kubectl annotate pvc NAME "
-                         "tripod.dev/backup=false",
-                         "back it up where it is stored")}});
+         {remedy::external(
+              std::format("kubectl annotate pvc NAME {}=false", protocol::backup_annotation),
+              "have the claim excluded from backups")
+              .after("back it up where it is stored, then")}});
   }
   if (!last.warning.empty()) {
-    found.push_back(
-        with_detail("it is stored, but the backup target has a problem",
-                    {CheckId::backup_warning,
-                     {},
-                     "the last backup is stored, but " + last.warning,
-                     {back_up().after("check that, or the permissions for backup.target; then",
-                                      "test the backup target, mend what the test finds, then")}}));
+    found.push_back(with_cause(
+        {CheckId::backup_warning,
+         {},
+         "the last backup is stored, but its target has a problem",
+         {back_up().after("check that, or the permissions for the backup target; then")}},
+        last.warning));
   }
   const auto time = parse_rfc3339(last.time);
   if (time && std::chrono::abs(now - *time) <=
@@ -62,8 +60,7 @@ void check_backups(const ClusterFacts& facts, WallTime now, Problems& found) {
                    {back_up()}});
   if (!interval)
     found.back().remedies.push_back(
-        remedy::choose_setting("backup.target", "TARGET", "set up scheduled backups")
-            .after("or schedule them", "or"));
+        remedy::choose_setting("backup.target", "TARGET", "set up scheduled backups").after("or"));
 }
 
 }  // namespace tripod::health

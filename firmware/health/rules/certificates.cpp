@@ -64,16 +64,16 @@ void check_local_ca(const ClusterFacts& facts, Problems& found) {
 /// The new CAs are only where the rotation began: on the boards, or in the owner's folder.
 Remedy remedy_for_rotation(const ClusterFacts& facts) {
   if (std::ranges::any_of(facts.boards, has_next_authority))
-    return remedy::advice("finish it in the console, on the page Access",
-                          "finish it on the page Access");
+    return remedy::advice("finish it in the console, on the page Access");
   const auto has_one_authority = [](const BoardFacts& board) {
     return board.answers() && !board.is_worker() && !board.is_removed && !board.status.is_rotating;
   };
-  return remedy::advice(
-      std::ranges::any_of(facts.boards, has_one_authority)
-          ? "repeat the interrupted command: tripod certs rotate, with or without --finish"
-          : "restart the pods that use the Kubernetes API, then: tripod certs rotate --finish",
-      "finish it on the computer where you began it");
+  // The console cannot run this command, because it lacks the new CAs.
+  return remedy::external(remedy::finish_rotation().text(),
+                          "finish it on the computer where you began it")
+      .after(std::ranges::any_of(facts.boards, has_one_authority)
+                 ? "repeat the interrupted step, then"
+                 : "restart the pods that use the Kubernetes API, then");
 }
 
 void check_rotation(const ClusterFacts& facts, Problems& found) {

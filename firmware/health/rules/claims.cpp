@@ -13,10 +13,11 @@ using protocol::Claim;
 Remedy annotate_claim(const std::string& claim, std::string_view name, std::string_view value,
                       std::string_view purpose) {
   const std::string name_space = claim.substr(0, claim.find('/'));
-  return remedy::advice(std::format("kubectl annotate --overwrite {} {} {}={}",
-                                    name_space == ".retained" ? "pv" : "-n " + name_space + " pvc",
-                                    claim.substr(claim.find('/') + 1), name, value),
-                        std::format("ask whoever manages the application to {}", purpose));
+  return remedy::external(
+      std::format("kubectl annotate --overwrite {} {} {}={}",
+                  name_space == ".retained" ? "pv" : "-n " + name_space + " pvc",
+                  claim.substr(claim.find('/') + 1), name, value),
+      std::format("ask whoever manages the application to {}", purpose));
 }
 
 void check_claim_folder(const ClusterFacts& facts, const InventoryEntry& entry, Problems& found) {
@@ -34,9 +35,7 @@ void check_claim_folder(const ClusterFacts& facts, const InventoryEntry& entry, 
              ? std::format("its folder on {} is gone", claim.node)
              : std::format("its folder is on {}, which has left the cluster", claim.node),
          {has_repository ? remedy::restore_lost_claim(claim.claim, backup)
-                         : remedy::advice("backup.target does not hold it; if a repository of "
-                                          "restic does, name that to `tripod volume restore`",
-                                          "the backup target does not hold it; restore it from a "
+                         : remedy::advice("the backup target does not hold it; restore it from a "
                                           "repository of restic that does"),
           remedy::advice("or delete the claim and its pods, to start with an empty one")}});
   }
@@ -53,25 +52,21 @@ void check_claim_folder(const ClusterFacts& facts, const InventoryEntry& entry, 
 
 void check_orphaned_folder(const Inventory& inventory, const BoardFacts& board,
                            const std::string& path, Problems& found) {
-  std::string message = path + " belongs to no claim, and backups leave it out";
-  std::string detail = "a folder of a deleted claim takes up room, and backups leave it out";
+  std::string message = "a folder belongs to no claim, and backups leave it out";
   for (const InventoryEntry& entry : inventory.entries) {
     if (!entry.claim.path.starts_with(path.substr(0, path.rfind('/') + 1))) continue;
-    detail = std::format("an earlier folder of {} may have data that are newer than any backup",
-                         entry.claim.claim);
-    message = std::format(
-        "{} is an earlier folder of {}, and may have data that are newer than any backup", path,
-        entry.claim.claim);
+    message = std::format("an earlier folder of {} may have data that are newer than any backup",
+                          entry.claim.claim);
   }
   const std::string& data_dir = board.folders.data_dir;
   Remedy removal = path.starts_with(data_dir + "/volumes/")
                        ? remedy::remove_from_disk(board.name, path.substr(data_dir.size() + 1))
                        : remedy::advice("delete it");
-  found.push_back({CheckId::data_without_claim,
-                   {board.name},
-                   std::move(message),
-                   {std::move(removal).after("if you do not need it")}});
-  found.back().detail = std::move(detail);
+  found.push_back(with_cause({CheckId::data_without_claim,
+                              {board.name},
+                              std::move(message),
+                              {std::move(removal).after("if you do not need it")}},
+                             path));
 }
 
 /// None while the cluster has no backups at all, which is a problem of its own.
@@ -95,21 +90,18 @@ Problems diagnose_backup_scope(const protocol::ClaimListing& listing, protocol::
   Problems found;
   if (!own.empty()) {
     const bool is_off = scope == protocol::BackupScope::none;
-    found.push_back(with_detail(
-        std::format("backups have no files of {}, because {}", join(own, ", "),
-                    is_off ? "they are set to leave out volumes"
-                           : "only a target with restic holds local volumes"),
+    found.push_back(
         {CheckId::backup_skips_claims,
          {},
          std::format("backups have no files of {}, because {}", join(own, ", "),
-                     is_off ? "backup.volumes is false"
+                     is_off ? "they are set to leave out volumes"
                             : "only a repository of restic holds local-path claims"),
          {is_off ? remedy::set_setting("backup.volumes", "true", "include volumes in backups")
                  : remedy::choose_setting("backup.target", "restic:TARGET",
                                           "choose a target with restic"),
           annotate_claim(own.front(), protocol::backup_annotation, "false",
                          "exclude the claim from backups")
-              .after("or accept that for each claim")}}));
+              .after("or accept that for each claim")}});
   }
   if (!others.empty()) {
     found.push_back(
@@ -175,19 +167,19 @@ void check_claims(const ClusterFacts& facts, WallTime now, Problems& found) {
   }
   for (const BoardFacts& board : facts.boards) {
     if (board.folders.error.empty()) continue;
-    found.push_back(
-        with_detail("the folders of its claims cannot be listed",
-                    {CheckId::facts_missing,
-                     {board.name},
-                     "the folders of its claims cannot be listed: " + board.folders.error,
-                     {remedy::show_kernel_log(board.name).after("check its disk")}}));
+    found.push_back(with_cause({CheckId::facts_missing,
+                                {board.name},
+                                "the folders of its claims cannot be listed",
+                                {remedy::show_kernel_log(board.name).after("check its disk")}},
+                               board.folders.error));
   }
   for (const std::string& sentence : listing->invalid_annotations)
     found.push_back({CheckId::claim_annotation_invalid,
                      {},
                      sentence,
-                     {remedy::advice("correct it by `kubectl annotate --overwrite`",
-                                     "ask whoever manages the application to correct it")}});
+                     {remedy::external("kubectl annotate --overwrite",
+                                       "ask whoever manages the application to correct it")
+                          .after("with a valid value")}});
   for (const protocol::ClassChange& change : listing->class_changes) {
     if (change.is_running) continue;
     found.push_back(

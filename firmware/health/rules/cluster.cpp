@@ -10,23 +10,20 @@ namespace {
 
 void check_members(const ClusterFacts& facts, Problems& found) {
   if (!facts.has_quorum) {
-    found.push_back(
-        with_detail("more than half of the boards that vote must work; until they do, nothing can "
-                    "be started or changed",
-                    {CheckId::no_quorum,
+    found.push_back({CheckId::no_quorum,
                      {},
-                     "no quorum, so the Kubernetes API is down",
+                     "no quorum, so the Kubernetes API is down; more than half of the boards that "
+                     "vote must work",
                      {remedy::advice("start the missing boards"),
-                      remedy::recover().after("if they are lost for good")}}));
+                      remedy::recover().after("if they are lost for good")}});
     if (facts.voters.size() == 1)
       found.back().remedies = {remedy::advice("fix the problem of the only member")};
   }
   if (facts.voters.size() == 2) {
-    found.push_back(with_detail("with two boards that vote, the cluster stops when either fails",
-                                {CheckId::two_members,
-                                 {},
-                                 "with two members, the loss of either costs the quorum",
-                                 {remedy::add_board().after("start a blank board, then")}}));
+    found.push_back({CheckId::two_members,
+                     {},
+                     "with two members, the loss of either costs the quorum",
+                     {remedy::add_board().after("start a blank board, then")}});
   }
   if (!facts.voters.empty() && !std::ranges::contains(facts.voters, protocol::BoardRole::member)) {
     found.push_back({CheckId::only_witness_left,
@@ -54,40 +51,33 @@ void check_database(const protocol::MemberReport& leader, Problems& found) {
   const protocol::AlarmReport alarms =
       leader.alarm_details.value_or(protocol::AlarmReport{.corrupt = leader.alarms > 0});
   for (const std::string& name : alarms.corrupt_members) {
-    found.push_back(
-        with_detail("its copy of the cluster's database differs from those of the other boards",
-                    {CheckId::data_damaged,
+    found.push_back({CheckId::data_damaged,
                      {name},
                      "etcd has raised an alarm, because its data differ from the others'",
-                     {remedy::replace_board(name)}}));
+                     {remedy::replace_board(name)}});
   }
   if (alarms.corrupt && alarms.corrupt_members.empty())
-    found.push_back(with_detail(
-        "the boards' copies of the cluster's database differ",
+    found.push_back(
         {CheckId::data_damaged,
          {},
-         "etcd has raised an alarm",
-         {remedy::advice("etcdctl alarm list",
-                         "find the damaged board in the boards' logs, and replace it")}}));
+         "etcd has raised an alarm, because the boards' copies of its data differ",
+         {remedy::external("etcdctl alarm list",
+                           "find the damaged board in the boards' logs, and replace it")}});
   const std::int64_t excess = alarms.size_bytes - alarms.resume_bytes;
   if (alarms.over_quota && (alarms.quota_bytes < 0 || excess < 0)) {
-    found.push_back(with_detail(
-        "it has room again, but still refuses changes",
-        {CheckId::database_full,
-         {},
-         "etcd has room again, but its alarm NOSPACE still refuses writes",
-         {remedy::advice("wait half a minute; the boards disarm it", "wait half a minute")}}));
+    found.push_back({CheckId::database_full,
+                     {},
+                     "etcd has room again, but its alarm NOSPACE still refuses writes",
+                     {remedy::advice("wait half a minute; the boards disarm it")}});
   } else if (alarms.over_quota) {
-    found.push_back(with_detail(
-        std::format("it uses {} of {}, and refuses changes", human_size(alarms.size_bytes),
-                    human_size(alarms.quota_bytes)),
+    found.push_back(
         {CheckId::database_full,
          {},
          std::format("etcd has raised the alarm NOSPACE at {} of {}, so writes are refused",
                      human_size(alarms.size_bytes), human_size(alarms.quota_bytes)),
          {remedy::advice(
               std::format("delete at least {} of objects and wait a minute", human_size(excess))),
-          raise_quota(std::max(alarms.quota_bytes, alarms.size_bytes))}}));
+          raise_quota(std::max(alarms.quota_bytes, alarms.size_bytes))}});
   } else if (leader.quota_bytes > 0 && leader.size_bytes > leader.quota_bytes / 10 * 9) {
     found.push_back(
         {CheckId::database_nearly_full,
@@ -120,56 +110,46 @@ void check_node(const ClusterFacts& facts, const protocol::NodeReport& node, Pro
     found.push_back({CheckId::node_not_ready,
                      {node.name},
                      "the node is not ready",
-                     {remedy::advice("kubectl describe node " + node.name,
-                                     "check that it runs and reaches the other boards")}});
+                     {remedy::external("kubectl describe node " + node.name,
+                                       "check that it runs and reaches the other boards")}});
     if (board != nullptr) {
-      found.back().remedies.push_back(remedy::show_log(node.name).without_text());
-      found.back().remedies.push_back(
-          remedy::reboot(node.name).after("if this lasts").without_text());
+      found.back().remedies.push_back(remedy::show_log(node.name));
+      found.back().remedies.push_back(remedy::reboot(node.name).after("if this lasts"));
     }
   }
   if (!node.is_cordoned) return;
-  found.push_back(with_detail("no application starts on it, not even when another board fails",
-                              {CheckId::node_cordoned,
-                               {node.name},
-                               "the node is cordoned",
-                               {remedy::uncordon(node.name)}}));
+  found.push_back(
+      {CheckId::node_cordoned,
+       {node.name},
+       "the node is cordoned, so no application starts on it, not even when another board fails",
+       {remedy::uncordon(node.name)}});
   if (node.was_drained && board != nullptr)
     found.back().remedies.push_back(
         remedy::reboot(node.name).after("or, if a reboot was interrupted"));
 }
 
 void check_delivery(const ClusterFacts& facts, Problems& found) {
-  std::string alert;
-  std::string heartbeat;
+  std::optional<Problem> alert;
+  std::optional<Problem> heartbeat;
   for (const BoardFacts& board : facts.boards) {
     const auto& alerts = board.status.alerts;
     if (!alerts || board.is_removed) continue;
     if (!alerts->failure.empty())
-      alert = std::format("{} could not deliver an alert: {}", board.name, alerts->failure);
+      alert = with_cause({CheckId::alerts_undelivered,
+                          {},
+                          board.name + " could not deliver an alert",
+                          {remedy::test_alerts().after(
+                              "check the address and the kind of the service for alerts, then")}},
+                         alerts->failure);
     if (!alerts->heartbeat_failure.empty())
-      heartbeat =
-          std::format("{} could not send the heartbeat: {}", board.name, alerts->heartbeat_failure);
+      heartbeat = with_cause({CheckId::heartbeat_undelivered,
+                              {},
+                              board.name + " could not send the heartbeat",
+                              {remedy::test_alerts().after("check the heartbeat's address, then")}},
+                             alerts->heartbeat_failure);
   }
-  if (!alert.empty()) {
-    found.push_back(
-        with_detail("the service for alerts does not answer, or refuses them",
-                    {CheckId::alerts_undelivered,
-                     {},
-                     alert,
-                     {remedy::test_alerts().after(
-                         "check alerts.webhook and alerts.format, then",
-                         "check the address and the kind of the service for alerts, then")}}));
-  }
-  if (!heartbeat.empty()) {
-    found.push_back(
-        with_detail("the service for the heartbeat does not answer, or refuses it",
-                    {CheckId::heartbeat_undelivered,
-                     {},
-                     heartbeat,
-                     {remedy::test_alerts().after("check alerts.heartbeat-url, then",
-                                                  "check the heartbeat's address, then")}}));
-  }
+  if (alert) found.push_back(std::move(*alert));
+  if (heartbeat) found.push_back(std::move(*heartbeat));
 }
 
 }  // namespace

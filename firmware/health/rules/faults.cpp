@@ -14,14 +14,12 @@ struct FaultRule {
   FaultId fault;
   std::string_view advice;
   Remedy (*command)(const std::string& board);  // null: the advice stands alone
-  std::string_view for_page = advice;
+  std::string_view external_command = {};
 };
 
 constexpr FaultRule fault_rules[] = {
-    {faults::audit_log, "check apiserver.audit-log-path, and the free space", remedy::show_disk,
-     "check the audit log's setting, and the free space"},
-    {faults::balancer, "check its backends and health checks in [balancer]", remedy::edit_settings,
-     "check the balancer's backends and health checks"},
+    {faults::audit_log, "check the audit log's path, and the free space", remedy::show_disk},
+    {faults::balancer, "check the balancer's backends and health checks", remedy::edit_settings},
     {faults::ca_file, "remove or replace that certificate, and set the file again", nullptr},
     {faults::certificate_reload, "put the right files back, or",
      [](const std::string&) { return remedy::renew_certificates(); }},
@@ -29,33 +27,30 @@ constexpr FaultRule fault_rules[] = {
      "issue that server's certificate again with the subjectAltName DNS:HOST or IP:ADDRESS, and "
      "replace the old one if it is in a CA file; the warning ends with the next connection to "
      "that server, such as a test of the alerts",
-     nullptr,
-     "give that server a certificate with a subject alternative name, and replace the old one if "
-     "you have uploaded it"},
+     nullptr},
     {faults::console_certificate,
      "check the disk of the board that has refused it; the boards try again by themselves",
      nullptr},
     {faults::local_certificates,
      "change the quota or policy that refuses them; if the local CA is the cause",
      [](const std::string&) { return remedy::repair_local_ca(); }},
-    {faults::etcd_upkeep, "check etcd.snapshot-dir, and the free space", remedy::show_disk,
-     "check the snapshots' setting, and the free space"},
+    {faults::etcd_upkeep, "check the folder of etcd's snapshots, and the free space",
+     remedy::show_disk},
     {faults::file_system, "replace this card or disk, then", remedy::replace_board},
-    {faults::garbage_collection,
-     "repair or delete the add-on that `kubectl get apiservices` shows as unavailable", nullptr,
-     "repair or delete the add-on whose API does not answer"},
+    {faults::garbage_collection, "repair or delete the add-on whose API does not answer", nullptr,
+     "kubectl get apiservices"},
     {faults::history_conflict, "replace the board whose data you do not want; this names both",
      remedy::show_log},
     {faults::image_prefetch, "check its connection to the image's registry, and its free space",
      remedy::show_disk},
-    {faults::ingress, "fix that cause; `kubectl get events -n ingress` has the details", nullptr,
-     "fix that cause; the events of the application traefik have the details"},
+    {faults::ingress, "fix that cause; the events of the application traefik have the details",
+     nullptr, "kubectl get events -n ingress"},
     {faults::kubelet, "fix the cause, then", remedy::reboot},
     {faults::local_name_conflict, "give that Ingress another host, or rename what has the name",
-     nullptr, "give the application another name, or rename what has that name"},
+     nullptr},
     {faults::local_name_service,
      "free that port, or give the ingress controller its own address of the load balancer pool",
-     nullptr, "stop what uses that port, or give the ingress an address of its own"},
+     nullptr},
     {faults::oidc_issuer, "start the issuer, or",
      [](const std::string&) {
        return remedy::choose_setting("apiserver.oidc-issuer-url", "URL", "name another issuer");
@@ -65,11 +60,10 @@ constexpr FaultRule fault_rules[] = {
     {faults::pod_network, "check the machine's firewall and kernel modules", remedy::show_log},
     {faults::quarantine, "change or delete that object, and report the crash", remedy::show_log},
     {faults::static_pod, "correct or remove that file", nullptr},
-    {faults::time_server, "name one that it can reach, or `none`",
+    {faults::time_server, "name one that it can reach, or \"none\"",
      [](const std::string&) {
        return remedy::choose_setting("board.ntp-servers", "SERVER", "choose a time server");
-     },
-     "if the router does not let it reach one"},
+     }},
     {faults::undecodable_object,
      "add its encryption key again, or delete it; this shows why it fails", remedy::show_log},
     {faults::watchdog, "a hung board stays down; to accept that",
@@ -79,28 +73,28 @@ constexpr FaultRule fault_rules[] = {
     {faults::webhook, "start the webhook's server, or remove its configuration", nullptr},
 };
 
+Remedy remedy_of(const FaultRule& rule, const std::string& board) {
+  if (rule.command != nullptr) return rule.command(board).after(rule.advice);
+  const std::string advice(rule.advice);
+  if (rule.external_command.empty()) return remedy::advice(advice);
+  return remedy::external(std::string(rule.external_command), "look it up").after(advice);
+}
+
 Problem problem_of(const std::string& board, const protocol::FaultReport& fault) {
   const auto* rule = std::ranges::find(fault_rules, fault.id,
                                        [](const FaultRule& each) { return each.fault.name; });
   if (rule == std::end(fault_rules)) {
-    return with_detail(
-        "it reports a problem that this release does not know",
-        {CheckId::facts_missing,
-         {board},
-         std::format("it reports {}, which this release does not know: {}", fault.id, fault.detail),
-         {remedy::advice("use the command of the board's release",
-                         "update all boards to the same release")}});
+    return with_cause({CheckId::facts_missing,
+                       {board},
+                       std::format("it reports {}, which this release does not know", fault.id),
+                       {remedy::advice("use the same release everywhere")}},
+                      fault.detail);
   }
   const Check* check = find_check(fault.id);
   CHECK(check != nullptr, fault.id);
-  return with_detail("the technical details name the cause",
-                     {check->id,
-                      {board},
-                      std::format("it {}: {}{}", check->summary,
-                                  fault.item.empty() ? "" : fault.item + ": ", fault.detail),
-                      {rule->command == nullptr
-                           ? remedy::advice(std::string(rule->advice), std::string(rule->for_page))
-                           : rule->command(board).after(rule->advice, rule->for_page)}});
+  return with_cause(
+      {check->id, {board}, std::format("it {}", check->summary), {remedy_of(*rule, board)}},
+      (fault.item.empty() ? "" : fault.item + ": ") + fault.detail);
 }
 
 }  // namespace

@@ -28,11 +28,11 @@ void check_disk(const BoardFacts& board, Problems& found) {
   }
   for (const std::string& path : disk.orphaned_copies) {
     found.push_back(
-        with_detail("a copy of a deleted volume takes up room, and backups leave it out",
-                    {CheckId::data_without_claim,
-                     {board.name},
-                     path + " belongs to no claim, and backups leave it out",
-                     {remedy::remove_from_disk(board.name, path).after("if you do not need it")}}));
+        with_cause({CheckId::data_without_claim,
+                    {board.name},
+                    "a copy of a volume belongs to no claim, and backups leave it out",
+                    {remedy::remove_from_disk(board.name, path).after("if you do not need it")}},
+                   path));
   }
   if (disk.unflushed_usb_device.empty()) return;
   const std::string quirk = "usb-storage.quirks=" + disk.unflushed_usb_device;
@@ -41,12 +41,12 @@ void check_disk(const BoardFacts& board, Problems& found) {
        {board.name},
        "its USB disk reports no write cache and gets no flushes; if it has one, a power cut can "
        "lose synced writes",
-       {board.is_card() ? remedy::choose_setting("board.kernel-arguments", quirk + ":uy",
-                                                 "turn flushes on for this disk", board.name)
-                              .after("keep any other kernel arguments, and add this one")
-                        : remedy::advice("add " + quirk + ":y to the kernel's command line",
-                                         "turn flushes on for this disk in the machine's own "
-                                         "system, or use another USB adapter")}});
+       {board.is_card()
+            ? remedy::choose_setting("board.kernel-arguments", quirk + ":uy",
+                                     "turn flushes on for this disk", board.name)
+                  .after("keep any other kernel arguments, and add this one")
+            : remedy::advice("add " + quirk +
+                             ":y to the kernel's command line, or use another USB adapter")}});
 }
 
 void check_clock(const ClusterFacts& facts, const BoardFacts& board, Problems& found) {
@@ -58,16 +58,15 @@ void check_clock(const ClusterFacts& facts, const BoardFacts& board, Problems& f
   const auto& [median, median_board] = offsets.at(offsets.size() / 2);
   const std::int64_t offset = board.clock_offset_s - (facts.kubeconfig ? 0 : median);
   if (std::abs(offset) <= clock_offset_max.count()) return;
-  found.push_back(with_detail(
-      std::format("its clock is off by {} seconds", std::abs(offset)),
+  found.push_back(
       {CheckId::clock_off,
        {board.name},
        std::format("its clock differs from {} by {} s",
                    facts.kubeconfig ? "yours" : "that of " + median_board, offset),
        {board.is_card()
             ? remedy::choose_setting("board.ntp-servers", "SERVER", "choose a time server")
-            : remedy::advice("timedatectl set-ntp true",
-                             "turn on time synchronization in the machine's own system")}}));
+            : remedy::external("timedatectl set-ntp true",
+                               "turn on time synchronization in the machine's own system")}});
 }
 
 /// A record of damage says BOARD, because the damage may have hit the board's name.
@@ -87,24 +86,24 @@ Problem open_damage(const ClusterFacts& facts, const BoardFacts& board) {
     parts.push_back(std::format("damage in {}{}{}", each.subject, each.detail.empty() ? "" : ": ",
                                 each.detail));
     const std::string advice = with_board_name(each.remedy, board.name);
-    if (!advice.empty() && !std::ranges::contains(remedies, advice, &Remedy::text))
-      remedies.push_back(remedy::advice(advice,
-                                        "if the board does not heal it, it needs a new copy from "
-                                        "the other boards or from a backup"));
+    if (!advice.empty() && !std::ranges::contains(remedies, advice, &Remedy::external_command))
+      remedies.push_back(remedy::external(advice,
+                                          "if the board does not heal it, it needs a new copy from "
+                                          "the other boards or from a backup"));
   }
   if (remedies.empty()) {
     remedies.push_back(
         remedy::replace_board(board.name).after("wait for the board to heal it; if it does not"));
   } else if (facts.has_quorum && facts.voters.size() > 1) {
-    remedies.push_back(remedy::replace_board(board.name).without_text());
+    remedies.push_back(remedy::replace_board(board.name));
   }
   const bool has_ended_server =
       !board.is_ready() && board.status.last_exit != protocol::ExitReason::none;
-  return with_detail("its card or disk has damaged some of its data",
-                     {has_ended_server ? CheckId::data_damaged : CheckId::damage_open,
-                      {board.name},
-                      join(parts, "; "),
-                      std::move(remedies)});
+  return with_cause({has_ended_server ? CheckId::data_damaged : CheckId::damage_open,
+                     {board.name},
+                     "its card or disk has damaged data",
+                     std::move(remedies)},
+                    join(parts, "; "));
 }
 
 void check_damage(const ClusterFacts& facts, const BoardFacts& board, WallTime now,
@@ -114,12 +113,12 @@ void check_damage(const ClusterFacts& facts, const BoardFacts& board, WallTime n
   if (const protocol::DamageIncident* healed = damage.last_healed()) {
     const WallTime time = parse_rfc3339(healed->healed_time).value_or(WallTime());
     if (now - time < healed_damage_shown_for) {
-      found.push_back(with_detail(
-          "its card or disk had damaged some data, and the board has restored them",
+      found.push_back(with_cause(
           {CheckId::damage_healed,
            {board.name},
-           std::format("damage in {} was healed at {}", healed->subject, to_rfc3339(time)),
-           {remedy::advice("nothing to do now; keep a spare card and a recent backup")}}));
+           "the board has restored data that its card or disk had damaged",
+           {remedy::advice("nothing to do now; keep a spare card and a recent backup")}},
+          std::format("damage in {} was healed at {}", healed->subject, to_rfc3339(time))));
     }
   }
   const std::int64_t occasions = damage.occasions_since(now - damage_window);
@@ -157,11 +156,11 @@ void check_machine(const ClusterFacts& facts, const BoardFacts& board, WallTime 
                      "its Ethernet transmitter stalled at " + to_rfc3339(*time),
                      {remedy::show_kernel_log(name)}});
   if (!status.unapplied_settings.empty())
-    found.push_back(with_detail("it could not apply some settings of its network or hardware",
-                                {CheckId::settings_not_applied,
-                                 {name},
-                                 status.unapplied_settings,
-                                 {remedy::edit_settings(name)}}));
+    found.push_back(with_cause({CheckId::settings_not_applied,
+                                {name},
+                                "it could not apply some settings",
+                                {remedy::edit_settings(name)}},
+                               status.unapplied_settings));
   if (status.console && !status.console->problem.empty())
     found.push_back({CheckId::console_down,
                      {name},

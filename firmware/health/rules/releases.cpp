@@ -48,11 +48,9 @@ const protocol::ReleaseReport* best_channel_report(const ClusterFacts& facts) {
 Remedy channel_remedy(const protocol::ChannelRecord& record) {
   if (record.key.empty())
     return remedy::choose_setting("update.key-file", "@FILE", "upload the publisher's key")
-        .after("get release.pub from the publisher, then",
-               "get the public key of the releases, then");
+        .after("get the public key of the releases from the publisher, then");
   return remedy::choose_setting("update.channel", "URL", "choose another channel")
-      .after("check the server, outgoing.ca-file and outgoing.proxy, or",
-             "check that the boards can reach and trust its server, or");
+      .after("check that the boards can reach and trust its server, or");
 }
 
 }  // namespace
@@ -71,11 +69,11 @@ void check_releases(const ClusterFacts& facts, WallTime now, Problems& found) {
   std::string channel;
   const protocol::ReleaseReport* report = best_channel_report(facts);
   if (report != nullptr && !report->failure.empty()) {
-    found.push_back(with_detail("newer releases would go unnoticed",
-                                {CheckId::channel_unusable,
-                                 {},
-                                 "newer releases would go unnoticed: " + report->failure,
-                                 {channel_remedy(report->offered)}}));
+    found.push_back(with_cause({CheckId::channel_unusable,
+                                {},
+                                "newer releases would go unnoticed",
+                                {channel_remedy(report->offered)}},
+                               report->failure));
   }
   if (report != nullptr && report->offered.sequence != 0 && !behind.empty()) {
     channel = report->offered.channel;

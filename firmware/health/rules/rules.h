@@ -30,9 +30,8 @@ constexpr Severity error_if(bool is_error) {
   return is_error ? Severity::error : Severity::warning;
 }
 
-/// For a message that quotes a board, or that names a file or a setting.
-inline Problem with_detail(std::string for_page, Problem problem) {
-  problem.detail = std::move(for_page);
+inline Problem with_cause(Problem problem, std::string cause) {
+  problem.cause = std::move(cause);
   return problem;
 }
 

@@ -10,14 +10,13 @@ constexpr std::chrono::seconds restart_shown_for = std::chrono::days(1);
 
 void check_absent(const ClusterFacts& facts, const BoardFacts& board, Problems& found) {
   const std::string& name = board.name;
-  Problem gone{CheckId::board_gone,
-               {name},
-               "does not answer: " + board.error,
-               {remedy::advice(board.absence == Absence::blank ? "its settings are gone"
-                                                               : "check power and cable")}};
-  gone.detail = board.absence == Absence::blank
-                    ? "a blank board is at its address"
-                    : "it is off, or cannot be reached over the network";
+  const bool is_blank = board.absence == Absence::blank;
+  Problem gone =
+      with_cause({CheckId::board_gone,
+                  {name},
+                  "does not answer",
+                  {remedy::advice(is_blank ? "its settings are gone" : "check power and cable")}},
+                 board.error);
   if (facts.has_quorum) gone.remedies.push_back(remedy::replace_board(name).after("if it is lost"));
   switch (board.absence) {
     case Absence::silent:
@@ -30,11 +29,11 @@ void check_absent(const ClusterFacts& facts, const BoardFacts& board, Problems& 
     case Absence::refuses:
       return found.push_back({CheckId::facts_missing,
                               {name},
-                              gone.message,
+                              "it runs, but refuses to give its status",
                               {remedy::update().after("if it runs an older release"),
                                remedy::renew_certificates().after("else")},
                               Severity::error,
-                              "it runs, but refuses to give its status"});
+                              board.error});
     case Absence::stranded_worker:
       return found.push_back({CheckId::worker_stranded,
                               {name},
@@ -65,41 +64,41 @@ std::optional<Problem> server_problem(const ClusterFacts& facts, const BoardFact
   const protocol::Status& status = board.status;
   const std::string& ended = status.last_end;
   if (!status.settings_problem.empty())
-    return with_detail("its server cannot start until they are corrected",
-                       {CheckId::settings_invalid,
-                        {name},
-                        status.settings_problem,
-                        {remedy::edit_settings(name)}});
+    return with_cause({CheckId::settings_invalid,
+                       {name},
+                       "its server cannot start until its settings are corrected",
+                       {remedy::edit_settings(name)}},
+                      status.settings_problem);
   if (!status.problem.empty())
-    return with_detail(
-        "something that the server needs is missing, such as its disk or its address",
-        {CheckId::board_cannot_start, {name}, status.problem, {remedy::show_log(name)}});
+    return with_cause({CheckId::board_cannot_start,
+                       {name},
+                       "its server lacks something that it needs",
+                       {remedy::show_log(name)}},
+                      status.problem);
   if (status.damage.has_open_incident() && !board.is_ready()) return std::nullopt;  // DamageOpen
   if (board.is_removed) {
-    return with_detail(
-        "it was removed, or another board has taken its place",
+    return with_cause(
         {CheckId::board_removed,
          {name},
-         std::format("it is no {} of the cluster{}", board.is_worker() ? "worker" : "member",
-                     ended.empty() ? "" : "; the server ended: " + ended),
-         {remedy::replace_board(name), remedy::reset_board(name).after("or to erase it")}});
+         std::format("it is no {} of the cluster", board.is_worker() ? "worker" : "member"),
+         {remedy::replace_board(name), remedy::reset_board(name).after("or to erase it")}},
+        ended.empty() ? "" : "the server ended: " + ended);
   }
   if (!board.is_ready() && (facts.has_quorum || facts.voters.size() == 1 || !ended.empty())) {
     const bool is_lost = status.last_exit == protocol::ExitReason::data_lost;
-    return with_detail(
-        ended.empty() ? "it is starting, or waits for the other boards" : "its server has stopped",
-        {is_lost ? CheckId::data_damaged : CheckId::server_down,
-         {name},
-         ended.empty() ? "not ready: " + (status.detail.empty() ? "starting" : status.detail)
-                       : "the server ended: " + ended,
-         {is_lost ? remedy::replace_board(name) : remedy::show_log(name)}});
+    const std::string waits_for = status.detail.empty() ? "starting" : status.detail;
+    return with_cause({is_lost ? CheckId::data_damaged : CheckId::server_down,
+                       {name},
+                       ended.empty() ? "not ready" : "the server ended",
+                       {is_lost ? remedy::replace_board(name) : remedy::show_log(name)}},
+                      ended.empty() ? waits_for : ended);
   }
   if (ended.empty() || !is_restart_news(status, now)) return std::nullopt;
-  return with_detail("its server stopped unexpectedly, and was started again",
-                     {CheckId::server_restarted,
-                      {name},
-                      "the server was restarted after: " + ended,
-                      {remedy::show_log(name)}});
+  return with_cause({CheckId::server_restarted,
+                     {name},
+                     "the server was restarted after it had ended",
+                     {remedy::show_log(name)}},
+                    ended);
 }
 
 void check_gaps(const BoardFacts& board, Problems& found) {
@@ -153,16 +152,14 @@ void check_server(const ClusterFacts& facts, const BoardFacts& board, WallTime n
   }
   if (status.server && status.server->unreadable && status.server->unreadable->count > 0) {
     const protocol::UnreadableObjects& objects = *status.server->unreadable;
-    found.push_back(
-        with_detail(std::format("its keys do not decrypt {} of the stored objects", objects.count),
-                    {CheckId::keys_missing,
-                     {name},
-                     std::format("its keys do not decrypt {} object(s), such as {}", objects.count,
-                                 objects.first),
-                     {remedy::choose_setting("apiserver.encryption-provider-config", "@FILE",
-                                             "upload the encryption keys")
-                          .after("add the old key again, from a backup or the board's pki/replaced",
-                                 "add the old key again, then")}}));
+    found.push_back(with_cause(
+        {CheckId::keys_missing,
+         {name},
+         std::format("its keys do not decrypt {} object(s)", objects.count),
+         {remedy::choose_setting("apiserver.encryption-provider-config", "@FILE",
+                                 "upload the encryption keys")
+              .after("add the old key again, from a backup or the board's replaced keys")}},
+        "the first is " + objects.first));
   }
 }
 

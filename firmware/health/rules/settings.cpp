@@ -10,12 +10,6 @@
 namespace tripod::health {
 namespace {
 
-/// "backup target" for "backup.target".
-std::string in_words(std::string setting) {
-  std::ranges::replace_if(setting, [](char c) { return c == '.' || c == '-'; }, ' ');
-  return setting;
-}
-
 void check_agreement(const ClusterFacts& facts, const std::string& name, Problems& found) {
   std::map<std::string, std::vector<std::string>> boards_by_digest;
   for (const BoardFacts& board : facts.boards) {
@@ -31,14 +25,11 @@ void check_agreement(const ClusterFacts& facts, const std::string& name, Problem
   for (const auto& [digest, boards] : boards_by_digest)
     groups.insert("(" + join(boards, ", ") + ")");
   found.push_back(
-      with_detail(std::format("the setting \"{}\" differs between the boards {}", in_words(name),
-                              join(groups, " and ")),
-                  {CheckId::settings_differ,
-                   {},
-                   std::format("{} differs between the boards {}", name, join(groups, " and ")),
-                   {remedy::get_setting(name).after("compare the values"),
-                    remedy::choose_setting(name, "VALUE", "choose the value")
-                        .after("set one on all boards")}}));
+      {CheckId::settings_differ,
+       {},
+       std::format("{} differs between the boards {}", name, join(groups, " and ")),
+       {remedy::get_setting(name).after("compare the values"),
+        remedy::choose_setting(name, "VALUE", "choose the value").after("set one on all boards")}});
 }
 
 /// `entry`: an address, "FIRST-LAST", or a CIDR.

@@ -76,10 +76,10 @@ void check_volumes(const ClusterFacts& facts, Problems& found) {
                        {remedy::advice(each.fix)},
                        error_if(each.reason == "VolumeFull")});
       if (each.reason != "VolumeCopyKept") continue;
-      found.back().detail = each.board + " keeps an earlier copy of it, which has other data";
-      found.back().remedies = {
-          remedy::advice(each.fix, "check the application's data"),
-          remedy::show_disk(each.board).after("then, to delete that copy").without_text()};
+      found.back().message = each.board + " keeps an earlier copy of it, which has other data";
+      found.back().cause = each.message;
+      found.back().remedies = {remedy::external(each.fix, "check the application's data"),
+                               remedy::show_disk(each.board).after("to find that copy")};
     }
   }
 }

@@ -74,8 +74,7 @@ Result<> check_passphrases(const Context& context, const std::vector<Change>& ch
 }
 
 void warn_of_problem(const Context& context, const health::Problem& problem) {
-  context.warn2(std::format("{}\n  -> {}", problem.message, problem.fix()),
-                as_sentence(problem.detail.empty() ? problem.message : problem.detail));
+  context.warn(problem.text(), {.remedies = problem.remedies});
 }
 
 /// Names the claims that a new target will not hold.

@@ -56,7 +56,7 @@ TEST(EveryCheck, reaches_each_outlet_and_is_resolved) {
     const Problem& problem = problems[0];
     EXPECT_EQ(problem.id, check.id);
     EXPECT_NE(problem.fix(), "");
-    EXPECT_THAT(to_text(problems), HasSubstr(problem.message + "\n  -> " + problem.fix()));
+    EXPECT_THAT(to_text(problems), HasSubstr(problem.text() + "\n  -> " + problem.fix()));
     const json::Value listed = to_json(problems);
     EXPECT_EQ(json::get_string(listed.at(0), "id"), check.name);
     EXPECT_EQ(json::items_of(listed.at(0), "remedies").size(), problem.remedies.size());
@@ -91,7 +91,7 @@ TEST(EveryCheck, has_a_button_for_each_command_that_the_console_can_run) {
     for (const Remedy& remedy : problems.at(0).remedies) {
       if (!remedy.command || remedy.command->command == "console disable") continue;
       EXPECT_TRUE(script.contains(std::format("\n  \"{}\":", remedy.command->command)))
-          << remedy.text;
+          << remedy.text();
     }
   }
 }
