@@ -49,9 +49,8 @@ Result<kube::Kubeconfig> read_admin(os::World world, const protocol::CommonOptio
   if (const auto own = pki::describe(config->client_certificate_data);
       own && own->not_after < world.clock.wall_now() + std::chrono::days(30)) {
     const char* verb = own->not_after < world.clock.wall_now() ? "expired" : "expires";
-    console.progress(
-        std::format("tripod: warning: your certificate {} on {}; `tripod certs renew` renews it",
-                    verb, to_rfc3339(own->not_after)));
+    console.warn(std::format("your certificate {} on {}", verb, to_rfc3339(own->not_after)),
+                 {.remedies = {remedy::renew_certificates()}});
   }
   return config;
 }

@@ -197,20 +197,16 @@ Result<Session> api_of(const Context& context, const Board& board) {
 
 Task<Result<Board>> wait_until(Context* context, Board board, std::string what,
                                std::function<bool(const Board&)> done) {
-  const MonotonicTime deadline = context->world.clock.now() + context->timeout;
   context->progress(std::format("{}: waiting until it {}", board.label(), what));
-  while (true) {
+  for (Wait wait(*context);;) {
     Board now = co_await inspect(context, board.host);
+    // A cancelled call looks like a board that is off.
+    if ((co_await async::current_scope()).cancelled())
+      co_return fail(ErrorCode::cancelled, "the wait was interrupted");
     if (done(now)) co_return now;
-    if (context->world.clock.now() > deadline) {
-      co_return refuse(
-          {.reason =
-               std::format("The wait until {} {} has timed out. Look at its problems and its log.",
-                           board.label(), what)},
-          "{}: timed out waiting until it {}; see `tripod status` and `tripod logs {}`",
-          board.label(), what, board.label());
-    }
-    CO_TRY(co_await context->pause());
+    CO_TRY(co_await wait.or_fail(
+        refuse({.remedies = {remedy::show_status(), remedy::show_log(board.label())}},
+               "{}: timed out waiting until it {}", board.label(), what)));
   }
 }
 

@@ -69,7 +69,7 @@ Task<std::string> probe_server(const Context* context, const Cluster* cluster) {
   if (ready == nullptr || ready->host.contains('%')) co_return "";
   const auto server = context->server();
   if (!server) co_return server.error().message;
-  const auto reached = co_await ask(*server, "GET", "/version", {});
+  const auto reached = co_await server->client().get_raw("/version");
   co_return reached ? "" : reached.error().message;
 }
 

@@ -90,7 +90,7 @@ Result<> expect_recorded_cluster(Context& context) {
   if (context.options.dir && !has_own_authority(context, home).value_or(true)) {
     return refuse(
         "{}/pki has no keys of this cluster's CAs: it belongs to another cluster than {}, or is "
-        "older than `tripod certs rotate`",
+        "older than the last rotation of the CAs",
         home, file);
   }
   const auto of_kubeconfig = recorded_ids(context, management::folder_of(file));

@@ -13,7 +13,8 @@
 namespace tripod::operations {
 namespace {
 
-constexpr int state_retries_max = 2;  // a second apart, as heartbeats are
+/// Two more polls, a second apart as heartbeats are.
+constexpr Duration state_lag_timeout = Milliseconds(1900);
 
 using Seen = std::map<std::string, Board>;  // by host
 
@@ -216,9 +217,9 @@ std::string list_hosts(const std::vector<Board>& boards) {
 std::string describe_doubt(const Context& context, const Cluster& cluster) {
   if (cluster.doubt == Doubt::other_id) {
     return std::format(
-        "the boards at {} have the CAs of {}, but are another cluster: a restored copy of it, or "
-        "its original",
-        list_hosts(cluster.copies), context.home());
+        "the boards at {} have the CAs of this cluster, but are another cluster: a restored copy "
+        "of it, or its original",
+        list_hosts(cluster.copies));
   }
   if (cluster.doubt == Doubt::several)
     return std::format("the boards at {} belong to several clusters with the same CAs",
@@ -233,13 +234,17 @@ std::string describe_doubt(const Context& context, const Cluster& cluster) {
       list_hosts(cluster.boards));
 }
 
-std::string remedy_for_doubt(const Context& context, const Cluster& cluster) {
+ErrorDetails remedies_for_doubt(const Context& context, const Cluster& cluster) {
+  const Remedy switch_off = remedy::advice("switch the boards of the other cluster off");
+  // The console's folder is made anew for each job.
+  if (context.checkpoint.is_on_board()) return {.remedies = {switch_off}};
   const std::string file = identity_file(context.home());
-  if (cluster.doubt == Doubt::other_id) return "delete " + file;
+  std::string advice = "name the boards of one cluster by --boards";
+  if (cluster.doubt == Doubt::other_id) advice = "delete " + file;
   if (cluster.doubt == Doubt::other_folder)
-    return std::format("run: echo {} > {}", cluster.id.empty() ? "0000000000000000" : cluster.id,
-                       file);
-  return "name the boards of one cluster by --boards";
+    advice = std::format("run: echo {} > {}", cluster.id.empty() ? "0000000000000000" : cluster.id,
+                         file);
+  return {.remedies = {remedy::advice(advice).after("if you mean them"), switch_off}};
 }
 
 /// From now on the operation is about the boards that were in doubt.
@@ -253,27 +258,17 @@ Task<Cluster> accept_doubt(Context* context, Cluster cluster, Browse browse) {
 Task<Result<Cluster>> resolve_doubt(Context* context, Cluster cluster, Browse browse) {
   if (cluster.doubt != Doubt::none) {
     const std::string doubt = describe_doubt(*context, cluster);
-    const Explanation for_page{
-        .reason =
-            "Boards of another cluster with the same keys answer in this network: a restored copy, "
-            "or its original. Switch them off, and try again."};
     bool accepted = false;
     if (cluster.doubt != Doubt::several && context->console.is_interactive()) {
-      context->progress(context->words(
-          std::format("warning: {}. Are they the cluster that you mean?", doubt),
-          std::format(
-              "The boards at {} may be a restored copy of this cluster, or its original. Are they "
-              "the ones that you mean?",
-              list_hosts(cluster.doubt == Doubt::other_id ? cluster.copies : cluster.boards))));
+      context->announce({.action = as_sentence(doubt) + " Are they the cluster that you mean?"});
       accepted = co_await context->console.ask();
     }
-    if (!accepted) {
-      co_return refuse(for_page, "nothing was changed: {}. If you mean them, {}", doubt,
-                       remedy_for_doubt(*context, cluster));
-    }
+    if (!accepted)
+      co_return refuse(remedies_for_doubt(*context, cluster), "nothing was changed: {}", doubt);
     cluster = co_await accept_doubt(context, std::move(cluster), browse);
     if (cluster.doubt == Doubt::several)
-      co_return refuse(for_page, "{}", describe_doubt(*context, cluster));
+      co_return refuse(remedies_for_doubt(*context, cluster), "{}",
+                       describe_doubt(*context, cluster));
     if (!cluster.id.empty()) context->expected_ids = {cluster.id};
   }
   context->confirmed_id = cluster.id;
@@ -284,9 +279,9 @@ Task<Result<Cluster>> resolve_doubt(Context* context, Cluster cluster, Browse br
 Task<Result<Cluster>> settle_survey(Context* context, Cluster cluster, Browse browse) {
   // A board's state is that of its last heartbeat, which may be from before an election ended.
   const auto lags = [](const Board& board) { return !board.is_ready() && board.has_leader(); };
-  for (int retry = 0; retry < state_retries_max; ++retry) {
+  for (Wait wait(*context, state_lag_timeout);;) {
     if (std::ranges::none_of(cluster.boards, lags) && !cluster.missed_leader()) break;
-    CO_TRY(co_await context->pause());
+    if (!CO_TRY(co_await wait.next())) break;
     cluster = co_await survey(context, browse);
   }
   if (!cluster.boards.empty() ||
@@ -294,18 +289,21 @@ Task<Result<Cluster>> settle_survey(Context* context, Cluster cluster, Browse br
     co_return cluster;
   const auto own = pki::describe(context->admin.client_certificate_data);
   if (own && own->not_after < context->world.clock.wall_now()) {
-    co_return refuse({.reason = "The cluster's keys have expired, or this board's clock is wrong."},
-                     "your certificate expired on {}; run `tripod certs renew`",
-                     to_rfc3339(own->not_after));
+    co_return refuse({.remedies = {remedy::renew_certificates().after("if the clock is right")}},
+                     "your certificate expired on {}", to_rfc3339(own->not_after));
   }
-  co_return fail_with(
-      {.reason = "No board of this cluster answers. Check their power and their cables."},
-      {ErrorCode::unavailable,
-       std::format("no board of this cluster answers on port {}. Is {} a current administrator's "
-                   "kubeconfig? "
-                   "--boards names other addresses. Boards started by `tripod run` have no "
-                   "management API{}",
-                   management::port, context->admin.server_file, cluster.unreachable)});
+  ErrorDetails details{.remedies = {remedy::advice("check the boards' power and cables")}};
+  if (!context->checkpoint.is_on_board()) {
+    details.remedies.push_back(remedy::advice(std::format(
+        "check that {} is a current administrator's kubeconfig", context->admin.server_file)));
+    details.remedies.push_back(
+        remedy::advice("name other addresses by --boards. Boards started by `tripod run` have no "
+                       "management API"));
+  }
+  co_return explain(
+      std::move(details),
+      {ErrorCode::unavailable, std::format("no board of this cluster answers on port {}{}",
+                                           management::port, cluster.unreachable)});
 }
 
 }  // namespace
@@ -326,8 +324,8 @@ Result<Board> Cluster::find(std::string_view name) const {
     if (name.empty() || (board.name != name && board.address != name && board.host != name))
       continue;
     if (board.answers()) return board;
-    return fail_with(
-        {.reason = std::format("{} does not answer. Check its power and its cable.", name)},
+    return explain(
+        {.remedies = {remedy::advice("check its power and its cable")}},
         {ErrorCode::unavailable, std::format("{} does not answer: {}", name, board.error)});
   }
   for (const Board& spare : spares) {
@@ -386,13 +384,9 @@ Result<> Cluster::check_spare_vote(std::string_view name, Overrides overrides) c
     return !member.learner && member.name != name && member.connected && board && board->is_ready();
   });
   if (overrides.may_lose_quorum() || !has_quorum() || voters <= 1 || 2 * others > voters) return {};
-  return refuse(
-      {.reason = std::format("Without {}, {} of {} voting boards would be up, which is no quorum. "
-                             "The cluster would stop.",
-                             name, others, voters),
-       .override_flag = "force"},
-      "without {}, {} of {} members would be up, which is no quorum; --force does it anyway", name,
-      others, voters);
+  return refuse({.override_flag = "force"},
+                "without {}, {} of {} members would be up, which is no quorum", name, others,
+                voters);
 }
 
 Result<> Cluster::check_member_remains(std::string_view name, Overrides overrides) const {
@@ -402,12 +396,8 @@ Result<> Cluster::check_member_remains(std::string_view name, Overrides override
   if (overrides.may_lose_last_member() || std::ranges::any_of(members, is_other_member) ||
       members.size() < 2 || !std::ranges::contains(members, name, &Member::name))
     return {};
-  return refuse(
-      {.reason = std::format(
-           "Without {}, only a witness would be left, which cannot run the cluster.", name),
-       .override_flag = "force"},
-      "without {}, only a witness would be left, which serves no API; --force does it anyway",
-      name);
+  return refuse({.override_flag = "force"},
+                "without {}, only a witness would be left, which serves no API", name);
 }
 
 const Board* Cluster::stranded_worker(std::string_view name) const {
@@ -420,8 +410,8 @@ const Board* Cluster::stranded_worker(std::string_view name) const {
 Result<Session> Cluster::api(const Context& context, std::string_view except) const {
   const Board* board = ready_board(except);
   if (board == nullptr)
-    return fail_with({.reason = "No board is ready. The overview says why."},
-                     {ErrorCode::unavailable, "no board is ready; see `tripod status`"});
+    return explain({.remedies = {remedy::show_status()}},
+                   {ErrorCode::unavailable, "no board is ready"});
   return api_of(context, *board);
 }
 
@@ -510,7 +500,7 @@ Task<Result<Cluster>> observe_cluster(Context* context) {
   if (cluster.doubt == Doubt::none) {
     context->confirmed_id = cluster.id;
   } else {
-    context->progress("warning: " + describe_doubt(*context, cluster));
+    context->warn(describe_doubt(*context, cluster));
     cluster = co_await accept_doubt(context, std::move(cluster), Browse::if_missing);
   }
   co_return co_await settle_survey(context, std::move(cluster), Browse::if_missing);
@@ -529,8 +519,9 @@ Task<Result<Session>> open_server(Context* context) {
 }
 
 Task<Result<std::vector<os::Address>>> published_servers(Session session) {
-  const json::Value endpoints = CO_TRY(co_await ask(
-      std::move(session), "GET", "/api/v1/namespaces/default/endpoints/kubernetes", {}));
+  kube::Client client = session.client();
+  const json::Value endpoints =
+      CO_TRY(co_await client.get(resources::endpoints, "default", "kubernetes"));
   std::vector<os::Address> servers;
   for (const json::Value& subset : json::items_of(endpoints, "subsets")) {
     for (const json::Value& port : json::items_of(subset, "ports")) {

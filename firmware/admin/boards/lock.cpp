@@ -72,21 +72,18 @@ Task<Result<>> try_lock(Context* context, const Cluster* cluster) {
 }
 
 Task<Result<>> wait_for_lock(Context* context, const Cluster* cluster) {
-  os::Clock& clock = context->world.clock;
-  const MonotonicTime deadline = clock.now() + context->timeout;
-  for (int attempt = 1;; ++attempt) {
+  Wait wait(*context, context->timeout, lock_retry_delay);
+  for (bool is_first = true;; is_first = false) {
     const Result<> taken = co_await try_lock(context, cluster);
     if (taken) co_return taken;
-    if (clock.now() > deadline)
-      co_return refuse({.reason = "Another operation is under way, so nothing was changed. Try "
-                                  "again when it has ended."},
-                       "nothing was changed, because {} is under way", taken.error().message);
     // The first refusal may be of a command that has just ended.
-    if (attempt == 2) {
+    if (!is_first) {
       context->begin_step("Waiting for another operation");
-      context->progress("waiting for " + taken.error().message);
+      wait.report("waiting for " + taken.error().message);
     }
-    CO_TRY(co_await async::sleep_for(clock, lock_retry_delay));
+    CO_TRY(co_await wait.or_fail(
+        refuse({.remedies = {remedy::advice("try again when it has ended")}},
+               "nothing was changed, because {} is under way", taken.error().message)));
   }
 }
 
@@ -94,13 +91,13 @@ Task<Result<>> wait_for_lock(Context* context, const Cluster* cluster) {
 Task<Result<Cluster>> end_open_changes(Context* context, Cluster cluster, Browse browse) {
   std::set<std::string> open;
   for (const Board& board : cluster.boards) {
-    if (board.status.change != ChangePhase::none && !board.status.lock_generation.empty())
+    if (board.status.change != ChangePhase::none &&
+        board.status.has(protocol::Capability::command_lock))
       open.insert(board.name);
   }
   if (open.empty()) co_return cluster;
   context->begin_step("Ending an interrupted change");
   context->progress("an interrupted command has left a change open; waiting until it has ended");
-  const MonotonicTime deadline = context->world.clock.now() + context->timeout;
   const auto is_settled = [&](const std::string& name) {
     const auto board = cluster.find(name);
     return board && board->status.change == ChangePhase::none &&
@@ -108,13 +105,13 @@ Task<Result<Cluster>> end_open_changes(Context* context, Cluster cluster, Browse
             !board->status.problem.empty() ||
             (board->status.etcd && !cluster.has_quorum() && !cluster.all()));
   };
-  while (!std::ranges::all_of(open, is_settled) && context->world.clock.now() < deadline) {
+  for (Wait wait(*context); !std::ranges::all_of(open, is_settled);) {
     for (const Board& board : cluster.boards) {
       if (board.status.change != ChangePhase::trial) continue;
       std::ignore = co_await call(context, board, "POST /v1/rollback",
                                   json::Object{{"why", "its command was interrupted"}});
     }
-    CO_TRY(co_await context->pause());
+    if (!CO_TRY(co_await wait.next())) break;
     cluster = co_await survey(context, browse);
   }
   co_return cluster;
@@ -149,19 +146,17 @@ Task<Result<Cluster>> lock_if_managed(Context* context) {
 Task<Result<>> renew_lock(Context* context) {
   if (context->lock == nullptr) co_return Result<>{};
   std::list<ClusterLock::Hold>& holds = context->lock->holds;
-  const MonotonicTime deadline = context->world.clock.now() + renewal_time_max;
+  Wait wait(*context, renewal_time_max, lock_retry_delay / 4);
   for (std::size_t left = holds.size(); left > 0;) {
     const Result<> taken = co_await add_hold(context, holds.front().board);
     if (taken) {
       co_await close_hold(&holds.front());
       holds.pop_front();
       --left;
-    } else if (context->world.clock.now() > deadline) {
-      co_return refuse(
-          {.reason = "Another operation has begun meanwhile. Try again when it has ended."},
-          "{} has begun meanwhile; run this command again", taken.error().message);
     } else {
-      CO_TRY(co_await async::sleep_for(context->world.clock, lock_retry_delay / 4));
+      CO_TRY(co_await wait.or_fail(
+          refuse({.remedies = {remedy::advice("run this again when it has ended")}},
+                 "{} has begun meanwhile", taken.error().message)));
     }
   }
   co_return Result<>{};

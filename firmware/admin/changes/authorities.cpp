@@ -5,6 +5,7 @@
 #include "firmware/management/console/local_ca.h"
 #include "firmware/management/protocol.h"
 #include "firmware/node/provisioning/certificates.h"
+#include "firmware/protocol/requests/keys.h"
 #include "platform/os/text_file.h"
 
 namespace tripod::operations {
@@ -18,7 +19,7 @@ Result<pki::Authority> read_authority(os::World world, const std::string& stem) 
 }
 
 std::unexpected<Error> split_kubeconfig() {
-  return refuse("expected cluster and user in one kubeconfig; name it by --kubeconfig");
+  return refuse({.field = "kubeconfig"}, "expected cluster and user in one kubeconfig");
 }
 
 /// `path`: of the file that the kubeconfig may name in place of the data.
@@ -99,16 +100,17 @@ Result<Authorities> local_authorities(const Context& context) {
                                  context.admin.certificate_authority_data)) {
     return found;
   }
-  return refuse({.reason = "No board that answers has the keys of this cluster."},
-                "{}/pki has no keys of this cluster's CAs; name the folder of `tripod adopt` "
-                "or `tripod init` by --dir",
-                context.home());
+  if (context.checkpoint.is_on_board())
+    return refuse("no board that answers has the keys of this cluster's CAs");
+  return refuse(
+      {.remedies = {remedy::advice("name the folder of `tripod adopt` or `tripod init` by --dir")}},
+      "{}/pki has no keys of this cluster's CAs", context.home());
 }
 
 Task<Result<Authorities>> find_authorities(Context* context, const Cluster* cluster) {
   if (const auto folder = context->world.storage.list(context->home());
       context->options.dir && !folder)
-    co_return wrap("--dir", folder.error());
+    co_return explain({.field = "dir"}, folder.error());
   for (const Board& board : cluster->boards) {
     if (!board.answers() || board.is_worker()) continue;
     const Profile profile = CO_TRY(co_await fetch_profile(context, board));
@@ -196,7 +198,9 @@ Result<> check_kubeconfig_is_editable(const Context& context) {
   }
   const auto user = TRY(pki::describe(config.client_certificate_data));
   if (std::ranges::contains(user.organizations, management::administrators)) return {};
-  return refuse("{} is no administrator; `tripod kubeconfig` makes a new file", user.common_name);
+  return refuse(
+      {.remedies = {remedy::ready_to_run(protocol::MakeKubeconfig{}, "make a new kubeconfig")}},
+      "{} is no administrator", user.common_name);
 }
 
 Result<> update_kubeconfig(Context& context, const std::string& authority_pem,

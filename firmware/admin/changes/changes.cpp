@@ -3,6 +3,7 @@
 #include "firmware/admin/boards/lock.h"
 #include "firmware/admin/changes/authorities.h"
 #include "firmware/admin/changes/trial_checks.h"
+#include "firmware/protocol/requests/boards.h"
 #include "platform/base/hash/sha256.h"
 #include "platform/base/human_size.h"
 #include "platform/json/items.h"
@@ -11,6 +12,7 @@ namespace tripod::operations {
 namespace {
 
 constexpr Duration reboot_allowance = std::chrono::minutes(5);
+constexpr Duration rollback_timeout = std::chrono::seconds(30);
 /// A board that is ready may have to wait for an election, or for a webhook's endpoints.
 constexpr Duration failing_trial_time_max = std::chrono::seconds(30);
 
@@ -18,7 +20,7 @@ struct StartedChange {
   Change change;
   Abilities before;
   std::string id = {};
-  std::string objection = {};  // why its trial is not confirmed
+  std::optional<Error> objection = {};  // why its trial is not confirmed
   std::optional<MonotonicTime> objecting_since = {};
 };
 
@@ -67,12 +69,17 @@ json::Value change_request(const Context& context, const Change& change, bool dr
 Task<Result<json::Value>> post_change(Context* context, Board board, json::Value request) {
   auto reply = co_await call(context, board, "POST /v1/change", std::move(request));
   if (reply) co_return reply;
-  std::string reason;
+  ErrorDetails details;
   if (reply.error() == ErrorCode::conflict)
-    reason = board.label() + " is busy with another change or an update. Try again afterwards.";
-  if (reply.error() == ErrorCode::no_space)
-    reason = std::format("The disk of {} is full. Free some space first.", board.label());
-  co_return explain({.reason = std::move(reason)}, reply.error());
+    details.remedies = {remedy::advice("try again when that has ended")};
+  if (reply.error() == ErrorCode::no_space) details.remedies = {remedy::show_disk(board.label())};
+  co_return explain(std::move(details), reply.error());
+}
+
+/// Whether the board has answered that it changes nothing.
+bool is_refusal(const Error& error) {
+  return error == ErrorCode::invalid || error == ErrorCode::conflict ||
+         error == ErrorCode::denied || error == ErrorCode::no_space;
 }
 
 /// The first write would raise the alarm NOSPACE on all boards.
@@ -87,13 +94,15 @@ Result<> check_quota(const Change& change) {
   const bool is_lowered = quota > 0 && (old_quota <= 0 || quota < old_quota);
   if (!is_lowered || quota > needed) return {};
   return refuse(
-      {.field = "etcd.quota-backend-bytes",
-       .reason = std::format(
-           "With this limit, the cluster would refuse all writes. Enter more than {} ({}).", needed,
-           human_size(needed))},
+      {.field = "etcd.quota-backend-bytes"},
       "{}: etcd.quota-backend-bytes={} would refuse all writes; expected a number of bytes above "
       "{} ({})",
       change.board.label(), quota, needed, human_size(needed));
+}
+
+std::vector<Remedy> erase_and_add(const Board& board, BoardRole role) {
+  return {remedy::reset_board(board.label()).after("to change that"),
+          remedy::ready_to_run(protocol::AddBoard{.role = role}, "add it again").after("then")};
 }
 
 /// A worker must get no keys but its own, whatever settings it has shown.
@@ -106,31 +115,23 @@ Result<> check_same_role(const Change& change) {
   const auto before = change.base.config();
   if (board.is_worker() != after->is_worker() ||
       (before && before->witness != after->witness && change.data == "keep")) {
-    return refuse(
-        {.reason =
-             std::format("{} is a {}. To make it a {}, erase it and add it again.", board.label(),
-                         name_of_role(board.role), name_of_role(after->board_role()))},
-        "{0} is a {1}, and these are the settings of a {2}; to change that, run `tripod board "
-        "reset {0}` and `tripod board add --role {2}`",
-        board.label(), name_of_role(board.role), name_of_role(after->board_role()));
+    return refuse({.remedies = erase_and_add(board, after->board_role())},
+                  "{} is a {}, and these are the settings of a {}", board.label(),
+                  name_of_role(board.role), name_of_role(after->board_role()));
   }
   const bool keeps_address = board.address.empty() || after->address() == board.address;
   if (!board.is_worker() || (after->name == board.name && (keeps_address || change.is_move)))
     return {};
-  return refuse(
-      {.reason = std::format(
-           "To change the name or the address of the worker {}, erase it and add it again.",
-           board.label())},
-      "{0}: a worker keeps the name and the address of its certificate, {1}; to change them, run "
-      "`tripod board reset {0}` and `tripod board add`",
-      board.label(), board.address);
+  return refuse({.remedies = erase_and_add(board, BoardRole::worker)},
+                "{}: a worker keeps the name and the address of its certificate, {}", board.label(),
+                board.address);
 }
 
 /// Confirms the trial, or ends it if the board has lost an ability. True: it is kept.
 Task<bool> judge_trial(Context* context, Board board, StartedChange* started) {
   const Result<> able = co_await check_abilities(context, board, started->before);
   if (able) {
-    started->objection.clear();
+    started->objection.reset();
     co_return (co_await call(context, board, "POST /v1/confirm", json::Object{{"id", started->id}},
                              status_timeout))
         .has_value();
@@ -140,11 +141,11 @@ Task<bool> judge_trial(Context* context, Board board, StartedChange* started) {
   const MonotonicTime now = context->world.clock.now();
   const MonotonicTime since = started->objecting_since.value_or(now);
   started->objecting_since = since;
-  started->objection = able.error().message;
+  started->objection = able.error();
   // Release 0.2.0 lacks the route, and rolls back when the trial's time is up.
   if (!may_pass || now - since > failing_trial_time_max) {
     std::ignore = co_await call(context, board, "POST /v1/rollback",
-                                json::Object{{"why", started->objection}}, status_timeout);
+                                json::Object{{"why", able.error().message}}, status_timeout);
   }
   co_return false;
 }
@@ -172,18 +173,54 @@ Task<Result<>> prepare_own_change(Context* context, StartedChange* own,
   co_return context->checkpoint.save("change", json::write_fields(saved));
 }
 
+std::string work_key(const Board& board) {
+  return "change " + board.label();
+}
+
+/// Ends the trial of the change with this id, and waits until the board has its old settings.
+Task<Result<>> roll_back(Context* context, std::vector<std::string> hosts, std::string id) {
+  for (Wait wait(*context, rollback_timeout);;) {
+    for (const std::string& host : hosts) {
+      const Board now = co_await inspect(context, host);
+      if (now.owner != Board::Owner::this_cluster || !now.answers()) continue;
+      if (now.status.change == ChangePhase::none) {
+        const bool is_kept =
+            now.status.last_change.id == id && now.status.last_change.failure.empty();
+        context->progress(now.label() +
+                          (is_kept ? " has kept the new settings" : " has its old settings"));
+        co_return Result<>{};
+      }
+      if (now.status.change != ChangePhase::trial) continue;
+      std::ignore =
+          co_await call(context, now, "POST /v1/rollback",
+                        json::Object{{"why", "its command was interrupted"}}, status_timeout);
+    }
+    CO_TRY(co_await wait.or_fail(refuse("it has not ended the trial yet")));
+  }
+}
+
+PendingWork pending_change(Context* context, const StartedChange& started) {
+  const Board& board = started.change.board;
+  if (!started.change.on_trial)
+    return {board.label() + " may go on applying its new settings, because they have no trial"};
+  std::vector<std::string> hosts = {board.host};
+  if (address_after(started.change) != board.address)
+    hosts.push_back(address_after(started.change));
+  return {board.label() + " goes back to its old settings by itself, when the trial's time is up",
+          [context, hosts, id = started.id] { return roll_back(context, hosts, id); }};
+}
+
 /// A trial is confirmed only at the board's new address: that is what proves it reachable.
 Task<Result<Board>> await_change(Context* context, StartedChange started) {
   const Board& before = started.change.board;
   const std::string address = address_after(started.change);
   const std::string host = address == before.address ? before.host : address;
-  const MonotonicTime deadline = context->world.clock.now() + context->timeout +
-                                 (started.change.on_trial ? reboot_allowance : Duration());
-  while (context->world.clock.now() < deadline) {
-    CO_TRY(co_await context->pause());
+  Wait wait(*context, context->timeout + (started.change.on_trial ? reboot_allowance : Duration()));
+  while (CO_TRY(co_await wait.next())) {
     Board now = co_await inspect(context, host);
     if (now.owner == Board::Owner::this_cluster && now.status.change == ChangePhase::trial &&
         co_await judge_trial(context, now, &started)) {
+      context->end_work(work_key(before));
       co_return now;
     }
     if (!now.answers() && host != before.host) now = co_await inspect(context, before.host);
@@ -191,23 +228,20 @@ Task<Result<Board>> await_change(Context* context, StartedChange started) {
         now.status.change != ChangePhase::none) {
       continue;
     }
+    context->end_work(work_key(before));
     if (now.status.last_change.failure.empty()) co_return now;
     // The next command should find the board as it was.
     if (started.change.on_trial && before.is_ready())
       std::ignore = co_await wait_ready(context, now);
-    co_return refuse(
-        {.reason = std::format("{} {}. The log has the reason.", now.label(),
-                               started.change.on_trial ? "has gone back to its old settings"
-                                                       : "could not take the new settings")},
-        "{}: {}", now.label(),
-        started.objection.empty() ? now.status.last_change.failure
-                                  : "rolled back: " + started.objection);
+    if (started.objection)
+      co_return refuse(details_of(*started.objection), "{}: rolled back: {}", now.label(),
+                       started.objection->message);
+    co_return refuse({.remedies = {remedy::show_log(now.label())}}, "{}: {}", now.label(),
+                     now.status.last_change.failure);
   }
-  co_return refuse({.reason = std::format("{} has not come back at {}. Check its power and its "
-                                          "cable, and try again when it is back.",
-                                          before.label(), host)},
-                   "{} has not come back at {}; when it has, run this command again",
-                   before.label(), host);
+  co_return refuse({.remedies = {remedy::advice(
+                        "check its power and its cable, and run this again when it is back")}},
+                   "{} has not come back at {}", before.label(), host);
 }
 
 }  // namespace
@@ -252,12 +286,16 @@ Task<Result<std::vector<Board>>> apply_changes(Context* context, std::vector<Cha
       json::set(request, {"id"}, json::Value(each.id));
     }
     CO_TRY(context->checkpoint.note_restart_of(each.change.board.status.run));
-    const json::Value reply =
-        CO_TRY(co_await post_change(context, each.change.board, std::move(request)));
+    const std::string key = work_key(each.change.board);
+    context->begin_work(key, pending_change(context, each));
+    const auto posted = co_await post_change(context, each.change.board, std::move(request));
+    if (!posted && is_refusal(posted.error())) context->end_work(key);
+    const json::Value reply = CO_TRY(posted);
     context->progress(
         std::format("{}: {} with the new settings", each.change.board.label(),
                     json::get_bool(reply, "reboot") ? "rebooting" : "starting the server"));
     each.id = text_at(reply, "id");
+    context->begin_work(key, pending_change(context, each));
     if (!json::get_bool(reply, "reboot")) CO_TRY(context->checkpoint.note_no_restart());
   }
   std::vector<Board> boards;
@@ -284,7 +322,7 @@ Task<Result<>> finish_own_change(Context* context, std::string address) {
   if (own.status.change == ChangePhase::trial && saved.is_alone) {
     // The board always reaches itself, so only the answer shows that its network works.
     const Result<> kept =
-        co_await context->confirm_text(own.name + " runs with the new settings. Keep them?");
+        co_await context->confirm({own.name + " runs with the new settings. Keep them?"});
     if (!kept) {
       std::ignore = co_await call(context, own, "POST /v1/rollback",
                                   json::Object{{"why", "nobody has confirmed it"}});

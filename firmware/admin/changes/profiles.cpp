@@ -44,18 +44,15 @@ Result<> add_balancer(Profile& profile, const node::Config& other, const os::Add
 /// The page shows a URL without its password, and may send that back.
 Result<> check_not_redacted(std::string_view name, std::string_view value) {
   if (!value.contains(":***@") && !value.contains("/***@")) return {};
-  return refuse({lower(name), "Enter the password again, in place of the three stars."},
-                "{}: expected the password in place of ***", name);
+  return refuse({.field = lower(name)}, "{}: expected the password in place of ***", name);
 }
 
 Result<> assign_text(Profile& profile, std::string_view name, const std::string& value) {
   const ini::Setting* setting = node::find_setting(name);
   const bool is_duration = setting != nullptr && setting->kind == ini::Kind::duration;
-  Explanation wrong{lower(name), "Enter one line, with at most one kind of quotes."};
-  if (setting == nullptr) wrong.reason = "There is no such setting.";
-  if (!ini::parse(profile.settings, "")) wrong = {.reason = "A board's settings cannot be read."};
-  return explain(std::move(wrong),
-                 profile.set(name, is_duration ? ini::days_as_hours(value) : value));
+  Result<> assigned = profile.set(name, is_duration ? ini::days_as_hours(value) : value);
+  if (assigned || !ini::parse(profile.settings, "")) return assigned;
+  return explain({.field = lower(name)}, assigned);
 }
 
 }  // namespace
@@ -237,10 +234,10 @@ Result<> assign(const Context& context, Profile& profile, std::string_view assig
       context.progress(std::format(
           "note: {1} means a path on the board; {0}=@{1} uploads your file", name, value));
   }
-  if (context.console.is_page()) TRY(check_not_redacted(name, value));
+  if (context.refuses_doubtful_input) TRY(check_not_redacted(name, value));
   if (!value.starts_with('@')) return assign_text(profile, name, value);
   Bytes content = TRY(explain(
-      {lower(name), "The file cannot be read, or is larger than 1 MiB."},
+      {.field = lower(name)},
       context.world.storage.read_file(value.substr(1), management::profile_file_bytes_max)));
   return assign_file(profile, name, std::move(content));
 }

@@ -1,5 +1,7 @@
 #include "firmware/admin/changes/trial_checks.h"
 
+#include "firmware/protocol/requests/keys.h"
+
 namespace tripod::operations {
 namespace {
 
@@ -12,21 +14,21 @@ Result<Session> trial_session(const Context& context, const Board& board) {
 
 /// Creates an object and deletes it.
 Task<Result<>> try_write(Session session) {
-  const std::string folder = "/api/v1/namespaces/kube-system/configmaps";
   const std::string name = "tripod-write-check";
   const json::Value object = json::Object{{"metadata", json::Object{{"name", name}}}};
+  kube::Client client = session.client();
   for (bool is_first = true;; is_first = false) {
-    const auto created = co_await ask(session, "POST", folder, object);
+    const auto created = co_await client.create(resources::config_maps, "kube-system", object);
     // An interrupted command may have left it.
-    const bool was_there = !created && created.error() == ErrorCode::conflict;
+    const bool was_there = !created && created.error().already_exists();
     if (created || was_there)
-      std::ignore = co_await ask(session, "DELETE", std::format("{}/{}", folder, name), {});
+      std::ignore = co_await client.remove(resources::config_maps, "kube-system", name);
     if (!was_there || !is_first) co_return created.transform([](const json::Value&) {});
   }
 }
 
 Task<Result<json::Value>> find_unreadable(Session session) {
-  return ask(std::move(session), "GET", "/encryption/v1/unreadable?all=true", {});
+  return call_service(std::move(session), {"GET", "/encryption/v1/unreadable?all=true"});
 }
 
 std::string encryption_keys(const Profile& profile) {
@@ -65,9 +67,9 @@ Task<Result<>> check_abilities(Context* context, Board board, Abilities before) 
     const std::int64_t count = json::get_int(*found, "objects").value_or(0);
     if (count > *before.unreadable_objects) {
       co_return refuse(
-          "the new keys do not decrypt {} object(s), such as {}. Keep the old key behind the new "
-          "one, and run `tripod secrets rewrite` first",
-          count, text_at(*found, "first"));
+          {.remedies = {remedy::ready_to_run(protocol::RewriteSecrets{}, "rewrite the Secrets")
+                            .after("first, with the old key behind the new one")}},
+          "the new keys do not decrypt {} object(s), such as {}", count, text_at(*found, "first"));
     }
   }
   if (!before.takes_writes) co_return Result<>{};

@@ -42,15 +42,11 @@ Result<> check_password(std::string_view password) {
   const auto is_control = [](unsigned char byte) { return byte < ' ' || byte == 0x7f; };
   if (std::ranges::any_of(password, is_control) || to_utf8(password) != password ||
       trim(password) != password)
-    return refuse({.field = "password",
-                   .reason = "A password has one line, and no space at its beginning or its end."},
+    return refuse({.field = "password"},
                   "expected a password of one line in UTF-8, without blanks at its ends");
   const bool is_short = std::ranges::count_if(password, begins_character) < password_characters_min;
   if (is_short || password.size() > password_bytes_max)
-    return refuse({.field = "password",
-                   .reason = is_short ? std::format("Choose a password of at least {} characters.",
-                                                    password_characters_min)
-                                      : "Choose a shorter password."},
+    return refuse({.field = "password"},
                   "expected a password of at least {} characters and at most {} bytes",
                   password_characters_min, password_bytes_max);
   return {};
@@ -78,8 +74,8 @@ std::string console_notice(const Context& context, const std::string& host) {
 std::vector<Board> updatable_consoles(const Cluster& cluster) {
   std::vector<Board> boards;
   std::ranges::copy_if(cluster.boards, std::back_inserter(boards), [](const Board& board) {
-    return !board.is_removed && board.status.console &&
-           !board.status.console->certificate_id.empty();
+    return !board.is_removed && board.status.has(protocol::Capability::console_updates) &&
+           board.status.console && !board.status.console->password_id.empty();
   });
   return boards;
 }
@@ -143,9 +139,7 @@ Result<> check_own_board_votes(const Context& context, const std::vector<Member>
       return {};
   }
   return refuse(
-      {.field = "with",
-       .reason = "The board that shows this page makes the keys, so it must become a member or the "
-                 "witness. Choose it, and give it an address that no other blank board has."},
+      {.field = "with"},
       "the board that shows this page makes the keys, so it must become a member or the witness; "
       "choose it, and an address that no other blank board has");
 }

@@ -22,17 +22,12 @@ bool needs_local_ca(const Profile& profile) {
 /// A second CA would replace the one that browsers have imported.
 Result<> check_never_had_local_ca(const Cluster& cluster) {
   if (consoles_use_local_ca(cluster))
-    return refuse({.reason = "The local certificate authority is missing. Repair it first, as the "
-                             "overview offers."},
-                  "the local CA is missing; first run `tripod certs local-ca --repair`");
+    return refuse({.remedies = {remedy::repair_local_ca()}}, "the local CA is missing");
   for (const Board& board : cluster.boards) {
     if (board.answers() || board.is_worker() || board.is_removed) continue;
-    return refuse(
-        {.reason = board.label() + " does not answer, and may have the certificate authority for "
-                                   "local names. Start or remove it first."},
-        "{} does not answer, and may have the local CA; start it, or make one by `tripod certs "
-        "local-ca --repair`",
-        board.label());
+    return refuse({.remedies = {remedy::advice("start it"),
+                                remedy::repair_local_ca().after("if it is lost")}},
+                  "{} does not answer, and may have the local CA", board.label());
   }
   return {};
 }
@@ -122,10 +117,8 @@ Task<Result<>> provide_local_ca(Context* context, const std::vector<Change>* cha
   if (!local) {
     CO_TRY(check_never_had_local_ca(cluster));
     local = CO_TRY(make_local_ca(*context, std::nullopt));
-    context->note(
-        "note: the cluster gets a local CA, which `tripod certs local-ca` prints. Make a new "
-        "backup",
-        "The cluster has a new certificate authority for local names. Save a new recovery kit.");
+    context->warn("the cluster gets a local CA, which earlier backups and recovery kits lack",
+                  {.remedies = {remedy::back_up_to_file()}});
   }
   CO_TRY(keep_local_ca_at_home(*context, *local));
   co_return co_await send_local_ca(context, &cluster, *local);
@@ -137,7 +130,7 @@ Result<> restore_local_ca(const Context& context, std::span<Profile> profiles, b
   LocalCa local = pki::newest_local_authority(std::move(pairs), context.world.entropy);
   if (LocalCa kept = newer_local_ca_at_home(context, local)) {
     if (local)
-      context.warn("The folder's local CA is newer than the backup's, and takes its place.");
+      context.warn("the folder's local CA is newer than the backup's, and takes its place");
     local = std::move(kept);
   }
   if (!local && must_exist) local = TRY(make_local_ca(context, std::nullopt));

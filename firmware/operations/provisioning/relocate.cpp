@@ -25,9 +25,8 @@ Result<> check_not_left_behind(const protocol::NetworkOptions& options, const Si
         std::tuple("load-balancer-pool", options.load_balancer_pool.has_value(),
                    join(old.controller_manager.load_balancer_pool, ","))}) {
     if (!value.empty() && !is_given)
-      return refuse(
-          {flag, std::format("Enter a value for the new network. The old one is {}.", value)},
-          "--{}: expected a value for the new network; the old one is {}", flag, value);
+      return refuse({.field = flag}, "expected a value for the new network; the old one is {}",
+                    value);
   }
   return {};
 }
@@ -36,14 +35,12 @@ Result<Renames> plan_addresses(const std::optional<std::string>& address,
                                const protocol::NetworkOptions& options, Site& site) {
   if (!address) {
     if (options.virtual_ip)
-      return refuse({"address", "Enter the first board's address, too."},
-                    "--virtual-ip: expected together with --address");
+      return refuse({.field = "address"},
+                    "a new virtual IP needs the first board's new address, too");
     return Renames();
   }
   const auto planned = plan_boards(*address, site.profiles.size(), boards_max);
-  if (!planned)
-    return explain({"address", as_sentence(planned.error().message)},
-                   wrap("--address", planned.error()).error());
+  if (!planned) return explain({.field = "address"}, planned.error());
   Renames renames;
   for (std::size_t i = 0; i < planned->size(); ++i) {
     const node::Config old = TRY(site.profiles[i].config());
@@ -62,8 +59,7 @@ Result<Renames> plan_addresses(const std::optional<std::string>& address,
   if (options.virtual_ip) {
     site.virtual_ip = plan_virtual_ip(*options.virtual_ip, planned->front());
     if (!boards::parse_prefix(site.virtual_ip))
-      return refuse({"virtual-ip", "Enter one IP address, for example 192.168.1.10."},
-                    "--virtual-ip: expected one IP address");
+      return refuse({.field = "virtual-ip"}, "expected one IP address, for example 192.168.1.10");
   }
   return renames;
 }
@@ -152,12 +148,9 @@ Result<> relocate(const Context& context, Site& site, const Authorities& authori
     TRY(find_stale_settings(old[i], profile, stale));
   }
   for (const std::string& name : stale) {
-    context.warn2(
-        std::format("{0} names the old network; afterwards, run: tripod config set {0}=VALUE",
-                    name),
-        std::format(
-            "The setting {} still names the old network. Change it afterwards, under Settings.",
-            name));
+    context.warn(
+        name + " names the old network",
+        {.remedies = {remedy::choose_setting(name, "VALUE", "change it").after("afterwards")}});
   }
   return {};
 }

@@ -6,6 +6,7 @@
 #include "firmware/management/identity.h"
 #include "firmware/management/protocol.h"
 #include "firmware/operations/provisioning/problems.h"
+#include "firmware/protocol/requests/setup.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
 #include "platform/boards/net/network_plan.h"
@@ -13,16 +14,23 @@
 namespace tripod::operations {
 namespace {
 
-Explanation explain_shortage(std::ptrdiff_t needed, std::ptrdiff_t found) {
-  if (found >= needed)
-    return {.field = "address",
-            .reason =
-                "A Debian machine cannot be given an address here. Enter the one that it has, or "
-                "change its own network settings first."};
-  return {.field = "with",
-          .reason = std::format("Too few blank boards were found: this needs {} more. A new card "
-                                "takes a minute for its first start.",
-                                needed - found)};
+constexpr Duration rejoin_timeout = std::chrono::seconds(30);
+
+std::unexpected<Error> refuse_shortage(const SpareChoice& choice, const Cluster& cluster,
+                                       std::ptrdiff_t needed, std::ptrdiff_t cards,
+                                       std::ptrdiff_t blank) {
+  ErrorDetails details{.remedies = {remedy::advice("start blank boards; a new card takes a minute"),
+                                    remedy::discover()}};
+  std::ranges::copy(choice.remedies, std::back_inserter(details.remedies));
+  if (!cluster.foreign.empty())
+    details.remedies.push_back(remedy::ready_to_run(protocol::Install{.unclaimed = true},
+                                                    "make it blank there, and restart its service")
+                                   .after("if a machine with the package has kept its owner"));
+  if (blank >= needed) details.field = "address";
+  return refuse(std::move(details),
+                "{} blank card(s) needed, {} found. A machine with the package counts only if its "
+                "own network settings give it the board's address",
+                needed, cards);
 }
 
 }  // namespace
@@ -48,17 +56,13 @@ Result<std::vector<Board>> chosen_spares(const SpareChoice& choice, const Cluste
       return board.answers() && (board.host == name || board.fingerprint == lower(name));
     };
     if (found == cluster.spares.end() && std::ranges::any_of(cluster.boards, is_taken)) continue;
-    if (found == cluster.spares.end())
-      return refuse(
-          {.field = "with",
-           .reason = std::format(
-               "No blank board answers as {}. Check that it is on, and search again.", name)},
-          "--with {}: no blank board has this address or fingerprint; see `tripod discover`{}",
-          name, choice.unknown_hint);
+    if (found == cluster.spares.end()) {
+      ErrorDetails details{.field = "with", .remedies = {remedy::discover()}};
+      std::ranges::copy(choice.remedies, std::back_inserter(details.remedies));
+      return refuse(std::move(details), "no blank board has the address or fingerprint {}", name);
+    }
     if (std::ranges::contains(chosen, found->host, &Board::host))
-      return refuse(
-          {.field = "with", .reason = std::format("The board at {} is chosen twice.", found->host)},
-          "--with names {} twice", found->host);
+      return refuse({.field = "with"}, "the board at {} is named twice", found->host);
     chosen.push_back(*found);
   }
   return chosen;
@@ -71,10 +75,8 @@ Result<std::vector<Board>> assign_boards(const SpareChoice& choice, const Cluste
   const auto needed =
       std::ranges::count_if(wanted, [&](const Member& each) { return !cluster.find(each.name); });
   if (needed > 0 && needed < std::ssize(spares))
-    return refuse(
-        {.field = "with",
-         .reason = std::format("Choose {} of the {} blank boards.", needed, spares.size())},
-        "{} blank board(s) needed, {} found; choose by --with", needed, spares.size());
+    return refuse({.field = "with", .remedies = {remedy::discover()}},
+                  "{} blank board(s) needed, {} found; choose among them", needed, spares.size());
   std::vector<Board> boards(wanted.size());
   for (std::size_t i = 0; i < wanted.size(); ++i) {
     const auto there = std::ranges::find_if(
@@ -91,21 +93,13 @@ Result<std::vector<Board>> assign_boards(const SpareChoice& choice, const Cluste
   const auto missing = std::ranges::count(boards, false, &Board::answers);
   if (missing > std::ssize(spares) ||
       (missing > 0 && !std::ranges::all_of(spares, &Board::is_card))) {
-    return refuse(explain_shortage(missing, unassigned),
-                  "{} blank card(s) needed, {} found; see `tripod discover`. A machine with the "
-                  "package counts only if its own network settings give it the board's address{}{}",
-                  missing, std::ranges::count_if(spares, &Board::is_card), choice.shortage_hint,
-                  cluster.foreign.empty()
-                      ? ""
-                      : ". It keeps its owner when it is reset: there, run `tripod "
-                        "install --unclaimed` and restart the service");
+    return refuse_shortage(choice, cluster, missing, std::ranges::count_if(spares, &Board::is_card),
+                           unassigned);
   }
   if (missing < std::ssize(spares) && choice.with)
     return refuse(
-        {.field = "with",
-         .reason = "More blank boards are chosen than are missing. If one is to replace a board, "
-                   "switch that board off first."},
-        "--with names more boards than are missing; switch off a board that is to be replaced");
+        {.field = "with"},
+        "more boards are named than are missing; switch off a board that is to be replaced");
   auto next = spares.begin();
   for (Board& board : boards) {
     if (!board.answers()) board = *next++;
@@ -114,13 +108,9 @@ Result<std::vector<Board>> assign_boards(const SpareChoice& choice, const Cluste
   for (std::size_t i = 0; i < wanted.size() && !choice.with; ++i) {
     if (boards[i].has_node_certificate && boards[i].name.empty() &&
         wanted[i].role != BoardRole::worker) {
-      return refuse(
-          {.field = "with",
-           .reason = std::format("The board at {} has been a worker, and would get the cluster's "
-                                 "keys. If you mean that, choose it explicitly.",
-                                 boards[i].host)},
-          "{} would get the cluster's keys as {}; if you mean that, name it by --with",
-          describe(boards[i]), wanted[i].name);
+      return refuse({.field = "with"},
+                    "{} would get the cluster's keys as {}; if you mean that, name it explicitly",
+                    describe(boards[i]), wanted[i].name);
     }
   }
   return boards;
@@ -142,10 +132,8 @@ Result<> check_host_address(const Context& context, std::string_view address,
     return std::ranges::any_of(board.status.network.addresses, is_at_an_end);
   };
   if (std::ranges::none_of(boards, reserves_it)) return {};
-  const std::string text = std::format("{} stands for the whole network; choose another", address);
-  if (context.console.is_page()) return refuse({.field = "address"}, "{}", text);
-  context.warn(text);
-  return {};
+  return context.doubt(
+      refuse({.field = "address"}, "{} stands for the whole network; choose another", address));
 }
 
 Task<Result<>> check_address_free(Context* context, std::string address,
@@ -158,9 +146,7 @@ Task<Result<>> check_address_free(Context* context, std::string address,
       context->world.clock, std::chrono::seconds(1),
       async::connect(context->world.network, {address, management::port}));
   if (!reached && reached.error() != ErrorCode::refused) co_return Result<>{};
-  co_return refuse({.field = "address",
-                    .reason = std::format(
-                        "Another device has the address {}. Choose one that is free.", address)},
+  co_return refuse({.field = "address"},
                    "another machine has the address {}; expected one that is free", address);
 }
 
@@ -203,7 +189,7 @@ void warn_of_card_settings(const Context& context, const Board& board, BytesView
            !std::ranges::contains(present, name);
   });
   if (names.empty()) return;
-  context.warn(std::format("{} is not a card, and ignores {}. Configure its own system instead.",
+  context.warn(std::format("{} is not a card, and ignores {}. Configure its own system instead",
                            board.label(), join(names, ", ")));
 }
 
@@ -211,7 +197,7 @@ namespace {
 
 /// `adopt` writes these keys unasked, so they must not keep out a spare card of an older release.
 Result<> drop_unknown_lease_keys(Context& context, const Board& board, Profile& profile) {
-  if (board.status.network.mtu) return {};
+  if (board.status.has(protocol::Capability::lease_settings)) return {};
   const auto entries = TRY(ini::parse(profile.settings, profile.settings_file));
   for (const ini::Entry& entry : entries) {
     const std::string name = entry.section + "." + entry.key;
@@ -219,11 +205,9 @@ Result<> drop_unknown_lease_keys(Context& context, const Board& board, Profile& 
         name != "board.mtu")
       continue;
     TRY(profile.set(name, std::nullopt));
-    context.warn2(
-        std::format("the release on {} does not know {}; set it after `tripod update`", board.host,
-                    name),
-        std::format("The release on {} does not know the setting {}. Set it after an update.",
-                    board.host, name));
+    context.warn(
+        std::format("the release on {} does not know {}; set it after an update", board.host, name),
+        {.remedies = {remedy::update()}});
   }
   return {};
 }
@@ -274,6 +258,29 @@ Task<Result<>> recheck_spare_vote(Context* context, Board board, Overrides overr
   co_return now.check_spare_vote(board.name, overrides);
 }
 
+Plan plan_roll_out(const Cluster& cluster, const std::vector<Change>& changes) {
+  Plan plan;
+  std::vector<std::string> needed;
+  const auto servers = std::ranges::count_if(cluster.boards, [](const Board& board) {
+    return board.is_ready() && board.role == BoardRole::member;
+  });
+  for (const Change& change : changes) {
+    const Board& board = change.board;
+    plan.pauses.push_back(
+        {.kind = PauseKind::server,
+         .subject = board.label(),
+         .text = std::format("the server of {}, while it restarts", board.label())});
+    const bool is_last_server = servers == 1 && board.is_ready() && board.role == BoardRole::member;
+    if (is_last_server || !cluster.check_spare_vote(board.name, {}))
+      needed.push_back(board.label());
+  }
+  if (!needed.empty())
+    plan.pauses.push_back(
+        {.kind = PauseKind::api,
+         .text = "the Kubernetes API, during the restart of " + join(needed, ", ")});
+  return plan;
+}
+
 Task<Result<std::vector<std::string>>> roll_out(Context* context, std::vector<Change> changes,
                                                 protocol::ChangeOptions options) {
   std::vector<Change> needed;
@@ -291,25 +298,22 @@ Task<Result<std::vector<std::string>>> roll_out(Context* context, std::vector<Ch
     }
     context->begin_step("Applying the change to " + change.board.label());
     // The board before this one may need a moment to be counted again.
-    Cluster cluster = co_await survey(context, Browse::if_missing, {change.board.host});
-    for (int i = 0; i < 30 && !names.empty() &&
-                    !cluster.check_spare_vote(change.board.name, options.overrides);
-         ++i) {
-      CO_TRY(co_await context->pause());
-      cluster = co_await survey(context, Browse::if_missing, {change.board.host});
+    for (Wait wait(*context, rejoin_timeout);;) {
+      const Cluster cluster = co_await survey(context, Browse::if_missing, {change.board.host});
+      const Result<> spare = cluster.check_spare_vote(change.board.name, options.overrides);
+      if (spare) break;
+      if (names.empty()) CO_TRY(spare);
+      CO_TRY(co_await wait.or_fail(std::unexpected(spare.error())));
     }
-    CO_TRY(cluster.check_spare_vote(change.board.name, options.overrides));
     json::Array begun(names.begin(), names.end());
     begun.emplace_back(change.board.label());
     CO_TRY(context->checkpoint.save("rolledOut", std::move(begun)));
-    const auto applied = co_await apply_changes(context, {change});
-    if (!applied && !names.empty())
-      context->note("changed before that: " + join(names, ", "),
-                    std::format("These boards have the change already: {}.", join(names, ", ")));
-    const Board board = CO_TRY(applied).front();
+    const Board board = CO_TRY(co_await apply_changes(context, {change})).front();
     if (!change.on_trial && change.board.is_ready()) CO_TRY(co_await wait_ready(context, board));
     names.push_back(board.label());
+    context->begin_work("rollout", {"these boards have the change already: " + join(names, ", ")});
   }
+  context->end_work("rollout");
   co_return names;
 }
 

@@ -9,11 +9,10 @@ namespace tripod::operations {
 /// "192.168.1.103 (raspberry-pi-4, fingerprint ...)", or its name.
 std::string describe(const Board& board);
 
-/// Which blank boards an operation may take. The hints end its refusals.
+/// Which blank boards an operation may take.
 struct SpareChoice {
   std::optional<TextList> with = {};  // by address or fingerprint; else all
-  std::string_view unknown_hint = {};
-  std::string shortage_hint = {};
+  std::vector<Remedy> remedies = {};  // further ones, if boards are missing
 };
 Result<std::vector<Board>> chosen_spares(const SpareChoice& choice, const Cluster& cluster);
 /// A board for each of `wanted`: the one of that name if it answers, else a blank one.
@@ -42,6 +41,8 @@ Task<Result<Change>> prepare_board(Context* context, Board board, Profile profil
 
 /// After a question, which a person may have left open while another board failed.
 Task<Result<>> recheck_spare_vote(Context* context, Board board, Overrides overrides);
+/// The pauses of restarting those boards' servers one after another. Pure.
+Plan plan_roll_out(const Cluster& cluster, const std::vector<Change>& changes);
 /// Validates all, then applies one after another. Returns the names of those that changed.
 Task<Result<std::vector<std::string>>> roll_out(Context* context, std::vector<Change> changes,
                                                 protocol::ChangeOptions options);

@@ -322,11 +322,9 @@ SpareChoice spares_for_restore(const protocol::Restore& request, const Cluster& 
   for (const Member& member : wanted) {
     if (!found.find(member.name)) absent.push_back(member.name);
   }
-  return {.with = request.with,
-          .unknown_hint = ". Name a board that is restored already by its present address",
-          .shortage_hint = std::format(". There is no answer from {}: switch on a board that is "
-                                       "only off. --with restores onto fewer boards",
-                                       join(absent, ", "))};
+  return {
+      .with = request.with,
+      .remedies = {remedy::advice("switch on a board that is only off: " + join(absent, ", "))}};
 }
 
 /// If --with names fewer boards than are missing, the cluster comes back with fewer. Takes the
