@@ -10,6 +10,7 @@ tripod_library(claims COLD
     volumes/claim_pause.cpp
     volumes/class_change_plan.cpp
     volumes/inventory.cpp
+    volumes/losses.cpp
     volumes/volume.cpp
     volumes/volume_api.cpp
   DEPS

@@ -26,11 +26,12 @@ enum class Capability : std::uint8_t {
   trends,
   // Since release 0.5.0.
   data_position,  // GET /v1/position
+  job_stop,       // DELETE /v1/job
 };
-constexpr std::array<std::string_view, 14> names_of(Capability) {
-  return {"commandLock", "console",      "jobs",           "alertTests",  "claimFolders",
-          "claimHolds",  "classChanges", "consoleUpdates", "jobHistory",  "leaseSettings",
-          "localCA",     "probes",       "trends",         "dataPosition"};
+constexpr std::array<std::string_view, 15> names_of(Capability) {
+  return {"commandLock", "console",      "jobs",           "alertTests",   "claimFolders",
+          "claimHolds",  "classChanges", "consoleUpdates", "jobHistory",   "leaseSettings",
+          "localCA",     "probes",       "trends",         "dataPosition", "jobStop"};
 }
 
 }  // namespace tripod::protocol

@@ -1,6 +1,7 @@
 #include "firmware/claims/volumes/inventory.h"
 
 #include "firmware/admin/boards/cluster_facts.h"
+#include "firmware/claims/volumes/losses.h"
 #include "firmware/claims/volumes/volume_api.h"
 #include "platform/base/human_size.h"
 #include "platform/base/text.h"
@@ -8,17 +9,41 @@
 namespace tripod::operations {
 namespace {
 
+/// As one List object.
+Task<Result<json::Value>> list_all(kube::Client client, kube::Resource resource) {
+  json::Array items = CO_TRY(co_await list_objects(client, resource));
+  co_return json::Object{{"items", std::move(items)}};
+}
+
 Task<void> ask_for_folders(Context* context, Cluster* cluster, std::vector<Claim> claims) {
   for (Board& board : cluster->boards) {
     if (board.answers()) board.folders = co_await list_folders(context, board, claims);
   }
 }
 
-std::string claim_with_backup(const InventoryEntry& entry) {
-  const std::string backup = entry.last_good_backup();
-  return std::format(
-      "\n  {}: {}", entry.claim.claim,
-      backup.empty() ? "no good backup of it is known" : "its last good backup is " + backup);
+/// Of all that only `board` has, or else of all that it has `below` its data directory.
+Task<Plan> observe_losses(Context* context, Cluster* cluster, std::string board,
+                          std::optional<std::string> below) {
+  const Result<ClaimListing> listing = co_await list_claims(context, cluster);
+  const ClaimListing known = listing.value_or(ClaimListing());
+  co_await ask_for_folders(context, cluster, known.claims);
+  const Inventory inventory =
+      health::inventory_of(facts_of(*cluster), known, context->world.clock.wall_now());
+  const Result<Board> holder = cluster->find(board);
+  const std::string data_dir = holder ? holder->folders.data_dir : "";
+  BoardData data = below ? data_below(inventory, board, absolute_path(data_dir, *below))
+                         : data_only_on(inventory, board);
+  if (!listing) data.claims_error = listing.error().message;
+  data.folders_error = holder ? holder->folders.error : "it does not answer";
+  for (StoredData& stored : data.stored) {
+    if (holder && !stored.path.empty())
+      stored.bytes = co_await measure_folder(context, *holder, stored.path);
+  }
+  co_return plan_losses(data);
+}
+
+std::string loss_lines(const Plan& plan) {
+  return plan.losses.empty() ? "" : "\n" + plan.text();
 }
 
 /// What is left on that board with those claims, beyond the 5 % that a restore keeps free.
@@ -41,13 +66,13 @@ std::int64_t room_left(const Board& board, const std::vector<Claim>& claims) {
 
 Task<Result<ClaimListing>> list_claims(Context* context, const Cluster* cluster) {
   const Session session = CO_TRY(cluster->api(*context));
+  const kube::Client client = session.client();
   const VolumeListing replicated = CO_TRY(co_await list_volumes(context, cluster));
-  const json::Value volumes = CO_TRY(co_await ask(session, "GET", "/api/v1/persistentvolumes", {}));
-  const json::Value claims =
-      CO_TRY(co_await ask(session, "GET", "/api/v1/persistentvolumeclaims", {}));
+  const json::Value volumes = CO_TRY(co_await list_all(client, resources::volumes));
+  const json::Value claims = CO_TRY(co_await list_all(client, resources::claims));
   ClaimListing listing = node::parse_claims(claims, volumes, replicated.volumes);
   if (std::ranges::contains(listing.claims, Claim::Kind::local, &Claim::kind))
-    node::note_absent_nodes(listing, CO_TRY(co_await ask(session, "GET", "/api/v1/nodes", {})));
+    node::note_absent_nodes(listing, CO_TRY(co_await list_all(client, resources::nodes)));
   co_return listing;
 }
 
@@ -67,6 +92,14 @@ Task<protocol::FolderReport> list_folders(Context* context, Board board,
   if (!answer && answer.error() != ErrorCode::not_found && answer.error() != ErrorCode::denied)
     report.error = answer.error().message;
   co_return report;
+}
+
+Task<std::optional<std::uint64_t>> measure_folder(Context* context, Board board, std::string path) {
+  const auto size = co_await call(context, std::move(board),
+                                  "GET /v1/claim-folders/size?path=" + http::percent_encode(path),
+                                  nullptr, status_timeout);
+  if (!size) co_return std::nullopt;
+  co_return static_cast<std::uint64_t>(json::get_int(*size, "bytes").value_or(0));
 }
 
 Task<void> add_claim_folders(Context* context, Cluster* cluster) {
@@ -112,40 +145,22 @@ Task<Result<Board>> choose_board_by_room(Context* context, const Cluster* cluste
                    human_size(-left));
 }
 
+Task<Plan> losses_on_board(Context* context, Cluster cluster, std::string board) {
+  co_return co_await observe_losses(context, &cluster, std::move(board), std::nullopt);
+}
+
+Task<Plan> losses_below(Context* context, Cluster cluster, std::string board, std::string path) {
+  if (!path.starts_with("volumes/") && !path.starts_with("host/")) co_return Plan();
+  co_return co_await observe_losses(context, &cluster, std::move(board), std::move(path));
+}
+
 Task<std::string> name_claims_on(Context* context, Cluster cluster, std::string board) {
-  const Inventory inventory = co_await take_inventory_or_folders(context, &cluster);
-  std::string lines;
-  for (const InventoryEntry& entry : inventory.entries) {
-    if (entry.boards == std::vector{board} && entry.presence != Presence::missing)
-      lines += claim_with_backup(entry);
-  }
-  for (const health::OrphanedFolder& orphan : inventory.orphans) {
-    if (orphan.board == board) lines += "\n  the folder " + printable(orphan.path);
-  }
-  if (lines.empty()) co_return "";
-  co_return std::format("\nThe cluster loses the data that only {} has:{}", board, lines);
+  co_return loss_lines(co_await losses_on_board(context, cluster, board));
 }
 
 Task<std::string> name_claims_below(Context* context, Cluster cluster, std::string board,
                                     std::string path) {
-  if (!path.starts_with("volumes/") && !path.starts_with("host/")) co_return "";
-  const Inventory inventory = co_await take_inventory_or_folders(context, &cluster);
-  // On a card, host/mnt holds /mnt, and host/var%2Flib%2Fapp holds /var/lib/app.
-  std::string removed = path.starts_with("host/")
-                            ? http::percent_decode(path.substr(4), false).value_or(path)
-                            : cluster.find(board).value_or(Board()).folders.data_dir + "/" + path;
-  if (!removed.ends_with('/')) removed += '/';
-  std::string lines;
-  for (const InventoryEntry& entry : inventory.entries) {
-    const std::string folder = entry.claim.path + "/";
-    if (entry.claim.node == board && (folder.starts_with(removed) || removed.starts_with(folder)))
-      lines += claim_with_backup(entry);
-  }
-  for (const health::OrphanedFolder& orphan : inventory.orphans) {
-    if (orphan.board == board && (orphan.path + "/").starts_with(removed))
-      lines += "\n  the folder " + printable(orphan.path);
-  }
-  co_return lines.empty() ? "" : "\nIt holds data of claims:" + lines;
+  co_return loss_lines(co_await losses_below(context, cluster, board, path));
 }
 
 }  // namespace tripod::operations

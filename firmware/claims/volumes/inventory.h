@@ -18,6 +18,8 @@ using protocol::ClaimListing;
 Task<Result<ClaimListing>> list_claims(Context* context, const Cluster* cluster);
 /// The directories of those claims on that board. It has none if the board runs release 0.3.0.
 Task<protocol::FolderReport> list_folders(Context* context, Board board, std::vector<Claim> claims);
+/// What that claim's folder takes on the board's disk. None if the board does not tell.
+Task<std::optional<std::uint64_t>> measure_folder(Context* context, Board board, std::string path);
 /// Asks each board that answers for the folders of the claims that the leader has reported.
 Task<void> add_claim_folders(Context* context, Cluster* cluster);
 /// As it is now. It fills in the boards' folders.
@@ -32,12 +34,15 @@ Task<Result<Board>> choose_board_by_room(Context* context, const Cluster* cluste
                                          std::vector<Claim> claims,
                                          std::vector<std::string> preferred = {});
 
-// For the question before data are erased or forgotten. Each line of the text begins with a line
-// break. It is empty if no claim is concerned.
+// Parts of the plan of an operation that erases or forgets data. What could not be seen is a note.
 
-/// The claims whose only data are on that board.
-Task<std::string> name_claims_on(Context* context, Cluster cluster, std::string board);
+/// The claims and the orphaned folders whose only data are on that board.
+Task<Plan> losses_on_board(Context* context, Cluster cluster, std::string board);
 /// Those with data at that path, which is relative to the board's data directory.
+Task<Plan> losses_below(Context* context, Cluster cluster, std::string board, std::string path);
+
+// TRANSITIONAL
+Task<std::string> name_claims_on(Context* context, Cluster cluster, std::string board);
 Task<std::string> name_claims_below(Context* context, Cluster cluster, std::string board,
                                     std::string path);
 
