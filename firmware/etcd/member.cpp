@@ -398,6 +398,12 @@ std::uint64_t Member::installed_snapshots() const {
 std::uint64_t Member::term() const {
   return implementation_->consensus.replica().raft().term().value;
 }
+std::uint64_t Member::last_term() const {
+  return implementation_->consensus.replica().raft().last().term.value;
+}
+std::uint64_t Member::last_index() const {
+  return implementation_->consensus.replica().raft().last().index.value;
+}
 std::uint64_t Member::applied_index() const {
   return implementation_->ground.store->applied_index();
 }

@@ -158,6 +158,9 @@ class Member {
   /// Taken in since the start: this member was behind the start of the leader's log.
   std::uint64_t installed_snapshots() const;
   std::uint64_t term() const;
+  /// Of the last entry of the log, committed or not.
+  std::uint64_t last_term() const;
+  std::uint64_t last_index() const;
   std::uint64_t applied_index() const;
   Revision revision() const;
   /// True while writes are refused because this member's disk is full.

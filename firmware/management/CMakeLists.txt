@@ -10,6 +10,7 @@ tripod_library(management COLD
           console/activated_service.cpp console/console_launcher.cpp console/console_state.cpp
           console/console_ports.cpp console/local_name.cpp console/shared_facts.cpp
           diagnostics/disk.cpp diagnostics/log_store.cpp diagnostics/profile_cache.cpp diagnostics/selftest.cpp
+          diagnostics/position.cpp
           diagnostics/shared_settings.cpp diagnostics/status.cpp diagnostics/trends.cpp
           healing/damage_rules.cpp healing/file_healer.cpp healing/second_copies.cpp
           console/job_history.cpp console/local_ca.cpp releases/channel.cpp releases/channel_poller.cpp

@@ -5,6 +5,7 @@
 
 #include "firmware/management/console/job_history.h"
 #include "firmware/management/console/local_ca.h"
+#include "firmware/management/diagnostics/position.h"
 #include "firmware/management/diagnostics/status.h"
 #include "firmware/management/protocol.h"
 #include "platform/base/encoding/utf8.h"
@@ -235,6 +236,7 @@ Agent::Answer Agent::route(http::Exchange* exchange) {
       {"GET /v1/status", &Agent::get_status},
       {"GET /v1/logs", &Agent::get_logs},
       {"GET /v1/trends", &Agent::get_trends},
+      {"GET /v1/position", &Agent::get_position},
       {"GET /v1/profile", &Agent::get_profile},
       {"GET /v1/disk", &Agent::get_disk},
       {"DELETE /v1/disk", &Agent::delete_disk},
@@ -355,6 +357,14 @@ Agent::Answer Agent::get_logs(Request* request) {
 
 Agent::Answer Agent::get_trends(Request*) {
   co_return json::write_fields(trends_.report(world_.clock.now()));
+}
+
+Agent::Answer Agent::get_position(Request*) {
+  const std::optional<node::Config> config = co_await async::run_on(world_.storage_lane, [this] {
+    return profile_cache_.read(world_.storage, options_.layout).config;
+  });
+  if (!config) co_return fail(ErrorCode::unavailable, "the board has no settings that can be read");
+  co_return json::write_fields(CO_TRY(co_await read_data_position(world_, *config)));
 }
 
 Agent::Answer Agent::get_profile(Request*) {

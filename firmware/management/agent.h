@@ -76,6 +76,7 @@ class Agent final : public http::Handler {
   Answer get_status(Request* request);
   Answer get_logs(Request* request);
   Answer get_trends(Request* request);
+  Answer get_position(Request* request);
   Answer get_profile(Request* request);
   Answer get_claim_folders(Request* request);
   Answer get_claim_folder_size(Request* request);

@@ -5,7 +5,7 @@
 
 #include "firmware/etcd/server/upkeep/space_recovery.h"
 #include "firmware/node/provisioning/board_records.h"
-#include "firmware/protocol/member_report.h"
+#include "firmware/protocol/data_position.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
 
@@ -69,7 +69,11 @@ Task<json::Value> member_status(etcd::Member* member, const Config* config, json
                               .started = !each.client_urls.empty(),
                               .connected = peer == peers.end() || peer->connected});
   }
-  co_return json::write_fields(report);
+  const protocol::DataPosition position{
+      .term = member->last_term(), .index = member->last_index(), .revision = member->revision()};
+  json::Value answer = json::write_fields(report);
+  json::set(answer, {"position"}, json::write_fields(position));
+  co_return answer;
 }
 
 Task<json::Value> worker_status(std::string cluster_id) {

@@ -15,6 +15,7 @@ tripod_library(operations COLD
     cluster/move.cpp
     cluster/power.cpp
     cluster/recover.cpp
+    cluster/recovery_plan.cpp
     cluster/rotation.cpp
     cluster/secrets.cpp
     cluster/tokens.cpp

@@ -59,11 +59,7 @@ void add_members(Cluster& cluster) {
   if (best == cluster.boards.end()) return;
   const protocol::MemberReport report = best->member();
   cluster.virtual_ip = report.virtual_ip;
-  for (const protocol::PeerReport& peer : report.members) {
-    cluster.members.push_back({peer.name.empty() ? peer.id : peer.name, peer.peer_url,
-                               host_of_url(peer.peer_url), peer.learner, peer.connected,
-                               peer.started});
-  }
+  cluster.members = members_of(report.members);
   if (cluster.members.empty()) cluster.members = parse_members(best->status.initial_cluster);
   cluster.records = report.records.value_or(std::vector<protocol::BoardRecord>());
   for (Member& member : cluster.members) member.role = recorded_role(cluster, member.name);
@@ -313,6 +309,16 @@ std::vector<Member> parse_members(std::string_view initial_cluster) {
   for (const std::string& item : ini::split_list(initial_cluster)) {
     const std::string url = item.substr(item.find('=') + 1);
     members.push_back({item.substr(0, item.find('=')), url, host_of_url(url)});
+  }
+  return members;
+}
+
+std::vector<Member> members_of(const std::vector<protocol::PeerReport>& peers) {
+  std::vector<Member> members;
+  members.reserve(peers.size());
+  for (const protocol::PeerReport& peer : peers) {
+    members.push_back({peer.name.empty() ? peer.id : peer.name, peer.peer_url,
+                       host_of_url(peer.peer_url), peer.learner, peer.connected, peer.started});
   }
   return members;
 }

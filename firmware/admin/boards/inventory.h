@@ -17,6 +17,7 @@ struct Member {
 };
 /// Parses the value of [etcd] initial-cluster.
 std::vector<Member> parse_members(std::string_view initial_cluster);
+std::vector<Member> members_of(const std::vector<protocol::PeerReport>& peers);
 
 struct Cluster {
   std::vector<Board> boards;  // by name; with the members and workers that do not answer

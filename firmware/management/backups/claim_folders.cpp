@@ -74,6 +74,7 @@ Result<json::Value> measure_claim_folder(const Layout& layout, const std::string
   if (boards::is_root_in_memory())
     TRY(ground.persist_host_path(path, layout.data_dir + "/host", ""));
   if (ground.kind_of(path) != "directory") return fail(ErrorCode::io, "the claim's folder is gone");
+  TRY(boards::first_names_in(path, 1));  // folder_use() leaves out what it cannot read
   const os::FolderUse use = ground.folder_use(path);
   return json::Object{{"bytes", use.bytes}, {"files", use.inodes}};
 }

@@ -5,41 +5,40 @@
 #include "firmware/claims/volumes/inventory.h"
 #include "firmware/claims/volumes/volume_api.h"
 #include "firmware/operations/cluster/membership.h"
+#include "firmware/operations/cluster/recovery_plan.h"
 #include "firmware/operations/operations.h"
+#include "platform/async/sync.h"
 #include "platform/base/text.h"
 
 namespace tripod::operations {
 namespace {
 
+constexpr Duration election_allowance = std::chrono::seconds(15);
+constexpr const char* recovery_work = "recovery";
+
 bool is_recovering(const Board& board) {
   return board.status.recovering;
 }
 
-Result<Board> choose_survivor(const std::optional<std::string>& name, const Cluster& cluster) {
-  if (name) return explain({.field = "SURVIVOR"}, cluster.find(*name));
-  std::vector<Board> running;
-  std::string list;
-  for (const Board& board : cluster.boards) {
-    if (!board.status.etcd) continue;
-    running.push_back(board);
-    list += std::format("\n  {}: {} log entries applied", board.name, board.member().applied_index);
+/// Only an interruption makes it fail: a board that cannot tell gets no entry.
+Task<Result<DataPositions>> read_positions(Context* context, const Cluster* cluster) {
+  DataPositions positions;
+  for (const Board& board : cluster->boards) {
+    if (board.is_worker() || !board.status.has(protocol::Capability::data_position)) continue;
+    // A server that is starting has its files locked for a moment.
+    const auto answer = co_await retry(context, std::chrono::seconds(10), [&] {
+      return call(context, board, "GET /v1/position", nullptr, std::chrono::minutes(1));
+    });
+    if (answer) json::read_fields(*answer, positions[board.label()]);
+    if (!answer && answer.error() == ErrorCode::cancelled)
+      co_return std::unexpected(answer.error());
   }
-  if (running.size() == 1) return running[0];
-  if (running.empty())
-    return refuse(
-        {.reason = "No board has a working copy of the cluster's database. Rewrite the cards, "
-                   "and restore a backup."},
-        "no board has an etcd member that runs; see `tripod status`, or use `tripod restore`");
-  return refuse({.field = "SURVIVOR",
-                 .reason = "Several boards still run. Choose the one whose data to keep; the "
-                           "highest number is the newest:" +
-                           list},
-                "several members run; name the one whose data to keep:{}", list);
+  co_return positions;
 }
 
-Task<Result<Board>> set_force(Context* context, Board survivor, std::vector<Member> members,
+Task<Result<Board>> set_force(Context* context, Board board, std::vector<Member> members,
                               bool force) {
-  Change change = CO_TRY(co_await draft_change(context, std::move(survivor)));
+  Change change = CO_TRY(co_await draft_change(context, std::move(board)));
   CO_TRY(set_members(change.next, members, "existing"));
   if (force) CO_TRY(change.next.set("etcd.force-new-cluster", "true"));
   change.next.set_recovering(force);
@@ -47,140 +46,165 @@ Task<Result<Board>> set_force(Context* context, Board survivor, std::vector<Memb
   co_return boards[0];
 }
 
-/// While force-new-cluster stays in the survivor's settings, their initial-cluster says whom the
-/// recovery has yet to bring back.
-Task<Result<Board>> go_on_alone(Context* context, const Cluster* cluster,
-                                std::optional<std::string> name) {
-  Board survivor = CO_TRY(choose_survivor(name, *cluster));
-  if (!survivor.status.etcd)
-    co_return refuse({.field = "SURVIVOR",
-                      .reason = "That board has no working copy of the cluster's database."},
-                     "the etcd member of {} does not run; see `tripod status`", survivor.label());
-  std::vector<Member> members = cluster->members;
-  std::erase_if(members, [](const Member& each) { return each.learner && !each.started; });
-  if (is_recovering(survivor)) members = parse_members(survivor.status.initial_cluster);
-  CO_TRY(co_await context->confirm_text(std::format(
-      "{} goes on alone, with the data that it has. Writes that reached only the other boards are "
-      "lost.\nMake sure that those are dead or switched off, and not just cut off from it.",
-      survivor.name)));
-  // The question may have been open for minutes.
-  const Cluster later = co_await survey(context, Browse::never, {survivor.host});
+/// The question may have been open for minutes.
+Task<Result<>> check_none_came_back(Context* context, const Cluster* cluster, std::string host) {
+  const Cluster later = co_await survey(context, Browse::never, {std::move(host)});
   for (const Board& board : later.boards) {
+    if (!board.answers() || board.is_worker()) continue;
     const auto before = cluster->find(board.label());
-    if (board.answers() && !board.is_worker() && (!before || board.has_leader()))
-      co_return refuse({.reason = "Nothing was changed, because a board has come back."},
-                       "nothing was changed, because a board has come back; see `tripod status`");
+    if (!before || board.has_leader())
+      co_return refuse({.remedies = {remedy::show_status()}},
+                       "nothing was changed, because a board has come back");
   }
+  co_return Result<>{};
+}
+
+/// Whether a server that was started without force-new-cluster has seen that.
+bool has_tried_to_start(const Board& board) {
+  return board.status.etcd || board.status.damage.has_open_incident() ||
+         !board.status.last_end.empty();
+}
+
+Task<Result<Board>> go_on_alone(Context* context, const Cluster* cluster, RecoveryPlan recovery) {
+  Board survivor = std::move(recovery.survivor);
+  CO_TRY(co_await check_none_came_back(context, cluster, survivor.host));
   context->begin_step(std::format("Restarting the cluster from {}", survivor.name));
+  // An earlier recovery that never got that far must not go on alone later.
+  for (const Board& other : cluster->boards) {
+    if (is_recovering(other) && !other.status.etcd && other.host != survivor.host)
+      CO_TRY(co_await set_force(context, other, recovery.members, false));
+  }
   // The setting acts once, and again after a start without it.
   if (survivor.status.forced) {
-    survivor = CO_TRY(co_await set_force(context, survivor, members, false));
-    CO_TRY(co_await wait_until(context, survivor, "runs",
-                               [](const Board& now) { return now.status.etcd.has_value(); }));
+    survivor = CO_TRY(co_await set_force(context, survivor, recovery.members, false));
+    CO_TRY(co_await wait_until(context, survivor, "runs", has_tried_to_start));
   }
-  survivor = CO_TRY(co_await set_force(context, survivor, members, true));
+  context->begin_work(recovery_work,
+                      {.description = std::format("{} goes on alone, and the recovery is not "
+                                                  "finished; it cannot be undone",
+                                                  survivor.name),
+                       .remedies = {remedy::recover()}});
+  survivor = CO_TRY(co_await set_force(context, survivor, recovery.members, true));
   co_return co_await wait_ready(context, survivor);
 }
 
-/// The cluster serves, but the recovery is not finished. A script must see that as a failure.
-Result<std::vector<Member>> leave_missing(const Context& context, std::vector<Member> missing,
-                                          Error for_command) {
-  if (!context.console.is_page()) return std::unexpected(std::move(for_command));
-  context.progress(for_command.message);
-  return missing;
-}
-
-Output report_missing(const Context& context, const std::vector<Member>& missing) {
-  std::vector<std::string> names;
-  std::ranges::transform(missing, std::back_inserter(names), &Member::name);
-  context.warn(
-      std::format("The cluster still lacks {}. Start one blank board for each, and recover again "
-                  "to add them. If more are blank, choose among them.",
-                  join(names, ", ")));
-  return {"The cluster serves again, with fewer boards.",
-          json::Object{{"complete", false}, {"missing", json::write_fields(names)}}};
-}
-
-/// Returns the members that are still missing.
-Task<Result<std::vector<Member>>> bring_back(Context* context, std::vector<Member> members,
-                                             JoinOptions options) {
-  context->begin_step("Looking for blank boards");
-  const Cluster cluster = CO_TRY(co_await find_cluster(context, Browse::always));
+Task<Result<std::vector<Member>>> find_missing(Context* context, const Cluster* cluster,
+                                               std::vector<Member> members) {
   std::vector<Member> missing;
   for (const Member& member : members) {
-    auto board = cluster.find(member.name);
-    const bool is_member = std::ranges::contains(cluster.members, member.address, &Member::address);
+    auto board = cluster->find(member.name);
+    const bool is_member =
+        std::ranges::contains(cluster->members, member.address, &Member::address);
+    const bool is_damaged = board && board->status.damage.has_open_incident();
     // One that joins by itself after an interruption may get its vote at any moment.
-    if (board && !board->is_ready() && (is_member || board->status.joins)) {
+    if (board && !board->is_ready() && !is_damaged && (is_member || board->status.joins)) {
       board = CO_TRY(co_await wait_until(
           context, *board, "has joined or given up",
           [](const Board& now) { return now.is_ready() || !now.status.last_end.empty(); }));
     }
     if (board && board->is_ready()) continue;
     missing.push_back(member);
-    missing.back().role = role_of(*context, cluster, member.name);
+    missing.back().role = role_of(*context, *cluster, member.name);
   }
-  if (missing.empty()) co_return missing;
-  const auto boards = assign_boards(options.spares, cluster, missing);
-  if (!boards) {
-    co_return leave_missing(
-        *context, missing,
-        {ErrorCode::invalid,
-         "the cluster serves again, but lacks boards; run `tripod recover` again when "
-         "they are there: " +
-             boards.error().message});
-  }
-  std::string plan = "These boards get the keys of the cluster and a copy of its data:";
+  co_return missing;
+}
+
+/// `boards` take the places of `missing`.
+Task<Result<Plan>> plan_rejoins(Context* context, const Cluster* cluster,
+                                std::vector<Member> missing, std::vector<Board> boards) {
+  Plan plan{.action = "These boards get the keys of the cluster and a copy of its data:"};
   for (std::size_t i = 0; i < missing.size(); ++i) {
-    CO_TRY(co_await check_address_free(context, missing[i].address, *boards));
-    plan += std::format("\n  {}: {}", missing[i].name, describe((*boards)[i]));
-    const SoleCopies sole =
-        sole_copies(parse_volumes(reported_volumes(cluster)), cluster, missing[i].name);
-    if (!(*boards)[i].name.empty()) continue;
+    const std::string& name = missing[i].name;
+    CO_TRY(co_await check_address_free(context, missing[i].address, boards));
+    plan.action += std::format("\n  {}: {}", name, describe(boards[i]));
+    if (!boards[i].name.empty()) continue;
+    const SoleCopies sole = sole_copies(parse_volumes(reported_volumes(*cluster)), *cluster, name);
     if (!sole.claims.empty())
-      plan += "; the old board has the only current copy of " + join(sole.claims, ", ");
-    plan += co_await name_claims_on(context, cluster, missing[i].name);
+      plan.action += "; the old board has the only current copy of " + join(sole.claims, ", ");
+    plan.add(co_await losses_on_board(context, *cluster, name));
   }
-  if (!co_await context->confirm_text(plan)) {
-    co_return leave_missing(
-        *context, missing,
-        {ErrorCode::cancelled,
-         "the cluster serves again, but lacks these boards; run `tripod recover` again "
-         "to add them"});
+  co_return plan;
+}
+
+/// The cluster serves, but the recovery is not finished. A script must see that as a failure.
+Result<Output> leave_missing(Context& context, const std::vector<Member>& missing, Error why) {
+  context.end_work(recovery_work);
+  std::vector<std::string> names;
+  std::ranges::transform(missing, std::back_inserter(names), &Member::name);
+  ErrorDetails details = details_of(why);
+  details.remedies.push_back(remedy::recover().after("when they are there"));
+  why.message =
+      std::format("the cluster serves again, but lacks {}: {}", join(names, ", "), why.message);
+  if (!context.checkpoint.is_on_board()) return explain(std::move(details), std::move(why));
+  context.warn(why.message, details);
+  return Output{"The cluster serves again, with fewer boards.",
+                json::Object{{"complete", false}, {"missing", json::write_fields(names)}}};
+}
+
+/// The second half: the survivor serves, and the other members join it.
+Command finish_recovery(Context* context, Board survivor, protocol::Recover request) {
+  const auto members = parse_members(survivor.status.initial_cluster);
+  const JoinOptions options{.spares = {request.with}};
+  context->begin_step("Looking for blank boards");
+  const Cluster cluster = CO_TRY(co_await find_cluster(context, Browse::always));
+  const auto missing = CO_TRY(co_await find_missing(context, &cluster, members));
+  Plan plan{.action = std::format("This finishes the recovery from {}.", survivor.name)};
+  std::vector<Board> boards;
+  if (!missing.empty()) {
+    auto assigned = assign_boards(options.spares, cluster, missing);
+    if (!assigned) co_return leave_missing(*context, missing, assigned.error());
+    boards = std::move(*assigned);
+    plan = CO_TRY(co_await plan_rejoins(context, &cluster, missing, boards));
   }
+  plan.add(plan_roll_out(cluster, {{.board = survivor}}));
+  if (request.dry_run) {
+    context->confirmed_id.clear();
+    co_return dry_run_output(plan);
+  }
+  if (missing.empty()) context->announce(plan);
+  if (!missing.empty() && !co_await context->confirm(plan))
+    co_return leave_missing(*context, missing, {ErrorCode::cancelled, "the answer was not yes"});
   for (std::size_t i = 0; i < missing.size(); ++i) {
     context->begin_step("Adding " + missing[i].name);
-    CO_TRY(co_await rejoin(context, &cluster, missing[i], (*boards)[i], &options));
+    CO_TRY(co_await rejoin(context, &cluster, missing[i], boards[i], &options));
   }
-  co_return std::vector<Member>();
+  context->begin_step("Finishing the recovery");
+  survivor = CO_TRY(co_await set_force(context, survivor, members, false));
+  CO_TRY(co_await wait_ready(context, survivor));
+  co_return Output{
+      std::format("recovered from {}: {} members are ready\n", survivor.name, members.size())};
 }
 
 }  // namespace
 
 Command recover(Context* context, protocol::Recover request) {
   context->begin_step("Checking that the other boards are gone");
-  Cluster cluster = CO_TRY(co_await lock_cluster(context));
+  const Browse browse = request.with ? Browse::always : Browse::if_missing;
+  auto finding = request.dry_run ? find_cluster(context, browse) : lock_cluster(context, browse);
+  Cluster cluster = CO_TRY(co_await std::move(finding));
   if (!cluster.has_quorum()) {
     context->progress("no quorum; looking again in 15 s, in case an election is under way");
-    for (int second = 0; second < 15; ++second) CO_TRY(co_await context->pause());
-    cluster = CO_TRY(co_await find_cluster(context));
+    CO_TRY(co_await async::sleep_for(context->world.clock, election_allowance));
+    cluster = CO_TRY(co_await find_cluster(context, browse));
   }
-  const auto unfinished = std::ranges::find_if(cluster.boards, is_recovering);
-  if (cluster.has_quorum() && unfinished == cluster.boards.end())
-    co_return refuse(
-        {.reason = "The cluster works, and needs no recovery. If a board is lost, replace it."},
-        "the cluster has a quorum; `tripod board replace NAME` replaces a lost board");
-  auto first_step = cluster.has_quorum() ? wait_ready(context, *unfinished)
-                                         : go_on_alone(context, &cluster, request.survivor);
-  Board survivor = CO_TRY(co_await std::move(first_step));
-  const auto members = parse_members(survivor.status.initial_cluster);
-  const auto missing = CO_TRY(co_await bring_back(context, members, {.spares = {request.with}}));
-  if (!missing.empty()) co_return report_missing(*context, missing);
-  context->begin_step("Finishing the recovery");
-  survivor = CO_TRY(co_await set_force(context, survivor, members, false));
-  CO_TRY(co_await wait_ready(context, survivor));
-  co_return Output{
-      std::format("recovered from {}: {} members are ready\n", survivor.name, members.size())};
+  if (request.dry_run) context->confirmed_id.clear();
+  CO_TRY(chosen_spares({request.with}, cluster));
+  if (cluster.has_quorum()) {
+    const auto unfinished = std::ranges::find_if(cluster.boards, is_recovering);
+    if (unfinished == cluster.boards.end())
+      co_return refuse({.remedies = {remedy::with_placeholder(
+                                         protocol::ReplaceBoard{.board = "NAME"}, "replace it")
+                                         .after("if a board is lost")}},
+                       "the cluster has a quorum, and needs no recovery");
+    const Board survivor = CO_TRY(co_await wait_ready(context, *unfinished));
+    co_return co_await finish_recovery(context, survivor, request);
+  }
+  const DataPositions positions = CO_TRY(co_await read_positions(context, &cluster));
+  const RecoveryPlan recovery = CO_TRY(plan_recovery(cluster, positions, request.survivor));
+  if (request.dry_run) co_return dry_run_output(recovery.plan);
+  CO_TRY(co_await context->confirm(recovery.plan));
+  const Board survivor = CO_TRY(co_await go_on_alone(context, &cluster, recovery));
+  co_return co_await finish_recovery(context, survivor, request);
 }
 
 }  // namespace tripod::operations

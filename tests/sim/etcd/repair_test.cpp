@@ -3,6 +3,7 @@
 
 #include <format>
 
+#include "firmware/etcd/server/repair/data_files.h"
 #include "platform/sqlite/database.h"
 #include "tests/sim/etcd/cluster.h"
 
@@ -88,6 +89,24 @@ class RepairTest : public testing::Test {
                                              : cluster->damage_reports().back();
   }
 
+  /// Also checks that reading it has written nothing.
+  repair::StoredPosition stored_position(std::size_t node) {
+    sim::SimBoard& board = cluster->board(node);
+    const auto contents = [&] {
+      std::map<std::string, Bytes> all;
+      for (const std::string& path : board.disk().paths())
+        all[path] = board.disk().find(path)->content();
+      return all;
+    };
+    const auto before = contents();
+    Options options;
+    options.data_dir = "/data";
+    const auto position = repair::DataFiles(board.world().storage, options).read_position();
+    EXPECT_TRUE(before == contents());
+    EXPECT_TRUE(position);
+    return position.value_or(repair::StoredPosition());
+  }
+
   bool heals = true;
   bool forces = false;
   std::int64_t written = 0;
@@ -105,6 +124,33 @@ TEST_F(RepairTest, a_bad_frame_stops_a_lone_member_until_the_owner_accepts_the_l
   EXPECT_EQ(boot_and_count(0), 18) << cluster->boot_error(0);
   cluster->crash(0);
   EXPECT_EQ(boot_and_count(0), 18) << cluster->boot_error(0);
+}
+
+TEST_F(RepairTest, the_position_of_a_stopped_member_ends_where_its_log_can_no_longer_be_read) {
+  found(1);
+  const std::uint64_t last = cluster->member(0).last_index();
+  cluster->crash(0);
+  EXPECT_EQ(stored_position(0).last.index.value, last);
+  flip(0, "raft.db-wal", value_of(19));
+  EXPECT_EQ(stored_position(0).last.index.value, last - 2);
+  EXPECT_EQ(boot_and_count(0), -1);
+  EXPECT_FALSE(stored_position(0).is_state_damaged);
+}
+
+TEST_F(RepairTest, a_member_with_a_damaged_log_goes_on_alone_although_a_stale_one_answers) {
+  found(3);
+  cluster->crash(2);
+  cluster->run_for(std::chrono::seconds(10));
+  write(20);
+  for (const std::size_t node : {0UZ, 1UZ}) cluster->crash(node);
+  flip(0, "raft.db-wal", value_of(39));
+  cluster->boot_and_heal(2);
+  EXPECT_EQ(boot_and_count(0), -1);
+  cluster->crash(0);
+  EXPECT_TRUE(stored_position(0).is_log_damaged);
+  EXPECT_EQ(stored_position(0).members.size(), 3);
+  forces = true;
+  EXPECT_EQ(boot_and_count(0), 38) << cluster->boot_error(0);
 }
 
 TEST_F(RepairTest, damage_to_the_last_write_alone_passes_for_a_torn_one) {

@@ -83,7 +83,8 @@ Result<std::optional<std::uint64_t>> review_force(const os::World& world, const 
   return acted_at;
 }
 
-Task<Result<>> skip_force_with_quorum(os::World world, Options options, PeerTls tls) {
+Task<Result<>> skip_force_with_quorum(os::World world, Options options, PeerTls tls,
+                                      bool may_vote) {
   if (!force_is_pending(world, options)) co_return Result<>{};
   MemberId self = 0;
   const ClusterDescription stored = stored_voters(world, options, self);
@@ -91,7 +92,7 @@ Task<Result<>> skip_force_with_quorum(os::World world, Options options, PeerTls 
   for (const MemberInfo& member : stored.members) {
     if (member.id != self && co_await is_alive(world, tls, member, stored.cluster, self)) ++alive;
   }
-  const bool votes = std::ranges::contains(stored.members, self, &MemberInfo::id);
+  const bool votes = may_vote && std::ranges::contains(stored.members, self, &MemberInfo::id);
   if (alive == 0 || 2 * (alive + (votes ? 1 : 0)) <= stored.members.size()) co_return Result<>{};
   Logger(world.log, "etcd")
       .warn("force-new-cluster is ignored: a majority of the members answers. Stop them first",

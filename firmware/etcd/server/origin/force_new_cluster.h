@@ -25,6 +25,8 @@ Result<std::optional<std::uint64_t>> review_force(const os::World& world, const 
 
 /// Uses a pending setting up, without acting, if a majority of the members still answers. This
 /// also covers a setting on which an earlier release has acted.
-Task<Result<>> skip_force_with_quorum(os::World world, Options options, PeerTls tls);
+/// A member with a damaged log is no part of a majority.
+Task<Result<>> skip_force_with_quorum(os::World world, Options options, PeerTls tls,
+                                      bool may_vote = true);
 
 }  // namespace tripod::etcd

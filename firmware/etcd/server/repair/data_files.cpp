@@ -1,5 +1,6 @@
 #include "firmware/etcd/server/repair/data_files.h"
 
+#include <format>
 #include <limits>
 
 #include "firmware/etcd/raft/log_store/watermark.h"
@@ -13,6 +14,31 @@ constexpr std::string_view file_suffixes[] = {
     raft::WatermarkFile::suffix, "-wal", "-shm", "-scratch", "-undo", ""};
 constexpr std::uint64_t spare_disk_bytes = 128 << 20;
 constexpr std::size_t checked_pages_at_once = 64;
+
+/// Visits the entries after `applied`, as far as they can be read. Returns the last position.
+raft::LogPosition read_tail(raft::LogStore& log, raft::LogPosition applied,
+                            const std::function<void(const raft::Entry&)>& visit) {
+  for (raft::LogPosition last = applied;;) {
+    const auto next = log.read(last.index.next(), last.index.next(), 1);
+    if (!next || next->empty() || next->front().term < last.term) return last;
+    last = {next->front().index, next->front().term};
+    visit(next->front());
+  }
+}
+
+/// Of the last checkpoint. Unlike StateDb::open(), this undoes and adds nothing.
+Result<StoredPosition> read_applied(const std::string& path, const std::string& vfs) {
+  auto state = TRY(sqlite::Database::open(
+      path, {.vfs = vfs, .create = false, .read_only = true, .immutable = true}));
+  const auto fact = [&](std::string_view name) {
+    return state.query_int64(
+        std::format("SELECT ifnull((SELECT value FROM fact WHERE name = '{}'), 0)", name));
+  };
+  const auto index = static_cast<std::uint64_t>(TRY(fact("applied_index")));
+  const auto term = static_cast<std::uint64_t>(TRY(fact("applied_term")));
+  const RowId newest = TRY(state.query_int64("SELECT ifnull(max(id), 0) FROM kv"));
+  return StoredPosition{.last = {{index}, {term}}, .revision = main_of(newest)};
+}
 
 }  // namespace
 
@@ -66,6 +92,28 @@ Result<std::uint64_t> DataFiles::check_state() {
   const auto applied = static_cast<std::uint64_t>(state.number("applied_index").value_or(0));
   const auto snapshot = installed_snapshot(state);
   return snapshot && snapshot->index == applied ? 0 : applied;
+}
+
+Result<StoredPosition> DataFiles::read_position() {
+  const std::string vfs = storage_.vfs_name();
+  if (!storage_.exists(state_path_) && !storage_.exists(log_path_)) return StoredPosition();
+  TRY(sqlite::check_unlocked(log_path_, vfs));
+  StoredPosition position =
+      read_applied(state_path_, vfs).value_or(StoredPosition{.is_state_damaged = true});
+  position.is_log_damaged = marks_.has(RepairMark::rejoin);
+  if (marks_.has(RepairMark::check_state) || marks_.has(RepairMark::replace_state))
+    position.is_state_damaged = true;
+  if (const auto record =
+          storage_.read_file(MemberRecord::path_in(options_.data_dir), MemberRecord::bytes_max)
+              .and_then(parse_record))
+    position.members = record->cluster.members;
+  // Opening would create a log that is missing or empty.
+  const auto owner = storage_.exists(log_path_) ? raft::LogStore::owner(log_path_, vfs)
+                                                : std::optional<raft::Identity>();
+  if (!owner || !*owner) return position;
+  if (auto log = raft::LogStore::open(log_path_, vfs, **owner, {.salvages = true}))
+    position.last = read_tail(*log, position.last, [](const raft::Entry&) {});
+  return position;
 }
 
 Result<> DataFiles::remove_database(const std::string& path) {
@@ -173,12 +221,8 @@ Result<> DataFiles::salvage_log() {
   raft::LogPosition last = applied;
   if (auto log =
           raft::LogStore::open(log_path_, storage_.vfs_name(), identity, {.salvages = true})) {
-    for (;;) {
-      const auto next = log->read(last.index.next(), last.index.next(), 1);
-      if (!next || next->empty() || next->front().term < last.term) break;
-      last = {next->front().index, next->front().term};
-      batch.entries.push_back(next->front());
-    }
+    last =
+        read_tail(*log, applied, [&](const raft::Entry& entry) { batch.entries.push_back(entry); });
   }
   if (last.index.value == 0) return fail(ErrorCode::corrupt, "nothing is left of " + log_path_);
   batch.hard_state = {.term = last.term, .vote = identity.member, .commit = applied.index};

@@ -8,6 +8,15 @@
 
 namespace tripod::etcd::repair {
 
+/// What force-new-cluster would go on with.
+struct StoredPosition {
+  raft::LogPosition last;  // {0, 0} without data
+  Revision revision = 0;
+  bool is_log_damaged = false;
+  bool is_state_damaged = false;
+  std::vector<MemberInfo> members = {};
+};
+
 class DataFiles {
  public:
   /// Both outlive it.
@@ -21,6 +30,10 @@ class DataFiles {
   Result<raft::Recovered> check_log();
   /// Reads all of state.db. Returns how far the log must reach for it.
   Result<std::uint64_t> check_state();
+
+  /// Writes nothing, so another process may ask while the server is stopped or waits for a repair.
+  /// It knows of damage by the marks. Fails with `unavailable` while the member runs.
+  Result<StoredPosition> read_position();
 
   /// Makes room for a state of that size at received_path(), as far as kept files allow.
   Result<SnapshotWriter> receive_state(std::uint64_t bytes);

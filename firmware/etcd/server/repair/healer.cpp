@@ -50,13 +50,18 @@ Task<Result<>> Healer::check_marks() {
 }
 
 Result<Damage::Part> Healer::find_damaged_part() {
+  Result<std::uint64_t> applied = 0;
+  if (world_.storage.exists(options_.data_dir + "/state.db")) applied = files_.check_state();
+  // `tripod recover` must not choose a damaged state. The next start checks it again.
+  if (applied) std::ignore = files_.marks().clear(RepairMark::check_state);
+  if (!applied && applied.error() == ErrorCode::corrupt)
+    std::ignore = files_.marks().set(RepairMark::check_state, applied.error().message);
   if (files_.marks().has(RepairMark::rejoin)) return Damage::Part::log;
   auto log = files_.check_log();
   if (!log && log.error() == ErrorCode::corrupt) return Damage::Part::log;
   whole_log_ = TRY(std::move(log));
   // A whole state proves that the log once had its entries.
-  return files_.check_state().value_or(0) > whole_log_.last.value ? Damage::Part::log
-                                                                  : Damage::Part::state;
+  return applied.value_or(0) > whole_log_.last.value ? Damage::Part::log : Damage::Part::state;
 }
 
 Task<Result<>> Healer::heal(Error damage) {
@@ -67,7 +72,7 @@ Task<Result<>> Healer::heal(Error damage) {
   if (++repairs_ > repairs_max)
     co_return give_up("it comes back after each repair", "replace this card, then: " + replace);
   if (!force_is_pending(world_, options_)) CO_TRY(review_force(world_, options_));
-  CO_TRY(co_await skip_force_with_quorum(world_, options_, tls_));
+  CO_TRY(co_await skip_force_with_quorum(world_, options_, tls_, /*may_vote=*/!is_log));
   if (is_log && force_is_pending(world_, options_)) {
     report(Damage::Stage::healing, "force-new-cluster goes on with what is left of it", "wait");
     CO_TRY(files_.marks().set(RepairMark::rejoin, damage_));  // until the setting has acted
@@ -83,9 +88,8 @@ Task<Result<>> Healer::heal(Error damage) {
     std::string remedy = "tripod restore BACKUP --dir FOLDER";
     if (is_log) {
       remedy +=
-          "; or, to go on without the last writes: tripod config set --no-rollback "
-          "etcd.force-new-cluster=";
-      remedy += options_.force_new_cluster ? "false, and then the same with true" : "true";
+          "; or, to go on without the last writes: tripod recover, which sets "
+          "etcd.force-new-cluster";
     }
     co_return give_up("no other member is known that has a copy", remedy);
   }
