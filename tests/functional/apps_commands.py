@@ -92,12 +92,16 @@ def test_pauses_are_named_beforehand(t) -> None:
     assert pauses("reboot", "board-1") == pauses("shutdown", "board-1") == {"web": "until-moved", "zigbee": "stranded"}
     assert pauses("reboot", "board-1", "--no-drain") == {"web": "until-back", "zigbee": "until-back"}
     assert pauses("reboot", "board-3") == {}
-    assert "board is back: default/narrow." in lab.refused("nothing was changed", "shutdown", "board-2", stdin="no\n").err
+    assert "default/narrow pauses, and may have to wait" in lab.refused("nothing was changed", "shutdown", "board-2", stdin="no\n").err
     file = t.folder / "new.update"
     lab.tripod("update-file", "pack", "--board=qemu-q35", "--build=1", "--image", t.write("slot", "x" * 4096), "--key", lab.pki / "update.key",
                "--output", file)
-    assert "board is back: default/narrow, default/web, default/zigbee.\n" in lab.tripod("update", file, "--dry-run").out
-    assert "board is back: default/narrow.\n" in lab.tripod("update", file, "--dry-run", "--boards", lab.address(2)).out
+
+    def waiting(*flags: str) -> list[str]:
+        lines = lab.tripod("update", file, "--dry-run", *flags).out.splitlines()
+        return [line.split()[0] for line in lines if line.endswith("until the board is back")]
+    assert waiting() == ["default/narrow", "default/web", "default/zigbee"]
+    assert waiting("--boards", lab.address(2)) == ["default/narrow"]
     assert not any((each.root / "asked").exists() for each in lab.boards) and "SchedulingDisabled" not in lab.kubectl("get", "nodes").out
 
 

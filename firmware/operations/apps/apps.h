@@ -12,9 +12,10 @@ Command accept_risk(Context* context, protocol::AcceptRisk request);
 Task<Result<json::Value>> load_apps(Context* context, Cluster cluster);
 
 struct PauseNotice {
-  std::string text;    // whole sentences, one a line
-  json::Value pauses;  // null if they are not known
+  Plan plan;           // the pauses of applications, or a note; the caller may add to it
+  json::Value pauses;  // the same, as release 0.4.0 lists them; null if they are not known
 
+  /// dry_run_output() with the key "pauses".
   Output as_dry_run() const;
 };
 /// For those boards going down in turn. If the API does not answer within seconds, it says so.

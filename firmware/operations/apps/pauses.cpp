@@ -4,43 +4,47 @@
 #include "firmware/operations/apps/apps.h"
 #include "firmware/operations/apps/snapshot_reader.h"
 #include "platform/async/sync.h"
-#include "platform/base/text.h"
 
 namespace tripod::operations {
 namespace {
 
 constexpr std::chrono::seconds pause_listing_timeout{10};
-constexpr std::size_t pause_names_max = 30;  // in one sentence
 
-std::string describe_pauses(const std::vector<apps::Pause>& pauses) {
+std::string_view describe_length(apps::Pause::Length length) {
   using enum apps::Pause::Length;
-  std::vector<std::string> lines;
-  for (const auto& [length, what] :
-       {std::pair(blocks_drain, "have a disruption budget that does not let them move now"),
-        std::pair(stranded,
-                  "move away from their device or host path, and do not come back by themselves"),
-        std::pair(until_back, "pause, and may have to wait until the board is back"),
-        std::pair(until_moved, "pause while they move to another board"),
-        std::pair(possible, "may pause")}) {
-    std::vector<std::string> names;
-    for (const apps::Pause& pause : pauses) {
-      if (pause.length == length) names.push_back(kube::make_key(pause.name_space, pause.name));
-    }
-    if (const std::size_t count = names.size(); count > pause_names_max) {
-      names.resize(pause_names_max);
-      names.push_back(std::format("and {} more", count - pause_names_max));
-    }
-    if (!names.empty())
-      lines.push_back(std::format("These applications {}: {}.", what, join(names, ", ")));
+  switch (length) {
+    case possible: return "may pause";
+    case until_moved: return "pauses while it moves to another board";
+    case until_back: return "pauses, and may have to wait until the board is back";
+    case stranded:
+      return "moves away from its device or host path, and does not come back by itself";
+    case blocks_drain: return "has a disruption budget that does not let it move now";
   }
-  return lines.empty() ? "No application pauses." : printable(join(lines, "\n"));
+  std::unreachable();
+}
+
+/// The longest pauses come first.
+Plan plan_pauses(std::vector<apps::Pause> pauses) {
+  if (pauses.empty()) return {.notes = {"No application pauses."}};
+  std::ranges::stable_sort(pauses, std::greater(), &apps::Pause::length);
+  Plan plan;
+  for (const apps::Pause& pause : pauses) {
+    const std::string name = printable(kube::make_key(pause.name_space, pause.name));
+    plan.pauses.push_back({.kind = PauseKind::application,
+                           .subject = name,
+                           .is_lasting = pause.length == apps::Pause::Length::stranded,
+                           .text = std::format("{} {}", name, describe_length(pause.length))});
+  }
+  return plan;
 }
 
 }  // namespace
 
 Output PauseNotice::as_dry_run() const {
-  return {text + "\nNothing was changed.\n",
-          json::Object{{"message", text}, {"pauses", pauses}, {"dryRun", true}}};
+  Output output = dry_run_output(plan);
+  output.text += "Nothing was changed.\n";
+  json::set(output.json, {"pauses"}, pauses);
+  return output;
 }
 
 Task<PauseNotice> foresee_pauses(Context* context, const Cluster* cluster,
@@ -48,10 +52,9 @@ Task<PauseNotice> foresee_pauses(Context* context, const Cluster* cluster,
   const auto snapshot = co_await async::with_timeout(context->world.clock, pause_listing_timeout,
                                                      read_app_snapshot(context, cluster));
   if (!snapshot) {
-    co_return PauseNotice{"It is not known which applications pause" +
-                              context->words(": " + printable(snapshot.error().message),
-                                             ", because the cluster does not list them."),
-                          nullptr};
+    const std::string note = std::format("It is not known which applications pause: {}.",
+                                         printable(snapshot.error().message));
+    co_return PauseNotice{{.notes = {note}}, nullptr};
   }
   // drain() leaves out a board that is not ready.
   const bool drains =
@@ -62,7 +65,7 @@ Task<PauseNotice> foresee_pauses(Context* context, const Cluster* cluster,
     return apps::predict_pauses(*snapshot, boards,
                                 drains ? apps::Outage::drain : apps::Outage::restart);
   });
-  co_return PauseNotice{describe_pauses(pauses), json::write_fields(pauses)};
+  co_return PauseNotice{plan_pauses(pauses), json::write_fields(pauses)};
 }
 
 Task<Result<json::Value>> load_pauses(Context* context, Cluster cluster, std::string path) {
@@ -77,7 +80,7 @@ Task<Result<json::Value>> load_pauses(Context* context, Cluster cluster, std::st
   }
   const PauseNotice notice = co_await foresee_pauses(context, &cluster, std::move(boards),
                                                      drains ? Drain::evict : Drain::skip);
-  co_return json::Object{{"message", notice.text}, {"pauses", notice.pauses}};
+  co_return json::Object{{"message", notice.plan.text()}, {"pauses", notice.pauses}};
 }
 
 }  // namespace tripod::operations

@@ -209,7 +209,7 @@ Command reboot(Context* context, protocol::Reboot request) {
   if (request.dry_run || remaining.size() == boards.size()) {
     const PauseNotice notice = co_await foresee_pauses(context, &cluster, remaining, request.drain);
     if (request.dry_run) co_return notice.as_dry_run();
-    context->progress(notice.text);
+    context->announce(notice.plan);
   }
   context->console.expect_steps(2 * boards.size());
   std::vector<std::string> names;
@@ -239,7 +239,7 @@ Command shutdown(Context* context, protocol::Shutdown request) {
   const bool all = request.all;
   if (!all) CO_TRY(cluster.check_spare_vote(boards[0].name, request.overrides));
   const std::string subject = all ? "all boards" : boards[0].label();
-  PauseNotice notice{"All applications stop.", nullptr};
+  PauseNotice notice{{.notes = {"All applications stop."}}, nullptr};
   if (!all)
     notice = co_await foresee_pauses(context, &cluster, TextList(1, boards[0].name), request.drain);
   if (request.dry_run) co_return notice.as_dry_run();
@@ -247,7 +247,7 @@ Command shutdown(Context* context, protocol::Shutdown request) {
       "This powers off " + subject +
       context->words(". No command switches a board on again.",
                      ". To start a board again, unplug its power and plug it in.") +
-      "\n" + notice.text));
+      "\n" + notice.plan.text()));
   if (all) context->begin_step("Switching off all boards");
   for (const Board& board : boards) {
     if (all) CO_TRY(co_await request_power(context, board, "shutdown"));

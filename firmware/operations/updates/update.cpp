@@ -462,7 +462,7 @@ Command update_boards(Context* context, protocol::Update request) {
   if (request.dry_run) co_return co_await dry_run_update(context, &cluster, &source, servers);
   if (context->checkpoint.recall("update").is_null()) {
     const PauseNotice notice = co_await foresee_update(context, &cluster, servers);
-    context->progress(notice.text);
+    context->announce(notice.plan);
   }
   Targets targets;
   CO_TRY(targets.open(*context, servers));
